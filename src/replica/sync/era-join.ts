@@ -67,6 +67,9 @@ interface KnownSet extends Omit<ProvenSet, 'link'> {
 /** Sorted by height, starting at genesis. */
 type SetChain = [KnownSet, ...KnownSet[]]
 
+/** The ids of the headers that have been fetched by hash links. */
+type TiedIds = Pick<EraBase, 'blockIdAt'>
+
 export class EraJoin {
   readonly #options: EraJoinOptions
   readonly #source: PeerSource
@@ -101,9 +104,7 @@ export class EraJoin {
     // Read the height before fetching the validator sets, so that the peers' replies cover every set change up to it.
     const best = bestHeight()
     this.#terms = await this.#anchorTerms(best)
-    const ownSets = await this.#ownSets()
-    this.#sets = [...ownSets]
-    await this.#learnSets(ownSets, () => this.#agrees())
+    await this.#learnSets()
     const plan = this.#newest.set
     const start = eraStart(plan, best + 1)
     if (start === undefined) throw new SourceEnded('the chain has no era yet')
@@ -118,7 +119,7 @@ export class EraJoin {
       ...(partMessages === undefined ? {} : { partMessages }),
     })
     await this.#learnIds(target, { from: start - 1, id: baseId, to: kept.ids })
-    if (!this.#agrees(target)) await this.#learnSets(ownSets, () => this.#agrees(target))
+    if (!this.#agrees(target)) await this.#learnSets(target)
     const { eraBlocks, firstEra } = this.#setAt(start)
     if (eraBlocks !== plan.eraBlocks || firstEra !== plan.firstEra)
       throw new SourceEnded('a forged validator set named other eras than the chain has')
@@ -161,13 +162,8 @@ export class EraJoin {
     const { checkpoint, own } = this.#options
     const { height } = this.#anchor
     const terms = own === undefined ? [] : await nextTerms(own)
-    const ownNext = (own?.tip.height ?? 0) + 1
-    // A later checkpoint adds to what the node's own blocks say, and speaks only for the heights after them.
-    if (checkpoint !== undefined && checkpoint.height >= ownNext)
-      return [
-        ...terms,
-        { from: Math.max(checkpoint.from, ownNext), to: height + 1, hash: checkpoint.set.hash },
-      ]
+    if (checkpoint !== undefined && checkpoint.height > (own?.tip.height ?? 0))
+      return [...terms, { from: checkpoint.from, to: height + 1, hash: checkpoint.set.hash }]
     if (height === 0 || best <= height || terms[0]?.from === height + 1) return terms
     const header = await unlessEnded(
       this.#source.ask(`the header of block ${height}`, (peer) => this.#anchor.header(peer)),
@@ -179,9 +175,9 @@ export class EraJoin {
     return [...terms, { from: height + 1, to: height + 1, hash: header.nextValidatorsHash }]
   }
 
-  /** The sets that the node's own blocks prove, as far as their links are readable. None if they contradict a block id
-   *  or a checkpoint below the anchor, because an earlier state sync may have stored forged links. */
-  async #ownSets(): Promise<SetChain> {
+  /** The sets that the node's own blocks prove, as far as their links are readable. None if they contradict a known term
+   *  or block id, because an earlier state sync may have stored forged links. */
+  async #ownSets(tied?: TiedIds): Promise<SetChain> {
     const { own } = this.#options
     const sets: SetChain = [this.#sets[0]]
     await this.#extend(
@@ -190,20 +186,22 @@ export class EraJoin {
     ).catch((error: unknown) => {
       if (!(error instanceof WrongAnswer)) throw error
     })
-    if (!this.#areTied(sets)) return [sets[0]]
-    const earlier = this.#earlier
-    if (earlier === undefined) return sets
-    const isPast =
-      sets.some(({ from }) => from >= earlier.from) ||
-      this.#terms.some((term) => term.from >= earlier.from && hasTerm(sets, term))
-    return isPast && !hasTerm(sets, earlier) ? [sets[0]] : sets
+    const terms = this.#terms.concat(this.#earlier ?? [])
+    // The sets end early if links are lost, so they can only contradict the terms that they reach.
+    const reached = [...sets, ...this.#terms.filter((term) => hasTerm(sets, term))]
+    const isContradicted = (term: Term) =>
+      reached.some(({ from }) => from >= term.from) && !hasTerm(sets, term)
+    return terms.some(isContradicted) || !this.#areTied(sets, tied) ? [sets[0]] : sets
   }
 
   /** Fetches all validator set changes after the node's own. Asks every peer, because a lagging one knows only the
    *  earlier changes and a Byzantine one may withhold some. Starts over with each peer until the changes agree with the
    *  anchor. */
-  async #learnSets(ownSets: SetChain, agrees: () => boolean): Promise<void> {
+  async #learnSets(tied?: TiedIds): Promise<void> {
     const { transport } = this.#options
+    const agrees = () => this.#agrees(tied)
+    const ownSets = await this.#ownSets(tied)
+    this.#sets = [...ownSets]
     const what = `links to the validator sets that this node trusts${this.#earlier === undefined ? '' : ', including that of its checkpoint'}`
     await this.#source.askAll(what, async (peer) => {
       if (!agrees()) this.#sets = [...ownSets]
@@ -237,13 +235,13 @@ export class EraJoin {
   }
 
   /** Whether the sets have every known term, and their links are tied. */
-  #agrees(tied?: Pick<EraBase, 'blockIdAt'>): boolean {
+  #agrees(tied?: TiedIds): boolean {
     const terms = this.#terms.concat(this.#earlier ?? [])
     return terms.every((term) => hasTerm(this.#sets, term)) && this.#areTied(this.#sets, tied)
   }
 
   /** Whether no link contradicts a block id that this node has tied or trusts. */
-  #areTied(sets: SetChain, tied?: Pick<EraBase, 'blockIdAt'>): boolean {
+  #areTied(sets: SetChain, tied?: TiedIds): boolean {
     const { own, checkpoint } = this.#options
     return sets.every(({ from, link }) => {
       if (link === undefined) return true

@@ -335,14 +335,18 @@ test('links that contradict a checkpoint below the last block are replaced, whet
   }
 })
 
-test('a stored link that dates a real set too late agrees with a later checkpoint', async () => {
+test('links that date the set of a later checkpoint too late are replaced, whether stored or sent', async () => {
   const { real, own, links } = await withForgedLink(50)
   const { blockId, set } = (await aChain(70)).state
-  const { base, faults } = await joined(real, undefined, {
-    own: { ...own, readSetLinks: async () => links },
-    checkpoint: { height: 70, blockId, set, from: 42 },
-  })
-  assert.deepEqual([base, faults], [firstEra + 2 * eraBlocks - 1, []])
+  for (const stored of [[], links]) {
+    const { disk, faults } = await joined(real, stored === links ? undefined : withLinks(links), {
+      own: { ...own, readSetLinks: async () => stored },
+      checkpoint: { height: 70, blockId, set, from: 42 },
+    })
+    const store = await ChainStore.open({ store: disk, genesis: real.genesis })
+    assert.deepEqual(await store.readSetLinks(0), await real.store.readSetLinks(0))
+    if (stored === links) assert.deepEqual(faults, [])
+  }
 })
 
 test('a stored link that contradicts a recorded block id is replaced', async () => {
@@ -351,7 +355,7 @@ test('a stored link that contradicts a recorded block id is replaced', async () 
   assert.deepEqual([base, faults], [firstEra + 2 * eraBlocks - 1, []])
 })
 
-test('a link must agree with the parent of the oldest kept header', async () => {
+test('links that contradict the parent of the oldest kept header are replaced, whether stored or sent', async () => {
   const [former, real] = [await create(), await create()]
   await former.addBlock()
   await growTo(real, 5)
@@ -359,9 +363,11 @@ test('a link must agree with the parent of the oldest kept header', async () => 
   await growTo(real, 3 * eraBlocks)
   const height = keptFrom(real.state.set, 3 * eraBlocks + 1).ids - 1
   const links = [await forgeLink(former, height, real.state.set)]
-  const { disk } = await joined(real, withLinks(links))
-  const store = await ChainStore.open({ store: disk, genesis: real.genesis })
-  assert.deepEqual(await store.readSetLinks(0), await real.store.readSetLinks(0))
+  for (const own of [undefined, { ...onlyTipOf(real), readSetLinks: async () => links }]) {
+    const { disk } = await joined(real, withLinks(links), { own })
+    const store = await ChainStore.open({ store: disk, genesis: real.genesis })
+    assert.deepEqual(await store.readSetLinks(0), await real.store.readSetLinks(0))
+  }
 })
 
 test('a later checkpoint does not override the set that the last header names, even if the links are lost', async () => {
