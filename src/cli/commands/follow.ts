@@ -65,7 +65,7 @@ export function addFollowCommand(program: Command, context: Context): void {
     )
     .option(
       '--to <height>',
-      'stop after this block, or after the "latest" one; starts at the oldest block by default',
+      'stop after this block, or after the "latest" one; without --light, starts at the oldest retained block by default',
       heightOrLatest,
     )
     .option(

@@ -1,4 +1,4 @@
-// State sync: a node that is more than an era behind joins the newest era instead of replaying every block
+// State sync: a node that has not reached the previous era joins the newest one instead of replaying every block
 // (protocol §3.9, `history: eras`). It builds a second database while the replica keeps running. The node then stops,
 // and switches to that database on the next start.
 

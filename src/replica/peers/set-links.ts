@@ -139,7 +139,7 @@ export class SetLinks {
     this.#hasWarned = true
     log.warn(
       { firstBlock },
-      `all connected peers have pruned block ${next}; connect to one that keeps all blocks, or set "history: eras" to use state sync`,
+      `all connected peers have pruned block ${next}; catching up needs state sync ("history: eras") or a peer that keeps all blocks`,
     )
   }
 
