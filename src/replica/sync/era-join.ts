@@ -77,19 +77,15 @@ export class EraJoin {
   #sets: SetChain
   /** What the anchor and the headers tied to it say about the sets. Former validators could sign any other links. */
   #terms: Term[] = []
-  /** The term of a checkpoint below the anchor, which `requireCheckpoint` will demand of the new database. It may be
-   *  wrong, so no peer is penalized for missing it. */
-  readonly #earlier: Term | undefined
+  /** What the checkpoint or the node's own blocks say, whichever is not the anchor. The sets must have these terms too,
+   *  but they may be of another history than the anchor, so no peer is penalized for missing them. */
+  #earlier: Term[] = []
 
   constructor(options: EraJoinOptions) {
     this.#options = options
     this.#source = new PeerSource(options)
     this.#anchor = new Anchor({ ...options, source: this.#source })
     this.#sets = [{ from: 1, set: setOfGenesis(options.genesis) }]
-    const { checkpoint, own } = options
-    if (checkpoint === undefined || checkpoint.height > (own?.tip.height ?? 0)) return
-    const { from, height, set } = checkpoint
-    this.#earlier = { from: Math.max(from, height), to: height + 1, hash: set.hash }
   }
 
   stop(): void {
@@ -103,7 +99,7 @@ export class EraJoin {
     const { genesis, bestHeight, log, partMessages } = this.#options
     // Read the height before fetching the validator sets, so that the peers' replies cover every set change up to it.
     const best = bestHeight()
-    this.#terms = await this.#anchorTerms(best)
+    await this.#learnTerms(best)
     await this.#learnSets()
     const plan = this.#newest.set
     const start = eraStart(plan, best + 1)
@@ -156,14 +152,27 @@ export class EraJoin {
     return (message) => isInItsTime(set, message, height)
   }
 
+  async #learnTerms(best: Height): Promise<void> {
+    const { checkpoint, own } = this.#options
+    const ownTerms = own === undefined ? [] : await nextTerms(own)
+    if (checkpoint !== undefined) {
+      const { from, height, set } = checkpoint
+      const term = { from, to: height + 1, hash: set.hash }
+      if (height > (own?.tip.height ?? 0)) {
+        this.#terms = [term]
+        this.#earlier = ownTerms
+        return
+      }
+      // As much of the term as `requireCheckpoint` will demand of the new database.
+      this.#earlier = [{ ...term, from: Math.max(from, height) }]
+    }
+    this.#terms = await this.#withTipTerm(ownTerms, best)
+  }
+
   /** A block above the anchor is accepted by its signatures, so joining there needs the set that the anchor itself
    *  names. A damaged database may have lost that header, and the validators of an earlier one may have left since. */
-  async #anchorTerms(best: Height): Promise<Term[]> {
-    const { checkpoint, own } = this.#options
+  async #withTipTerm(terms: Term[], best: Height): Promise<Term[]> {
     const { height } = this.#anchor
-    const terms = own === undefined ? [] : await nextTerms(own)
-    if (checkpoint !== undefined && checkpoint.height > (own?.tip.height ?? 0))
-      return [...terms, { from: checkpoint.from, to: height + 1, hash: checkpoint.set.hash }]
     if (height === 0 || best <= height || terms[0]?.from === height + 1) return terms
     const header = await unlessEnded(
       this.#source.ask(`the header of block ${height}`, (peer) => this.#anchor.header(peer)),
@@ -186,9 +195,9 @@ export class EraJoin {
     ).catch((error: unknown) => {
       if (!(error instanceof WrongAnswer)) throw error
     })
-    const terms = this.#terms.concat(this.#earlier ?? [])
+    const terms = this.#terms.concat(this.#earlier)
     // The sets end early if links are lost, so they can only contradict the terms that they reach.
-    const reached = [...sets, ...this.#terms.filter((term) => hasTerm(sets, term))]
+    const reached = [...sets, ...terms.filter((term) => hasTerm(sets, term))]
     const isContradicted = (term: Term) =>
       reached.some(({ from }) => from >= term.from) && !hasTerm(sets, term)
     return terms.some(isContradicted) || !this.#areTied(sets, tied) ? [sets[0]] : sets
@@ -202,7 +211,7 @@ export class EraJoin {
     const agrees = () => this.#agrees(tied)
     const ownSets = await this.#ownSets(tied)
     this.#sets = [...ownSets]
-    const what = `links to the validator sets that this node trusts${this.#earlier === undefined ? '' : ', including that of its checkpoint'}`
+    const what = `links to the validator sets ${this.#earlier.length === 0 ? 'that this node trusts' : "of both this node's blocks and its checkpoint"}`
     await this.#source.askAll(what, async (peer) => {
       if (!agrees()) this.#sets = [...ownSets]
       await this.#extend(this.#sets, async (after) => (await transport.ask(peer, 'sets', after)).links)
@@ -236,7 +245,7 @@ export class EraJoin {
 
   /** Whether the sets have every known term, and their links are tied. */
   #agrees(tied?: TiedIds): boolean {
-    const terms = this.#terms.concat(this.#earlier ?? [])
+    const terms = this.#terms.concat(this.#earlier)
     return terms.every((term) => hasTerm(this.#sets, term)) && this.#areTied(this.#sets, tied)
   }
 

@@ -391,6 +391,20 @@ test('no peer is blamed for a wrong checkpoint below the last block', async () =
   assert.deepEqual([base, faults], [undefined, []])
 })
 
+test('no peer is blamed if the last block is of another history than a later checkpoint', async () => {
+  const [real, fork] = [await create(), await create()]
+  await growTo(fork, 30)
+  await growTo(real, 5)
+  await real.addBlock({ messages: [powerChange(real, [2, 1, 1, 1])] })
+  await growTo(real, 50)
+  await real.addBlock({ messages: [powerChange(real, [2, 2, 1, 1])] })
+  await growTo(real, 3 * eraBlocks)
+  const { height, blockId, set } = real.state
+  const checkpoint = { height, blockId, set, from: 53 }
+  const { base, faults } = await joined(real, undefined, { own: fork.store, checkpoint })
+  assert.deepEqual([base, faults], [undefined, []])
+})
+
 test('peers that are behind, or keep changes of the validators back, neither stop it nor have others blamed', async () => {
   const chain = await aChain(firstEra + 2)
   const [behind, whole] = ['behind', 'whole'] as PeerId[]
