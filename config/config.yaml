@@ -151,7 +151,7 @@
 # --- Resource usage ---
 
 # Block retention on a chain with eras. all: keep every block; a new node syncs from genesis. eras: prune all
-# but the last two eras; a new node uses state sync. (DISEQ_HISTORY)
+# but the last two eras; a node that is far behind skips ahead by state sync. (DISEQ_HISTORY)
 #history: all
 
 # Whether to update the trie, the main CPU cost per message, in a worker thread. auto: on machines with at

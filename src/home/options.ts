@@ -181,7 +181,7 @@ const options = {
   }),
   history: option(oneOf(['all', 'eras']), 'all', machine, {
     description:
-      'Block retention on a chain with eras. all: keep every block; a new node syncs from genesis. eras: prune all but the last two eras; a new node uses state sync.',
+      'Block retention on a chain with eras. all: keep every block; a new node syncs from genesis. eras: prune all but the last two eras; a node that is far behind skips ahead by state sync.',
   }),
   trieThread: option(oneOf(['auto', 'always', 'never']), 'auto', machine, {
     description:
