@@ -1,16 +1,15 @@
-// Nodes of the last release and of this one make one network: operators upgrade theirs one after another.
+// Nodes of an earlier release and of this one make one network: operators upgrade theirs one after another.
 import assert from 'node:assert/strict'
 import { randomBytes } from 'node:crypto'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { test } from 'node:test'
 import type { Answers, PeerStatus, RequestName } from '../../src/codec/index.ts'
 import { Network, type NetworkHandler } from '../../src/network/index.ts'
 import type { BlockId, Genesis, PeerId } from '../../src/types/index.ts'
 import { aMessage } from '../support/chain-builder.ts'
 import { assertOneSequence, type BlockSummary, heightOf, isSettled, sighting } from '../support/chains.ts'
 import { commandFile } from '../support/command.ts'
-import { isCommitMissing, lastRelease, unpackRelease } from '../support/programs/earlier-release.ts'
+import { testWithReleases } from '../support/programs/earlier-release.ts'
 import { makeEraHome } from '../support/era-home.ts'
 import { fixedSets } from '../support/fixed-sets.ts'
 import { lightLoad, startLoad } from '../support/load.ts'
@@ -19,56 +18,60 @@ import { TestNetwork } from '../support/processes.ts'
 import { defer, tempDir, type TestScope } from '../support/scope.ts'
 import { waitFor } from '../support/wait.ts'
 
-const skip = isCommitMissing(lastRelease) && `the history has no commit ${lastRelease.slice(0, 7)}`
-const release = skip === false ? unpackRelease(lastRelease) : ''
-const earlierProgram = join(release, 'src', 'cli', 'main.ts')
+const programOf = (release: string) => join(release, 'src', 'cli', 'main.ts')
 
-test('two nodes of the last release and two of this one make blocks, and upgrade one after another', {
-  skip,
-}, async (t) => {
-  const network = await TestNetwork.make(t, { protocol: 1 })
-  const [first, second, third, fourth] = network.nodes as [NodeProcess, NodeProcess, NodeProcess, NodeProcess]
-  for (const node of [first, second]) node.program = earlierProgram
-  // The last release ignores this file, so each node enforces it from its upgrade on.
-  const accounts = 'anonymousClients: { bytesPerDay: 1TB, read: all }\nanonymousPeers: { bytesPerDay: 0 }\n'
-  for (const { home } of network.nodes) writeFileSync(join(home, 'accounts.yaml'), accounts)
-  await network.start()
-  const load = startLoad(() => network.running, lightLoad)
-  for (const validator of [0, 1, 2, 3]) {
-    const isLedByIt = ({ header }: BlockSummary) => header.leader === validator
-    await waitFor(`node ${validator} leads`, sighting(first, 1, isLedByIt))
-  }
+testWithReleases(
+  'two old and two new nodes make blocks, and upgrade one after another',
+  async (t, release) => {
+    const network = await TestNetwork.make(t, { protocol: 1 })
+    const [first, second, third, fourth] = network.nodes as [
+      NodeProcess,
+      NodeProcess,
+      NodeProcess,
+      NodeProcess,
+    ]
+    for (const node of [first, second]) node.program = programOf(release)
+    // Release 0.2.0 ignores this file, so its nodes enforce it from their upgrade on.
+    const accounts = 'anonymousClients: { bytesPerDay: 1TB, read: all }\nanonymousPeers: { bytesPerDay: 0 }\n'
+    for (const { home } of network.nodes) writeFileSync(join(home, 'accounts.yaml'), accounts)
+    await network.start()
+    const load = startLoad(() => network.running, lightLoad)
+    for (const validator of [0, 1, 2, 3]) {
+      const isLedByIt = ({ header }: BlockSummary) => header.leader === validator
+      await waitFor(`node ${validator} leads`, sighting(first, 1, isLedByIt))
+    }
 
-  // Each comes back when only the two of the other release have the blocks that it missed. Meanwhile every block
-  // needs the votes of all three others.
-  for (const [late, other, giver] of [
-    [fourth, third, first],
-    [first, second, third],
-  ] as const) {
-    await late.stop()
-    const missedAt = await heightOf(giver)
-    await waitFor('blocks are missed', async () => (await heightOf(giver)) >= missedAt + 10)
-    await other.stop()
-    const height = await heightOf(giver)
-    await late.start()
-    await waitFor('it has caught up', async () => (await heightOf(late)) >= height)
-    await waitFor('the three make blocks', async () => (await heightOf(late)) >= height + 3)
-    await other.start()
-  }
+    // Each comes back when only the two of the other release have the blocks that it missed. Meanwhile every block
+    // needs the votes of all three others.
+    for (const [late, other, giver] of [
+      [fourth, third, first],
+      [first, second, third],
+    ] as const) {
+      await late.stop()
+      const missedAt = await heightOf(giver)
+      await waitFor('blocks are missed', async () => (await heightOf(giver)) >= missedAt + 10)
+      await other.stop()
+      const height = await heightOf(giver)
+      await late.start()
+      await waitFor('it has caught up', async () => (await heightOf(late)) >= height)
+      await waitFor('the three make blocks', async () => (await heightOf(late)) >= height + 3)
+      await other.start()
+    }
 
-  for (const node of [first, second]) {
-    await node.stop()
-    node.program = commandFile
-    await node.start()
-    const height = await heightOf(third)
-    await waitFor('it goes on with its home', async () => (await heightOf(node)) >= height + 3)
-  }
-  await load.stop()
-  await waitFor('all have all', () => isSettled(network.nodes, 1))
-  await assertOneSequence(network.nodes, load.accepted)
-})
+    for (const node of [first, second]) {
+      await node.stop()
+      node.program = commandFile
+      await node.start()
+      const height = await heightOf(third)
+      await waitFor('it goes on with its home', async () => (await heightOf(node)) >= height + 3)
+    }
+    await load.stop()
+    await waitFor('all have all', () => isSettled(network.nodes, 1))
+    await assertOneSequence(network.nodes, load.accepted)
+  },
+)
 
-test('the last release and this one read the same replies of each other', { skip }, async (t) => {
+testWithReleases('old and new nodes read the same replies of each other', async (t, release) => {
   const folder = tempDir(t)
   const nodes: NodeProcess[] = []
   // Only chains with eras have all kinds of replies.
@@ -82,7 +85,7 @@ test('the last release and this one read the same replies of each other', { skip
   const { genesis } = chain
   for (const [name, program] of [
     ['current', commandFile],
-    ['earlier', earlierProgram],
+    ['earlier', programOf(release)],
   ] as const) {
     const config = { statusIntervalMs: 500, bootstrap: nodes.map(({ p2pAddress }) => p2pAddress) }
     const node = await aNodeProcess(t, { home: join(folder, name), genesis, config })

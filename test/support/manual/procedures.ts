@@ -189,7 +189,7 @@ async function begin(test: TestContext, setting: Setting): Promise<Life> {
   })
   if (release === undefined) test.diagnostic('the history lacks the last release: begins with this one')
   else for (const name of founders) manual.machine(name).installRelease(release)
-  // The last release words its output differently. test/full/manual.test.ts compares this page's with that of this one.
+  // The last release may word its output differently. test/full/manual.test.ts compares this page's with that of this one.
   await manual.follow('docs/run/launch.md', undefined, {
     // The oldest protocol, so that there is one to upgrade to.
     words: { '--chain': '--set protocol=1 --chain' },

@@ -2,16 +2,30 @@
 import { execFileSync, spawnSync } from 'node:child_process'
 import { existsSync, mkdirSync, readFileSync, symlinkSync } from 'node:fs'
 import { join } from 'node:path'
+import { type TestContext, test } from 'node:test'
 import { fileURLToPath } from 'node:url'
 import { tempDir } from '../scope.ts'
 
 const root = fileURLToPath(new URL('../../..', import.meta.url))
 
-export const lastRelease = '123d01bf3617a2380bfb58c3ea5699fcf636bf53'
+export const lastRelease = '287a416e8b7d7648bf02ac75b292bec5f67324b3'
+/** The releases from which a network can upgrade to this checkout one node at a time, by version. */
+const upgradableReleases = { '0.2.0': '123d01bf3617a2380bfb58c3ea5699fcf636bf53', '0.3.0': lastRelease }
 
 /** Whether the history lacks the commit, as in a shallow clone or without git. */
 export function isCommitMissing(commit: string): boolean {
   return spawnSync('git', ['cat-file', '-e', `${commit}^{commit}`], { cwd: root }).status !== 0
+}
+
+/** Declares a test for each upgradable release. Its body receives the folder of the unpacked release. */
+export function testWithReleases(
+  name: string,
+  body: (t: TestContext, release: string) => Promise<void>,
+): void {
+  for (const [version, commit] of Object.entries(upgradableReleases)) {
+    const skip = isCommitMissing(commit) && `the history has no commit ${commit.slice(0, 7)}`
+    test(`${name} (release ${version})`, { skip }, (t) => body(t, unpackRelease(commit)))
+  }
 }
 
 /** Unpacks the release that a commit was, with its dependencies, and returns its folder. It is removed with the process. */
