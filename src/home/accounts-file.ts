@@ -1,6 +1,6 @@
 // Reads accounts.yaml (docs/run/accounts.md). Anything ambiguous is refused with its line, because a field that was
 // ignored could open the node. Errors never quote a value, which may be a token.
-import { type Document, isAlias, isMap, isScalar, isSeq, LineCounter, parseDocument } from 'yaml'
+import { type Document, isAlias, isMap, isScalar, isSeq, LineCounter, parseDocument, visit } from 'yaml'
 import { type AccountEntry, type AccountsFile, tokenHashOf, tokenPrefix } from '../accounts/index.ts'
 import { maxNamespaceBytes } from '../codec/index.ts'
 import type { PeerId } from '../types/index.ts'
@@ -18,6 +18,8 @@ const anonymousFields = {
   anonymousPeers: quotaFields,
 }
 const accountFields = [...anonymousFields.anonymousClients, 'tokens', 'peers']
+
+type Fields = ReadonlyMap<string, { readonly key: unknown; readonly value: unknown }>
 
 /** An error in a part of the file, at an offset. */
 class Fault extends Error {
@@ -65,25 +67,41 @@ export function sizeOf(text: string): number | undefined {
 
 class Reader {
   readonly #document: Document
+  /** What each alias stands for. The library would search the whole document for each one. */
+  readonly #aliased = new Map<unknown, unknown>()
+  /** The fields of each entry, so that one that is merged many times is read once; undefined while it is being read. */
+  readonly #merged = new Map<unknown, Fields | undefined>()
   /** The account that has each token and peer. */
   readonly #owners = new Map<string, string>()
   #peerCount = 0
 
   constructor(document: Document) {
     this.#document = document
+    const anchored = new Map<string, unknown>()
+    visit(document, {
+      Node: (_, node) => {
+        if (isAlias(node)) this.#aliased.set(node, anchored.get(node.source))
+        else if (node.anchor !== undefined) anchored.set(node.anchor, node)
+      },
+    })
   }
 
   file(): AccountsFile {
     const { contents } = this.#document
-    const parts = this.#fields(contents, 'the file', ['accounts', ...Object.keys(anonymousFields)])
+    const parts = this.#pairs(contents, 'the file')
+    // As in a Compose file, `x-…` holds values for aliases.
+    const used = [...parts].filter(([name]) => !name.startsWith('x-'))
+    requireKnown(used, 'the file', ['accounts', ...Object.keys(anonymousFields)])
     const anonymous = Object.entries(anonymousFields)
       .filter(([name]) => parts.has(name))
-      .map(([name, known]) => [name, this.#entry(parts.get(name), name, known)])
+      .map(([name, known]) => [name, this.#entry(parts.get(name)?.value, name, known)])
     // The last account may have been deleted by hand. Alone, an empty `accounts:` is what remains of a longer file.
-    const listed = parts.get('accounts')
+    const listed = parts.get('accounts')?.value
     const isEmpty = listed === undefined || (isScalar(listed) && listed.value === '')
     if (isEmpty && anonymous.length === 0) throw new Fault(listed, 'the file has no entries')
-    const accounts = [...(isEmpty ? [] : this.#fields(listed, 'accounts'))].map(([name, node]) => {
+    // `diseq accounts` edits the list in place.
+    if (isAlias(listed)) throw new Fault(listed, 'accounts must be listed here, not by an alias')
+    const accounts = [...(isEmpty ? [] : this.#pairs(listed, 'accounts'))].map(([name, { value: node }]) => {
       if (!/^[\p{L}\p{N}][\p{L}\p{M}\p{N}_.@ -]{0,63}$/u.test(name) || name.startsWith(tokenPrefix))
         throw new Fault(node, "an account's name must be 1 to 64 letters, digits, spaces or _.@-")
       if (Object.hasOwn(anonymousFields, name))
@@ -94,16 +112,20 @@ class Reader {
   }
 
   #entry(node: unknown, name: string, known: readonly string[]): AccountEntry {
-    const fields = this.#fields(node, name, known)
+    const fields = this.#fields(node, name)
+    requireKnown([...fields], name, known)
     const entry: AccountEntry = Object.fromEntries(
-      [...fields].map(([field, value]) => [field, this.#value(value, field, name)]),
+      [...fields].map(([field, { value }]) => [field, this.#value(value, field, name)]),
     )
     if (entry.read === 'own' && entry.namespaces === undefined)
-      throw new Fault(fields.get('read'), `${name}: "read: own" requires namespaces`)
+      throw new Fault(fields.get('read')?.value, `${name}: "read: own" requires namespaces`)
     if (entry.peers?.length && entry.read !== 'all')
-      throw new Fault(fields.get('peers'), `${name}: a peer receives every block, so it requires "read: all"`)
+      throw new Fault(
+        fields.get('peers')?.value,
+        `${name}: a peer receives every block, so it requires "read: all"`,
+      )
     if (entry.burstBytes !== undefined && entry.bytesPerDay === undefined)
-      throw new Fault(fields.get('burstBytes'), `${name}: burstBytes requires bytesPerDay`)
+      throw new Fault(fields.get('burstBytes')?.value, `${name}: burstBytes requires bytesPerDay`)
     return entry
   }
 
@@ -139,29 +161,56 @@ class Reader {
     })
   }
 
-  /** @param known the allowed keys; by default any. */
-  #fields(node: unknown, name: string, known?: readonly string[]): Map<string, unknown> {
+  /** An entry's own fields, and those that it merges with `<<: *plan`. Its own come first, then earlier merges. */
+  #fields(node: unknown, name: string): Fields {
+    const map = this.#resolved(node)
+    const known = this.#merged.get(map)
+    if (known !== undefined) return known
+    if (this.#merged.has(map)) throw new Fault(node, `${name}: << merges an entry into itself`)
+    this.#merged.set(map, undefined)
+    const fields = new Map(this.#pairs(node, name))
+    const merge = fields.get('<<')?.value
+    fields.delete('<<')
+    const list = this.#resolved(merge)
+    for (const source of isSeq(list) ? list.items : merge === undefined ? [] : [merge])
+      for (const [field, pair] of this.#fields(source, name)) if (!fields.has(field)) fields.set(field, pair)
+    this.#merged.set(map, fields)
+    return fields
+  }
+
+  #pairs(node: unknown, name: string): Fields {
     const map = this.#resolved(node)
     if (!isMap(map))
       throw new Fault(node, `${name}: expected lines of "name: value"${node ? '' : ', but it is empty'}`)
-    const fields = new Map<string, unknown>()
+    const fields = new Map<string, { key: unknown; value: unknown }>()
     for (const { key, value } of map.items) {
       const field = String(isScalar(key) ? key.value : '')
       if (fields.has(field)) throw new Fault(key, `${field} appears twice`)
-      if (known?.includes(field) === false)
-        throw new Fault(
-          key,
-          `${name} has no field ${field}${suggestion(field, known)}; it takes ${known.join(', ')}`,
-        )
       if (value === null) throw new Fault(key, `${field} has no value`)
-      fields.set(field, value)
+      fields.set(field, { key, value })
     }
     return fields
   }
 
   #resolved(node: unknown): unknown {
-    return isAlias(node) ? node.resolve(this.#document) : node
+    if (!isAlias(node)) return node
+    const target = this.#aliased.get(node)
+    if (target === undefined) throw new Fault(node, 'this alias has no anchor above it')
+    return target
   }
+}
+
+function requireKnown(
+  fields: readonly [string, { key: unknown }][],
+  name: string,
+  known: readonly string[],
+): void {
+  for (const [field, { key }] of fields)
+    if (!known.includes(field))
+      throw new Fault(
+        key,
+        `${name} has no field ${field}${suggestion(field, known)}; it takes ${known.join(', ')}`,
+      )
 }
 
 function patternOf(text: string): string | undefined {

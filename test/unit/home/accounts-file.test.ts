@@ -3,6 +3,7 @@ import assert from 'node:assert/strict'
 import { chownSync, existsSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
+import { Alias } from 'yaml'
 import { Accounts } from '../../../src/accounts/index.ts'
 import { readAccountsFile } from '../../../src/home/accounts-file.ts'
 import { loadConfig } from '../../../src/home/config.ts'
@@ -53,6 +54,29 @@ test('sizes, tokens, namespaces and indentation are read as people type them', (
   })
 })
 
+test('an entry merges plans, and its own fields take precedence', () => {
+  const text = `x-small: &small { bytesPerDay: 1kB, read: none }
+x-large: &large { <<: *small, bytesPerDay: 1GB }
+anonymousClients: { <<: *small }
+accounts:
+  acme: { read: all, <<: *large }
+  bolt: { <<: [*small, *large] }`
+  const small = { bytesPerDay: 1_000, read: 'none' }
+  assert.deepEqual(readAccountsFile(text, 'a'), {
+    anonymousClients: small,
+    accounts: { acme: { bytesPerDay: 1e9, read: 'all' }, bolt: small },
+  })
+})
+
+test('aliases and merges are resolved once each', (t) => {
+  const resolve = t.mock.method(Alias.prototype, 'resolve')
+  // Reading a merged entry at every use would take 2^60 steps.
+  const plans = Array.from({ length: 60 }, (_, at) => `x-${at + 1}: &p${at + 1} { <<: [*p${at}, *p${at}] }\n`)
+  const text = `x-0: &p0 { read: all }\n${plans.join('')}accounts: { acme: *p60 }`
+  assert.deepEqual(readAccountsFile(text, 'a').accounts, { acme: { read: 'all' } })
+  assert.equal(resolve.mock.callCount(), 0)
+})
+
 test('an unclear file is refused with its line and the cause, and without any token', () => {
   const acme = 'accounts:\n  acme:\n    '
   const refused: Record<string, RegExp> = {
@@ -65,6 +89,11 @@ test('an unclear file is refused with its line and the cause, and without any to
     'accounts:\n  anonymousPeers: { bytesPerDay: 0 }': /line 2: anonymousPeers belongs at the top level/,
     'accounts:\n  a: {}\n  a: {}': /line 3: a appears twice/,
     'accounts: {}\n---\naccounts: {}': /line 2: /,
+    'accounts:\n  a: &a { <<: *a }': /line 2: a: << merges an entry into itself/,
+    'accounts:\n  a: { <<: *plan }': /line 2: this alias has no anchor/,
+    'x-a: &a { a: {} }\naccounts: *a': /line 2: .*not by an alias/,
+    'x-a: &a { a: {} }\naccounts: { <<: *a }': /line 2: an account's name/,
+    'x-a: &a { read: all }\nanonymousPeers: { <<: *a }': /line 1: anonymousPeers has no field read/,
     [`${acme}namespace: [a]`]: /line 3: .*did you mean namespaces/,
     [`${acme}namespaces:`]: /line 3: acme: namespaces: expected/,
     [`${acme}namespaces: [a/*/b]`]: /line 3: .*only at the end/,
