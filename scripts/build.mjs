@@ -8,6 +8,7 @@ import {
   mkdtempSync,
   readdirSync,
   readFileSync,
+  realpathSync,
   rmSync,
   statSync,
   symlinkSync,
@@ -53,7 +54,7 @@ export function isBuilt(state = stateOfSources()) {
   return existsSync(builtMain) && existsSync(stamp) && readFileSync(stamp, 'utf8') === state
 }
 
-/** Builds missing or outdated files. Exits with 1 if the sources do not compile. */
+/** Builds missing or outdated files. Exits with 1 if it cannot. */
 export async function build() {
   if (!existsSync(sources)) return
   const state = stateOfSources()
@@ -63,9 +64,11 @@ export async function build() {
   }
   const compiler = toolPath('typescript', 'bin', 'tsc')
   if (!existsSync(compiler)) {
-    // An install without devDependencies also runs `prepare`, and must not fail.
-    console.error('Not built: TypeScript is a devDependency that is not installed.')
-    return
+    console.error(
+      `DISEQ is not built, because its devDependencies are missing: run "npm ci" in ${root} first.`,
+    )
+    if (isInstallingDependencies()) return
+    process.exit(1)
   }
   console.error('Building (src -> dist) …')
   // A failed build leaves no stamp, so the next call builds again.
@@ -98,6 +101,20 @@ export async function build() {
   chmodSync(builtMain, 0o755)
   linkCommand()
   writeFileSync(stamp, state)
+}
+
+/** Whether this runs as `prepare` of an install in the checkout itself, such as `npm ci --omit=dev`, which must not fail.
+ *  Every other caller expects the code: `npm pack`, `npm link`, and an install of the checkout elsewhere. */
+function isInstallingDependencies() {
+  const { npm_lifecycle_event, npm_command = 'install', npm_config_global, npm_config_location } = process.env
+  const project = process.env.npm_config_local_prefix ?? process.env.INIT_CWD ?? root
+  return (
+    npm_lifecycle_event === 'prepare' &&
+    ['ci', 'install'].includes(npm_command) &&
+    npm_config_global !== 'true' &&
+    npm_config_location !== 'global' &&
+    realpathSync(project) === realpathSync(root)
+  )
 }
 
 /** The page at `/`, as the node serves it: one script, the thread that checks proofs, and one style sheet. */
