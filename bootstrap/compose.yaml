@@ -8,6 +8,9 @@ services:
     image: diseq
     build: ..
     restart: unless-stopped
+    environment:
+      # A restored or added node of a closed network starts closed, or does not start (docs/run/guards.md).
+      DISEQ_KEEP_GUARDS: "on"
     stop_grace_period: 20s
     read_only: true
     tmpfs: [/tmp]

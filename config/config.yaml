@@ -48,9 +48,17 @@
 # (DISEQ_PERMISSIONED)
 #permissioned: off
 
-# Whether the node refuses to start without accounts.yaml (docs/run/accounts.md). "diseq accounts add" turns
-# it on. (DISEQ_REQUIRE_ACCOUNTS)
+# Whether the node refuses to start without its accounts file (docs/run/accounts.md). "diseq accounts add"
+# turns it on. (DISEQ_REQUIRE_ACCOUNTS)
 #requireAccounts: off
+
+# The accounts file. In config.yaml, a relative path starts at the home. With another path, requireAccounts
+# and keepGuards default to on. (DISEQ_ACCOUNTS_FILE)
+#accountsFile: accounts.yaml
+
+# Whether permissioned and requireAccounts default to on once this node or its network has had them
+# (docs/run/guards.md). On by default in a home that has guards.yaml. (DISEQ_KEEP_GUARDS)
+#keepGuards: off
 
 # Peer exchange. off: the node dials only its bootstrap and persistent peers, and shares no address, not even
 # its own. (DISEQ_PEX)

@@ -7,6 +7,9 @@ services:
   node:
     image: diseq
     restart: unless-stopped
+    environment:
+      # A restored or added node of a closed network starts closed, or does not start (docs/run/guards.md).
+      DISEQ_KEEP_GUARDS: "on"
     # Allow time to close the database.
     stop_grace_period: 20s
     read_only: true

@@ -4,6 +4,9 @@
 #   for n in 0 1 2 3; do kubectl exec diseq-$n -c init -- diseq keys --name diseq-$n > diseq-$n.json; done
 #   diseq genesis --chain harbour --validator diseq-?.json > genesis.json
 #   kubectl create configmap diseq-genesis --from-file genesis.json
+# A closed network keeps its guards outside the volumes (docs/run/guards.md):
+#   kubectl create secret generic diseq-accounts --from-file accounts.yaml
+#   kubectl create configmap diseq-settings --from-literal DISEQ_PERMISSIONED=on --from-literal DISEQ_ACCOUNTS_FILE=/accounts/accounts.yaml
 apiVersion: v1
 kind: Service
 metadata:
@@ -85,15 +88,20 @@ spec:
             - -ec
             - |
               lost="$DISEQ_HOME.lost"
-              [ ! -e "$DISEQ_HOME/genesis.json" ] || [ -e "$lost" ] || exit 0
+              # Turns keepGuards on. Unlike its variable, the file does not stop an older image during a rollback.
+              keep_guards() { touch "$DISEQ_HOME/guards.yaml"; }
+              [ ! -e "$DISEQ_HOME/genesis.json" ] || [ -e "$lost" ] || { keep_guards; exit 0; }
               [ -e /genesis/genesis.json ] || diseq keys --name "$(POD_NAME)"
               until [ -e /genesis/genesis.json ]; do sleep 2; done
               # The voting key of the validator with this pod's name. Only the network knows those that joined after genesis.
               lookup="const own = ({ validators }) => validators.find(({ name }) => name === '$(POD_NAME)')?.votingKey
                 const [key, host] = [own(require('/genesis/genesis.json')), process.env.DISEQ_API_SERVICE_HOST]
+                const headers = fs.existsSync('/accounts/token') ? { authorization: 'Bearer ' + fs.readFileSync('/accounts/token', 'utf8').trim() } : {}
                 if (key || !host) console.log(key ?? '')
-                else fetch('http://' + (host.includes(':') ? '[' + host + ']' : host) + ':' + process.env.DISEQ_API_SERVICE_PORT + '/v1/validators')
-                  .then((reply) => reply.json()).then((set) => console.log(own(set) ?? ''))
+                else fetch('http://' + (host.includes(':') ? '[' + host + ']' : host) + ':' + process.env.DISEQ_API_SERVICE_PORT + '/v1/validators', { headers })
+                  .then(async (reply) => [401, 403].includes(reply.status)
+                    ? console.error('without a valid token in the Secret diseq-accounts, this pod cannot ask whether it is a validator; it continues as a follower')
+                    : console.log(own(await reply.json()) ?? ''))
                   .catch(() => { console.error('waiting for a ready node, to ask whether this pod is a validator'); process.exit(1) })"
               until key=$(node -e "$lookup"); do sleep 2; done
               has_key() { [ -s "$DISEQ_HOME/keys/voting.seed" ] && diseq keys 2>/dev/null | grep -qi "$key"; }
@@ -104,7 +112,10 @@ spec:
               fi
               peers=$(node -p "require('/genesis/genesis.json').validators
                 .map(({ name, peerId }) => '/dns4/' + name + '.diseq/tcp/9080/p2p/' + peerId).join(' ')")
-              [ -e "$DISEQ_HOME/genesis.json" ] || diseq init --genesis /genesis/genesis.json --bootstrap $peers
+              checkpoint=/genesis/checkpoint.json
+              if [ -e "$checkpoint" ]; then set -- --checkpoint "$checkpoint"; fi
+              [ -e "$DISEQ_HOME/genesis.json" ] || diseq init --genesis /genesis/genesis.json "$@" --bootstrap $peers
+              keep_guards
               # The signing record was lost with the volume.
               [ ! -e "$lost" ] || { diseq signing resume; rm "$lost"; }
           env:
@@ -119,10 +130,14 @@ spec:
             - { name: data, mountPath: /data }
             - { name: tmp, mountPath: /tmp }
             - { name: genesis, mountPath: /genesis, readOnly: true }
+            - { name: accounts, mountPath: /accounts, readOnly: true }
       containers:
         - name: node
           image: diseq
           imagePullPolicy: IfNotPresent
+          # Options for all pods, as DISEQ_* variables. Unlike config.yaml, they survive the loss of a volume.
+          envFrom:
+            - configMapRef: { name: diseq-settings, optional: true }
           env:
             - { name: POD_NAME, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
             - { name: DISEQ_HOME, value: /data/home }
@@ -157,7 +172,10 @@ spec:
           volumeMounts:
             - { name: data, mountPath: /data }
             - { name: tmp, mountPath: /tmp }
+            # Never with subPath, which does not follow changes of the Secret.
+            - { name: accounts, mountPath: /accounts, readOnly: true }
       volumes:
+        - { name: accounts, secret: { secretName: diseq-accounts, optional: true } }
         - { name: tmp, emptyDir: {} }
         - { name: genesis, configMap: { name: diseq-genesis, optional: true } }
   volumeClaimTemplates:

@@ -76,12 +76,24 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "A peer of the permissioned node {{ $labels.instance }} accepts connections from anybody"
+      - alert: DiseqValidatorOpen
+        expr: diseq_node_warning{code="validator-without-accounts"} == 1
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} has accounts, but another validator has none"
       - alert: DiseqReloadFailed
         expr: diseq_node_warning{code="reload-failed"} == 1
         for: 1m
         labels: { severity: warning }
         annotations:
-          summary: "accounts.yaml or config.yaml of {{ $labels.instance }} is invalid or missing"
+          summary: "The accounts file or config.yaml of {{ $labels.instance }} is invalid, missing or stale"
+      - alert: DiseqRestartRequired
+        expr: diseq_node_warning{code="restart-required"} == 1
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "Changed settings of {{ $labels.instance }} apply only after a restart"
       - alert: DiseqWritesNotAccepted
         expr: diseq_node_warning{code="writes-not-accepted"} == 1
         labels: { severity: warning }

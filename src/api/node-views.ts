@@ -149,9 +149,13 @@ export const warningCodes = [
   /** Only on a permissioned node. */
   'open-peer',
   'former-validator-allowed',
-  /** accounts.yaml or config.yaml has become invalid or is missing. */
+  /** The accounts file or config.yaml has become invalid, is missing, or is a stale mount. */
   'reload-failed',
+  'restart-required',
+  'setting-ignored',
   'accounts-bypassed',
+  /** Only on a validator with accounts. */
+  'validator-without-accounts',
   /** Only on a follower. */
   'writes-not-accepted',
 ] as const

@@ -28,7 +28,7 @@ function intendedHome(path: string): string | undefined {
 }
 
 /** A genesis file is not enough: many directories have one, such as the one where a home is about to be created. */
-function isHome(path: string, has: (path: string) => boolean = existsSync): boolean {
+export function isHome(path: string, has: (path: string) => boolean = existsSync): boolean {
   const { genesis, keys, config, database } = homePaths(path)
   return has(genesis) && [keys, config, database].some((each) => has(each))
 }

@@ -4,10 +4,11 @@ import { type Document, isAlias, isMap, isScalar, isSeq, LineCounter, parseDocum
 import { type AccountEntry, type AccountsFile, tokenHashOf, tokenPrefix } from '../accounts/index.ts'
 import { maxNamespaceBytes } from '../codec/index.ts'
 import type { PeerId } from '../types/index.ts'
+import { accountsPathOf, type Settings, sourceOf } from './config.ts'
 import { HomeError } from './home-error.ts'
 import { peerIds } from './option-types.ts'
 import { suggestion } from './spelling.ts'
-import { plainHex, plainValue } from './text.ts'
+import { isThere, plainHex, plainValue, readTextFile } from './text.ts'
 
 /** Each is guaranteed a connection. */
 export const accountPeersMax = 1_000
@@ -54,6 +55,17 @@ export function readAccountsFile(text: string, path: string): AccountsFile {
     const cause = error.message.replace(/diseq_[\w-]*/g, `${tokenPrefix}…`)
     throw new HomeError('wrong-config', `${path}, line ${lines.linePos(error.offset).line || 1}: ${cause}`)
   }
+}
+
+/** The accounts with which a node starts; undefined if it has none.
+ *  @throws HomeError if the file is invalid, or is required and missing. */
+export function accountsOfHome(home: string, settings: Settings): AccountsFile | undefined {
+  const path = accountsPathOf(home, settings.config)
+  if (isThere(path)) return readAccountsFile(readTextFile(path), path)
+  if (settings.config.requireAccounts === 'off') return undefined
+  const isKept = sourceOf(settings, 'requireAccounts') === 'guards.yaml'
+  const cause = isKept ? ', but this node or its network has had accounts' : ''
+  throw new HomeError('missing', `${path}: not found${cause}; restore it, or set requireAccounts to off`)
 }
 
 /** Bytes, from text such as `20GB` or `1.5 GiB`; undefined if it is no size. */

@@ -1,6 +1,7 @@
-// Loads a node's configuration from, in increasing precedence: defaults, config.yaml in the home, DISEQ_* environment
-// variables and flags. Values are validated against the table in options.ts, and errors name the option and its
-// source.
+// Loads a node's configuration from, in increasing precedence: defaults, guards.yaml and config.yaml in the home, DISEQ_*
+// environment variables and flags. Values are validated against the table in options.ts, and errors name the option and
+// its source.
+import { isAbsolute, join } from 'node:path'
 import { type Document, type ErrorCode, LineCounter, parseDocument } from 'yaml'
 import { HomeError } from './home-error.ts'
 import { homePaths } from './home-paths.ts'
@@ -48,7 +49,7 @@ const yamlFaults: Partial<Record<ErrorCode, string>> = {
 }
 
 /** Options whose default opens the node, so that a lost value must not stand for the default. */
-const guards: readonly OptionKey[] = ['permissioned', 'requireAccounts']
+const guards: readonly OptionKey[] = ['permissioned', 'requireAccounts', 'accountsFile', 'keepGuards']
 
 /** DISEQ_* variables that are not node options: those of client commands, and the passphrase. */
 const otherEnvironmentNames: readonly string[] = [
@@ -63,28 +64,69 @@ const yamlForm = 'expected "option: value" lines, and "- value" for each list it
 type Environment = Readonly<Record<string, string | undefined>>
 type Values = Partial<Record<OptionKey, unknown>>
 
-/** Loads the configuration of the node at `home`. config.yaml is optional.
+interface Sources {
+  readonly home: string
+  readonly flags?: Flags
+  readonly env: Environment
+}
+
+/** A node's configuration, and the options that each source sets. */
+export interface Settings {
+  readonly config: NodeConfig
+  readonly layers: Readonly<Record<'guards' | 'file' | 'environment' | 'flags', Partial<NodeConfig>>>
+}
+
+/** Loads the configuration of the node at `home`. Both files are optional.
  *  @throws HomeError 'wrong-config', naming the option, its source and the allowed values. */
-export function loadConfig({
-  home,
-  flags = {},
-  env,
-}: {
-  home: string
-  flags?: Flags
-  env: Environment
-}): NodeConfig {
-  const path = homePaths(home).config
-  const text = isThere(path) ? readTextFile(path) : undefined
-  const fromFile = text === undefined ? {} : readConfigFile(text, path)
-  const overrides = { ...readEnvironment(env), ...readFlags(flags) }
+export function loadConfig(sources: Sources): NodeConfig {
+  return loadSettings(sources).config
+}
+
+/** @throws as `loadConfig` */
+export function loadSettings({ home, flags = {}, env }: Sources): Settings {
+  const layers = { environment: readEnvironment(env), flags: readFlags(flags) }
+  return reloadSettings(home, layers as Settings['layers'])
+}
+
+/** Reads the home's files again, and keeps the variables and flags. @throws as `loadConfig` */
+export function reloadSettings(
+  home: string,
+  { environment, flags }: Pick<Settings['layers'], 'environment' | 'flags'>,
+): Settings {
+  const paths = homePaths(home)
+  const text = isThere(paths.config) ? readTextFile(paths.config) : undefined
+  const file = text === undefined ? {} : readConfigFile(text, paths.config)
   // A full disk or a mistaken `>` empties a file, which may have been that of a permissioned node.
-  if (text?.trim() === '' && overrides.permissioned === undefined)
+  if (text?.trim() === '' && (flags.permissioned ?? environment.permissioned) === undefined)
     throw new HomeError(
       'wrong-config',
-      `${path}: the file is empty; restore it, or delete it to use the defaults`,
+      `${paths.config}: the file is empty; restore it, or delete it to use the defaults`,
     )
-  return checkTogether({ ...defaultConfig(), ...fromFile, ...overrides } as NodeConfig)
+  const chosen = { ...file, ...environment, ...flags }
+  const kept: Partial<NodeConfig> =
+    chosen.keepGuards !== 'off' && isThere(paths.guards)
+      ? { keepGuards: 'on', ...readConfigFile(readTextFile(paths.guards), paths.guards) }
+      : {}
+  const config = { ...defaultConfig(), ...kept, ...chosen }
+  // A path with a typo, or on a disk that is not mounted, must not open the node.
+  const isElsewhere = config.accountsFile !== optionOf('accountsFile').default
+  const implied: Partial<NodeConfig> = isElsewhere ? { requireAccounts: 'on', keepGuards: 'on' } : {}
+  return {
+    config: checkTogether({ ...config, ...implied, ...chosen }),
+    layers: { guards: kept, file, environment, flags },
+  }
+}
+
+/** What sets an option, as an operator would name it; undefined if it has its default. */
+export function sourceOf({ layers }: Settings, key: OptionKey): string | undefined {
+  if (key in layers.flags) return flagNameOf(key)
+  if (key in layers.environment) return environmentNameOf(key)
+  if (key in layers.file) return 'config.yaml'
+  return key in layers.guards ? 'guards.yaml' : undefined
+}
+
+export function accountsPathOf(home: string, { accountsFile }: Pick<NodeConfig, 'accountsFile'>): string {
+  return isAbsolute(accountsFile) ? accountsFile : join(home, accountsFile)
 }
 
 export function defaultConfig(): NodeConfig {

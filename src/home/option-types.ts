@@ -1,8 +1,9 @@
 // The value types used by the option table in `options.ts`. Each parses and validates values from YAML and from
 // strings (environment variables and flags), and serializes them back.
 import { isIP } from 'node:net'
+import { resolve } from 'node:path'
 import { isListenable, parseAddress, parseDnsaddr } from '../network/peers/address.ts'
-import { plainValue } from './text.ts'
+import { plainValue, withHomeFolder } from './text.ts'
 
 /** An HTTP listen address. */
 export interface HostPort {
@@ -74,6 +75,14 @@ export const hostPortOrOff: OptionType<HostPort | undefined> = {
   toYaml: (value) => (value === undefined ? 'off' : formatHostPort(value)),
 }
 
+/** A file's path. A relative one starts at the home in config.yaml, and at the working directory elsewhere. */
+export const filePath: OptionType<string> = {
+  form: 'FILE',
+  fromYaml: (value) => readPath(value, (path) => path),
+  fromText: (text) => readPath(text, resolve),
+  toYaml: (value) => value,
+}
+
 /** Listen addresses, as multiaddrs. */
 export const listenAddresses = textList({
   form: 'MULTIADDR',
@@ -135,6 +144,13 @@ export const proxies = textList({
 /** Formats HOST:PORT, with brackets around an IPv6 address. */
 export function formatHostPort({ host, port }: HostPort): string {
   return host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`
+}
+
+function readPath(value: unknown, locate: (path: string) => string): Read<string> {
+  const isPath = typeof value === 'string' && value !== '' && !/^(on|off)$/.test(keywordOf(value) ?? '')
+  return isPath
+    ? { value: locate(withHomeFolder(value)) }
+    : { needed: 'expected a path such as /etc/diseq/accounts.yaml' }
 }
 
 function readHostPort(text: string): Read<HostPort> {

@@ -2,6 +2,7 @@
 // commented example in config/ and the documentation.
 import {
   bootstrapAddresses,
+  filePath,
   hostPort,
   hostPortOrOff,
   integer,
@@ -88,7 +89,15 @@ const options = {
   }),
   requireAccounts: option(oneOf(['off', 'on']), 'off', peers, {
     description:
-      'Whether the node refuses to start without accounts.yaml (docs/run/accounts.md). "diseq accounts add" turns it on.',
+      'Whether the node refuses to start without its accounts file (docs/run/accounts.md). "diseq accounts add" turns it on.',
+  }),
+  accountsFile: option(filePath, 'accounts.yaml', peers, {
+    description:
+      'The accounts file. In config.yaml, a relative path starts at the home. With another path, requireAccounts and keepGuards default to on.',
+  }),
+  keepGuards: option(oneOf(['off', 'on']), 'off', peers, {
+    description:
+      'Whether permissioned and requireAccounts default to on once this node or its network has had them (docs/run/guards.md). On by default in a home that has guards.yaml.',
   }),
   pex: option(oneOf(['off', 'on']), 'on', peers, {
     description:

@@ -19,6 +19,7 @@ export { parseAddress } from './peers/address.ts'
 export {
   connectionsMax,
   defaultSettings,
+  type Guards,
   type HeightWindow,
   type KnownPeer,
   type NetworkHandler,

@@ -140,6 +140,13 @@ export interface PeerPolicy {
   readonly accounts?: Accounts
 }
 
+/** How a node keeps outsiders out. A peer's claim proves nothing; it only reveals misconfiguration. */
+export interface Guards {
+  readonly isPermissioned: boolean
+  /** Undefined if the peer does not say, as in releases up to 0.3.0. */
+  readonly hasAccounts: boolean | undefined
+}
+
 /** A peer that dialled this permissioned node and is not allowed. */
 export interface RefusedPeer {
   readonly peer: PeerId

@@ -5,6 +5,7 @@ import { HomeError } from '../home/home-error.ts'
 import { connectionsMax, type Network } from '../network/index.ts'
 import type { Replica } from '../replica/index.ts'
 import { toError } from '../util/errors.ts'
+import { adoptGuards } from './settings/network-guards.ts'
 import { systemClock } from './clock.ts'
 import { notifyFollowers } from './follower-announcements.ts'
 import { keepHistory } from './history/history.ts'
@@ -93,6 +94,7 @@ class Node implements RunningNode {
     metrics.start()
     const home = await openHome({
       ...this.#options,
+      config: this.#options.settings.config,
       metrics,
       parts: this.#parts,
       fail: (error) => this.#fail(error),
@@ -106,6 +108,7 @@ class Node implements RunningNode {
     await this.#startAll(home, chain)
     const servers: ApiServer[] = []
     const { ports, watch } = createViews(home, chain, servers)
+    await adoptGuards(home, { ...chain, isReady: () => ports.readiness().isReady })
     const { config, log, sets, fileLimit } = home
     const addresses = await openServers({
       config,

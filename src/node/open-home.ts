@@ -1,5 +1,6 @@
 // Opens the state in a node's home directory: the database, the validator sets and the signing keys.
 import { checkpointIn } from '../home/checkpoint.ts'
+import type { Settings } from '../home/config.ts'
 import { readGenesisFile } from '../home/genesis.ts'
 import { type HomePaths, homePaths } from '../home/home.ts'
 import { readNodeSeed } from '../home/keys.ts'
@@ -26,9 +27,7 @@ import { reachSigner } from './signing/remote-signer.ts'
 
 export interface NodeOptions {
   readonly home: string
-  readonly config: NodeConfig
-  /** Loads the config again, with the same flags and variables. Without it the allowlist is not reloaded. */
-  readonly currentConfig?: () => NodeConfig
+  readonly settings: Settings
   /** A logger with a pino-style `level`, which the operator may change at runtime. */
   readonly log: Log & { level?: string }
   /** Aborting it stops the node, even during startup. */
@@ -37,6 +36,8 @@ export interface NodeOptions {
 
 /** Context passed to the functions that start the node's components. */
 interface NodeContext extends NodeOptions {
+  /** That of `settings`. */
+  readonly config: NodeConfig
   readonly metrics: NodeMetrics
   readonly parts: Parts
   /** Shuts down after a fatal error, before the error can cause harm. */

@@ -30,13 +30,13 @@ export function podEnvironment(pod: string): NodeJS.ProcessEnv {
   )
 }
 
-/** Starts a pod's init container. @param folder stands for the mount of the genesis file. */
+/** Starts a pod's init container. @param folder stands for the mounts of the genesis file and the accounts. */
 export function startInit(
   scope: TestScope,
   { name, home, folder, env }: { name: string; home: string; folder: string; env?: NodeJS.ProcessEnv },
 ): Child {
   const [shell, flags, script] = spec.initContainers[0].command
-  const own = script.replaceAll('$(POD_NAME)', name).replaceAll('/genesis/', `${folder}/`)
+  const own = script.replaceAll('$(POD_NAME)', name).replace(/\/(genesis|accounts)\//g, () => `${folder}/`)
   return spawn(scope, shell, [flags, `${shellCommands}\n${own}`], {
     env: { ...childEnvironment, ...env, DISEQ_HOME: home },
   })

@@ -3,7 +3,7 @@
 import { join } from 'node:path'
 import { pino } from 'pino'
 import { Client } from '../../src/client/index.ts'
-import { loadConfig } from '../../src/home/config.ts'
+import { loadSettings } from '../../src/home/config.ts'
 import { makeTestnet, type Testnet } from '../../src/home/testnet.ts'
 import { type RunningNode, startNode } from '../../src/node/node.ts'
 import { finalize, type FinalMessage, waitForMesh } from './cluster.ts'
@@ -74,12 +74,14 @@ export async function startLocalNode(
   home: string,
   flags: Record<string, string> = {},
 ): Promise<RunningNode> {
-  const currentConfig = () => loadConfig({ home, flags, env: {} })
-  const config = currentConfig()
+  const settings = loadSettings({ home, flags, env: {} })
   const lines: string[] = []
-  const log = pino({ level: config.logLevel, base: null }, { write: (line: string) => lines.push(line) })
+  const log = pino(
+    { level: settings.config.logLevel, base: null },
+    { write: (line: string) => lines.push(line) },
+  )
   attachLog(() => `--- log of ${home}\n${lines.slice(-25).join('')}`, scope)
-  const node = await startNode({ home, config, currentConfig, log })
+  const node = await startNode({ home, settings, log })
   defer(scope, () => node.stop())
   return node
 }

@@ -8,6 +8,7 @@ const textOf = (path: string): string => readFileSync(new URL(`../../${path}`, i
 
 interface Service {
   readonly image: string
+  readonly environment?: Readonly<Record<string, string>>
   readonly ports?: readonly string[]
   readonly volumes: readonly string[]
   readonly read_only?: boolean
@@ -41,6 +42,15 @@ test('a single node in a container is as closed, and its API is for its machine'
   assert.deepEqual(node?.cap_drop, ['ALL'])
   assert.deepEqual(node?.ports, ['9080:9080', '127.0.0.1:8080:8080'])
   assert.match(node?.volumes[0] ?? '', /:\/data$/)
+})
+
+test('every deployment keeps the guards of its network', () => {
+  for (const path of ['compose.yaml', 'config/docker/compose.yaml', 'bootstrap/compose.yaml']) {
+    const file: { services: Record<string, Service> } = parse(textOf(path), { merge: true })
+    for (const [name, { image, environment }] of Object.entries(file.services))
+      if (image === 'diseq' && name !== 'setup') assert.equal(environment?.DISEQ_KEEP_GUARDS, 'on', name)
+  }
+  assert.match(textOf('config/systemd/diseq.service'), /^Environment=DISEQ_KEEP_GUARDS=on$/m)
 })
 
 test('no port is open to the world', () => {

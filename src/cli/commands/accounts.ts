@@ -1,22 +1,24 @@
-// `diseq accounts`: edits a home's accounts.yaml, keeping its comments. A running node reloads the file by itself.
-import { rmSync, statSync, writeFileSync } from 'node:fs'
+// `diseq accounts`: edits a node's accounts file, keeping its comments. A running node reloads the file by itself.
+import { chownSync, rmSync, statSync, writeFileSync } from 'node:fs'
+import { resolve } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
-import { type Command, InvalidArgumentError } from 'commander'
+import { type Command, InvalidArgumentError, Option } from 'commander'
 import { type Document, isMap } from 'yaml'
 import { type AccountEntry, type AccountsFile, newToken, tokenHashOf } from '../../accounts/index.ts'
-import { accountsDocument, readAccountsFile, sizeOf } from '../../home/accounts-file.ts'
-import { loadConfig } from '../../home/config.ts'
+import { accountsDocument, accountsOfHome, readAccountsFile, sizeOf } from '../../home/accounts-file.ts'
+import { accountsPathOf, loadSettings, type Settings, sourceOf } from '../../home/config.ts'
 import { homePaths } from '../../home/home-paths.ts'
-import { isThere, readTextFile } from '../../home/text.ts'
+import { isThere, plainValue, readTextFile, withHomeFolder } from '../../home/text.ts'
 import { behindLinks, replaceFileSync } from '../../storage/whole-file.ts'
 import { type CommonOptions, type Context, homeOption, newCommand } from '../command.ts'
 import { Failure, UsageError } from '../errors.ts'
 import { formatText, plural, table } from '../format.ts'
-import { requireHome } from '../home-folder.ts'
+import { isHome, requireHome } from '../home-folder.ts'
 import { keepOwner } from '../home-owner.ts'
 
 interface Options extends CommonOptions {
   readonly home: string
+  readonly accountsFile?: string
 }
 
 interface AddOptions extends Options {
@@ -28,6 +30,13 @@ interface AddOptions extends Options {
   readonly peer?: readonly string[]
 }
 
+/** The file that a command works on. */
+type Target =
+  /** The home's node uses it. */
+  | { readonly kind: 'of-home'; readonly path: string; readonly home: string; readonly settings: Settings }
+  /** Such as the source of a Kubernetes Secret. */
+  | { readonly kind: 'apart'; readonly path: string }
+
 type Change = (document: Document, file: AccountsFile) => void
 
 const waitMaxMs = 5_000
@@ -35,7 +44,15 @@ const newFile = `anonymousClients: { bytesPerDay: 0, read: none }\nanonymousPeer
 
 export function addAccountsCommand(program: Command, context: Context): void {
   const accounts = program.command('accounts').description('manage who may read and write through a node')
-  const command = (name: string, text: string) => newCommand(accounts, name, text).addOption(homeOption())
+  const command = (name: string, text: string) =>
+    newCommand(accounts, name, text)
+      .addOption(homeOption())
+      .addOption(
+        new Option(
+          '--accounts-file <file>',
+          "the file, which needs no home (default: the one that the home's node uses)",
+        ).env('DISEQ_ACCOUNTS_FILE'),
+      )
   const append = (text: string, before: readonly string[] = []) => [...before, text]
   const size = (text: string) => {
     if (sizeOf(text.trim()) === undefined) throw new InvalidArgumentError('Expected a size such as 20GB.')
@@ -56,12 +73,13 @@ export function addAccountsCommand(program: Command, context: Context): void {
     .action((name: string, options: AddOptions) => add(name, options, context))
   command('remove', 'remove an account, which revokes its tokens and disconnects its peers')
     .argument('<name>', "the account's name")
-    .action(async (name: string, { home, json }: Options) => {
-      await edit(home, context, (document, { accounts = {} }) => {
-        if (!Object.hasOwn(accounts, name)) throw new UsageError(`${home} has no account ${name}`)
+    .action(async (name: string, options: Options) => {
+      const target = targetOf(options, context)
+      await edit(target, context, (document, { accounts = {} }) => {
+        if (!Object.hasOwn(accounts, name)) throw new UsageError(`${target.path} has no account ${name}`)
         document.deleteIn(['accounts', name])
       })
-      context.terminal.print(json ? JSON.stringify({ removed: name }) : `Removed ${name}.`)
+      context.terminal.print(options.json ? JSON.stringify({ removed: name }) : `Removed ${name}.`)
     })
   command('list', 'list the accounts, and check their file').action((options: Options) =>
     list(options, context),
@@ -69,12 +87,13 @@ export function addAccountsCommand(program: Command, context: Context): void {
 }
 
 async function add(name: string, options: AddOptions, { terminal }: Context): Promise<void> {
-  const { home, bytesPerDay, burstBytes, namespace, allNamespaces, peer: peers } = options
+  const { bytesPerDay, burstBytes, namespace, allNamespaces, peer: peers } = options
   if (allNamespaces && namespace) throw new UsageError('--all-namespaces cannot be combined with --namespace')
   const token = peers === undefined ? newToken() : undefined
-  const isNew = !isThere(homePaths(home).accounts)
-  await edit(home, { terminal }, (document, { accounts = {} }) => {
-    if (Object.hasOwn(accounts, name)) throw new UsageError(`${home} already has an account ${name}`)
+  const target = targetOf(options, { terminal })
+  const isNew = !isThere(target.path)
+  await edit(target, { terminal }, (document, { accounts = {} }) => {
+    if (Object.hasOwn(accounts, name)) throw new UsageError(`${target.path} already has an account ${name}`)
     // The credentials come last, so that a truncated entry grants nothing.
     const entry = {
       bytesPerDay,
@@ -87,32 +106,67 @@ async function add(name: string, options: AddOptions, { terminal }: Context): Pr
     if (!isMap(known) || known.items.length === 0) document.set('accounts', document.createNode({}))
     document.setIn(['accounts', name], document.createNode(entry))
   })
-  if (isNew) terminal.note(`Created ${homePaths(home).accounts}. Clients and peers now need an account.`)
+  if (isNew) terminal.note(`Created ${target.path}. Clients and peers now need an account.`)
   terminal.note(`Added ${name}.${token === undefined ? '' : ' Its token is shown only once:'}`)
   if (options.json) terminal.print(JSON.stringify({ name, token }))
   else if (token !== undefined) terminal.print(token)
 }
 
+function targetOf({ home, accountsFile = '' }: Options, { terminal }: Pick<Context, 'terminal'>): Target {
+  const given = withHomeFolder(plainValue(accountsFile))
+  if (given === '') requireHome(home)
+  else if (!isHome(home)) return { kind: 'apart', path: given }
+  // Not this shell's variables: a node runs with those of its service, and records its accounts file in guards.yaml.
+  const settings = loadSettings({ home, env: {} })
+  const path = accountsPathOf(home, settings.config)
+  if (given === '' || resolve(behindLinks(given)) === resolve(behindLinks(path)))
+    return { kind: 'of-home', path, home, settings }
+  terminal.note(`The accountsFile of ${home} is ${path}, not ${given}.`)
+  return { kind: 'apart', path: given }
+}
+
 /** Resolves once a running node has reloaded the file. */
-async function edit(home: string, { terminal }: Pick<Context, 'terminal'>, change: Change): Promise<void> {
-  requireHome(home)
-  const { accounts: path, token, processId } = homePaths(home)
+async function edit(target: Target, { terminal }: Pick<Context, 'terminal'>, change: Change): Promise<void> {
+  if (target.kind === 'apart') return whileLocked(target.path, () => apply(target.path, change))
+  const { home, path, settings } = target
+  const { token, processId } = homePaths(home)
   const loadedAt = () => statSync(token, { throwIfNoEntry: false })?.mtimeMs
-  // Otherwise an `add` could undo a simultaneous `remove`.
-  const lock = `${behindLinks(path)}.lock`
-  if (!(await until(() => tryLock(lock))))
-    throw new Failure(`${lock}: another command is changing the accounts; if none is, delete this file`)
-  const before = loadedAt()
-  // Not only at exit: the node must be able to read the files now.
-  const restoreOwner = keepOwner(home)
-  try {
-    apply(home, change)
-  } finally {
-    rmSync(lock)
-    restoreOwner()
-  }
+  const isRequired = settings.config.requireAccounts === 'on'
+  const before = await whileLocked(path, () => {
+    const before = loadedAt()
+    // Not only at exit: the node must be able to read the files now.
+    const restoreOwner = keepOwner(home)
+    try {
+      // A lost file must not be replaced by one without its accounts.
+      if (isRequired && sourceOf(settings, 'requireAccounts') !== undefined) readTextFile(path)
+      apply(path, change)
+      if (!isRequired) requireAccounts(home)
+    } finally {
+      restoreOwner()
+    }
+    return before
+  })
   if (!(await until(() => !isThere(processId) || loadedAt() !== before)))
-    terminal.note('The node has not reloaded the file; is it running?')
+    terminal.note('The node has not reloaded the file; if it is running, "diseq status" says why.')
+}
+
+/** Otherwise an `add` could undo a simultaneous `remove`. */
+async function whileLocked<T>(path: string, action: () => T): Promise<T> {
+  const lock = `${behindLinks(path)}.lock`
+  try {
+    if (!(await until(() => tryLock(lock))))
+      throw new Failure(`${lock}: another command is changing the accounts; if none is, delete this file`)
+    try {
+      return action()
+    } finally {
+      rmSync(lock)
+    }
+  } catch (error) {
+    if (!['EROFS', 'EBUSY'].includes((error as NodeJS.ErrnoException).code ?? '')) throw error
+    throw new Failure(
+      `${path}: it is read-only or mounted as a single file; change its source with --accounts-file`,
+    )
+  }
 }
 
 async function until(condition: () => boolean): Promise<boolean> {
@@ -134,20 +188,17 @@ function tryLock(path: string): boolean {
 }
 
 /** Writes the file only if it is valid, before and after the change. */
-function apply(home: string, change: Change): void {
-  const { accounts: path } = homePaths(home)
-  const isRequired = loadConfig({ home, env: {} }).requireAccounts === 'on'
-  const text = isThere(path) || isRequired ? readTextFile(path) : newFile
+function apply(path: string, change: Change): void {
+  const text = isThere(path) ? readTextFile(path) : newFile
   const document = accountsDocument(text)
   change(document, readAccountsFile(text, path))
-  const changed = document.toString({ lineWidth: 0 })
+  const changed = document.toString({ lineWidth: 0, verifyAliasOrder: false })
   try {
     readAccountsFile(changed, path)
   } catch (error) {
     throw new UsageError((error as Error).message.slice(path.length).replace(/^, line \d+: /, ''))
   }
   rewrite(path, changed)
-  if (!isRequired) requireAccounts(home)
 }
 
 function requireAccounts(home: string): void {
@@ -159,14 +210,18 @@ function requireAccounts(home: string): void {
 }
 
 function rewrite(path: string, text: string): void {
-  replaceFileSync(path, text, { mode: statSync(path, { throwIfNoEntry: false })?.mode ?? 0o666 })
+  const before = statSync(path, { throwIfNoEntry: false })
+  replaceFileSync(path, text, { mode: before?.mode ?? 0o666 })
+  // The node may be allowed to read the file only as its owner or by its group.
+  if (before !== undefined && process.geteuid?.() === 0) chownSync(path, before.uid, before.gid)
 }
 
-function list({ home, json }: Options, { terminal }: Context): void {
-  requireHome(home)
-  const { accounts: path } = homePaths(home)
-  const isOpen = !isThere(path) && loadConfig({ home, env: {} }).requireAccounts === 'off'
-  const file = isOpen ? {} : readAccountsFile(readTextFile(path), path)
+function list(options: Options, { terminal }: Context): void {
+  const target = targetOf(options, { terminal })
+  const file =
+    target.kind === 'apart'
+      ? readAccountsFile(readTextFile(target.path), target.path)
+      : (accountsOfHome(target.home, target.settings) ?? {})
   const { anonymousClients = { read: 'all' }, anonymousPeers = {} } = file
   const entries: Record<string, AccountEntry> = {
     anonymousClients,
@@ -182,7 +237,7 @@ function list({ home, json }: Options, { terminal }: Context): void {
       peers,
     }),
   )
-  if (json) {
+  if (options.json) {
     terminal.print(JSON.stringify({ accounts: rows }))
     return
   }

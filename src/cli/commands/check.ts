@@ -1,8 +1,10 @@
 // `diseq check`: verifies a stopped node's database by replaying its chain.
 import type { Command } from 'commander'
+import { accountsOfHome } from '../../home/accounts-file.ts'
+import { loadSettings } from '../../home/config.ts'
 import { homePaths } from '../../home/home-paths.ts'
 import { type CommonOptions, type Context, homeOption, newCommand } from '../command.ts'
-import { exitCodes } from '../errors.ts'
+import { exitCodes, lineOf } from '../errors.ts'
 import { plural, shellWord } from '../format.ts'
 import { requireHome } from '../home-folder.ts'
 
@@ -31,6 +33,12 @@ async function check({ home, json }: Options, context: Context): Promise<void> {
     home,
     onProgress: (at, total) => terminal.progress(`checked block ${at} of ${total}`),
   })
+  try {
+    accountsOfHome(home, loadSettings({ home, env: {} }))
+  } catch (error) {
+    // Not a problem of the chain: a copy of a home is often checked where its accounts file is not.
+    terminal.note(`The node would not start: ${lineOf(error)}.`)
+  }
   if (problems.length > 0) context.exitCode = exitCodes.failed
   if (json) {
     terminal.print(JSON.stringify({ home, height, problems, unreachedCheckpoint }))

@@ -34,6 +34,7 @@ export function addInitCommand(program: Command, context: Context): void {
     'allowlist',
     'privatePeerIds',
     'permissioned',
+    'accountsFile',
     'pex',
     'maxPeers',
   ])

@@ -2,7 +2,7 @@
 import { rmSync } from 'node:fs'
 import type { Command } from 'commander'
 import type { Logger } from 'pino'
-import { loadConfig } from '../../home/config.ts'
+import { loadSettings, reloadSettings } from '../../home/config.ts'
 import { homePaths } from '../../home/home.ts'
 import { exposedKeyFiles } from '../../home/keys.ts'
 import { createLogger } from '../../node/log.ts'
@@ -37,9 +37,8 @@ async function runNode(options: Options, context: Context): Promise<void> {
     home,
     `; create one with "diseq init --home ${shellWord(home)} --genesis FILE", or if this node has run before, mount its disk or restore its keys from a backup`,
   )
-  const currentConfig = () => loadConfig({ home, flags: flagsGiven(options), env: terminal.env })
-  const config = currentConfig()
-  const log = createLogger(config)
+  let settings = loadSettings({ home, flags: flagsGiven(options), env: terminal.env })
+  const log = createLogger(settings.config)
   for (const path of exposedKeyFiles(home))
     log.warn({ path }, 'this key file is readable by other users: chmod 600')
 
@@ -58,8 +57,9 @@ async function runNode(options: Options, context: Context): Promise<void> {
   const { startNode } = await import('../../node/node.ts')
   const { prepareRepair } = await import('../../node/history/repair.ts')
   const { JoinedEra } = await import('../../node/history/history.ts')
+  const { GuardsAdopted } = await import('../../node/settings/network-guards.ts')
   const run = async () => {
-    const node = await startNode({ home, config, currentConfig, log, signal: stopping.signal })
+    const node = await startNode({ home, settings, log, signal: stopping.signal })
     try {
       return await serve(node, options, { log, terminal })
     } finally {
@@ -74,7 +74,8 @@ async function runNode(options: Options, context: Context): Promise<void> {
       )
       const { error, isStarted } = ended
       if (error === undefined) return
-      if (!stopping.signal.aborted && error instanceof JoinedEra) {
+      if (error instanceof GuardsAdopted) settings = reloadSettings(home, settings.layers)
+      if (!stopping.signal.aborted && (error instanceof JoinedEra || error instanceof GuardsAdopted)) {
         repairs -= 1
         continue
       }

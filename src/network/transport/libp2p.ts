@@ -11,7 +11,7 @@ import { forwardAlwaysTo } from '../patches/listed-peers.ts'
 import { openSideBySide } from '../patches/outbound-streams.ts'
 import { dialsMax } from '../peers/address-book.ts'
 import { pendingHandshakesMax } from '../peers/handshakes.ts'
-import type { Libp2pMetrics } from '../ports.ts'
+import type { Guards, Libp2pMetrics } from '../ports.ts'
 import { withStreams } from '../patches/encrypter.ts'
 import { Listening } from './listening.ts'
 import { quietYamux } from '../patches/muxer.ts'
@@ -19,6 +19,7 @@ import { decryptingJoined, noiseCrypto } from '../patches/noise-crypto.ts'
 import { readingQuietly } from '../patches/packet-lengths.ts'
 import { ignoreStreamProtocols } from '../patches/stream-protocols.ts'
 import { withoutTinyPieces } from '../patches/tiny-pieces.ts'
+import { announceGuards } from '../patches/user-agent.ts'
 import { sendWholePackets } from '../patches/whole-packets.ts'
 
 export interface NodeServices extends Record<string, unknown> {
@@ -38,7 +39,7 @@ export interface NodeOptions {
   /** The node advertises no addresses. */
   readonly isHidden?: boolean
   /** Advertised in the node's user agent. */
-  readonly isPermissioned?: boolean
+  readonly guards?: () => Guards
   /** Peers that are forwarded all gossip. */
   readonly listed?: ReadonlySet<string>
   /** Records the addresses on which the node listens. */
@@ -72,14 +73,6 @@ const muxer = quietYamux({
   },
 })
 
-const permissionedAgent = 'diseq/1 permissioned'
-
-/** Whether a peer's user agent claims that it is permissioned. This proves nothing; it only detects
- *  misconfiguration. */
-export function isPermissionedAgent(agent = ''): boolean {
-  return agent.split(' ').includes('permissioned')
-}
-
 /** The IP address at the other end. The library's `remoteAddr` keeps the DNS name that was dialled.
  *  @throws if this version of the library hides the socket elsewhere. */
 export function remoteHostOf(connection: Connection): string {
@@ -100,11 +93,7 @@ export async function createNode(options: NodeOptions): Promise<Libp2pNode> {
     start: false,
     ...(metrics === undefined ? {} : { metrics }),
     privateKey,
-    nodeInfo: {
-      name: 'diseq',
-      version: '1',
-      ...(options.isPermissioned ? { userAgent: permissionedAgent } : {}),
-    },
+    nodeInfo: { name: 'diseq', version: '1' },
     addresses: {
       listen: [...listen],
       announce: [...announce],
@@ -162,5 +151,6 @@ export async function createNode(options: NodeOptions): Promise<Libp2pNode> {
     },
   })
   ignoreStreamProtocols(node)
+  if (options.guards !== undefined) announceGuards(node.services.identify, options.guards)
   return node
 }

@@ -30,7 +30,10 @@ export const remedies = {
   DiseqValidatorCaught:
     'notify its operator; `/v1/evidence` has the proof. The validator moves to the end of the leader order',
   DiseqPeerOpen: "ask the peer's operator to set `permissioned: on`, or remove the peer from the allowlist",
-  DiseqReloadFailed: 'repair or restore the file; the node would not start with it',
+  DiseqValidatorOpen: "ask the validator's operator to restore or create its accounts file",
+  DiseqReloadFailed:
+    'repair or restore the file. If it is a stale mount, restart the container, and mount its directory instead',
+  DiseqRestartRequired: 'restart the node, or undo the change',
   DiseqWritesNotAccepted:
     "ask a validator's operator for an account that covers this node's peer id, namespaces and load",
   DiseqPoolNearlyFull:
@@ -59,6 +62,10 @@ const alarmOfWarning: Record<WarningView['code'], keyof typeof remedies | undefi
   'delays-above-bound': 'DiseqDelaysAboveBound',
   'open-peer': 'DiseqPeerOpen',
   'reload-failed': 'DiseqReloadFailed',
+  'restart-required': 'DiseqRestartRequired',
+  // A flag may override the file on purpose.
+  'setting-ignored': undefined,
+  'validator-without-accounts': 'DiseqValidatorOpen',
   'writes-not-accepted': 'DiseqWritesNotAccepted',
   // It may be intended, as on a public network.
   'accounts-bypassed': undefined,

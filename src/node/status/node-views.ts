@@ -18,7 +18,7 @@ import { lostBlocksOf } from './lost-blocks.ts'
 import { membershipOf } from './membership-view.ts'
 import { watchForOperator } from './operator-watch.ts'
 import { PendingKeys } from './pending-keys.ts'
-import { permissionWarnings } from './permissions-view.ts'
+import { accountWarnings, permissionWarnings } from './permissions-view.ts'
 import { ProofMaker } from './proof-maker.ts'
 import { releaseProblem } from './readiness.ts'
 
@@ -71,7 +71,7 @@ export function createViews(home: OpenHome, chain: OpenChain, servers: readonly 
     signingProblem: role.problem,
     warnings: () => [
       ...warningsOf(home, chain, { isReady: () => ports.readiness().isReady }),
-      ...chain.accessFiles.warnings(),
+      ...chain.watches.flatMap((watch) => watch.warnings()),
       ...writes.warnings(),
     ],
     membership: () =>
@@ -116,7 +116,7 @@ export function createViews(home: OpenHome, chain: OpenChain, servers: readonly 
 
 function warningsOf(
   { genesis }: OpenHome,
-  { replica, network, clocks, synchrony }: OpenChain,
+  { replica, network, clocks, synchrony, accounts }: OpenChain,
   { isReady }: { readonly isReady: () => boolean },
 ): WarningView[] {
   const { height, time } = replica.head.state
@@ -125,7 +125,9 @@ function warningsOf(
   const ofGenesis = genesisTimeProblem(genesis, { nowMs: Date.now(), isUnused })
   // A genesis time in the future pushes all block times into the future too.
   const ofClock = clocks.problem(ofGenesis === undefined ? time : 0)
-  const ofPeers = permissionWarnings({ network, sets: replica.sets })
+  const sources = { network, sets: replica.sets }
+  const isGuarded = accounts.file !== undefined && replica.validator !== undefined
+  const ofPeers = [...permissionWarnings(sources), ...(isGuarded ? accountWarnings(sources) : [])]
   const ofDelays = synchrony?.warnings() ?? []
   return [releaseProblem(replica.sets), ofGenesis, ofClock, ...ofDelays, ...ofPeers].filter(
     (warning) => warning !== undefined,

@@ -44,6 +44,9 @@ const unreadyAfterPolls = 10
 const stuckAfterMs = 15_000
 const summaryMs = 60_000
 
+/** Warnings that are logged again when their text changes. That of the others may hold a measurement. */
+const listingCodes = ['reload-failed', 'restart-required', 'setting-ignored', 'validator-without-accounts']
+
 export class OperatorLog {
   readonly #options: OperatorLogOptions
   #cancel: (() => void) | undefined
@@ -55,8 +58,8 @@ export class OperatorLog {
   /** Consecutive polls for which each alarm has been active, by name. */
   #alarms: ReadonlyMap<string, number> = new Map()
   #connected: ReadonlySet<ValidatorIndex> = new Set()
-  /** Codes of the active warnings that have already been logged. */
-  #warned: ReadonlySet<string> = new Set()
+  /** The active warnings, which have already been logged. */
+  #warned: NodeSnapshot['warnings'] = []
   readonly #loggedMembership = new Set<string>()
   #height: Height = -1
   #sinceMs = Number.NEGATIVE_INFINITY
@@ -157,12 +160,15 @@ export class OperatorLog {
     const { log } = this.#options
     const codes = new Set(warnings.map(({ code }) => code))
     for (const { code, reason } of warnings) {
-      if (this.#warned.has(code)) continue
+      const isSame = (old: { code: string; reason: string }) =>
+        old.code === code && (old.reason === reason || !listingCodes.includes(code))
+      if (this.#warned.some(isSame)) continue
       if (code === 'delays-above-bound') log.error({ code }, reason)
       else log.warn({ code }, reason)
     }
-    for (const code of this.#warned) if (!codes.has(code)) log.info({ code }, 'warning cleared')
-    this.#warned = codes
+    for (const code of new Set(this.#warned.map(({ code }) => code)))
+      if (!codes.has(code)) log.info({ code }, 'warning cleared')
+    this.#warned = warnings
   }
 
   #reportMembership({ membership, finalHeight }: NodeSnapshot): void {

@@ -1,4 +1,4 @@
-// Status and warnings of a permissioned node: which peers it allows, and what undermines its allowlist.
+// Status and warnings of a closed node: which peers it allows, and which peers undermine its allowlist or accounts.
 import type { Readiness, StatusView, WarningView } from '../../api/index.ts'
 import type { Network } from '../../network/index.ts'
 import type { ValidatorSets } from '../../replica/index.ts'
@@ -25,25 +25,41 @@ export function permissionWarnings({ network, sets }: Sources): WarningView[] {
   if (permissions === undefined) return []
   const { validators } = sets.newest.set
   const { newest, next } = sets.validatorPeers
-  const namesOf = (peers: readonly PeerId[]) => {
-    const nameOf = (peer: PeerId) => validators.find(({ peerId }) => peerId === peer)?.name || peer
-    const more = peers.length > namedMax ? ` and ${peers.length - namedMax} more` : ''
-    return `${peers.slice(0, namedMax).map(nameOf).join(', ')}${more}`
-  }
   const former = validators
     .map(({ peerId }) => peerId)
     .filter((peer) => permissions.listed.has(peer) && !newest.has(peer) && !next.has(peer))
     .filter((peer) => peer !== network.peerId)
   const warnings: WarningView[] = []
   if (permissions.open.length > 0) {
-    const reason = `anybody can join through peers that are not permissioned: ${namesOf(permissions.open)}`
+    const reason = `anybody can join through peers that are not permissioned: ${namesOf(permissions.open, sets)}`
     warnings.push({ code: 'open-peer', reason })
   }
   if (former.length > 0) {
-    const reason = `former validators are still on the allowlist: ${namesOf(former)}`
+    const reason = `former validators are still on the allowlist: ${namesOf(former, sets)}`
     warnings.push({ code: 'former-validator-allowed', reason })
   }
   return warnings
+}
+
+/** For a validator with accounts. A peer of an earlier release does not say whether it has any, and is not named. */
+export function accountWarnings({
+  network,
+  sets,
+}: {
+  readonly network: Pick<Network, 'peerGuards'>
+  readonly sets: Pick<ValidatorSets, 'newest' | 'members'>
+}): WarningView[] {
+  const open = [...network.peerGuards()].flatMap(([peer, { hasAccounts }]) =>
+    hasAccounts === false && sets.members.has(peer) ? peer : [],
+  )
+  const reason = `anybody can read and write through validators without accounts: ${namesOf(open.sort(), sets)}`
+  return open.length === 0 ? [] : [{ code: 'validator-without-accounts', reason }]
+}
+
+function namesOf(peers: readonly PeerId[], { newest }: Pick<ValidatorSets, 'newest'>): string {
+  const nameOf = (peer: PeerId) => newest.set.validators.find(({ peerId }) => peerId === peer)?.name || peer
+  const more = peers.length > namedMax ? ` and ${peers.length - namedMax} more` : ''
+  return `${peers.slice(0, namedMax).map(nameOf).join(', ')}${more}`
 }
 
 /** Adds the likely cause when a validator's second node, such as a standby, reaches no quorum: its peer id is in no

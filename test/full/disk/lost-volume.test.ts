@@ -1,20 +1,25 @@
 // A lost volume is never taken for a first start. Runs the scripts of the Kubernetes manifest and of compose.yaml.
 import assert from 'node:assert/strict'
-import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync } from 'node:fs'
+import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { parse } from 'yaml'
+import { checkpointIn } from '../../../src/home/checkpoint.ts'
+import { loadConfig } from '../../../src/home/config.ts'
 import { readGenesisFile } from '../../../src/home/genesis.ts'
 import { homePaths, readIdentity } from '../../../src/home/home.ts'
 import { randomKeys, writeKeys } from '../../../src/home/keys.ts'
 import { withSigningRecord } from '../../../src/home/signing-file.ts'
 import { shellCommands, startInit } from '../../hostile/kubernetes.ts'
 import { commandFile } from '../../support/command.ts'
+import { aLocalNetwork } from '../../support/local-network.ts'
+import { diseq } from '../../support/operators.ts'
 import { TestNetwork } from '../../support/processes.ts'
 import { defer, tempDir } from '../../support/scope.ts'
 import { runProgram } from '../../support/spawn.ts'
+import { waitFor } from '../../support/wait.ts'
 
 const lostKeys = /is a validator, but its keys are not on this volume/
 
@@ -33,9 +38,13 @@ test('on Kubernetes, a pod with an empty volume', async (t) => {
     cpSync(homePaths(backup).keys, homePaths(pod.home).keys, { recursive: true })
     assert.equal(await startInit(t, pod).ended, 0)
     assert.equal(readIdentity(pod.home).validatorIndex, 0)
+    assert.equal(loadConfig({ home: pod.home, env: {} }).keepGuards, 'on')
     assert.notEqual(await withSigningRecord(pod.home, async ({ record }) => record.gap), undefined)
+    // As a snapshot of a volume that an earlier manifest has set up.
+    rmSync(homePaths(pod.home).guards)
     const again = startInit(t, pod)
     assert.deepEqual([await again.ended, again.output], [0, ''])
+    assert.equal(loadConfig({ home: pod.home, env: {} }).keepGuards, 'on')
   })
 
   await t.test('does not use other keys until its operator gives up the lost ones', async () => {
@@ -64,6 +73,25 @@ test('on Kubernetes, a pod with an empty volume', async (t) => {
     const follower = aPod('diseq-5')
     assert.equal(await startInit(t, { ...follower, env }).ended, 0)
     assert.equal(readIdentity(follower.home).validatorIndex, undefined)
+  })
+
+  await t.test('asks a network with accounts by the Secret’s token, and takes its checkpoint', async (t) => {
+    const network = await aLocalNetwork(t, { validators: 1 })
+    const folder = network.testnet.nodes[0]?.home ?? ''
+    const { hostname, port } = new URL(network.addresses[0] ?? '')
+    const env = { DISEQ_API_SERVICE_HOST: hostname, DISEQ_API_SERVICE_PORT: port }
+    await network.finalize('one')
+    const checkpoint = (await diseq(['checkpoint', '--node', network.addresses[0] ?? ''])).out
+    writeFileSync(homePaths(folder).checkpoint, checkpoint)
+    const token = (await diseq(['accounts', 'add', 'pods', '--bytes-per-day', '0', '--home', folder])).out
+    await waitFor('the node has accounts', () => existsSync(homePaths(folder).token))
+    for (const hasToken of [false, true]) {
+      if (hasToken) writeFileSync(join(folder, 'token'), token)
+      const pod = { ...aPod('diseq-4'), folder, env }
+      const init = startInit(t, pod)
+      assert.deepEqual([await init.ended, /without a valid token/.test(init.output)], [0, !hasToken])
+      assert.equal(checkpointIn(homePaths(pod.home))?.height, 1)
+    }
   })
 })
 

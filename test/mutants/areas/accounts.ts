@@ -3,6 +3,75 @@ import type { Mutant } from '../index.ts'
 
 export default [
   {
+    name: 'recorded-guards-ignored',
+    patch: {
+      file: 'home/config.ts',
+      from: '...defaultConfig(), ...kept, ...chosen',
+      to: '...defaultConfig(), ...chosen',
+    },
+    killedBy: 'recorded guards replace the defaults',
+  },
+  {
+    name: 'missing-accounts-file-opens',
+    patch: { file: 'home/config.ts', from: '...config, ...implied, ...chosen', to: '...config, ...chosen' },
+    killedBy: 'an accounts file outside the home is required',
+  },
+  {
+    name: 'stale-mount-unnoticed',
+    patch: { file: 'node/settings/file-watch.ts', from: 'statsOf(this.#path)?.nlink !== 0', to: 'true' },
+    killedBy: 'a file without links is stale',
+  },
+  {
+    name: 'invalid-file-parsed-again',
+    patch: {
+      file: 'node/settings/file-watch.ts',
+      from: 'if (!(error instanceof HomeError)) this.#judged',
+      to: 'this.#judged',
+    },
+    killedBy: 'invalid content is read once',
+  },
+  {
+    name: 'pending-requirement-unreported',
+    patch: {
+      file: 'node/settings/unapplied.ts',
+      from: "key === 'requireAccounts' && hasAccounts",
+      to: "key === 'requireAccounts'",
+    },
+    killedBy: 'every changed option awaits a restart',
+  },
+  {
+    name: 'faulty-peer-closes-node',
+    patch: {
+      file: 'node/settings/network-guards.ts',
+      from: 'powerOf(claiming) > faultyMax',
+      to: 'powerOf(claiming) >= faultyMax',
+    },
+    killedBy: 'a network has a guard if',
+  },
+  {
+    name: 'restored-validator-starts-open',
+    patch: {
+      file: 'node/settings/network-guards.ts',
+      from: " && !(isRestored && isUnset('keepGuards'))",
+      to: '',
+    },
+    killedBy: 'a node looks for the guards that',
+  },
+  {
+    name: 'earlier-release-reported-open',
+    patch: { file: 'node/status/permissions-view.ts', from: 'hasAccounts === false', to: '!hasAccounts' },
+    killedBy: 'only validators that say that they have no accounts',
+  },
+  {
+    name: 'aliases-searched-each-time',
+    patch: {
+      file: 'home/accounts-file.ts',
+      from: 'this.#aliased.get(node)',
+      to: 'node.resolve(this.#document)',
+    },
+    killedBy: 'aliases and merges are resolved once each',
+  },
+  {
     name: 'password-kept-in-url',
     patch: {
       file: 'client/credentials.ts',

@@ -5,8 +5,10 @@ import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { Alias } from 'yaml'
 import { Accounts } from '../../../src/accounts/index.ts'
+import { makeDump } from '../../../src/cli/commands/debug/debug-dump.ts'
 import { readAccountsFile } from '../../../src/home/accounts-file.ts'
 import { loadConfig } from '../../../src/home/config.ts'
+import { recordGuards } from '../../../src/home/guards.ts'
 import { homePaths } from '../../../src/home/home-paths.ts'
 import { defaultTestnetOptions, makeTestnet } from '../../../src/home/testnet.ts'
 import { tokenOf, tokensOf } from '../../support/accounts.ts'
@@ -184,4 +186,44 @@ test('diseq accounts adds, lists and removes, and what it writes grants no more 
   assert.match(readFileSync(path, 'utf8'), /^# Ask Anna\.\nanonymousClients.*\n.*\naccounts:\s+\{\}\n$/)
   rmSync(path)
   assert.match((await run('add', 'acme')).err, /accounts\.yaml: no such file/)
+})
+
+test('the commands follow an accounts file outside the home', async (t) => {
+  const { home, path, run } = aHome(t)
+  const outside = join(tempDir(t), 'customers.yaml')
+  const apart = (...args: string[]) =>
+    diseq(['accounts', ...args, '--accounts-file', outside, '--home', tempDir(t)])
+  assert.equal((await apart('add', 'acme')).code, 0)
+  assert.match((await apart('list')).out, /^acme /m)
+  assert.match((await run('add', 'bolt', '--accounts-file', outside)).err, /accountsFile of .* is .*, not /)
+  assert.equal(loadConfig({ home, env: {} }).requireAccounts, 'off')
+
+  recordGuards(home, { permissioned: 'off', requireAccounts: 'on', accountsFile: outside })
+  assert.equal((await run('remove', 'acme')).code, 0)
+  assert.deepEqual(Object.keys(readAccountsFile(readFileSync(outside, 'utf8'), '').accounts ?? {}), ['bolt'])
+  assert.match((await run('list')).out, /^bolt /m)
+  const dump = join(tempDir(t), 'dump')
+  await makeDump({
+    home,
+    folder: dump,
+    node: 'http://127.0.0.1:0',
+    isHeapWanted: false,
+    env: {},
+    onProgress: () => {},
+  })
+  assert.deepEqual(JSON.parse(readFileSync(join(dump, 'accounts.json'), 'utf8')), { path: outside, count: 1 })
+
+  rmSync(outside)
+  assert.match((await run('add', 'cleo')).err, /customers\.yaml: no such file/)
+  assert.match((await run('list')).err, /customers\.yaml: not found/)
+  assert.equal(existsSync(path), false)
+})
+
+test('an account whose anchor others use is not removed', async (t) => {
+  const { path, run } = aHome(t)
+  const text = 'accounts:\n  acme: &plan { read: all }\n  bolt: *plan\n'
+  writeFileSync(path, text)
+  const { code, err } = await run('remove', 'acme')
+  assert.deepEqual([code, readFileSync(path, 'utf8')], [2, text])
+  assert.match(err, /alias has no anchor/)
 })

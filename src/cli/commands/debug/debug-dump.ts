@@ -5,12 +5,15 @@ import { statfs } from 'node:fs/promises'
 import { arch, cpus, freemem, loadavg, platform, release, totalmem, uptime } from 'node:os'
 import { join } from 'node:path'
 import { withoutCredentials } from '../../../client/credentials.ts'
+import { accountsOfHome } from '../../../home/accounts-file.ts'
+import { accountsPathOf, loadSettings } from '../../../home/config.ts'
 import { homePaths } from '../../../home/home.ts'
 import { peerIdOfHome } from '../../../home/keys.ts'
 import { environmentNameOf, optionKeys } from '../../../home/options.ts'
 import { softwareVersion } from '../../../node/version.ts'
 import { makeFolderSync, replaceFileSync } from '../../../storage/whole-file.ts'
 import type { PeerId } from '../../../types/index.ts'
+import { lineOf } from '../../errors.ts'
 import { requestHeap } from '../../heap-requests.ts'
 import { addressOfHome, useTokenOfHome } from '../../home-node.ts'
 
@@ -64,6 +67,19 @@ export async function makeDump(options: DumpOptions): Promise<Dump> {
   for (const [name, path] of Object.entries({ 'config.yaml': paths.config, 'genesis.json': paths.genesis })) {
     if (existsSync(path)) write(name, readFileSync(path))
     else missing.push(`${path}: not found`)
+  }
+  if (existsSync(paths.guards)) write('guards.yaml', readFileSync(paths.guards))
+  try {
+    const settings = loadSettings({ home, env: {} })
+    const file = accountsOfHome(home, settings)
+    // Neither the customers' names nor their tokens.
+    const summary = {
+      path: accountsPathOf(home, settings.config),
+      count: Object.keys(file?.accounts ?? {}).length,
+    }
+    if (file !== undefined) write('accounts.json', `${JSON.stringify(summary, null, 2)}\n`)
+  } catch (error) {
+    missing.push(lineOf(error))
   }
   if (existsSync(paths.log)) write('node.log', endOf(paths.log))
   else missing.push(`${paths.log}: the node logs elsewhere; add its log manually`)

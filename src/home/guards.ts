@@ -1,0 +1,21 @@
+// Writes guards.yaml, which config.ts reads: the guards that a node has had, so that it does not start without them when a
+// flag, a variable or a file is lost (docs/run/guards.md).
+import { existsSync, readFileSync } from 'node:fs'
+import { stringify } from 'yaml'
+import { replaceFileSync } from '../storage/whole-file.ts'
+import { homePaths } from './home-paths.ts'
+import { type NodeConfig, optionOf } from './options.ts'
+
+const keys = ['permissioned', 'requireAccounts', 'accountsFile'] as const
+const introduction =
+  '# Written by the node: the guards that it or its network has had. config.yaml, variables and flags override them.\n'
+
+/** Records the guards among these options. @throws the system error */
+export function recordGuards(home: string, config: Pick<NodeConfig, (typeof keys)[number]>): void {
+  const path = homePaths(home).guards
+  const lines = keys
+    .filter((key) => config[key] !== optionOf(key).default)
+    .map((key) => stringify({ [key]: config[key] }, { lineWidth: 0 }))
+  const text = [introduction, ...lines].join('')
+  if (!existsSync(path) || readFileSync(path, 'utf8') !== text) replaceFileSync(path, text)
+}

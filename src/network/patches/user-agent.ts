@@ -1,0 +1,25 @@
+// A node names its guards in its libp2p user agent (protocol §4, C3). The library fixes the agent when it is created, but a
+// node may gain accounts while it runs.
+import type { Identify } from '@libp2p/identify'
+import type { Guards } from '../ports.ts'
+
+/** @throws if this version of the library keeps the agent elsewhere. */
+export function announceGuards(identify: Identify, guards: () => Guards): void {
+  const { host } = identify as { host?: { agentVersion?: string } }
+  if (host?.agentVersion === undefined)
+    throw new Error('identify has no host.agentVersion: see user-agent.ts')
+  Object.defineProperty(host, 'agentVersion', { get: () => agentOf(guards()) })
+}
+
+function agentOf({ isPermissioned, hasAccounts }: Guards): string {
+  return `diseq/1${isPermissioned ? ' permissioned' : ''} ${hasAccounts ? 'accounts' : 'no-accounts'}`
+}
+
+export function guardsIn(agent = ''): Guards {
+  const words = agent.split(' ')
+  const isStated = words.includes('accounts') || words.includes('no-accounts')
+  return {
+    isPermissioned: words.includes('permissioned'),
+    hasAccounts: isStated ? words.includes('accounts') : undefined,
+  }
+}

@@ -1,0 +1,84 @@
+// Loads the accounts file, and reloads it while the node runs.
+import { rmSync } from 'node:fs'
+import { type Accounts, type AccountsFile, loopholesOf, newToken, tokenHashOf } from '../../accounts/index.ts'
+import type { WarningView } from '../../api/index.ts'
+import { accountsOfHome, readAccountsFile } from '../../home/accounts-file.ts'
+import { accountsPathOf, reloadSettings } from '../../home/config.ts'
+import { recordGuards } from '../../home/guards.ts'
+import { readTextFile } from '../../home/text.ts'
+import type { Network } from '../../network/index.ts'
+import { replaceFileSync } from '../../storage/whole-file.ts'
+import type { OpenHome } from '../open-home.ts'
+import { FileWatch } from '../settings/file-watch.ts'
+
+/** The account of commands that use this home. No account in the file can have this name. */
+const homeAccount = '(home)'
+
+export class AccountsWatch {
+  readonly #home: OpenHome
+  readonly #accounts: Accounts
+  readonly #network: Network
+  readonly #watch: FileWatch
+  readonly #token = newToken()
+
+  /** Runs until the node stops. @throws HomeError if the file is invalid, or is required and missing. */
+  constructor(home: OpenHome, accounts: Accounts, network: Network) {
+    this.#home = home
+    this.#accounts = accounts
+    this.#network = network
+    const { paths, config, settings, parts, log } = home
+    const path = accountsPathOf(home.home, config)
+    parts.add(() => rmSync(paths.token, { force: true }))
+    this.#watch = new FileWatch(path, () => {
+      this.#apply(readAccountsFile(readTextFile(path), path))
+      log.info({ path }, 'reloaded the access rules')
+    })
+    parts.add(this.#watch.start())
+    // `diseq accounts` may have turned the option on since: a node restarts within its process after a repair or state sync.
+    const file =
+      accountsOfHome(home.home, settings) ??
+      accountsOfHome(home.home, reloadSettings(home.home, settings.layers))
+    if (file === undefined) {
+      this.#recordGuards()
+      return
+    }
+    this.#apply(file)
+    if (config.requireAccounts === 'off' && config.keepGuards === 'off')
+      log.warn({}, 'without accounts.yaml this node would start open; set requireAccounts to on')
+  }
+
+  warnings(): WarningView[] {
+    const { file } = this.#accounts
+    const isPermissioned = this.#home.config.permissioned === 'on'
+    const isTrusted = this.#network.isTrusted.bind(this.#network)
+    const loopholes = file === undefined ? [] : loopholesOf(file, { isPermissioned, isTrusted })
+    const reason = `accounts can be bypassed: ${loopholes.join('; ')}`
+    return [
+      ...this.#watch.warnings(),
+      ...(loopholes.length === 0 ? [] : [{ code: 'accounts-bypassed', reason } as const]),
+    ]
+  }
+
+  #apply(file: AccountsFile): void {
+    const { paths, log } = this.#home
+    const own = { tokens: [tokenHashOf(this.#token)], bytesPerDay: 0, read: 'all' } as const
+    this.#accounts.replace({ ...file, accounts: { ...file.accounts, [homeAccount]: own } })
+    this.#recordGuards()
+    try {
+      // Written at every load, which tells `diseq accounts` that its change applies.
+      replaceFileSync(paths.token, `${this.#token}\n`, { mode: 0o600 })
+    } catch (error) {
+      log.warn({ error }, 'cannot write the token for commands that use this home')
+    }
+  }
+
+  #recordGuards(): void {
+    const { home, config, log } = this.#home
+    if (config.keepGuards === 'off') return
+    try {
+      recordGuards(home, { ...config, requireAccounts: this.#accounts.file === undefined ? 'off' : 'on' })
+    } catch (error) {
+      log.warn({ error }, 'cannot write guards.yaml')
+    }
+  }
+}

@@ -1,0 +1,134 @@
+// A node that starts in a closed network takes over the guards that it lacks (docs/run/guards.md). A restored home may be
+// older than they are, and a new one never had them.
+import type { Accounts } from '../../accounts/index.ts'
+import { type Settings, sourceOf } from '../../home/config.ts'
+import { recordGuards } from '../../home/guards.ts'
+import { type Guards, type Network, parseAddress } from '../../network/index.ts'
+import type { Replica } from '../../replica/index.ts'
+import type { PeerId } from '../../types/index.ts'
+import type { OpenHome } from '../open-home.ts'
+
+const pollMs = 50
+/** How long the API stays closed while too few peers have been met to tell. */
+const holdMaxMs = 3_000
+/** After a node has been ready for this long, its start is over. */
+const settledAfterMs = 10_000
+
+const claims = {
+  permissioned: (guards: Guards) => guards.isPermissioned,
+  requireAccounts: (guards: Guards) => guards.hasAccounts === true,
+}
+type Guard = keyof typeof claims
+
+/** The reason of a node that stops in order to start again with the guards that it has recorded. */
+export class GuardsAdopted extends Error {
+  constructor() {
+    super('the node has adopted the guards of its network')
+    this.name = 'GuardsAdopted'
+  }
+}
+
+interface Survey {
+  /** What each peer claimed when this node first met it. A network that is closed later stops no running node. */
+  readonly met: ReadonlyMap<PeerId, Guards>
+  /** The combined voting power of some peers. */
+  readonly powerOf: (peers: readonly PeerId[]) => number
+  /** The power that may be faulty. */
+  readonly faultyMax: number
+  /** Peers whose word alone counts. */
+  readonly hosts: readonly PeerId[]
+  /** The node started without blocks, and is about to serve those of the peers that it has met, however few. */
+  readonly isDependent: boolean
+}
+
+/** Whether the network has a guard: so many validators claim it that one of them is honest, or a host does, or all peers
+ *  that the node depends on. */
+export function isGuarded(guard: Guard, { met, powerOf, faultyMax, hosts, isDependent }: Survey): boolean {
+  const claiming = [...met].flatMap(([peer, guards]) => (claims[guard](guards) ? peer : []))
+  const isUnanimous = isDependent && met.size > 0 && claiming.length === met.size
+  return isUnanimous || powerOf(claiming) > faultyMax || claiming.some((peer) => hosts.includes(peer))
+}
+
+/** The guards that a node is without, although its operator has not turned them off. */
+export function lackingGuards(
+  settings: Settings,
+  { hasAccounts, isRestored }: { readonly hasAccounts: boolean; readonly isRestored: boolean },
+): Guard[] {
+  const isUnset = (key: Guard | 'keepGuards') => sourceOf(settings, key) === undefined
+  if (settings.config.keepGuards === 'off' && !(isRestored && isUnset('keepGuards'))) return []
+  return (['permissioned', 'requireAccounts'] as const).filter(
+    (guard) => isUnset(guard) && (guard === 'permissioned' || !hasAccounts),
+  )
+}
+
+interface StartingNode {
+  readonly network: Network
+  readonly replica: Replica
+  readonly accounts: Accounts
+  readonly isReady: () => boolean
+}
+
+/** Surveys the peers until the node's start is over, and stops the node with `GuardsAdopted` if they have a guard that it
+ *  lacks. Resolves when the API may open. */
+export async function adoptGuards(home: OpenHome, node: StartingNode): Promise<void> {
+  const { settings, sets, parts } = home
+  const { network, replica, accounts } = node
+  const isRestored = home.role.signing?.gap !== undefined
+  const lacking = () => lackingGuards(settings, { hasAccounts: accounts.file !== undefined, isRestored })
+  if (lacking().length === 0) return
+  const met = new Map<PeerId, Guards>()
+  // A node that has run before may be needed, and is not stopped on one peer's word.
+  const isNew = home.store.tip.height === 0
+  const hosts = isNew ? hostsOf(home, replica) : []
+  const powerOf = (peers: readonly PeerId[], own?: number) =>
+    [...new Set([...peers.map((peer) => sets.members.get(peer)), own])].reduce<number>(
+      (sum, index) => sum + (sets.next.powers[index ?? -1] ?? 0),
+      0,
+    )
+  const opening = Promise.withResolvers<void>()
+  const startedMs = performance.now()
+  let readyMs = Number.POSITIVE_INFINITY
+  const timer = setInterval(() => {
+    for (const [peer, guards] of network.peerGuards())
+      if (!met.has(peer) && (sets.members.has(peer) || hosts.includes(peer))) met.set(peer, guards)
+    const { faultyMax, quorum } = sets.next.thresholds
+    const nowMs = performance.now()
+    const isHoldOver =
+      powerOf([...met.keys()], replica.validator) >= quorum ||
+      hosts.some((peer) => met.has(peer)) ||
+      nowMs - startedMs >= holdMaxMs
+    const survey = { met, powerOf, faultyMax, hosts, isDependent: isNew && isHoldOver }
+    const found = lacking().filter((guard) => isGuarded(guard, survey))
+    if (found.length > 0) {
+      clearInterval(timer)
+      home.log.warn({ peers: [...met.keys()] }, `the network is closed; turning ${found.join(' and ')} on`)
+      adopt(home, found, accounts)
+      return
+    }
+    if (isHoldOver) opening.resolve()
+    if (node.isReady()) readyMs = Math.min(readyMs, nowMs)
+    if (nowMs - readyMs >= settledAfterMs) clearInterval(timer)
+  }, pollMs)
+  await parts.start(
+    () => opening.promise,
+    async () => clearInterval(timer),
+  )
+}
+
+/** A node without blocks may meet only the peers that its operator named: a follower its bootstrap peer, a validator its
+ *  sentries. */
+function hostsOf({ config }: OpenHome, { validator }: Replica): PeerId[] {
+  const addresses = [...config.persistentPeers, ...(validator === undefined ? config.bootstrap : [])]
+  return addresses.flatMap((address) => parseAddress(address)?.peer ?? [])
+}
+
+function adopt({ home, config, parts, fail }: OpenHome, found: readonly Guard[], accounts: Accounts): void {
+  const own = { ...config, requireAccounts: accounts.file === undefined ? 'off' : 'on' } as const
+  try {
+    recordGuards(home, { ...own, ...Object.fromEntries(found.map((guard) => [guard, 'on'])) })
+  } catch (error) {
+    fail(error)
+    return
+  }
+  void parts.stop(new GuardsAdopted())
+}
