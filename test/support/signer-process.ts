@@ -10,6 +10,8 @@ export class SignerProcess {
   readonly socket: string
   /** The `diseq` command that `start` runs. */
   program = commandFile
+  /** A command that runs the command after it. */
+  launcher: readonly string[] = []
   readonly #scope: TestScope
   #child: Child | undefined
 
@@ -21,10 +23,11 @@ export class SignerProcess {
 
   /** Resolves with its output once it serves. */
   async start(args: readonly string[] = [], environment: NodeJS.ProcessEnv = {}): Promise<string> {
+    const [command = '', ...before] = [...this.launcher, process.execPath]
     const child = spawn(
       this.#scope,
-      process.execPath,
-      [this.program, 'signer', '--home', this.home, ...args],
+      command,
+      [...before, this.program, 'signer', '--home', this.home, ...args],
       {
         stdio: ['ignore', 'pipe', 'pipe', 'ipc'],
         env: { ...childEnvironment, ...environment },

@@ -42,6 +42,7 @@ export function timedFile(file: RecordFile, onWrite: OnWrite): RecordFile {
     read: () => file.read(),
     append: (bytes) => timed(() => file.append(bytes), done),
     replace: (bytes) => timed(() => file.replace(bytes), done),
+    sync: async () => file.sync?.(),
     close: async () => file.close?.(),
   }
 }

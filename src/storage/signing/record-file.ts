@@ -10,7 +10,7 @@ import { type FileHandle, mkdir, open, readFile } from 'node:fs/promises'
 import { dirname, resolve } from 'node:path'
 import { errorCode, errorMessage } from '../../util/errors.ts'
 import { likelyCause, StorageError } from '../errors.ts'
-import { replaceFile, syncDirectory } from '../whole-file.ts'
+import { behindLinks, replaceFile, syncDirectory } from '../whole-file.ts'
 
 /** File operations that the signing record needs. Calls must not overlap. Failures are `StorageError`s. */
 export interface RecordFile {
@@ -21,6 +21,8 @@ export interface RecordFile {
   /** Atomically replaces the content, creating the file if necessary. Durable when it resolves. A crash leaves either
    *  the old or the new content. */
   replace(bytes: Uint8Array): Promise<void>
+  /** Makes the existing file and its name durable. Absent if whatever `read` returns already is. */
+  sync?(): Promise<void>
   /** Releases the file's system resources. Absent if there are none. */
   close?(): Promise<void>
 }
@@ -78,6 +80,16 @@ export class NodeRecordFile implements RecordFile {
       await this.close()
       await replaceFile(this.#path, bytes, 0o600)
       this.#sizeBytes = bytes.length
+    } catch (error) {
+      throw this.#writeFailure(error)
+    }
+  }
+
+  async sync(): Promise<void> {
+    try {
+      const handle = await open(this.#path, constants.O_WRONLY)
+      await handle.datasync().finally(() => handle.close())
+      await syncDirectory(dirname(behindLinks(this.#path)))
     } catch (error) {
       throw this.#writeFailure(error)
     }

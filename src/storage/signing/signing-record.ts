@@ -106,7 +106,8 @@ export class SigningRecord {
     }
     const { tornBytes, isOld, lines: _, ...content } = decodeRecord(options, file)
     const whole = file.subarray(0, file.length - tornBytes)
-    if (tornBytes > 0) await options.file.replace(whole)
+    // The last process may have been killed between a write and its sync, and these signatures will be sent again.
+    await (tornBytes > 0 ? options.file.replace(whole) : options.file.sync?.())
     const record = new SigningRecord(options, content, whole)
     // The first signature rewrites the file in the current format.
     if (isOld) record.#compactAboveBytes = 0

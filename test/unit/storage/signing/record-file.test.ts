@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict'
-import { readdir, readFile, rm, stat, writeFile } from 'node:fs/promises'
-import { join } from 'node:path'
-import { describe, it } from 'node:test'
+import { readdirSync, readFileSync } from 'node:fs'
+import { type FileHandle, open, readdir, readFile, rm, stat, writeFile } from 'node:fs/promises'
+import { dirname, join } from 'node:path'
+import { describe, it, type TestContext } from 'node:test'
 import { NodeRecordFile } from '../../../../src/storage/index.ts'
 import { tempDir } from '../../../support/scope.ts'
 import { aPoolCommitment, aVote, openRecord } from './signing-fixture.ts'
@@ -14,7 +15,89 @@ const aPath = () => {
 }
 const bytes = (text: string) => new TextEncoder().encode(text)
 
+/** Lists each sync when it has ended, a few turns of the event loop late: a file's with its content and whether it had
+ *  the record's name, a directory's with the record's content.
+ *  @param whileSyncing runs during each sync. */
+async function watchSyncs(t: TestContext, path: string, whileSyncing = async () => {}): Promise<string[]> {
+  const any = await open(parent)
+  await any.close()
+  const syncs: string[] = []
+  const content = () => readFile(path, 'utf8').catch(() => 'nothing')
+  async function sync(this: FileHandle): Promise<void> {
+    const own = await this.stat()
+    const named = await stat(path).catch(() => undefined)
+    const isFolder = own.ino === (await stat(dirname(path))).ino
+    const [draft = ''] = readdirSync(dirname(path)).filter((name) => name.endsWith('.new'))
+    await whileSyncing()
+    if (own.isDirectory()) syncs.push(isFolder ? `folder with ${await content()}` : 'folder above')
+    else if (own.ino === named?.ino) syncs.push(`file with ${await content()}`)
+    else syncs.push(`draft with ${readFileSync(join(dirname(path), draft), 'utf8')}`)
+  }
+  for (const name of ['sync', 'datasync']) t.mock.method(Object.getPrototypeOf(any), name, sync)
+  return syncs
+}
+
 describe('NodeRecordFile', () => {
+  it('resolves a write only after its syncs have ended', {
+    skip: process.platform === 'win32',
+  }, async (t) => {
+    const path = aPath()
+    const syncs = await watchSyncs(t, path)
+    const file = new NodeRecordFile(path)
+    await file.replace(bytes('a'))
+    assert.deepEqual(syncs.splice(0), ['folder above', 'draft with a', 'folder with a'])
+    for (const [line, content] of [
+      ['b', 'ab'],
+      ['c', 'abc'],
+    ] as const) {
+      await file.append(bytes(line))
+      assert.deepEqual(syncs.splice(0), [`file with ${content}`])
+    }
+    await file.replace(bytes('x'))
+    assert.deepEqual(syncs.splice(0), ['draft with x', 'folder with x'])
+    await file.append(bytes('y'))
+    assert.deepEqual(syncs.splice(0), ['file with xy'])
+    await file.close()
+  })
+
+  it('is synced when a record is opened, whose last writer may have been killed', {
+    skip: process.platform === 'win32',
+  }, async (t) => {
+    const path = aPath()
+    await (await openRecord(new NodeRecordFile(path))).signAll([aPoolCommitment(1)])
+    const syncs = await watchSyncs(t, path)
+    await openRecord(new NodeRecordFile(path))
+    assert.deepEqual(
+      syncs.map((text) => text.split(' ')[0]),
+      ['file', 'folder'],
+    )
+  })
+
+  it('fails a write whose sync fails, or during whose sync another process appends', async (t) => {
+    const path = aPath()
+    const file = new NodeRecordFile(path)
+    await file.replace(bytes('a'))
+    let trouble = (): Promise<void> => Promise.reject(new Error('EIO'))
+    await watchSyncs(t, path, () => trouble())
+    for (const write of [() => file.append(bytes('b')), () => file.replace(bytes('c')), () => file.sync()])
+      await assert.rejects(write(), { code: 'write-failed' })
+    trouble = () => writeFile(path, 'other', { flag: 'a' })
+    await assert.rejects(file.append(bytes('d')), { code: 'home-locked' })
+    await file.close()
+  })
+
+  it('writes nothing to a file that another process has created or extended', async () => {
+    const path = aPath()
+    const [first, second] = [new NodeRecordFile(path), new NodeRecordFile(path)]
+    await second.read()
+    await first.replace(bytes('a'))
+    await assert.rejects(second.replace(bytes('b')), { code: 'home-locked' })
+    await writeFile(path, 'ac')
+    await assert.rejects(first.append(bytes('d')), { code: 'home-locked' })
+    assert.equal(await readFile(path, 'utf8'), 'ac')
+    await first.close()
+  })
+
   it('has nothing before it is written, and makes its folder then', async () => {
     const file = new NodeRecordFile(aPath())
     assert.equal(await file.read(), undefined)
