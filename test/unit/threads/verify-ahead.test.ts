@@ -177,3 +177,42 @@ test('nothing is verified ahead for a block that cannot be valid', () => {
   assert.deepEqual(verifier.unverifiedOf({ ...second, finalization: noQuorum }), [])
   assert.equal(verifier.verifications, 0)
 })
+
+test('a bad signature is never remembered, wherever it is in a block, and each call gets its own findings', async (t) => {
+  const { thread } = aThread(t)
+  const { finalization } = second
+  const forgeries = finalization.signatures.map((bad) => {
+    const signatures = finalization.signatures.map((each) =>
+      each === bad ? { ...each, signature: new Uint8Array(64) } : each,
+    )
+    return { ...second, finalization: { ...finalization, signatures } }
+  })
+  const blocks = [third, ...forgeries, withBadBatch(second), second]
+  const { verifier, ahead } = anAhead((claims) => thread.find(claims))
+  await Promise.all(blocks.map((final) => ahead.verify(final, undefined)))
+  const { verifications } = verifier
+  assert.deepEqual(
+    blocks.filter((final) => verifier.verifyFinalBlock(final).ok),
+    [third, second],
+  )
+  assert.equal(
+    verifier.verifications - verifications,
+    blocks.length - 2,
+    'only the bad ones are verified again',
+  )
+})
+
+test('a VRF proof that was verified ahead counts for no other key, input or proof', async () => {
+  const { ahead } = anAhead(async (claims) => findingsOf(claims))
+  await ahead.verify(second, first.block)
+  const { publicKey, proof } = vrfOf(second, first)
+  const { alpha, output } = findingsOf({ signatures: [], vrf: vrfOf(second, first) }).vrf ?? assert.fail()
+  assert.deepEqual(ahead.schemes.verifyVrf({ publicKey, alpha, proof }), output)
+  const otherKey = chain.genesis.validators.find(({ vrfKey }) => vrfKey !== publicKey)?.vrfKey
+  for (const other of [
+    { publicKey: otherKey },
+    { alpha: alpha.toReversed() },
+    { proof: first.block.header.vrfProof },
+  ])
+    assert.equal(ahead.schemes.verifyVrf({ publicKey, alpha, proof, ...other }), undefined)
+})

@@ -1,9 +1,15 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { encodeFrame, encodeVoteBody, type Frame } from '../../../../src/codec/index.ts'
+import {
+  encodeFrame,
+  encodePoolCommitmentBody,
+  encodeProposalBody,
+  encodeVoteBody,
+  type Frame,
+} from '../../../../src/codec/index.ts'
 import { sign, signingInput } from '../../../../src/crypto/native/index.ts'
 import type { InvalidReason } from '../../../../src/network/frames/verify.ts'
-import type { BlockId, Certificate, Proposal } from '../../../../src/types/index.ts'
+import type { BatchId, BlockId, Certificate, Proposal } from '../../../../src/types/index.ts'
 import { fixedSets } from '../../../support/fixed-sets.ts'
 import { aBlockId, aChain, flipped, seedOf } from '../signed-frames.ts'
 
@@ -286,4 +292,140 @@ test('does not remember bad signatures as good', () => {
   const vote = { ...chain.vote(notarize), signature: flipped(chain.vote(notarize).signature) }
   for (const _ of [1, 2]) assert.ok(!verifier.verifyFrame({ kind: 'vote', vote }).ok)
   assert.equal(verifier.verifications, 2)
+})
+
+test('refuses each contradiction between correctly signed parts, also without the decoder', () => {
+  const block = chain.block({ view: 1, leader: 1 })
+  const good = chain.proposal({ block, view: 2, leader: 2 })
+  const signedFor = (other: Partial<Proposal>): Proposal => {
+    const proposal = { ...good, ...other }
+    return { ...proposal, signature: chain.sign(proposal.leader, 'proposal', encodeProposalBody(proposal)) }
+  }
+  const [ofHeight, ofNext] = [1, 2].map((height) => chain.commitment({ validator: height, height }))
+  const proposals: Record<string, Proposal> = {
+    'carries another block than it proposes': signedFor({ blockId: aBlockId }),
+    'a block of another height': signedFor({ height: 2 }),
+    'a block of a later view': signedFor({ view: 0 }),
+    'two leaders of one view': signedFor({ view: 1 }),
+    'two signatures of one proposal': {
+      ...chain.proposal({ block }),
+      block: { ...block, signature: flipped(block.signature) },
+    },
+    'a commitment of another height': chain.proposal({
+      block: chain.block({ commitments: [ofHeight, ofNext] }),
+    }),
+  }
+  for (const [detail, proposal] of Object.entries(proposals)) {
+    const verdict = chain.verifier().verifyFrame({ kind: 'proposal', proposal })
+    assert.deepEqual(verdict, { ok: false, rejected: 'inconsistent', detail })
+  }
+  for (const place of [{ height: 0 }, { height: 2 }, { view: 2 }, { view: 3 }]) {
+    const justification = [{}, place].map((each) =>
+      chain.certificate({ kind: 'nullify', height: 1, view: 0, ...each }),
+    )
+    assert.equal(rejectionOf({ kind: 'proposal', proposal: { ...good, justification } }), 'inconsistent')
+  }
+})
+
+test('takes a finalization for a final block only if it is of that block and height, and of no earlier view', () => {
+  const block = chain.block({ height: 2, view: 1 })
+  const isFinalBy = (other: object) => {
+    const finalization = chain.certificate({
+      kind: 'finalize',
+      height: 2,
+      view: 1,
+      blockId: block.id,
+      ...other,
+    })
+    return chain.verifier().verifyFinalBlock({ block, finalization, batches: [] }).ok
+  }
+  assert.deepEqual([{}, { view: 2 }].map(isFinalBy), [true, true])
+  for (const other of [{ view: 0 }, { height: 1 }, { height: 3 }, { blockId: aBlockId }])
+    assert.equal(isFinalBy(other), false, JSON.stringify(other))
+})
+
+test('judges every part of a final block or link by the validator set that it is given', () => {
+  const { newest } = fixedSets(chain.genesis)
+  const verifier = chain.verifier()
+  const without = (validator: number) => ({
+    ...newest,
+    powers: newest.powers.map((power, at) => (at === validator ? 0 : power)),
+  })
+  for (const [part, { leader, attached, signer }] of Object.entries({
+    leader: { leader: 3, attached: 2, signer: 2 },
+    commitment: { leader: 2, attached: 3, signer: 2 },
+    finalization: { leader: 2, attached: 2, signer: 3 },
+  })) {
+    const block = chain.block({ leader, commitments: [chain.commitment({ validator: attached })] })
+    const finalization = chain.certificate({ ...notarize, kind: 'finalize', blockId: block.id }, [
+      0,
+      1,
+      signer,
+    ])
+    const final = { block, finalization, batches: [] }
+    assert.ok(verifier.verifyFinalBlock(final, newest).ok)
+    assert.equal(verifier.verifyFinalBlock(final, without(3)).ok, false, part)
+    assert.equal(verifier.verifyCertificateBy(finalization, without(3)).ok, signer !== 3, part)
+  }
+})
+
+test('takes a commitment of as many entries as its height allows, alone and in a block, and none of more', () => {
+  const known = fixedSets(chain.genesis)
+  // The second is large enough to be checked before it is decoded.
+  for (const entriesMax of [3, 200]) {
+    const rules = { ...known.newest, entriesMax }
+    const verifier = chain.verifier({ sets: { at: () => rules, newest: known.newest } })
+    const verdicts = [entriesMax, entriesMax + 1].flatMap((length) => {
+      const entries = Array.from({ length }, (_, at) => ({
+        batchId: at.toString(16).padStart(64, '0') as BatchId,
+        receivedAt: 1,
+      }))
+      const bytes = encodePoolCommitmentBody({ height: 1, time: 5, entries })
+      const commitment = {
+        ...chain.commitment(),
+        entries,
+        bytes,
+        signature: chain.sign(0, 'pool-commitment', bytes),
+      }
+      const frames: Frame[] = [
+        { kind: 'pool-commitment', commitment },
+        { kind: 'block', block: chain.block({ commitments: [commitment] }) },
+      ]
+      return frames.map((frame) => rejectionOf(frame, verifier))
+    })
+    assert.deepEqual(verdicts, [undefined, undefined, 'malformed', 'malformed'])
+  }
+})
+
+test('trusts only the commitment that it is told to, and verifies as usual afterwards', () => {
+  const verifier = chain.verifier()
+  const [own, other] = [5, 6].map((time) => ({
+    ...chain.commitment({ time }),
+    signature: new Uint8Array(64),
+  }))
+  verifier.trust(own)
+  assert.equal(rejectionOf({ kind: 'pool-commitment', commitment: own }, verifier), undefined)
+  for (const commitment of [other, { ...own, validator: 1 }])
+    assert.equal(rejectionOf({ kind: 'pool-commitment', commitment }, verifier), 'bad-signature')
+})
+
+test('takes evidence against a validator that has left, and none against an index that it does not know', () => {
+  const { newest } = fixedSets(chain.genesis)
+  const left = { ...newest, powers: [1, 0, 1, 1] }
+  const verifier = chain.verifier({ sets: { at: () => left, newest: left } })
+  const [first, second] = [200, 201].map((size) => {
+    const entries = Array.from({ length: size }, (_, at) => ({
+      batchId: at.toString(16).padStart(64, '0') as BatchId,
+      receivedAt: 1,
+    }))
+    const bytes = encodePoolCommitmentBody({ height: 1, time: 5, entries })
+    return { kind: 'pool-commitment', bytes, signature: chain.sign(1, 'pool-commitment', bytes) } as const
+  })
+  for (const evidence of [chain.evidence(1), { validator: 1, height: 1, first, second }]) {
+    assert.equal(rejectionOf({ kind: 'evidence', evidence }, verifier), undefined)
+    assert.equal(
+      rejectionOf({ kind: 'evidence', evidence: { ...evidence, validator: 4 } }, verifier),
+      'unknown-set',
+    )
+  }
 })

@@ -112,7 +112,18 @@ const foreign: Record<string, Frame> = {
   },
   'a proposal': proposal({ leader: self }),
   'the commitments of a proposed block': proposal({ block: block({ time: 6 }) }),
-  'what justifies a proposal': proposal({ justification: [certificate('nullification', 5)] }),
+  'what justifies a proposal': proposal({
+    justification: [
+      certificate('notarization', 5),
+      certificate('nullification', 5),
+      certificate('notarization', 5),
+    ],
+  }),
+  'a vote of a late view': {
+    kind: 'certificate',
+    certificate: { ...certificate('notarization', 5), view: 70 },
+  },
+  "another leader's proposal of a block that it made": proposal({ block: block({ leader: self }) }),
   'a block': { kind: 'block', block: block({ leader: self }) },
   'evidence of a height that the record has forgotten': { kind: 'evidence', evidence },
 }
@@ -193,6 +204,11 @@ describe('a validator whose key nobody else uses goes on signing', () => {
       kind: 'certificate',
       certificate: certificate('finalization', 9, blockY, [0, 1, 3]),
     },
+    'a vote is of another': {
+      kind: 'vote',
+      vote: { ...certificate('nullification', 9), kind: 'nullify', validator: 1 },
+    },
+    'a proposal and its block are of another': proposal({ block: block() }),
     'evidence is against another': { kind: 'evidence', evidence: { ...evidence, validator: 1 } },
   }
   for (const [why, frame] of Object.entries(own)) {
@@ -227,6 +243,22 @@ describe('a validator whose key nobody else uses goes on signing', () => {
     await signing.finishRecovery({ name: record.gap?.name ?? '', from: 4_999, isSure: false })
     for (const height of [4_999, 5_000])
       await assert.rejects(record.signAll([aPoolCommitment(height, 6)]), { code: 'second-commitment' })
+  })
+
+  it('when the signatures of three heights and many views came back in a gap, but none from an earlier gap', async () => {
+    const { record, signing } = await aValidator()
+    const nullified = (height: number, view: number) => {
+      const { signature } = signed(aVote('nullify', height, view))
+      signing.notice({ kind: 'vote', vote: { kind: 'nullify', height, view, validator: self, signature } })
+    }
+    for (const height of [12, 40]) {
+      await record.startRecovery()
+      nullified(height, 999)
+    }
+    await record.startRecovery()
+    for (const height of [10, 12, 9, 11, 10]) for (let view = 0; view < 200; view++) nullified(height, view)
+    await signing.finishRecovery({ name: record.gap?.name ?? '', from: 10, isSure: false })
+    assert.equal(record.entries().length, 600)
   })
 
   it('when the power went with the last line of its record, which had not been sent', async () => {

@@ -52,3 +52,152 @@ test('the certificate that opened a view is on disk before a vote in that view i
 test('a certificate that the core forwards is published without a write', async () => {
   assert.deepEqual(await effectsOf({ kind: 'forward-certificate', certificate }), ['published certificate'])
 })
+
+/** Outputs whose writes, signatures and admissions each take a turn, with all their effects in order. */
+function anOutputs(other: object = {}, { answersLater = false, height = 0 } = {}) {
+  const effects: string[] = []
+  const later = async (effect: () => string) => {
+    await turn()
+    effects.push(effect())
+  }
+  const signing = {
+    answersLater,
+    number: 0,
+    signAll: async (wanted) => {
+      signing.number += wanted.length
+      await later(() => `signed ${wanted.map(({ kind }) => kind)}`)
+      return wanted.map((item) => ({ ...item, proposal: { ...item.proposal, signature: Uint8Array.of(7) } }))
+    },
+  }
+  const inputs = {
+    isClosed: false,
+    addFirst: (...own) => effects.push(`core got ${own.length}`),
+    add: (input) => effects.push(input),
+  }
+  const outputs = new Outputs({
+    signing,
+    inputs,
+    store: { noteSigningNumber: async (number) => effects.push(`number ${number}`) },
+    batches: {
+      keep: (batch, until) => effects.push(`kept ${batch} for ${until}`),
+      save: (frames) => later(() => `saved ${frames.map(({ kind }) => kind)}`),
+    },
+    transport: { publish: ({ kind }) => effects.push(`published ${kind}`) },
+    head: { state: { height } },
+    work: { batchesOf: () => ['batch'] },
+    commitments: { make: () => effects.push('listed') },
+    admission: { settled: () => later(() => 'admitted') },
+    timers: { arm: () => effects.push('timer') },
+    submissions: { onVote: () => {} },
+    onFatal: (error) => effects.push(`fatal ${error}`),
+    ...other,
+  })
+  return { outputs, effects, inputs, signing }
+}
+
+const saveCertificate = { kind: 'save-certificate', certificate } as const
+const statements = {
+  'pool-commitment': { kind: 'make-commitment' },
+  proposal: { kind: 'sign-proposal', proposal: { view: 1 } },
+  ...Object.fromEntries(
+    ['notarize', 'nullify', 'finalize'].map((kind) => [kind, { ...vote, body: { ...vote.body, kind } }]),
+  ),
+}
+
+for (const [name, output] of Object.entries(statements))
+  test(`a ${name} is saved for, signed, numbered and published, in that order, by either kind of signer`, async () => {
+    for (const answersLater of [false, true]) {
+      const { outputs, effects } = anOutputs({}, { answersLater })
+      await outputs.perform([saveCertificate])
+      await outputs.perform([{ kind: 'arm-timer' }, output, { kind: 'save-block', block }])
+      await turn()
+      const kind = output.kind === 'sign-vote' ? 'vote' : name
+      const sending = [`signed ${kind}`, 'number 1', `published ${kind}`, 'core got 1']
+      assert.deepEqual(effects.splice(0), [
+        ...(name === 'pool-commitment' ? ['admitted', 'listed'] : []),
+        ...['kept batch for 1', 'saved certificate,block'],
+        ...(answersLater ? ['timer', ...sending] : [...sending, 'timer']),
+      ])
+      await outputs.perform([vote])
+      assert.equal(effects[0], 'saved ', 'nothing is saved twice')
+    }
+  })
+
+test('nothing is signed after a failed write, and nothing is sent after a failed signature or a stop', async () => {
+  const fail = () => Promise.reject(new Error('full'))
+  const unsaved = anOutputs({ batches: { save: fail } })
+  await assert.rejects(unsaved.outputs.perform([vote]), /full/)
+  assert.deepEqual(unsaved.effects, [])
+
+  const unsigned = anOutputs({ signing: { signAll: fail } })
+  await assert.rejects(unsigned.outputs.perform([vote]), /full/)
+  assert.deepEqual(unsigned.effects, ['saved '])
+
+  const stopped = anOutputs()
+  const performing = stopped.outputs.perform([vote])
+  stopped.inputs.isClosed = true
+  await performing
+  assert.deepEqual(stopped.effects, ['saved ', 'signed vote'])
+
+  for (const other of [
+    { store: { noteSigningNumber: fail } },
+    { signing: { answersLater: true, signAll: fail } },
+  ]) {
+    const { outputs, effects } = anOutputs(other)
+    await outputs.perform([vote])
+    await turn()
+    assert.equal(effects.at(-1), 'fatal Error: full')
+  }
+})
+
+test('only the statements that are allowed are signed', async () => {
+  const { outputs, effects } = anOutputs({ allowed: (wanted) => wanted.slice(1) })
+  await outputs.perform([vote, statements.proposal])
+  assert.deepEqual(effects.slice(1), ['signed proposal', 'number 1', 'published proposal', 'core got 1'])
+})
+
+test('a block without its batches is not signed for, and nothing is saved for a final height', async () => {
+  const toSign = [{ kind: 'save-block', block }, saveCertificate, vote]
+  await assert.rejects(
+    anOutputs({ work: { batchesOf: () => undefined } }).outputs.perform(toSign),
+    /without its batches/,
+  )
+  const { outputs, effects } = anOutputs({}, { height: 1 })
+  await outputs.perform(toSign)
+  assert.equal(effects[0], 'saved ')
+})
+
+test("a proposal's signature goes into a block of its own view only", async () => {
+  for (const [view, filled] of [
+    [0, 7],
+    [1, 0],
+  ]) {
+    const own = { ...block, signature: new Uint8Array(1) }
+    await anOutputs().outputs.perform([{ kind: 'sign-proposal', proposal: { view, block: own } }])
+    assert.equal(own.signature[0], filled)
+  }
+})
+
+test('the core hears that a block is valid only if it was executed, and an unsigned block is never appended', async () => {
+  for (const [executed, verdicts] of [
+    [{}, [true]],
+    ['invalid', [false]],
+    [undefined, []],
+  ] as const) {
+    const { outputs, effects } = anOutputs({ work: { execute: async () => executed } })
+    await outputs.perform([{ kind: 'check-block', block }])
+    await turn()
+    assert.deepEqual(
+      effects.map(({ valid }) => valid),
+      verdicts,
+    )
+  }
+  const actions: string[] = []
+  const { outputs } = anOutputs({
+    work: { appendFinal: async () => actions.push('appended') },
+    gossipRepair: { soon: () => actions.push('fetched') },
+  })
+  const blocks = [undefined, ...[0, 1].map((byte) => ({ ...block, signature: Uint8Array.of(0, byte) }))]
+  await outputs.perform(blocks.map((each) => ({ kind: 'append-block', block: each })))
+  assert.deepEqual(actions, ['fetched', 'fetched', 'appended'])
+})

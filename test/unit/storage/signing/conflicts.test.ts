@@ -1,0 +1,306 @@
+// The double-sign rules as a table: every pair of statements, whatever happens to the record between the two.
+import assert from 'node:assert/strict'
+import { describe, it } from 'node:test'
+import type { SigningRecord, SigningRequest } from '../../../../src/storage/index.ts'
+import type { BlockId, FaultModel } from '../../../../src/types/index.ts'
+import {
+  aPoolCommitment,
+  aProposal,
+  aVote,
+  blockX,
+  MemoryRecordFile,
+  openRecord,
+  refused,
+  signatureOf,
+} from './signing-fixture.ts'
+
+interface Statement {
+  readonly kind: SigningRequest['kind']
+  readonly height: number
+  readonly view?: number
+  readonly variant: number
+  readonly request: SigningRequest
+}
+
+/** They differ only in the last byte, as do the two commitments. */
+const blocks = [blockX, `${blockX.slice(0, -1)}b` as BlockId]
+const statements = [5, 6].flatMap((height): Statement[] => [
+  ...[0, 1].map((variant): Statement => {
+    const { kind, bytes } = aPoolCommitment(height)
+    return { kind, height, variant, request: { kind, bytes: bytes.with(-1, variant) } }
+  }),
+  ...(height === 5 ? [0, 256] : [0]).flatMap((view): Statement[] => [
+    { kind: 'nullify', height, view, variant: 0, request: aVote('nullify', height, view) },
+    ...blocks.flatMap((blockId, variant): Statement[] => [
+      { kind: 'proposal', height, view, variant, request: aProposal(height, view, blockId) },
+      { kind: 'notarize', height, view, variant, request: aVote('notarize', height, view, blockId) },
+      { kind: 'finalize', height, view, variant, request: aVote('finalize', height, view, blockId) },
+    ]),
+  ]),
+])
+
+/** Protocol D3 and D3s. */
+function conflict(a: Statement, b: Statement, faultModel: FaultModel): boolean {
+  if (a.height !== b.height) return false
+  if (a.kind !== b.kind) return a.view === b.view && [a.kind, b.kind].sort().join() === 'finalize,nullify'
+  const isOnePerHeight = a.kind === 'finalize' && faultModel === 'synchronous'
+  return a.variant !== b.variant && (a.view === b.view || isOnePerHeight)
+}
+
+const nameOf = ({ request: _, ...rest }: Statement) => JSON.stringify(rest)
+
+type Open = (file: MemoryRecordFile) => Promise<SigningRecord>
+
+/** Ways for a statement to get into a record, which is returned. */
+const histories: Record<string, (open: Open, request: SigningRequest) => Promise<SigningRecord>> = {
+  'was just signed': async (open, request) => {
+    const record = await open(new MemoryRecordFile())
+    await record.signAll([request])
+    return record
+  },
+  'was appended before a restart': async (open, request) => {
+    const file = new MemoryRecordFile()
+    const record = await open(file)
+    for (const each of [aPoolCommitment(4), request]) await record.signAll([each])
+    return open(file)
+  },
+  'is at the lowest of its heights': async (open, request) => {
+    const file = new MemoryRecordFile()
+    await (await open(file)).signAll([request, aPoolCommitment(7)])
+    return open(file)
+  },
+  'was imported': async (open, request) => {
+    const [old, file] = [await open(new MemoryRecordFile()), new MemoryRecordFile()]
+    await old.signAll([request])
+    await (await open(file)).importRecord(old.exportRecord())
+    return open(file)
+  },
+  'was there before an import': async (open, request) => {
+    const record = await open(new MemoryRecordFile())
+    const empty = record.exportRecord()
+    await record.signAll([request])
+    await record.importRecord(empty)
+    return record
+  },
+  'was there before a gap': async (open, request) => {
+    const record = await open(new MemoryRecordFile())
+    await record.signAll([request])
+    await record.startRecovery()
+    await record.finishRecovery({ name: record.gap?.name ?? '', from: 5 })
+    return record
+  },
+  'came back from peers': async (open, request) => {
+    const file = new MemoryRecordFile()
+    const record = await open(file)
+    await record.startRecovery()
+    const held = [{ ...request, signature: signatureOf(request.kind, request.bytes) }]
+    await record.finishRecovery({ name: record.gap?.name ?? '', from: 5, held })
+    return open(file)
+  },
+  'was signed again in a recovery': async (open, request) => {
+    const file = new MemoryRecordFile()
+    const record = await open(file)
+    await record.startRecovery()
+    await record.finishRecovery({ name: record.gap?.name ?? '', from: 5, held: [], again: [request] })
+    return open(file)
+  },
+}
+
+async function signs(record: SigningRecord, ...requests: SigningRequest[]): Promise<boolean> {
+  const signed = await record.signAll(requests).catch((error) => assert.equal(error.name, 'SigningRefused'))
+  if (signed === undefined) return false
+  assert.deepEqual(
+    signed.signatures,
+    requests.map(({ kind, bytes }) => signatureOf(kind, bytes)),
+  )
+  return true
+}
+
+for (const faultModel of ['byzantine', 'synchronous'] as const)
+  describe(`a ${faultModel} validator's record refuses exactly what conflicts with a statement that`, () => {
+    const open: Open = (file) => openRecord(file, { faultModel })
+    const pairs = statements.flatMap((first) => statements.map((second) => [first, second] as const))
+
+    for (const [how, recordWith] of Object.entries(histories))
+      it(how, async () => {
+        for (const [first, second] of pairs) {
+          const record = await recordWith(open, first.request)
+          const isAllowed = !conflict(first, second, faultModel)
+          const what = `${nameOf(first)}, then ${nameOf(second)}`
+          assert.equal(record.isOpen(second.request), isAllowed && first !== second, what)
+          assert.equal(await signs(record, second.request), isAllowed, what)
+        }
+      })
+
+    it('is in the same call, or in one that is still being written', async () => {
+      for (const [first, second] of pairs) {
+        const [one, other] = [await open(new MemoryRecordFile()), await open(new MemoryRecordFile())]
+        const isAllowed = !conflict(first, second, faultModel)
+        assert.equal(await signs(one, first.request, second.request), isAllowed)
+        assert.equal(one.entries().length, isAllowed ? new Set([first, second]).size : 0)
+        const both = await Promise.all([first, second].map(({ request }) => signs(other, request)))
+        assert.deepEqual(both, [true, isAllowed])
+      }
+    })
+
+    it('is hundreds of views old, after compactions and a restart', async () => {
+      const file = new MemoryRecordFile()
+      const record = await openRecord(file, { faultModel, compactAboveBytes: 1_000 })
+      const views = [...Array(300).keys()]
+      const last = (view: number) => aVote(view % 2 === 0 ? 'nullify' : 'finalize', 5, view)
+      for (const view of views)
+        await record.signAll([aProposal(5, view), aVote('notarize', 5, view), last(view)])
+      assert.ok(file.replaces > 1)
+      for (const each of [record, await open(file)]) {
+        assert.equal(each.entries().length, 900)
+        for (const view of views) {
+          const opposite = aVote(view % 2 === 0 ? 'finalize' : 'nullify', 5, view)
+          for (const request of [
+            aProposal(5, view, blocks[1]),
+            aVote('notarize', 5, view, blocks[1]),
+            opposite,
+          ])
+            assert.ok(!each.isOpen(request) && each.lacks(request), `view ${view}`)
+        }
+        assert.equal(each.isOpen(aVote('finalize', 5, 300, blocks[1])), faultModel !== 'synchronous')
+      }
+    })
+  })
+
+describe('a record', () => {
+  const commitment = aPoolCommitment(5)
+  const changes: Record<string, (record: SigningRecord) => Promise<unknown>> = {
+    'a signature': (record) => record.signAll([aVote('notarize', 5, 0)]),
+    'a halt': (record) => record.halt('exported'),
+    'a gap': (record) => record.startRecovery(),
+    'the end of a gap': (record) => record.finishRecovery({ name: record.gap?.name ?? '', from: 6 }),
+    "a database's number in a gap": (record) => record.coverInRecovery(2 ** 40),
+    'a discarded commitment': (record) =>
+      record.discardCommitment(signatureOf(commitment.kind, commitment.bytes)),
+    'an import': (record) => record.importRecord(record.exportRecord(), 7),
+  }
+  const stateOf = (record: SigningRecord) => [record.exportRecord(), record.halted]
+  const aRecord = async (name: string) => {
+    const file = new MemoryRecordFile()
+    const record = await openRecord(file)
+    await record.signAll([commitment])
+    if (name.endsWith(' a gap')) await record.startRecovery()
+    return { file, record }
+  }
+
+  for (const [name, change] of Object.entries(changes)) {
+    it(`has ${name} on disk when the call resolves`, async () => {
+      const { file, record } = await aRecord(name)
+      const before = stateOf(record)
+      for (const method of ['append', 'replace'] as const) {
+        const write = file[method].bind(file)
+        file[method] = (bytes) => new Promise(setImmediate).then(() => write(bytes))
+      }
+      await change(record)
+      assert.notDeepEqual(stateOf(record), before)
+      assert.deepEqual(stateOf(await openRecord(new MemoryRecordFile(file.content))), stateOf(record))
+    })
+
+    it(`signs nothing more, and keeps its content, after failing to write ${name}`, async () => {
+      const { file, record } = await aRecord(name)
+      const before = record.exportRecord()
+      file.fails = true
+      await assert.rejects(change(record), /no space left/)
+      file.fails = false
+      assert.equal(record.exportRecord(), before)
+      await assert.rejects(record.signAll([commitment]), refused('record-failed'))
+    })
+  }
+
+  it('hands out nothing, not even a recorded signature, while it is halted or has a gap', async () => {
+    for (const [name, code] of [
+      ['a halt', 'halted'],
+      ['a gap', 'gap'],
+    ] as const) {
+      const { file, record } = await aRecord('')
+      await changes[name]?.(record)
+      for (const each of [record, await openRecord(file)])
+        for (const request of [commitment, aPoolCommitment(6)]) {
+          assert.equal(each.isOpen(request), false)
+          await assert.rejects(each.signAll([request]), refused(code))
+          assert.equal(each.entries().length, 1)
+        }
+    }
+  })
+
+  it('withholds a signature if it is halted during the write, and stays halted when a gap would end', async () => {
+    const { file, record } = await aRecord('')
+    const append = file.append.bind(file)
+    file.append = (bytes) => {
+      void record.halt('used-elsewhere')
+      return append(bytes)
+    }
+    await assert.rejects(record.signAll([aPoolCommitment(6)]), refused('halted'))
+    await record.startRecovery()
+    assert.equal(record.halted, undefined)
+    await record.halt('exported')
+    assert.equal(await record.finishRecovery({ name: record.gap?.name ?? '', from: 9 }), false)
+    assert.ok(record.gap)
+  })
+
+  it('discards only a pool commitment, and opens no pruned height by that', async () => {
+    const file = new MemoryRecordFile()
+    const record = await openRecord(file)
+    const { signatures } = await record.signAll([
+      aVote('notarize', 3, 0),
+      aVote('notarize', 5, 0),
+      commitment,
+      aPoolCommitment(6),
+    ])
+    for (const signature of [signatures[1], signatures[3], new Uint8Array(64)])
+      await record.discardCommitment(signature)
+    for (const each of [record, await openRecord(file)]) {
+      assert.deepEqual([each.first, each.votedHeight, each.entries().length], [4, 5, 2])
+      assert.deepEqual(
+        [5, 6].map((height) => each.isOpen(aPoolCommitment(height, 9))),
+        [false, true],
+      )
+      // Peers may still hold the discarded one.
+      assert.deepEqual(
+        [6, 7].map((height) => each.lacks(aPoolCommitment(height))),
+        [false, true],
+      )
+      assert.deepEqual(
+        [6, 7].map((height) => each.answersFor(height)),
+        [false, true],
+      )
+    }
+  })
+
+  it('keeps the stricter of each limit in an import', async () => {
+    const recovered = async (from: number) => {
+      const record = await openRecord(new MemoryRecordFile())
+      await record.startRecovery(from * 2 ** 36)
+      await record.finishRecovery({ name: record.gap?.name ?? '', from, held: [] })
+      return record
+    }
+    for (const heights of [
+      [5, 9],
+      [9, 5],
+    ]) {
+      const [own, other] = await Promise.all(heights.map(recovered))
+      await own.importRecord(other.exportRecord())
+      assert.deepEqual(
+        [own.first, own.number, own.answersFor(10), own.answersFor(11)],
+        [9, 10 * 2 ** 36, false, true],
+      )
+    }
+    const [whole, inGap, usedElsewhere] = await Promise.all([1, 2, 3].map(recovered))
+    await inGap.startRecovery()
+    await usedElsewhere.halt('used-elsewhere')
+    const [ofWhole, ofGap] = [whole.exportRecord(), inGap.exportRecord()]
+    for (const [record, text] of [
+      [whole, ofGap],
+      [inGap, ofWhole],
+      [usedElsewhere, ofWhole],
+    ] as const) {
+      await record.importRecord(text)
+      await assert.rejects(record.signAll([commitment]), refused('gap'))
+    }
+  })
+})
