@@ -1,6 +1,7 @@
 // Vote tallying and quorum certificates. Aggregates votes into certificates, detects equivocation (J1), and applies
 // each certificate regardless of how this validator voted (V6, V7, V8). Rule labels refer to docs/protocol.md.
 import { assert } from '../util/assert.ts'
+import { mark } from '../util/marks.ts'
 import { isQuorum, powerOf } from '../quorum/index.ts'
 import type {
   BlockVote,
@@ -173,6 +174,7 @@ export function contradictedIn(view: ViewState, vote: Vote): Vote | undefined {
 function pruneOldViews(state: CoreState): void {
   for (const [number, view] of state.views) {
     if (number < state.view - viewsBehind) {
+      mark('a height took more than 64 views')
       for (const tally of [view.notarizes, view.nullifies, view.finalizes]) tally.clear()
     }
     if (number >= state.view - viewsAhead || view.proposal === undefined) continue

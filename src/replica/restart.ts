@@ -8,7 +8,7 @@ import {
   restoreWindowBlocks,
   trieRulesAt,
 } from '../chain/index.ts'
-import { decodingLimits, predecessorsOf } from '../codec/index.ts'
+import { decodingLimits, maxJustification, predecessorsOf } from '../codec/index.ts'
 import type { RestoredHeight } from '../consensus/index.ts'
 import { beaconOf, sha256 } from '../crypto/native/index.ts'
 import { assert } from '../util/assert.ts'
@@ -153,7 +153,8 @@ export function heightFrom(
   const proposals = ofHeight(own.proposals).map((proposal) => {
     const block = blocks.get(proposal.blockId)
     const below = certificates.filter(({ view, kind }) => view < proposal.view && kind !== 'finalization')
-    const justification = below.sort((a, b) => a.view - b.view)
+    // Peers reject a proposal with more certificates, and request the older ones.
+    const justification = below.sort((a, b) => a.view - b.view).slice(-maxJustification)
     return trusted({ ...proposal, justification, ...(block === undefined ? {} : { block }) })
   })
   const ahead = own.commitments.filter((commitment) => commitment.height === height + 1)

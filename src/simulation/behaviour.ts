@@ -3,7 +3,7 @@
 // and a validator may combine several.
 import type { Frame, PeerStatus, RequestName } from '../codec/index.ts'
 import type { Replica } from '../replica/index.ts'
-import type { Genesis, SignedKind, TimeMs, ValidatorIndex } from '../types/index.ts'
+import type { Genesis, Hash, SetLink, SignedKind, TimeMs, ValidatorIndex } from '../types/index.ts'
 import type { Random } from './world/random.ts'
 
 /** The capabilities available to a Byzantine behavior. */
@@ -24,9 +24,19 @@ export interface ByzantineTools {
   nowMs(): TimeMs
   /** Signs with the voting key, bypassing double-sign protection. */
   sign(kind: SignedKind, bytes: Uint8Array): Uint8Array
+  /** Signs with the voting key of any validator, past or future. Only for signatures that an attacker can get and that
+   *  must not count: on another chain, or at a height at which the key has no voting power. */
+  signAs(
+    validator: ValidatorIndex,
+    signed: { kind: SignedKind; bytes: Uint8Array; genesisHash: Hash },
+  ): Uint8Array
+  /** Makes a VRF proof with its own key. */
+  prove(alpha: Uint8Array): Uint8Array
   /** Gossips arbitrary bytes, not necessarily a valid frame, to one node. */
   send(to: number, bytes: Uint8Array): void
   sendFrame(to: number, frame: Frame): void
+  /** Like `send`, but under a new peer id, and over a link of its own that has no latency and no faults. */
+  sendAnonymously(to: number, bytes: Uint8Array): void
   after(delayMs: number, action: () => void): void
 }
 
@@ -44,6 +54,7 @@ export interface Behaviour {
   answerBatches?(frames: readonly Uint8Array[]): readonly Uint8Array[] | undefined
   /** Replaces encoded final blocks. */
   answerBlocks?(blocks: readonly Uint8Array[]): readonly Uint8Array[] | undefined
+  answerLinks?(links: readonly SetLink[]): readonly SetLink[]
   /** Extra delay before a response. */
   answerDelayMs?(): number
   /** Whether the node stops signing when another process uses its key, as an honest node does. */

@@ -53,6 +53,11 @@ export class Behaviours {
         this.#transform<readonly Uint8Array[]>(await answers.batches(request), (behaviour, frames) =>
           behaviour.answerBatches === undefined ? frames : behaviour.answerBatches(frames),
         ),
+      sets: async (after) => {
+        const reply = await answers.sets(after)
+        const links = this.#transform(reply.links, (behaviour, sent) => behaviour.answerLinks?.(sent) ?? sent)
+        return { ...reply, links }
+      },
       blocks: async (request) => {
         const blocks = await listOf(answers.blocks(request))
         return this.#transform<readonly Uint8Array[]>(blocks, (behaviour, sent) =>

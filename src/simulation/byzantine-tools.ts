@@ -1,10 +1,13 @@
 // Builds the tools of a Byzantine behavior for a run: access to its own node and keys, and links that carry arbitrary
 // bytes.
 import { encodeFrame } from '../codec/index.ts'
+import { signingInput } from '../crypto/native/index.ts'
+import type { PeerId } from '../types/index.ts'
 import type { ByzantineTools } from './behaviour.ts'
 import type { SimulatedNode } from './node.ts'
 import type { Common } from './process.ts'
 import type { Scenario } from './scenario.ts'
+import { identityOf } from './schemes.ts'
 import type { Links } from './world/links.ts'
 import { Random } from './world/random.ts'
 
@@ -12,9 +15,15 @@ import { Random } from './world/random.ts'
 export function createByzantineTools(
   node: SimulatedNode,
   side: number,
-  { scenario, common, links }: { scenario: Scenario; common: Common; links: Links },
+  {
+    scenario,
+    common,
+    links,
+    nodes,
+  }: { scenario: Scenario; common: Common; links: Links; nodes: readonly SimulatedNode[] },
 ): ByzantineTools {
-  const { genesis, scheduler } = common
+  const { genesis, scheduler, schemes } = common
+  let aliases = 0
   const send = (to: number, bytes: Uint8Array) => {
     if (node.isUp) links.send(node, to, bytes)
   }
@@ -29,7 +38,14 @@ export function createByzantineTools(
     replica: () => node.replica,
     nowMs: () => node.nowMs(),
     sign: (kind, bytes) => node.signAnything(kind, bytes),
+    signAs: (validator, signed) =>
+      schemes.secretsOf(identityOf(validator), 'voting').sign(signingInput(signed)),
+    prove: (alpha) => schemes.secretsOf(identityOf(node.validator), 'node').prove(alpha),
     send,
+    sendAnonymously: (to, bytes) => {
+      const from = `alias ${aliases++} of node ${node.number}` as PeerId
+      scheduler.after(0, () => void nodes[to]?.receive(bytes, { from, isDirect: false }))
+    },
     sendFrame: (to, frame) => send(to, encodeFrame(frame)),
     after: (delayMs, action) => {
       scheduler.after(delayMs, action)

@@ -120,6 +120,9 @@ export class FaultInjector {
       case 'loss':
         this.#endAfter(fault.forMs, conditions.disturb({ loss: fault.rate }))
         return
+      case 'selective-loss':
+        this.#endAfter(fault.forMs, conditions.disturb({ selectiveLoss: fault }))
+        return
       case 'duplication':
         this.#endAfter(fault.forMs, conditions.disturb({ duplication: fault.rate }))
         return

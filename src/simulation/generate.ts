@@ -9,11 +9,14 @@ import {
   falseReporterBehaviour,
   behaviourNames,
   colluderBehaviour,
+  forgerBehaviour,
+  replyForgerBehaviour,
   twinBehaviour,
+  unjustifiedProposerBehaviour,
 } from './byzantine/index.ts'
 import { type FaultGroup, faultGroups, drawFaults } from './fault-schedule.ts'
 import { FaultBudget } from './fault-budget.ts'
-import type { ByzantineValidator, Scenario, Submission } from './scenario.ts'
+import { type ByzantineValidator, type Scenario, type Submission, unpinnedFromSeed } from './scenario.ts'
 import { withCombinedScenarios } from './combined-scenarios/index.ts'
 import { drawPlannedChanges } from './planned-changes.ts'
 import { drawSynchronousRun } from './synchronous-runs.ts'
@@ -45,22 +48,32 @@ const longRangeVictims = 6
 const requestLimits = { maxMessageBytes: 4_096, maxBatchBytes: 8_192 }
 /** The fraction of runs with validator set changes. */
 const changesShare = 0.5
-/** Tests name lower seeds for what happens in their runs, which another protocol version would change. */
-const newestProtocolFromSeed = 1_000
 const newestProtocolShare = 0.8
 
 export function generateScenario(options: GenerateOptions): Scenario {
   const { seed, faults, lies } = options
   const plain = plainScenarioOf(options)
   const hasCombinedScenarios = (faults ?? faultGroups).includes('seams') && lies === undefined
-  const scenario = withNewestProtocol(
-    hasCombinedScenarios ? withCombinedScenarios(plain, options) : plain,
-    options,
-  )
+  const combined = hasCombinedScenarios ? withCombinedScenarios(plain, options) : plain
+  const scenario = withNewestProtocol(lies === undefined ? withForgers(combined) : combined, options)
   const isAttacked = faults?.includes('former-keys') ?? seed % longRangeEvery === longRangeEvery - 1
   const canChange =
     takesRequests(scenario.faultModel) && scenario.limits.maxMessageBytes >= requestLimits.maxMessageBytes
   return isAttacked && canChange ? { ...scenario, longRangeVictims } : scenario
+}
+
+/** Every Byzantine validator also gossips forgeries, which changes nothing else in a run. The behaviors that get it
+ *  banned or replace its proposals would weaken its others, so only some have those. */
+function withForgers(scenario: Scenario): Scenario {
+  const random = Random.stream(scenario.seed, 'forgers')
+  const byzantine = scenario.byzantine.map(({ node, lies }) => {
+    if (lies.includes(copiedHomeBehaviour)) return { node, lies }
+    const louder = [replyForgerBehaviour, unjustifiedProposerBehaviour].filter(
+      (name) => scenario.seed >= unpinnedFromSeed && random.chance(0.2) && !lies.includes(name),
+    )
+    return { node, lies: [forgerBehaviour, ...lies, ...louder] }
+  })
+  return { ...scenario, byzantine }
 }
 
 /** Replaces the default protocol with the newest. A chain that starts with the default and has change requests mostly
@@ -69,7 +82,7 @@ function withNewestProtocol(scenario: Scenario, { seed, faults }: GenerateOption
   const { genesisRules, plannedChanges = [] } = scenario
   const random = Random.stream(seed, 'newest protocol')
   const isNamed = faults?.includes('upgrade') === true
-  if (!isNamed && (seed < newestProtocolFromSeed || !random.chance(newestProtocolShare))) return scenario
+  if (!isNamed && (seed < unpinnedFromSeed || !random.chance(newestProtocolShare))) return scenario
   const newest = { protocol: protocolNumber }
   const requested = plannedChanges.findIndex(({ protocol }) => protocol !== undefined)
   const from = isNamed ? Math.max(0, requested) : requested
@@ -253,6 +266,9 @@ const separateBehaviours = [
   copiedHomeBehaviour,
   colluderBehaviour,
   falseReporterBehaviour,
+  forgerBehaviour,
+  replyForgerBehaviour,
+  unjustifiedProposerBehaviour,
 ]
 const randomBehaviours = behaviourNames.filter((name) => !separateBehaviours.includes(name))
 

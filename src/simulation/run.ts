@@ -26,7 +26,9 @@ import type { ByzantineValidator, Scenario, Submission } from './scenario.ts'
 import { identityOf, realSchemes, standbyOf, fakeSchemes } from './schemes.ts'
 import { SetChanges } from './set-changes.ts'
 import { Settling } from './settling.ts'
+import { SignatureLog } from './signature-log.ts'
 import { StandbySigners } from './standby-signers.ts'
+import { timelyValidatorsOf } from './synchronous-runs.ts'
 import { Links } from './world/links.ts'
 import { Random } from './world/random.ts'
 import { Scheduler } from './world/scheduler.ts'
@@ -92,12 +94,12 @@ class Run {
     this.#scenario = scenario
     this.#options = options
     const genesis = genesisOf(scenario)
-    const schemes = scenario.hasRealCrypto ? realSchemes : fakeSchemes
+    const log = new SignatureLog(scenario.hasRealCrypto ? realSchemes : fakeSchemes)
     const delegations = standbys.map(({ node, validator }) => ({ peer: peerIdOfNode(node), validator }))
     this.#common = {
       genesis,
       settings,
-      schemes,
+      schemes: log.schemes,
       delegations,
       accountsOf: options.accountsOf,
       good: goodSignatures(),
@@ -124,7 +126,11 @@ class Run {
         nowMs: () => this.#scheduler.nowMs,
         report: (check, text) => this.#violate(check, text),
       },
-      scenario.checksWaits === true ? scenario.healMs : undefined,
+      {
+        log,
+        waitsFromMs: scenario.checksWaits === true ? scenario.healMs : undefined,
+        timely: timelyValidatorsOf(scenario),
+      },
     )
     const { powers, observers, incoming } = scenario
     for (let number = 0; number < powers.length + observers + incoming; number++)
@@ -280,8 +286,8 @@ class Run {
         },
         peers: () => this.#links.peersOf(node),
         carry: (request) => this.#links.carry(node, request),
-        onSeen: (frame) => this.#checks.onFrame(frame, number),
-        onStep: (input, outputs, core) => this.#checks.rules.onStep(input, outputs, core),
+        onSeen: (frame) => this.#checks.onFrame(frame, node),
+        onStep: (input, outputs, core) => this.#checks.onStep(node, { input, outputs, core }),
         onBlamed: (peer, reason) => this.#onBlamed(node, peer, reason),
         reportedHeight: () => this.#checks.agreement.height,
         onFinal: (event) => {
@@ -341,6 +347,7 @@ class Run {
         scenario: this.#scenario,
         common: this.#common,
         links: this.#links,
+        nodes: this.#nodes,
       })
       const all = attacker.lies.map((name) => {
         const make = behaviourFactories[name]
@@ -364,7 +371,9 @@ class Run {
 
   #onBlamed(node: SimulatedNode, peer: PeerId, reason: string): void {
     const sender = this.#nodes.find(({ peerId }) => peerId === peer)
-    this.#trace(`node ${node.number} penalizes node ${sender?.number}: ${reason}`)
+    this.#trace(
+      `node ${node.number} penalizes ${sender === undefined ? peer : `node ${sender.number}`}: ${reason}`,
+    )
     // Blocks from the other branch of a fork legitimately fail verification.
     if (this.#fork?.awaited !== undefined) return
     if (sender?.isByzantine !== false || this.#faults.isTainted(sender)) return

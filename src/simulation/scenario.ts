@@ -1,7 +1,10 @@
 // A scenario describes a run as plain data, derived from a seed, so that it can be printed, shrunk and replayed.
 import type { ReplicaSettings } from '../replica/index.ts'
-import type { FaultModel, Genesis, Message, ProtocolLimits } from '../types/index.ts'
+import type { FaultModel, Genesis, Message, ProtocolLimits, VoteKind } from '../types/index.ts'
 import type { Distance } from './world/network-conditions.ts'
+
+/** Tests name lower seeds for what happens in their runs, so whatever would change a run applies only from here on. */
+export const unpinnedFromSeed = 1_000
 
 /** The name of a Byzantine behavior; each is a file in byzantine/. */
 type BehaviourName = string
@@ -27,6 +30,13 @@ export type Fault =
         readonly forMs: number
       }
     | { readonly kind: 'loss'; readonly rate: number; readonly forMs: number }
+    /** These nodes' messages of some kinds are all lost. */
+    | {
+        readonly kind: 'selective-loss'
+        readonly lost: readonly ('proposal' | VoteKind | 'view request')[]
+        readonly from: readonly number[]
+        readonly forMs: number
+      }
     | { readonly kind: 'duplication'; readonly rate: number; readonly forMs: number }
     | { readonly kind: 'reordering'; readonly rate: number; readonly maxMs: number; readonly forMs: number }
     | { readonly kind: 'slow-node'; readonly node: number; readonly lagMs: number; readonly forMs: number }

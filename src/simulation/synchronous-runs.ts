@@ -63,6 +63,18 @@ export function drawSynchronousRun({
   return { deltaMs, distance, faults: inOrder(faults) }
 }
 
+/** The honest validators between which a scenario of the synchronous model keeps the delay bound. */
+export function timelyValidatorsOf(scenario: Scenario): number[] {
+  const { powers, deltaMs, isOverdue, hasFork, byzantine, faults } = scenario
+  if (deltaMs === undefined || isOverdue === true || hasFork === true) return []
+  const isHarmless = (fault: Fault) =>
+    fault.kind === 'duplication' || (fault.kind === 'slow-node' && fault.lagMs <= deltaMs / 50)
+  const harmful = faults.filter((fault) => !isHarmless(fault))
+  if (harmful.some((fault) => !('node' in fault))) return []
+  const faulty = [...harmful, ...byzantine].flatMap((each) => ('node' in each ? each.node : []))
+  return [...powers.keys()].filter((node) => !faulty.includes(node))
+}
+
 function crash(random: Random, details: { atMs: number; forMs: number; node: number }): Fault {
   const moment = random.pick(['now', 'before-write', 'after-write'] as const)
   return { kind: 'crash', ...details, moment, skip: random.between(0, 6), losesPower: random.chance(0.5) }

@@ -5,6 +5,7 @@
 export const marks = [
   'a leader proposed a block of an earlier view again',
   'a validator gave up a view in which it had notarized',
+  'a height took more than 64 views',
   'a leader left out a list of batches that nobody sent',
   'an overdue batch was handed over',
   'pending messages got a later last height',

@@ -34,7 +34,7 @@ export function testManySeeds(first: number, last: number): void {
   const tally = testSeeds(first, last)
   test('has tried faults and Byzantine validators of every kind it knows in these seeds, or nearly', () => {
     const { faults, heightsUnderFaults } = tally.summary()
-    assert.ok(Object.keys(faults).length >= 20, Object.keys(faults).join(', '))
+    assert.ok(Object.keys(faults).length >= 21, Object.keys(faults).join(', '))
     assert.ok(heightsUnderFaults > 100)
   })
 }

@@ -5,6 +5,7 @@ import { copiedHome } from './copied-home.ts'
 import { doubleCommitments } from './double-commitments.ts'
 import { equivocatingVoter } from './equivocating-voter.ts'
 import { falseReporter } from './false-reporter.ts'
+import { forger, replyForger } from './forger.ts'
 import { garbageSender } from './garbage-sender.ts'
 import { idleSpammer } from './idle-spammer.ts'
 import { queueFlooder } from './queue-flooder.ts'
@@ -19,6 +20,7 @@ import { falseSync } from './false-sync.ts'
 import { falseTime } from './false-time.ts'
 import { twin } from './twin.ts'
 import { outOfTurnProposer } from './out-of-turn-proposer.ts'
+import { unjustifiedProposer } from './unjustified-proposer.ts'
 import { voteCompleter } from './vote-completer.ts'
 import { voteWithholder } from './vote-withholder.ts'
 
@@ -34,6 +36,10 @@ export const voteCompleterBehaviour = 'vote-completer'
 export const colluderBehaviour = 'plotter'
 /** The behavior that targets a validator that is recovering its signing record. */
 export const falseReporterBehaviour = 'false-witness'
+/** The behaviors that attack what the specification assumes and rule V1. */
+export const forgerBehaviour = 'forger'
+export const replyForgerBehaviour = 'reply-forger'
+export const unjustifiedProposerBehaviour = 'unjustified-proposer'
 
 export const behaviourFactories: Readonly<Record<string, MakeBehaviour>> = {
   [twinBehaviour]: twin,
@@ -57,6 +63,9 @@ export const behaviourFactories: Readonly<Record<string, MakeBehaviour>> = {
   [copiedHomeBehaviour]: copiedHome,
   [colluderBehaviour]: colluder,
   [falseReporterBehaviour]: falseReporter,
+  [forgerBehaviour]: forger,
+  [replyForgerBehaviour]: replyForger,
+  [unjustifiedProposerBehaviour]: unjustifiedProposer,
 }
 
 export const behaviourNames: readonly string[] = Object.keys(behaviourFactories)

@@ -1,6 +1,6 @@
 // Types shared by all checks. Each check tests a run against one protocol invariant (§6). It uses only the frames that
-// honest nodes send, the blocks that they finalize and their disks, never their internal consensus state. Only rules.ts
-// observes the cores' steps.
+// honest nodes send, the blocks that they finalize and their disks, never their internal consensus state. Only the checks
+// of the specification (rules.ts, authenticity.ts, timeliness.ts) observe the cores' steps.
 import type { Frame } from '../../codec/index.ts'
 import type { FinalEvent } from '../../replica/index.ts'
 import type {

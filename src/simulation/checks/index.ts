@@ -1,8 +1,11 @@
 // Runs all invariant checks of a simulation, and counts how often each was evaluated.
+import type { CoreState, Input, Output } from '../../consensus/index.ts'
 import { sha256Hex } from '../../crypto/native/index.ts'
 import type { Replica } from '../../replica/index.ts'
 import type { BlockId, Height, ValidatorIndex } from '../../types/index.ts'
+import type { SignatureLog } from '../signature-log.ts'
 import { AgreementCheck } from './agreement.ts'
+import { AuthenticityCheck } from './authenticity.ts'
 import { BoundsCheck } from './bounds.ts'
 import { ContentCheck } from './content.ts'
 import { DurabilityCheck, type Sender } from './durability.ts'
@@ -15,6 +18,7 @@ import { RuleCheck } from './rules.ts'
 import { SetTracker } from './set-tracker.ts'
 import { SignatureCheck } from './signatures.ts'
 import { SummariesCheck } from './summaries.ts'
+import { TimelinessCheck } from './timeliness.ts'
 import { ViewsCheck } from './views.ts'
 import { WaitCheck } from './waits.ts'
 
@@ -34,12 +38,29 @@ const optionalChecks: ReadonlySet<string> = new Set([
   'order',
   'waits',
   'summaries',
+  'timeliness',
 ])
+
+/** A node that the checks hear from. */
+interface Observed {
+  readonly number: number
+  readonly isByzantine: boolean
+}
+
+interface ChecksOptions {
+  readonly log: SignatureLog
+  /** When the bounds on waiting time start to apply; undefined disables that check. */
+  readonly waitsFromMs: number | undefined
+  /** The nodes to which the synchronous model's delay bound applies. */
+  readonly timely: readonly number[]
+}
 
 export class Checks {
   readonly agreement: AgreementCheck
   readonly promises: DeliveryCheck
-  readonly rules: RuleCheck
+  readonly #rules: RuleCheck
+  readonly #authenticity: AuthenticityCheck
+  readonly #timeliness: TimelinessCheck
   readonly #order: OrderCheck
   readonly #waits: WaitCheck | undefined
   readonly #signatures: SignatureCheck
@@ -55,8 +76,7 @@ export class Checks {
   #heightsUnderFaults = 0
   #messages = 0
 
-  /** @param waitsFromMs when the bounds on waiting time start to apply; undefined disables that check. */
-  constructor(given: Omit<CheckContext, 'sets'>, waitsFromMs?: number) {
+  constructor(given: Omit<CheckContext, 'sets'>, { log, waitsFromMs, timely }: ChecksOptions) {
     this.#sets = new SetTracker(given.genesis, given.report)
     const context = { ...given, sets: this.#sets }
     this.#context = context
@@ -69,16 +89,29 @@ export class Checks {
     this.#bounds = new BoundsCheck(context)
     this.#views = new ViewsCheck(context)
     this.promises = new DeliveryCheck(context)
-    this.rules = new RuleCheck((text) => context.report('rules', text))
+    this.#rules = new RuleCheck((text) => context.report('rules', text))
+    this.#authenticity = new AuthenticityCheck(context, { sets: this.#sets, log })
+    this.#timeliness = new TimelinessCheck(context, timely)
     this.#order = new OrderCheck(context)
     this.#waits = waitsFromMs === undefined ? undefined : new WaitCheck(context, waitsFromMs)
   }
 
   /** Call when a verified frame arrives at any node. */
-  onFrame(frame: Frame, node: number): void {
+  onFrame(frame: Frame, { number: node, isByzantine }: Observed): void {
+    if (!isByzantine) this.#authenticity.onAdmitted(node, frame)
     if (frame.kind === 'batch') this.#content.onBatch(frame.batch)
     this.#signatures.onFrame(frame, node)
     this.#justification.onFrame(frame)
+  }
+
+  /** Call after each step of any node's core. */
+  onStep(
+    node: Observed,
+    { input, outputs, core }: { input: Input; outputs: readonly Output[]; core: CoreState },
+  ): void {
+    if (!node.isByzantine) this.#authenticity.onStep(node.number, input, outputs)
+    const events = this.#rules.onStep(input, outputs, core)
+    this.#timeliness.onStep(node.number, { input, outputs, core, events })
   }
 
   /** Call when an honest node broadcasts a frame. */
@@ -97,6 +130,7 @@ export class Checks {
   }
 
   onFinal(node: number, event: FinalEvent, moment: Moment): void {
+    this.#authenticity.onFinal(node, event.final)
     if (!this.agreement.onFinal(node, event, moment.atMs)) return
     this.#content.onBlock(event)
     this.#summaries.onBlock(event)
@@ -163,6 +197,8 @@ export class Checks {
 
   onPoll(node: number, replica: Replica, limits: { poolMaxBatches: number; poolMaxBytes: number }): void {
     this.#bounds.onPoll(node, replica, limits)
+    const isAtTip = replica.head.state.height >= this.agreement.height
+    this.#authenticity.onNewestSet(node, replica.sets.newest.set, isAtTip)
   }
 
   onSettled(heights: readonly { node: number; height: number | undefined }[], chainHeight: Height): void {
@@ -190,7 +226,9 @@ export class Checks {
       checks: {
         agreement: this.agreement.checkedCount,
         signatures: this.#signatures.checkedCount,
-        rules: this.rules.checkedCount,
+        rules: this.#rules.checkedCount,
+        authenticity: this.#authenticity.checkedCount,
+        timeliness: this.#timeliness.checkedCount,
         content: blocks,
         inclusion: inclusions,
         summaries: this.#summaries.checkedCount,

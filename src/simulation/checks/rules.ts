@@ -21,11 +21,18 @@ interface Subject {
   readonly blockId?: BlockId
 }
 
+/** An event of the specification, when it first happens in a core. */
+export interface CoreEvent extends Subject {
+  readonly name: string
+  readonly height: Height
+  readonly time: number
+}
+
 /** What one core did at one height. The core is node 0, and blocks are numbered in order of appearance. */
 class History implements Execution {
   readonly sizes = { node: 1, view: 1, block: 1 }
   /** Events that have not been checked. */
-  readonly fresh: { readonly event: string; readonly args: readonly number[] }[] = []
+  readonly fresh: (Omit<CoreEvent, 'height'> & { readonly args: readonly number[] })[] = []
   /** Proposals that arrived before the height's leaders were known. */
   readonly early: { readonly proposal: Proposal; readonly time: number }[] = []
   isFinal = false
@@ -44,7 +51,7 @@ class History implements Execution {
     const key = `${event}(${args})`
     if (this.#times.has(key)) return
     this.#times.set(key, time)
-    this.fresh.push({ event, args })
+    this.fresh.push({ name: event, view, ...(blockId && { blockId }), time, args })
     this.sizes.view = Math.max(this.sizes.view, view + 1)
     this.sizes.block = Math.max(1, this.#blocks.size)
   }
@@ -90,8 +97,8 @@ export class RuleCheck {
     this.#onBroken = onBroken
   }
 
-  /** Call after each step of any core. */
-  onStep(input: Input, outputs: readonly Output[], core: CoreState): void {
+  /** Call after each step of any core. @returns the events that were new in it. */
+  onStep(input: Input, outputs: readonly Output[], core: CoreState): CoreEvent[] {
     const { context, synchrony } = core
     const time = synchrony?.nowMs ?? ++this.#steps
     const histories = this.#cores.get(core) ?? new Map<Height, History>()
@@ -111,15 +118,18 @@ export class RuleCheck {
     noteInput(step, input)
     for (const output of outputs) noteOutput(step, output)
     at(context.height)?.note('enters', { view: core.view }, time)
+    const events: CoreEvent[] = []
     for (const [height, history] of histories) {
+      for (const event of history.fresh) events.push({ ...event, height })
       if (history.fresh.length > 0) this.#check(core, height, history)
       if (height === context.height) history.isFinal ||= outputs.some(({ kind }) => kind === 'append-block')
     }
+    return events
   }
 
   #check({ context, synchrony }: CoreState, height: Height, history: History): void {
     const { spec, byEvent } = models[synchrony === undefined ? 'voting' : 'synchronous']
-    for (const { event, args } of history.fresh.splice(0))
+    for (const { name: event, args } of history.fresh.splice(0))
       for (const { name, variables, formula } of byEvent.get(event) ?? []) {
         this.checkedCount += 1
         if (evaluate(spec, history, formula, valuesOf(variables, args))) continue

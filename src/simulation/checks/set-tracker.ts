@@ -42,6 +42,11 @@ export class SetTracker implements KnownPowers {
     return this.#sets.length - 1
   }
 
+  /** The set with this number; undefined if no final block has led to it. */
+  numbered(number: number): Pick<Voters, 'powers' | 'keys'> | undefined {
+    return this.#sets[number]
+  }
+
   /** Voting powers at a height, by validator index. */
   powersAt(height: Height): readonly number[] {
     return this.#at(height).powers

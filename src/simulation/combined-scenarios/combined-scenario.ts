@@ -26,3 +26,18 @@ export function enableEras(
     ? { plannedChanges: [{ atMs: 100, powers: [...powers, 0], protocol, eraBlocks }] }
     : { plannedChanges: [], genesisRules: { ...genesisRules, eraBlocks } }
 }
+
+export function powerFailure(
+  nodes: readonly number[],
+  { atMs, random }: { readonly atMs: number; readonly random: Random },
+): Fault[] {
+  return nodes.map((node) => ({
+    kind: 'crash',
+    node,
+    atMs,
+    moment: 'now',
+    skip: 0,
+    losesPower: true,
+    forMs: random.between(50, 500),
+  }))
+}

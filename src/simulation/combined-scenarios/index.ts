@@ -3,12 +3,13 @@
 // ordinary scenario, so validators, limits and protocol versions change at the same time.
 import { eraLeadBlocks } from '../../sequencing/index.ts'
 import type { FaultModel } from '../../types/index.ts'
-import type { Fault, Scenario } from '../scenario.ts'
+import { type Fault, type Scenario, unpinnedFromSeed } from '../scenario.ts'
 import { Random } from '../world/random.ts'
 import { deliveryScenarios } from './delivery.ts'
 import { withFork } from './fork.ts'
 import { withLateVotes } from './late-votes.ts'
-import { enableEras, isTransient, type CombinedScenario } from './combined-scenario.ts'
+import { withManyViews } from './many-views.ts'
+import { enableEras, isTransient, powerFailure, type CombinedScenario } from './combined-scenario.ts'
 import { signingCases, withSigningCase } from './signing-recovery.ts'
 
 /** The fraction of seeds that get a scenario from the first group, and of the rest that get one from the second. */
@@ -17,6 +18,8 @@ const combinedShare = 0.4
 const rareShare = 0.15
 /** The fraction of all seeds that test the guarantees to clients. */
 const deliveryShare = 0.15
+/** The fraction of seeds from `unpinnedFromSeed` on that have a height of about 100 views. */
+const manyViewsShare = 0.03
 
 /** @param wanted the caller's constraints. Scenarios that define their own network are not applied to constrained
  *  runs. */
@@ -27,6 +30,9 @@ export function withCombinedScenarios(
   const random = Random.stream(scenario.seed, 'seams')
   if (scenario.isOverdue === true) return scenario
   const isFree = wanted.faultModel === undefined && wanted.validators === undefined
+  const views = Random.stream(scenario.seed, 'many views')
+  if (isFree && scenario.seed >= unpinnedFromSeed && views.chance(manyViewsShare))
+    return withManyViews(scenario, views)
   const delivery = Random.stream(scenario.seed, 'delivery')
   if (isFree && delivery.chance(deliveryShare))
     return delivery.pick(Object.values(deliveryScenarios))(scenario, delivery)
@@ -335,25 +341,11 @@ const named = {
   fork: withFork,
   'cut while joining': withCutJoining,
   'late votes': withLateVotes,
+  'many views': withManyViews,
   'era borders': withEraBoundaries,
   'flipped bits': withFlippedBits,
   'loss in turn': withSuccessiveLosses,
   'standby and repair': withStandbyRepair,
-}
-
-function powerFailure(
-  nodes: readonly number[],
-  { atMs, random }: { readonly atMs: number; readonly random: Random },
-): Fault[] {
-  return nodes.map((node) => ({
-    kind: 'crash',
-    node,
-    atMs,
-    moment: 'now',
-    skip: 0,
-    losesPower: true,
-    forMs: random.between(50, 500),
-  }))
 }
 
 function ofThree(scenario: Scenario): Scenario {

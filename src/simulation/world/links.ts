@@ -121,7 +121,12 @@ export class Links {
     const { conditions, scheduler, onCarried } = this.#options
     onCarried(from.number, to.number, bytes.length)
     const isDirect = !isForwarded && from.isValidator && to.isValidator
-    for (const delayMs of conditions.drawDelays(from.number, to.number, frameKindOf(bytes) ?? 'garbage'))
+    for (const delayMs of conditions.drawDelays(
+      from.number,
+      to.number,
+      frameKindOf(bytes) ?? 'garbage',
+      bytes,
+    ))
       scheduler.after(delayMs + to.lagMs, () => {
         if (to.receive(bytes, { from: from.peerId, isDirect })) this.#forward(from, to, bytes)
       })

@@ -1,4 +1,5 @@
 // The simulated network's conditions, which decide each frame's latency and whether it arrives. Faults modify them.
+import { decodeVote } from '../../codec/index.ts'
 import { Random } from './random.ts'
 import { wanRoundTrips } from './wan.ts'
 
@@ -16,6 +17,8 @@ interface Disturbance {
   readonly loss?: number
   readonly duplication?: number
   readonly delay?: { readonly rate: number; readonly maxMs: number }
+  /** Kinds of frames, votes and requests that are lost whenever these nodes send them. */
+  readonly selectiveLoss?: { readonly lost: readonly string[]; readonly from: readonly number[] }
   /** Directed links that drop everything. */
   readonly cuts?: (from: number, to: number) => boolean
 }
@@ -45,8 +48,8 @@ export class NetworkConditions {
 
   /** Milliseconds until each copy of a frame arrives; empty if the frame is lost. Each link and kind of frame draws
    *  from its own random stream, so an extra frame does not change the fate of unrelated ones. */
-  drawDelays(from: number, to: number, kind: string): number[] {
-    if (this.isCut(from, to)) return []
+  drawDelays(from: number, to: number, kind: string, frame?: Uint8Array): number[] {
+    if (this.isCut(from, to) || this.#isSingledOut(from, kind, frame)) return []
     const random = this.#stream(`${kind} from ${from} to ${to}`)
     let isDoubled = false
     let heldUpMs = 0
@@ -57,6 +60,15 @@ export class NetworkConditions {
     }
     const first = this.#latencyMs(from, to, random) + heldUpMs
     return isDoubled ? [first, first + random.exponential(200)] : [first]
+  }
+
+  #isSingledOut(from: number, kind: string, frame: Uint8Array | undefined): boolean {
+    for (const { selectiveLoss } of this.#disturbances) {
+      if (selectiveLoss?.from.includes(from) !== true) continue
+      const vote = kind === 'vote' && frame !== undefined ? decodeVote(frame.subarray(1)) : undefined
+      if (selectiveLoss.lost.includes(vote?.ok === true ? vote.value.kind : kind)) return true
+    }
+    return false
   }
 
   #stream(label: string): Random {

@@ -1,5 +1,14 @@
 // Random faults and Byzantine validators against every invariant.
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
 import { testManySeeds, testSeeds } from '../../simulation/seeds.ts'
 
 testManySeeds(1, 40)
 testSeeds(1, 2, 'synchronous')
+
+const later = [1_040, 1_054, 1_148, 1_196].map((seed) => testSeeds(seed, seed))
+test('has tried what only seeds from 1,000 on have: many views, forged replies and unjustified proposals', () => {
+  const tried = later.flatMap((tally) => Object.keys(tally.summary().faults))
+  for (const name of ['selective-loss', 'lie: reply-forger', 'lie: unjustified-proposer'])
+    assert.ok(tried.includes(name), name)
+})

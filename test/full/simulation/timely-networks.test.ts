@@ -15,7 +15,7 @@ test('a network that keeps its bound keeps every invariant', async () => {
     const report = await run(generateScenario({ seed, faultModel }))
     const again = `npx diseq simulate --fault-model ${faultModel} --seed ${seed} --trace`
     assert.equal(report.violation, undefined, `${report.violation?.text}\nsee it again: ${again}`)
-    lies += report.lies.length
+    lies += report.lies.filter((name) => name !== 'forger').length
   }
   assert.ok(lies > 3, `only ${lies} lies`)
 })

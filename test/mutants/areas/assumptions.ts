@@ -1,0 +1,133 @@
+// Mutants that break what the specification assumes (spec/README.md), and those that need more than 64 views.
+import type { Mutant } from '../index.ts'
+
+const verify = 'network/frames/verify.ts'
+const limits = 'network/frames/forwarding-limits.ts'
+const quorum = 'quorum/quorum.ts'
+const fromGossip = 'no node admits a forged frame from gossip'
+const whenSynchronous = 'no node admits a forged frame in the synchronous model'
+const fromReplies = 'no node takes a forged frame, final block or link from a reply'
+const inTime = 'what one validator forwards, the others have within D'
+
+export default [
+  {
+    name: 'justification-not-verified',
+    patch: {
+      file: verify,
+      from: 'return firstFault(justification, (certificate) => this.#faultOfCertificate(certificate))',
+      to: 'return undefined',
+    },
+    killedBy: fromGossip,
+  },
+  {
+    name: 'cache-ignores-statement',
+    patch: { file: 'network/frames/signatures.ts', from: 'this.#textOf(signed)', to: "''" },
+    killedBy: whenSynchronous,
+  },
+  {
+    name: 'nullification-below-quorum',
+    patch: {
+      file: verify,
+      from: 'if (!isQuorum(thresholds, power))',
+      to: "if (certificate.kind !== 'nullification' && !isQuorum(thresholds, power))",
+    },
+    killedBy: 'no node admits a forged nullification',
+  },
+  {
+    name: 'synced-finalization-not-verified',
+    patch: { file: verify, from: 'this.#faultOfCertificate(finalization, judges) ??', to: '' },
+    killedBy: fromReplies,
+  },
+  {
+    name: 'link-not-verified',
+    patch: {
+      file: verify,
+      from: 'const fault = this.#faultOfCertificate(certificate, { rules, areExact: true })',
+      to: 'const fault = undefined',
+    },
+    killedBy: fromReplies,
+  },
+  {
+    name: 'a-third-may-fail',
+    patch: [
+      { file: quorum, from: '(powerTotal - 1) /', to: 'powerTotal /' },
+      { file: quorum, from: 'if (2 * quorum - powerTotal <= lyingMax)', to: 'if (lyingMax < 0)' },
+    ],
+    killedBy: 'two quorums share an honest validator',
+  },
+  {
+    name: 'strong-is-a-majority',
+    patch: {
+      file: quorum,
+      from: 'lyingMax: faultyMax, quorum, strong }',
+      to: 'lyingMax: faultyMax, quorum, strong: quorum }',
+    },
+    killedBy: 'a synchronous quorum has an honest validator',
+  },
+  {
+    name: 'no-delay-bound',
+    patch: { file: 'codec/limits.ts', from: 'deltaMsBounds = [250,', to: 'deltaMsBounds = [0,' },
+    killedBy: 'only the synchronous model has a delay, of a second',
+  },
+  {
+    name: 'strong-notarization-not-admitted',
+    patch: { file: limits, from: "synchronous?.isStrong(certificate) ? '/strong' : ''", to: "''" },
+    killedBy: inTime,
+  },
+  {
+    name: 'second-proposal-not-admitted',
+    patch: { file: limits, from: 'const blocksMax = 2', to: 'const blocksMax = 1' },
+    killedBy: 'a validator that gets one of two conflicting proposals',
+  },
+  {
+    name: 'witness-below-its-votes',
+    patch: {
+      file: 'replica/signing/signing-gate.ts',
+      from: 'return isNeeded ? context.height : 0',
+      to: 'return context.height',
+    },
+    killedBy: 'a node counts as a witness exactly if it is one in the specification',
+  },
+  {
+    name: 'append-not-synced',
+    patch: { file: 'storage/signing/record-file.ts', from: 'await handle.datasync()\n', to: '\n' },
+    killedBy: 'resolves a write only after its syncs have ended',
+  },
+  {
+    name: 'inherited-record-not-synced',
+    patch: { file: 'storage/signing/signing-record.ts', from: 'options.file.sync?.()', to: 'undefined' },
+    killedBy: 'is synced when a record is opened',
+  },
+  {
+    name: 'voter-examines-64-views',
+    patch: {
+      file: 'consensus/voting.ts',
+      from: 'below >= 0; below--',
+      to: 'below >= Math.max(0, proposed.view - 64); below--',
+    },
+    killedBy: 'needs a certificate of every earlier view',
+  },
+  {
+    name: 'new-block-over-a-notarization',
+    patch: {
+      file: 'consensus/voting.ts',
+      from: 'view?.nullification === undefined) return false',
+      to: '(view?.nullification ?? view?.notarization) === undefined) return false',
+    },
+    killedBy: 'no validator votes for a proposal that the certificates do not justify',
+  },
+  {
+    name: 'old-views-count-as-nullified',
+    patch: {
+      file: 'consensus/voting.ts',
+      from: 'view?.nullification === undefined) return false',
+      to: 'view?.nullification === undefined && below >= proposed.view - 64) return false',
+    },
+    killedBy: 'a block that was notarized more than 64 views ago still rules out a new one',
+  },
+  {
+    name: 'restored-proposal-too-large',
+    patch: { file: 'replica/restart.ts', from: '.slice(-maxJustification)', to: '' },
+    killedBy: 'a leader that restarts in a late view sends a proposal that others accept',
+  },
+] satisfies Mutant[]
