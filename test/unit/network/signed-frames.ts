@@ -126,8 +126,11 @@ export class Chain {
     return { id: sha256Hex(bytes) as BatchId, author: node.publicKey, messages, messageIds, bytes, signature }
   }
 
-  commitment({ validator = 0, height = 1, time = 5 } = {}): PoolCommitment {
-    const entries = [{ batchId: aHash as BatchId, receivedAt: 4 }]
+  commitment({ validator = 0, height = 1, time = 5, entryCount = 1 } = {}): PoolCommitment {
+    const entries = Array.from({ length: entryCount }, (_, at) => ({
+      batchId: (BigInt(`0x${aHash}`) + BigInt(at)).toString(16) as BatchId,
+      receivedAt: 4,
+    }))
     const bytes = encodePoolCommitmentBody({ height, time, entries })
     const signature = this.sign(validator, 'pool-commitment', bytes)
     return { height, time, entries, validator, bytes, signature }

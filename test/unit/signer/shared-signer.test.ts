@@ -326,3 +326,17 @@ test('a signer of an earlier release is never asked to open, not even after a do
     ['hello', 'sign'],
   )
 })
+
+test('a node does not sign through a signer that comes back with another voting key', async (t) => {
+  let { server } = await aSigner()
+  const node = aNode(() => server)
+  end(t, [node])
+  await node.client.met
+  const other = await aSigner(undefined, { votingKey: 'dd'.repeat(32) as PublicKey })
+  server = other.server
+  node.cut()
+  node.client.sign([notarize]).catch(() => undefined)
+  const isDecided = () => other.record.number > 0 || /voting key/.test(node.client.unreachableReason ?? '')
+  while (!isDecided()) await new Promise(setImmediate)
+  assert.equal(other.record.number, 0)
+})

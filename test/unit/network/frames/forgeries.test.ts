@@ -81,6 +81,10 @@ const substitutes: Record<string, (signed: Signed) => Signed> = {
   'of another height': (signed) => ({ ...signed, bytes: flipped(signed.bytes, 8) }),
   'of another view': (signed) => ({ ...signed, bytes: flipped(signed.bytes, 12) }),
   'of a view 256 later': (signed) => ({ ...signed, bytes: flipped(signed.bytes, 11) }),
+  'with another middle byte': (signed) => ({
+    ...signed,
+    bytes: flipped(signed.bytes, signed.bytes.length >> 1),
+  }),
   'with another last byte': (signed) => ({
     ...signed,
     bytes: flipped(signed.bytes, signed.bytes.length - 1),
@@ -136,6 +140,26 @@ const frames: Record<string, (chain: Chain) => Frame> = {
       kind: 'proposal',
       proposal: chain.proposal({ block, justification: nullifications(chain, 0, 2) }),
     }
+  },
+  // The first signature of a large frame is verified before the frame is decoded.
+  'a large pool commitment': (chain) => ({
+    kind: 'pool-commitment',
+    commitment: chain.commitment({ entryCount: 110 }),
+  }),
+  'a large proposal': (chain) => {
+    const commitments = [chain.commitment({ entryCount: 110 })]
+    const block = chain.block({ view: 1, commitments })
+    return {
+      kind: 'proposal',
+      proposal: chain.proposal({ block, justification: nullifications(chain, 0, 1) }),
+    }
+  },
+  'large evidence': (chain) => {
+    const [first, second] = [5, 6].map((time) => ({
+      ...chain.commitment({ time, entryCount: 110 }),
+      kind: 'pool-commitment',
+    }))
+    return { kind: 'evidence', evidence: { validator: 0, height: 1, first, second } }
   },
   'a proposal in view 0': (chain) => ({ kind: 'proposal', proposal: chain.proposal() }),
   'a repeated block': (chain) => ({ kind: 'proposal', proposal: repeated(chain) }),
@@ -252,10 +276,13 @@ describe('one wrong signature invalidates', () => {
           for (const from of [peer, validator]) {
             const node = anAdmission({ crypto })
             const what = `${flaw}, by ${channel} from ${from}`
-            assert.deepEqual([...send(node, from), ...send(node, from)], [], what)
+            // More often than versions of a statement pass, so that forgeries cannot use those up.
+            for (let count = 0; count < 5; count++) assert.deepEqual(send(node, from), [], what)
             await Promise.resolve()
             assert.deepEqual([node.frames, node.ahead], [[], []], what)
-            if (value.kind !== 'batch') assert.ok(node.peerScores.invalidCountOf(from) >= 2, what)
+            if (value.kind !== 'batch') assert.ok(node.peerScores.invalidCountOf(from) >= 5, what)
+            // A bundle of two forgeries is penalized twice, which adds up to a ban.
+            node.clock.ms += 1_000
             assert.equal(
               channelsFor(table.genuine)[channel]?.(node, from).length,
               1,
@@ -366,4 +393,50 @@ describe('a certificate counts exactly if its signers are a quorum of its own he
           }
         }
     })
+})
+
+test('a statement counts only at heights at which its signer has power, and is not blamed at unknown ones', () => {
+  const chain = signingWith(ofFour, signatureOf)
+  const { newest: whole } = fixedSets(ofFour.genesis)
+  const without = { ...whole, powers: [1, 1, 1, 0] }
+  const statementsAt = (height: number): Frame[] => {
+    const block = (leader: number, validator: number) =>
+      chain.block({ height, leader, commitments: [chain.commitment({ height, validator })] })
+    return [
+      ...voteKinds.flatMap((kind): Frame[] => [
+        { kind: 'vote', vote: chain.vote(bodyOf(kind, 0, height), 3) },
+        { kind: 'certificate', certificate: chain.certificate(bodyOf(kind, 0, height), [0, 1, 3]) },
+        { kind: 'certificate', certificate: chain.certificate(bodyOf(kind, 0, height), all) },
+      ]),
+      ...[1, 110].map(
+        (entryCount): Frame => ({
+          kind: 'pool-commitment',
+          commitment: chain.commitment({ height, validator: 3, entryCount }),
+        }),
+      ),
+      { kind: 'proposal', proposal: chain.proposal({ block: block(0, 0), view: 1, leader: 3 }) },
+      ...[block(3, 0), block(0, 3)].flatMap((each): Frame[] => [
+        { kind: 'block', block: each },
+        { kind: 'proposal', proposal: chain.proposal({ block: each, view: 1, leader: 1 }) },
+      ]),
+    ]
+  }
+  for (const [sets, expected] of [
+    [
+      [whole, without],
+      ['valid', 'invalid', 'unknown'],
+    ],
+    [
+      [without, whole],
+      ['invalid', 'valid', 'valid'],
+    ],
+  ] as const) {
+    const verifier = ofFour.verifier({ crypto, sets: { at: (height) => sets[height - 1], newest: sets[1] } })
+    for (const [at, verdict] of expected.entries())
+      for (const [index, frame] of statementsAt(at + 1).entries()) {
+        const result = verifier.verify(encodeFrame(frame))
+        const actual = result.ok ? 'valid' : result.rejected === 'unknown-set' ? 'unknown' : 'invalid'
+        assert.equal(actual, verdict, `${frame.kind} ${index} at height ${at + 1}`)
+      }
+  }
 })

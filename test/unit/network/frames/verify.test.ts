@@ -1,15 +1,9 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import {
-  encodeFrame,
-  encodePoolCommitmentBody,
-  encodeProposalBody,
-  encodeVoteBody,
-  type Frame,
-} from '../../../../src/codec/index.ts'
+import { encodeFrame, encodeProposalBody, encodeVoteBody, type Frame } from '../../../../src/codec/index.ts'
 import { sign, signingInput } from '../../../../src/crypto/native/index.ts'
 import type { InvalidReason } from '../../../../src/network/frames/verify.ts'
-import type { BatchId, BlockId, Certificate, Proposal } from '../../../../src/types/index.ts'
+import type { BlockId, Certificate, Proposal } from '../../../../src/types/index.ts'
 import { fixedSets } from '../../../support/fixed-sets.ts'
 import { aBlockId, aChain, flipped, seedOf } from '../signed-frames.ts'
 
@@ -375,18 +369,8 @@ test('takes a commitment of as many entries as its height allows, alone and in a
   for (const entriesMax of [3, 200]) {
     const rules = { ...known.newest, entriesMax }
     const verifier = chain.verifier({ sets: { at: () => rules, newest: known.newest } })
-    const verdicts = [entriesMax, entriesMax + 1].flatMap((length) => {
-      const entries = Array.from({ length }, (_, at) => ({
-        batchId: at.toString(16).padStart(64, '0') as BatchId,
-        receivedAt: 1,
-      }))
-      const bytes = encodePoolCommitmentBody({ height: 1, time: 5, entries })
-      const commitment = {
-        ...chain.commitment(),
-        entries,
-        bytes,
-        signature: chain.sign(0, 'pool-commitment', bytes),
-      }
+    const verdicts = [entriesMax, entriesMax + 1].flatMap((entryCount) => {
+      const commitment = chain.commitment({ entryCount })
       const frames: Frame[] = [
         { kind: 'pool-commitment', commitment },
         { kind: 'block', block: chain.block({ commitments: [commitment] }) },
@@ -413,14 +397,10 @@ test('takes evidence against a validator that has left, and none against an inde
   const { newest } = fixedSets(chain.genesis)
   const left = { ...newest, powers: [1, 0, 1, 1] }
   const verifier = chain.verifier({ sets: { at: () => left, newest: left } })
-  const [first, second] = [200, 201].map((size) => {
-    const entries = Array.from({ length: size }, (_, at) => ({
-      batchId: at.toString(16).padStart(64, '0') as BatchId,
-      receivedAt: 1,
-    }))
-    const bytes = encodePoolCommitmentBody({ height: 1, time: 5, entries })
-    return { kind: 'pool-commitment', bytes, signature: chain.sign(1, 'pool-commitment', bytes) } as const
-  })
+  const [first, second] = [200, 201].map((entryCount) => ({
+    ...chain.commitment({ validator: 1, entryCount }),
+    kind: 'pool-commitment',
+  }))
   for (const evidence of [chain.evidence(1), { validator: 1, height: 1, first, second }]) {
     assert.equal(rejectionOf({ kind: 'evidence', evidence }, verifier), undefined)
     assert.equal(
