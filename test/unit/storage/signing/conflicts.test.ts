@@ -272,6 +272,46 @@ describe('a record', () => {
     }
   })
 
+  it('answers for evidence from the height at which it resumed, and not in a gap', async () => {
+    const { record } = await aRecord('in a gap')
+    assert.equal(record.answersFor(9), false)
+    await record.finishRecovery({ name: record.gap?.name ?? '', from: 9 })
+    assert.deepEqual(
+      [8, 9].map((height) => record.answersFor(height)),
+      [false, true],
+    )
+  })
+
+  it('signs nothing again in a recovery that conflicts with what came back', async () => {
+    const { record } = await aRecord('in a gap')
+    const [held, other] = [aProposal(5, 0), aProposal(5, 0, blocks[1])]
+    const signature = signatureOf(held.kind, held.bytes)
+    const again = [other, aPoolCommitment(5, 9), aProposal(4, 0)]
+    await record.finishRecovery({
+      name: record.gap?.name ?? '',
+      from: 5,
+      held: [{ ...held, signature }],
+      again,
+    })
+    assert.deepEqual(
+      record.entries().map(({ bytes }) => bytes),
+      [commitment.bytes, held.bytes],
+    )
+  })
+
+  it('never lowers its number, and opens a gap only for a database that is ahead of it', async () => {
+    const { record } = await aRecord('')
+    await record.coverInRecovery(9)
+    await record.importRecord(record.exportRecord(), 1)
+    assert.deepEqual([record.number, record.gap], [1, undefined])
+    for (const gaps of [1, 2]) {
+      await record.startRecovery()
+      const { gap } = record
+      for (const databaseNumber of [0, record.number]) await record.coverInRecovery(databaseNumber)
+      assert.deepEqual([record.number, record.gap], [gaps * 2 ** 36, gap])
+    }
+  })
+
   it('keeps the stricter of each limit in an import', async () => {
     const recovered = async (from: number) => {
       const record = await openRecord(new MemoryRecordFile())
