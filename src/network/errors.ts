@@ -1,6 +1,7 @@
 // Network errors that callers may need to handle. Invalid data from a peer is never thrown: it is counted, and
 // the peer is penalized (peer-scores.ts).
 import type { PeerId } from '../types/index.ts'
+import { RequestFailed } from '../util/errors.ts'
 
 export type NetworkFailure =
   /** The network was not started, or it was stopped. */
@@ -21,7 +22,7 @@ export type NetworkFailure =
 export type NetworkErrorCode = NetworkFailure['code']
 
 /** Callers branch on `code`. */
-export class NetworkError extends Error {
+export class NetworkError extends RequestFailed {
   readonly code: NetworkErrorCode
   readonly failure: NetworkFailure
 

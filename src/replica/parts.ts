@@ -223,6 +223,7 @@ function createPeerParts(
     verifier,
     verifyAhead,
     clock,
+    log,
     onFatal,
   })
   const awaited = new AwaitedBlocks({ sets, head, inputs, clock, blocksMax: signsAbove(genesis) })

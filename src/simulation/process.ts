@@ -5,6 +5,7 @@ import { signingInput } from '../crypto/native/index.ts'
 import type { FrameVerifier, goodSignatures } from '../network/frames/verify.ts'
 import type { AnySigning, FinalEvent } from '../replica/index.ts'
 import {
+  internalError,
   openStateTrie,
   Replica,
   type ReplicaOptions,
@@ -396,6 +397,7 @@ export class SimulatedProcess {
   #log(): Log {
     const { events } = this.#options
     const at = (level: string) => (fields: object, text: string) => {
+      if (text === internalError && 'error' in fields) this.#fail(fields.error)
       if (this.#isAlive) events.onLog(level, text, fields)
     }
     return { debug: () => undefined, info: at('info'), warn: at('warn'), error: at('error') }

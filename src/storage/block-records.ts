@@ -4,7 +4,6 @@
 //
 // A batch is deliberately stored twice, in the mempool and with its block. Referencing the mempool's copy would halve
 // the bytes written, but would save no CPU time and make the stored chain depend on more than its blocks.
-import assert from 'node:assert/strict'
 import {
   type BlockIds,
   batchOverheadBytes,
@@ -18,6 +17,7 @@ import {
 } from '../codec/index.ts'
 import { sha256Hex } from '../crypto/native/index.ts'
 import type { Batch, BlockId, Height, Message, MessageId, SequencedMessage } from '../types/index.ts'
+import { assert } from '../util/assert.ts'
 import { putChecksummed } from './checksummed.ts'
 import { corrupted } from './errors.ts'
 import type { KeyValueStore, WriteOperation } from './key-value.ts'
@@ -86,7 +86,7 @@ export function putBlock({ final, skipped, keepsIds = false }: SequencedBlock): 
   const { height } = block.header
   const { head, batches } = cutFinalBlock(final)
   const { spans, ids } = sequenceOf(final.batches, skipped)
-  assert.equal(ids.length, block.header.messageCount, `block ${height} has another number of messages`)
+  assert(ids.length === block.header.messageCount, `block ${height} has another number of messages`)
 
   function* operations(): Generator<WriteOperation, void> {
     yield put(heightKey('blockHead', height), head)
@@ -208,7 +208,7 @@ function sequenceOf(
   const ids: MessageId[] = []
   let nextSkipped = 0
   for (const [position, { id: batchId, messages, messageIds, bytes }] of batches.entries()) {
-    assert.equal(messageIds.length, messages.length, `batch ${batchId} has fewer ids than messages`)
+    assert(messageIds.length === messages.length, `batch ${batchId} has fewer ids than messages`)
     let end = batchOverheadBytes
     for (let at = 0; at < messages.length; at += 1) {
       const message = messages[at]
@@ -224,9 +224,9 @@ function sequenceOf(
       spans.add(position, start, end)
       ids.push(id)
     }
-    assert.equal(end, bytes.length, 'messages are not where the index would look for them')
+    assert(end === bytes.length, 'messages are not where the index would look for them')
   }
-  assert.equal(nextSkipped, skipped.length, 'skips messages that the block does not have, or out of order')
+  assert(nextSkipped === skipped.length, 'skips messages that the block does not have, or out of order')
   return { spans: spans.finish(), ids }
 }
 

@@ -2,7 +2,6 @@
 // state. Every save is one atomic, fsynced write. Write-ahead rule: callers send an acknowledgement or signature only
 // after the data that it depends on is saved (protocol §3, "On disk before the wire"). Callers also decide what to
 // retain.
-import assert from 'node:assert/strict'
 import type { NewCheckpoint, TrieWrites } from '../trie/stored-trie.ts'
 import type {
   Batch,
@@ -17,6 +16,7 @@ import type {
   ValidatorIndex,
   ValidatorSet,
 } from '../types/index.ts'
+import { assert } from '../util/assert.ts'
 import {
   encodeStoredBatch,
   putBlock,
@@ -205,9 +205,9 @@ export class ChainStore extends RepairingChain {
   async saveFinal(step: FinalStep): Promise<void> {
     const { block } = step.final
     const { height } = block.header
-    assert.equal(height, this.#tip.height + 1, 'a final block that does not follow the tip')
-    assert.equal(block.header.previousBlockId, this.#tip.blockId, 'a final block of another chain')
-    assert.equal(step.final.finalization.blockId, block.id, 'the finalization is of another block')
+    assert(height === this.#tip.height + 1, 'a final block that does not follow the tip')
+    assert(block.header.previousBlockId === this.#tip.blockId, 'a final block of another chain')
+    assert(step.final.finalization.blockId === block.id, 'the finalization is of another block')
 
     const tip = { height, blockId: block.id }
     const doneFrames = this.#frames.upTo(height)

@@ -250,8 +250,9 @@ export class BlockSync {
         startedMs += this.#ports.elapsedMs() - arrivedMs
         if (isCrowded || this.#ports.elapsedMs() - startedMs > rangeMaxMs) break
       }
-    } catch {
-      // The download failed or was cut off. The blocks received so far are used, and another peer gets the rest.
+    } catch (error) {
+      // The blocks received so far are used, and another peer gets the rest.
+      this.#ports.onDownloadFailed?.(source.peer, error)
     }
     source.isBusy = false
     const isCurrent = this.#ranges.includes(range)

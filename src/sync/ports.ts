@@ -14,6 +14,8 @@ export interface SyncPorts {
   /** Blocks of a range in ascending order, fewer if the peer has or sends fewer. Bounded in time and size. Rejects on
    *  failure. */
   downloadBlocks(peer: PeerId, range: { from: Height; count: number }): AsyncIterable<ReceivedBlock>
+  /** Called with the error of a download that failed. */
+  onDownloadFailed?(peer: PeerId, error: unknown): void
   /** Pre-verifies parts of a waiting block in the background, when this node is far behind. The block is applied
    *  afterwards regardless of the result. If omitted, nothing is pre-verified.
    *  @param previous the previous block, if the same peer has just delivered it. */

@@ -1,4 +1,4 @@
-// Reads what was thrown, which need not be an Error.
+// Classifies and reads what was thrown, which need not be an Error.
 
 export function errorMessage(error: unknown): string {
   return error instanceof Error ? error.message : String(error)
@@ -16,3 +16,6 @@ export function errorCode(error: unknown): string | undefined {
 export function toError(error: unknown): Error {
   return error instanceof Error ? error : new Error(String(error))
 }
+
+/** A request to a peer got no usable reply. Transports reject with nothing else, so any other error is a local one. */
+export class RequestFailed extends Error {}

@@ -14,6 +14,7 @@ import type {
   VerifiedFrame,
 } from '../../codec/index.ts'
 import type { PeerId } from '../../types/index.ts'
+import { errorCode } from '../../util/errors.ts'
 import { NetworkError } from '../errors.ts'
 import type { RequestProtocol } from './requests.ts'
 
@@ -111,10 +112,16 @@ export function createResponder({ kinds, verifyEach, answers, onPushed, onFailed
       throw error
     }
     let costMs = kind.answerCostMs?.(answer, request) ?? 0
-    for await (const record of kind.records(answer)) {
-      await pay?.(from, costMs + recordCost.ms + record.length / recordCost.bytesPerMs)
-      costMs = 0
-      yield record
+    try {
+      for await (const record of kind.records(answer)) {
+        await pay?.(from, costMs + recordCost.ms + record.length / recordCost.bytesPerMs)
+        costMs = 0
+        yield record
+      }
+    } catch (error) {
+      // Storage reports its own failures, which have a code. Anything else is a bug.
+      if (errorCode(error) === undefined) onFailed(error)
+      throw error
     }
   }
   return (name: RequestName, bytes: Uint8Array, from: PeerId): AsyncIterable<Uint8Array> | undefined => {

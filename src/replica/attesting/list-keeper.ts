@@ -15,6 +15,7 @@ import {
 } from '../../codec/index.ts'
 import type { Height, PeerId, ValidatorIndex } from '../../types/index.ts'
 import { SerialQueue } from '../../util/serial-queue.ts'
+import { logFailure } from '../failed-requests.ts'
 import { storedRules } from '../validator-sets.ts'
 import { askToAttest, type RegistryPeer, registryPeers } from './requests.ts'
 import { AddressBindings } from './address-bindings.ts'
@@ -198,7 +199,8 @@ export class ListKeeper {
       const reply = await transport
         .ask(peerId, 'attesters', { from, skip, cards: skip === 0 ? this.bindings.all() : [] })
         .catch(
-          (error: unknown) => void log.debug({ peer: peerId, error }, 'a peer did not report its attesters'),
+          (error: unknown) =>
+            void logFailure(log, { peer: peerId, error }, 'a peer did not report its attesters'),
         )
       if (reply === undefined) return
       this.bindings.learn(reply.cards, peerId)

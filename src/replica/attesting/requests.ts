@@ -1,6 +1,7 @@
 // Requests attestations from individual peers.
 import type { AttestReply, AttestRequest } from '../../codec/index.ts'
 import type { PeerId, ValidatorIndex } from '../../types/index.ts'
+import { logFailure } from '../failed-requests.ts'
 import type { AttestingOptions } from './options.ts'
 import { within } from './timing.ts'
 
@@ -34,7 +35,7 @@ export async function askToAttest(
     return (await (isForAll ? reply : within(clock, ownAnswerMs, reply))) ?? noAnswer
   } catch (error) {
     // Earlier releases do not support this request.
-    log.debug({ peer, error }, 'a peer did not respond to an attestation request')
+    logFailure(log, { peer, error }, 'a peer did not respond to an attestation request')
     return noAnswer
   }
 }

@@ -6,6 +6,7 @@ import { InvariantBroken } from '../../util/assert.ts'
 import { batchesHash } from '../../sequencing/index.ts'
 import { StorageError } from '../../storage/index.ts'
 import type { Checkpoint, Height, PeerId } from '../../types/index.ts'
+import { logFailure } from '../failed-requests.ts'
 import type { Log, Transport, Verifier } from '../ports.ts'
 
 /** Thrown for a response that no honest peer would send. */
@@ -38,7 +39,7 @@ export async function askPeer<T>(
   } catch (error) {
     if (ownErrors.some((kind) => error instanceof kind)) throw error
     if (error instanceof WrongAnswer) transport.reportPeer(peer, `${what}: ${error.message}`)
-    else log.debug({ peer, error }, `a peer did not send ${what}`)
+    else logFailure(log, { peer, error }, `a peer did not send ${what}`)
     return undefined
   }
 }

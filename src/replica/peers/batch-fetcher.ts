@@ -2,6 +2,7 @@
 // message loss. Handles peer selection and retries. Fetched batches go through the same admission as gossip.
 import { maxRequestedBatches } from '../../codec/index.ts'
 import type { Batch, BatchId, Genesis, Height, PeerId, ValidatorIndex } from '../../types/index.ts'
+import { logFailure } from '../failed-requests.ts'
 import type { BlockInterval, Clock, ConnectedPeer, Log, Transport } from '../ports.ts'
 
 /** Delay before fetching: most listed batches are already in flight. Under load they take up to half a block
@@ -176,7 +177,7 @@ export class BatchFetcher {
         onBatch(frame.batch, peer)
       }
     } catch (error) {
-      log.debug({ peer: peer.peerId, error }, 'a request for batches failed')
+      logFailure(log, { peer: peer.peerId, error }, 'a request for batches failed')
     } finally {
       this.#busy.delete(peer.peerId)
       if (asked.size > 0) this.#noteFailure(peer)

@@ -7,6 +7,7 @@ import { inTurn, roundsToReach, validatorsPerRound } from '../../util/in-turn.ts
 import { mark } from '../../util/marks.ts'
 import type { BlockSync } from '../../sync/index.ts'
 import type { Block, BlockId, Height, PeerId, ValidatorIndex } from '../../types/index.ts'
+import { logFailure } from '../failed-requests.ts'
 import type { Clock, ConnectedPeer, Inputs, Log, Transport } from '../ports.ts'
 import { holdingOf, ownFrames } from './height-view.ts'
 import type { PeerAnswers } from './peer-answers.ts'
@@ -225,7 +226,7 @@ export class GossipRepair {
     try {
       return await reply
     } catch (error) {
-      this.#options.log.debug({ peer: peer.peerId, error }, what)
+      logFailure(this.#options.log, { peer: peer.peerId, error }, what)
       return undefined
     }
   }

@@ -7,6 +7,7 @@ import { isQuorum, powerOf } from '../../quorum/index.ts'
 import { inTurn, validatorsPerRound } from '../../util/in-turn.ts'
 import { mark } from '../../util/marks.ts'
 import type { Batch, BatchId, PeerId } from '../../types/index.ts'
+import { logFailure } from '../failed-requests.ts'
 import type { BlockInterval, Clock, ConnectedPeer, Log, Transport } from '../ports.ts'
 import type { ValidatorSets } from '../validator-sets.ts'
 
@@ -178,7 +179,7 @@ export class Handover {
     count(sizeBytes)
     transport
       .ask(peer, 'batches', { wanted: [], pushed })
-      .catch((error: unknown) => log.debug({ peer, error }, 'batches could not be handed over'))
+      .catch((error: unknown) => logFailure(log, { peer, error }, 'batches could not be handed over'))
       .finally(() => count(-sizeBytes))
   }
 }

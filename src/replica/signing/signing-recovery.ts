@@ -7,6 +7,7 @@ import { mark } from '../../util/marks.ts'
 import { type ChainStore, type Gap, type HeightFrame, isDecidedAt } from '../../storage/index.ts'
 import type { Genesis, Height, PeerId, ValidatorIndex } from '../../types/index.ts'
 import type { ChainHead } from '../blocks/chain-head.ts'
+import { logFailure } from '../failed-requests.ts'
 import type { Clock, ConnectedPeer, Keys, Log, SignerStateCode, Transport } from '../ports.ts'
 import type { ValidatorSets } from '../validator-sets.ts'
 import {
@@ -200,7 +201,11 @@ export class SigningRecovery {
       const reportedFrom = Math.min(before, final <= height ? 0 : final + 1 + signsAbove(genesis))
       this.#reports.set(validator, { askedMs, final, isComplete: final < height, isWitness, reportedFrom })
     } catch (error) {
-      log.debug({ peer: peerId, error }, "a validator did not report this validator's previous signatures")
+      logFailure(
+        log,
+        { peer: peerId, error },
+        "a validator did not report this validator's previous signatures",
+      )
     } finally {
       this.#asking.delete(peerId)
     }

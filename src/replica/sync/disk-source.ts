@@ -3,6 +3,7 @@
 import { decodeHeaderWithIds, type RepliesTo } from '../../codec/index.ts'
 import { type ChainReader, StorageError } from '../../storage/index.ts'
 import type { PeerId } from '../../types/index.ts'
+import { RequestFailed } from '../../util/errors.ts'
 import type { EraJoinOptions } from './era-join.ts'
 
 type EraTransport = EraJoinOptions['transport']
@@ -25,7 +26,7 @@ export function withDisk(
     } catch (error) {
       if (others === undefined || !(error instanceof StorageError)) throw error
       if (error.code !== 'closed') onFault(error.message)
-      throw new Error('the disk does not have it', { cause: error })
+      throw new RequestFailed('the disk does not have it', { cause: error })
     }
   }
   const onDisk: RepliesTo<'sets' | 'headers' | 'ids' | 'blocks'> = {

@@ -35,6 +35,7 @@ import type {
   ValidatorSet,
 } from '../../types/index.ts'
 import { assert } from '../../util/assert.ts'
+import { RequestFailed } from '../../util/errors.ts'
 import { mark } from '../../util/marks.ts'
 import { OtherHistory, requireWhole, WrongAnswer } from '../peers/asking.ts'
 import { otherValidators, readLink } from '../peers/set-links.ts'
@@ -277,7 +278,7 @@ export class EraJoin {
     // Do not penalize the peer for a validator set that this node has not learned of yet.
     const isOfKnown = header.validatorsHash === this.#setAt(height).hash
     if (!isOfKnown || header.nextValidatorsHash !== this.#setAt(height + 1).hash)
-      throw new Error('it names validators that are not known')
+      throw new RequestFailed('it names validators that are not known')
     const verified = verifier.verifyFinalBlock(final, this.#rulesAt(height))
     if (!verified.ok) throw new WrongAnswer(verified.detail)
     requireWhole(final)

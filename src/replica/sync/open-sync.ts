@@ -3,7 +3,8 @@ import { BlockSync, type SyncPorts } from '../../sync/index.ts'
 import type { BlockId, Genesis, Height } from '../../types/index.ts'
 import type { BlockWork } from '../blocks/block-work.ts'
 import type { ChainHead } from '../blocks/chain-head.ts'
-import type { Clock, Transport, Verifier } from '../ports.ts'
+import { logFailure } from '../failed-requests.ts'
+import type { Clock, Log, Transport, Verifier } from '../ports.ts'
 import { type OldBlocks, oldBlocksSource, withOldBlocks } from './old-blocks.ts'
 
 export interface OpenSyncOptions {
@@ -13,6 +14,7 @@ export interface OpenSyncOptions {
   readonly head: Pick<ChainHead, 'state'>
   readonly work: Pick<BlockWork, 'applySynced'>
   readonly clock: Pick<Clock, 'elapsedMs'>
+  readonly log: Log
   /** Verifies parts of a block ahead of time. If omitted, nothing is pre-verified. */
   readonly verifyAhead?: SyncPorts['verifyAhead'] | undefined
   /** Blocks of a database that is being repaired. */
@@ -29,11 +31,12 @@ export interface OpenSyncOptions {
 
 export function openSync(options: OpenSyncOptions): BlockSync {
   const { genesis, transport, verifier, head, work, clock, verifyAhead } = options
-  const { oldBlocks: old, forks, onFatal } = options
+  const { oldBlocks: old, forks, log, onFatal } = options
   const fromPeer: SyncPorts['downloadBlocks'] = (peer, range) => transport.ask(peer, 'blocks', range)
   return new BlockSync({
     tipHeight: () => head.state.height,
     downloadBlocks: old === undefined ? fromPeer : withOldBlocks({ genesis, old, verifier }, fromPeer),
+    onDownloadFailed: (peer, error) => logFailure(log, { peer, error }, 'a peer did not send blocks'),
     applyBlock: async (received) => {
       try {
         const verified = verifier.verifyFinalBlock(received)

@@ -4,6 +4,7 @@ import type { Frame, RequestName } from '../../codec/index.ts'
 import { type AskingRules, createRequester, type Carrier } from '../../network/requests/endpoints.ts'
 import type { ConnectedPeer, Transport } from '../../replica/ports.ts'
 import type { PeerId } from '../../types/index.ts'
+import { RequestFailed } from '../../util/errors.ts'
 
 const requestTimeoutMs = 2_000
 
@@ -38,17 +39,17 @@ export function createWire(options: WireOptions): Transport {
       }
       carry({ peer, name, body, answer })
       after(requestTimeoutMs, () => {
-        if (isAlive()) reject(new Error(`${name}: timed out`))
+        if (isAlive()) reject(new RequestFailed(`${name}: timed out`))
       })
     })
   const carrier: Carrier = {
     async *ask({ name, requestMaxBytes }, peer, body) {
-      if (body.length > requestMaxBytes) throw new Error(`${name}: the request is too large`)
+      if (body.length > requestMaxBytes) throw new RequestFailed(`${name}: the request is too large`)
       yield* await request(peer, name, body)
     },
     badReply: ({ name }, peer, reason) => {
       penalize(peer, `a reply to ${name}: ${reason}`)
-      return new Error(reason)
+      return new RequestFailed(reason)
     },
   }
   return {
