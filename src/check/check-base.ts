@@ -2,7 +2,7 @@
 // the rebuilt database. The replay continues from there.
 import type { KeptFrom } from '../types/index.ts'
 import { EraJoin, SourceEnded, withDisk } from '../replica/index.ts'
-import { keptFrom, eraLeadBlocks } from '../sequencing/index.ts'
+import { eraLeadBlocks } from '../sequencing/index.ts'
 import { ChainReader, type KeyValueStore, readFirstHeight } from '../storage/index.ts'
 import type { Network } from './check-chain.ts'
 
@@ -43,10 +43,10 @@ export async function rebuildBase({
   })
   try {
     await join.run(scratch)
+    return join.kept
   } catch (error) {
     if (!(error instanceof SourceEnded)) throw error
     onProblem(`the start of the chain, before block ${start}: ${error.message}`)
     return 'halted'
   }
-  return keptFrom(join.newestSet, start)
 }

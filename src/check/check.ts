@@ -9,7 +9,7 @@ import { loadConfig } from '../home/config.ts'
 import { readGenesisFile } from '../home/genesis.ts'
 import { homePaths } from '../home/home.ts'
 import { readVotingKeys } from '../home/keys.ts'
-import { isUnsigned, OtherHistory, requireCheckpoint, ValidatorSets } from '../replica/index.ts'
+import { isOnOwnChain, isUnsigned, OtherHistory, readServedFacts, ValidatorSets } from '../replica/index.ts'
 import { checkEvidence } from '../sequencing/index.ts'
 import {
   type AuditOptions,
@@ -202,11 +202,13 @@ async function checkStores(check: StoresCheck): Promise<{ height: number; networ
       for (const problem of step.problems) found.add(problem)
       found.add(`replay stopped at block ${height}; later blocks were not verified`)
     }
-    if (check.checkpoint !== undefined)
-      await requireCheckpoint(rebuilt, check.checkpoint).catch((error: unknown) => {
-        if (!(error instanceof OtherHistory)) throw error
-        found.add(`checkpoint: ${error.message}`)
-      })
+    try {
+      if (check.checkpoint !== undefined)
+        isOnOwnChain(await readServedFacts(genesis, rebuilt), check.checkpoint)
+    } catch (error) {
+      if (!(error instanceof OtherHistory)) throw error
+      found.add(`checkpoint: ${error.message}`)
+    }
     const signatures = signaturesOf(network)
     const { context } = network
     await auditStore({

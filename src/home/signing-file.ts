@@ -9,7 +9,7 @@ import {
   lockRecord,
   NodeRecordFile,
   type RecordFile,
-  readSets,
+  readServedSets,
   readSigningNumber,
   SigningRecord,
   StorageError,
@@ -45,7 +45,7 @@ export async function withSigningRecord<T>(
   let record: SigningRecord | undefined
   try {
     // The latest set lists every current and former validator.
-    const sets = database === undefined ? [] : await readSets(database)
+    const sets = database === undefined ? [] : await readServedSets(database)
     const registry = sets.at(-1)?.set.validators ?? genesis.validators
     const isKnown =
       registry.some((validator) => validator.votingKey === votingKey) || existsSync(paths.signingRecord)

@@ -16,7 +16,7 @@ export interface OpenerOptions {
   readonly votingKey: PublicKey
   readonly open: OpeningKey
   readonly replica: Pick<Replica, 'submit' | 'bestKnownHeight' | 'sets'>
-  readonly store: Pick<ChainStore, 'readSets'>
+  readonly store: Pick<ChainStore, 'readSets' | 'readServedSets'>
   readonly clock: Clock
   readonly log: Log
   /** For metrics. */
@@ -53,6 +53,8 @@ export class Opener {
   #queuedBytes = 0
   /** The holders of key shares, by validator set number. */
   #committees = new Map<number, Committee | string>()
+  /** The numbers of the sets that this node's headers name. Former validators may have forged older ones. */
+  #tiedNumbers: ReadonlySet<number> = new Set()
   #isWorking = false
   #isStopped = false
   #cancelPause: (() => void) | undefined
@@ -121,14 +123,17 @@ export class Opener {
       if (called === undefined || sealed === undefined || typeof committee !== 'object') return []
       const { first = 0, count = 0 } = committee.members[validator] ?? {}
       const isOurs = count > 0 && isFor(committee, { ...sealed, sizeBytes: encodeMessage(called).length })
-      return isOurs ? { ...call, request: { call: call.data, first, count } } : []
+      return isOurs
+        ? { ...call, setNumber: sealed.setNumber, request: { call: call.data, first, count } }
+        : []
     })
     count('ignored', calls.length - due.length)
     if (due.length === 0) return []
     const replies = await open(due.map(({ request }) => request)).catch((error: Error) => this.#warn(error))
-    return due.flatMap(({ id, blockId, namespace }, at) => {
+    return due.flatMap(({ id, blockId, namespace, setNumber }, at) => {
       const reply = replies?.[at]
-      if (reply === undefined || reply === null) {
+      // Shares that match their checks are right whatever the set. A complaint is right only if the set is (Z5).
+      if (reply === undefined || reply === null || !('shares' in reply || this.#tiedNumbers.has(setNumber))) {
         count(replies === undefined ? 'dropped' : 'ignored', 1)
         return []
       }
@@ -150,8 +155,15 @@ export class Opener {
   async #loadCommittees(): Promise<void> {
     const { genesis, replica, store } = this.#options
     if (this.#committees.has(replica.sets.next.set.number)) return
-    const sets = [setOfGenesis(genesis), ...(await store.readSets()).map(({ set }) => set)]
-    this.#committees = new Map(sets.map((set) => [set.number, committeeOf(set, genesis.faultModel)]))
+    const tied = [setOfGenesis(genesis), ...(await store.readSets()).map(({ set }) => set)]
+    // Where two sets have one number, the later in this list counts.
+    const sets = [...(await store.readServedSets()).map(({ set }) => set), ...tied]
+    const newest = tied.at(-1)?.number ?? 0
+    const byNumber = new Map(sets.filter(({ number }) => number <= newest).map((set) => [set.number, set]))
+    this.#committees = new Map(
+      [...byNumber].map(([number, set]) => [number, committeeOf(set, genesis.faultModel)]),
+    )
+    this.#tiedNumbers = new Set(tied.map(({ number }) => number))
   }
 
   /** Dequeues the oldest call of each namespace, round-robin. */

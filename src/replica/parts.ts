@@ -21,7 +21,6 @@ import { GossipRepair } from './peers/gossip-repair.ts'
 import { Handover } from './peers/handover.ts'
 import { MissingBatches } from './peers/missing-batches.ts'
 import { openSync } from './sync/open-sync.ts'
-import { ownChain } from './sync/own-chain.ts'
 import { PeerSource, unlessEnded } from './sync/peer-source.ts'
 import { createPeerAnswers } from './peers/peer-answers.ts'
 import { PeerHeights } from './peers/peer-heights.ts'
@@ -42,6 +41,7 @@ import { loadHeight } from './restart.ts'
 import { nativeSchemes, createSignedVerifier } from './signature-schemes.ts'
 import { runAtOnce } from './synchronous/loop.ts'
 import { Synchrony } from './synchronous/watch.ts'
+import type { ChainTrust } from './trust/chain-trust.ts'
 import { CoreTimers } from './voting/core-timers.ts'
 import { Driver } from './voting/driver.ts'
 import { InputQueue } from './voting/input-queue.ts'
@@ -66,7 +66,8 @@ type PoolParts = ReturnType<typeof createPoolParts>
 type BlockParts = ReturnType<typeof createBlockParts>
 type PeerParts = ReturnType<typeof createPeerParts>
 
-interface Loaded {
+export interface Loaded {
+  readonly trust: ChainTrust
   readonly trie: StateTrie
   readonly state: ChainHead['state']
 }
@@ -81,11 +82,11 @@ export function createParts(options: ReplicaOptions, loaded: Loaded, arrivals: A
 
 /** Widely shared components: the consensus core's state and inputs, the timers, and the batches that this node
  *  holds. */
-function createCommonParts(options: ReplicaOptions, { trie, state }: Loaded) {
+function createCommonParts(options: ReplicaOptions, { trust, trie, state }: Loaded) {
   const { genesis, settings, store, keys, sets, signing, transport, clock, log } = options
-  const { attestingKey, attesterStore, oldBlocks, schemes = nativeSchemes } = options
+  const { attestingKey, attesterStore, schemes = nativeSchemes } = options
   const headerSource = new PeerSource({ transport, clock, log, roundsMax: Number.POSITIVE_INFINITY })
-  const anchor = new Anchor({ ...options, own: ownChain(store, oldBlocks), source: headerSource })
+  const anchor = new Anchor({ trust, transport, source: headerSource })
   const signingGate = new SigningGate({ genesis, signing })
   const selfAt = (height: Height) =>
     signingGate.maySign && sets.knowsRulesOf(height) ? sets.voterAt(height, keys.votingKey) : undefined
@@ -111,6 +112,7 @@ function createCommonParts(options: ReplicaOptions, { trie, state }: Loaded) {
     log,
   })
   return {
+    trust,
     anchor,
     headerSource,
     attesting,
@@ -206,7 +208,7 @@ function createPeerParts(
 ) {
   const { genesis, settings, store, keys, sets, signing, transport, verifier, clock, log, onFatal } = options
   const { oldBlocks, verifyAhead } = options
-  const { core, inputs, batches, head, anchor, attesting, signingGate, selfAt, evidence, work } = parts
+  const { core, inputs, batches, head, trust, anchor, attesting, signingGate, selfAt, evidence, work } = parts
   const { deltaMs } = genesis
   const heights = new PeerHeights(sets)
   const forks = {
@@ -227,7 +229,7 @@ function createPeerParts(
     onFatal,
   })
   const awaited = new AwaitedBlocks({ sets, head, inputs, clock, blocksMax: signsAbove(genesis) })
-  const links = new SetLinks({ anchor, sets, head, inputs, transport, verifier, clock, log, onFatal })
+  const links = new SetLinks({ trust, anchor, sets, head, inputs, transport, clock, log, onFatal })
   const answers = createPeerAnswers({
     genesis,
     core,

@@ -13,17 +13,18 @@ import type { Attesting } from './attesting/attesting.ts'
 import type { ChainHead, FinalEvent } from './blocks/chain-head.ts'
 import { openStateTrie } from './blocks/open-trie.ts'
 import type { ReplicaOptions } from './options.ts'
-import { type Parts, createParts } from './parts.ts'
+import { type Loaded, type Parts, createParts } from './parts.ts'
 import { windowOf } from './peers/height-view.ts'
 import { type Leaving, leavingOf } from './peers/leaving.ts'
 import type { Anchor } from './sync/anchor.ts'
 import { oldBlocksSource } from './sync/old-blocks.ts'
-import { trustLastSet, type OwnChain, ownChain, requireCheckpoint } from './sync/own-chain.ts'
+import { type OwnChain, ownChain, readServedFacts } from './sync/own-chain.ts'
 import { unlessEnded } from './sync/peer-source.ts'
 import type { PeerAnswers } from './peers/peer-answers.ts'
 import { outdated, type Submission } from './pool/prepared.ts'
 import type { ConnectedPeer } from './ports.ts'
 import { heightFrom, loadChain, loadHeight, restorePool, signedEarlier } from './restart.ts'
+import { ChainTrust } from './trust/chain-trust.ts'
 import type { ValidatorSets } from './validator-sets.ts'
 import { synchronousWindowOf } from './synchronous/window.ts'
 import type { Synchrony } from './synchronous/watch.ts'
@@ -41,35 +42,30 @@ export class Replica {
   /** Loads the chain's state from the store. Nothing runs before `start`.
    *  @throws OtherHistory if the stored blocks contradict the checkpoint. */
   static async open(options: ReplicaOptions): Promise<Replica> {
-    const { store, sets, checkpoint, oldBlocks, trieSettings, log, openTrie = openStateTrie } = options
-    const own = ownChain(store, oldBlocks)
-    if (checkpoint !== undefined) await requireCheckpoint(store, checkpoint, oldBlocks)
-    if (own !== store) await trustLastSet(sets, own)
+    const { genesis, store, sets, oldBlocks, trieSettings, log, openTrie = openStateTrie } = options
+    const trust = new ChainTrust({ ...options, own: await readServedFacts(genesis, store, oldBlocks) })
+    if (trust.anchor.height > store.tip.height) sets.trust(trust.anchor.height, trust.newest)
     const trie = await openTrie({ store, ...trieSettings }, () =>
       log.warn({}, 'trie pages are missing; rebuilding the trie from all blocks, which may take a while'),
     )
     try {
-      return new Replica(options, trie, await loadChain({ ...options, trie }))
+      return new Replica(options, { trie, trust, state: await loadChain({ ...options, trie }) })
     } catch (error) {
       await trie.close()
       throw error
     }
   }
 
-  private constructor(options: ReplicaOptions, trie: StateTrie, state: ChainHead['state']) {
+  private constructor(options: ReplicaOptions, loaded: Loaded) {
     this.#options = options
-    this.trie = trie
-    this.#parts = createParts(
-      options,
-      { trie, state },
-      {
-        onFrame: (frame, from) => this.onFrame(frame, from),
-        onBatch: (batch, from) => this.#onBatch(batch, from),
-        onFinal: (event) => this.#onFinal(event),
-        onFork: () => this.#halt(),
-        onSigningChange: () => void this.#beginAgain().catch(options.onFatal),
-      },
-    )
+    this.trie = loaded.trie
+    this.#parts = createParts(options, loaded, {
+      onFrame: (frame, from) => this.onFrame(frame, from),
+      onBatch: (batch, from) => this.#onBatch(batch, from),
+      onFinal: (event) => this.#onFinal(event),
+      onFork: () => this.#halt(),
+      onSigningChange: () => void this.#beginAgain().catch(options.onFatal),
+    })
   }
 
   get head(): ChainHead {

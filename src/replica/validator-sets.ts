@@ -48,8 +48,6 @@ export class ValidatorSets {
   #periods: readonly [Period, ...Period[]]
   /** The newest set proven by a link, if it is later than all of `#periods`. */
   #proven: Period | undefined
-  /** A height after a trusted block whose next set is unknown; 0 if there is none. */
-  #missingAt: Height = 0
   #final: Height
   #provenFrom: Height = 0
   #members: ReadonlyMap<PeerId, ValidatorIndex> = new Map()
@@ -96,27 +94,14 @@ export class ValidatorSets {
     for (const period of this.#periods) this.#noteOutgoing(period)
     this.#forgetOld()
     this.#notePeers()
-    if (checkpoint !== undefined) this.trust(checkpoint)
+    if (checkpoint !== undefined) this.trust(checkpoint.height, checkpoint)
   }
 
-  /** Takes a block as final, and its set as in force after it, without a proof. */
-  trust({ height, from, set }: Omit<Checkpoint, 'blockId'>): void {
-    this.prove(from, set)
+  /** Takes the anchor as final, without a proof.
+   *  @param next the newest set that the anchor names, if it is known. */
+  trust(height: Height, next: StoredSet | undefined): void {
     this.#provenFrom = Math.max(this.#provenFrom, height + 1)
-    if (height + 1 >= this.#missingAt) this.#missingAt = 0
-  }
-
-  /** Takes a block as final, even if the set after it is unknown. */
-  trustHeight(height: Height): void {
-    if (height < this.#provenFrom) return
-    this.#missingAt = height + 1
-    this.#provenFrom = height + 1
-  }
-
-  /** Whether `newest` may have left before a trusted block, so that its links prove nothing. Blocks or `trust` end
-   *  this. */
-  get isNewestStale(): boolean {
-    return this.#missingAt > this.#final + 2
+    if (next !== undefined) this.#learn(next)
   }
 
   /** Loads the sets of a stored chain.
@@ -276,18 +261,22 @@ export class ValidatorSets {
 
   /** Adds the successor of `newest`, from a verified link.
    *  @param from height after the link's block.
-   *  @param time that block's time; a checkpoint has none. */
+   *  @param time that block's time. */
   prove(from: Height, set: ValidatorSet, time?: TimeMs): void {
     this.#provenFrom = Math.max(this.#provenFrom, from)
-    if (from <= this.#final + 2 || from <= this.newestFrom) return
-    this.#noteLastBlock(this.newest, time)
-    this.#proven = this.#periodOf(from, set)
-    this.#notePeers()
+    this.#learn({ from, set }, time)
   }
 
   /** Calls `listener` after each change of `members`. */
   onChange(listener: () => void): void {
     this.#listeners.add(listener)
+  }
+
+  #learn({ from, set }: StoredSet, time?: TimeMs): void {
+    if (from <= this.#final + 2 || from <= this.newestFrom) return
+    this.#noteLastBlock(this.newest, time)
+    this.#proven = this.#periodOf(from, set)
+    this.#notePeers()
   }
 
   get #newestPeriod(): Period {

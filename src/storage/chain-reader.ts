@@ -64,7 +64,7 @@ import {
   spanAt,
   type Tip,
 } from './records.ts'
-import { readSetLinks, readSets, type StoredSet } from './set-records.ts'
+import { readServedSets, readSetLinks, readTiedSets, type StoredSet } from './set-records.ts'
 
 /** A stored block and its finalization, each decoded lazily. */
 export interface CertifiedBlock {
@@ -397,9 +397,16 @@ export class ChainReader {
     return found
   }
 
-  /** All validator sets after the genesis set, oldest first. */
+  /** The validator sets after the genesis set, oldest first. In a pruned chain they start at the oldest header, and say
+   *  nothing about the heights below it. */
   readSets(): Promise<StoredSet[]> {
-    return readSets(this.store)
+    return this.firstHeight === 1 ? readServedSets(this.store) : readTiedSets(this.store)
+  }
+
+  /** The sets as the stored links present them. Former validators may have forged those that `readSets` omits, and the
+   *  height of its first. */
+  readServedSets(): Promise<StoredSet[]> {
+    return readServedSets(this.store)
   }
 
   /** Proofs of the validator set changes whose preceding block is final and above `after`. Returns only as many as fit

@@ -1,18 +1,9 @@
 // Builds the database for state sync (protocol §3.9). The database starts at a **base**: the last block before an era
 // (epoch) begins. To continue from the base, a node needs the validator sets so far, the last blocks in full, and one
 // era's worth of ids for deduplication. The tip is written last: a database without it is incomplete.
-import { decodeHeader, type FinalBlock } from '../codec/index.ts'
+import type { FinalBlock } from '../codec/index.ts'
 import { sha256Hex } from '../crypto/native/index.ts'
-import type {
-  BlockId,
-  Genesis,
-  Height,
-  Message,
-  MessageId,
-  SetLink,
-  ValidatorIndex,
-  ValidatorSet,
-} from '../types/index.ts'
+import type { BlockId, Genesis, Height, Message, MessageId, ValidatorIndex } from '../types/index.ts'
 import { type BlockWithIds, putBlock, putConvictions, putIds, readBlockIds } from './block-records.ts'
 import { checked, putFormat } from './checked-store.ts'
 import { corrupted } from './errors.ts'
@@ -21,15 +12,7 @@ import { formatVersion, heightKey, metaKeys } from './keys.ts'
 import { type Entries, entriesOfBlock, joinEntries } from './message-index/entries.ts'
 import { defaultPartMessages, MessageIndex } from './message-index/message-index.ts'
 import { encodeHash, encodeNumber, encodeTip, type SkippedMessage } from './records.ts'
-import { putLinkProof, putSet } from './set-records.ts'
-
-/** A verified validator set, its proof and the height at which it takes effect. */
-export interface ProvenSet {
-  readonly from: Height
-  readonly set: ValidatorSet
-  /** The proof. Undefined for a set that the base block itself determines; the block after the base proves that set. */
-  readonly link: Omit<SetLink, 'set'> | undefined
-}
+import { type OlderLink, putLinkProof, putSet, type StoredSet } from './set-records.ts'
 
 /** Maximum message index entries per write. */
 const entriesMax = 10_000
@@ -74,12 +57,10 @@ export class EraBase {
     await this.#store.write(putBlock({ final, skipped, keepsIds: true }).operations, { sync: false })
   }
 
-  /** The id of a block whose header, or whose child's header, was added. */
+  /** The id of a block whose header was added. */
   blockIdAt(height: Height): BlockId | undefined {
-    const [header, child] = [height, height + 1].map((at) => this.#store.get(heightKey('header', at)))
-    if (header !== undefined) return sha256Hex(header) as string as BlockId
-    const decoded = child && decodeHeader(child)
-    return decoded?.ok === true ? decoded.value.previousBlockId : undefined
+    const header = this.#store.get(heightKey('header', height))
+    return header && (sha256Hex(header) as string as BlockId)
   }
 
   /** Message ids of a previously added block. */
@@ -93,6 +74,7 @@ export class EraBase {
     firstIds,
     firstWhole,
     sets,
+    olderLinks = [],
     convicted,
   }: {
     readonly base: { readonly height: Height; readonly blockId: BlockId }
@@ -100,17 +82,17 @@ export class EraBase {
     readonly firstIds: Height
     /** First block whose content was added. */
     readonly firstWhole: Height
-    /** All validator sets up to two heights after the base, except the genesis set. */
-    readonly sets: readonly ProvenSet[]
+    /** The validator sets that take effect after `firstWhole`, up to two heights after the base. Their links are in
+     *  the stored blocks. */
+    readonly sets: readonly StoredSet[]
+    /** The links from genesis to the set of `firstWhole`. */
+    readonly olderLinks?: readonly OlderLink[]
     /** All validators convicted in blocks up to the base. */
     readonly convicted: readonly ValidatorIndex[]
   }): Promise<void> {
     await this.#indexMessages(firstIds, base.height)
-    const operations: WriteOperation[] = sets.flatMap(({ from, set, link }) => [
-      ...putSet({ from, set }),
-      // A set that takes effect after `firstWhole` needs no separate proof: the preceding block is stored in full.
-      ...(link === undefined || from > firstWhole ? [] : [putLinkProof(from, link)]),
-    ])
+    const operations = [...olderLinks, ...sets].flatMap(putSet)
+    for (const link of olderLinks) operations.push(putLinkProof(link.from, link))
     operations.push(
       ...putConvictions(0, convicted),
       { type: 'put', key: metaKeys.firstHeight, value: encodeNumber(firstWhole) },

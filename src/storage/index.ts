@@ -11,7 +11,7 @@ export {
   readSigningNumber,
   type Step,
 } from './chain-store.ts'
-export { EraBase, type ProvenSet, skippedOf } from './era-base.ts'
+export { EraBase, skippedOf } from './era-base.ts'
 export { corrupted, isDamage, type StorageCode, StorageError, unlessDamaged } from './errors.ts'
 export { type Fork, ForkFile } from './fork-file.ts'
 export { checkFormat, checkGenesis } from './format.ts'
@@ -37,7 +37,7 @@ export { findPeers, type KnownPeer, movePeers, PeerFile } from './peers.ts'
 export { readFirstHeight } from './pruning.ts'
 export type { BatchPosition, MessagePosition, Refusal, SkippedMessage, Tip } from './records.ts'
 export { Repairs } from './repairs.ts'
-export { readSets, type StoredSet } from './set-records.ts'
+export { type OlderLink, readServedSets, type StoredSet } from './set-records.ts'
 export { NodeRecordFile, type RecordFile } from './signing/record-file.ts'
 export { giveBack, lockRecord } from './signing/record-lock.ts'
 export {

@@ -11,6 +11,7 @@ import {
 import { sha256 } from '../crypto/native/index.ts'
 import type { Height, SetLink, ValidatorSet } from '../types/index.ts'
 import { headPiecesOf } from './block-records.ts'
+import type { CheckedStore } from './checked-store.ts'
 import { corrupted } from './errors.ts'
 import type { KeyValueStore, WriteOperation } from './key-value.ts'
 import { allOf, heightKey, heightOfKey } from './keys.ts'
@@ -21,12 +22,32 @@ export interface StoredSet {
   readonly set: ValidatorSet
 }
 
+/** A link up to a pruned chain's first whole block. Below the oldest header nothing ties it to the chain, and former
+ *  validators may have forged it, so it is only served. */
+export interface OlderLink extends Omit<SetLink, 'set'> {
+  readonly from: Height
+  readonly set: ValidatorSet
+}
+
 export function putSet({ from, set }: StoredSet): WriteOperation[] {
   return [{ type: 'put', key: heightKey('validatorSet', from), value: set.bytes }]
 }
 
-/** All validator sets except the genesis set, oldest first. @throws StorageError `corrupted`. */
-export async function readSets(store: Pick<KeyValueStore, 'iterate'>): Promise<StoredSet[]> {
+/** The validator sets that the stored headers name, except the genesis set, oldest first. None starts below the oldest
+ *  header. @throws StorageError `corrupted`. */
+export async function readTiedSets(store: CheckedStore): Promise<StoredSet[]> {
+  const sets = await readServedSets(store)
+  if (sets.length === 0) return sets
+  for await (const key of store.keys(allOf('header'))) {
+    const oldest = heightOfKey(key)
+    const first = sets.findLast(({ from }) => from <= oldest)
+    return [...(first ? [{ ...first, from: oldest }] : []), ...sets.filter(({ from }) => from > oldest)]
+  }
+  return sets.slice(-1)
+}
+
+/** All stored sets, including those that rest on older links alone. @throws StorageError `corrupted`. */
+export async function readServedSets(store: Pick<KeyValueStore, 'iterate'>): Promise<StoredSet[]> {
   const sets: StoredSet[] = []
   for await (const [key, bytes] of store.iterate(allOf('validatorSet'))) {
     const from = heightOfKey(key)

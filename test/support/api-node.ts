@@ -20,6 +20,7 @@ import type {
   StateRootView,
   Submission,
   SubmitRefusal,
+  ValidatorSetView,
   WarningView,
 } from '../../src/api/index.ts'
 import { bytesToHex, defaultLimits, encodeValidators } from '../../src/codec/index.ts'
@@ -32,7 +33,6 @@ import type {
   MessageId,
   PeerId,
   PublicKey,
-  ValidatorSet,
 } from '../../src/types/index.ts'
 import {
   aBlock,
@@ -359,11 +359,15 @@ export class FakeNode implements ApiPorts {
     } as const
   }
 
-  async validatorSet(height: number): Promise<{ from: number; set: ValidatorSet } | undefined> {
+  async validatorSet(height: number): Promise<ValidatorSetView | undefined> {
     if (height > this.tipHeight() + 2) return undefined
     const bytes = encodeValidators(validators)
     const rules = { number: 0, protocol: 2, firstEra: 0, eraBlocks: 0, limits: defaultLimits }
-    return { from: 1, set: { ...rules, validators, convicted: [], bytes, hash: hashOf<Hash>('validators') } }
+    return {
+      from: 1,
+      verifiedFrom: 1,
+      set: { ...rules, validators, convicted: [], bytes, hash: hashOf<Hash>('validators') },
+    }
   }
 
   async setChain(after: number): Promise<ProofText> {

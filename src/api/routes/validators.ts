@@ -4,6 +4,7 @@ import { rulesOf } from '../../codec/index.ts'
 import type { ApiContext } from '../context.ts'
 import { ApiError } from '../errors.ts'
 import type { ApiPorts, ValidatorActivity } from '../ports.ts'
+import { nullable } from '../schemas/parts.ts'
 import { patterns } from '../schemas/patterns.ts'
 import { json, problems } from '../schemas/routes.ts'
 import { hexHash, integer, listOf, objectOf, ref } from '../schemas/shared.ts'
@@ -52,6 +53,11 @@ function addValidators(scope: FastifyInstance, { ports }: ApiContext): void {
           validators: listOf(ref('Validator')),
           height: { ...integer, description: 'The height at which this set applies.' },
           from: { ...integer, description: 'The first height of this set.' },
+          verifiedFrom: {
+            ...nullable(integer),
+            description:
+              'The first height at which this node can verify that the set applies; null for none. On a pruned node it may be later than `from`, which then rests on the keys of former validators. Use it in checkpoints.',
+          },
           number: { ...integer, description: 'The number of validator set changes up to that height.' },
           set: {
             type: 'string',
@@ -79,7 +85,7 @@ async function validatorsAt(ports: ApiPorts, height: number): Promise<object> {
   if (known === undefined)
     throw new ApiError('not-found', `The validator set is known only up to height ${ports.tipHeight() + 2}.`)
   const { faultModel, recentBlocks, validators } = ports.validators()
-  const { from, set } = known
+  const { from, verifiedFrom, set } = known
   const { powerTotal, faultyMax, quorum } = rulesOf({ ...set, faultModel }).thresholds
   return {
     faultModel,
@@ -93,6 +99,7 @@ async function validatorsAt(ports: ApiPorts, height: number): Promise<object> {
     }),
     height,
     from,
+    verifiedFrom,
     number: set.number,
     set: Buffer.from(set.bytes).toString('base64'),
     validatorsHash: set.hash,

@@ -26,7 +26,7 @@ export function addCheckpointCommand(program: Command, context: Context): void {
 async function printCheckpoint({ node }: Options, { terminal }: Context): Promise<void> {
   const client = new Client({ nodes: [node] })
   const { genesisHash, finalHeight, finalBlockId, finalBlockTime } = await client.status()
-  const { from, set } = (await client.validators({ height: finalHeight + 1 })) ?? {}
+  const { from, verifiedFrom, set } = (await client.validators({ height: finalHeight + 1 })) ?? {}
   if (from === undefined || set === undefined)
     throw new Failure(
       `${node}: this node does not report its validator set; upgrade it to the latest release`,
@@ -37,7 +37,7 @@ async function printCheckpoint({ node }: Options, { terminal }: Context): Promis
     height: finalHeight,
     id: finalBlockId,
     time: finalBlockTime,
-    from,
+    from: verifiedFrom ?? from,
     set,
   }
   // Always JSON, because the output is a file for others to use.

@@ -10,13 +10,14 @@ import {
   type KeptListsRequest,
   listsPerReply,
   powerOfAttesters,
+  rulesOfSet,
   type SetRules,
+  setOfGenesis,
   type SignedList,
 } from '../../codec/index.ts'
 import type { Height, PeerId, ValidatorIndex } from '../../types/index.ts'
 import { SerialQueue } from '../../util/serial-queue.ts'
 import { logFailure } from '../failed-requests.ts'
-import { storedRules } from '../validator-sets.ts'
 import { askToAttest, type RegistryPeer, registryPeers } from './requests.ts'
 import { AddressBindings } from './address-bindings.ts'
 import { Handover } from './handover.ts'
@@ -214,11 +215,11 @@ export class ListKeeper {
 
   /** Verifies wanted lists against the validator sets, bindings and signatures. Returns false if the peer is faulty. */
   async #adopt(lists: readonly SignedList[], peer: PeerId): Promise<boolean> {
-    const { genesis, store, head, transport } = this.#options
+    const { head, transport } = this.#options
     for (const list of lists) {
       if (list.height > head.state.height || !this.#kept.wants(list)) continue
       // A node that started from a checkpoint may not know the set, so the peer is not penalized.
-      if (!isListOf((await storedRules(genesis, store))(list.height + 2), list)) continue
+      if (!(await this.#rulesFor(list)).some((rules) => isListOf(rules, list))) continue
       if (this.bindings.genuine(list.attesters, peer).length < list.attesters.length) return false
       const attestations = this.bindings.genuine(list.attestations, peer)
       const statement = statementOfList(list)
@@ -230,6 +231,17 @@ export class ListKeeper {
       this.#keep({ ...list, attestations })
     }
     return true
+  }
+
+  /** The sets that a list may be of. Below the oldest header, links may be forged, and must not make the node reject the
+   *  list of its oldest verified set. They let former validators add no list that they could not sign anyway. */
+  async #rulesFor({ height }: SignedList): Promise<SetRules[]> {
+    const { genesis, store } = this.#options
+    const served = (await store.readServedSets()).findLast(({ from }) => from <= height + 2)
+    const [oldest] = await store.readSets()
+    const isOlder = oldest !== undefined && height + 2 < oldest.from && oldest.from <= store.firstHeight
+    const sets = [served?.set ?? setOfGenesis(genesis), ...(isOlder ? [oldest.set] : [])]
+    return sets.map((set) => rulesOfSet(set, genesis.faultModel))
   }
 
   /** Asks all peers, because an outgoing validator's standby node is indistinguishable from any other peer. */

@@ -11,7 +11,10 @@ export interface AttestingOptions {
   readonly head: { readonly state: { readonly height: Height } }
   /** Nothing is signed until the stored blocks are tied to the anchor. */
   readonly anchor: { readonly isTied: boolean }
-  readonly store: Pick<ChainStore, 'firstHeight' | 'readHeader' | 'readHeaders' | 'readMessages' | 'readSets'>
+  readonly store: Pick<
+    ChainStore,
+    'firstHeight' | 'readHeader' | 'readHeaders' | 'readMessages' | 'readSets' | 'readServedSets'
+  >
   readonly keys: Pick<Keys, 'votingKey'>
   /** Undefined if the node does not sign for contracts. */
   readonly attestingKey?: AttestingKey | undefined

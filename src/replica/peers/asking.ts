@@ -1,28 +1,18 @@
 // Sends one peer a request whose response is verified locally. An unresponsive peer is skipped, and one that responds
 // incorrectly is reported. Peer selection and retries are up to the caller.
-import type { FinalBlock, SetRules } from '../../codec/index.ts'
-import { sha256 } from '../../crypto/native/index.ts'
+import type { FinalBlock, HeaderWithIds, SetRules } from '../../codec/index.ts'
+import { merkleRootOfIds, sha256, toHex } from '../../crypto/native/index.ts'
 import { InvariantBroken } from '../../util/assert.ts'
 import { batchesHash } from '../../sequencing/index.ts'
 import { StorageError } from '../../storage/index.ts'
-import type { Checkpoint, Height, PeerId } from '../../types/index.ts'
+import type { Header, Height, PeerId, SetLink } from '../../types/index.ts'
 import { logFailure } from '../failed-requests.ts'
 import type { Log, Transport, Verifier } from '../ports.ts'
+import { type Checked, type Judged, OtherHistory } from '../trust/facts.ts'
+import type { LinkFollower } from '../trust/links.ts'
 
 /** Thrown for a response that no honest peer would send. */
 export class WrongAnswer extends Error {}
-
-/** The node's chain or its checkpoint is wrong, and only the operator can decide which. */
-export class OtherHistory extends Error {
-  override readonly name = 'OtherHistory'
-  readonly code = 'other-history'
-
-  constructor({ height, blockId }: Pick<Checkpoint, 'height' | 'blockId'>, found: string) {
-    super(
-      `the checkpoint has block ${blockId} at height ${height}, but ${found}; confirm it with a trusted operator, then remove the checkpoint if it is wrong, or else this home's "database" directory and any "database.damaged"`,
-    )
-  }
-}
 
 /** Local errors, for which trying another peer does not help. */
 const ownErrors = [StorageError, OtherHistory, InvariantBroken]
@@ -41,6 +31,25 @@ export async function askPeer<T>(
     if (error instanceof WrongAnswer) transport.reportPeer(peer, `${what}: ${error.message}`)
     else logFailure(log, { peer, error }, `a peer did not send ${what}`)
     return undefined
+  }
+}
+
+/** The accepted value; undefined for something unrelated. @throws WrongAnswer */
+export function unlessInvalid<Value>(judged: Checked<Value>): Value
+export function unlessInvalid<Value>(judged: Judged<Value>): Value | undefined
+export function unlessInvalid<Value>(judged: Judged<Value>): Value | undefined {
+  if (judged.kind === 'invalid') throw new WrongAnswer(judged.reason)
+  return judged.kind === 'accepted' ? judged.value : undefined
+}
+
+/** Feeds a chain the links of one source, for as long as they extend it. @throws WrongAnswer */
+export async function followLinks(
+  chain: LinkFollower<unknown>,
+  linksAfter: (height: Height) => Promise<readonly SetLink[]>,
+): Promise<void> {
+  for (let asked = -1; chain.linksAfter !== undefined && chain.linksAfter > asked; ) {
+    asked = chain.linksAfter
+    for (const link of await linksAfter(asked)) unlessInvalid(chain.follow(link))
   }
 }
 
@@ -75,4 +84,11 @@ export function requireWhole(final: FinalBlock): void {
 export function isWhole({ block, batches }: FinalBlock): boolean {
   const ids = batches.map(({ id }) => id)
   return batchesHash(ids, sha256) === block.header.batchesHash
+}
+
+/** @throws WrongAnswer if the batch and message ids do not match the header. */
+export function requireIds({ batchIds, messageIds }: HeaderWithIds, header: Header): void {
+  if (batchesHash(batchIds, sha256) !== header.batchesHash) throw new WrongAnswer('other batches')
+  if (messageIds.length !== header.messageCount || toHex(merkleRootOfIds(messageIds)) !== header.sequenceRoot)
+    throw new WrongAnswer('other messages')
 }

@@ -1,73 +1,81 @@
-// What a node's own blocks contribute to its anchor (anchor.ts), and the startup check of these blocks against the
-// checkpoint.
+// Reads what a node's own databases say about its chain, for `ChainTrust` to judge by.
+import { setOfGenesis } from '../../codec/index.ts'
 import { type ChainStore, unlessUnreadable } from '../../storage/index.ts'
-import type { Checkpoint, Hash, Height } from '../../types/index.ts'
-import { OtherHistory } from '../peers/asking.ts'
-import type { ValidatorSets } from '../validator-sets.ts'
+import type { BlockId, Genesis, ValidatorSet } from '../../types/index.ts'
+import type { OwnFacts, Term } from '../trust/facts.ts'
 
 /** The blocks that a node has verified: its database, or the damaged one from which that is being rebuilt. */
 export type OwnChain = Pick<
   ChainStore,
-  'tip' | 'firstHeight' | 'recordedIdAt' | 'readHeader' | 'readSets' | 'readSetLinks' | 'genesisSet'
+  'tip' | 'firstHeight' | 'recordedIdAt' | 'readHeader' | 'readSets' | 'readSetLinks'
 >
-
-/** Heights at which a validator set is known to be in force. */
-export interface Term {
-  readonly from: Height
-  readonly to: Height
-  readonly hash: Hash
-}
 
 export function ownChain(store: OwnChain, damaged: OwnChain | undefined): OwnChain {
   return damaged !== undefined && damaged.tip.height > store.tip.height ? damaged : store
 }
 
-/** Compares the checkpoint with what the node's own blocks determine. If they end before it, `Anchor` does the rest.
- *  @param damaged the database from which `store` is being rebuilt. Only its ids and headers count: it may have lost
- *  sets without a trace.
- *  @throws OtherHistory */
-export async function requireCheckpoint(
-  store: OwnChain,
-  checkpoint: Checkpoint,
-  damaged?: OwnChain,
-): Promise<void> {
-  const own = ownChain(store, damaged)
-  const { height, blockId, from, set } = checkpoint
-  const id = height > own.tip.height ? undefined : (own.recordedIdAt(height) ?? store.recordedIdAt(height))
-  if (id === blockId) return
-  if (id !== undefined) throw new OtherHistory(checkpoint, `the local chain has ${id}`)
-  // The block is pruned or still to come. Only the checkpoint's validators can have signed blocks in their term.
-  const [next] = own === store ? [] : await nextTerms(own)
-  if (next !== undefined && from <= next.from && next.from <= height + 1 && next.hash !== set.hash)
-    throw new OtherHistory(checkpoint, `the local chain has other validators at height ${next.from}`)
-  const at = Math.min(Math.max(from, height), store.tip.height + 2)
-  const stored = at < from ? undefined : await unlessUnreadable(() => store.readSets())
-  if (
-    stored !== undefined &&
-    (stored.findLast((each) => each.from <= at)?.set ?? store.genesisSet).hash !== set.hash
-  )
-    throw new OtherHistory(checkpoint, `the local chain has other validators at height ${at}`)
+/** The ids of a chain, which suffice to judge its own blocks. */
+export function ownIds(own: Pick<OwnChain, 'tip' | 'firstHeight' | 'recordedIdAt'>): OwnFacts {
+  const { tip, firstHeight } = own
+  return { tip, firstHeight, idAt: (height) => own.recordedIdAt(height), nextTerms: [], sets: [] }
 }
 
-/** The validator sets that must sign the blocks after the node's last readable one. */
-export async function nextTerms(own: OwnChain): Promise<Term[]> {
+/** @param own undefined for a node without blocks. */
+export async function readOwnFacts(genesis: Genesis, own: OwnChain | undefined): Promise<OwnFacts> {
+  if (own === undefined || own.tip.height === 0) {
+    const tip = { height: 0, blockId: genesis.hash as string as BlockId }
+    const nextTerms = [{ from: 1, to: 1, hash: setOfGenesis(genesis).hash }]
+    return {
+      ...ownIds({ tip, firstHeight: 1, recordedIdAt: (at) => (at === 0 ? tip.blockId : undefined) }),
+      nextTerms,
+    }
+  }
+  const stored = (await unlessUnreadable(() => own.readSets())) ?? []
+  const termAt = (height: number, { hash }: Pick<ValidatorSet, 'hash'>): Term => ({
+    from: height,
+    to: height,
+    hash,
+  })
   for (let height = own.tip.height; height > 0; height -= 1) {
     const block = await unlessUnreadable(() => own.readHeader(height))
     if (block === undefined || block.id !== own.recordedIdAt(height)) continue
-    const decided = (await unlessUnreadable(() => own.readSets()))?.find(({ from }) => from === height + 2)
-    const hashes = [block.header.nextValidatorsHash, ...(decided === undefined ? [] : [decided.set.hash])]
-    return hashes.map((hash, at) => ({ from: height + 1 + at, to: height + 1 + at, hash }))
+    const decided = stored.filter(({ from }) => from === height + 2).map(({ from, set }) => termAt(from, set))
+    const nextTerms = [termAt(height + 1, { hash: block.header.nextValidatorsHash }), ...decided]
+    // Only the hash identifies a set: a record from before checksums may have a damaged height.
+    const sets = stored.map(({ set }) => set).filter((set) => nextTerms.some(({ hash }) => hash === set.hash))
+    return { ...ownIds(own), nextTerms, sets }
   }
-  return []
+  const newest = stored.at(-1)
+  return {
+    ...ownIds(own),
+    storedTerm: newest && termAt(newest.from, newest.set),
+    sets: newest ? [newest.set] : [],
+  }
 }
 
-/** Makes a node that rebuilds its database trust its last block, and the set after its last readable one if that is
- *  left. Otherwise it would follow links from validators that it has seen leave. */
-export async function trustLastSet(sets: ValidatorSets, own: OwnChain): Promise<void> {
-  const [next] = await nextTerms(own)
-  const stored = (await unlessUnreadable(() => own.readSets())) ?? []
-  // Only the hash counts: a record from before checksums may have a damaged height.
-  const set = [own.genesisSet, ...stored.map((each) => each.set)].find(({ hash }) => hash === next?.hash)
-  if (next !== undefined && set !== undefined) sets.trust({ height: next.from - 1, from: next.from, set })
-  sets.trustHeight(own.tip.height)
+/** The facts of a node that serves `store`.
+ *  @param damaged the database from which `store` is being rebuilt. It may have lost sets without a trace. */
+export async function readServedFacts(
+  genesis: Genesis,
+  store: OwnChain & Pick<ChainStore, 'readServedSets'>,
+  damaged?: OwnChain,
+): Promise<OwnFacts> {
+  const { height } = store.tip
+  const read = await readOwnFacts(genesis, store)
+  // An intact database would have a record of any other set two heights above its last block.
+  const nextTerms = read.nextTerms.map((term, at, all) =>
+    height > 0 && at === all.length - 1 && term.from > height ? { ...term, to: height + 2 } : term,
+  )
+  const intact = { ...read, nextTerms }
+  const sets = [{ from: 1, set: setOfGenesis(genesis) }, ...(await store.readServedSets())]
+  const served = { height, signers: sets.filter(({ from }) => from <= height).map(({ set }) => set.hash) }
+  if (ownChain(store, damaged) === store) return { ...intact, served }
+  const old = await readOwnFacts(genesis, damaged)
+  return {
+    ...old,
+    idAt: (at) => old.idAt(at) ?? intact.idAt(at),
+    nextTerms: [...intact.nextTerms, ...old.nextTerms].sort((a, b) => a.from - b.from),
+    sets: [...intact.sets, ...old.sets],
+    served,
+  }
 }

@@ -50,9 +50,10 @@ export class PeerSource {
 
   /** Tries peers in turn until one has the data.
    *  @param ask asks one peer; returns undefined if that peer does not have the data.
+   *  @param rounds lowers `roundsMax`.
    *  @throws SourceEnded */
-  ask<T>(what: string, ask: (peer: PeerId) => Promise<T | undefined>): Promise<T> {
-    return this.#inRounds(what, async () => {
+  ask<T>(what: string, ask: (peer: PeerId) => Promise<T | undefined>, rounds?: number): Promise<T> {
+    return this.#inRounds(what, rounds, async () => {
       for (const peer of this.#inOrder()) {
         const answer = await this.#try(what, peer, ask)
         if (answer === undefined) continue
@@ -67,15 +68,20 @@ export class PeerSource {
   /** Asks every peer, because each may have only part of the data.
    *  @throws SourceEnded if stopped, or if `ask` returns true for no peer. */
   async askAll(what: string, ask: (peer: PeerId) => Promise<true | undefined>): Promise<void> {
-    await this.#inRounds(what, async () => {
+    await this.#inRounds(what, undefined, async () => {
       let hasAnswer: true | undefined
       for (const peer of this.#inOrder()) hasAnswer = (await this.#try(what, peer, ask)) ?? hasAnswer
       return hasAnswer
     })
   }
 
-  async #inRounds<T>(what: string, round: () => Promise<T | undefined>): Promise<T> {
-    const { clock, roundsMax = defaultRounds } = this.#options
+  async #inRounds<T>(
+    what: string,
+    limit: number | undefined,
+    round: () => Promise<T | undefined>,
+  ): Promise<T> {
+    const { clock } = this.#options
+    const roundsMax = Math.min(this.#options.roundsMax ?? defaultRounds, limit ?? Number.POSITIVE_INFINITY)
     for (let rounds = 0; rounds < roundsMax; rounds += 1) {
       const answer = this.isPaused ? undefined : await round()
       if (answer !== undefined) return answer

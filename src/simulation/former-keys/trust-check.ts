@@ -132,8 +132,7 @@ export class TrustCheck {
     }
   }
 
-  /** State sync cannot tie the links below the headers that it keeps, unless the node has these links already. If one
-   *  of them is forged, a checkpoint may make it discard them all. */
+  /** State sync cannot tie the links below the headers that it keeps, unless the node has these links already. */
   #checkLinks(headers: readonly Uint8Array[]): void {
     const { node, real } = this.#options
     const links = headers.flatMap((bytes) => {
@@ -146,6 +145,5 @@ export class TrustCheck {
       if (index === this.#realLinks.length && real.snapshots[height]?.blockId === id)
         this.#realLinks.push(height)
     }
-    if (links.some(({ height, id }) => real.snapshots[height]?.blockId !== id)) this.#realLinks = []
   }
 }

@@ -4,8 +4,6 @@ import { test } from 'node:test'
 import { setTimeout as pause } from 'node:timers/promises'
 import { checkDatabase } from '../../../src/check/check.ts'
 import { networkOf } from '../../../src/check/check-chain.ts'
-import { encodeCertificate, encodeHeader } from '../../../src/codec/index.ts'
-import { sha256Hex } from '../../../src/crypto/native/index.ts'
 import {
   EraJoin,
   loadChain,
@@ -17,7 +15,7 @@ import {
 import { keptFrom } from '../../../src/sequencing/index.ts'
 import { ChainStore } from '../../../src/storage/index.ts'
 import { heightKey } from '../../../src/storage/keys.ts'
-import type { Checkpoint, PeerId } from '../../../src/types/index.ts'
+import type { PeerId } from '../../../src/types/index.ts'
 import { askBy } from '../../support/ask-by.ts'
 import { aMessage, ChainBuilder } from '../../support/chain-builder.ts'
 import { aFollower } from '../../support/follower.ts'
@@ -49,11 +47,7 @@ async function aChain(height: number, store = new MemoryStore()): Promise<ChainB
 type RepliesTo = Record<'sets' | 'headers' | 'ids' | 'blocks', (peer: PeerId, request: never) => never>
 
 /** Joins from the chain's store. @param bend changes what the peer sends. */
-async function joined(
-  chain: ChainBuilder,
-  bend: (all: RepliesTo) => object = () => ({}),
-  anchor: { checkpoint?: Checkpoint; own?: object } = {},
-) {
+async function joined(chain: ChainBuilder, bend: (all: RepliesTo) => object = () => ({})) {
   const { genesis } = chain
   const faults: string[] = []
   const transport = withDisk(chain.store, { onFault: (fault) => faults.push(fault) })
@@ -78,7 +72,6 @@ async function joined(
     },
     log: { debug: quiet, info: quiet, warn: quiet, error: quiet },
     roundsMax: 2,
-    ...anchor,
   })
   const disk = new MemoryStore()
   const base = await join.run(disk).catch((error: unknown) => {
@@ -86,32 +79,6 @@ async function joined(
     throw error
   })
   return { disk, base, faults }
-}
-
-const create = () => ChainBuilder.create({ rules: { protocol: 3, eraBlocks } })
-
-async function growTo(chain: ChainBuilder, height: number): Promise<void> {
-  while (chain.state.height < height) await chain.addBlock({ messages: [] })
-}
-
-/** A first peer that offers the links of another chain. */
-function withLinksOf(forged: ChainBuilder) {
-  const forger = withDisk(forged.store, { onFault: assert.fail })
-  return (all: RepliesTo) => ({
-    peers: () => ['forger', 'honest'].map((peerId) => ({ peerId, validator: null })),
-    sets: (peer, after) => (peer === 'forger' ? forger.ask(peer, 'sets', after) : all.sets(peer, after)),
-  })
-}
-
-/** A damaged database of which only the id of its last block is left. */
-function onlyTipOf({ state: { height, blockId } }: ChainBuilder) {
-  return {
-    tip: { height, blockId },
-    recordedIdAt: (at: number) => (at === height ? blockId : undefined),
-    readHeader: async () => undefined,
-    readSets: async () => [],
-    readSetLinks: async () => [],
-  }
 }
 
 test('it has the state of everybody else after the last block before the era, and follows from there', async () => {
@@ -184,7 +151,7 @@ test('nothing that a peer makes up is taken', async () => {
         for await (const ids of all.ids(...request)) yield { ...ids, batchIds: [] }
       },
     }),
-    'another header than the next block names': (all) => ({
+    'not the one that this node trusts': (all) => ({
       async *ids(peer, { from, count }) {
         yield* all.ids(peer, { from: from - 1, count })
       },
@@ -213,198 +180,6 @@ test('nothing that a peer makes up is taken', async () => {
   assert.equal((await joined(chain)).base, firstEra - 1)
 })
 
-test('a history whose validator sets stop short of the checkpoint is rejected, and does not hide the real one', async () => {
-  const real = await create()
-  await growTo(real, 5)
-  await real.addBlock({ messages: [powerChange(real, [2, 1, 1, 1])] })
-  await growTo(real, 10)
-  const checkpoint = { height: 10, blockId: real.state.blockId, from: 8, set: real.state.nextSet }
-  // State sync fetches no block as old as the checkpoint.
-  await growTo(real, 2 * eraBlocks)
-
-  for (const hasChange of [false, true]) {
-    const forged = await create()
-    await forged.addBlock({ messages: [] })
-    await forged.addBlock({ messages: hasChange ? [powerChange(forged, [1, 2, 1, 1])] : [] })
-    await growTo(forged, 2 * eraBlocks)
-    assert.equal((await joined(forged)).base, 2 * eraBlocks)
-    assert.equal((await joined(forged, undefined, { checkpoint })).base, undefined)
-
-    const { base, faults } = await joined(real, withLinksOf(forged), { checkpoint })
-    assert.deepEqual([base, faults], [2 * eraBlocks, []])
-  }
-})
-
-test('a forged link to the real set does not replace the block of the checkpoint', async () => {
-  const withChange = async (first: string) => {
-    const chain = await ChainBuilder.create({ rules: { protocol: 3, eraBlocks } })
-    await chain.addBlock({ messages: [aMessage(first, { lastHeight: 50 })] })
-    await chain.addBlock({ messages: [powerChange(chain, [2, 1, 1, 1])] })
-    await chain.addBlock({ messages: [] })
-    return chain
-  }
-  const [real, forged] = [await withChange('real'), await withChange('forged')]
-  assert.equal(forged.state.set.hash, real.state.set.hash)
-  const checkpoint = { height: 3, blockId: real.state.blockId, from: 4, set: real.state.set }
-  while (real.state.height < 2 * eraBlocks) await real.addBlock({ messages: [] })
-  const { disk } = await joined(real, withLinksOf(forged), { checkpoint })
-  const store = await ChainStore.open({ store: disk, genesis: real.genesis })
-  assert.deepEqual(await store.readSetLinks(0), await real.store.readSetLinks(0))
-})
-
-test('a node that has lost the header of its last block fetches it before it accepts a later block', async () => {
-  const [real, forged] = [await create(), await create()]
-  await growTo(real, 1)
-  await real.addBlock({ messages: [powerChange(real, [2, 1, 1, 1])] })
-  await growTo(real, 10)
-  const own = onlyTipOf(real)
-  // State sync fetches no block as old as that one.
-  for (const chain of [real, forged]) await growTo(chain, 2 * eraBlocks)
-
-  assert.equal((await joined(forged, undefined, { own })).base, undefined)
-  const fromReal = withDisk(real.store, { onFault: assert.fail })
-  const withHeader = () => ({ headers: (peer, request) => fromReal.ask(peer, 'headers', request) })
-  assert.equal((await joined(forged, withHeader, { own })).base, undefined)
-  assert.equal((await joined(real, () => ({ headers: async () => [] }), { own })).base, undefined)
-  const { base, faults } = await joined(real, withLinksOf(forged), { own })
-  assert.deepEqual([base, faults], [2 * eraBlocks, []])
-})
-
-test('a forged link does not make a node join at a block that ends no era', async () => {
-  const withEras = async (eraBlocks: number) => {
-    const chain = await ChainBuilder.create()
-    await growTo(chain, 1)
-    await chain.addBlock({ messages: [powerChange(chain, [2, 1, 1, 1], { protocol: 2, eraBlocks })] })
-    await growTo(chain, 100)
-    return chain
-  }
-  const [real, forged] = [await withEras(eraBlocks), await withEras(eraBlocks - 10)]
-  const own = onlyTipOf(real)
-  assert.equal((await joined(real, withLinksOf(forged), { own })).base, undefined)
-  assert.equal((await joined(real, undefined, { own })).base, firstEra - 1)
-})
-
-/** A link to a set at any height, signed by the genesis validators of a chain that has just started. */
-async function forgeLink(start: ChainBuilder, height: number, set) {
-  const header = encodeHeader({
-    ...(await start.readFinal(1)).block.header,
-    height,
-    nextValidatorsHash: set.hash,
-  })
-  const votes = start.certificate(
-    { kind: 'finalize', height, view: 0, blockId: sha256Hex(header) },
-    [0, 1, 2, 3],
-  )
-  return { header, finalization: encodeCertificate(votes), set: set.bytes }
-}
-
-/** A first peer that offers these links. */
-const withLinks = (links) => (all) => ({
-  peers: () => ['forger', 'honest'].map((peerId) => ({ peerId, validator: null })),
-  sets: async (peer, after) => (peer === 'forger' ? { firstBlock: 1, links } : all.sets(peer, after)),
-})
-
-/** A chain whose third set starts at height 42, a node at block 60, and a forged link from genesis to that set. */
-async function withForgedLink(height: number) {
-  const [start, behind, real] = [await aChain(1), await aChain(60), await aChain(firstEra + 2 * eraBlocks)]
-  return { real, own: onlyTipOf(behind), links: [await forgeLink(start, height, behind.state.set)] }
-}
-
-test('a stored link that dates a real set too early does not hide later changes', async () => {
-  const { real, own, links } = await withForgedLink(1)
-  const { base, faults } = await joined(real, undefined, { own: { ...own, readSetLinks: async () => links } })
-  assert.deepEqual([base, faults], [firstEra + 2 * eraBlocks - 1, []])
-})
-
-test('links that contradict a checkpoint below the last block are replaced, whether stored or sent', async () => {
-  for (const [height, linkHeight] of [
-    [20, 1],
-    [41, 41],
-  ]) {
-    const { real, own, links } = await withForgedLink(linkHeight)
-    const { blockId, set } = (await aChain(height)).state
-    const checkpoint = { height, blockId, set, from: height === 20 ? 4 : 42 }
-    for (const stored of [[], links]) {
-      const { disk } = await joined(real, withLinks(links), {
-        own: { ...own, readSetLinks: async () => stored },
-        checkpoint,
-      })
-      const store = await ChainStore.open({ store: disk, genesis: real.genesis })
-      assert.deepEqual(await store.readSetLinks(0), await real.store.readSetLinks(0))
-    }
-  }
-})
-
-test('links that date the set of a later checkpoint too late are replaced, whether stored or sent', async () => {
-  const { real, own, links } = await withForgedLink(50)
-  const { blockId, set } = (await aChain(70)).state
-  for (const stored of [[], links]) {
-    const { disk, faults } = await joined(real, stored === links ? undefined : withLinks(links), {
-      own: { ...own, readSetLinks: async () => stored },
-      checkpoint: { height: 70, blockId, set, from: 42 },
-    })
-    const store = await ChainStore.open({ store: disk, genesis: real.genesis })
-    assert.deepEqual(await store.readSetLinks(0), await real.store.readSetLinks(0))
-    if (stored === links) assert.deepEqual(faults, [])
-  }
-})
-
-test('a stored link that contradicts a recorded block id is replaced', async () => {
-  const { real, own, links } = await withForgedLink(60)
-  const { base, faults } = await joined(real, undefined, { own: { ...own, readSetLinks: async () => links } })
-  assert.deepEqual([base, faults], [firstEra + 2 * eraBlocks - 1, []])
-})
-
-test('links that contradict the parent of the oldest kept header are replaced, whether stored or sent', async () => {
-  const [former, real] = [await create(), await create()]
-  await former.addBlock()
-  await growTo(real, 5)
-  await real.addBlock({ messages: [powerChange(real, [2, 1, 1, 1])] })
-  await growTo(real, 3 * eraBlocks)
-  const height = keptFrom(real.state.set, 3 * eraBlocks + 1).ids - 1
-  const links = [await forgeLink(former, height, real.state.set)]
-  for (const own of [undefined, { ...onlyTipOf(real), readSetLinks: async () => links }]) {
-    const { disk } = await joined(real, withLinks(links), { own })
-    const store = await ChainStore.open({ store: disk, genesis: real.genesis })
-    assert.deepEqual(await store.readSetLinks(0), await real.store.readSetLinks(0))
-  }
-})
-
-test('a later checkpoint does not override the set that the last header names, even if the links are lost', async () => {
-  const [real, other] = [await create(), await create()]
-  await growTo(real, 5)
-  await real.addBlock({ messages: [powerChange(real, [2, 1, 1, 1])] })
-  await growTo(real, 10)
-  await growTo(other, 20)
-  await other.addBlock({ messages: [powerChange(other, [1, 2, 1, 1])] })
-  await growTo(other, 3 * eraBlocks)
-  const { height, blockId, set } = other.state
-  const own = { ...onlyTipOf(real), readHeader: (at) => real.store.readHeader(at) }
-  const { base } = await joined(other, undefined, { own, checkpoint: { height, blockId, set, from: 23 } })
-  assert.equal(base, undefined)
-})
-
-test('no peer is blamed for a wrong checkpoint below the last block', async () => {
-  const { real, own } = await withForgedLink(1)
-  const checkpoint = { height: 20, blockId: 'f'.repeat(64), from: 1, set: real.store.genesisSet }
-  const { base, faults } = await joined(real, undefined, { own, checkpoint })
-  assert.deepEqual([base, faults], [undefined, []])
-})
-
-test('no peer is blamed if the last block is of another history than a later checkpoint', async () => {
-  const [real, fork] = [await create(), await create()]
-  await growTo(fork, 30)
-  await growTo(real, 5)
-  await real.addBlock({ messages: [powerChange(real, [2, 1, 1, 1])] })
-  await growTo(real, 50)
-  await real.addBlock({ messages: [powerChange(real, [2, 2, 1, 1])] })
-  await growTo(real, 3 * eraBlocks)
-  const { height, blockId, set } = real.state
-  const checkpoint = { height, blockId, set, from: 53 }
-  const { base, faults } = await joined(real, undefined, { own: fork.store, checkpoint })
-  assert.deepEqual([base, faults], [undefined, []])
-})
-
 test('peers that are behind, or keep changes of the validators back, neither stop it nor have others blamed', async () => {
   const chain = await aChain(firstEra + 2)
   const [behind, whole] = ['behind', 'whole'] as PeerId[]
@@ -424,21 +199,6 @@ test('peers that are behind, or keep changes of the validators back, neither sto
     }))
     assert.deepEqual([base, faults], [firstEra - 1, []], `with ${known} changes`)
   }
-})
-
-test('a link that contradicts genesis is a fault, and one that contradicts another link is not', async () => {
-  const chain = await aChain(firstEra + eraBlocks + 2)
-  const faultsWithout = async (leftOut: number) => {
-    const { faults } = await joined(chain, (all) => ({
-      async sets(peer) {
-        const { firstBlock, links } = await all.sets(peer, 0)
-        return { firstBlock, links: links.toSpliced(leftOut, 1) }
-      },
-    }))
-    return faults.filter((fault) => fault.includes('other validators'))
-  }
-  assert.notDeepEqual(await faultsWithout(0), [])
-  assert.deepEqual(await faultsWithout(1), [])
 })
 
 test('nobody is blamed for a block whose validators no peer tells of', async () => {

@@ -2,7 +2,8 @@
 import type { Mutant } from '../index.ts'
 
 const anchor = 'replica/sync/anchor.ts'
-const eraJoin = 'replica/sync/era-join.ts'
+const trust = 'replica/trust/chain-trust.ts'
+const olderLinks = 'replica/trust/older-links.ts'
 const knownSets = 'client/known-sets.ts'
 const nodes = 'former validators fool no node whose anchor is after their time'
 const clients = 'a light client follows no forged history'
@@ -20,21 +21,35 @@ export default [
   },
   {
     name: 'blocks-below-checkpoint-by-signatures',
-    patch: { file: anchor, from: 'return height > this.height ||', to: 'return height !== this.height ||' },
+    patch: {
+      file: anchor,
+      from: 'return height > anchor.height ||',
+      to: 'return height !== anchor.height ||',
+    },
     killedBy: nodes,
   },
   {
-    name: 'era-below-checkpoint-by-signatures',
-    patch: [
-      { file: eraJoin, from: 'if (height <= this.#anchor.height) return', to: 'if (false) return' },
-      { file: eraJoin, from: ' && last.from <= Math.max(1, from)', to: '' },
-    ],
-    killedBy: nodes,
+    name: 'any-header-is-tied',
+    patch: { file: trust, from: '(sha256Hex(bytes) as string) === blockId ?', to: 'true ?' },
+    killedBy: 'no forged block below the checkpoint is stored',
+  },
+  {
+    name: 'any-set-is-tied',
+    patch: {
+      file: trust,
+      from: 'this.#sets.get(hash)\n    return [',
+      to: 'this.#sets.get(hash) ?? this.#sets.values().next().value\n    return [',
+    },
+    killedBy: 'a node that lacks the set after its anchor finds it by its hash',
   },
   {
     name: 'state-sync-trusts-earlier-header',
-    patch: { file: eraJoin, from: 'if (height === 0 || best <= height ||', to: 'if (true ||' },
-    killedBy: 'a node that has lost the header of its last block fetches it',
+    patch: {
+      file: trust,
+      from: 'own.nextTerms.filter(({ from }) => from > this.anchor.height)',
+      to: 'own.nextTerms.map((term) => ({ ...term, to: this.anchor.height + 1 }))',
+    },
+    killedBy: 'a protected node never joins a forged history',
   },
   {
     name: 'untied-block-attested',
@@ -43,12 +58,12 @@ export default [
   },
   {
     name: 'own-blocks-taken-as-tied',
-    patch: { file: anchor, from: 'isAhead ? this.#ownTip.height === 0 :', to: 'isAhead ||' },
+    patch: { file: trust, from: 'return own.tip.height === 0', to: 'return true' },
     killedBy: 'blocks below a later checkpoint are served only once they are tied to it',
   },
   {
     name: 'checkpoint-unchecked-at-start',
-    patch: { file: 'replica/replica.ts', from: 'await requireCheckpoint(', to: 'void (' },
+    patch: { file: trust, from: 'if (next !== undefined && overlap(', to: 'if (false && overlap(' },
     killedBy: 'a node on a forged history does not start with a checkpoint that its blocks contradict',
   },
   {
@@ -67,7 +82,7 @@ export default [
   },
   {
     name: 'rebuild-skips-lost-checkpoint',
-    patch: { file: anchor, from: 'if (own !== earlier.blockId)', to: 'if (false)' },
+    patch: { file: trust, from: 'checkpoint !== undefined && differs(checkpoint)', to: 'false' },
     killedBy: 'a rebuild compares its chain with a checkpoint whose block it has lost',
   },
   {
@@ -99,17 +114,45 @@ export default [
   },
   {
     name: 'forged-link-blames-honest-peer',
-    patch: { file: 'replica/peers/set-links.ts', from: 'read === otherValidators &&', to: 'false &&' },
-    killedBy: 'a peer that contradicts a set known only from a link is not reported',
+    patch: {
+      file: 'replica/trust/links.ts',
+      from: '!isHandover) return unrelated',
+      to: "!isHandover) return invalid('other')",
+    },
+    killedBy: 'a link of other validators is ignored',
   },
   {
-    name: 'forged-link-blames-honest-peer-in-state-sync',
-    patch: { file: eraJoin, from: 'read === otherValidators &&', to: 'false &&' },
-    killedBy: 'a link that contradicts genesis is a fault',
+    name: 'link-contradicts-known-block',
+    patch: { file: olderLinks, from: 'if (isOfOtherBlock ||', to: 'if (' },
+    killedBy: 'links that contradict a checkpoint or a tied header are replaced',
   },
   {
-    name: 'link-contradicts-checkpoint',
-    patch: { file: eraJoin, from: ' ?? ofCheckpoint', to: '' },
-    killedBy: 'a forged link to the real set does not replace the block of the checkpoint',
+    name: 'pruned-chain-evades-checkpoint',
+    patch: { file: trust, from: 'if (own.served.signers.includes(set.hash))', to: 'if (true)' },
+    killedBy: 'an earlier checkpoint of another history stops a node',
+  },
+  {
+    name: 'checkpoint-replaces-own-blocks',
+    patch: { file: trust, from: "this.#untied?.source === 'own' ?", to: 'false ?' },
+    killedBy: 'a node keeps its blocks, and names the remedy',
+  },
+  {
+    name: 'older-link-dates-a-set',
+    patch: {
+      file: 'storage/chain-reader.ts',
+      from: 'this.firstHeight === 1 ? readServedSets',
+      to: 'true ? readServedSets',
+    },
+    killedBy: 'a node reports which heights of a set rest on older links',
+  },
+  {
+    name: 'complaint-for-untied-set',
+    patch: { file: 'node/opener.ts', from: 'this.#tiedNumbers.has(setNumber)', to: 'true' },
+    killedBy: 'for a set that only older links name',
+  },
+  {
+    name: 'bug-passes-for-failed-request',
+    patch: { file: 'replica/failed-requests.ts', from: 'fields.error instanceof RequestFailed', to: 'true' },
+    killedBy: "only a failed request counts as a peer's failure",
   },
 ] satisfies Mutant[]

@@ -63,15 +63,6 @@ export default [
     killedBy: 'not by a validator without power at that height',
   },
   {
-    name: 'state-sync-short-of-checkpoint',
-    patch: {
-      file: 'replica/sync/era-join.ts',
-      from: 'terms.every((term) => hasTerm(this.#sets, term)) &&',
-      to: '',
-    },
-    killedBy: 'a history whose validator sets stop short of the checkpoint',
-  },
-  {
     name: 'set-of-a-notarized-block',
     patch: [
       {

@@ -39,7 +39,7 @@ export class HeaderNode extends FakeNode {
     const set = this.chain.setAt(height)
     let from = height
     while (from > 1 && this.chain.setAt(from - 1) === set) from -= 1
-    return { from, set }
+    return { from, verifiedFrom: from, set }
   }
 
   override async setChain(after: number) {

@@ -202,6 +202,12 @@ test('a request for another limit is explained, and needs a node whose pool has 
   assert.match(refused.err, /set poolMaxBytes to at least 14155776/)
 })
 
+test('a checkpoint claims only the heights of its set that the node can verify', async (t) => {
+  const view = await node.validatorSet(node.tipHeight() + 1)
+  t.mock.method(node, 'validatorSet', async () => ({ ...view, from: 2 }))
+  assert.equal(JSON.parse((await run(['checkpoint'])).out).from, view.verifiedFrom)
+})
+
 test('bare proofs from then on need the changes, or a checkpoint', async () => {
   node.chain.add()
   const genesis = saved('genesis.json', node.genesisText())

@@ -4,6 +4,7 @@ import { test } from 'node:test'
 import { decodeAnswer, encodeCall } from '../../../src/codec/index.ts'
 import { deriveOpeningKey } from '../../../src/node/signing/opening-key.ts'
 import type { Message, MessageId } from '../../../src/types/index.ts'
+import { powerChange } from '../../support/power-change.ts'
 import { callFor, deadline, World } from './world.ts'
 
 test('validators answer by block time, whatever their own clocks say', async () => {
@@ -55,6 +56,28 @@ test('malformed messages are ignored, and wrong shares get a complaint', async (
   await world.work()
   assert.deepEqual(world.counts, { shares: 0, complaint: 1, ignored: 4, dropped: 0 })
   assert.equal(world.count('answer'), 4)
+})
+
+test('for a set that only older links name, a validator gives matching shares and never complains', async () => {
+  const world = await World.make()
+  const { builder } = world.chain
+  const change = async (powers) => {
+    await world.block(powerChange(builder, powers))
+    await world.block({ timestamp: powers[0], data: Uint8Array.of(1) })
+  }
+  await world.block({ timestamp: 0, data: Uint8Array.of(1) })
+  await change([2, 1, 1, 1])
+  const bids = [
+    await world.bid('right'),
+    await world.bid('wrong', { bend: (sealed) => ({ ...sealed, points: sealed.points.toReversed() }) }),
+  ]
+  await change([3, 1, 1, 1])
+  const tied = (await builder.store.readSets()).slice(1)
+  builder.store.readSets = async () => tied
+  world.timeMs = deadline
+  await world.block(...bids.map((message) => callFor(message)))
+  await world.work()
+  assert.deepEqual(world.counts, { shares: 1, complaint: 0, ignored: 1, dropped: 0 })
 })
 
 test('a validator that is catching up skips old calls, and one with a full pool answers later', async () => {

@@ -248,3 +248,17 @@ test('a failed write is reported and retried', async () => {
   await world.pass()
   assert.deepEqual([world.keptBy(0), world.warnings.length], [['0'], 2])
 })
+
+test('a forged older link does not keep a node from adopting the list of its oldest verified set', async () => {
+  const world = await settled([0, 1, 2], [1, 1, 1, 1, 0])
+  const { store, state } = world.chain.builder
+  for (let block = 0; block < 5; block++) await world.addBlock()
+  const pruned = Object.assign(Object.create(store), {
+    firstHeight: world.height,
+    readSets: async () => [{ from: world.height, set: state.set }],
+    readServedSets: async () => [{ from: world.height, set: state.set }],
+  })
+  await world.start([follower], { store: pruned })
+  await world.result(world.node(follower).lists.current())
+  assert.deepEqual(world.disks.get(follower)?.lists[0].height, state.height)
+})

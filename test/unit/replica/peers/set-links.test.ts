@@ -4,6 +4,9 @@ import type { Input } from '../../../../src/consensus/index.ts'
 import { sha256, sha256Hex, verifySignature } from '../../../../src/crypto/native/index.ts'
 import { FrameVerifier } from '../../../../src/network/frames/verify.ts'
 import { SetLinks } from '../../../../src/replica/peers/set-links.ts'
+import { Anchor } from '../../../../src/replica/sync/anchor.ts'
+import { ownIds, readOwnFacts } from '../../../../src/replica/sync/own-chain.ts'
+import { ChainTrust } from '../../../../src/replica/trust/chain-trust.ts'
 import { ValidatorSets } from '../../../../src/replica/validator-sets.ts'
 import type { PeerId, SetLink } from '../../../../src/types/index.ts'
 import { askBy } from '../../../support/ask-by.ts'
@@ -14,8 +17,9 @@ const peer = 'a peer' as PeerId
 const silent = () => {}
 const log = { debug: silent, info: silent, warn: silent, error: silent }
 
-/** A chain that changed its validators twice, and a node at genesis that asks for links. */
-async function aBeginner(bend: (links: SetLink[]) => SetLink[] = (links) => links) {
+/** A chain that changed its validators twice, and a node at genesis that asks for links.
+ *  @param anchorHeight the node rebuilds a database of which only the id of this block is left. */
+async function aBeginner(bend: (links: SetLink[]) => SetLink[] = (links) => links, anchorHeight = 0) {
   const chain = await ChainBuilder.create()
   await chain.addBlock()
   for (const powers of [
@@ -30,23 +34,31 @@ async function aBeginner(bend: (links: SetLink[]) => SetLink[] = (links) => link
   const reports: string[] = []
   const asked: number[] = []
   const clock = { ms: 0, elapsedMs: () => clock.ms }
-  const head = { state: { height: 0 } }
-  const anchor = { height: 0, header: async () => (await chain.readFinal(anchor.height)).block.header }
+  const { genesisSet } = chain.store
+  const head = { state: { height: 0, set: genesisSet, nextSet: genesisSet } }
   const inputs: Input[] = []
-  const links = new SetLinks({
-    transport: {
-      peers: () => [],
-      ask: askBy({
-        sets: async (_, after) => {
-          asked.push(after)
-          return { firstBlock: 1, links: bend(await chain.store.readSetLinks(after)) }
-        },
-      }),
-      reportPeer: (_, reason) => reports.push(reason),
-    },
+  const transport = {
+    peers: () => [],
+    ask: askBy({
+      headers: (_, { from, count }) => chain.store.readHeadersDown(from, count),
+      sets: async (_, after) => {
+        asked.push(after)
+        return { firstBlock: 1, links: bend(await chain.store.readSetLinks(after)) }
+      },
+    }),
+    reportPeer: (_, reason) => reports.push(reason),
+  }
+  const tip = { height: anchorHeight, blockId: chain.store.blockIdAt(anchorHeight) }
+  const trust = new ChainTrust({
+    genesis,
+    own: anchorHeight === 0 ? await readOwnFacts(genesis) : ownIds({ tip, recordedIdAt: silent }),
     verifier: new FrameVerifier({ genesis, sets, crypto: { sha256, sha256Hex, verifySignature } }),
+  })
+  const links = new SetLinks({
+    transport,
+    trust,
     sets,
-    anchor,
+    anchor: new Anchor({ trust, transport }),
     head,
     inputs: { add: (...more) => inputs.push(...more) },
     clock,
@@ -62,7 +74,7 @@ async function aBeginner(bend: (links: SetLink[]) => SetLink[] = (links) => link
     head.state = { height: height - 1, set: { hash: validatorsHash } }
     links.offerFinalization()
   }
-  return { chain, sets, head, anchor, hear, begin, inputs, asked, reports, clock }
+  return { chain, sets, head, trust, hear, begin, inputs, asked, reports, clock }
 }
 
 test('a node that is behind learns of the newest validators, from one set to the next', async () => {
@@ -73,7 +85,7 @@ test('a node that is behind learns of the newest validators, from one set to the
   assert.deepEqual(reports, [])
   assert.deepEqual([sets.newest.set.hash, sets.newestFrom], [chain.state.set.hash, 8])
   assert.equal(sets.provenFrom, 8)
-  assert.deepEqual(asked, [0, 7])
+  assert.deepEqual(asked, [1, 7])
 })
 
 test('where a link keeps it from signing, it brings the others the finalization', async () => {
@@ -96,48 +108,40 @@ test('it does not pass on a finalization by other validators than its own blocks
 })
 
 test('it does not pass on a finalization up to its anchor', async () => {
-  const { sets, anchor, hear, begin, inputs } = await aBeginner()
+  const { hear, begin, inputs } = await aBeginner(undefined, 7)
   await hear(9)
-  anchor.height = sets.provenFrom - 1
-  await begin(anchor.height)
+  await begin(7)
   assert.deepEqual(inputs, [])
 })
 
 test('a node that lacks the set after its anchor finds it by its hash, even among short replies', async () => {
   for (let height = 2; height <= 9; height++) {
-    const { chain, sets, anchor, hear, reports } = await aBeginner((links) => links.slice(0, 1))
-    anchor.height = height
-    sets.trustHeight(height)
-    assert.equal(sets.isNewestStale, true)
+    const { chain, sets, trust, hear, reports } = await aBeginner((links) => links.slice(0, 1), height)
+    assert.equal(trust.newest, undefined)
     await hear(9)
-    assert.deepEqual([reports, sets.isNewestStale, sets.newest.set.hash], [[], false, chain.state.set.hash])
+    assert.deepEqual([reports, sets.newest.set.hash], [[], chain.state.set.hash])
   }
 })
 
 test('until it has that set, no link counts', async () => {
-  const { sets, anchor, hear } = await aBeginner((links) => links.slice(0, -1))
-  anchor.height = 9
-  sets.trustHeight(9)
+  const { sets, trust, hear } = await aBeginner((links) => links.slice(0, -1), 9)
   await hear(9)
-  assert.deepEqual([sets.isNewestStale, sets.newest.set.number, sets.provenFrom], [true, 0, 10])
+  assert.deepEqual([trust.newest, sets.newest.set.number, sets.provenFrom], [undefined, 0, 10])
 })
 
 test('a peer cannot prolong the search for that set', async () => {
-  const { chain, sets, anchor, hear, asked } = await aBeginner(() => [first])
+  const { chain, hear, asked } = await aBeginner(() => [first], 9)
   const [first] = await chain.store.readSetLinks(0)
-  Object.assign(anchor, { height: 2 ** 30, header: async () => (await chain.readFinal(9)).block.header })
-  sets.trustHeight(anchor.height)
   await hear(9)
-  assert.ok(asked.length <= 32, `${asked.length} requests`)
+  assert.ok(asked.length <= 1 + Math.ceil(Math.log2(9)), `${asked.length} requests`)
 })
 
 test('blocks supply that set too', async () => {
-  const { chain, sets } = await aBeginner()
-  sets.trustHeight(9)
-  sets.advance(7, chain.state.set)
-  assert.equal(sets.isNewestStale, true)
-  sets.advance(8, chain.state.set)
-  assert.equal(sets.isNewestStale, false)
+  const { chain, trust } = await aBeginner(undefined, 9)
+  trust.advance({ height: 7, nextSet: chain.state.set })
+  assert.equal(trust.newest, undefined)
+  trust.advance({ height: 8, nextSet: chain.state.set })
+  assert.equal(trust.newest?.from, 10)
 })
 
 test('it asks again only after a pause', async () => {
@@ -152,7 +156,6 @@ test('it asks again only after a pause', async () => {
 
 test('a link that does not prove its set is refused, and its bringer reported', async () => {
   const forgeries: Record<string, [(links: SetLink[]) => SetLink[], RegExp]> = {
-    'one left out': [(links) => links.slice(1), /of other validators/],
     'the set of another link': [
       ([first, second]) => (first && second ? [{ ...first, set: second.set }] : []),
       /not the one that its header names/,
@@ -174,18 +177,15 @@ test('a link that does not prove its set is refused, and its bringer reported', 
   }
 })
 
-test('a peer that contradicts a set known only from a link is not reported', async () => {
-  const { chain, sets, hear, reports, asked } = await aBeginner()
-  sets.prove(3, { ...chain.state.set, hash: 'f'.repeat(64) as never })
+test('a link of other validators is ignored, because an honest peer may hold forged older links', async () => {
+  const { sets, hear, reports } = await aBeginner((links) => links.slice(1))
   await hear(9)
-  assert.deepEqual([asked, reports, sets.newestFrom], [[2], [], 3])
+  assert.deepEqual([reports, sets.newest.set.number], [[], 0])
 })
 
-test('a peer is not reported for links below the last block, whatever height the newest set was stored with', async () => {
-  const { chain, sets, head, hear, reports } = await aBeginner()
-  sets.advance(0, chain.state.set)
-  sets.advance(9, chain.state.set)
-  head.state.height = 9
+test('no link below the last block is requested', async () => {
+  const { chain, head, hear, asked } = await aBeginner()
+  head.state = chain.state
   await hear(20)
-  assert.deepEqual(reports, [])
+  assert.deepEqual(asked, [10])
 })

@@ -7,9 +7,12 @@ import { encodeCertificate, encodeHeader } from '../../../../src/codec/index.ts'
 import { withDisk } from '../../../../src/replica/index.ts'
 import { Anchor } from '../../../../src/replica/sync/anchor.ts'
 import { createBlockRepair } from '../../../../src/replica/sync/block-repair.ts'
+import { ownIds, readOwnFacts, readServedFacts } from '../../../../src/replica/sync/own-chain.ts'
 import { PeerSource } from '../../../../src/replica/sync/peer-source.ts'
+import { ChainTrust } from '../../../../src/replica/trust/chain-trust.ts'
 import { OldDatabase } from '../../../../src/storage/index.ts'
 import { heightKey } from '../../../../src/storage/keys.ts'
+import { RequestFailed } from '../../../../src/util/errors.ts'
 import { aMessage, ChainBuilder } from '../../../support/chain-builder.ts'
 import { aFollower } from '../../../support/follower.ts'
 import { MemoryStore } from '../../../support/memory-store.ts'
@@ -55,7 +58,7 @@ function peersOf(chains: Map<string, ChainBuilder>, { isOld = false } = {}) {
     publish: quiet,
     reportPeer: (peer) => void reported.add(peer),
     ask: (peer, name, request) => {
-      if (name === 'headers' && isOld) return Promise.reject(new Error('unsupported protocol'))
+      if (name === 'headers' && isOld) return Promise.reject(new RequestFailed('unsupported protocol'))
       if (!['headers', 'blocks', 'sets'].includes(name)) return new Promise(quiet)
       return withDisk(chains.get(peer).store, { onFault: assert.fail }).ask(peer, name, request)
     },
@@ -143,7 +146,7 @@ test('a node on a forged history does not start with a checkpoint that its block
       checkpoint: checkpointOf(real),
     })
   await assert.rejects(start(9), /at height 9, but the local chain has \w{64}/)
-  await assert.rejects(start(8), /the local chain has other validators at height 9/)
+  await assert.rejects(start(8), /the local chain has other validators at height 10/)
   await assert.rejects(start(4), /the local chain has other validators at height 6/)
 })
 
@@ -223,7 +226,12 @@ test('a rebuild that has lost the block of its checkpoint serves nothing until i
     const { transport } = peersOf(new Map([['peer', await aChain(kind, 10)]]))
     const { store, genesis } = await aChain(kind, 3)
     const source = new PeerSource({ transport, clock, log })
-    const anchor = new Anchor({ genesis, checkpoint, own: oldBlocks, store, transport, source })
+    const trust = new ChainTrust({
+      genesis,
+      checkpoint,
+      own: await readServedFacts(genesis, store, oldBlocks),
+    })
+    const anchor = new Anchor({ trust, transport, source })
     assert.equal(anchor.isTied, false)
     // State sync asks for its base in this way.
     const outcome = await anchor.idAt(5).then(() => '', String)
@@ -263,7 +271,10 @@ test('a rebuild follows no link of former validators, whether it has lost its la
     const oldBlocks = await OldDatabase.of({ store: disk, genesis: chain.genesis, remove: async () => {} })
     let asked = 0
     const store = {
-      readHeadersDown: async () => [],
+      readHeadersDown: async () => {
+        asked += 1
+        return []
+      },
       readFinal: async () => undefined,
       readSetLinks: async () => [linkAt(1e9 + asked++)],
     }
@@ -334,28 +345,38 @@ async function aLongChain(top: number) {
     counts.sent += count
     return headers.slice(from - count + 1, from + 1).reverse()
   }
-  const options = { genesis: chain.genesis, transport: { ask }, source: { ask: (_, of) => of('peer') } }
-  return { ids, counts, options, tip: { height: top, blockId: ids[top] } }
+  const { genesis, state } = chain
+  const anchorOf = ({ own, checkpoint }) =>
+    new Anchor({
+      trust: new ChainTrust({
+        genesis,
+        own,
+        checkpoint: checkpoint && { ...checkpoint, from: 1, set: state.set },
+      }),
+      transport: { ask },
+      source: { ask: (_, of) => of('peer') },
+    })
+  return { ids, counts, genesis, anchorOf, tip: { height: top, blockId: ids[top] } }
 }
 
 test('a long chain is walked with few requests, and each header at most twice', async () => {
   const top = 70_000
-  const { ids, counts, options, tip } = await aLongChain(top)
-  const anchor = new Anchor({ ...options, checkpoint: tip })
+  const { ids, counts, genesis, anchorOf, tip } = await aLongChain(top)
+  const anchor = anchorOf({ own: await readOwnFacts(genesis), checkpoint: tip })
   for (let height = 1; height <= top; height += 1) assert.equal(await anchor.idAt(height), ids[height])
   const { sent, requests } = counts
   assert.ok(sent > top && sent < top + 5_000 && requests < 80, `${sent} headers in ${requests} requests`)
 })
 
 test('the pruned heights of a damaged database are not read one by one', async () => {
-  const { ids, options, tip } = await aLongChain(10_000)
+  const { ids, anchorOf, tip } = await aLongChain(10_000)
   const firstHeight = 9_900
   let reads = 0
   const recordedIdAt = (height: number) => {
     reads += 1
     return height >= firstHeight ? ids[height] : undefined
   }
-  const anchor = new Anchor({ ...options, own: { tip, firstHeight, recordedIdAt } })
+  const anchor = anchorOf({ own: ownIds({ tip, firstHeight, recordedIdAt }) })
   assert.equal(await anchor.idAt(1), ids[1])
   assert.ok(reads < 2_000, `${reads} reads`)
 })
