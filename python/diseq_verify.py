@@ -11,6 +11,7 @@ The exit code is 0 if everything holds, 1 if a check fails, and 2 for a wrong co
 import argparse
 import base64
 import copy
+import errno
 import hashlib
 import io
 import json
@@ -24,11 +25,11 @@ import sys
 import threading
 import unicodedata
 from collections import Counter, namedtuple
-from contextlib import contextmanager
+from contextlib import ExitStack, contextmanager, suppress
 from datetime import datetime, timedelta
 from decimal import Decimal
-from functools import lru_cache, reduce
-from time import monotonic
+from functools import lru_cache, partial, reduce
+from time import monotonic, sleep
 from urllib.parse import unquote_to_bytes, urlencode
 
 
@@ -642,7 +643,8 @@ def verify_finality(trust, proof):
 NAMESPACE_PROOF, SPAN_PROOF = 'diseq/1/namespace-proof', 'diseq/1/span-proof'
 
 # A block with all its messages of a namespace. `header` is None inside a jump.
-Block = namedtuple('Block', 'height time messages header', defaults=[None])
+# `closing` is the header after a jump, which commits to the messages of the jump's blocks.
+Block = namedtuple('Block', 'height time messages header closing', defaults=[None, None])
 Entry = namedtuple('Entry', 'index encoded message')
 
 
@@ -680,7 +682,7 @@ def read_blocks(trust, proof, checkpoint=None):
     for header, following, content in zip(headers, [*headers[1:], None], contents):
         if kind == SPAN_PROOF and following and has(content, 'summary'):
             demand_jump(trust, checkpoint or trust.checkpoint, header, following)
-            blocks += read_jump(trust, namespace, header, following, content)
+            blocks += [each._replace(closing=following) for each in read_jump(trust, namespace, header, following, content)]
             continue
         if kind == SPAN_PROOF and following:
             demand_child(header, following)
@@ -1315,10 +1317,17 @@ PAGE_BLOCKS = 200
 HEDGE_SECONDS, POLL_SECONDS, TIMEOUT_SECONDS = 1, 0.5, 30
 # How long a node that failed is asked last, and how long all nodes may send only invalid responses.
 DEMOTION_SECONDS = INVALID_SECONDS = 30
+# How long to wait for nodes that are catching up, and for nodes that lack a trusted block without knowing it.
+CATCH_UP_SECONDS, LAG_SECONDS = 10, 3
 PERMANENT = {'pruned', 'denied', 'other-chain', 'other-history'}
 
 # `trust` has the validator set after each block.
 Page = namedtuple('Page', 'trust blocks')
+# A trusted block that earlier ones must lead to. `source` says what it is, for errors. A page that has every header may
+# continue after a passable one.
+Pin = namedtuple('Pin', 'height id source is_passable', defaults=[False])
+# The blocks that a node has. `behind` is its own explanation if it is catching up.
+Report = namedtuple('Report', 'node first height behind')
 
 
 class Node:
@@ -1338,7 +1347,7 @@ class Node:
         from http.client import HTTPException
         from urllib.request import HTTPError, Request, urlopen
 
-        request = Request('%s/v1/%s?%s' % (self.url, path, urlencode(query)), headers={'cache-control': 'max-age=0'})
+        request = Request(('%s/v1/%s?%s' % (self.url, path, urlencode(query))).rstrip('?'), headers={'cache-control': 'max-age=0'})
         if self.authorization:
             request.add_unredirected_header('authorization', self.authorization)
         try:
@@ -1383,6 +1392,47 @@ class Node:
             trust = follow_links(trust, [each for each in links if height_of_link(each) <= end['height']], 0)
         return Page(trust, read_blocks(trust, proof))
 
+    def report(self, trust: Trust) -> Report:
+        status = self.get(trust, 'status')
+        demand(has(status, 'finalHeight'), 'bad-reply', 'it does not report its height')
+        first, height = (integer_of(status.get(name, 1), MAX_INTEGER) for name in ['firstHeight', 'finalHeight'])
+        is_behind = status.get('reasonCode') == 'catching-up'
+        return Report(self, first, height, printable(str(status.get('reason'))) if is_behind else '')
+
+    def proven_height(self, anchor: Trust, namespace: str, report: Report) -> int:
+        """The last block that the node proves, which may be above the one that it reports. A height below the anchor is
+        taken as reported."""
+        block = anchor.checkpoint
+        height, first = None, max(report.height, report.first, block['height'] + 1)
+        while page := self.page(anchor, namespace, first, first + PAGE_BLOCKS - 1):
+            height = page.blocks[-1].height
+            if height < first + PAGE_BLOCKS - 1:
+                break
+            first = height + 1
+        if height is not None:
+            return height
+        demand(report.height <= block['height'], 'bad-reply', 'it cannot prove the final height that it reports')
+        proof = self.get(anchor, 'headers', **{'from': block['height'], 'limit': 1}) if block['height'] else None
+        if proof is None:
+            return min(report.height, max(0, block['height'] - 1))
+        ids = [H(base64_of(each)) for each in list_of(fields(proof, ['type', 'headers', 'finalization'])[1], 1)]
+        demand(ids == [block['id']], 'other-history', 'its block %d is not the trusted one' % block['height'])
+        return block['height']
+
+    def demand_links(self, given: Trust, anchor: Trust) -> bool:
+        """Whether the node's links lead from the checkpoint's validator set to that of a later anchor (R2). False if it
+        does not have that block yet."""
+        height = anchor.checkpoint['height']
+        while given.newest.hash != anchor.newest.hash:
+            chain = self.get(given, 'validators/sets', after=max(given.newest.start - 1, given.checkpoint['height']))
+            links = list_of(fields(chain, ['type', 'links'])[1], 1_000) if chain else []
+            links = [each for each in links if height_of_link(each) <= height]
+            if not links and self.get(given, 'headers', **{'from': height, 'limit': 1}) is None:
+                return False
+            demand(links, 'other-validators', 'it cannot prove the validator set that follows block %d' % height)
+            given = follow_links(given, links, 0)
+        return True
+
 
 def height_of_link(link):
     return decode_header(base64_of(fields(link, ['header', 'finalization', 'set'])[0]))['height']
@@ -1425,13 +1475,94 @@ def first_answer(nodes, ask, on_failure):
                         return result
                     running.remove(node)
             reasons = {error.args[0] for error in errors.values()}
-            is_hopeless = len(errors) == len(nodes) and 'unreachable' not in reasons
+            is_hopeless = len(errors) == len(nodes) and not reasons & {'unreachable', 'behind'}
             invalid_since = min(invalid_since, monotonic()) if is_hopeless else math.inf
             if is_hopeless and (reasons <= PERMANENT or monotonic() - invalid_since >= INVALID_SECONDS):
                 with naming('every node failed'), naming(nodes[0].url):
                     raise errors[nodes[0]]
     finally:
         over.set()
+
+
+def survey(nodes: list, trust: Trust) -> tuple:
+    """The nodes' reports, and the other nodes' refusals by node. After the first report, the others have a second."""
+    results, reports, deadline = queue.SimpleQueue(), [], None
+    errors = {node: Refused('unreachable', 'it did not respond in time') for node in nodes}
+
+    def attempt(node: Node) -> None:
+        try:
+            results.put((node, node.report(trust)))
+        except Exception as error:
+            results.put((node, error))
+
+    for node in nodes:
+        threading.Thread(target=attempt, args=[node], daemon=True).start()
+    with suppress(queue.Empty):
+        for _ in nodes:
+            node, result = results.get(timeout=deadline and max(0, deadline - monotonic()))
+            if isinstance(result, Report):
+                deadline = deadline or monotonic() + HEDGE_SECONDS
+                reports.append(result)
+                del errors[node]
+            elif isinstance(result, Refused):
+                errors[node] = result
+            else:
+                raise result
+    return reports, errors
+
+
+def latest_height(nodes: list, anchor: Trust, namespace: str, known: Pin, on_failure) -> int:
+    """The latest block that any node can prove (N7). Waits while the nodes are catching up or lack the known block."""
+    started = monotonic()
+    while True:
+        (claims, errors), reports = survey(nodes, anchor), []
+        for claim in sorted(claims, key=lambda each: -each.height):
+            try:
+                is_lower = any(each.height >= claim.height for each in reports)
+                reports.append(claim if is_lower else claim._replace(height=claim.node.proven_height(anchor, namespace, claim)))
+            except Refused as refusal:
+                errors[claim.node] = refusal
+        if not reports:
+            with naming('every node failed'), naming(nodes[0].url):
+                raise errors[nodes[0]]
+        for node, refusal in errors.items():
+            node.failed_at = monotonic()
+            on_failure(node.url, refusal)
+        top = max(reports, key=lambda each: (each.height, not each.behind))
+        try:
+            with naming(top.node.url):
+                demand(not top.behind, 'behind', 'it has blocks up to %d, and is not ready (%s)' % (top.height, top.behind))
+                demand_reached(top, known)
+            return top.height
+        except Refused:
+            if monotonic() - started >= (CATCH_UP_SECONDS if top.behind else LAG_SECONDS):
+                raise
+        sleep(POLL_SECONDS)
+
+
+def demand_reached(report: Report, known: Pin) -> None:
+    why = 'it has blocks up to %d, but %s is at block %d' % (report.height, known.source, known.height)
+    demand(report.height >= known.height, 'behind', why)
+
+
+def watching_lag(trust: Trust, known: Pin):
+    """Wraps an `ask`, so that a node that lacks the known block fails instead of looking like one with nothing new."""
+    current = set()
+
+    def wrap(ask):
+        def watched(node: Node, is_over):
+            answer, report = ask(node, is_over), None
+            if answer is None and known.height and node not in current:
+                with suppress(Refused):
+                    report = node.report(trust)
+            if report:
+                demand_reached(report, known)
+            current.add(node)
+            return answer
+
+        return watched
+
+    return wrap
 
 
 def start_cursor(trust, namespace, first, checkpoint):
@@ -1443,55 +1574,109 @@ def start_cursor(trust, namespace, first, checkpoint):
 
 
 def demand_cursor(trust, namespace, cursor):
-    kind, name, first, number, following, own = fields(cursor, ['type', 'namespace', 'from', 'number', 'next', 'checkpoint'])
+    names = ['type', 'namespace', 'from', 'number', 'next', 'checkpoint'] + ['pin'] * has(cursor, 'pin')
+    kind, name, first, number, following, own, *pin = fields(cursor, names)
     demand(kind == 'diseq/1/cursor', 'other-type')
     anchor = trust.with_checkpoint(own).checkpoint
     first, number, height, _ = (integer_of(each, MAX_INTEGER) for each in [first, number, *fields(following, ['height', 'index'])])
     demand(1 <= first <= height and number >= 1 and anchor['height'] < height, 'malformed', 'its position was changed')
     demand(name == namespace, 'other-namespace', 'it is of %s' % quoted(str(name)))
+    for pin_height, pin_id in (fields(each, ['height', 'id']) for each in pin):
+        integer_of(pin_height, MAX_INTEGER)
+        hex_of(pin_id, 32)
+
+
+def with_pin(cursor: dict, *pins) -> dict:
+    """The cursor with the highest pin. It is left out once the anchor has reached it: release 0.3.0 refuses the field."""
+    pin = max(filter(None, [cursor.get('pin'), *pins]), key=lambda each: each['height'], default=None)
+    bare = {name: value for name, value in cursor.items() if name != 'pin'}
+    return {**bare, 'pin': pin} if pin and pin['height'] > cursor['checkpoint']['height'] else bare
+
+
+def pins_of(cursor: dict, given) -> list:
+    """The cursor's pin and the trusted checkpoint, ascending. `given` is the trust of that checkpoint, or None."""
+    pins = [Pin(given.checkpoint['height'], given.checkpoint['id'], 'the checkpoint')] if given else []
+    if 'pin' in cursor:
+        pins.append(Pin(cursor['pin']['height'], bytes.fromhex(cursor['pin']['id']), "the cursor's pin", True))
+    return sorted(pins)
+
+
+def known_block(cursor: dict, given) -> Pin:
+    """The highest block that the cursor or the trusted checkpoint shows to be final."""
+    # Until the first message, `next` may be a start that is still in the future.
+    read = 0 if cursor['number'] == 1 else cursor['next']['height'] - (cursor['next']['index'] == 0)
+    own = max(read, cursor['checkpoint']['height'], cursor.get('pin', {}).get('height', 0))
+    trusted = given.checkpoint['height'] if given else 0
+    return Pin(own, None, 'the cursor') if own > trusted else Pin(trusted, None, 'the checkpoint')
+
+
+def demand_consistent(cursor: dict, anchor: Trust, given: Trust) -> None:
+    """What can be compared offline between a cursor, whose trust is `anchor`, and the trusted checkpoint."""
+    trusted = given.checkpoint
+    for block in filter(None, [cursor['checkpoint'], cursor.get('pin')]):
+        is_same = block['height'] != trusted['height'] or block['id'] == trusted['id'].hex()
+        demand(is_same, 'other-history', "its block is not the checkpoint's")
+    if trusted['height'] < anchor.checkpoint['height'] and anchor.newest.hash != given.newest.hash:
+        why = 'its block is from validators that the checkpoint has replaced'
+        demand(anchor.newest.number > given.newest.number, 'other-history', why)
+
+
+def tied_page(node: Node, is_over, anchor: Trust, namespace: str, start: int, last, pins: list):
+    """The node's next page, and the ends of the pages that link it to the pins; None if it lacks any of them. Former
+    validators could have signed the page, so it counts only with those links (N4)."""
+    stops = [pin.height for pin in pins if not pin.is_passable or anchor.newest.protocol >= PROTOCOL_OF_SPANS]
+    page = node.page(anchor, namespace, start, min([last, *stops]))
+    if page is None:
+        return None
+    later, ends = page, []
+    for pin in pins:
+        while later.blocks[-1].height < pin.height:
+            end = later.blocks[-1].header
+            after = later.trust.with_checkpoint(later.trust.checkpoint_at(end))
+            later = None if is_over() else node.page(after, namespace, end['height'] + 1, pin.height)
+            if later is None:
+                return None
+            ends.append(Pin(later.blocks[-1].height, later.blocks[-1].header['id'], pin.source))
+        header = next(each.header for each in reversed(later.blocks) if each.height == pin.height)
+        demand(header['id'] == pin.id, 'other-history', 'its blocks do not lead to %s' % pin.source)
+    return page, ends
 
 
 def consume(trust, nodes, namespace, cursor=None, first=1, last=math.inf, senders=None, checkpoint=None, on_failure=None):
     """Yields the items of a namespace as dicts, like `consume` of diseq/light. Store each item's cursor in the same
     transaction as its effects. `trust` is from read_genesis, `senders` from read_senders; `nodes` are URLs or Nodes;
-    `cursor` and `checkpoint` are parsed JSON. Raises Refused."""
+    `cursor` and `checkpoint` are parsed JSON; `last` is a height or 'latest'. Raises Refused."""
     nodes = [each if isinstance(each, Node) else Node(each) for each in nodes]
     demand(nodes, 'malformed', 'expected at least one node')
-    pinned = None if checkpoint is None else trust.with_checkpoint(checkpoint).checkpoint
+    on_failure = on_failure or (lambda url, refusal: None)
+    given = None if checkpoint is None else trust.with_checkpoint(checkpoint)
     with naming('namespace'):
         namespace_of(namespace)
     cursor = start_cursor(trust, namespace, first, checkpoint) if cursor is None else cursor
     with naming('cursor'):
         demand_cursor(trust, namespace, cursor)
-        anchor = trust.with_checkpoint(cursor['checkpoint'])
-        if pinned and pinned['height'] == anchor.checkpoint['height']:
-            demand(pinned['id'] == anchor.checkpoint['id'], 'other-history', "its block is not the checkpoint's")
+        cursor, anchor = with_pin(cursor), trust.with_checkpoint(cursor['checkpoint'])
+        if given:
+            demand_consistent(cursor, anchor, given)
+    known = known_block(cursor, given)
+    watched = watching_lag(trust, known)
+    newest = given if given and given.checkpoint['height'] > anchor.checkpoint['height'] else anchor
+    if last == 'latest':
+        last = latest_height(nodes, newest, namespace, known, on_failure)
+    if given and given.checkpoint['height'] < anchor.checkpoint['height'] and cursor['next']['height'] <= last:
+        first_answer(nodes, watched(lambda node, _, own=anchor: node.demand_links(given, own) or None), on_failure)
     start = max(cursor['from'], anchor.checkpoint['height'] + 1)
-    if pinned and anchor.checkpoint['height'] < pinned['height'] < start:
-        anchor = trust.with_checkpoint(checkpoint)
-    # The heights and ids of trusted blocks ahead, the nearest last.
-    pins = [(pinned['height'], pinned['id'])] if pinned and pinned['height'] >= start else []
+    if newest.checkpoint['height'] < start:
+        anchor = newest
+    # The first page must lead through all pins. The ends of the pages in between are then trusted too, the nearest last.
+    pins, ahead = [pin for pin in pins_of(cursor, given) if pin.height >= start], []
 
     while cursor['next']['height'] <= last:
-        # The defaults bind this round's values, because a slow node's thread outlives the round.
-        def ask(node, is_over, anchor=anchor, start=start, pin=pins[-1] if pins else None):
-            page = node.page(anchor, namespace, start, min(last, pin[0]) if pin else last)
-            if page is None or pin is None:
-                return page and (page, [])
-            # Former validators could have signed the page, so the node must link it to the trusted block (N4).
-            later, ends = page, []
-            while later.blocks[-1].height < pin[0]:
-                end = later.blocks[-1].header
-                after = trust.with_checkpoint(later.trust.checkpoint_at(end))
-                later = None if is_over() else node.page(after, namespace, end['height'] + 1, pin[0])
-                if later is None:
-                    return None
-                ends.append((later.blocks[-1].height, later.blocks[-1].header['id']))
-            demand(later.blocks[-1].header['id'] == pin[1], 'other-history', 'its blocks do not lead to the checkpoint')
-            return page, ends
-
-        page, ends = first_answer(nodes, ask, on_failure or (lambda url, refusal: None))
-        pins[-1:] = reversed(ends)
+        # The arguments are bound now, because a slow node's thread outlives the round.
+        ask = partial(tied_page, anchor=anchor, namespace=namespace, start=start, last=last, pins=pins)
+        page, ends = first_answer(nodes, watched(ask), on_failure)
+        ahead += reversed(ends)
+        pins = [ahead.pop()] if ahead else []
         for item in items_of(page, cursor, senders):
             cursor = item['cursor']
             yield copy.deepcopy(item)
@@ -1501,7 +1686,7 @@ def consume(trust, nodes, namespace, cursor=None, first=1, last=math.inf, sender
 def items_of(page, cursor, senders):
     """The items of a page that follow the cursor. The page may begin earlier."""
     trust, unread = page.trust, (cursor['next']['height'], cursor['next']['index'])
-    for height, time, messages, header in page.blocks:
+    for height, time, messages, header, closing in page.blocks:
         checkpoint = trust.checkpoint_at(header) if header else cursor['checkpoint']
         for index, encoded, message in messages:
             if (height, index) < unread:
@@ -1516,11 +1701,17 @@ def items_of(page, cursor, senders):
             cursor = {**cursor, 'number': cursor['number'] + 1, 'next': {'height': height, 'index': index + 1}}
             if index == messages[-1].index:
                 cursor.update(next={'height': height + 1, 'index': 0}, checkpoint=checkpoint)
+            proving = closing or header
+            cursor = with_pin(cursor, {'height': proving['height'], 'id': proving['id'].hex()})
             yield {**item, 'cursor': cursor}
         cursor = {**cursor, 'checkpoint': checkpoint}
     if cursor['next']['height'] <= height:
         cursor['next'] = {'height': height + 1, 'index': 0}
-    yield {'kind': 'progress', 'height': height, 'time': time, 'cursor': cursor}
+    yield {'kind': 'progress', 'height': height, 'time': time, 'cursor': with_pin(cursor)}
+
+
+def height_or_latest(text: str):
+    return text if text == 'latest' else int(text)
 
 
 def run_follow(arguments):
@@ -1533,7 +1724,7 @@ def run_follow(arguments):
     parser.add_argument('--senders', metavar='FILE', help='skip the messages of all other senders')
     parser.add_argument('--checkpoint', metavar='FILE', help='a block to trust ("diseq checkpoint")')
     parser.add_argument('--from', dest='first', type=int, default=1, metavar='HEIGHT', help='without a cursor: the first block')
-    parser.add_argument('--to', dest='last', type=int, default=math.inf, metavar='HEIGHT', help='stop after this block')
+    parser.add_argument('--to', dest='last', type=height_or_latest, default=math.inf, metavar='HEIGHT', help='stop after this block, or "latest"')
     options = parser.parse_args(arguments)
     demand_file_names(options, 'genesis', 'cursor', 'senders', 'checkpoint')
     token = os.environ.get('DISEQ_TOKEN', '').strip()
@@ -1553,24 +1744,89 @@ def run_follow(arguments):
     trust = read_file(options.genesis, read_genesis)
     senders = options.senders and read_file(options.senders, read_senders)
     checkpoint = options.checkpoint and read_file(options.checkpoint, read_object)
-    cursor = read_file(options.cursor, read_object) if options.cursor and os.path.lexists(options.cursor) else None
     nodes = [Node(url, token) for url in options.node]
-    for item in consume(trust, nodes, options.namespace, cursor, options.first, options.last, senders, checkpoint, report):
-        print(json.dumps(item, separators=(',', ':'), default=base64_text))
-        if item['kind'] == 'progress':
-            sys.stdout.flush()
-            if options.cursor:
-                save_cursor(options.cursor, item['cursor'])
+    with ExitStack() as stack:
+        file = options.cursor and stack.enter_context(CursorFile(options.cursor))
+        cursor = read_file(options.cursor, read_object) if file and os.path.lexists(options.cursor) else None
+        start = '\n' if ends_within_line(1) else ''
+        for item in consume(trust, nodes, options.namespace, cursor, options.first, options.last, senders, checkpoint, report):
+            write_whole(1, start + json.dumps(item, separators=(',', ':'), default=base64_text) + '\n')
+            if start:
+                print('diseq-verify: standard output ended with an incomplete line, which is left in place', file=sys.stderr)
+            start = ''
+            if file and item['kind'] == 'progress':
+                file.save(item['cursor'])
 
 
-def save_cursor(path, cursor):
-    """The file never runs ahead of the output, even after a power failure."""
-    if stat.S_ISREG(os.fstat(1).st_mode):
-        os.fsync(1)
-    with open(path + '.new', 'w') as file:
-        print(json.dumps(cursor), file=file, flush=True)
-        os.fsync(file.fileno())
-    os.replace(path + '.new', path)
+def ends_within_line(output: int) -> bool:
+    """Whether a regular file's last byte is not a line feed. False if the system cannot reopen it; Linux can."""
+    status = os.fstat(output)
+    if stat.S_ISREG(status.st_mode) and status.st_size:
+        with suppress(OSError), open('/dev/fd/%d' % output, 'rb') as file:
+            return os.pread(file.fileno(), 1, status.st_size - 1) != b'\n'
+    return False
+
+
+def write_whole(output: int, text: str) -> None:
+    """Writes without a buffer, which a kill would cut within a line. Takes back a line that fits only in part."""
+    data, written = text.encode(), 0
+    try:
+        while written < len(data):
+            written += os.write(output, data[written:])
+    except OSError:
+        if written:
+            with suppress(OSError):
+                os.ftruncate(output, os.fstat(output).st_size - written)
+        raise
+
+
+class CursorFile:
+    """Restricts a cursor file to one reader. The lock is that of "diseq follow", and ends with the process."""
+
+    def __init__(self, name: str):
+        self.name, self.path, self.lock, self.content = name, os.path.realpath(name), None, None
+
+    def __enter__(self) -> 'CursorFile':
+        folder = os.path.join(os.path.dirname(self.path), '.%s.lock' % os.path.basename(self.path))
+        # Windows and some file systems have no such locks. `save` still notices another reader.
+        with suppress(ImportError, OSError):
+            import fcntl
+
+            with suppress(FileExistsError):
+                os.mkdir(folder)
+            self.lock = open(os.path.join(folder, 'LOCK'), 'ab')
+            try:
+                fcntl.lockf(self.lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
+            except OSError as error:
+                with naming(self.name):
+                    why = 'it is in use by another reader; stop that one, or give each a file of its own'
+                    demand(error.errno not in (errno.EACCES, errno.EAGAIN), 'in-use', why)
+        self.content = self.read()
+        return self
+
+    def __exit__(self, *_) -> None:
+        if self.lock:
+            self.lock.close()
+
+    def read(self):
+        if not os.path.isfile(self.path):
+            return None
+        with open(self.path, 'rb') as file:
+            return file.read()
+
+    def save(self, cursor: dict) -> None:
+        """The file never runs ahead of the output, even after a power failure."""
+        if stat.S_ISREG(os.fstat(1).st_mode):
+            os.fsync(1)
+        with naming(self.name):
+            why = 'it was changed by another process; give each reader a file of its own'
+            demand(self.read() in (None, self.content), 'in-use', why)
+        self.content = (json.dumps(cursor) + '\n').encode()
+        with open(self.path + '.new', 'wb') as file:
+            file.write(self.content)
+            file.flush()
+            os.fsync(file.fileno())
+        os.replace(self.path + '.new', self.path)
 
 
 # --- Files and the command line -----------------------------------------------------------------------------------

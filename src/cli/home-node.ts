@@ -29,12 +29,12 @@ export function askNodeOfHome(command: Command): Command {
 export function addHomeOfNode(command: Command): Command {
   const option = new Option('--home <dir>', 'query the node that runs in this home').argParser(folder)
   return command.addOption(option).hook('preAction', async (called) => {
-    const { home, node } = called.opts<{ readonly home?: string; readonly node: string }>()
+    const { home, node } = called.opts<{ readonly home?: string; readonly node: string | string[] }>()
     if (home === undefined) return
     requireHome(home)
     useTokenOfHome(home)
     const source = called.getOptionValueSource('node')
-    if (source === 'cli' || (source === 'env' && (await isNodeOf(home, node)) === true)) return
+    if (source === 'cli' || (source === 'env' && (await isNodeOf(home, String(node))) === true)) return
     await useNodeOfHome(called, home)
   })
 }

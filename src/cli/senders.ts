@@ -71,7 +71,7 @@ export function readSenders(path: string): Senders {
 }
 
 /** The columns after a message's namespace, and its extra JSON fields. */
-interface Shown {
+export interface Shown {
   readonly columns: string
   readonly fields: object
   /** What was sent: the data, without a valid signature's header. */

@@ -1,6 +1,7 @@
 // A command's interface to standard I/O, the environment and signals. Tests substitute their own.
-import { fstatSync, fsyncSync, writeFileSync } from 'node:fs'
+import { fstatSync, fsyncSync } from 'node:fs'
 import { constants } from 'node:os'
+import { endsWithinLine, writeWhole } from './output-file.ts'
 import { watchReader } from './reader-watch.ts'
 import { hasTerminal, outlivesTerminal, untilAbandoned } from './starters.ts'
 
@@ -10,6 +11,9 @@ export interface Terminal {
   /** Resolves once all printed lines have left this process, to whether every one was written.
    *  @param options.isDurable if the output is a file, also waits until it is on disk. */
   flush?(options: { readonly isDurable: boolean }): Promise<boolean>
+  /** For commands whose output is appended to that of earlier runs: if standard output is a file that ends within a line,
+   *  as after a crash, the next line to be printed first ends that one. */
+  endTornLine?(): void
   /** Prints a diagnostic line to standard error. */
   note(line: string): void
   /** Overwrites the last line of standard error. Does nothing if that is not a terminal. */
@@ -54,6 +58,7 @@ export function processTerminal(): Terminal {
   const endQuietly = () => process.exit(process.exitCode ?? 0)
   const isFile = fstatSync(1).isFile()
   let isIncomplete = false
+  let mayBeTorn = false
   const onOutputError = ({ code, message }: NodeJS.ErrnoException) => {
     isIncomplete = true
     // The reader has closed the pipe, as in `diseq … | head`.
@@ -85,9 +90,15 @@ export function processTerminal(): Terminal {
     input: () => process.stdin,
     print(line) {
       clearProgress()
-      // Node's stream ignores a short write to a file, so a full disk could cut off the last line unnoticed.
-      if (isFile) toFile(() => writeFileSync(1, `${line}\n`))
-      else process.stdout.write(`${line}\n`, onWritten)
+      if (!isFile) return void process.stdout.write(`${line}\n`, onWritten)
+      const isTorn = mayBeTorn && endsWithinLine(1)
+      mayBeTorn = false
+      toFile(() => writeWhole(1, `${isTorn ? '\n' : ''}${line}\n`))
+      if (isTorn)
+        process.stderr.write('diseq: standard output ended with an incomplete line, which is left in place\n')
+    },
+    endTornLine() {
+      mayBeTorn = true
     },
     async flush({ isDurable }) {
       if (!isFile) await new Promise((resolve) => process.stdout.write('', resolve))

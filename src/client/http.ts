@@ -101,7 +101,8 @@ export async function requestJson(options: HttpOptions, request: Request): Promi
   throw worstOf(errors) ?? new TypeError('a client needs the address of at least one node')
 }
 
-function requireValid(error: ClientError): void {
+/** Ends a race at an error that every node would return. */
+export function requireValid(error: ClientError): void {
   if (isInvalid(error)) throw error
 }
 

@@ -48,7 +48,12 @@ export class NodeHealth {
   /** Records that another node responded first, although it was asked later. */
   lost(node: string): void {
     this.failed(node)
-    if (!isRecent(this.#suspectedAtMs.get(node))) this.#suspectedAtMs.set(node, performance.now())
+    if (!this.isSuspect(node)) this.#suspectedAtMs.set(node, performance.now())
+  }
+
+  /** Whether the node has not responded since it last kept the client waiting. */
+  isSuspect(node: string): boolean {
+    return isRecent(this.#suspectedAtMs.get(node))
   }
 
   /** The nodes, rotated to begin at index `startAt`, with those that failed recently last. */
@@ -61,11 +66,11 @@ export class NodeHealth {
   /** Resolves to true once the node is frozen while another one responds, or to false once `signal` aborts. */
   async untilFrozen(http: Nodes, node: string, signal: AbortSignal): Promise<boolean> {
     if (http.nodes.every((other) => other === node)) await sleep(Infinity, signal)
-    let waitMs = isRecent(this.#suspectedAtMs.get(node)) ? 0 : silenceMs
+    let waitMs = this.isSuspect(node) ? 0 : silenceMs
     for (;;) {
       await sleep(waitMs, signal)
       if (signal.aborted) return false
-      const isSuspect = isRecent(this.#suspectedAtMs.get(node))
+      const isSuspect = this.isSuspect(node)
       waitMs = silenceMs - this.#silentMs(node)
       if (waitMs > 0 && !isSuspect) continue
       const probe = this.#probes.get(node) ?? this.#probe(http, node, isSuspect)

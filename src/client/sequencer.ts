@@ -12,6 +12,7 @@ import {
 } from '../proofs/index.ts'
 import type { MessageId } from '../types/index.ts'
 import { Client } from './client.ts'
+import { ClientError } from './errors.ts'
 import type { ClientOptions } from './http.ts'
 import type { MessageState } from './replies.ts'
 import type { SendOptions } from './send-many.ts'
@@ -96,7 +97,10 @@ export class NamespaceSequencer {
       const exact = await this.#verified.namespace(namespace, { from, to, trusted })
       const whole = [...proofs, exact?.proof]
       const verdict = this.verifyBatch({ proofs: whole }, after)
-      return verdict.ok ? { ...verdict, proofs: whole } : undefined
+      if (verdict.ok) return { ...verdict, proofs: whole }
+      const node = page.servedBy
+      const sentence = `${node} has shown a batch in block ${to}, but no node now proves the blocks up to it`
+      throw new ClientError('busy', sentence, { node })
     }
   }
 

@@ -7,6 +7,7 @@ import { EventReader, type ServerEvent } from './event-stream.ts'
 import { chunksOf, errorOfReply, genesisHashOf, maxReplyBytes, tooLarge } from './exchange.ts'
 import { unlessFrozen } from './failover.ts'
 import { type HttpOptions, requestJson } from './http.ts'
+import { isLagging } from './latest.ts'
 import { type FollowedBlock, followedFromJson, type NodeStatus } from './replies.ts'
 import { type FollowOptions, rangeOf, type StreamRange } from './stream-options.ts'
 import { unreachable } from './unreachable.ts'
@@ -152,6 +153,10 @@ async function* readUpdates(http: HttpOptions, node: string, options: Wanted): A
   void http.health
     .untilFrozen(http, node, controller.signal)
     .then(() => controller.abort(new Error('it has stopped responding')))
+  // Heartbeats reveal a node that falls behind later, but they take half a minute.
+  void isLagging({ ...http, busyTimeoutMs: 0, signal: controller.signal }, node).then(
+    (isBehind) => isBehind && controller.abort(new Error('it is behind another node')),
+  )
   const silence = new Silence(() => controller.abort(new Error(`silent for ${silenceTimeoutMs / 1000} s`)))
   try {
     const response = await open(http, node, options, controller.signal)

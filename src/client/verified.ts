@@ -32,6 +32,7 @@ import {
 import { type ProvenGroup, verifyGroup } from './group.ts'
 import { type ClientOptions, type HttpOptions, httpOptionsOf, type OneNode, requestJson } from './http.ts'
 import { KnownSets } from './known-sets.ts'
+import { askAll } from './latest.ts'
 import { Outbox } from './outbox.ts'
 import { type MessageProofOptions, messageProofPath, type Paths } from './paths.ts'
 import { checkMessage, duplicatesOf, type NodeStatus, type OutgoingMessage } from './replies.ts'
@@ -143,15 +144,25 @@ export class VerifiedClient {
     return this.#first((http) => fetchNamespace(http, this.#sets, namespace, range), range.node)
   }
 
-  /** Whether data is in the trie of a final header: the responding node's latest, or the one at `height`, which may be
-   *  up to 64 blocks older. `block.header.stateHeight` is the block after which the trie had this state. */
-  data(
+  /** Whether data is in the trie of a final header: the latest, or the one at `height`, which may be up to 64 blocks
+   *  older. `block.header.stateHeight` is the block after which the trie had this state. Absence is proven by the node
+   *  that is furthest ahead. */
+  async data(
     data: Uint8Array,
     { height }: { readonly height?: number } = {},
   ): Promise<Answer<ProvenKey> | undefined> {
     const key = dataKey(data)
     const path = `/v1/trie/${key}/proof${height === undefined ? '' : `?height=${height}`}`
-    return this.#ask({ path }, (proof) => verifyTrie({ trust: this.trust, proof, key, height }))
+    const ask = (http: OneNode) =>
+      fetchProof(http, this.#sets, { path }, (proof) => verifyTrie({ trust: this.trust, proof, key, height }))
+    const first = await this.#first(ask)
+    if (first === undefined || first.data !== undefined || height !== undefined) return first
+    const { answers } = await askAll(this.#http, async (http) =>
+      http.node === first.servedBy ? first : ask(http),
+    )
+    const heightOf = (answer: OfBlock | undefined) => answer?.block.header.height ?? 0
+    const [newest] = answers.toSorted((a, b) => heightOf(b) - heightOf(a))
+    return newest === undefined || heightOf(newest) <= heightOf(first) ? first : this.#completed(newest)
   }
 
   /** One or more final headers starting at `from`; undefined if that block is not final yet. */
@@ -245,11 +256,15 @@ export class VerifiedClient {
   ): Promise<Answer<T> | undefined> {
     const nodes = only === undefined ? this.nodes : [only]
     const { answer, errors, hasNothing } = await firstAnswer({ ...this.#http, nodes }, ask)
-    if (answer !== undefined)
-      return this.#withSets ? { ...answer, proof: this.#sets.attachTo(answer.proof) } : answer
-    const failure = worstOf(errors)
-    if (failure === undefined || (hasNothing && !isPruned(failure))) return undefined
+    if (answer !== undefined) return this.#completed(answer)
+    // If a node has pruned the block, it exists, although another node does not have it yet.
+    const failure = hasNothing ? errors.find(isPruned) : worstOf(errors)
+    if (failure === undefined) return undefined
     throw failure
+  }
+
+  #completed<T>(answer: Answer<T>): Answer<T> {
+    return this.#withSets ? { ...answer, proof: this.#sets.attachTo(answer.proof) } : answer
   }
 }
 

@@ -10,7 +10,7 @@ import {
 import { isBytes, maxNamespaceBytes } from '../codec/index.ts'
 import { checkpointAt, type NamespaceMessage, type Trust, type TrustedBlock } from '../proofs/index.ts'
 import type { MessageId, PublicKey } from '../types/index.ts'
-import { type Cursor, positionOf, startOf } from './cursor.ts'
+import { type Cursor, positionOf, startOf, withPin } from './cursor.ts'
 import type { FollowerOptions } from './follower.ts'
 import { type Page, pagesAfter } from './pages.ts'
 
@@ -20,8 +20,9 @@ export interface ConsumeOptions extends FollowerOptions {
   readonly cursor?: Cursor | string | null | undefined
   /** Without a cursor: the first block, 1 by default. */
   readonly from?: number | undefined
-  /** Ends after this block. By default it waits for new blocks indefinitely. */
-  readonly to?: number | undefined
+  /** Ends after this block, or after the `'latest'` that any node can prove at the start. By default it waits for new
+   *  blocks indefinitely. */
+  readonly to?: number | 'latest' | undefined
   /** A list of senders, as text, bytes or from `parseSenders`. All other messages become `skipped` items. */
   readonly senders?: Senders | string | Uint8Array | undefined
   /** Ends the iteration without an error. */
@@ -85,14 +86,15 @@ export class PrunedError extends Error {
 /** Yields every message of a namespace in order, verified and without gaps. A program that stores each item's cursor in
  *  the same transaction as its effects processes every message exactly once. Retries indefinitely while nodes are down.
  *  @throws RangeError for an invalid option or cursor; PrunedError; ForkError; ClientError if every node is on another
- *  chain, denies access, or sends only invalid proofs for 30 s. */
+ *  chain, denies access, or sends only invalid proofs for 30 s; with `to: 'latest'`, also if none responds, or all are
+ *  behind the cursor or the checkpoint. */
 export async function* consume(options: ConsumeOptions): AsyncGenerator<Item, void> {
   const { trust, namespace, from = 1, to = Infinity, signal } = options
   const size =
     typeof namespace === 'string' && namespace.isWellFormed() ? new TextEncoder().encode(namespace).length : 0
   if (size < 1 || size > maxNamespaceBytes)
     throw new RangeError(`namespace: expected 1 to ${maxNamespaceBytes} bytes of UTF-8`)
-  if (to !== Infinity && !(Number.isSafeInteger(to) && to >= 0))
+  if (to !== Infinity && to !== 'latest' && !(Number.isSafeInteger(to) && to >= 0))
     throw new RangeError(`to: expected a height, got ${String(to)}`)
   const senders = sendersOf(options.senders)
   const stored = options.cursor ?? undefined
@@ -120,14 +122,14 @@ function* itemsOf(
   start: Cursor,
   senders: Senders | undefined,
 ): Generator<Item> {
-  let { number, next, checkpoint } = start
+  let { number, next, checkpoint, pin } = start
   /** The last block with a header that has been yielded in full. */
   let anchor: TrustedBlock | undefined
   const cursor = (): Cursor => {
     if (anchor !== undefined && anchor.height !== checkpoint.height) checkpoint = checkpointAt(trust, anchor)
-    return { ...start, number, next, checkpoint }
+    return withPin({ ...start, number, next, checkpoint }, pin)
   }
-  for (const { height, time, messages, trusted } of blocks) {
+  for (const { height, time, messages, trusted, provenBy } of blocks) {
     for (const entry of messages) {
       const { index } = entry
       if (height < next.height || (height === next.height && index < next.index)) continue
@@ -136,6 +138,7 @@ function* itemsOf(
       if (isLast) anchor = trusted ?? anchor
       next = isLast ? { height: height + 1, index: 0 } : { height, index: index + 1 }
       number += 1
+      if (provenBy.height > (pin?.height ?? 0)) pin = provenBy
       yield { ...item, cursor: cursor() }
     }
     anchor = trusted ?? anchor

@@ -1,6 +1,7 @@
 // A consumer's position in a namespace (protocol N1), as plain JSON that python/diseq_verify.py reads and writes too.
-import { setOfGenesis } from '../codec/index.ts'
+import { isHexOf, setOfGenesis } from '../codec/index.ts'
 import { toBase64 } from '../client/index.ts'
+import type { KnownBlock } from '../client/latest.ts'
 import {
   type CheckpointJson,
   checkpointAt,
@@ -9,6 +10,7 @@ import {
   type Trust,
   trustCheckpoint,
 } from '../proofs/index.ts'
+import { type Anchor, anchorOf } from './heights.ts'
 
 const cursorType = 'diseq/1/cursor'
 
@@ -23,7 +25,13 @@ export interface Cursor {
   readonly next: { readonly height: number; readonly index: number }
   /** The last proven block that has been yielded in full, and the validator set after it. */
   readonly checkpoint: CheckpointJson
+  /** A later block whose id commits to the messages yielded since `checkpoint`. Only a cursor within a block or a jump
+   *  has it. */
+  readonly pin?: { readonly height: number; readonly id: string }
 }
+
+/** A trusted block that earlier ones must lead to. */
+export type Pin = NonNullable<Cursor['pin']>
 
 /** A cursor, and the trust that starts at its checkpoint. */
 export interface Position {
@@ -55,18 +63,61 @@ export function startOf(trust: Trust, namespace: string, from: number): Position
 /** Reads a stored cursor, as text or parsed. @throws RangeError unless it is one of this chain and namespace. */
 export function positionOf(given: Trust, namespace: string, stored: unknown): Position {
   const cursor = parsed(stored) as Cursor
-  const { type, from, number, next, checkpoint } = cursor
+  const { type, from, number, next, checkpoint, pin } = cursor
   const verdict = trustCheckpoint({ trust: given, checkpoint: checkpoint ?? {} })
   if (!verdict.ok && verdict.reason === 'other-chain') throw refused('it belongs to another chain')
   const isWhole =
     type === cursorType && verdict.ok && [from, number, next?.height, next?.index].every(isCount)
-  if (!isWhole || from < 1 || number < 1 || next.height < from || next.height <= checkpoint.height)
+  const hasValidPin = pin === undefined || (isCount(pin?.height) && isHexOf(pin.id, 32))
+  if (
+    !isWhole ||
+    !hasValidPin ||
+    from < 1 ||
+    number < 1 ||
+    next.height < from ||
+    next.height <= checkpoint.height
+  )
     throw refused('expected the cursor of an item, unchanged')
   if (cursor.namespace !== namespace)
     throw refused(`it belongs to the namespace ${JSON.stringify(cursor.namespace)}`)
-  if (checkpoint.height === given.checkpoint?.height && checkpoint.id !== given.checkpoint.id)
-    throw refused(`its block ${checkpoint.height} is not that of the trusted checkpoint`)
-  return { cursor, trust: verdict.trust }
+  const { checkpoint: trusted, sets } = given
+  for (const block of [checkpoint, pin])
+    if (trusted !== undefined && block?.height === trusted.height && block.id !== trusted.id)
+      throw refused(`its block ${block.height} is not that of the trusted checkpoint`)
+  const [first, own] = [sets[0]?.set, verdict.trust.sets[0]?.set]
+  if (first && own && isAfter(cursor, trusted) && own.number <= first.number && own.hash !== first.hash)
+    throw refused(
+      `its block ${checkpoint.height} is from validators that the trusted checkpoint has replaced`,
+    )
+  // Release 0.3.0 copies a pin into all later cursors.
+  return { cursor: withPin(cursor, pin), trust: verdict.trust }
+}
+
+/** The cursor's anchor, or the trusted checkpoint if that is later. */
+export function anchorAt({ cursor, trust }: Position, given: Trust): Anchor {
+  return anchorOf((given.checkpoint?.height ?? 0) > cursor.checkpoint.height ? given : trust)
+}
+
+/** Whether the cursor's anchor is later than a trusted checkpoint. */
+export function isAfter(cursor: Cursor, checkpoint: Pin | undefined): boolean {
+  return checkpoint !== undefined && checkpoint.height < cursor.checkpoint.height
+}
+
+/** A pin is left out once the anchor has reached it, because the Python verifier of release 0.3.0 refuses the field. */
+export function withPin({ pin: _, ...cursor }: Cursor, pin: Pin | undefined): Cursor {
+  if (pin === undefined || pin.height <= cursor.checkpoint.height) return cursor
+  return { ...cursor, pin: { height: pin.height, id: pin.id } }
+}
+
+/** The highest block that a cursor, or the trusted checkpoint, shows to be final. */
+export function knownBlockOf({ checkpoint }: Trust, cursor?: Cursor): KnownBlock {
+  const trusted = { height: checkpoint?.height ?? 0, source: 'the checkpoint' }
+  if (cursor === undefined) return trusted
+  const { next, number, pin } = cursor
+  // Until the first message, `next` may be a start that is still in the future.
+  const read = number === 1 ? 0 : next.height - Number(next.index === 0)
+  const height = Math.max(cursor.checkpoint.height, pin?.height ?? 0, read)
+  return height > trusted.height ? { height, source: 'the cursor' } : trusted
 }
 
 function parsed(stored: unknown): unknown {

@@ -1,11 +1,12 @@
 // Reads verified pages from whichever node has them, and cross-checks the nodes for forks. A fork (two final blocks at
 // one height) violates the fault model, so reading stops with the evidence.
 import { childOf, requireDuration, sleep } from '../client/durations.ts'
-import { ClientError, worstOf } from '../client/errors.ts'
+import { ClientError, isPruned, worstOf } from '../client/errors.ts'
 import { at, firstAnswer, type Race } from '../client/failover.ts'
 import { type Answer, fetchHeaders, rangeMax } from '../client/fetch-proof.ts'
 import { type ClientOptions, type HttpOptions, httpOptionsOf, type OneNode } from '../client/http.ts'
 import { KnownSets } from '../client/known-sets.ts'
+import { type KnownBlock, lacking, reportOf } from '../client/latest.ts'
 import {
   type FinalHeaderJson,
   type ForkJson,
@@ -13,10 +14,12 @@ import {
   type ProvenHeader,
   proofTypes,
   type Trust,
+  type TrustedBlock,
   verifyFork,
 } from '../proofs/index.ts'
 import type { BlockId, Height } from '../types/index.ts'
 import { BoundedMap } from '../util/bounded-map.ts'
+import { provenHeight } from './heights.ts'
 
 export interface FollowerOptions extends ClientOptions {
   /** The result of `trustGenesis` for the network's genesis file, or of `trustCheckpoint`. */
@@ -84,13 +87,26 @@ export class Follower {
     this.#onFailure = onFailure ?? (() => undefined)
   }
 
-  /** The first valid page; undefined if no node has one. @throws ForkError; ClientError if all nodes fail. */
-  async next<T extends Headers>(read: PageReader<T>): Promise<T | undefined> {
+  /** The first valid page after block `tip`; undefined if no node has one.
+   *  @throws ForkError; ClientError if all nodes fail, or the page exists and none serves it. */
+  async next<T extends Headers>(read: PageReader<T>, tip: TrustedBlock): Promise<T | undefined> {
     const race = { startAt: this.#turn, onFailure: this.#onFailure }
     const { answer, errors, hasNothing } = await firstAnswer(this.http, this.#checked(read), race)
-    if (answer === undefined && !hasNothing) throw worstOf(errors)
     if (answer !== undefined) this.#moveTo(answer)
+    else if (!hasNothing) throw worstOf(errors)
+    else for (const { node } of errors.filter(isPruned)) await this.#requireNotAhead(node, tip)
     return answer
+  }
+
+  /** A node that claims to have pruned the next block must prove a later one, or it could stop this client. */
+  async #requireNotAhead(node: string, block: TrustedBlock): Promise<void> {
+    const http = at(this.http, node)
+    const height = await reportOf(http)
+      .then((report) => provenHeight(http, { trust: this.sets.trust, block }, report))
+      .catch((error: unknown) => (error instanceof ClientError ? 0 : Promise.reject(error)))
+    if (height <= block.height) return
+    const sentence = `${node} has pruned block ${block.height + 1}, and the other nodes are behind it`
+    throw new ClientError('busy', sentence, { node })
   }
 
   /** Polls the nodes until one has an answer; undefined once `signal` aborts. */
@@ -238,6 +254,25 @@ export class Follower {
       this.#onFailure(error)
       return undefined
     }
+  }
+}
+
+/** Returns a wrapper for page readers. A node that lacks a block which the reader knows then fails with a sentence that
+ *  says so, instead of looking like one with nothing new. */
+export function lagWatch(known: KnownBlock): <T>(read: PageReader<T>) => PageReader<T> {
+  const current = new Set<string>()
+  return (read) => async (http) => {
+    const { node } = http
+    const page = await read(http)
+    if (page === undefined && known.height > 0 && !current.has(node)) {
+      const report = await reportOf(http).catch((error: unknown) =>
+        error instanceof ClientError ? undefined : Promise.reject(error),
+      )
+      const shortfall = report && lacking(report, known)
+      if (shortfall !== undefined) throw new ClientError('busy', `${node} ${shortfall.problem}`, { node })
+    }
+    current.add(node)
+    return page
   }
 }
 

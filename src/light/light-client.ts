@@ -16,7 +16,14 @@ import {
   type TrustedBlock,
   trustedBlockOf,
 } from '../proofs/index.ts'
-import { Follower, type FollowerOptions, type GiveUp, type Headers, type PageReader } from './follower.ts'
+import {
+  Follower,
+  type FollowerOptions,
+  type GiveUp,
+  type Headers,
+  lagWatch,
+  type PageReader,
+} from './follower.ts'
 import { readPage } from './pages.ts'
 
 export interface LightClientOptions extends FollowerOptions {
@@ -80,7 +87,7 @@ export class LightClient {
   async nextMessages(namespace: string): Promise<readonly SpanBlock[]> {
     const { sets, pageBlocks } = this.#follower
     const query = { ...this.#range(), namespace, to: Infinity, pageBlocks }
-    const page = await this.#follower.next((http) => readPage(http, sets, query))
+    const page = await this.#follower.next((http) => readPage(http, sets, query), this.#tip)
     this.#tip = page?.last ?? this.#tip
     return page?.blocks ?? []
   }
@@ -119,7 +126,7 @@ export class LightClient {
   }
 
   async #next<T extends ProvenHeader>(read: Blocks<T>): Promise<readonly T[]> {
-    const blocks: readonly T[] = (await this.#follower.next(read))?.headers ?? []
+    const blocks: readonly T[] = (await this.#follower.next(read, this.#tip))?.headers ?? []
     const last = blocks.at(-1)
     if (last !== undefined) this.#tip = trustedBlockOf(this.trust, last)
     return blocks
@@ -129,7 +136,8 @@ export class LightClient {
     read: Blocks<T>,
     signal: AbortSignal | undefined,
   ): AsyncGenerator<T> {
-    for await (const page of this.#follower.follow(read, { signal, giveUp })) {
+    const watched = lagWatch({ height: this.#tip.height, source: 'the checkpoint' })
+    for await (const page of this.#follower.follow(watched(read), { signal, giveUp })) {
       const blocks: readonly T[] = page.headers
       for (const block of blocks) {
         if (signal?.aborted) return

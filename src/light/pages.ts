@@ -4,12 +4,29 @@ import { sleep } from '../client/durations.ts'
 import { ClientError, isPermanent, isInvalid, worstOf } from '../client/errors.ts'
 import { hedgeMs } from '../client/failover.ts'
 import { fetchHeaders, fetchNamespace, fetchSpans } from '../client/fetch-proof.ts'
-import type { OneNode } from '../client/http.ts'
+import type { HttpOptions, OneNode } from '../client/http.ts'
 import { KnownSets } from '../client/known-sets.ts'
-import { asSpans, type SpanBlock, type Trust, type TrustedBlock, trustedBlockOf } from '../proofs/index.ts'
+import type { KnownBlock } from '../client/latest.ts'
+import { hasNextSet } from '../proofs/anchor.ts'
+import {
+  asSpans,
+  type SpanBlock,
+  type Trust,
+  type TrustedBlock,
+  type TrustedSet,
+  trustedBlockOf,
+} from '../proofs/index.ts'
 import { protocolOfSpans } from '../sequencing/spans.ts'
-import type { Position } from './cursor.ts'
-import { Follower, type FollowerOptions, type GiveUp, type Headers } from './follower.ts'
+import { anchorAt, isAfter, knownBlockOf, type Pin, type Position } from './cursor.ts'
+import {
+  Follower,
+  type FollowerOptions,
+  type GiveUp,
+  type Headers,
+  lagWatch,
+  type PageReader,
+} from './follower.ts'
+import { type Anchor, anchorOf, provenLatest } from './heights.ts'
 
 /** All of a namespace's messages from a height up to the block `last`. */
 export interface Page extends Headers {
@@ -22,7 +39,9 @@ export interface Page extends Headers {
 
 interface PageBlock extends SpanBlock {
   /** Present if the proof has this block's header, so that a cursor can be anchored at it. */
-  readonly trusted?: TrustedBlock
+  readonly trusted?: TrustedBlock | undefined
+  /** The header that commits to its messages: its own, or within a jump the one after the jump. */
+  readonly provenBy: TrustedBlock
 }
 
 interface Query {
@@ -39,7 +58,7 @@ interface Query {
 export async function readPage(http: OneNode, sets: KnownSets, query: Query): Promise<Page | undefined> {
   const { namespace, from, to, trusted } = query
   const limit = Math.min(query.pageBlocks, to - from + 1)
-  const answer = sets.trust.sets.some(({ set }) => set.protocol >= protocolOfSpans)
+  const answer = hasSpans(sets.trust)
     ? await fetchSpans(http, sets, namespace, query)
     : await fetchNamespace(http, sets, namespace, { from, limit, trusted })
   if (answer === undefined) return undefined
@@ -49,39 +68,79 @@ export async function readPage(http: OneNode, sets: KnownSets, query: Query): Pr
   if (last.height > to)
     throw new ClientError('bad-proof', `${servedBy} sent blocks that were not requested`, { node: servedBy })
   const { headers, blocks: filled } = asSpans(answer)
-  const byHeight = new Map<number, PageBlock>(filled.map((block) => [block.height, block]))
-  for (const header of headers) {
-    const own = trustedBlockOf(trust, header)
-    const { height, time } = own
-    byHeight.set(height, { height, time, messages: byHeight.get(height)?.messages ?? [], trusted: own })
-  }
-  const blocks = [...byHeight.values()].sort((a, b) => a.height - b.height)
+  const blocks = pageBlocksOf(
+    headers.map((header) => trustedBlockOf(trust, header)),
+    filled,
+    (proof as { readonly blocks: readonly object[] }).blocks.map((content) => 'summary' in content),
+  )
   return { blocks, last, trust, headers, servedBy, proof }
+}
+
+function hasSpans({ sets }: Trust): boolean {
+  return sets.some(({ set }) => set.protocol >= protocolOfSpans)
+}
+
+/** Merges a proof's headers with its blocks that have messages. @param isJump for each header. */
+function pageBlocksOf(
+  headers: readonly TrustedBlock[],
+  filled: readonly SpanBlock[],
+  isJump: readonly boolean[],
+): PageBlock[] {
+  const blocks: PageBlock[] = []
+  let unread = 0
+  for (const [at, own] of headers.entries()) {
+    const next = headers[at + 1]
+    const provenBy = next !== undefined && isJump[at] ? next : own
+    if (filled[unread]?.height !== own.height)
+      blocks.push({ height: own.height, time: own.time, messages: [], trusted: own, provenBy })
+    for (
+      let block = filled[unread];
+      block && block.height < (next?.height ?? Infinity);
+      block = filled[++unread]
+    )
+      blocks.push({ ...block, trusted: block.height === own.height ? own : undefined, provenBy })
+  }
+  return blocks
 }
 
 interface Reading {
   readonly signal: AbortSignal | undefined
   readonly giveUp: GiveUp
+  /** Wraps every request for a page. */
+  readonly watched: <T>(read: PageReader<T>) => PageReader<T>
 }
 
 /** Yields consecutive pages up to block `to`, or until `signal` aborts. @throws ForkError, ClientError */
 export async function* pagesAfter(
-  { cursor, trust: own }: Position,
-  options: FollowerOptions & { readonly to: number; readonly signal?: AbortSignal | undefined },
+  position: Position,
+  options: FollowerOptions & { readonly to: number | 'latest'; readonly signal?: AbortSignal | undefined },
 ): AsyncGenerator<Page> {
-  const { to, signal } = options
-  const isLater = (options.trust.checkpoint?.height ?? 0) > cursor.checkpoint.height
-  const trust = isLater ? options.trust : own
+  const { cursor, trust: own } = position
+  const { signal } = options
+  const { checkpoint } = options.trust
+  const anchor = anchorAt(position, options.trust)
+  const { trust } = anchor
   const follower = new Follower({ ...options, trust })
-  const reading = { signal, giveUp: giveUpOf(follower.http.now) }
+  const known = knownBlockOf(options.trust, cursor)
+  const reading = { signal, giveUp: giveUpOf(follower.http.now), watched: lagWatch(known) }
+  const to =
+    options.to === 'latest' ? await latestHeight({ ...follower.http, signal }, anchor, known) : options.to
+  if (cursor.next.height > to) return
+  if (isAfter(cursor, checkpoint)) await requireDescent(follower, options.trust, own, reading)
   const from = Math.max(cursor.from, cursor.checkpoint.height + 1)
   const trusted = [trust.checkpoint, own.checkpoint].find((block) => block?.height === from - 1)
   let query: Query = { namespace: cursor.namespace, from, to, trusted, pageBlocks: follower.pageBlocks }
+  const pins = [
+    ...(checkpoint ? [{ ...checkpoint, source: 'the checkpoint' }] : []),
+    ...(cursor.pin ? [{ ...cursor.pin, source: "the cursor's pin", isPassable: true }] : []),
+  ].filter(({ height }) => height >= from)
   const sources = [
-    tiedPages(follower, own, query, reading),
-    follower.follow((http) => readPage(http, follower.sets, query), reading),
+    tiedPages(follower, anchor.block.height < from ? trust : own, { query, pins }, reading),
+    follower.follow(
+      reading.watched((http) => readPage(http, follower.sets, query)),
+      reading,
+    ),
   ]
-  if (cursor.next.height > to) return
   for (const source of sources)
     for await (const page of source) {
       yield page
@@ -90,66 +149,127 @@ export async function* pagesAfter(
     }
 }
 
+/** 0 if `http.signal` aborts first. */
+async function latestHeight(http: HttpOptions, anchor: Anchor, known: KnownBlock): Promise<number> {
+  try {
+    return (await provenLatest(http, anchor, known)).height
+  } catch (error) {
+    if (http.signal?.aborted) return 0
+    throw error
+  }
+}
+
 function after(query: Query, block: TrustedBlock): Query {
   return { ...query, from: block.height + 1, trusted: block }
+}
+
+/** A cursor that is later than the checkpoint may still be on a history that former validators signed. So its validator
+ *  set must be the checkpoint's, or follow from it by links (R2). */
+async function requireDescent(follower: Follower, given: Trust, own: Trust, reading: Reading): Promise<void> {
+  const block = { ...anchorOf(own).block, nextValidatorsHash: (own.sets[0] as TrustedSet).set.hash }
+  if (hasNextSet(given, block)) return
+  const prove = async (http: OneNode) =>
+    (await new KnownSets(given).anchorAt(http, block)) && { servedBy: http.node }
+  await follower.poll(reading.watched(prove), reading)
+}
+
+interface NamedPin extends Pin {
+  /** What the block is, for errors. */
+  readonly source: string
+  /** Whether a page that has every header may continue after it. */
+  readonly isPassable?: boolean
 }
 
 /** A node that is slower than this many blocks in `hedgeMs` is not the only one asked. */
 const walkedBlocksMin = 100
 
-/** Yields the pages up to the follower's checkpoint, if there are any. Former validators could have signed them, so a
- *  page counts only once the same node has shown the pages from there to a trusted block. The ends of those pages are
- *  then trusted too, so each page is read at most twice. @param trust from before the first page. */
+/** Yields the pages up to the last pin, if there is one. Former validators could have signed them, so the first page
+ *  counts only once the same node has shown the pages from there through every pin. The ends of those pages are then
+ *  trusted too, so each page is read at most twice. @param trust from before the first page. */
 async function* tiedPages(
   follower: Follower,
   trust: Trust,
-  start: Query,
+  start: { readonly query: Query; readonly pins: readonly NamedPin[] },
   reading: Reading,
 ): AsyncGenerator<Page> {
-  const { checkpoint } = follower.sets.trust
-  if (checkpoint === undefined || checkpoint.height < start.from) return
   // The links of former validators may be forged too, so each node's count only for its own pages.
-  const nodes = new Map<string, { readonly sets: KnownSets; walked: number }>()
-  /** Trusted blocks ahead, the nearest last. */
-  let pins = [checkpoint]
-  let query = start
-  const walk = async (http: OneNode, pin: TrustedBlock) => {
-    const node = nodes.get(http.node) ?? { sets: new KnownSets(trust), walked: 0 }
-    nodes.set(http.node, node)
-    const page = await readPage(http, node.sets, { ...query, to: Math.min(query.to, pin.height) })
-    let end = page?.last
-    const ends: TrustedBlock[] = []
-    // Do not walk far at a node that lacks the checkpoint.
-    if (end !== undefined && end.height < pin.height && pin === checkpoint) {
-      const found = await fetchHeaders(http, node.sets, { from: pin.height, to: pin.height })
-      if (found?.block.id !== pin.id) end = found && trustedBlockOf(trust, found.block)
-    }
-    while (end !== undefined && end.height < pin.height) {
-      const before = end
-      end = (await readPage(http, node.sets, { ...after(query, before), to: pin.height }))?.last
-      if (end !== undefined) ends.push(end)
-      node.walked += (end?.height ?? before.height) - before.height
-    }
-    if (page === undefined || end === undefined) return undefined
-    if (end.id === pin.id) return { ...page, ends }
-    const sentence = `${http.node} has another history: its blocks do not lead to the checkpoint, block ${checkpoint.height}`
-    throw new ClientError('other-chain', sentence, { node: http.node })
+  const walkers = new Map<string, Walker>()
+  const walkerOf = (node: string): Walker => {
+    const walker = walkers.get(node) ?? { sets: new KnownSets(trust), walked: 0 }
+    walkers.set(node, walker)
+    return walker
   }
   const patience = async (node: string, signal: AbortSignal) => {
-    const walked = () => nodes.get(node)?.walked ?? 0
-    for (let before = -Infinity; !signal.aborted && walked() - before >= walkedBlocksMin; ) {
-      before = walked()
+    const walker = walkerOf(node)
+    for (let before = -Infinity; !signal.aborted && walker.walked - before >= walkedBlocksMin; ) {
+      before = walker.walked
       await sleep(hedgeMs, signal)
     }
   }
-  for (let pin = pins.pop(); pin !== undefined; pin = pins.pop()) {
-    const next = pin
-    const page = await follower.poll((http) => walk(http, next), { ...reading, patience })
+  /** Trusted blocks ahead that are known to be on one chain, the nearest last. */
+  let ahead: NamedPin[] = []
+  let { query } = start
+  for (
+    let pins = start.pins.toSorted((a, b) => a.height - b.height);
+    pins.length > 0;
+    pins = ahead.splice(-1)
+  ) {
+    const route = { query, pins, isFirst: query === start.query }
+    const read = reading.watched((http) => walk(http, walkerOf(http.node), route))
+    const page = await follower.poll(read, { ...reading, patience })
     if (page === undefined) return
-    if (page.ends.length > 0) pins = pins.concat(page.ends.reverse())
+    ahead = ahead.concat(page.ends.reverse())
     yield page
     query = after(query, page.last)
   }
+}
+
+interface Walker {
+  readonly sets: KnownSets
+  /** The number of blocks that the node has shown. */
+  walked: number
+}
+
+/** One node's next page, and the ends of the pages that link it to the pins; undefined if the node lacks any of them.
+ *  @param route.pins ascending. @throws ClientError */
+async function walk(
+  http: OneNode,
+  walker: Walker,
+  {
+    query,
+    pins,
+    isFirst,
+  }: { readonly query: Query; readonly pins: readonly NamedPin[]; readonly isFirst: boolean },
+): Promise<(Page & { readonly ends: NamedPin[] }) | undefined> {
+  const { sets } = walker
+  const stop = pins.find(({ isPassable }) => !isPassable || hasSpans(sets.trust))
+  const page = await readPage(http, sets, { ...query, to: Math.min(query.to, stop?.height ?? Infinity) })
+  if (page === undefined) return undefined
+  let end: TrustedBlock | undefined = page.last
+  const ends: NamedPin[] = []
+  for (const pin of pins) {
+    // Do not walk far at a node that lacks the block.
+    if (isFirst && end.height < pin.height) {
+      const found = await fetchHeaders(http, sets, { from: pin.height, to: pin.height })
+      if (found === undefined) return undefined
+      requirePin(http, found.block, pin)
+    }
+    while (end.height < pin.height) {
+      const before: TrustedBlock = end
+      end = (await readPage(http, sets, { ...after(query, before), to: pin.height }))?.last
+      if (end === undefined) return undefined
+      ends.push({ source: pin.source, height: end.height, id: end.id })
+      walker.walked += end.height - before.height
+    }
+    requirePin(http, page.headers.find(({ header }) => header.height === pin.height) ?? end, pin)
+  }
+  return { ...page, ends }
+}
+
+function requirePin({ node }: OneNode, { id }: { readonly id: string }, pin: NamedPin): void {
+  if (id === pin.id) return
+  const sentence = `${node} has another history: its blocks do not lead to ${pin.source}, block ${pin.height}`
+  throw new ClientError('other-chain', sentence, { node })
 }
 
 /** How long every node may refuse the request or send invalid proofs. A node that restarts between two requests looks

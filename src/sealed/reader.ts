@@ -1,7 +1,9 @@
 // Reads auctions from proofs, so it trusts no node, and asks the validators to open their bids when the deadline has passed.
 import { requireDuration, sleep } from '../client/durations.ts'
+import { httpOptionsOf } from '../client/http.ts'
 import { Client, ClientError, type ClientOptions, isPruned, VerifiedClient } from '../client/index.ts'
 import { isHexOf } from '../codec/index.ts'
+import { type Anchor, anchorBefore, anchorOf, provenLatest } from '../light/heights.ts'
 import { LightClient } from '../light/index.ts'
 import {
   genesisBlock,
@@ -66,7 +68,7 @@ export class PendingError extends Error {
     const count = round.bids.filter(({ verdict }) => verdict === 'pending').length
     super(
       count === 0
-        ? 'no final block has reached the deadline yet: the chain is halted, or this clock is ahead'
+        ? 'no final block has reached the deadline yet: the chain is halted, the nodes are behind, or this clock is ahead'
         : `${count} of ${round.bids.length} bids are still sealed: no answer from ${validators.join(', ')}`,
     )
     this.round = round
@@ -106,10 +108,20 @@ export async function findAnnouncement(
   const client = new VerifiedClient({ ...timeouts, ...options })
   const checkpoint = await startOf(client, options.from)
   const light = new LightClient({ ...options, trust: client.trust, checkpoint, pageBlocks })
+  let stuckAt: TrustedBlock | undefined
   for (;;) {
     signal?.throwIfAborted()
     const blocks = await light.nextMessages(namespace)
-    if (blocks.length === 0) return undefined
+    if (blocks.length === 0) {
+      const http = { ...httpOptionsOf({ ...timeouts, ...options }), signal }
+      const { node, height } = await provenLatest(http, { trust: light.trust, block: light.tip })
+      if (height <= light.tip.height) return undefined
+      if (stuckAt === light.tip)
+        throw new ClientError('busy', `${node} has block ${height}, but does not serve its messages`, {
+          node,
+        })
+      stuckAt = light.tip
+    }
     for (const { height, messages } of blocks) {
       let first: Announcement | undefined
       for (const each of messages) {
@@ -135,8 +147,7 @@ export async function* followRounds(options: RoundsOptions): AsyncGenerator<Roun
     if (!Number.isSafeInteger(ms) || ms < 1)
       throw new RangeError(`${name}: expected a positive integer, got ${ms}`)
   const firstOpensAt = (Math.floor(requireTime('after', after) / everyMs) + 1) * everyMs
-  const client = new VerifiedClient({ ...timeouts, ...options })
-  const start = await blockBefore(client, options, firstOpensAt - windowMs)
+  const { trust, block: start } = await blockBefore(options, firstOpensAt - windowMs)
   // Without the window, a bid sent long ahead would count only for the readers that were already running.
   const counts: AuctionRules['counts'] = (opensAt, time) =>
     opensAt % everyMs === 0 && opensAt > after && opensAt - time <= windowMs
@@ -144,10 +155,7 @@ export async function* followRounds(options: RoundsOptions): AsyncGenerator<Roun
   const onSkip = (skipped: SkippedMessage) =>
     (skipped.opensAt ?? Infinity) > after && options.onSkip?.(skipped)
   const auctions = new Auctions({ counts, senders, onSkip }, start.time)
-  yield* read(
-    { ...options, trust: client.trust },
-    { auctions, start, idleMs: Math.min(everyMs / 4, pollMaxMs) },
-  )
+  yield* read({ ...options, trust }, { auctions, start, idleMs: Math.min(everyMs / 4, pollMaxMs) })
 }
 
 /** The bids of an auction, offline, from consecutive namespace proofs (text or parsed) that start at its first height.
@@ -262,19 +270,10 @@ async function blockAt(client: VerifiedClient, height: number): Promise<TrustedB
   return block && trustedBlockOf(client.trust, block)
 }
 
-/** A proven block from before `time`. Searches backwards from the height that a node reports, doubling the step. */
-async function blockBefore(
-  client: VerifiedClient,
-  options: ClientOptions,
-  time: number,
-): Promise<TrustedBlock> {
-  const { checkpoint } = client.trust
-  const { finalHeight } = await new Client({ ...timeouts, ...options }).status()
-  const top = Number.isSafeInteger(finalHeight) ? finalHeight : 0
-  for (let back = 1; top + 1 - back > (checkpoint?.height ?? 0); back *= 2) {
-    const block = await blockAt(client, top + 1 - back)
-    if (block !== undefined && block.time < time) return block
-  }
-  if (checkpoint === undefined || checkpoint.time < time) return checkpoint ?? genesisBlock(client.trust)
-  throw new RangeError('after: bids of the first round may be older than the trusted checkpoint')
+/** A proven block from before `time`. */
+async function blockBefore(options: SealedReaderOptions, time: number): Promise<Anchor> {
+  const first = anchorOf(options.trust)
+  if (first.block.height > 0 && first.block.time >= time)
+    throw new RangeError('after: bids of the first round may be older than the trusted checkpoint')
+  return anchorBefore(httpOptionsOf({ ...timeouts, ...options }), first, { from: 0, since: time })
 }

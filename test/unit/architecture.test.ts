@@ -27,7 +27,9 @@ const openModules = new Set(['util', 'home', 'membership', 'check', 'node'])
 /** Entries of a module besides its index.ts: parts for browsers, threads and verifiers, which do not need the rest. */
 const entries: Readonly<Record<string, RegExp>> = {
   api: /^(idle-time|node-views|waiting)\.ts$/,
-  client: /^(credentials|durations|errors|failover|fetch-proof|http|known-sets|node-health|replies)\.ts$/,
+  client:
+    /^(credentials|durations|errors|failover|fetch-proof|http|known-sets|latest|node-health|paths|replies)\.ts$/,
+  light: /^(cursor|heights)\.ts$/,
   sealed: /^(scheme|tally)\.ts$/,
   consensus: /^synchronous\/later-heights\.ts$/,
   crypto: /^((native|portable)\/(index|hash|hex)|portable\/ethereum|domain)\.ts$/,

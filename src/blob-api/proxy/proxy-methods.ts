@@ -26,6 +26,8 @@ const blockReads = ['blob.Get', 'blob.GetAll', 'blob.GetProof', 'blob.Included']
 /** Below the clients' default timeout of one minute, and above the 50 s that a node waits for submitted blobs. */
 const callTimeoutMs = 55_000
 const retryMs = 100
+/** How long the other nodes get to report an older tail. */
+const tailTimeoutMs = 1_000
 const keptHeadersMax = 256
 const warningIntervalMs = 10_000
 /** Errors after which submitted blobs may still become final. The last is the internal error text of earlier
@@ -70,6 +72,8 @@ export class ProxyMethods implements CallHandler {
     if (blockReads.includes(method)) return (await this.#read(heightOf(params[0]), call)).result
     if (method === 'header.GetByHeight') return this.#header(heightOf(params[0]), signal)
     if (method === 'blob.Submit') return this.#submit(call)
+    if (method === 'header.LocalHead' || method === 'header.NetworkHead') return this.#head(call)
+    if (method === 'header.Tail') return this.#tail(call)
     if (method === 'header.SyncWait') return persist(signal, () => this.#forward(call, deadline()))
     if (method !== 'header.WaitForHeight') return this.#forward(call, deadline())
     const height = heightOf(params[0])
@@ -79,6 +83,26 @@ export class ProxyMethods implements CallHandler {
 
   get #tip(): Height {
     return this.#upstreams.tip ?? 0
+  }
+
+  /** The head never goes back, even if only nodes that are behind remain. */
+  async #head(call: Request): Promise<Header> {
+    const [tip, untilMs] = [this.#tip, deadline()]
+    const head = (await this.#forward(call, untilMs)) as Header
+    return Number(head.height) >= tip ? head : this.#header(tip, call.signal, untilMs)
+  }
+
+  /** The oldest block that any node retains, because a rollup skips the blocks below it. */
+  async #tail(call: Request): Promise<Header> {
+    const tail = (await this.#forward(call, deadline())) as Header
+    if (Number(tail.height) <= 1) return tail
+    const others = await Promise.allSettled(
+      this.#upstreams
+        .candidates(0)
+        .map((node) => node.call<Header>(call.method, [], call.signal, tailTimeoutMs)),
+    )
+    const tails = others.flatMap((other) => (other.status === 'fulfilled' ? [other.value] : []))
+    return tails.reduce((oldest, each) => (Number(each.height) < Number(oldest.height) ? each : oldest), tail)
   }
 
   /** ev-node asks for a block's header after its blobs, and skips the block if that fails for any reason. So blobs are

@@ -1,5 +1,6 @@
 // The proxy's upstream nodes: tracks which are up, and the order in which to try them.
 import { setMaxListeners } from 'node:events'
+import { setTimeout as pause } from 'node:timers/promises'
 import type { Height } from '../../types/index.ts'
 import { Upstream } from './upstream.ts'
 
@@ -7,6 +8,8 @@ export interface ProxyLog {
   info(fields: object, message: string): void
   warn(fields: object, message: string): void
 }
+
+const startGraceMs = 1_000
 
 export class Upstreams {
   /** In order of preference. */
@@ -36,13 +39,17 @@ export class Upstreams {
     return one && another && [one.url, another.url]
   }
 
-  /** Starts the health checks. Resolves when a node is up, or all have failed one. */
+  /** Starts the health checks. Resolves when every node has had one, or a second after the first is up, so that a node
+   *  that is behind does not set the tip just by answering first. */
   async start(): Promise<void> {
     const anyUp = Promise.withResolvers<void>()
-    const failures = this.#nodes.map(
-      (node) => new Promise<void>((failed) => this.#watch(node, anyUp.resolve, failed)),
+    const checks = this.#nodes.map(
+      (node) => new Promise<void>((checked) => this.#watch(node, () => checked(anyUp.resolve()), checked)),
     )
-    await Promise.race([anyUp.promise, Promise.all(failures)])
+    await Promise.race([
+      anyUp.promise.then(() => pause(startGraceMs, undefined, { ref: false })),
+      Promise.all(checks),
+    ])
   }
 
   stop(): void {

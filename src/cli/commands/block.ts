@@ -1,36 +1,32 @@
 // `diseq block`: shows a final block.
 import type { Command } from 'commander'
 import { type BlockReply, Client, toBase64 } from '../../client/index.ts'
-import { type CommonOptions, type Context, heightArgument, newCommand, nodeOption } from '../command.ts'
+import { type CommonOptions, type Context, heightArgument, newCommand } from '../command.ts'
 import { Failure } from '../errors.ts'
 import { formatData, formatNamespace, formatTime, plural, table } from '../format.ts'
+import { absenceHint, findLatest, httpOf, type NodesOption, nodesOf, nodesOption } from '../read-nodes.ts'
 import { senderColumns, senderFields, sendersOf } from '../senders.ts'
-import { unreadyHint } from '../unready-notes.ts'
 
-interface Options extends CommonOptions {
-  readonly node: string
-}
+type Options = CommonOptions & NodesOption
 
 export function addBlockCommand(program: Command, context: Context): void {
   newCommand(program, 'block', 'show a final block')
     .addArgument(heightArgument())
-    .addOption(nodeOption())
+    .addOption(nodesOption())
     .action((height: number | 'latest', options: Options) => printBlock(height, options, context))
 }
 
-async function printBlock(
-  height: number | 'latest',
-  { node, json }: Options,
-  { terminal }: Context,
-): Promise<void> {
-  const client = new Client({ nodes: [node] })
+async function printBlock(height: number | 'latest', options: Options, { terminal }: Context): Promise<void> {
+  const given = nodesOf(options)
+  const nodes = height === 'latest' ? (await findLatest(httpOf(given), terminal)).nodes : given
+  const client = new Client({ nodes })
   const block = await client.block(height)
   if (block === undefined) {
-    const sentence = `block ${height}: ${node} has no final block at this height yet`
-    throw new Failure(`${sentence}${await unreadyHint(node)}`)
+    const sentence = `block ${height}: ${nodes.join(', ')} has no final block at this height yet`
+    throw new Failure(`${sentence}${await absenceHint(nodes)}`)
   }
   const senders = await sendersOf(client, block.messages, block.height)
-  if (json) {
+  if (options.json) {
     const messages = block.messages.map((message, at) => ({
       ...message,
       data: toBase64(message.data),

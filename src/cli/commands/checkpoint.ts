@@ -3,13 +3,12 @@
 import type { Command } from 'commander'
 import { Client } from '../../client/index.ts'
 import type { CheckpointJson } from '../../proofs/index.ts'
-import { type CommonOptions, type Context, newCommand, nodeOption } from '../command.ts'
+import { type CommonOptions, type Context, newCommand } from '../command.ts'
 import { Failure } from '../errors.ts'
 import { addHomeOfNode } from '../home-node.ts'
+import { findLatest, httpOf, type NodesOption, nodesOf, nodesOption } from '../read-nodes.ts'
 
-interface Options extends CommonOptions {
-  readonly node: string
-}
+type Options = CommonOptions & NodesOption
 
 export function addCheckpointCommand(program: Command, context: Context): void {
   addHomeOfNode(
@@ -19,13 +18,15 @@ export function addCheckpointCommand(program: Command, context: Context): void {
       'print the latest final block and its validator set, as a trusted starting point for others',
     ),
   )
-    .addOption(nodeOption())
+    .addOption(nodesOption())
     .action((options: Options) => printCheckpoint(options, context))
 }
 
-async function printCheckpoint({ node }: Options, { terminal }: Context): Promise<void> {
+async function printCheckpoint(options: Options, { terminal }: Context): Promise<void> {
+  const nodes = nodesOf(options)
+  const { node, status } = await findLatest(httpOf(nodes), terminal)
+  const { genesisHash, finalHeight, finalBlockId, finalBlockTime } = status
   const client = new Client({ nodes: [node] })
-  const { genesisHash, finalHeight, finalBlockId, finalBlockTime } = await client.status()
   const { from, verifiedFrom, set } = (await client.validators({ height: finalHeight + 1 })) ?? {}
   if (from === undefined || set === undefined)
     throw new Failure(
@@ -42,5 +43,6 @@ async function printCheckpoint({ node }: Options, { terminal }: Context): Promis
   }
   // Always JSON, because the output is a file for others to use.
   terminal.print(JSON.stringify(checkpoint))
-  terminal.note('Anyone who uses this checkpoint trusts your node; share it as securely as the genesis file.')
+  const source = nodes.length === 1 ? 'your node' : node
+  terminal.note(`Anyone who uses this checkpoint trusts ${source}; share it as securely as the genesis file.`)
 }

@@ -1,6 +1,9 @@
 // `diseq follow`: prints the chain's messages as they become final, until Ctrl-C.
 import { type Command, InvalidArgumentError } from 'commander'
-import { Client, type FollowedBlock, type SenderTrust, toBase64 } from '../../client/index.ts'
+import { requireChain } from '../../client/errors.ts'
+import { firstAnswer } from '../../client/failover.ts'
+import { Client, ClientError, type FollowedBlock, type SenderTrust, toBase64 } from '../../client/index.ts'
+import { highestOf, type Latest, reportOf, survey } from '../../client/latest.ts'
 import { plainHex } from '../../home/text.ts'
 import {
   type CommonOptions,
@@ -15,10 +18,11 @@ import {
 } from '../command.ts'
 import { UsageError } from '../errors.ts'
 import { formatClock, formatNamespace, formatRaw, formatText, formatTime } from '../format.ts'
-import { readSenders, SenderFilter, trustOfNode } from '../senders.ts'
+import { findLatest, httpOf } from '../read-nodes.ts'
+import { readSenders, SenderFilter, type Shown, trustOfNode } from '../senders.ts'
 import type { Terminal } from '../terminal.ts'
 import { reportUnready } from '../unready-notes.ts'
-import { followLight } from './follow/light-follow.ts'
+import { followLight, type LightFollowOptions } from './follow/light-follow.ts'
 
 interface Options extends CommonOptions {
   readonly node?: readonly string[]
@@ -65,7 +69,7 @@ export function addFollowCommand(program: Command, context: Context): void {
     )
     .option(
       '--to <height>',
-      'stop after this block, or after the "latest" one; without --light, starts at the oldest retained block by default',
+      'stop after this block, or after the "latest" that any node has; without --light, starts at the oldest retained block by default',
       heightOrLatest,
     )
     .option(
@@ -105,14 +109,49 @@ export function addFollowCommand(program: Command, context: Context): void {
 }
 
 async function follow(options: Options, { terminal }: Context): Promise<void> {
-  const { node, namespace, since, genesisHash, count, json } = options
+  checkOptions(options, terminal)
+  const { namespace, count } = options
+  const nodes = options.node ?? [defaultNode(terminal.env)]
+  const filter = new SenderFilter(options.senders === undefined ? undefined : readSenders(options.senders))
+  const controller = new AbortController()
+  const { signal } = controller
+  if (count === undefined) void terminal.untilStopped().signal.then(() => controller.abort())
+  const onEmpty = () => {
+    if (namespace !== undefined && !signal.aborted)
+      terminal.note(`The namespace ${formatText(JSON.stringify(namespace))} has no messages in this range.`)
+  }
+  const timeOf = options.date ? formatTime : formatClock
+  const reader = {
+    nodes,
+    filter,
+    signal,
+    terminal,
+    onEmpty,
+    timeOf,
+    count: count ?? Number.POSITIVE_INFINITY,
+  }
+  terminal.endTornLine?.()
+  const endNotes = reportUnready(nodes, terminal)
+  try {
+    await (options.light ? followVerified(options, reader) : followTrusted(options, reader))
+  } catch (error) {
+    // Stopping cancels the requests in flight.
+    if (!(signal.aborted && error instanceof ClientError)) throw error
+  } finally {
+    endNotes()
+    filter.noteSkipped(terminal)
+  }
+}
+
+/** @throws UsageError */
+function checkOptions(options: Options, terminal: Terminal): void {
+  const { namespace, from, to, light } = options
   if (namespace !== undefined && (namespace === '' || Buffer.byteLength(namespace) > 64)) {
     throw new UsageError(`--namespace: expected 1 to 64 bytes, got ${Buffer.byteLength(namespace)}`)
   }
-  if ((options.cursor ?? options.items) !== undefined && (options.light !== true || namespace === undefined))
+  if ((options.cursor ?? options.items) !== undefined && (light !== true || namespace === undefined))
     throw new UsageError('--cursor and --items require --light and --namespace')
-  const raw = options.raw === true
-  if (raw && (json || options.items || (options.light && namespace === undefined)))
+  if (options.raw && (options.json || options.items || (light && namespace === undefined)))
     throw new UsageError(
       '--raw cannot be combined with --json or --items, and with --light requires --namespace',
     )
@@ -121,109 +160,108 @@ async function follow(options: Options, { terminal }: Context): Promise<void> {
       `Note: the namespace ${formatText(JSON.stringify(namespace))} starts or ends with whitespace.`,
     )
   if (options.cursor === '') throw new UsageError('--cursor: expected a file name')
-  const nodes = node ?? [defaultNode(terminal.env)]
-  const filter = new SenderFilter(options.senders === undefined ? undefined : readSenders(options.senders))
-  const client = new Client({ nodes })
-  const timeOf = options.date ? formatTime : formatClock
-  const controller = new AbortController()
-  if (count === undefined) void terminal.untilStopped().signal.then(() => controller.abort())
-  const onEmpty = () => {
-    if (namespace !== undefined && !controller.signal.aborted)
-      terminal.note(`The namespace ${formatText(JSON.stringify(namespace))} has no messages in this range.`)
-  }
-  if (options.light === true) {
-    if (genesisHash !== undefined)
-      throw new UsageError('--genesis-hash: with --light, use --genesis to identify the chain')
-    const { genesis, checkpoint, cursor, evidence } = options
-    if (genesis === undefined) throw new UsageError('--light requires --genesis, to verify blocks against')
-    if (options.senders !== undefined && namespace === undefined)
-      throw new UsageError('--senders with --light requires --namespace; without it only blocks are printed')
-    const { from, to } = await rangeOf(options, client, terminal)
-    const endNotes = reportUnready(nodes, terminal)
-    try {
-      await followLight({
-        filter,
-        nodes,
-        genesis,
-        evidence,
-        from: from ?? 0,
-        since: since ?? 0,
-        to,
-        count: count ?? Number.POSITIVE_INFINITY,
-        json: json === true,
-        signal: controller.signal,
-        terminal,
-        namespace,
-        checkpoint,
-        cursor,
-        items: options.items === true,
-        raw,
-        timeOf,
-        onEmpty,
-      })
-    } finally {
-      endNotes()
-      filter.noteSkipped(terminal)
-    }
-    return
-  }
+  if (typeof to === 'number' && from !== undefined && from > to)
+    throw new UsageError(`--to ${to} is before --from ${from}`)
+}
+
+type Reader = Pick<
+  LightFollowOptions,
+  'nodes' | 'filter' | 'signal' | 'terminal' | 'onEmpty' | 'timeOf' | 'count'
+>
+
+async function followVerified(options: Options, reader: Reader): Promise<void> {
+  const { genesis, checkpoint, cursor, evidence, namespace, from = 0, since = 0, to = Infinity } = options
+  if (options.genesisHash !== undefined)
+    throw new UsageError('--genesis-hash: with --light, use --genesis to identify the chain')
+  if (genesis === undefined) throw new UsageError('--light requires --genesis, to verify blocks against')
+  if (options.senders !== undefined && namespace === undefined)
+    throw new UsageError('--senders with --light requires --namespace; without it only blocks are printed')
+  if (to !== 'latest' && to !== Infinity) await reachOf(reader, to)
+  await followLight({
+    ...{ ...reader, genesis, checkpoint, cursor, evidence, namespace, from, since, to },
+    ...{ json: options.json === true, items: options.items === true, raw: options.raw === true },
+    onLatest: (height) => noteEmptyRange(from, height, reader.terminal),
+  })
+}
+
+async function followTrusted(options: Options, reader: Reader): Promise<void> {
+  const { namespace, since, genesisHash } = options
+  const { filter, signal, terminal, timeOf } = reader
   if (options.genesis !== undefined || options.checkpoint !== undefined)
     throw new UsageError('--genesis and --checkpoint require --light')
-  const { from, to } = await rangeOf(options, client, terminal)
-  if (from !== undefined && from <= to) void noteWhereFar(client, from, terminal)
+  const { from, to, nodes } = await rangeOf(options, reader)
+  const client = new Client({ nodes })
+  if (from !== undefined && to === Infinity) void noteWhereFar(client, from, terminal)
   const blocks = client.stream({
-    signal: controller.signal,
+    signal,
     to,
     ...(since === undefined ? {} : { since }),
     ...(genesisHash === undefined ? {} : { genesisHash }),
     ...(namespace === undefined ? {} : { namespace }),
     ...(from === undefined ? {} : { from }),
   })
-  let trust: SenderTrust | undefined
-  let left = count ?? Number.POSITIVE_INFINITY
-  let isEmpty = true
-  const endNotes = reportUnready(nodes, terminal)
-  try {
-    for await (const block of blocks) {
-      trust ??= await trustOfNode(client, block.genesisHash)
-      for (const message of block.messages) {
-        isEmpty = false
-        const shown = filter.show(trust, message, block.height)
-        if (shown === undefined) continue
-        if (raw) terminal.print(formatRaw(shown.content))
-        else
-          terminal.print(
-            json
-              ? jsonOf(block, message, shown.fields)
-              : `${timeOf(block.time)}  ${lineOf(block, message, shown.columns)}`,
-          )
-        left -= 1
-        if (left <= 0) return
-      }
-    }
-    if (isEmpty) onEmpty()
-  } finally {
-    endNotes()
-    filter.noteSkipped(terminal)
+  const format = (block: FollowedBlock, message: Message, shown: Shown): string => {
+    if (options.raw) return formatRaw(shown.content)
+    if (options.json) return jsonOf(block, message, shown.fields)
+    return `${timeOf(block.time)}  ${lineOf(block, message, shown.columns)}`
   }
+  let trust: SenderTrust | undefined
+  let left = reader.count
+  let isEmpty = true
+  for await (const block of blocks) {
+    trust ??= await trustOfNode(client, block.genesisHash)
+    for (const message of block.messages) {
+      isEmpty = false
+      const shown = filter.show(trust, message, block.height)
+      if (shown === undefined) continue
+      terminal.print(format(block, message, shown))
+      left -= 1
+      if (left <= 0) return
+    }
+  }
+  if (isEmpty) reader.onEmpty()
 }
 
-/** With `--to` but no start, the range starts at the oldest block that the node retains. */
+/** With `--to` but no start, the range starts at the oldest block that any node retains. */
 async function rangeOf(
-  { from, since, to, light }: Options,
-  client: Client,
-  terminal: Terminal,
-): Promise<{ from: number | undefined; to: number }> {
-  if (to === undefined) return { from, to: Number.POSITIVE_INFINITY }
-  if (to !== 'latest' && from !== undefined && from > to)
-    throw new UsageError(`--to ${to} is before --from ${from}`)
-  const { firstHeight = 1, finalHeight, isReady, reason } = await client.status()
-  if (to === 'latest' && !isReady)
-    terminal.note(`Block ${finalHeight} may not be the latest: the node is not ready (${reason}).`)
-  const last = to === 'latest' ? finalHeight : to
-  if (from !== undefined || since !== undefined || light) return { from, to: last }
-  if (firstHeight > 1) terminal.note(`Starting at block ${firstHeight}: this node has pruned earlier blocks.`)
-  return { from: Math.min(firstHeight, Math.max(1, last)), to: last }
+  { from, since, to, genesisHash }: Options,
+  reader: Reader,
+): Promise<{ from: number | undefined; to: number; nodes: readonly string[] }> {
+  const { terminal, signal } = reader
+  if (to === undefined) return { from, to: Infinity, nodes: reader.nodes }
+  const latest =
+    to === 'latest' ? await findLatest(httpOf(reader.nodes, signal), terminal) : await reachOf(reader, to)
+  requireChain(latest.node, latest.status.genesisHash, genesisHash)
+  const range = {
+    to: to === 'latest' ? latest.height : to,
+    nodes: [...new Set([...latest.nodes, ...reader.nodes])],
+  }
+  noteEmptyRange(from ?? 0, range.to, terminal)
+  if (from !== undefined || since !== undefined) return { ...range, from }
+  const { oldestHeight } = latest
+  const who = latest.nodes.length === 1 ? 'this node has' : 'these nodes have'
+  if (oldestHeight > 1) terminal.note(`Starting at block ${oldestHeight}: ${who} pruned earlier blocks.`)
+  return { ...range, from: Math.min(oldestHeight, Math.max(1, range.to)) }
+}
+
+/** The blocks that the nodes have, with a note if block `to` is not among them. The others are asked only if the first
+ *  node lacks any up to that one. */
+async function reachOf({ nodes, signal, terminal }: Reader, to: number): Promise<Latest> {
+  const http = httpOf(nodes, signal)
+  const { answer, errors } = await firstAnswer(http, reportOf)
+  const first = highestOf({ answers: answer === undefined ? [] : [answer], errors })
+  const latest = first.height >= to && first.oldestHeight <= 1 ? first : highestOf(await survey(http))
+  if (latest.height < to)
+    terminal.note(`Waiting for block ${to}; the latest final block is ${latest.height}.`)
+  return latest
+}
+
+/** A start right after the latest block is that of a reader that is up to date. */
+function noteEmptyRange(from: number, latest: number, terminal: Terminal): void {
+  if (from > latest + 1)
+    terminal.note(
+      `--from ${from} is ahead of the chain, or the nodes are behind: the latest final block is ${latest}.`,
+    )
 }
 
 /** A height far ahead of the tip may refer to a previous chain at this address. */

@@ -1,15 +1,13 @@
 // `diseq message`: shows a message and its status: pending, final or rejected.
 import type { Command } from 'commander'
 import { type BlockMessage, Client, ClientError, type MessageState } from '../../client/index.ts'
-import { type CommonOptions, type Context, hashOf, newCommand, nodeOption } from '../command.ts'
+import { type CommonOptions, type Context, hashOf, newCommand } from '../command.ts'
 import { Failure } from '../errors.ts'
 import { formatData, formatNamespace, table } from '../format.ts'
+import { absenceHint, type NodesOption, nodesOf, nodesOption } from '../read-nodes.ts'
 import { senderFields, senderRows, sendersOf } from '../senders.ts'
-import { unreadyHint } from '../unready-notes.ts'
 
-interface Options extends CommonOptions {
-  readonly node: string
-}
+type Options = CommonOptions & NodesOption
 
 /** The maximum number of pending messages that a node lists. */
 const poolMax = 1_000
@@ -17,20 +15,26 @@ const poolMax = 1_000
 export function addMessageCommand(program: Command, context: Context): void {
   newCommand(program, 'message', "show a message's status, position and data")
     .argument('<id>', 'the message id, as printed by "diseq send"')
-    .addOption(nodeOption())
+    .addOption(nodesOption())
     .action((id: string, options: Options) => printMessage(hashOf(id, 'id'), options, context))
 }
 
-async function printMessage(id: string, { node, json }: Options, { terminal }: Context): Promise<void> {
-  const client = new Client({ nodes: [node] })
+async function printMessage(id: string, options: Options, { terminal }: Context): Promise<void> {
+  const nodes = nodesOf(options)
+  const client = new Client({ nodes })
   const state = await client.message(id)
-  if (state === undefined) throw new Failure(`${node} does not know message ${id}${await unreadyHint(node)}`)
+  if (state === undefined)
+    throw new Failure(
+      `${nodes.join(', ')} does not know message ${id}${await absenceHint(nodes, { mayBePruned: true })}`,
+    )
   const found = await dataOf(client, state)
   const { height, index } = state
+  if (found === undefined && height !== undefined)
+    terminal.note(`Block ${height} has been pruned; a node that keeps all blocks has the message's data.`)
   // Sender verification depends on the height, so a pending message has no sender yet.
   const [verdict] =
     found === undefined || height === undefined ? [] : await sendersOf(client, [found], height)
-  if (json) {
+  if (options.json) {
     const data = found === undefined ? {} : { data: Buffer.from(found.data).toString('base64') }
     terminal.print(JSON.stringify({ ...state, ...found, ...data, ...senderFields(verdict) }))
     return
@@ -39,7 +43,7 @@ async function printMessage(id: string, { node, json }: Options, { terminal }: C
     found === undefined ? '' : `${formatNamespace(found.namespace)} ${formatData(found.data, 1_000)}`
   terminal.print(
     table([
-      ['state', await stateText(state, node)],
+      ['state', await stateText(state, nodes)],
       ...(height === undefined ? [] : [['position', `message ${index} of block ${height}`] as const]),
       ...(shown === '' ? [] : [['data', shown.trim()] as const]),
       ...senderRows(verdict),
@@ -63,8 +67,8 @@ async function dataOf(
   }
 }
 
-async function stateText({ state, reason }: MessageState, node: string): Promise<string> {
+async function stateText({ state, reason }: MessageState, nodes: readonly string[]): Promise<string> {
   if (state === 'final') return 'final'
   if (state !== 'pending') return `${state}: ${reason ?? 'no reason given'}`
-  return `pending${await unreadyHint(node)}`
+  return `pending${await absenceHint(nodes)}`
 }

@@ -22,6 +22,7 @@ import {
 } from '../command.ts'
 import { Failure, UsageError } from '../errors.ts'
 import { formatData, formatText, plural } from '../format.ts'
+import { absenceHint } from '../read-nodes.ts'
 import { loadSealingTrust } from '../sealing.ts'
 import { noteSkipped, readSenders } from '../senders.ts'
 import type { Terminal } from '../terminal.ts'
@@ -77,7 +78,7 @@ export function addOpenCommand(program: Command, context: Context): void {
     .action((options: Options) => open(options, context))
 }
 
-type Reader = Omit<AuctionOptions, 'opensAt' | 'from'>
+type Reader = Omit<AuctionOptions, 'opensAt' | 'from' | 'nodes'> & { readonly nodes: readonly string[] }
 
 interface Terms {
   readonly opensAt: number
@@ -145,7 +146,7 @@ async function termsOf(options: Options, reader: Reader, terminal: Terminal): Pr
   const found = await findAnnouncement({ ...reader, seller, from: from ?? 1 })
   if (found === undefined)
     throw new Failure(
-      `this seller has no valid announcement in the namespace "${formatText(options.namespace)}" from block ${from ?? 1} on`,
+      `this seller has no valid announcement in the namespace "${formatText(options.namespace)}" from block ${from ?? 1} on${await absenceHint(reader.nodes)}`,
     )
   const { height, bidders } = found
   const who = bidders === undefined ? 'anyone may bid' : plural(bidders.size, 'bidder key')

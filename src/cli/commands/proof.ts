@@ -1,6 +1,7 @@
 // `diseq proof`: fetches a proof for `diseq verify` or another verifier.
 import type { Command } from 'commander'
 import { Client } from '../../client/index.ts'
+import { highestOf, survey } from '../../client/latest.ts'
 import { readSentFile } from '../../home/sent-json.ts'
 import { newestHeaderOf } from '../../proofs/attach-sets.ts'
 import {
@@ -10,14 +11,14 @@ import {
   heightOrLatest,
   integerOption,
   newCommand,
-  nodeOption,
   noteIdleOptions,
 } from '../command.ts'
 import { Failure, UsageError } from '../errors.ts'
+import { absenceHint, findLatest, httpOf, type NodesOption, nodesOf, nodesOption } from '../read-nodes.ts'
+import type { Terminal } from '../terminal.ts'
 import { unreadyHint } from '../unready-notes.ts'
 
-interface Options extends CommonOptions {
-  readonly node: string
+interface Options extends CommonOptions, NodesOption {
   readonly trie?: true
   readonly namespace?: string
   readonly spans?: true
@@ -40,13 +41,13 @@ export function addProofCommand(program: Command, context: Context): void {
   noteIdleOptions(command, context, {
     blocks: ['namespace', 'headers'],
     spans: ['namespace'],
-    checkpoint: ['spans'],
+    checkpoint: ['spans', 'from', 'to'],
     from: ['key', 'namespace'],
     to: ['from', 'namespace'],
   })
   command
     .argument('[id]', 'id of a final message: prove its position')
-    .addOption(nodeOption())
+    .addOption(nodesOption())
     .option('--trie', 'with an id: also prove that its data is in the latest trie')
     .option('--namespace <name>', "prove a namespace's complete contents in a block, even if empty")
     .option(
@@ -55,7 +56,7 @@ export function addProofCommand(program: Command, context: Context): void {
     )
     .option(
       '--checkpoint <file>',
-      "with --spans: end a proof at this checkpoint's block, so that an audit can compare them",
+      'for an export: fail if the nodes are behind this checkpoint; with --spans, also end a proof at its block, so that an audit can compare them',
     )
     .option('--key <hex>', 'prove that a key is present in or absent from the trie')
     .option(
@@ -99,29 +100,49 @@ async function printProof(id: string | undefined, options: Options, { terminal }
     throw new UsageError('expected one of: a message id, --namespace, --key, --evidence, --headers or --sets')
   if (namespace !== undefined && (options.from ?? options.to) !== undefined)
     return exportNamespace(namespace, options, terminal)
-  const proof = await fetchProof(id, options)
+  const proof = await fetchProof(id, options, await nodesFor(id, options, terminal))
   terminal.print(JSON.stringify(proof))
+  const end = newestHeaderOf(proof)?.height ?? 0
+  const wanted = (options.height ?? 0) + (options.blocks ?? 1) - 1
+  if ((namespace ?? headers) !== undefined && end < wanted)
+    terminal.note(
+      `The proof ends at block ${end}, not ${wanted}: no node has more, or it would be too large.`,
+    )
+}
+
+/** The nodes to ask, the one that is furthest ahead first if that affects the proof. */
+async function nodesFor(
+  id: string | undefined,
+  options: Options,
+  terminal: Terminal,
+): Promise<readonly string[]> {
+  const nodes = nodesOf(options)
+  if (options.sets || (options.key !== undefined && options.height === undefined))
+    return (await findLatest(httpOf(nodes), terminal)).nodes
+  const isOfOneBlock =
+    id === undefined ? options.blocks === 1 && options.evidence === undefined : !options.trie
+  return isOfOneBlock || nodes.length === 1 ? nodes : highestOf(await survey(httpOf(nodes))).nodes
 }
 
 /** A node limits the size of a proof, so a long range takes several. */
-async function exportNamespace(
-  namespace: string,
-  options: Options,
-  terminal: Context['terminal'],
-): Promise<void> {
-  const { node, to = 'latest' } = options
+async function exportNamespace(namespace: string, options: Options, terminal: Terminal): Promise<void> {
+  const { to = 'latest' } = options
   const first = options.from ?? options.height ?? 1
-  const client = new Client({ nodes: [node], withSets: options.bare !== true })
-  const { finalHeight } = await client.status()
-  const last = to === 'latest' ? finalHeight : to
   if (to !== 'latest' && to < first) throw new UsageError(`--to ${to} is before the first block, ${first}`)
-  const hint = await unreadyHint(node)
-  if (Math.max(first, last) > finalHeight)
+  const pinned = options.checkpoint === undefined ? 0 : heightOfCheckpoint(options.checkpoint)
+  const http = httpOf(nodesOf(options))
+  const { node, nodes, height, status } =
+    to === 'latest'
+      ? await findLatest(http, terminal, { height: pinned, source: 'the checkpoint' })
+      : highestOf(await survey(http))
+  const last = to === 'latest' ? height : to
+  const hint = await unreadyHint(node, async () => status)
+  if (Math.max(first, last) > height)
     fail(`block ${Math.max(first, last)} is not final at ${node} yet${hint}`)
-  const pinned =
-    options.spans && options.checkpoint !== undefined ? heightOfCheckpoint(options.checkpoint) : 0
+  const client = new Client({ nodes, withSets: options.bare !== true })
+  terminal.endTornLine?.()
   for (let from = first; from <= last; ) {
-    const to = from <= pinned ? Math.min(pinned, last) : last
+    const to = options.spans && from <= pinned ? Math.min(pinned, last) : last
     const proof = await namespaceProofOf(client, namespace, { from, limit: to - from + 1 }, options)
     const end = newestHeaderOf(proof)?.height ?? 0
     from = end >= from ? end + 1 : fail(`${node} has no block ${from}`)
@@ -149,14 +170,19 @@ function namespaceProofOf(
     : client.namespaceProof(namespace, { from, limit })
 }
 
-async function fetchProof(id: string | undefined, options: Options): Promise<unknown> {
-  const { node, namespace, key, height, blocks } = options
-  const client = new Client({ nodes: [node], withSets: options.bare !== true })
+async function fetchProof(
+  id: string | undefined,
+  options: Options,
+  nodes: readonly string[],
+): Promise<unknown> {
+  const { namespace, key, height, blocks } = options
+  const node = nodes.join(', ')
+  const client = new Client({ nodes, withSets: options.bare !== true })
   if (id !== undefined) {
     const found = await client.proof(hashOf(id, 'id'), { withTrie: options.trie === true, height })
     if (height !== undefined)
       return found ?? fail(`message ${id}: ${node} does not have it in block ${height}`)
-    return found ?? fail(`message ${id}: ${await whyNotFinal(client, hashOf(id, 'id'), node)}`)
+    return found ?? fail(`message ${id}: ${await whyNotFinal(client, hashOf(id, 'id'), ...nodes)}`)
   }
   if (key !== undefined) {
     const { from } = options
@@ -179,7 +205,7 @@ async function fetchProof(id: string | undefined, options: Options): Promise<unk
     ? client.headerChain(range)
     : namespaceProofOf(client, namespace, range, options))
   return (
-    found ?? fail(`block ${height}: ${node} has no final block at this height yet${await unreadyHint(node)}`)
+    found ?? fail(`block ${height}: ${node} has no final block at this height yet${await absenceHint(nodes)}`)
   )
 }
 
@@ -192,10 +218,10 @@ function requireHeight({ namespace }: Options): never {
 }
 
 /** Explains why a message has no proof yet, or never will. */
-export async function whyNotFinal(client: Client, id: string, node: string): Promise<string> {
+export async function whyNotFinal(client: Client, id: string, ...nodes: readonly string[]): Promise<string> {
   const message = await client.message(id)
-  const hint = await unreadyHint(node)
-  if (message === undefined) return `${node} does not know it${hint}`
+  const hint = await absenceHint(nodes, { mayBePruned: message === undefined })
+  if (message === undefined) return `${nodes.join(', ')} does not know it${hint}`
   if (message.state === 'pending') return `still pending; a proof will be available once it is final${hint}`
   return `it will not be included in the chain: ${message.reason ?? message.state}`
 }

@@ -136,6 +136,7 @@ async function send(data: readonly string[], options: Options, context: Context)
   let count = 0
   let lost = 0
   const endNotes = isFinalAwaited ? reportUnready(nodes, terminal) : () => undefined
+  if (data[0] === '-') terminal.endTornLine?.()
   const endWatch = data[0] === '-' ? noteInterruption(position, terminal) : () => undefined
   try {
     for await (const states of client.sendUntilRejected(groups, { isFinalAwaited, waitTimeoutMs })) {

@@ -32,7 +32,7 @@ export default [
   },
   {
     name: 'consumer-yields-untied-page',
-    patch: { file: 'light/pages.ts', from: 'if (end.id === pin.id)', to: 'if (true)' },
+    patch: { file: 'light/pages.ts', from: 'if (id === pin.id)', to: 'if (true)' },
     killedBy: 'before a trusted checkpoint, a consumer yields only blocks that lead to it',
   },
   {
@@ -53,5 +53,64 @@ export default [
     name: 'writer-gives-up-at-restart',
     patch: { file: 'client/polling.ts', from: '!isDown(error)', to: 'true' },
     killedBy: 'a writer outlasts a restart of its only node',
+  },
+  {
+    name: 'read-ends-at-lagging-node',
+    patch: { file: 'client/coverage.ts', from: 'if (height < known)', to: 'if (false)' },
+    killedBy: 'a read goes to the node that has the newest and the oldest blocks',
+  },
+  {
+    name: 'read-starts-at-pruned-node',
+    patch: { file: 'client/coverage.ts', from: 'if (firstHeight <= oldest)', to: 'if (true)' },
+    killedBy: 'a read goes to the node that has the newest and the oldest blocks',
+  },
+  {
+    name: 'read-ends-at-syncing-node',
+    patch: { file: 'client/latest.ts', from: "status.reasonCode !== 'catching-up'", to: 'true' },
+    killedBy: 'a read waits 3 s for a block that no node knows of',
+  },
+  {
+    name: 'latest-height-unproven',
+    patch: { file: 'light/heights.ts', from: 'isLower ? report :', to: 'true ? report :' },
+    killedBy: 'the latest block of a consumer is one that a node proves',
+  },
+  {
+    name: 'cursor-ahead-unreported',
+    patch: { file: 'client/latest.ts', from: 'height >= known.height', to: 'true' },
+    killedBy: 'a consumer that waits says which node is behind its cursor',
+  },
+  {
+    name: 'pruned-block-ends-light-client',
+    patch: { file: 'light/follower.ts', from: 'if (height <= block.height) return', to: 'return' },
+    killedBy: 'does not take a pruned block that the other nodes lack',
+  },
+  {
+    name: 'cursor-without-pin',
+    patch: { file: 'light/consume.ts', from: 'pin = provenBy', to: 'pin = undefined' },
+    killedBy: 'refuses a history without the messages already yielded',
+  },
+  {
+    name: 'jump-pinned-by-its-own-header',
+    patch: { file: 'light/pages.ts', from: 'next !== undefined && isJump[at] ? next : own', to: 'own' },
+    killedBy: 'only a cursor within a block or a jump has a pin',
+  },
+  {
+    name: 'later-cursor-overrides-checkpoint',
+    patch: { file: 'light/pages.ts', from: 'if (hasNextSet(given, block)) return', to: 'return' },
+    killedBy: 'a cursor of a forged history is refused with a checkpoint before or after it',
+  },
+  {
+    name: 'checkpoint-file-stays-before-jump',
+    patch: {
+      file: 'cli/commands/follow/light-follow.ts',
+      from: 'if (to <= checkpoint.height || to < last.from) return',
+      to: 'return',
+    },
+    killedBy: 'a checkpoint file continues after a message within a jump',
+  },
+  {
+    name: 'position-file-shared',
+    patch: { file: 'cli/commands/follow/position-lock.ts', from: 'if (isHeld(error))', to: 'if (false)' },
+    killedBy: 'a position file has one reader at a time',
   },
 ] satisfies Mutant[]

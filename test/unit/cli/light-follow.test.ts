@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict'
-import { existsSync, readFileSync, writeFileSync } from 'node:fs'
+import { existsSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
+import { PositionFile } from '../../../src/cli/commands/follow/position-file.ts'
 import { runCli } from '../../../src/cli/program.ts'
 import { ChainNode, fetchOf } from '../../support/chain-node.ts'
 import { logChain, sendersText } from '../../support/consuming.ts'
@@ -87,4 +88,16 @@ test('a cursor file that is damaged or of another namespace is refused, and left
     assert.match(err, cause)
     assert.deepEqual([code, readFileSync(file(name), 'utf8')], [2, before])
   }
+})
+
+test('a position file has one reader at a time, under any of its names', async (t) => {
+  const first = await PositionFile.open(file('shared'), {})
+  symlinkSync(file('shared'), file('link'))
+  for (const flag of ['--cursor', '--checkpoint']) {
+    const { code, out, err } = await follow(t, [flag, file('link')])
+    assert.deepEqual([code, out], [1, []])
+    assert.match(err, /link is in use by another reader/)
+  }
+  await first.close()
+  assert.equal((await follow(t, ['--cursor', file('shared')])).out.length, 6)
 })

@@ -1,14 +1,25 @@
 // `diseq follow --light`: prints a namespace's messages, or the chain's blocks, verifying them from untrusted nodes.
-import { type ClientError, toBase64, verifySignedMessage } from '../../../client/index.ts'
+import type { HttpOptions } from '../../../client/http.ts'
+import { ClientError, toBase64, verifySignedMessage } from '../../../client/index.ts'
 import { nativeCrypto } from '../../../home/senders.ts'
-import { consume, ForkError, type Item, LightClient } from '../../../light/index.ts'
+import { anchorOf } from '../../../light/heights.ts'
+import {
+  type ConsumeOptions,
+  type Cursor,
+  consume,
+  ForkError,
+  type Item,
+  LightClient,
+} from '../../../light/index.ts'
 import { isOutgrown, type ProvenHeader, type Trust } from '../../../proofs/index.ts'
 import { replaceFileSync } from '../../../storage/whole-file.ts'
 import { Failure, UsageError } from '../../errors.ts'
 import { formatNamespace, formatRaw, formatText, plural } from '../../format.ts'
 import { outgrownWarning, readTrust } from '../../genesis-trust.ts'
+import { httpOf } from '../../read-nodes.ts'
 import { type SenderFilter, shownOf } from '../../senders.ts'
 import type { Terminal } from '../../terminal.ts'
+import { blockBeforeStart, firstCursor, latestHeight } from './light-range.ts'
 import { loadStart, PositionFile, type Start } from './position-file.ts'
 
 export interface LightFollowOptions {
@@ -22,7 +33,7 @@ export interface LightFollowOptions {
   readonly filter: SenderFilter
   /** The first and the last height to print. */
   readonly from: number
-  readonly to: number
+  readonly to: number | 'latest'
   /** The earliest block time to print. */
   readonly since: number
   /** Number of blocks to print, or of messages if a namespace is given. */
@@ -35,11 +46,15 @@ export interface LightFollowOptions {
   readonly timeOf: (timeMs: number) => string
   /** Called if the range ends, and the namespace has had no message since numbering began. */
   readonly onEmpty: () => void
+  /** Called with the height that `latest` stands for. */
+  readonly onLatest: (height: number) => void
   readonly signal: AbortSignal
   readonly terminal: Terminal
 }
 
 interface Session extends LightFollowOptions {
+  readonly to: number
+  readonly http: HttpOptions
   readonly start: Start
   readonly file: PositionFile
   readonly onFailure: (error: ClientError) => void
@@ -51,7 +66,7 @@ const reportAgainMs = 60_000
 
 export async function followLight(options: LightFollowOptions): Promise<void> {
   const { nodes, namespace, evidence, terminal } = options
-  const start = loadStart({ ...readTrust(options.genesis), ...nativeCrypto }, options)
+  const trust = { ...readTrust(options.genesis), ...nativeCrypto }
   /** When each failure was last reported, keyed by node and error code. */
   const reportedAt = new Map<string, number>()
   const onFailure = (error: ClientError) => {
@@ -68,9 +83,15 @@ export async function followLight(options: LightFollowOptions): Promise<void> {
     if (isFirst && isOutgrown(trust)) terminal.note(`diseq: ${outgrownWarning}`)
     isFirst = false
   }
-  const file = new PositionFile(options.cursor ?? options.checkpoint, terminal)
-  const session = { ...options, start, file, onFailure, onTrust }
+  const file = await PositionFile.open(options.cursor ?? options.checkpoint, terminal)
   try {
+    const start = loadStart(trust, options)
+    const reader = { ...options, http: httpOf(nodes, options.signal), start, file, onFailure, onTrust }
+    const session = {
+      ...reader,
+      to: options.to === 'latest' ? await latestHeight(reader, namespace) : options.to,
+    }
+    if (options.to === 'latest') options.onLatest(session.to)
     await (namespace === undefined ? printBlocks(session) : printMessages(session, namespace))
   } catch (error) {
     if (error instanceof RangeError && error.message.startsWith('cursor: '))
@@ -79,19 +100,16 @@ export async function followLight(options: LightFollowOptions): Promise<void> {
     replaceFileSync(evidence, `${JSON.stringify(error.evidence)}\n`)
     throw new Failure(`${error.message}: ${evidence} (inspect it with "diseq verify"); stopped following`)
   } finally {
-    await file.save()
+    await file.close()
   }
 }
 
 async function printBlocks(session: Session): Promise<void> {
   const { nodes, onFailure, start, from, to, since, file, terminal } = session
-  const light = new LightClient({
-    trust: start.trust,
-    nodes,
-    onFailure,
-    ...(start.block && { checkpoint: start.block }),
-  })
-  if (light.tip.height >= to) return
+  const own = { trust: start.trust, block: start.block ?? anchorOf(start.trust).block }
+  if (own.block.height >= to) return
+  const { trust, block: checkpoint } = await blockBeforeStart(session, own)
+  const light = new LightClient({ trust, nodes, onFailure, checkpoint })
   let left = session.count
   for await (const block of light.followHeaders(session.signal)) {
     session.onTrust(light.trust)
@@ -117,32 +135,64 @@ async function printMessages(session: Session, namespace: string): Promise<void>
   const trust = await trustAtBlock(session)
   if (trust === undefined) return
   const from = hasCursor ? session.from : Math.max(session.from, (trust.checkpoint?.height ?? 0) + 1)
-  const { senders } = filter
+  const isNumbered = hasCursor || session.items
+  const first = start.cursor ?? (await firstCursor(session, trust, { namespace, from, isNumbered }))
+  const reader = { nodes, trust, namespace, onFailure }
   let left = session.count
-  let isEmpty = false
+  let last: Cursor | undefined
   for await (const item of consume({
-    nodes,
-    trust,
-    namespace,
-    cursor: start.cursor,
-    from,
+    ...reader,
+    cursor: first,
     to,
-    senders,
+    senders: filter.senders,
     signal,
-    onFailure,
     onTrust,
   })) {
-    isEmpty = item.cursor.number === 1
     if (item.kind === 'skipped') filter.skip(item.reason)
-    else if (left <= 0) return
+    else if (left <= 0) break
     const isShown = item.kind === 'message' ? item.time >= session.since : session.items
     if (isShown) terminal.print(itemLine(item, trust, session))
     if (isShown && item.kind === 'message') left -= 1
-    await file.advance(hasCursor ? item.cursor : item.cursor.checkpoint)
+    last = item.cursor
+    await file.advance(hasCursor ? last : last.checkpoint)
     // A checkpoint can only name a whole block, so read on while the rest of this one is skipped.
-    if (left <= 0 && (hasCursor || item.cursor.next.index === 0)) return
+    if (left <= 0 && (hasCursor || last.next.index === 0)) break
   }
-  if (isEmpty) session.onEmpty()
+  if (last?.number === 1) session.onEmpty()
+  if (last !== undefined && !hasCursor && session.checkpoint !== undefined)
+    await saveLastBlock(session, reader, last)
+}
+
+/** Long enough for one proof, and short enough for a command that has been told to stop. */
+const lastBlockTimeoutMs = 5_000
+
+/** A span proof has no header for a block within a jump, so the cursor's checkpoint may be earlier than the last block
+ *  that was printed in full. A proof that ends at that block has its header. */
+async function saveLastBlock(
+  { file, terminal }: Session,
+  reader: ConsumeOptions,
+  last: Cursor,
+): Promise<void> {
+  const to = last.next.height - 1
+  let { checkpoint } = last
+  if (to <= checkpoint.height || to < last.from) return
+  const cursor = { ...last, next: { height: to, index: 0 } }
+  try {
+    for await (const item of consume({
+      ...reader,
+      cursor,
+      to,
+      signal: AbortSignal.timeout(lastBlockTimeoutMs),
+    }))
+      checkpoint = item.cursor.checkpoint
+  } catch (error) {
+    if (!(error instanceof ClientError)) throw error
+  }
+  await file.advance(checkpoint)
+  if (checkpoint.height < to)
+    terminal.note(
+      `No node proved block ${to} in time, so the next run repeats the messages after block ${checkpoint.height}.`,
+    )
 }
 
 /** A file from release 0.1.0 lacks the validator set after its block, which the next block's proof supplies. Undefined

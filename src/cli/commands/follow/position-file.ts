@@ -1,9 +1,10 @@
 // The file in which `diseq follow --light` keeps its position. It never runs ahead of the output, so after a failure
 // the next run may repeat lines, but misses none.
+import { readFileSync, statSync } from 'node:fs'
 import { isThere, readTextFile } from '../../../home/text.ts'
 import { type Trust, type TrustedBlock, trustCheckpoint } from '../../../proofs/index.ts'
 import { replaceFileSync } from '../../../storage/whole-file.ts'
-import { UsageError } from '../../errors.ts'
+import { Failure, UsageError } from '../../errors.ts'
 import type { Terminal } from '../../terminal.ts'
 
 export interface Start {
@@ -60,32 +61,71 @@ export class PositionFile {
   #timer: NodeJS.Timeout | undefined
   /** Rejects once a save has failed. */
   #saving: Promise<void> = Promise.resolve()
+  readonly #unlock: (() => Promise<void>) | undefined
+  /** What the file held when this process last read or wrote it. */
+  #content: string | undefined
 
-  constructor(path: string | undefined, terminal: Terminal) {
+  private constructor(path: string | undefined, terminal: Terminal, unlock?: () => Promise<void>) {
     this.#path = path
     this.#terminal = terminal
+    this.#unlock = unlock
+    this.#content = contentOf(path)
+  }
+
+  /** Call before reading the file. @throws Failure if another reader uses it. */
+  static async open(path: string | undefined, terminal: Terminal): Promise<PositionFile> {
+    if (path === undefined || statSync(path, { throwIfNoEntry: false })?.isFile() === false)
+      return new PositionFile(path, terminal)
+    // Imported late, so that other readers do not load LevelDB.
+    const { lockPosition } = await import('./position-lock.ts')
+    return new PositionFile(path, terminal, await lockPosition(path))
+  }
+
+  /** Saves the last position, and releases the file. */
+  async close(): Promise<void> {
+    try {
+      await this.#save()
+    } finally {
+      await this.#unlock?.()
+    }
   }
 
   /** Records the position after the lines printed so far. From time to time it waits for them to be written, so that a
    *  slow reader slows down the command. */
   async advance(position: object): Promise<void> {
     this.#unsaved = position
-    if (performance.now() >= this.#dueAtMs) return this.save()
+    if (performance.now() >= this.#dueAtMs) return this.#save()
     // The next call reports a failure.
-    this.#timer ??= setTimeout(() => this.save().catch(() => undefined), saveEveryMs)
+    this.#timer ??= setTimeout(() => this.#save().catch(() => undefined), saveEveryMs)
     return this.#saving
   }
 
-  save(): Promise<void> {
+  #save(): Promise<void> {
     const position = this.#unsaved
     clearTimeout(this.#timer)
     this.#timer = this.#unsaved = undefined
     this.#saving = this.#saving.then(async () => {
       if (position === undefined) return
       const isWritten = (await this.#terminal.flush?.({ isDurable: this.#path !== undefined })) ?? true
-      if (isWritten && this.#path !== undefined) replaceFileSync(this.#path, `${JSON.stringify(position)}\n`)
+      if (isWritten && this.#path !== undefined) this.#write(this.#path, position)
       this.#dueAtMs = performance.now() + saveEveryMs
     })
     return this.#saving
   }
+
+  /** Readers of earlier releases take no lock, and not every file system has locks. */
+  #write(path: string, position: object): void {
+    const found = contentOf(path)
+    if (found !== undefined && found !== this.#content)
+      throw new Failure(`${path} was changed by another process; give each reader a file of its own`)
+    this.#content = `${JSON.stringify(position)}\n`
+    replaceFileSync(path, this.#content)
+  }
+}
+
+/** Undefined unless there is a regular file. */
+function contentOf(path: string | undefined): string | undefined {
+  return path !== undefined && statSync(path, { throwIfNoEntry: false })?.isFile()
+    ? readFileSync(path, 'utf8')
+    : undefined
 }

@@ -1,0 +1,85 @@
+// The blocks that `diseq follow --light` reads: where it starts for `--from` and `--since`, and which is the latest.
+import { sleep } from '../../../client/durations.ts'
+import type { HttpOptions } from '../../../client/http.ts'
+import { ClientError } from '../../../client/index.ts'
+import { highestOf, survey } from '../../../client/latest.ts'
+import { anchorAt, type Cursor, knownBlockOf, positionOf, startOf } from '../../../light/cursor.ts'
+import { type Anchor, anchorBefore, anchorOf, provenLatest } from '../../../light/heights.ts'
+import { checkpointAt, type Trust } from '../../../proofs/index.ts'
+import { noteDoubts } from '../../read-nodes.ts'
+import type { Terminal } from '../../terminal.ts'
+import type { Start } from './position-file.ts'
+
+interface Reader {
+  readonly http: HttpOptions
+  readonly start: Start
+  readonly from: number
+  readonly since: number
+  readonly to: number
+  readonly terminal: Terminal
+  readonly onFailure: (error: ClientError) => void
+}
+
+const retryMs = 1_000
+
+/** @throws ClientError if the nodes are behind the position or the checkpoint; RangeError for an invalid cursor. */
+export async function latestHeight(
+  { http, start, terminal }: Omit<Reader, 'to'>,
+  namespace = '',
+): Promise<number> {
+  const { trust, block, cursor } = start
+  const position = cursor === undefined ? undefined : positionOf(trust, namespace, cursor)
+  const own = position === undefined ? anchorOf(trust) : anchorAt(position, trust)
+  const anchor = { trust: own.trust, block: block ?? own.block }
+  const known = knownBlockOf({ ...trust, ...(block && { checkpoint: block }) }, position?.cursor)
+  return noteDoubts(await provenLatest(http, anchor, known), terminal).height
+}
+
+/** The last block before the first one to print, or an earlier one. */
+export async function blockBeforeStart(reader: Reader, anchor: Anchor): Promise<Anchor> {
+  return (await whenUp(reader, () => anchorBefore(reader.http, anchor, reader))) ?? anchor
+}
+
+/** The cursor of a reader that has none. With `--since`, it skips the earlier blocks.
+ *  @param options.isNumbered whether the output has numbers. They count from block `from`, so it skips blocks only if
+ *  the nodes have pruned that one. */
+export async function firstCursor(
+  reader: Reader,
+  trust: Trust,
+  {
+    namespace,
+    from,
+    isNumbered,
+  }: { readonly namespace: string; readonly from: number; readonly isNumbered: boolean },
+): Promise<Cursor> {
+  const first = startOf(trust, namespace, from)
+  if (reader.since === 0) return first.cursor
+  if (isNumbered) {
+    const oldest = await whenUp(reader, async () => highestOf(await survey(reader.http)).oldestHeight)
+    if ((oldest ?? 1) <= first.cursor.from) return first.cursor
+  }
+  // The search needs no later checkpoint, because the consumer then links the result to that one.
+  const anchor = anchorOf((trust.checkpoint?.time ?? Infinity) < reader.since ? trust : first.trust)
+  const found = await blockBeforeStart(reader, anchor)
+  const height = found.block.height + 1
+  if (height <= first.cursor.from) return first.cursor
+  if (isNumbered) reader.terminal.note(`Numbering starts at block ${height}: earlier blocks are pruned.`)
+  const checkpoint = checkpointAt(found.trust, found.block)
+  return { ...first.cursor, from: height, next: { height, index: 0 }, checkpoint }
+}
+
+/** Retries while the nodes are down, as the reader itself does. Undefined after any other failure, which the reader
+ *  then meets and reports. */
+async function whenUp<T>({ http, onFailure }: Reader, ask: () => Promise<T>): Promise<T | undefined> {
+  while (http.signal?.aborted !== true) {
+    try {
+      return await ask()
+    } catch (error) {
+      if (!(error instanceof ClientError)) throw error
+      if (!['unreachable', 'timeout', 'busy', 'failed'].includes(error.code)) return undefined
+      if (!http.signal?.aborted) onFailure(error)
+    }
+    await sleep(retryMs, http.signal)
+  }
+  return undefined
+}

@@ -1,0 +1,61 @@
+// The nodes of a command that reads the chain, and what it says when they may lack part of it.
+import type { Option } from 'commander'
+import { type HttpOptions, httpOptionsOf } from '../client/http.ts'
+import { ClientError } from '../client/index.ts'
+import { highestOf, type KnownBlock, type Latest, latestOf, survey } from '../client/latest.ts'
+import { nodeAddress, nodeOption } from './command.ts'
+import { formatText } from './format.ts'
+import type { Terminal } from './terminal.ts'
+import { unreadyHint } from './unready-notes.ts'
+
+export interface NodesOption {
+  readonly node: string | readonly string[]
+}
+
+/** A repeatable `--node`. The last one is asked first, because in earlier releases it overrode the others. */
+export function nodesOption(): Option {
+  const option = nodeOption().argParser((text: string, before: NodesOption['node']) => [
+    nodeAddress(text),
+    ...(typeof before === 'string' ? [] : before),
+  ])
+  option.description += '; repeat to read from whichever has the blocks'
+  return option
+}
+
+export function nodesOf({ node }: NodesOption): readonly string[] {
+  return [node].flat()
+}
+
+/** How long a command waits for nodes that are catching up. */
+const catchUpMs = 10_000
+
+export function httpOf(nodes: readonly string[], signal?: AbortSignal): HttpOptions {
+  return { ...httpOptionsOf({ nodes, busyTimeoutMs: catchUpMs }), signal }
+}
+
+/** The latest block, with a note for each reason to doubt it. @throws as `latestOf` */
+export async function findLatest(http: HttpOptions, terminal: Terminal, known?: KnownBlock): Promise<Latest> {
+  return noteDoubts(await latestOf(http, known), terminal)
+}
+
+export function noteDoubts(latest: Latest, terminal: Terminal): Latest {
+  const { height, status, errors } = latest
+  const unready = status.isReady ? [] : [`the node is not ready (${status.reason})`]
+  for (const doubt of [...unready, ...errors.map(({ message }) => message.replace(/\.$/, ''))])
+    terminal.note(formatText(`Block ${height} may not be the latest: ${doubt}.`))
+  return latest
+}
+
+/** A suffix for "not found" errors: why the node that is furthest ahead may lack what exists.
+ *  @param options.mayBePruned whether the subject may be in an old block. */
+export async function absenceHint(nodes: readonly string[], { mayBePruned = false } = {}): Promise<string> {
+  try {
+    const http = httpOptionsOf({ nodes, busyTimeoutMs: 0, timeoutMs: 3_000 })
+    const { node, status, oldestHeight } = highestOf(await survey(http))
+    const pruned = mayBePruned && oldestHeight > 1 ? `; the blocks before ${oldestHeight} are pruned` : ''
+    return `${pruned}${await unreadyHint(node, async () => status)}`
+  } catch (error) {
+    if (error instanceof ClientError) return ''
+    throw error
+  }
+}

@@ -1,0 +1,91 @@
+// `follow --cursor >> FILE` in real processes, of the CLI and of Python: full disks, kills, and two readers at once.
+import assert from 'node:assert/strict'
+import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { describe, it, type TestContext } from 'node:test'
+import { ChainNode, serverOf } from '../support/chain-node.ts'
+import { commandFile } from '../support/command.ts'
+import { chainOf } from '../support/proven-chain.ts'
+import { lacksPython, pythonVerifier } from '../support/python.ts'
+import { tempDir } from '../support/scope.ts'
+import { runProgram, spawn } from '../support/spawn.ts'
+import { waitFor } from '../support/wait.ts'
+
+const chain = await chainOf(Array(6).fill(['log', 'log']), { validatorCount: 1 })
+const url = await serverOf(new ChainNode(chain)).app.listen({ host: '127.0.0.1', port: 0 })
+const programs = {
+  diseq: [process.execPath, commandFile, 'follow', '--light', '--items'],
+  Python: ['python3', pythonVerifier, 'follow'],
+}
+const hasPython = lacksPython() === false
+
+function aFolder(t: TestContext) {
+  const folder = tempDir(t)
+  const [genesis, cursor, output] = ['genesis', 'cursor', 'output'].map((name) => join(folder, name))
+  writeFileSync(genesis, chain.genesisText)
+  const argsOf = (name: string) => [
+    ...programs[name],
+    ...['--genesis', genesis, '--namespace', 'log', '--node', url, '--cursor', cursor],
+  ]
+  const append = (name: string, before = '') =>
+    runProgram(t, 'sh', ['-c', `${before} exec "$@" --to latest >> "$0"`, output, ...argsOf(name)])
+  const lines = () => readFileSync(output, 'utf8').split('\n').slice(0, -1)
+  return { folder, cursor, output, argsOf, append, lines }
+}
+const numbersOf = (lines: string[]) => [...new Set(lines.flatMap((line) => JSON.parse(line).number ?? []))]
+const all = Array.from({ length: 12 }, (_, at) => at + 1)
+
+for (const name of Object.keys(programs))
+  describe(name, { concurrency: true, skip: name === 'Python' && !hasPython }, () => {
+    it('a line that does not fit is taken back, and the next run misses none', async (t) => {
+      const { append, lines, output } = aFolder(t)
+      const full = await append(name, 'ulimit -f 9;')
+      assert.notEqual(full.code, 0)
+      assert.match(full.err, /too large/i)
+      assert.match(readFileSync(output, 'utf8'), /\}\n$/)
+      assert.equal((await append(name)).code, 0)
+      assert.deepEqual(numbersOf(lines()), all)
+    })
+
+    it('no message is joined to a torn line', { skip: process.platform !== 'linux' }, async (t) => {
+      const { append, lines, output } = aFolder(t)
+      writeFileSync(output, '{"kind":"mess')
+      assert.match((await append(name)).err, /ended with an incomplete line/)
+      const [torn, ...rest] = lines()
+      assert.deepEqual([torn, numbersOf(rest)], ['{"kind":"mess', all])
+    })
+
+    it('a second reader of a cursor file is refused until the first is killed', async (t) => {
+      const { append, argsOf, cursor, folder, lines } = aFolder(t)
+      const [program, ...args] = argsOf(name)
+      const first = spawn(t, program, args)
+      await first.waitForOutput(/"progress"/)
+      await waitFor('the cursor is saved', () => existsSync(cursor))
+      for (const second of hasPython ? Object.keys(programs) : [name]) {
+        const { code, err } = await append(second)
+        assert.match(err, /is in use by another reader/)
+        assert.deepEqual([code, lines()], [1, []])
+      }
+      await first.stop('SIGKILL')
+      // As after a power loss.
+      writeFileSync(join(folder, '.cursor.lock', 'CURRENT'), 'damaged')
+      const [successor, ...own] = argsOf('diseq')
+      rmSync(cursor)
+      await spawn(t, successor, own).waitForOutput(/"progress"/)
+      assert.match((await append(name)).err, /is in use by another reader/)
+    })
+
+    it('a reader stops if a process without the lock changes its cursor file', async (t) => {
+      const { argsOf, cursor } = aFolder(t)
+      const node = new ChainNode(chain)
+      node.lie = (text) => {
+        writeFileSync(cursor, 'of another reader')
+        return text
+      }
+      const own = await serverOf(node).app.listen({ host: '127.0.0.1', port: 0 })
+      const [program, ...args] = argsOf(name).map((arg) => (arg === url ? own : arg))
+      const { code, err } = await runProgram(t, program, [...args, '--to', '6'])
+      assert.match(err, /was changed by another process/)
+      assert.deepEqual([code, readFileSync(cursor, 'utf8')], [1, 'of another reader'])
+    })
+  })

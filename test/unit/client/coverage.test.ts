@@ -1,0 +1,131 @@
+// The edges of the rules for "latest" and for covering a range. test/full/cpu/readers.test.ts has every reader.
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { Client } from '../../../src/client/index.ts'
+import { consume, LightClient } from '../../../src/light/index.ts'
+import { fetchOf } from '../../support/chain-node.ts'
+import { ReadingNode } from '../../support/chains/reading-node.ts'
+import { freezing } from '../../support/consuming.ts'
+import { chainOf } from '../../support/proven-chain.ts'
+
+async function aNode(height: number, { first = 1, validatorCount = 1, ...fields } = {}) {
+  const chain = await chainOf(Array(height).fill(['log']), { validatorCount })
+  const node = Object.assign(await ReadingNode.of(chain), fields)
+  if (first > 1) await Array.fromAsync(chain.builder.store.prune({ whole: first, ids: first }))
+  return node
+}
+const unready = (code: string) => ({ ready: { isReady: false, code, reason: code } })
+const nodes = {
+  'http://healthy': await aNode(6),
+  'http://lagging': await aNode(4),
+  'http://pruned': await aNode(6, { first: 4 }),
+  'http://short': await aNode(1),
+  'http://syncing': await aNode(4, unready('catching-up')),
+  'http://halted': await aNode(6, unready('no-quorum')),
+  'http://overstating': await aNode(4, { reportedHeight: 1_000 }),
+  'http://foreign': await aNode(9, { validatorCount: 2 }),
+}
+const fetch = fetchOf(nodes)
+const { trust } = nodes['http://healthy'].chain
+
+/** Options of a client whose pauses take no real time. */
+function over(...names: string[]) {
+  const clock = { ms: 0 }
+  const sleep = async (ms: number) => {
+    clock.ms += ms
+  }
+  return { nodes: names.map((name) => `http://${name}`), fetch, trust, clock, now: () => clock.ms, sleep }
+}
+const heightsOf = async (all) => (await Array.fromAsync(all, ({ height }) => height)).join(' ')
+const read = (options, range = {}) => heightsOf(new Client(options).read('log', range)).catch(String)
+
+test('a read goes to the node that has the newest and the oldest blocks', async () => {
+  assert.equal(await read(over('lagging', 'healthy')), '1 2 3 4 5 6')
+  assert.equal(await read(over('lagging', 'healthy'), { order: 'desc', from: 6 }), '6 5 4 3 2 1')
+  assert.equal(await read(over('pruned', 'healthy')), '1 2 3 4 5 6')
+})
+
+test('a read combines an archive that lags with a current node that has pruned, unless they leave a gap', async () => {
+  for (const names of [
+    ['pruned', 'lagging'],
+    ['lagging', 'pruned'],
+  ]) {
+    assert.equal(await read(over(...names)), '1 2 3 4 5 6')
+    assert.equal(await read(over(...names), { order: 'desc' }), '6 5 4 3 2 1')
+  }
+  for (const order of ['asc', 'desc'])
+    assert.match(
+      await read({ ...over('pruned', 'short'), busyTimeoutMs: 0 }, { order }),
+      /short is behind: it has blocks up to 1/,
+    )
+})
+
+test('a read waits 3 s for a block that no node knows of, and busyTimeoutMs for a node that is catching up', async () => {
+  for (const [name, range, cause, waitedMs] of [
+    ['lagging', { to: 5 }, /is behind, or block 5 is not final yet: it has blocks up to 4/, 3_000],
+    ['syncing', {}, /is behind: it has blocks up to 4, and is not ready \(catching-up\)/, 60_000],
+  ]) {
+    const options = over(name)
+    assert.match(await read(options, range), cause)
+    assert.equal(options.clock.ms, waitedMs)
+  }
+})
+
+test('a halted chain, blocks that a syncing node has, and a bound far beyond the chain are read at once', async () => {
+  assert.equal(await read(over('halted')), '1 2 3 4 5 6')
+  assert.equal(await read(over('syncing'), { to: 4 }), '1 2 3 4')
+  assert.equal(await read(over('healthy'), { to: 999_999_999 }), '1 2 3 4 5 6')
+  assert.equal(await read(over('halted'), { order: 'desc', from: Number.MAX_SAFE_INTEGER }), '6 5 4 3 2 1')
+  assert.equal(await read(over('healthy'), { from: 50 }), '')
+})
+
+test("a node of another chain, or one that denies the read, does not extend a read's range", async () => {
+  assert.equal(await read(over('healthy', 'foreign')), '1 2 3 4 5 6')
+  const denying = (url, init) =>
+    url.startsWith('http://healthy/v1/namespace') ? Response.json({}, { status: 403 }) : fetch(url, init)
+  assert.equal(await read({ ...over('pruned', 'healthy'), fetch: denying }), '4 5 6')
+})
+
+test('a read fails if the only node that has the last blocks goes down', async () => {
+  let requests = 0
+  const dying = (url, init) =>
+    url.startsWith('http://healthy') && requests++ > 0 ? Promise.reject(new Error('down')) : fetch(url, init)
+  assert.match(await read({ ...over('lagging', 'healthy'), fetch: dying }), /but block 6 is final/)
+})
+
+test('a second node that hangs delays only the first of several reads', async () => {
+  const hanging = freezing(fetch, new Set(['http://frozen']))
+  const client = new Client({ nodes: ['http://healthy', 'http://frozen'], fetch: hanging })
+  await client.readPage('log')
+  const startedAt = performance.now()
+  for (let count = 0; count < 5; count++) assert.equal((await client.readPage('log')).messages.length, 6)
+  assert.ok(performance.now() - startedAt < 4_000)
+})
+
+test('the latest block of a consumer is one that a node proves', async () => {
+  const last = async (...names: string[]) =>
+    (
+      await Array.fromAsync(
+        consume({
+          ...over(...names),
+          namespace: 'log',
+          to: 'latest',
+          sleep: undefined,
+          signal: AbortSignal.timeout(3_000),
+        }),
+      )
+    ).at(-1)
+  assert.equal((await last('overstating', 'foreign', 'healthy')).height, 6)
+  await assert.rejects(last('overstating'), /cannot prove the final height that it reports/)
+})
+
+test('a light client does not take a pruned block that the other nodes lack for the end of the chain', async () => {
+  const light = new LightClient(over('pruned', 'short'))
+  assert.equal((await light.nextHeaders()).length, 1)
+  await assert.rejects(light.nextHeaders(), /pruned has pruned block 2, and the other nodes are behind it/)
+  // The claim alone must not stop it.
+  const lying = (url, init) =>
+    url.startsWith('http://short/v1/headers') ? Response.json({}, { status: 410 }) : fetch(url, init)
+  const other = new LightClient({ ...over('short', 'lagging'), fetch: lying })
+  assert.deepEqual([(await other.nextHeaders()).length, await other.nextHeaders()], [4, []])
+})
