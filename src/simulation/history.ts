@@ -60,7 +60,7 @@ export class SimulatedHistory {
       this.#damaged = undefined
     }
     const old = await OldDatabase.of({ store: this.#damaged.open(), genesis, remove })
-    await store.noteSigningNumber(old.signingNumber)
+    await store.noteSigningNumber(old.signingNumber, { sync: true })
     await old.carryOver(store)
     return old
   }

@@ -2,8 +2,15 @@
 // rebuilt from the block itself if that is intact; otherwise it comes from a peer.
 import { decodeFinalBlock, type FinalBlock } from '../codec/index.ts'
 import { sha256Hex } from '../crypto/native/index.ts'
-import type { BlockId, Genesis, Height, MessageId } from '../types/index.ts'
-import { type BlockWithIds, putBlock, putIds, putSummaries, readBlockIds } from './block-records.ts'
+import type { BlockId, Genesis, Height, MessageId, SequencedMessage } from '../types/index.ts'
+import {
+  type BlockWithIds,
+  messagesOf,
+  putBlock,
+  putIds,
+  putSummaries,
+  readBlockIds,
+} from './block-records.ts'
 import { ChainReader } from './chain-reader.ts'
 import { heightOfBlockKey } from './checked-store.ts'
 import { corrupted, isDamage, type StorageError, unlessDamaged } from './errors.ts'
@@ -16,6 +23,8 @@ import type { Repairs } from './repairs.ts'
 
 /** Kinds of keys that are repaired by whoever knows which block or segment they belong to. */
 const indexKinds: readonly (number | undefined)[] = [kinds.indexPage, kinds.batchPosition, kinds.blockHeight]
+
+type OnBlock = (height: Height, messages: readonly SequencedMessage[]) => Promise<void>
 
 export abstract class RepairingChain extends ChainReader {
   readonly repairs: Repairs
@@ -59,14 +68,15 @@ export abstract class RepairingChain extends ChainReader {
   }
 
   /** Reads the message index and all blocks, and repairs the damaged ones. Yields between steps.
-   *  @param pick chooses which of a number of blocks is read first. */
-  async *scrub(pick: (count: number) => number = () => 0): AsyncGenerator<void, void> {
+   *  @param pick chooses which of a number of blocks is read first.
+   *  @param onBlock called with each block that has not been pruned. */
+  async *scrub(pick: (count: number) => number = () => 0, onBlock?: OnBlock): AsyncGenerator<void, void> {
     yield* this.messages?.scrub() ?? []
     const [oldest] = await Array.fromAsync(this.store.keys({ ...allOf('header'), limit: 1 }))
     const first = Math.min(this.firstHeight, oldest === undefined ? 1 : heightOfKey(oldest))
     const count = this.tip.height - first + 1
     const start = count > 0 ? pick(count) : 0
-    for (let at = 0; at < count; at += 1) yield this.#scrubBlock(first + ((start + at) % count))
+    for (let at = 0; at < count; at += 1) yield this.#scrubBlock(first + ((start + at) % count), onBlock)
   }
 
   /** Reads the block or index page that a key belongs to, and repairs it if it is damaged. */
@@ -75,12 +85,13 @@ export abstract class RepairingChain extends ChainReader {
     await (height === undefined ? this.messages?.scrubPage(key) : this.#scrubBlock(height))
   }
 
-  async #scrubBlock(height: Height): Promise<void> {
+  async #scrubBlock(height: Height, onBlock?: OnBlock): Promise<void> {
     const read = async () => {
       this.#readIds(height)
       if (height < this.firstHeight) return
       this.store.get(heightKey('spans', height))
-      await this.readStored(height)
+      const block = await this.readStored(height)
+      if (block !== undefined) await onBlock?.(height, messagesOf(block))
     }
     // `repairs` has recorded a failure.
     await this.withRepair(height, read).catch((error: unknown) => isDamage(error) || Promise.reject(error))

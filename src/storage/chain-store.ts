@@ -107,6 +107,8 @@ export class ChainStore extends RepairingChain {
   readonly #evidence: EvidenceLog
   #tip: Tip
   #signingNumber: number
+  /** The latest write of the signing number, if no save has repeated it yet. */
+  #unsynced: WriteOperation[] = []
 
   private constructor(options: ChainStoreOptions, logs: { refusals: RefusalLog; evidence: EvidenceLog }) {
     const { store, genesis, repairs = new Repairs() } = options
@@ -187,18 +189,24 @@ export class ChainStore extends RepairingChain {
     // Add the keys to the frame index before writing, so that `saveFinal` finds and deletes these frames even if their
     // height is finalized during the write.
     for (const { key } of frames) this.#frames.add(key)
-    await this.store.write(operations, { sync: true })
+    await this.#save(operations)
     this.#evidence.added(evidence)
   }
 
   /** Stores the signing record's latest number, so that the next start detects a stale copy of the record. The number
    *  gets its own write. If it waited for the next save, a mere process crash could lose it, and a validator with a
-   *  stale record would double-sign. The write is not fsynced, to avoid one fsync per signature, so a power loss before
-   *  the next save can still lose the number. */
-  async noteSigningNumber(number: number): Promise<void> {
+   *  stale record would double-sign. By default the write is not fsynced, to avoid one fsync per signature, so a power
+   *  loss can still lose the number until the next save repeats it. */
+  async noteSigningNumber(number: number, { sync } = { sync: false }): Promise<void> {
     if (number <= this.#signingNumber) return
     this.#signingNumber = number
-    await this.store.write([putChecksummed(metaKeys.signingNumber, encodeNumber(number))], { sync: false })
+    const put = putChecksummed(metaKeys.signingNumber, encodeNumber(number))
+    this.#unsynced = sync ? [] : [put]
+    await this.store.write([put], { sync })
+  }
+
+  #save(operations: Iterable<WriteOperation>): Promise<void> {
+    return this.store.write([...operations, ...this.#unsynced.splice(0)], { sync: true })
   }
 
   /** Appends a block in one fsynced write. The block must extend the tip. */
@@ -228,7 +236,7 @@ export class ChainStore extends RepairingChain {
     await this.#index.add(entriesOfBlock(height, ids), async (indexOperations) => {
       const operations = [...blockOperations, ...indexOperations, ...others]
       if (checkpoint === undefined) {
-        await Promise.all([this.store.write(operations, { sync: true }), this.#appendPages(pages)])
+        await Promise.all([this.#save(operations), this.#appendPages(pages)])
       } else {
         await this.#writeCheckpoint(step.trie, checkpoint, operations)
       }
@@ -263,7 +271,7 @@ export class ChainStore extends RepairingChain {
   ): Promise<void> {
     await this.#appendPages(pages)
     await this.store.pages.sync()
-    await this.store.write(operations, { sync: true })
+    await this.#save(operations)
     await this.store.pages.release(checkpoint.firstPageId)
   }
 

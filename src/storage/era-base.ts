@@ -5,6 +5,7 @@ import type { FinalBlock } from '../codec/index.ts'
 import { sha256Hex } from '../crypto/native/index.ts'
 import type { BlockId, Genesis, Height, Message, MessageId, ValidatorIndex } from '../types/index.ts'
 import { type BlockWithIds, putBlock, putConvictions, putIds, readBlockIds } from './block-records.ts'
+import { BufferedWrites } from './buffered-writes.ts'
 import { checked, putFormat } from './checked-store.ts'
 import { corrupted } from './errors.ts'
 import type { KeyValueStore, WriteOperation } from './key-value.ts'
@@ -19,10 +20,13 @@ const entriesMax = 10_000
 
 export class EraBase {
   readonly #store: KeyValueStore
+  /** An era has too many blocks for an fsync each. */
+  readonly #blocks: BufferedWrites
   readonly #partMessages: number
 
   private constructor(store: KeyValueStore, partMessages: number) {
     this.#store = store
+    this.#blocks = new BufferedWrites(store)
     this.#partMessages = partMessages
   }
 
@@ -44,28 +48,28 @@ export class EraBase {
 
   /** Adds a verified header and the ids that its roots commit to. Headers may be added in any order. */
   async addIds(block: BlockWithIds): Promise<void> {
-    await this.#store.write(putIds(block), { sync: false })
+    await this.#blocks.write(putIds(block))
   }
 
   /** Adds the content of a verified block, after `addIds` has added its ids.
    *  @param isDue as for `skippedOf`. */
   async addBlock(final: FinalBlock, isDue: (message: Message) => boolean): Promise<void> {
     const { height } = final.block.header
-    const ids = readBlockIds(this.#store, height)
+    const ids = readBlockIds(this.#blocks, height)
     const skipped = ids === undefined ? undefined : skippedOf(final, { sequence: ids.messageIds, isDue })
     if (skipped === undefined) throw corrupted(`block ${height}`, 'its ids do not match its messages')
-    await this.#store.write(putBlock({ final, skipped, keepsIds: true }).operations, { sync: false })
+    await this.#blocks.write(putBlock({ final, skipped, keepsIds: true }).operations)
   }
 
   /** The id of a block whose header was added. */
   blockIdAt(height: Height): BlockId | undefined {
-    const header = this.#store.get(heightKey('header', height))
+    const header = this.#blocks.get(heightKey('header', height))
     return header && (sha256Hex(header) as string as BlockId)
   }
 
   /** Message ids of a previously added block. */
   idsOf(height: Height): readonly MessageId[] {
-    return readBlockIds(this.#store, height)?.messageIds ?? []
+    return readBlockIds(this.#blocks, height)?.messageIds ?? []
   }
 
   /** Completes the database. Durable when it resolves. */
@@ -103,6 +107,7 @@ export class EraBase {
 
   /** Indexes in ascending height order, because pruning deletes the index's oldest runs. */
   async #indexMessages(first: Height, last: Height): Promise<void> {
+    await this.#blocks.flush()
     const index = await MessageIndex.open(this.#store, this.#partMessages)
     let blocks: Entries[] = []
     let count = 0
@@ -112,7 +117,6 @@ export class EraBase {
       blocks.push(entriesOfBlock(height, ids.messageIds))
       count += ids.messageIds.length
       if (count < Math.min(entriesMax, this.#partMessages) && height < last) continue
-      // Fsync each write, or a power loss could drop writes that precede the last one.
       await index.add(joinEntries(blocks), (operations) => this.#store.write(operations, { sync: true }))
       blocks = []
       count = 0

@@ -16,13 +16,10 @@ export async function carryToJoined({
   readonly joined: KeyValueStore
   readonly genesis: Genesis
 }): Promise<boolean> {
-  const tip = joined.get(metaKeys.tip)
-  if (tip === undefined) return false
+  if (joined.get(metaKeys.tip) === undefined) return false
   const into = await ChainStore.open({ store: joined, genesis })
   const from = await ChainStore.open({ store: old, genesis, isReadOnly: true })
   await into.saveStep({ evidence: await from.loadEvidence(), batches: await from.loadPool() })
-  await into.noteSigningNumber(from.signingNumber)
-  // Force an fsync: the signing number is written without one.
-  await joined.write([{ type: 'put', key: metaKeys.tip, value: tip }], { sync: true })
+  await into.noteSigningNumber(from.signingNumber, { sync: true })
   return true
 }

@@ -28,8 +28,10 @@ export interface KeyValueStore {
   get(key: Uint8Array): Uint8Array | undefined
   /** The values in the order of the keys. */
   getMany(keys: readonly Uint8Array[]): Promise<(Uint8Array | undefined)[]>
-  /** Applies the operations atomically and in order (the last one on a key wins). With `sync`, the write survives a
-   *  process crash or power loss once it resolves. `operations` is iterated once, before the call returns. */
+  /** Applies the operations atomically and in order (the last one on a key wins). `operations` is iterated once,
+   *  before the call returns. With `sync`, the write survives a power loss once it resolves. Without, a power loss may
+   *  drop it and keep any later write, even a synced one, because LevelDB starts a new log without syncing the old one.
+   *  So no other write may depend on an unsynced one. */
   write(operations: Iterable<WriteOperation>, options: { readonly sync: boolean }): Promise<void>
   /** Iterates in key order over a snapshot taken at the start. A large value that has since been replaced or deleted
    *  may appear in its current state. */

@@ -164,7 +164,7 @@ export class LevelStore implements KeyValueStore {
       // A chained batch costs a tenth of an array batch (12 µs versus 130 µs, measured with eleven operations per
       // message).
       const batch = this.#database.batch()
-      for (const operation of this.#copies.doubled(operations)) {
+      for (const operation of this.#copies.doubled(operations, sync)) {
         if (operation.type === 'put') batch.put(operation.key, operation.value)
         else batch.del(operation.key)
       }
@@ -189,7 +189,7 @@ export class LevelStore implements KeyValueStore {
     const writing = this.#written.then(async () => {
       try {
         this.#guard.assertWhole()
-        await this.#database.batch([...this.#copies.doubled(make())], { sync: true })
+        await this.#database.batch([...this.#copies.doubled(make(), true)], { sync: true })
       } catch (error) {
         throw this.#guard.fail(writeFailure(error))
       } finally {

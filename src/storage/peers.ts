@@ -75,7 +75,7 @@ export async function findPeers(store: KeyValueStore, file: PeerFile): Promise<K
 export async function movePeers(store: KeyValueStore, file: PeerFile): Promise<void> {
   if (store.get(metaKeys.peers) === undefined) return
   await file.save(await findPeers(store, file))
-  await store.write([{ type: 'del', key: metaKeys.peers }], { sync: false })
+  await store.write([{ type: 'del', key: metaKeys.peers }], { sync: true })
 }
 
 export function encodePeers(peers: readonly KnownPeer[]): Uint8Array {

@@ -98,7 +98,7 @@ export async function openOldDatabase(options: {
   const old = await OldDatabase.open(path, localIdentity.genesis)
   // Carry over the number of the latest signature, against which the signing record is checked. If the old database is
   // unreadable, assume that this validator has signed before.
-  await store.noteSigningNumber(old?.signingNumber ?? 1)
+  await store.noteSigningNumber(old?.signingNumber ?? 1, { sync: true })
   if (old === undefined) {
     log.warn({ path }, 'the corrupted database is unreadable; syncing the chain from peers')
     await rm(path, { recursive: true, force: true })

@@ -118,7 +118,10 @@ async function* steps(options: ScrubOptions): AsyncGenerator<void, void> {
     else return onLost(corrupted(part, reason))
   }
   // The start is random, so that a node that restarts often still reads everything.
-  yield* store.scrub((count) => randomInt(count))
+  yield* store.scrub(
+    (count) => randomInt(count),
+    (height, messages) => namespaces.verify(height, messages),
+  )
   yield* new StoredSummaries(store).scrub()
   yield* trie.scrub()
 }

@@ -1,6 +1,7 @@
 // The simulated disk under a node's database: an ordered key-value store that survives its process, and loses in a
-// crash what a real disk could. A write batch is atomic, as in LevelDB's write-ahead log. A crash truncates the log,
-// so writes are lost from the end, never from the middle, and never once synced.
+// crash what a real disk could. A write batch is atomic, as in LevelDB's write-ahead log. A power loss never drops a
+// synced write. It may drop any unsynced one and keep later ones, even synced ones, because LevelDB starts a new log
+// without syncing the old one.
 import type { KeyRange, KeyValueEntry, KeyValueStore, WriteOperation } from '../../storage/index.ts'
 import { StorageError } from '../../storage/index.ts'
 import { type PageImage, SimulatedPages } from './page-disk.ts'
@@ -12,7 +13,14 @@ interface PendingWrite {
   readonly isSynced: boolean
 }
 
-type Undo = readonly (readonly [key: string, before: Uint8Array | undefined])[]
+/** A key's last durable value, and the values of the unsynced writes since, by their numbers. Undefined is a deletion. */
+interface Versions {
+  readonly durable: Uint8Array | undefined
+  readonly later: Map<number, Uint8Array | undefined>
+}
+
+/** The chance that a power loss drops an unsynced write that is not among the last. */
+const gapChance = 0.25
 
 /** A snapshot of the disk, which an operator may restore later. */
 export interface DiskImage {
@@ -26,7 +34,7 @@ export const emptyImage: DiskImage = { values: new Map(), pages: new Map() }
 export interface DiskOptions {
   readonly scheduler: Scheduler
   readonly random: Random
-  /** Decides which unsynced pages are lost. */
+  /** Decides which unsynced pages are lost, and which writes before the last ones. */
   readonly pageRandom: Random
   /** Extra delay added to everything that this node waits for. */
   readonly lagMs: () => number
@@ -43,8 +51,10 @@ export class SimulatedDisk {
   /** Keys are latin1 strings, one character per byte. */
   #values = new Map<string, Uint8Array>()
   readonly #pages: SimulatedPages
-  /** The undo log of unsynced writes, oldest first. */
-  #undo: Undo[] = []
+  /** The keys whose last write was unsynced. */
+  readonly #unsynced = new Map<string, Versions>()
+  /** Numbers of the last write and of the last synced one. */
+  #last = { write: 0, synced: 0 }
   #pending: PendingWrite[] = []
   /** Keys whose latest values were lost in a crash, power failure or restore, until they are written again. */
   readonly #lost = new Set<string>()
@@ -106,10 +116,8 @@ export class SimulatedDisk {
       for (const { key } of operations) this.#lost.add(textOf(key))
     this.#pending = []
     this.#busyUntilMs = 0
-    const lost = losesPower ? random.between(0, this.#undo.length) : 0
-    for (const undo of this.#undo.splice(this.#undo.length - lost).reverse()) this.#rollBack(undo)
-    this.#undo = []
-    if (losesPower) this.#pages.losePower()
+    if (losesPower) this.#losePower()
+    this.#settle()
   }
 
   /** Whether the last written value of the key was lost. */
@@ -120,10 +128,9 @@ export class SimulatedDisk {
   /** Whether the key would still have a value after a power loss. */
   isDurable(key: Uint8Array): boolean {
     const text = textOf(key)
-    const isNew = this.#undo.some((undo) =>
-      undo.some(([each, before]) => each === text && before === undefined),
-    )
-    return this.#values.has(text) && !isNew
+    const versions = this.#unsynced.get(text)
+    if (versions === undefined) return this.#values.has(text)
+    return ![versions.durable, ...versions.later.values()].includes(undefined)
   }
 
   /** The key's value once all writes in flight have completed. */
@@ -160,7 +167,7 @@ export class SimulatedDisk {
     for (const [key, value] of this.#values) if (image.values.get(key) !== value) this.#lost.add(key)
     this.#values = new Map(image.values)
     this.#pages.restore(image.pages)
-    this.#undo = []
+    this.#settle()
     this.isDamaged = false
   }
 
@@ -187,28 +194,47 @@ export class SimulatedDisk {
   }
 
   #apply({ operations, isSynced }: PendingWrite): void {
-    const undo: (readonly [string, Uint8Array | undefined])[] = []
+    const write = this.#last.write + 1
+    this.#last = { write, synced: isSynced ? write : this.#last.synced }
     for (const operation of operations) {
       const key = textOf(operation.key)
+      const value = operation.type === 'put' ? new Uint8Array(operation.value) : undefined
       this.#lost.delete(key)
-      if (!isSynced) undo.push([key, this.#values.get(key)])
-      if (operation.type === 'del') {
-        this.#values.delete(key)
-        continue
+      if (isSynced) this.#unsynced.delete(key)
+      else {
+        const versions = this.#unsynced.get(key) ?? { durable: this.#values.get(key), later: new Map() }
+        versions.later.set(write, value)
+        this.#unsynced.set(key, versions)
       }
-      this.#values.set(key, new Uint8Array(operation.value))
+      this.#set(key, value)
     }
-    // A synced write also makes all earlier writes durable.
-    if (isSynced) this.#undo = []
-    else this.#undo.push(undo)
   }
 
-  #rollBack(undo: Undo): void {
-    for (const [key, before] of undo.toReversed()) {
+  #set(key: string, value: Uint8Array | undefined): void {
+    if (value === undefined) this.#values.delete(key)
+    else this.#values.set(key, value)
+  }
+
+  /** Drops some of the last writes, and any of the other unsynced ones. */
+  #losePower(): void {
+    const { random, pageRandom } = this.#options
+    const end = this.#last.write - random.between(0, this.#last.write - this.#last.synced)
+    const writes = new Set([...this.#unsynced.values()].flatMap(({ later }) => [...later.keys()]))
+    const kept = new Set([...writes].filter((write) => write <= end && !pageRandom.chance(gapChance)))
+    for (const [key, { durable, later }] of this.#unsynced) {
+      const own = [...later.keys()]
+      const newest = own.findLast((write) => kept.has(write))
+      if (newest === own.at(-1)) continue
       this.#lost.add(key)
-      if (before === undefined) this.#values.delete(key)
-      else this.#values.set(key, before)
+      this.#set(key, newest === undefined ? durable : later.get(newest))
     }
+    this.#pages.losePower()
+  }
+
+  /** LevelDB's recovery makes all that it finds durable. */
+  #settle(): void {
+    this.#unsynced.clear()
+    this.#last.synced = this.#last.write
   }
 
   /** Delays some reads, so that other events can interleave. */

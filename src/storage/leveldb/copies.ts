@@ -75,7 +75,7 @@ export class Copies {
   readonly #store: RawStore
   /** Whether every record has its copy. Until then, reads use only the originals. */
   #isComplete: boolean
-  /** Updates the marker with the next write. */
+  /** Updates the marker with every write up to the next synced one. */
   #pending: WriteOperation[]
 
   /** @param origin `salvaged` ignores the copies, because LevelDB's repair may have revived old values of either. */
@@ -96,8 +96,8 @@ export class Copies {
   }
 
   /** The operations, and the same for the copies. */
-  *doubled(operations: Iterable<WriteOperation>): Generator<WriteOperation, void> {
-    yield* this.#pending.splice(0)
+  *doubled(operations: Iterable<WriteOperation>, sync: boolean): Generator<WriteOperation, void> {
+    yield* sync ? this.#pending.splice(0) : this.#pending
     for (const operation of operations) {
       yield operation
       if (!hasCopy(operation.key)) continue

@@ -1,11 +1,11 @@
 // Maintains the namespace index. It trails the chain and is not part of a block's write: new positions are buffered in
-// memory and appended in bulk, without fsync. One mechanism, catching up from the stored blocks, therefore covers
+// memory and appended in bulk. One mechanism, catching up from the stored blocks, therefore covers
 // crash recovery, databases of older releases, state sync and repair of a damaged index.
 import type { Height, SequencedMessage } from '../../types/index.ts'
 import type { ChainStore } from '../chain-store.ts'
 import { corrupted, isDamage, unlessDamaged } from '../errors.ts'
 import type { KeyValueEntry, KeyValueStore, WriteOperation } from '../key-value.ts'
-import type { IndexView } from './queries.ts'
+import { findPositions, type IndexView } from './queries.ts'
 import {
   allSegments,
   type Coverage,
@@ -91,6 +91,22 @@ export class NamespaceIndex {
     return generation === this.#generation && firstHeight === this.#chain.firstHeight ? result : undefined
   }
 
+  /** Has the index rebuilt if it lacks a block. Releases up to 0.3.0 could lose a flush in a power loss and keep later
+   *  ones. A flush has all runs of its blocks, so one position is enough. */
+  async verify(height: Height, messages: readonly SequencedMessage[]): Promise<void> {
+    const index = messages.findIndex(({ message }) => message.namespace !== undefined)
+    const namespace = messages[index]?.message.namespace
+    if (namespace === undefined) return
+    const search = { namespace, low: { height, index }, high: { height, index }, isReverse: false, limit: 1 }
+    const isLacking = await this.query(
+      async (view) =>
+        height >= view.firstHeight &&
+        height <= view.height &&
+        (await findPositions(view, search)).length === 0,
+    )
+    if (isLacking === true) this.noteDamage(corrupted('namespace index', `it lacks block ${height}`))
+  }
+
   /** Does a bounded amount of pending work. Calls to this and `flush` must not overlap.
    *  @returns false if there was none. @throws StorageError, also for an unreadable block. */
   async step(): Promise<boolean> {
@@ -127,7 +143,7 @@ export class NamespaceIndex {
       yield putCoverage(coverage)
     }
     try {
-      await this.#store.write(operations(), { sync: false })
+      await this.#store.write(operations(), { sync: true })
     } catch (error) {
       return this.noteDamage(error)
     }
@@ -165,7 +181,7 @@ export class NamespaceIndex {
   async #clear(): Promise<void> {
     if (!(await this.#sweepOn(Number.POSITIVE_INFINITY, () => true))) return
     const coverage = { from: this.#chain.firstHeight, to: this.#chain.firstHeight - 1 }
-    await this.#store.write([putCoverage(coverage)], { sync: false })
+    await this.#store.write([putCoverage(coverage)], { sync: true })
     this.#stored = coverage
     this.#height = coverage.to
   }
@@ -176,7 +192,7 @@ export class NamespaceIndex {
       (error: unknown) => this.noteDamage(error),
     )
     if (isDone !== true) return
-    await this.#store.write([putCoverage({ from, to })], { sync: false })
+    await this.#store.write([putCoverage({ from, to })], { sync: true })
     this.#stored = { from, to }
   }
 
@@ -186,7 +202,7 @@ export class NamespaceIndex {
     const entries = await Array.fromAsync(this.#store.iterate(range))
     const gone = entries.filter(isGone).map(([key]): WriteOperation => ({ type: 'del', key }))
     if (gone.length > 0)
-      await this.#store.write(this.#stored === undefined ? [deleteCoverage, ...gone] : gone, { sync: false })
+      await this.#store.write(this.#stored === undefined ? [deleteCoverage, ...gone] : gone, { sync: true })
     const last = entries[perStep.entries - 1]
     this.#sweep = last && { below, gte: Uint8Array.of(...last[0], 0) }
     return last === undefined

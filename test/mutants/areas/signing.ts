@@ -78,7 +78,7 @@ export default [
     patch: [
       {
         file: 'storage/chain-store.ts',
-        from: 'await this.store.write([putChecksummed(metaKeys.signingNumber, encodeNumber(number))], { sync: false })',
+        from: 'await this.store.write([put], { sync })',
         to: 'await Promise.resolve()',
       },
       {

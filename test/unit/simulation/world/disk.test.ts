@@ -23,24 +23,27 @@ function world(seed: number) {
   return { scheduler, options, pass: (ms: number) => scheduler.runUntil(scheduler.nowMs + ms, () => false) }
 }
 
-test('keeps what was synced when the power fails, and loses only the end of what was not', async () => {
+test('keeps what was synced when the power fails, and loses any unsynced write, whatever follows it', async () => {
   const kept = new Set<string>()
-  for (let seed = 0; seed < 40; seed++) {
+  for (let seed = 0; seed < 300; seed++) {
     const { options, pass } = world(seed)
     const disk = new SimulatedDisk(options)
     const store = disk.open()
-    void store.write([put('a')], { sync: true })
+    void store.write([put('a'), put('also a'), { ...put('s'), value: bytes('old') }], { sync: false })
+    void store.write([put('s')], { sync: true })
     void store.write([put('b')], { sync: false })
     void store.write([put('c')], { sync: false })
     await pass(100)
+    assert.deepEqual([disk.isDurable(bytes('a')), disk.isDurable(bytes('s'))], [false, true])
     disk.crash({ losesPower: true })
     const after = disk.open()
-    assert.ok(after.get(bytes('a')))
-    const [b, c] = [after.get(bytes('b')) !== undefined, after.get(bytes('c')) !== undefined]
-    assert.ok(b || !c, 'the later write was kept and the earlier one lost')
-    kept.add(`${b}${c}`)
+    const has = (key: string) => after.get(bytes(key)) !== undefined
+    assert.deepEqual(after.get(bytes('s')), bytes('s'))
+    assert.equal(has('a'), has('also a'))
+    assert.equal(disk.hasLost(bytes('a')), !has('a'))
+    kept.add(['a', 'b', 'c'].filter(has).join())
   }
-  assert.equal(kept.size, 3)
+  assert.equal(kept.size, 8)
 })
 
 test('applies a batch whole or not at all when the process dies in the middle', async () => {
