@@ -1,7 +1,6 @@
 // `diseq check`: an offline integrity check of a stopped node's home. It replays the chain from genesis into a second
 // database and compares the two key by key. Data not derived from the chain is verified by checksum and signatures. It
 // reads only the home's own files.
-import { existsSync } from 'node:fs'
 import { rm } from 'node:fs/promises'
 import { publicKeyOf } from '../crypto/native/index.ts'
 import { checkpointIn } from '../home/checkpoint.ts'
@@ -32,6 +31,7 @@ import {
   StorageError,
   storedHeight,
 } from '../storage/index.ts'
+import { exists } from '../storage/whole-file.ts'
 import type { Checkpoint, Genesis } from '../types/index.ts'
 import { rebuildBase } from './check-base.ts'
 import { faultOfBatch, type Network, networkOf, Replay } from './check-chain.ts'
@@ -75,7 +75,7 @@ export async function checkHome({
   let height = 0
   let databaseNumber: number | undefined
   // Opening the database would create one.
-  if (existsSync(paths.database)) {
+  if (exists(paths.database)) {
     const check = async (directory: string) => {
       // Opening the database would repair these.
       const findings = await findingsIn(directory, { repairs: false })

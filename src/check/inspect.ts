@@ -1,5 +1,4 @@
 // Read-only summary of a stopped node's home, for display: its height, pending messages and signatures.
-import { existsSync } from 'node:fs'
 import { type FinalBlock, isTrailer } from '../codec/index.ts'
 import { publicKeyOf } from '../crypto/native/index.ts'
 import { loadConfig } from '../home/config.ts'
@@ -20,6 +19,7 @@ import {
   SigningRecord,
   signatureCount,
 } from '../storage/index.ts'
+import { exists } from '../storage/whole-file.ts'
 import type { Genesis, Height, SequencedMessage, ValidatorIndex } from '../types/index.ts'
 import { withWritable } from './snapshot.ts'
 
@@ -115,7 +115,7 @@ async function withStore<T>(
   const { database, genesis: genesisPath } = homePaths(home)
   const genesis = readGenesisFile(genesisPath)
   // Opening the database would create one.
-  if (!existsSync(database)) {
+  if (!exists(database)) {
     throw new HomeError('missing', `${database}: no database yet; the node has never run`)
   }
   return withWritable(database, async (directory) => {

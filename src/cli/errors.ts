@@ -19,7 +19,7 @@ interface Explanation {
 }
 
 /** Damage of the database or its trie: missing data, or data that differs from what was written. */
-const damageCodes = ['corrupted', 'missing-page', 'bad-page', 'bad-checkpoint', 'missing-data']
+const damageCodes = ['corrupted', 'missing-page', 'bad-page', 'bad-trie', 'bad-checkpoint', 'missing-data']
 const damageHint =
   '; move the "database" directory (and nothing else) out of the home, then restart: the node will resync the chain'
 
@@ -123,6 +123,8 @@ function systemLine({
     case 'ENOSPC':
     case 'EDQUOT':
       return `${location}: the disk is full`
+    case 'EIO':
+      return `${location}: I/O error (${syscall}); check the disk and its mount, then try again`
     case 'EFBIG':
       return `${location}: file too large; check for a full disk or a file size limit (ulimit -f)`
     default:

@@ -1,9 +1,10 @@
 // Resolves a fork on a stopped node (protocol X1): reports the two final blocks and follows the one that the operator
 // chooses. If the node has the other block, its database is moved aside and it resyncs.
-import { existsSync, mkdirSync, renameSync } from 'node:fs'
+import { mkdirSync, renameSync } from 'node:fs'
 import { join } from 'node:path'
 import { publicKeyOf } from '../crypto/native/index.ts'
 import { ChainStore, type Fork, ForkFile, LevelStore, readRecord } from '../storage/index.ts'
+import { exists, freeName } from '../storage/whole-file.ts'
 import type { BlockId, Genesis, Height } from '../types/index.ts'
 import { readIdentity } from './home.ts'
 import { HomeError } from './home-error.ts'
@@ -28,7 +29,7 @@ export async function readFork(home: string): Promise<KnownFork | undefined> {
   const fork = forks.find(({ followed }) => followed === undefined) ?? forks.at(-1)
   if (fork === undefined) return undefined
   const finalizedTo = finalizedBy(home)
-  if (!existsSync(paths.database)) return { genesis, fork, own: undefined, finalizedTo }
+  if (!exists(paths.database)) return { genesis, fork, own: undefined, finalizedTo }
   const level = await LevelStore.open(paths.database)
   try {
     const store = await ChainStore.open({ store: level, genesis, isReadOnly: true })
@@ -41,7 +42,7 @@ export async function readFork(home: string): Promise<KnownFork | undefined> {
 function finalizedBy(home: string): Height {
   const { genesis, keys } = readIdentity(home)
   const { signingRecord } = homePaths(home)
-  if (!existsSync(signingRecord)) return 0
+  if (!exists(signingRecord)) return 0
   const owner = {
     genesisHash: genesis.hash,
     faultModel: genesis.faultModel,
@@ -85,10 +86,4 @@ export async function followBlock(home: string, name: string): Promise<string | 
   const forks = await file.load()
   await file.save(forks.map((each) => (each.height === fork.height ? { ...each, followed } : each)))
   return aside
-}
-
-function freeName(path: string): string {
-  let free = path
-  for (let count = 2; existsSync(free); count += 1) free = `${path}-${count}`
-  return free
 }

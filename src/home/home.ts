@@ -1,7 +1,7 @@
 // Creates and reads a node's home directory: config.yaml, genesis.json, keys/ and the node's data.
-import { existsSync, rmSync } from 'node:fs'
+import { rmSync } from 'node:fs'
 import { genesisToJson } from '../codec/index.ts'
-import { makeFolderSync, replaceFileSync } from '../storage/whole-file.ts'
+import { exists, makeFolderSync, replaceFileSync } from '../storage/whole-file.ts'
 import type { Genesis, ValidatorIndex } from '../types/index.ts'
 import { readConfigFile } from './config.ts'
 import { configFileText } from './config-file.ts'
@@ -77,12 +77,12 @@ export function makeHome({
 /** Whether the directory was already initialized or used as a home. Keys and the genesis file may exist before that. */
 function hasMoreThanGenesis(home: string): boolean {
   const { config, database, signingRecord } = homePaths(home)
-  return [config, database, signingRecord].some((path) => existsSync(path))
+  return [config, database, signingRecord].some((path) => exists(path))
 }
 
 /** Whether a file is missing or holds only a prefix of the expected text, as after a write to a full disk. */
 function isCutOff(path: string, dueText: string): boolean {
-  const text = existsSync(path) ? Buffer.from(readFile(path)).toString() : ''
+  const text = exists(path) ? Buffer.from(readFile(path)).toString() : ''
   return text.length < dueText.length && dueText.startsWith(text)
 }
 

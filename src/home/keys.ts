@@ -1,10 +1,10 @@
 // A node's secret key files: three 32-byte seeds in hex, readable only by their owner.
 import { randomBytes } from 'node:crypto'
-import { existsSync, rmSync, statSync } from 'node:fs'
+import { rmSync, statSync } from 'node:fs'
 import { basename, dirname, resolve } from 'node:path'
 import { peerIdOf } from '../codec/index.ts'
 import { fromHex, publicKeyOf, toHex, vrfPublicKeyOf, vrfSeedFromVotingSeed } from '../crypto/native/index.ts'
-import { behindLinks, makeFolderSync, replaceFileSync } from '../storage/whole-file.ts'
+import { behindLinks, exists, makeFolderSync, replaceFileSync } from '../storage/whole-file.ts'
 import type { PeerId, PublicKey, VrfPublicKey } from '../types/index.ts'
 import { HomeError } from './home-error.ts'
 import { homePaths } from './home-paths.ts'
@@ -124,9 +124,7 @@ export function publicNodeKeyOf(home: string): Pick<PublicKeys, 'peerId' | 'node
 export function exposedKeyFiles(home: string): string[] {
   if (process.platform === 'win32') return []
   const { votingSeed, vrfSeed, nodeSeed } = homePaths(home)
-  return [votingSeed, vrfSeed, nodeSeed].filter(
-    (path) => existsSync(path) && (statSync(path).mode & 0o077) !== 0,
-  )
+  return [votingSeed, vrfSeed, nodeSeed].filter((path) => exists(path) && (statSync(path).mode & 0o077) !== 0)
 }
 
 /** The second remedy is for files truncated by a full disk when they were created. */
@@ -138,7 +136,7 @@ function remedyFor(home: string): string {
   const paths = homePaths(home)
   requireDisk(paths.votingSeed)
   if (hasKeys(home)) return restore
-  if (!existsSync(paths.signingRecord) && !existsSync(paths.database))
+  if (!exists(paths.signingRecord) && !exists(paths.database))
     return 'generate keys with "diseq keys --home DIR"'
   throw new HomeError(
     'not-mounted',
@@ -178,7 +176,7 @@ function hasContent(path: string): boolean {
 function requireDisk(path: string): void {
   for (const link of [path, dirname(path)]) {
     const target = behindLinks(link)
-    if (target === resolve(link) || target === link || existsSync(target)) continue
+    if (target === resolve(link) || target === link || exists(target)) continue
     const message = `${link}: the symlink target ${target} does not exist; mount its disk`
     throw new HomeError('not-mounted', message)
   }

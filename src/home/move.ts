@@ -1,18 +1,9 @@
 // Moves a stopped node's home (`diseq move`). The signing record and the keys move together, so the validator can sign
 // immediately at the new location and can never double-sign from the old one.
-import {
-  existsSync,
-  mkdirSync,
-  readdirSync,
-  readlinkSync,
-  realpathSync,
-  renameSync,
-  rmSync,
-  symlinkSync,
-} from 'node:fs'
+import { mkdirSync, readdirSync, readlinkSync, realpathSync, renameSync, rmSync, symlinkSync } from 'node:fs'
 import { dirname, isAbsolute, join, resolve, sep } from 'node:path'
 import { LevelStore, lockRecord, StorageError } from '../storage/index.ts'
-import { makeFolderSync, replaceFileSync } from '../storage/whole-file.ts'
+import { exists, makeFolderSync, replaceFileSync } from '../storage/whole-file.ts'
 import { HomeError } from './home-error.ts'
 import { homePaths } from './home-paths.ts'
 import { readTextFile } from './text.ts'
@@ -29,14 +20,12 @@ export async function moveHome(from: string, to: string): Promise<{ readonly dat
       'contradiction',
       `${to}: the destination is inside ${from}; choose a directory outside it`,
     )
-  if (
-    existsSync(target) &&
-    readdirSync(target).some((name) => join(target, name) !== homePaths(target).movedTo)
-  )
+  if (exists(target) && readdirSync(target).some((name) => join(target, name) !== homePaths(target).movedTo))
     throw new HomeError('exists', `${to}: the directory is not empty; choose another one`)
   await requireUnused(from)
   makeFolderSync(dirname(target))
-  rmSync(target, { recursive: true, force: true })
+  // The rename replaces only an empty directory.
+  rmSync(homePaths(target).movedTo, { force: true })
   anchorLinks(source)
   try {
     renameSync(source, target)
@@ -70,14 +59,14 @@ function anchorLinks(home: string): void {
 
 function requireHome(home: string): void {
   const { genesis, keys, movedTo } = homePaths(home)
-  if (existsSync(genesis) || existsSync(keys)) return
-  const reason = existsSync(movedTo) ? readTextFile(movedTo).trim() : "not a node's home"
+  if (exists(genesis) || exists(keys)) return
+  const reason = exists(movedTo) ? readTextFile(movedTo).trim() : "not a node's home"
   throw new HomeError('missing', `${home}: ${reason}`)
 }
 
 async function requireUnused(home: string): Promise<void> {
   const { database, signingRecord } = homePaths(home)
-  if (existsSync(database)) {
+  if (exists(database)) {
     const level = await LevelStore.open(database).catch((error: unknown) => {
       if (error instanceof StorageError && error.code !== 'home-locked') return undefined
       throw error
@@ -85,7 +74,7 @@ async function requireUnused(home: string): Promise<void> {
     await level?.close()
   }
   // A signer that has signed nothing yet has only the lock.
-  if (!existsSync(signingRecord) && !existsSync(`${signingRecord}.lock`)) return
+  if (!exists(signingRecord) && !exists(`${signingRecord}.lock`)) return
   const unlock = await lockRecord(signingRecord)
   await unlock()
 }

@@ -1,6 +1,5 @@
 // Opens a stopped node's signing record, for operators who move or repair a validator. The database is opened first,
 // because its lock keeps the node from running, and it stores the lowest number that the record may have.
-import { existsSync } from 'node:fs'
 import { publicKeyOf } from '../crypto/native/index.ts'
 import {
   checkAgainstDatabase,
@@ -14,6 +13,7 @@ import {
   SigningRecord,
   StorageError,
 } from '../storage/index.ts'
+import { exists } from '../storage/whole-file.ts'
 import { readGenesisFile } from './genesis.ts'
 import { HomeError } from './home-error.ts'
 import { homePaths } from './home-paths.ts'
@@ -40,7 +40,7 @@ export async function withSigningRecord<T>(
   // A remote signer's home may have no node key.
   const votingKey = publicKeyOf(readVotingKeys(home).votingSeed)
   const paths = homePaths(home)
-  const database = existsSync(paths.database) ? await LevelStore.open(paths.database) : undefined
+  const database = exists(paths.database) ? await LevelStore.open(paths.database) : undefined
   let unlock = async () => {}
   let record: SigningRecord | undefined
   try {
@@ -48,7 +48,7 @@ export async function withSigningRecord<T>(
     const sets = database === undefined ? [] : await readServedSets(database)
     const registry = sets.at(-1)?.set.validators ?? genesis.validators
     const isKnown =
-      registry.some((validator) => validator.votingKey === votingKey) || existsSync(paths.signingRecord)
+      registry.some((validator) => validator.votingKey === votingKey) || exists(paths.signingRecord)
     if (!isKnown && !replacesDamaged)
       throw new HomeError(
         'wrong-keys',

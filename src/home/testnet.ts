@@ -1,8 +1,8 @@
 // Generates a testnet, for one machine or for one host per node: a genesis file and each node's home, under one
 // directory.
-import { existsSync, mkdtempSync, readdirSync, renameSync, rmSync } from 'node:fs'
+import { mkdtempSync, readdirSync, renameSync, rmSync } from 'node:fs'
 import { basename, dirname, join, resolve } from 'node:path'
-import { makeFolderSync, replaceFileSync } from '../storage/whole-file.ts'
+import { exists, makeFolderSync, replaceFileSync } from '../storage/whole-file.ts'
 import type { FaultModel, Genesis, PeerId, TimeMs } from '../types/index.ts'
 import type { Flags } from './config.ts'
 import { defaultDeltaMs, makeGenesis, readGenesisFile } from './genesis.ts'
@@ -67,7 +67,7 @@ export function makeTestnet(output: string, wanted: TestnetOptions, time: TimeMs
   // Record the default, so that passing the same value later is not a conflict.
   const options =
     wanted.faultModel === 'synchronous' ? { ...wanted, deltaMs: wanted.deltaMs ?? defaultDeltaMs } : wanted
-  if (existsSync(output) && readdirSync(output).length > 0) {
+  if (exists(output) && readdirSync(output).length > 0) {
     throw new HomeError('exists', `${output}: the directory is not empty; use another --output or delete it`)
   }
   const parent = dirname(resolve(output))
@@ -87,9 +87,9 @@ export function makeTestnet(output: string, wanted: TestnetOptions, time: TimeMs
 /** Reads the testnet in a directory; undefined if the directory is missing or empty.
  *  @throws HomeError 'exists' if it contains something else. */
 export function readTestnet(output: string): Testnet | undefined {
-  if (!existsSync(output) || readdirSync(output).length === 0) return undefined
+  if (!exists(output) || readdirSync(output).length === 0) return undefined
   const path = join(output, descriptionFile)
-  if (!existsSync(path)) {
+  if (!exists(path)) {
     throw new HomeError(
       'exists',
       `${output}: not a network created by "diseq testnet" (${descriptionFile} is missing); use another --output`,

@@ -1,13 +1,17 @@
 // Persists the data for attesting blocks to Ethereum (docs/attesting.md): the validators' bindings to their Ethereum
 // addresses, and the signed lists of attesters. The file is outside the database, because repairing damage and
 // state sync both replace the database. Peers have the same data, so a missing or damaged file is not fatal.
-import { readFile } from 'node:fs/promises'
+// But a list that every node has lost cannot be signed again, so a file that was not read is never overwritten.
+import { rename } from 'node:fs/promises'
 import { type BindingsAndLists, decodeBindingsAndLists, encodeBindingsAndLists } from '../codec/index.ts'
 import { sha256Hex } from '../crypto/native/index.ts'
 import type { AttesterStore, Log } from '../replica/ports.ts'
-import { replaceFile } from '../storage/whole-file.ts'
+import { isIoError } from '../storage/index.ts'
+import { behindLinks, freeName, readIfThere, replaceFile } from '../storage/whole-file.ts'
 import type { Hash } from '../types/index.ts'
+import { errorMessage } from '../util/errors.ts'
 
+/** @throws ReadFailure for an I/O error. */
 export async function openAttesterFile(
   path: string,
   genesisHash: Hash,
@@ -15,17 +19,16 @@ export async function openAttesterFile(
 ): Promise<AttesterStore> {
   let known: BindingsAndLists = { cards: [], lists: [] }
   try {
-    const stored = JSON.parse(await readFile(path, 'utf8')) as Record<string, unknown>
-    const bytes = Buffer.from(String(stored.content), 'base64')
-    if (stored.genesisHash !== genesisHash) throw new Error('it belongs to another chain')
-    if (stored.sha256 !== sha256Hex(bytes)) throw new Error('it is corrupted')
-    const decoded = decodeBindingsAndLists(bytes, Number.POSITIVE_INFINITY)
-    if (!decoded.ok) throw new Error(decoded.reason)
-    known = decoded.value
+    const file = await readIfThere(path)
+    if (file !== undefined) known = contentOf(file.toString(), genesisHash)
   } catch (error) {
-    const { code, message: reason } = error as NodeJS.ErrnoException
-    if (code !== 'ENOENT')
-      log.warn({ path, reason }, 'cannot read the attester lists; requesting them from peers')
+    if (isIoError(error)) throw error
+    const kept = freeName(`${behindLinks(path)}.damaged`)
+    await rename(behindLinks(path), kept)
+    log.warn(
+      { path, kept, reason: errorMessage(error) },
+      'cannot read the attester lists; requesting them from peers',
+    )
   }
   return {
     known,
@@ -35,4 +38,14 @@ export async function openAttesterFile(
       return replaceFile(path, Buffer.from(`${JSON.stringify(stored)}\n`))
     },
   }
+}
+
+function contentOf(text: string, genesisHash: Hash): BindingsAndLists {
+  const stored = JSON.parse(text) as Record<string, unknown>
+  const bytes = Buffer.from(String(stored.content), 'base64')
+  if (stored.genesisHash !== genesisHash) throw new Error('it belongs to another chain')
+  if (stored.sha256 !== sha256Hex(bytes)) throw new Error('it is corrupted')
+  const decoded = decodeBindingsAndLists(bytes, Number.POSITIVE_INFINITY)
+  if (!decoded.ok) throw new Error(decoded.reason)
+  return decoded.value
 }

@@ -10,7 +10,7 @@ import { systemClock } from './clock.ts'
 import { notifyFollowers } from './follower-announcements.ts'
 import { keepHistory } from './history/history.ts'
 import { indexNamespaces } from './history/namespace-indexing.ts'
-import { endRepairWhenDone } from './history/repair.ts'
+import { endRepairWhenDone, removeDamagedPages } from './history/repair.ts'
 import { startScrub } from './history/scrub.ts'
 import { NodeMetrics } from './metrics/node-metrics.ts'
 import { type OpenChain, openChain } from './open-chain.ts'
@@ -19,6 +19,7 @@ import { type NodeOptions, type OpenHome, openHome } from './open-home.ts'
 import { Opener } from './opener.ts'
 import { Parts } from './parts.ts'
 import { openServers } from './servers.ts'
+import { lostBlocksOf } from './status/lost-blocks.ts'
 import { createViews } from './status/node-views.ts'
 
 /** If startup is aborted, the node gets this long to finish starting, so that it can shut down cleanly. */
@@ -134,7 +135,12 @@ class Node implements RunningNode {
   async #startAll(home: OpenHome, { network, replica, trie, synchrony }: OpenChain): Promise<void> {
     const { genesis, store, checkpoint, old, role, config, log } = home
     const parts = this.#parts
-    if (old !== undefined) endRepairWhenDone(old, { replica, log })
+    if (old !== undefined) {
+      const hadHeight = lostBlocksOf({ replica, old, signing: role.signing }).height
+      const [path, hasPeer] = [home.paths.damagedDatabase, () => network.chainPeers().length > 0]
+      parts.add(endRepairWhenDone(old, { path, store, replica, hadHeight, hasPeer, log }))
+    }
+    await removeDamagedPages(home.paths.database)
     parts.add(indexNamespaces({ index: home.namespaces, store, replica, log }))
     if (config.answerSealed === 'on') {
       const opener = new Opener({

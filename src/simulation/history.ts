@@ -47,10 +47,10 @@ export class SimulatedHistory {
   async takeJoined(genesis: Genesis): Promise<boolean> {
     const joined = this.#joined
     if (joined === undefined) return false
-    await carryToJoined({ old: this.#disk.open(), joined: joined.open(), genesis })
+    const isTaken = await carryToJoined({ old: this.#disk.open(), joined: joined.open(), genesis })
     this.#joined = undefined
-    this.#disk.restore(joined.image())
-    return true
+    if (isTaken) this.#disk.restore(joined.image())
+    return isTaken
   }
 
   /** Opens the database under repair, if any, and carries over everything that peers cannot supply. */

@@ -443,12 +443,12 @@ function isNotOf(batchHeight: Height | undefined, height: Height): boolean {
   return batchHeight === undefined || batchHeight < height
 }
 
-/** Undefined if the data is damaged or unreadable, or the database is closed. */
+/** Undefined if the data is damaged or the database is closed. An I/O error is thrown: the data may be intact. */
 function ifReadable<T>(read: () => T): T | undefined {
   try {
     return read()
   } catch (error) {
-    if (error instanceof StorageError) return undefined
+    if (isGone(error)) return undefined
     throw error
   }
 }
@@ -456,9 +456,13 @@ function ifReadable<T>(read: () => T): T | undefined {
 /** Like `ifReadable`, for an asynchronous read. */
 export function unlessUnreadable<T>(read: () => Promise<T>): Promise<T | undefined> {
   return read().catch((error: unknown) => {
-    if (error instanceof StorageError) return undefined
+    if (isGone(error)) return undefined
     throw error
   })
+}
+
+function isGone(error: unknown): boolean {
+  return error instanceof StorageError && (error.code === 'corrupted' || error.code === 'closed')
 }
 
 function finalizationOf(height: Height, bytes: Uint8Array): Finalization {

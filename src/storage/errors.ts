@@ -1,14 +1,16 @@
 // Storage errors. Callers branch on `code`; the message is for humans.
+import { errorMessage } from '../util/errors.ts'
 
 export type StorageCode =
   /** Another process has this home open. */
   | 'home-locked'
-  /** Stored data differs from what was written, is missing, or the disk cannot read it. */
+  /** Stored data differs from what was written, or is missing. Only this code starts a repair. */
   | 'corrupted'
   /** The directory cannot be created, read or written: permissions, a full disk, a missing mount. */
   | 'open-failed'
   /** The write may or may not be on disk. Nothing that depends on it may be sent, and the node must stop. */
   | 'write-failed'
+  /** The read failed, which says nothing about the data: it may be intact. */
   | 'read-failed'
   | 'closed'
   /** Written by a newer release. */
@@ -34,16 +36,43 @@ export class StorageError extends Error {
   }
 }
 
+/** The system could not read a file. */
+export class ReadFailure extends StorageError {
+  readonly path: string
+
+  constructor(path: string, cause: unknown) {
+    const remedy = isTooManyFiles(cause) ? tooManyFiles : readRemedy(cause)
+    super('read-failed', `${path} could not be read: ${errorMessage(cause)}; ${remedy}`, { cause })
+    this.path = path
+  }
+}
+
+const failingDisk = 'check the disk, and see "A disk that cannot be read" in docs/run/backup.md'
+const tooManyFiles =
+  'too many open files and connections; raise the limit (ulimit -n, or LimitNOFILE in systemd)'
+
+function readRemedy(error: unknown): string {
+  return isDenied(error) ? "does this process's user have read permission?" : failingDisk
+}
+
 /** The likely cause of a failed write, to append to an error message. LevelDB reports causes only as text. */
 export function likelyCause(error: unknown): string {
-  const text = `${(error as { code?: string }).code} ${(error as Error).message} ${((error as Error).cause as Error)?.message}`
-  if (/EMFILE|ENFILE|too many open files/i.test(text)) {
-    return 'too many open files and connections; raise the limit (ulimit -n, or LimitNOFILE in systemd)'
-  }
-  if (/EACCES|EPERM|permission|not permitted/i.test(text))
-    return "does this process's user have write permission?"
-  if (/EROFS|read-only/i.test(text)) return 'the disk is mounted read-only'
-  return 'is the disk full?'
+  if (isTooManyFiles(error)) return tooManyFiles
+  if (isDenied(error)) return "does this process's user have write permission?"
+  if (/EROFS|read-only/i.test(textOf(error))) return 'the disk is mounted read-only'
+  return isIoError(error) ? 'is the disk failing, or disconnected?' : 'is the disk full?'
+}
+
+function isTooManyFiles(error: unknown): boolean {
+  return /EMFILE|ENFILE|too many open files/i.test(textOf(error))
+}
+
+function isDenied(error: unknown): boolean {
+  return /EACCES|EPERM|permission|not permitted/i.test(textOf(error))
+}
+
+function textOf(error: unknown): string {
+  return `${(error as { code?: string }).code} ${(error as Error).message} ${((error as Error).cause as Error)?.message}`
 }
 
 /** Error for a stored value that does not decode. */
@@ -51,11 +80,23 @@ export function corrupted(what: string, reason: string): StorageError {
   return new StorageError('corrupted', `the database contains a corrupted ${what}: ${reason}`)
 }
 
-/** Whether a system error means that the data is gone, unlike a lack of permissions or descriptors. File systems with
- *  checksums report a flipped bit in this way too: as EIO, or as EBADMSG or EUCLEAN, for which Node has no name. */
-export function isBadSector(error: unknown): boolean {
-  const { code, errno } = (error ?? {}) as NodeJS.ErrnoException
-  return code === 'EIO' || errno === -74 || errno === -117
+const ioCodes: readonly unknown[] = ['EIO', 'EMFILE', 'ENFILE', 'ENOMEM', 'ENOTCONN', 'ETIMEDOUT', 'ESTALE']
+/** EBADMSG, ESTALE and EUCLEAN on Linux, for which Node has no names. */
+const ioNumbers: readonly unknown[] = [-74, -116, -117]
+/** LevelDB reports them only as the C library's text. */
+const ioTexts =
+  /^IO error: .*: (Input\/output error|I\/O error|Too many open files|No file descriptors|Cannot allocate memory|Out of memory|Stale|Bad message|Structure needs cleaning|.* not connected|.* timed out)/
+
+/** Whether an error, or its cause, is a failure of the disk or the system that may go away by itself. */
+export function isIoError(error: unknown): boolean {
+  if (!(error instanceof Error)) return false
+  const { code, errno, message, cause } = error as NodeJS.ErrnoException
+  return ioCodes.includes(code) || ioNumbers.includes(errno) || ioTexts.test(message) || isIoError(cause)
+}
+
+/** An I/O error that the system did not report, but that its results show. */
+export function ioError(message: string): Error {
+  return Object.assign(new Error(message), { code: 'EIO' })
 }
 
 /** Whether a read failed because the stored data is damaged. */

@@ -1,12 +1,10 @@
 // Persists the forks that a node has detected. A fork consists of two conflicting finalizations at one height, and the
 // block that the operator chose to follow. Forks are kept in a separate file, because switching to the other branch
 // means replacing the database.
-import { readFile } from 'node:fs/promises'
 import { decodeCertificate, encodeCertificate } from '../codec/index.ts'
 import type { BlockId, Finalization, Height } from '../types/index.ts'
-import { errorCode } from '../util/errors.ts'
 import { StorageError } from './errors.ts'
-import { replaceFile } from './whole-file.ts'
+import { readIfThere, replaceFile } from './whole-file.ts'
 
 /** Two blocks of one height that are both final (protocol X1). */
 export interface Fork {
@@ -32,15 +30,8 @@ export class ForkFile {
   /** The saved forks, oldest first; empty if there is no file. @throws StorageError `read-failed`, in which case the
    *  node must not continue. Rebuilding the database, as for `corrupted`, would not help. */
   async load(): Promise<readonly Fork[]> {
-    let text: string
-    try {
-      text = await readFile(this.#path, 'utf8')
-    } catch (error) {
-      if (errorCode(error) === 'ENOENT') return []
-      throw new StorageError('read-failed', `${this.#path} could not be read: ${String(error)}`, {
-        cause: error,
-      })
-    }
+    const text = (await readIfThere(this.#path))?.toString()
+    if (text === undefined) return []
     try {
       return (JSON.parse(text) as StoredFork[]).map(forkOf)
     } catch (error) {

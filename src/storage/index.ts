@@ -12,7 +12,15 @@ export {
   type Step,
 } from './chain-store.ts'
 export { EraBase, skippedOf } from './era-base.ts'
-export { corrupted, isDamage, type StorageCode, StorageError, unlessDamaged } from './errors.ts'
+export {
+  corrupted,
+  isDamage,
+  isIoError,
+  ReadFailure,
+  type StorageCode,
+  StorageError,
+  unlessDamaged,
+} from './errors.ts'
 export { type Fork, ForkFile } from './fork-file.ts'
 export { checkFormat, checkGenesis } from './format.ts'
 export { type HeightFrame, keyOfBlock, keyOfFrame } from './frames.ts'

@@ -6,7 +6,7 @@ import { metaKeys } from './keys.ts'
 
 /** Copies what no peer can supply into the new database: pending messages, evidence and the signing number (the
  *  sequence number of this validator's last signature).
- *  @returns false if the new database is incomplete. */
+ *  @returns false if the new database is incomplete, or no longer ahead of the old one. */
 export async function carryToJoined({
   old,
   joined,
@@ -19,6 +19,7 @@ export async function carryToJoined({
   if (joined.get(metaKeys.tip) === undefined) return false
   const into = await ChainStore.open({ store: joined, genesis })
   const from = await ChainStore.open({ store: old, genesis, isReadOnly: true })
+  if (into.tip.height <= from.tip.height) return false
   await into.saveStep({ evidence: await from.loadEvidence(), batches: await from.loadPool() })
   await into.noteSigningNumber(from.signingNumber, { sync: true })
   return true

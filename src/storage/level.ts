@@ -1,7 +1,7 @@
 // The on-disk store: LevelDB (leveldb/), with large values (values/) and the trie's pages (pages/) in separate files.
 import { join } from 'node:path'
 import { lostValue } from './checksummed.ts'
-import { isDamage, StorageError } from './errors.ts'
+import { ReadFailure, StorageError } from './errors.ts'
 import type { KeyRange, KeyValueEntry, KeyValueStore, WriteOperation } from './key-value.ts'
 import { Copies } from './leveldb/copies.ts'
 import {
@@ -34,6 +34,10 @@ export class LevelStore implements KeyValueStore {
   readonly pages: PageFiles
   /** Damage to LevelDB's files that was found and repaired at this start. */
   readonly findings: readonly Finding[]
+  /** Whether this start found that a write is lost, while later ones may have been kept. */
+  readonly hasLostWrites: boolean
+  /** Called for each file that cannot be read, before the read fails. */
+  onReadFailure: (error: ReadFailure) => void = () => undefined
   readonly #directory: string
   readonly #database: Database
   readonly #copies: Copies
@@ -64,6 +68,7 @@ export class LevelStore implements KeyValueStore {
       readonly values: ValueFiles
       readonly guard: WriteGuard
       readonly findings: readonly Finding[]
+      readonly hasLostWrites: boolean
     },
   ) {
     this.#database = database
@@ -72,12 +77,13 @@ export class LevelStore implements KeyValueStore {
     this.#copies = options.copies
     this.#values = options.values
     this.findings = options.findings
+    this.hasLostWrites = options.hasLostWrites
     this.#guard = options.guard
   }
 
   /** Opens the database in `directory`, creating it if necessary, and locks it against other processes (the home lock,
    *  home-lock.ts).
-   *  Throws `StorageError`: `home-locked`, `corrupted` or `open-failed`.
+   *  Throws `StorageError`: `home-locked`, `corrupted`, `read-failed` or `open-failed`.
    *  `maxOpenFiles`: maximum open tables. `fileBytesMax`: size of a value file; only tests set it.
    *  `isSalvaged`: LevelDB's repair has run on the database.
    *  @param onFailure called for the first failed write. The store refuses all later writes (write-guard.ts). */
@@ -90,13 +96,13 @@ export class LevelStore implements KeyValueStore {
       isSalvaged = false,
     }: { maxOpenFiles?: number; fileBytesMax?: number; isSalvaged?: boolean } = {},
   ): Promise<LevelStore> {
-    const { database, isNew, findings } = await openLevel(directory, { maxOpenFiles, isSalvaged })
+    const { database, isNew, ...found } = await openLevel(directory, { maxOpenFiles, isSalvaged })
     const guard = new WriteGuard(onFailure)
     try {
       const copies = new Copies(rawStoreOf(database), isSalvaged ? 'salvaged' : isNew ? 'new' : 'existing')
       const values = await ValueFiles.open(join(directory, 'values'), copies, fileBytesMax)
       const pages = await PageFiles.open(pagesDirectory(directory), { guard })
-      return new LevelStore(database, { directory, pages, copies, values, guard, findings })
+      return new LevelStore(database, { directory, pages, copies, values, guard, ...found })
     } catch (error) {
       await database.close()
       throw openFailure(error, directory)
@@ -119,7 +125,7 @@ export class LevelStore implements KeyValueStore {
     try {
       return this.#valueOf(key, this.#copies.get(key))
     } catch (error) {
-      throw readFailure(error)
+      throw this.#readFailure(error)
     }
   }
 
@@ -130,7 +136,7 @@ export class LevelStore implements KeyValueStore {
       const values = await this.#copies.getMany(keys)
       return keys.map((key, at) => this.#valueOf(key, values[at]))
     } catch (error) {
-      throw readFailure(error)
+      throw this.#readFailure(error)
     }
   }
 
@@ -189,9 +195,11 @@ export class LevelStore implements KeyValueStore {
     const writing = this.#written.then(async () => {
       try {
         this.#guard.assertWhole()
-        await this.#database.batch([...this.#copies.doubled(make(), true)], { sync: true })
-      } catch (error) {
-        throw this.#guard.fail(writeFailure(error))
+        // An error of `make` is that of a read, and nothing has been written.
+        const operations = [...this.#copies.doubled(make(), true)]
+        await this.#database.batch(operations, { sync: true }).catch((error: unknown) => {
+          throw this.#guard.fail(writeFailure(error))
+        })
       } finally {
         this.#waitingCount -= 1
       }
@@ -209,8 +217,14 @@ export class LevelStore implements KeyValueStore {
         if (value !== undefined) yield [plain(key), value]
       }
     } catch (error) {
-      throw readFailure(error)
+      throw this.#readFailure(error)
     }
+  }
+
+  #readFailure(error: unknown): StorageError {
+    const failure = readFailure(error)
+    if (failure instanceof ReadFailure) this.onReadFailure(failure)
+    return failure
   }
 
   #valueOf(key: Uint8Array, stored: Uint8Array | undefined): Uint8Array | undefined {
@@ -225,8 +239,8 @@ export class LevelStore implements KeyValueStore {
       while (!this.#isClosing && (await files.next()).done !== true);
     }
     this.#swept = this.#swept.then(sweep).catch((error: unknown) => {
-      // A list that cannot be read keeps its file.
-      if (!isDamage(readFailure(error))) this.#guard.fail(writeFailure(error))
+      // The files stay until a later sweep. A failed write has already stopped the store.
+      this.#readFailure(error)
     })
   }
 

@@ -1,35 +1,37 @@
-// Salvages a damaged database that has been moved aside. LevelDB's repair runs first and drops unreadable tables and
-// entries. Blocks that are still readable are verified as in block sync, and need not be fetched from peers. Data that
+// Salvages a damaged database that has been moved aside. LevelDB's repair runs first and sets damaged tables
+// aside. Blocks that are still readable are verified as in block sync, and need not be fetched from peers. Data that
 // no peer has, such as pending messages, is carried over.
-import { existsSync } from 'node:fs'
-import { rm, writeFile } from 'node:fs/promises'
+import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
-import { Level } from 'level'
 import { decodeFinalBlock, decodeHeader, type FinalBlock } from '../codec/index.ts'
 import type { BlockId, Evidence, Genesis, Height } from '../types/index.ts'
+import { errorCode, errorMessage } from '../util/errors.ts'
 import { ChainReader, unlessUnreadable } from './chain-reader.ts'
 import { type ChainStore, type PoolBatch, readSigningNumber } from './chain-store.ts'
 import { stripChecksum } from './checksummed.ts'
-import { likelyCause, StorageError, unlessDamaged } from './errors.ts'
+import { isDamage, isIoError, likelyCause, ReadFailure, StorageError, unlessDamaged } from './errors.ts'
 import { EvidenceLog } from './evidence-log.ts'
 import { openFrame } from './frames.ts'
 import type { KeyValueStore } from './key-value.ts'
 import { allOf, heightKey } from './keys.ts'
 import { LevelStore } from './level.ts'
-import { salvageFiles } from './leveldb/inspection.ts'
-import { pagesDirectory } from './pages/page-bytes.ts'
+import { salvage } from './leveldb/salvage.ts'
 import { readFirstHeight } from './pruning.ts'
 import { decodePoolBatch, type Tip } from './records.ts'
 import { storedHeight } from './stored-block.ts'
+import { readIfThere, replaceFile } from './whole-file.ts'
 
-/** Marker file: LevelDB's repair, which is slow and needed only once, has completed. */
+/** Marker file: LevelDB's repair, which is slow and needed only once, has completed. It has the text `wholeText` if
+ *  nothing was left out. */
 const repairedFile = 'repaired'
+const wholeText = 'whole\n'
 const batchesPerWrite = 256
 
 export class OldDatabase extends ChainReader {
   readonly #remove: () => Promise<void>
   #tipHeight: Height = 0
   #tip: Tip
+  #isWhole = true
 
   private constructor(store: KeyValueStore, genesis: Genesis, remove: () => Promise<void>) {
     super(store, genesis, 1)
@@ -51,28 +53,37 @@ export class OldDatabase extends ChainReader {
     return old
   }
 
-  /** Opens what is left of a database; undefined if it is beyond repair. @throws StorageError if opening fails for a
-   *  reason other than damage, such as a full disk. The database must then not be deleted. */
-  static async open(directory: string, genesis: Genesis): Promise<OldDatabase | undefined> {
+  /** Opens what is left of a database.
+   *  @param onReadFailure called for an I/O error in any later read.
+   *  @throws StorageError `read-failed`, `home-locked` or `open-failed`. */
+  static async open(
+    directory: string,
+    genesis: Genesis,
+    onReadFailure: (error: ReadFailure) => void = () => undefined,
+  ): Promise<OldDatabase> {
     let store: LevelStore | undefined
     try {
-      if (!existsSync(join(directory, repairedFile))) {
-        await rm(pagesDirectory(directory), { recursive: true, force: true })
-        await salvageFiles(directory)
-        await repairLevel(directory)
-        await writeFile(join(directory, repairedFile), '')
-      }
+      const marker = join(directory, repairedFile)
+      const noted = (await readIfThere(marker))?.toString()
+      const isWhole = noted === undefined ? await salvage(directory) : noted === wholeText
       store = await LevelStore.open(directory, undefined, { isSalvaged: true })
+      // LevelDB has synced its manifest only now.
+      if (noted === undefined) await replaceFile(marker, Buffer.from(isWhole ? wholeText : ''))
       const remove = () => rm(directory, { recursive: true, force: true })
-      return await OldDatabase.of({ store, genesis, remove })
+      const old = await OldDatabase.of({ store, genesis, remove })
+      old.#isWhole &&= isWhole
+      store.onReadFailure = onReadFailure
+      return old
     } catch (error) {
       await store?.close()
-      // The blocks can be fetched from peers.
-      if (isDamage(error)) return undefined
-      if (error instanceof StorageError) throw error
-      const message = `${directory} cannot be read, so the database cannot be repaired: ${(error as Error).message}; ${likelyCause(error)}`
-      throw new StorageError('open-failed', message, { cause: error })
+      throw openFailure(error, directory)
     }
+  }
+
+  /** Whether the database holds nothing but its blocks up to `tip`, and what `carryOver` copies. Otherwise, a part that
+   *  cannot be read may have later blocks or pending messages. */
+  get isWhole(): boolean {
+    return this.#isWhole
   }
 
   /** Height of the last readable block; 0 if there is none. It never increases. */
@@ -90,11 +101,7 @@ export class OldDatabase extends ChainReader {
    *  have destroyed the number. With 0, a node that also lacks its signing record would look new and sign
    *  immediately. */
   get signingNumber(): number {
-    try {
-      return Math.max(this.#tipHeight > 0 ? 0 : 1, readSigningNumber(this.store))
-    } catch {
-      return 1
-    }
+    return Math.max(this.#tipHeight > 0 ? 0 : 1, unlessDamaged(() => readSigningNumber(this.store)) ?? 1)
   }
 
   /** A stored block; undefined if it is incomplete, does not decode or has the wrong height. The indexes may be damaged
@@ -113,6 +120,7 @@ export class OldDatabase extends ChainReader {
     const height = Math.max(lastHead, stored?.height ?? 0, await this.#lastHeaderHeight())
     const blockId = height === 0 ? undefined : this.recordedIdAt(height)
     if (blockId !== undefined) this.#tip = { height, blockId }
+    this.#isWhole = stored !== undefined && blockId !== undefined
   }
 
   /** Entries from before checksums may have a damaged key, so the header must name the same height. */
@@ -130,7 +138,7 @@ export class OldDatabase extends ChainReader {
    *  depend on (protocol D1). Skips damaged entries.
    *  @returns the number of batches copied. */
   async carryOver(into: ChainStore): Promise<number> {
-    const evidence = await unlessUnreadable(async () => (await EvidenceLog.open(this.store)).load())
+    const evidence = await this.#orLost(async () => (await EvidenceLog.open(this.store)).load())
     await into.saveStep({ evidence: (evidence ?? []) satisfies readonly Evidence[] })
     let count = 0
     let batches: PoolBatch[] = []
@@ -139,9 +147,9 @@ export class OldDatabase extends ChainReader {
       count += batches.length
       batches = []
     }
-    await unlessUnreadable(async () => {
+    await this.#orLost(async () => {
       for await (const [key, value] of this.store.iterate(allOf('poolBatch'))) {
-        const pooled = await unlessUnreadable(async () => {
+        const pooled = await this.#orLost(async () => {
           const { receivedAt, pinned, batch } = decodePoolBatch(stripChecksum('pool batch', key, value))
           return { batch: this.openBatch(batch), receivedAt, pinned }
         })
@@ -150,13 +158,24 @@ export class OldDatabase extends ChainReader {
       }
     })
     await save()
-    await unlessUnreadable(async () => {
+    await this.#orLost(async () => {
       for await (const [key, value] of this.store.iterate(allOf('frame'))) {
-        const frame = await unlessUnreadable(async () => openFrame(key, value, this.context))
+        const frame = await this.#orLost(async () => openFrame(key, value, this.context))
         if (frame !== undefined) await into.saveStep({ frames: [frame] })
       }
     })
     return count
+  }
+
+  /** Undefined if the data is damaged. */
+  async #orLost<T>(read: () => Promise<T>): Promise<T | undefined> {
+    try {
+      return await read()
+    } catch (error) {
+      if (!isDamage(error)) throw error
+      this.#isWhole = false
+      return undefined
+    }
   }
 
   async close(): Promise<void> {
@@ -170,12 +189,14 @@ export class OldDatabase extends ChainReader {
   }
 }
 
-/** The types of `level` omit methods that browsers lack. */
-function repairLevel(directory: string): Promise<void> {
-  return (Level as unknown as { repair(directory: string): Promise<void> }).repair(directory)
-}
-
-function isDamage(error: unknown): boolean {
-  const { code } = (error ?? {}) as { code?: unknown }
-  return code === 'corrupted' || code === 'LEVEL_CORRUPTION'
+function openFailure(error: unknown, directory: string): StorageError {
+  if (error instanceof StorageError && error.code !== 'corrupted' && !(error instanceof ReadFailure))
+    return error
+  if (isIoError(error)) return error instanceof ReadFailure ? error : new ReadFailure(directory, error)
+  const remedy =
+    isDamage(error) || errorCode(error) === 'LEVEL_CORRUPTION'
+      ? 'move that directory out of the home and restart, and the node syncs the chain from its peers'
+      : likelyCause(error)
+  const message = `${directory} cannot be read, so the database cannot be repaired: ${errorMessage(error)}; ${remedy}`
+  return new StorageError('open-failed', message, { cause: error })
 }

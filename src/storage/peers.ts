@@ -1,13 +1,11 @@
 // Persists peers' last known addresses as a hint for the next start. They are kept in a file outside the database,
 // because a failed LevelDB write is fatal (write-guard.ts) and losing the peer list is no reason to stop a node.
-import { readFile } from 'node:fs/promises'
 import type { PeerId } from '../types/index.ts'
-import { errorCode } from '../util/errors.ts'
 import { stripChecksum } from './checksummed.ts'
-import { corrupted, isDamage, StorageError, unlessDamaged } from './errors.ts'
+import { corrupted, isDamage, isIoError, StorageError, unlessDamaged } from './errors.ts'
 import type { KeyValueStore } from './key-value.ts'
 import { metaKeys } from './keys.ts'
-import { replaceFile } from './whole-file.ts'
+import { readIfThere, replaceFile } from './whole-file.ts'
 
 export interface KnownPeer {
   readonly peerId: PeerId
@@ -21,6 +19,8 @@ const addressesMax = 8
 
 export class PeerFile {
   readonly #path: string
+  /** The I/O error of the last `load`. */
+  #unread: Error | undefined
 
   constructor(path: string) {
     this.#path = path
@@ -29,15 +29,12 @@ export class PeerFile {
   /** The last saved list; undefined if there is none.
    *  @throws StorageError `corrupted` or `read-failed`. */
   async load(): Promise<KnownPeer[] | undefined> {
-    let bytes: Uint8Array
-    try {
-      bytes = await readFile(this.#path)
-    } catch (error) {
-      if (errorCode(error) === 'ENOENT') return undefined
-      throw new StorageError('read-failed', `${this.#path} could not be read: ${String(error)}`, {
-        cause: error,
-      })
-    }
+    this.#unread = undefined
+    const bytes = await readIfThere(this.#path).catch((error: Error) => {
+      if (isIoError(error)) this.#unread = error
+      throw error
+    })
+    if (bytes === undefined) return undefined
     const peers = decodePeers(bytes)
     if (peers !== undefined) return peers
     throw new StorageError(
@@ -46,8 +43,9 @@ export class PeerFile {
     )
   }
 
-  /** @throws the system error, leaving the previous list in place. */
+  /** @throws the system error, leaving the previous list in place. A list that could not be read is left in place too. */
   async save(peers: readonly KnownPeer[]): Promise<void> {
+    if (this.#unread !== undefined) throw this.#unread
     await replaceFile(this.#path, encodePeers(peers))
   }
 }

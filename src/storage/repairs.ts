@@ -28,6 +28,8 @@ interface RepairOptions {
 }
 
 export class Repairs {
+  /** Files whose last read failed. They are not repaired, because they may be intact. */
+  readonly unreadable = new Set<string>()
   readonly #options: RepairOptions
   readonly #counts = new Map<PartKind, number>(partKinds.map((kind) => [kind, 0]))
   readonly #underWay = new Map<string, Promise<boolean>>()

@@ -10,7 +10,7 @@ import {
 import type { Batch, Height } from '../types/index.ts'
 import { encodeStoredBatch, openStoredBatch } from './block-records.ts'
 import { checked } from './checked-store.ts'
-import { StorageError } from './errors.ts'
+import { isDamage } from './errors.ts'
 import { describeKey } from './key-names.ts'
 import type { KeyValueStore } from './key-value.ts'
 import { allOf, blockBatchKey, heightKey } from './keys.ts'
@@ -73,7 +73,7 @@ function wholeValue(store: KeyValueStore, key: Uint8Array, stored: Uint8Array): 
   try {
     return { ok: true, value: checked(store).valueOf(key, stored) }
   } catch (error) {
-    if (error instanceof StorageError) return { ok: false, reason: 'checksum mismatch' }
+    if (isDamage(error)) return { ok: false, reason: 'checksum mismatch' }
     throw error
   }
 }

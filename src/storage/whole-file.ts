@@ -1,6 +1,7 @@
 // Atomic file replacement: write a temporary file in the same directory, fsync it, then rename it. A full disk or a
 // power loss leaves the old content, or no file. Every file that is written in one piece goes through here:
-// `replaceFile` in a running node, `replaceFileSync` in commands.
+// `replaceFile` in a running node, `replaceFileSync` in commands. Also has the reads that never mistake an error for a
+// missing file.
 import {
   accessSync,
   closeSync,
@@ -14,14 +15,55 @@ import {
   realpathSync,
   renameSync,
   rmSync,
+  statSync,
   writeFileSync,
   writeSync,
 } from 'node:fs'
 import { type FileHandle, open, rename, rm } from 'node:fs/promises'
 import { basename, dirname, join, resolve } from 'node:path'
+import { errorCode } from '../util/errors.ts'
+import { isIoError, ReadFailure } from './errors.ts'
 
 /** A longer chain of symlinks is treated as a loop, as the operating system does. */
 const linksMax = 40
+
+/** Whether a path leads to a file or directory. @throws the system error if that is unknown, where `existsSync` would
+ *  say no. */
+export function exists(path: string): boolean {
+  try {
+    statSync(path)
+    return true
+  } catch (error) {
+    if (errorCode(error) === 'ENOENT' || errorCode(error) === 'ENOTDIR') return false
+    throw error
+  }
+}
+
+/** The path itself, or with a number appended if it exists. */
+export function freeName(path: string): string {
+  let free = path
+  for (let count = 2; exists(free); count += 1) free = `${path}-${count}`
+  return free
+}
+
+/** A file's content; undefined if there is no such file. @throws ReadFailure */
+export async function readIfThere(path: string): Promise<Buffer | undefined> {
+  try {
+    const file = await open(path, 'r')
+    return await readAll(file).finally(() => file.close())
+  } catch (error) {
+    if (errorCode(error) === 'ENOENT') return undefined
+    throw new ReadFailure(path, error)
+  }
+}
+
+async function readAll(file: FileHandle): Promise<Buffer> {
+  const bytes = Buffer.alloc((await file.stat()).size)
+  let at = 0
+  for (let read = 1; at < bytes.length && read > 0; at += read)
+    read = (await file.read(bytes, at, bytes.length - at, at)).bytesRead
+  return bytes.subarray(0, at)
+}
 
 /** Resolves a symlink to its target, whether or not the target exists; other paths are returned unchanged. Operators
  *  use symlinks to put data on another disk, so only the target may be renamed or replaced. */
@@ -39,7 +81,8 @@ export function behindLinks(path: string): string {
 function realFolderOf(path: string): string {
   try {
     return realpathSync(dirname(path))
-  } catch {
+  } catch (error) {
+    if (isIoError(error)) throw error
     return dirname(path)
   }
 }
@@ -47,8 +90,9 @@ function realFolderOf(path: string): string {
 function linkAt(path: string): string | undefined {
   try {
     return readlinkSync(path)
-  } catch {
-    // Not a symlink, or not readable. Whoever uses the path gets the real error.
+  } catch (error) {
+    if (isIoError(error)) throw error
+    // Not a symlink, or not accessible. Whoever uses the path gets the real error.
     return undefined
   }
 }

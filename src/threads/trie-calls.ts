@@ -24,7 +24,7 @@ export interface TrieThreadData extends TrieSettings {
 /** Passed in `workerData`, so that trie-worker.ts knows that it is running as the worker. */
 export const trieThreadRole = 'diseq-trie'
 
-/** The worker's first message, sent once it has opened the trie. */
+/** The worker's first message, sent once it has opened the trie. If it cannot, it sends a `failure` instead. */
 export interface Opened {
   readonly height: number
   readonly top: TrieTop
@@ -65,8 +65,11 @@ export type Answer =
 /** A serializable error that preserves its class and code across threads. */
 export type Failure =
   | { readonly kind: 'trie'; readonly failure: TrieFailure }
+  | { readonly kind: 'read'; readonly path: string; readonly cause: SystemError }
   | { readonly kind: 'storage'; readonly code: StorageCode; readonly message: string }
   | { readonly kind: 'other'; readonly message: string; readonly stack: string | undefined }
+
+type SystemError = Pick<NodeJS.ErrnoException, 'message' | 'code' | 'errno'>
 
 /** The data of many messages in one buffer, which is transferred to the other thread without copying. */
 interface PackedData {

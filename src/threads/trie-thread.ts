@@ -6,7 +6,7 @@ import { fileURLToPath } from 'node:url'
 import { type Transferable, Worker } from 'node:worker_threads'
 import { openStateTrie, prepareTrie } from '../replica/index.ts'
 import type { Log } from '../replica/ports.ts'
-import { type ChainStore, provableRoots, StorageError } from '../storage/index.ts'
+import { type ChainStore, provableRoots, ReadFailure, StorageError } from '../storage/index.ts'
 import {
   type ExecutedTrie,
   type PagePiece,
@@ -236,7 +236,9 @@ function workerFile(): URL {
 function firstMessageOf(worker: Worker): Promise<Opened> {
   const { promise, resolve, reject } = Promise.withResolvers<Opened>()
   const onExit = () => reject(new Error('the trie thread exited during startup'))
-  worker.once('message', resolve).once('error', reject).once('exit', onExit)
+  const onMessage = (first: Opened | { readonly failure: Failure }) =>
+    'failure' in first ? reject(errorOf(first.failure)) : resolve(first)
+  worker.once('message', onMessage).once('error', reject).once('exit', onExit)
   return promise.finally(() => {
     worker.off('error', reject).off('exit', onExit)
   })
@@ -246,6 +248,8 @@ function errorOf(failure: Failure): Error {
   switch (failure.kind) {
     case 'trie':
       return new TrieError(failure.failure)
+    case 'read':
+      return new ReadFailure(failure.path, Object.assign(new Error(), failure.cause))
     case 'storage':
       return new StorageError(failure.code, failure.message)
     case 'other': {

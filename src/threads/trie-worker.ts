@@ -2,7 +2,7 @@
 // imports only the modules that it needs.
 import { type MessagePort, parentPort, type Transferable, workerData } from 'node:worker_threads'
 import { sha256 } from '../crypto/native/hash.ts'
-import { StorageError } from '../storage/errors.ts'
+import { ReadFailure, StorageError } from '../storage/errors.ts'
 import { PageFileReader } from '../storage/pages/page-reader.ts'
 import { LocalStateTrie, type PagePiece, type StoredTrieWrites, TrieError } from '../trie/index.ts'
 import {
@@ -70,13 +70,22 @@ function buffersOf(value: ReturnType<TrieCalls[CallName]>): ArrayBuffer[] {
 
 function failureOf(error: unknown): Failure {
   if (error instanceof TrieError) return { kind: 'trie', failure: error.failure }
+  if (error instanceof ReadFailure) {
+    const { message, code, errno } = error.cause as NodeJS.ErrnoException
+    return { kind: 'read', path: error.path, cause: { message, code, errno } }
+  }
   if (error instanceof StorageError) return { kind: 'storage', code: error.code, message: error.message }
   if (!(error instanceof Error)) return { kind: 'other', message: String(error), stack: undefined }
   return { kind: 'other', message: error.message, stack: error.stack }
 }
 
 const given: unknown = workerData
-if (parentPort !== null && isTrieThread(given)) serve(parentPort, given)
+if (parentPort !== null && isTrieThread(given))
+  try {
+    serve(parentPort, given)
+  } catch (error) {
+    parentPort.postMessage({ failure: failureOf(error) })
+  }
 
 function isTrieThread(data: unknown): data is TrieThreadData {
   return typeof data === 'object' && data !== null && 'role' in data && data.role === trieThreadRole

@@ -17,9 +17,6 @@ import { applyHeapSettings } from '../heap-settings.ts'
 import { requireHome } from '../home-folder.ts'
 import type { Terminal } from '../terminal.ts'
 
-/** Maximum database repairs per process. A disk that damages data more often is failing. */
-const repairsMax = 3
-
 interface Options extends CommonOptions {
   readonly home: string
 }
@@ -55,9 +52,9 @@ async function runNode(options: Options, context: Context): Promise<void> {
   })
   applyHeapSettings()
   const { startNode } = await import('../../node/node.ts')
-  const { prepareRepair } = await import('../../node/history/repair.ts')
-  const { JoinedEra } = await import('../../node/history/history.ts')
   const { GuardsAdopted } = await import('../../node/settings/network-guards.ts')
+  const { Restarts } = await import('../../node/history/restarts.ts')
+  const restarts = new Restarts({ home, log, signal: stopping.signal })
   const run = async () => {
     const node = await startNode({ home, settings, log, signal: stopping.signal })
     try {
@@ -67,20 +64,18 @@ async function runNode(options: Options, context: Context): Promise<void> {
     }
   }
   try {
-    for (let repairs = 0; ; repairs++) {
+    for (;;) {
       const ended = await run().then(
         (error) => ({ error, isStarted: true }),
         (error: unknown) => ({ error, isStarted: false }),
       )
       const { error, isStarted } = ended
       if (error === undefined) return
-      if (error instanceof GuardsAdopted) settings = reloadSettings(home, settings.layers)
-      if (!stopping.signal.aborted && (error instanceof JoinedEra || error instanceof GuardsAdopted)) {
-        repairs -= 1
-        continue
+      if (error instanceof GuardsAdopted) {
+        settings = reloadSettings(home, settings.layers)
+        if (!stopping.signal.aborted) continue
       }
-      if (!stopping.signal.aborted && repairs < repairsMax && (await prepareRepair({ home, error, log })))
-        continue
+      if (await restarts.after(ended)) continue
       if (isStarted) throw new Failure(`${home}: the node stopped unexpectedly: ${lineOf(error)}`)
       throw error
     }

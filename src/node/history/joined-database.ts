@@ -1,13 +1,12 @@
 // At startup, replaces the node's database with the one that state sync downloaded (state-sync.ts). Pending messages,
 // evidence and the number of the validator's latest signature are carried over, because peers cannot supply them. The
 // sequence is crash-safe: the new database is moved into place only when complete, and the old one is deleted last.
-import { existsSync } from 'node:fs'
 import { rename, rm } from 'node:fs/promises'
 import { dirname } from 'node:path'
 import type { HomePaths } from '../../home/home-paths.ts'
 import type { Log } from '../../replica/ports.ts'
-import { carryToJoined, LevelStore } from '../../storage/index.ts'
-import { syncDirectory } from '../../storage/whole-file.ts'
+import { ChainStore, carryToJoined, isDamage, LevelStore } from '../../storage/index.ts'
+import { exists, syncDirectory } from '../../storage/whole-file.ts'
 import type { Genesis } from '../../types/index.ts'
 
 export async function takeJoinedDatabase({
@@ -20,22 +19,21 @@ export async function takeJoinedDatabase({
   readonly log: Log
 }): Promise<void> {
   const { database, joiningDatabase, leftDatabase } = paths
-  const isInterrupted = existsSync(leftDatabase) && !existsSync(database) && existsSync(joiningDatabase)
-  if (!isInterrupted && existsSync(joiningDatabase)) {
+  if (exists(leftDatabase) && !exists(database)) {
+    // A crash came between the two renames. The switch starts over.
+    await rename(leftDatabase, database)
+  }
+  if (exists(joiningDatabase)) {
     // Opening the old database acquires the home's lock.
     const level = await LevelStore.open(database)
     try {
-      if (!(await complete(level, paths, genesis))) {
-        await rm(joiningDatabase, { recursive: true, force: true })
-        return
-      }
+      if (!(await complete(level, paths, genesis)))
+        return await rm(joiningDatabase, { recursive: true, force: true })
       await rm(leftDatabase, { recursive: true, force: true })
       await rename(database, leftDatabase)
     } finally {
       await level.close()
     }
-  }
-  if (existsSync(joiningDatabase)) {
     await rename(joiningDatabase, database)
     await syncDirectory(dirname(database))
     log.info({}, 'state sync: switched to the database that starts at the latest era')
@@ -43,16 +41,25 @@ export async function takeJoinedDatabase({
   await rm(leftDatabase, { recursive: true, force: true })
 }
 
-/** Copies local-only data into the new database. @returns false if the new database is incomplete. */
+/** Copies local-only data into the new database. @returns false if that is incomplete or damaged. */
 async function complete(
   old: LevelStore,
   { joiningDatabase }: Pick<HomePaths, 'joiningDatabase'>,
   genesis: Genesis,
 ): Promise<boolean> {
-  const level = await LevelStore.open(joiningDatabase)
+  let joined: LevelStore | undefined
   try {
-    return await carryToJoined({ old, joined: level, genesis })
+    try {
+      joined = await LevelStore.open(joiningDatabase)
+      await ChainStore.open({ store: joined, genesis, isReadOnly: true })
+    } catch (error) {
+      // Thrown, it would start a repair of the old database.
+      if (isDamage(error)) return false
+      throw error
+    }
+    const isIntact = joined.findings.length === 0 && !joined.hasLostWrites
+    return isIntact && (await carryToJoined({ old, joined, genesis }))
   } finally {
-    await level.close()
+    await joined?.close()
   }
 }

@@ -1,12 +1,10 @@
 // Opens a node's database, first completing any pending state sync switch, and resumes repair if one is in progress.
-import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { type HomePaths, homePaths } from '../../home/home-paths.ts'
 import type { Log } from '../../replica/ports.ts'
 import {
   ChainStore,
-  corrupted,
   heightKey,
   LevelStore,
   movePeers,
@@ -16,10 +14,11 @@ import {
   Repairs,
   StorageError,
 } from '../../storage/index.ts'
+import { exists } from '../../storage/whole-file.ts'
 import { type OnWrite, timedStore } from '../metrics/timed-storage.ts'
 import type { LocalIdentity } from '../signing/own-keys.ts'
 import { takeJoinedDatabase } from './joined-database.ts'
-import { openOldDatabase } from './repair.ts'
+import { LogGap, openOldDatabase } from './repair.ts'
 import { noteFinding } from './scrub.ts'
 
 /** Two logs of 20 MiB hold fewer blocks than this. */
@@ -32,7 +31,7 @@ interface OpenDatabaseOptions {
   readonly maxOpenFiles: number
   /** Called after each write. */
   readonly onWrite: OnWrite
-  /** Called when the first write fails. */
+  /** Called when the first write fails, and for anything else that must stop the node. */
   readonly onFailure: (error: StorageError) => void
   /** Registers a function that closes the resource just opened. */
   readonly onOpen: (close: () => Promise<void>) => void
@@ -74,25 +73,26 @@ export async function openDatabase(options: OpenDatabaseOptions): Promise<{
     repairs,
     onMigration: (percent) => log.info({ percent }, 'migrating the database; it resumes if interrupted'),
   })
-  if (level.droppedBytes > 0) requireNoGap(level, store)
+  if (level.hasLostWrites) {
+    await NamespaceIndex.discard(level)
+    requireNoGap(level, store)
+  }
   // Damage of no part that can be repaired alone stops the node. The next start rebuilds the database from its blocks.
   store.onLost = onFailure
-  const old = await openOldDatabase({ home, localIdentity, store, log })
+  const old = await openOldDatabase({ home, localIdentity, store, log, onFailure })
   if (old !== undefined) onOpen(() => old.close())
   const peerFile = new PeerFile(paths.peers)
   await movePeers(database, peerFile).catch((error: unknown) =>
     log.warn({ error }, 'could not migrate the known peers to their own file'),
   )
-  if (level.droppedBytes > 0) await NamespaceIndex.discard(level)
   return { level, store, old, peerFile, namespaces: new NamespaceIndex(level, store) }
 }
 
 /** LevelDB skips a damaged write in its log and applies the later ones. If that write was a block, its validator
- *  changes and convictions are lost too. @throws StorageError `corrupted`. */
+ *  changes and convictions are lost too. @throws LogGap */
 function requireNoGap(level: LevelStore, { tip, firstHeight }: ChainStore): void {
   for (let height = Math.max(firstHeight, tip.height - loggedBlocksMax); height < tip.height; height += 1)
-    if (level.get(heightKey('header', height)) === undefined)
-      throw corrupted('write-ahead log', `it lacks block ${height}, but has later ones`)
+    if (level.get(heightKey('header', height)) === undefined) throw new LogGap(height)
 }
 
 /** Refuses a symlink to an unmounted disk, which would otherwise start a new chain on the underlying file system.
@@ -100,7 +100,7 @@ function requireNoGap(level: LevelStore, { tip, firstHeight }: ChainStore): void
 function requireDisk(home: string, paths: HomePaths): void {
   const { database, damagedDatabase, joiningDatabase } = paths
   const link = join(home, 'database')
-  if (database === link || [database, damagedDatabase, joiningDatabase].some(existsSync)) return
+  if (database === link || [database, damagedDatabase, joiningDatabase].some(exists)) return
   throw new StorageError(
     'open-failed',
     `${link}: the symlink target ${database} does not exist; mount its disk, or create that directory for a new database`,

@@ -1,29 +1,47 @@
 // The repairs that need the node stopped, for damage to no part that a running node repairs alone. All trie pages are
 // rebuilt from the blocks, or LevelDB's tables are repaired in place. For any other damage, a new database is built
 // from the old one's blocks, each verified as if received from a peer; only damaged blocks are fetched from peers.
-// The signing record is never touched.
-import { existsSync } from 'node:fs'
+// Damaged data is moved aside, and deleted only once it is replaced. The signing record is never touched.
 import { rename, rm, statfs } from 'node:fs/promises'
+import { dirname } from 'node:path'
 import { homePaths } from '../../home/home.ts'
 import type { Replica } from '../../replica/index.ts'
 import type { Log } from '../../replica/ports.ts'
-import { type ChainStore, findingsIn, OldDatabase, pagesDirectory } from '../../storage/index.ts'
+import {
+  type ChainStore,
+  findingsIn,
+  OldDatabase,
+  pagesDirectory,
+  StorageError,
+} from '../../storage/index.ts'
+import { exists, freeName, syncDirectory } from '../../storage/whole-file.ts'
+import type { Height } from '../../types/index.ts'
 import { sizeOfFolder } from '../metrics/node-metrics.ts'
 import type { LocalIdentity } from '../signing/own-keys.ts'
 
-/** Storage and trie error codes that indicate damage. The signing record uses different codes. */
-const damageCodes: readonly unknown[] = [
-  'corrupted',
-  'missing-page',
-  'bad-page',
-  'bad-trie',
-  'bad-checkpoint',
-  'missing-data',
-]
+/** LevelDB has skipped a block in its write-ahead log. The next start would not notice, because the log is gone. */
+export class LogGap extends StorageError {
+  constructor(height: Height) {
+    super('corrupted', `the write-ahead log is corrupted: it lacks block ${height}, but has later ones`)
+  }
+}
+
+/** The damaged part, by the code of a StorageError or TrieError. No other error is a sign of damage. */
+const damagedParts = new Map<unknown, 'pages' | 'database'>([
+  ['missing-page', 'pages'],
+  ['bad-page', 'pages'],
+  ['bad-trie', 'pages'],
+  ['bad-checkpoint', 'database'],
+  ['missing-data', 'database'],
+  ['corrupted', 'database'],
+])
+
+/** How often a finished rebuild looks for a peer. */
+const pollMs = 500
 
 /** Prepares a stopped node's home for repair on the next start.
- *  @returns false if the error is not damage, or if repair needs the operator, in which case the reason is
- *  logged. */
+ *  @returns false if the error is not damage, or if repair needs the operator, in which case the reason is logged.
+ *  @throws an I/O error. */
 export async function prepareRepair({
   home,
   error,
@@ -34,21 +52,21 @@ export async function prepareRepair({
   readonly log: Log
 }): Promise<boolean> {
   const { code, message = '' } = (error ?? {}) as { code?: unknown; message?: string }
+  const part = damagedParts.get(code)
+  if (part === undefined) return false
   const paths = homePaths(home)
-  if (!damageCodes.includes(code) || !existsSync(paths.database)) return false
+  if (!exists(paths.database)) return false
   const pages = pagesDirectory(paths.database)
-  // Match on the message, because errors from the trie thread arrive as text.
-  if (/\btrie page \d+/.test(message) && existsSync(pages)) {
+  if (part === 'pages' && exists(pages) && !exists(damagedPages(paths.database))) {
     log.warn({ reason: message }, 'trie pages are corrupted; rebuilding them from the blocks')
-    await rm(pages, { recursive: true })
+    await rename(pages, damagedPages(paths.database))
     return true
   }
-  // The next start would not notice a gap in the log, which LevelDB has discarded by now.
-  if (!message.includes('write-ahead log') && (await repairTables(paths.database))) {
+  if (!(error instanceof LogGap) && (await repairTables(paths.database))) {
     log.warn({ reason: message }, "LevelDB's files were corrupted and are repaired; restarting")
     return true
   }
-  if (existsSync(paths.damagedDatabase)) {
+  if (exists(paths.damagedDatabase)) {
     const about = { reason: message, path: paths.damagedDatabase }
     log.error(about, 'the database was corrupted again during repair; the disk may be failing')
     return false
@@ -69,11 +87,21 @@ export async function prepareRepair({
     )
     return false
   }
+  await syncDirectory(dirname(paths.database))
   log.warn(
     { reason: message, path: paths.damagedDatabase },
     'the database is corrupted; rebuilding it from its readable blocks and fetching the rest from peers',
   )
   return true
+}
+
+function damagedPages(database: string): string {
+  return `${pagesDirectory(database)}.damaged`
+}
+
+/** Call when the trie has reached the last block, which checks each of its roots against a header. */
+export async function removeDamagedPages(database: string): Promise<void> {
+  await rm(damagedPages(database), { recursive: true, force: true })
 }
 
 /** A compaction that meets one flipped bit stops all writes until LevelDB is opened again.
@@ -91,42 +119,84 @@ export async function openOldDatabase(options: {
   readonly localIdentity: LocalIdentity
   readonly store: ChainStore
   readonly log: Log
+  /** Called if a later read of it fails. The rebuild would take the data for lost, so the node must stop. */
+  readonly onFailure?: (error: StorageError) => void
 }): Promise<OldDatabase | undefined> {
-  const { home, localIdentity, store, log } = options
+  const { home, localIdentity, store, log, onFailure } = options
   const path = homePaths(home).damagedDatabase
-  if (!existsSync(path)) return undefined
-  const old = await OldDatabase.open(path, localIdentity.genesis)
-  // Carry over the number of the latest signature, against which the signing record is checked. If the old database is
-  // unreadable, assume that this validator has signed before.
-  await store.noteSigningNumber(old?.signingNumber ?? 1, { sync: true })
-  if (old === undefined) {
-    log.warn({ path }, 'the corrupted database is unreadable; syncing the chain from peers')
-    await rm(path, { recursive: true, force: true })
-    return undefined
+  if (!exists(path)) return undefined
+  const old = await OldDatabase.open(path, localIdentity.genesis, onFailure).catch(async (error: unknown) => {
+    // The operator may go on without it. Assume that this validator has signed before.
+    if (error instanceof StorageError && error.code === 'open-failed')
+      await store.noteSigningNumber(1, { sync: true })
+    throw error
+  })
+  try {
+    // Carry over the number of the latest signature, against which the signing record is checked.
+    await store.noteSigningNumber(old.signingNumber, { sync: true })
+    const batches = await old.carryOver(store)
+    log.info({ blocks: old.tipHeight, batches }, 'recovering blocks from the corrupted database')
+    return old
+  } catch (error) {
+    await old.close()
+    throw error
   }
-  const batches = await old.carryOver(store)
-  log.info({ blocks: old.tipHeight, batches }, 'recovering blocks from the corrupted database')
-  return old
 }
 
-/** Removes the old database when the new one has all of its blocks. */
-export function endRepairWhenDone(
-  old: OldDatabase,
-  { replica, log }: { readonly replica: Pick<Replica, 'head' | 'onFinal'>; readonly log: Log },
-): void {
-  const finish = () => {
-    old.remove().then(
-      () => log.info({ height: old.tip.height }, 'database repaired'),
-      (error: unknown) => log.warn({ error }, 'could not remove the corrupted database; delete it manually'),
+interface RebuildEnd {
+  readonly path: string
+  readonly store: Pick<ChainStore, 'tip' | 'recordedIdAt'>
+  readonly replica: Pick<Replica, 'onFinal' | 'bestKnownHeight'>
+  /** The last block that the node is known to have had, from the old database and its signing record. */
+  readonly hadHeight: Height
+  readonly hasPeer: () => boolean
+  readonly log: Log
+}
+
+/** Ends the rebuild when the new database has all blocks of the old one. It deletes the old one only if that could be
+ *  read completely. Otherwise its last block is unknown, so the rebuild ends when the node has caught up with a peer or
+ *  has a later block, and the old database is kept under another name. @returns a function that stops waiting. */
+export function endRepairWhenDone(old: OldDatabase, options: RebuildEnd): () => Promise<void> {
+  const { path, store, replica, hadHeight, hasPeer, log } = options
+  async function end(): Promise<void> {
+    const { height, blockId } = old.tip
+    // A node that prunes may have joined at a later era.
+    if (old.isWhole && (store.recordedIdAt(height) ?? blockId) === blockId) {
+      await old.remove()
+      return log.info({ height }, 'database repaired')
+    }
+    const kept = freeName(`${path}-${height}`)
+    await old.close()
+    await rename(path, kept)
+    log.warn(
+      { height, path: kept },
+      'database rebuilt; the old one is kept, because parts of it could not be copied. Delete it if no message is missing',
     )
   }
-  if (replica.head.state.height >= old.tip.height) {
-    finish()
-    return
+  let ending: Promise<void> | undefined
+  function check(): void {
+    const { height } = store.tip
+    const isUpToDate = height > hadHeight || (hasPeer() && height >= replica.bestKnownHeight)
+    if (height < hadHeight || !(old.isWhole || isUpToDate)) return
+    stop()
+    ending = end().catch((error: unknown) =>
+      log.warn({ error, path }, 'could not remove the corrupted database; the next start tries again'),
+    )
   }
-  const end = replica.onFinal(({ height }) => {
-    if (height < old.tip.height) return
-    end()
-    finish()
-  })
+  const timer = setInterval(check, pollMs)
+  const unsubscribe = replica.onFinal(check)
+  function stop(): void {
+    clearInterval(timer)
+    unsubscribe()
+  }
+  if (!old.isWhole)
+    log.warn(
+      { path },
+      'parts of the corrupted database cannot be read; it may have blocks that only peers can supply',
+    )
+  check()
+  return async () => {
+    stop()
+    await ending
+  }
 }

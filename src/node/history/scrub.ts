@@ -1,7 +1,8 @@
 // Finds latent damage: reads all of the database in the background, slowly, through the code that serves requests, so
 // that each read repairs what it finds. Once damage is found, LevelDB's files are verified without delay. Also retries
-// failed repairs, and deletes unused value files.
+// failed repairs and failed reads, and deletes unused value files.
 import { randomInt } from 'node:crypto'
+import { readdir, stat } from 'node:fs/promises'
 import { setImmediate as nextTurn, setTimeout as pause } from 'node:timers/promises'
 import { StoredSummaries } from '../../replica/index.ts'
 import type { Log } from '../../replica/ports.ts'
@@ -14,7 +15,9 @@ import {
   type LevelStore,
   lostError,
   type NamespaceIndex,
+  ReadFailure,
 } from '../../storage/index.ts'
+import { exists, readIfThere } from '../../storage/whole-file.ts'
 import type { RepairingTrie } from './trie-repair.ts'
 
 interface ScrubOptions {
@@ -48,8 +51,25 @@ export function startScrub(options: ScrubOptions): () => Promise<void> {
     for (let ms = first; !signal.aborted; ms = later)
       await rest(ms)
         .then(work)
-        .catch((error: unknown) => signal.aborted || log.warn({ error }, 'the scrub failed; retrying'))
+        .catch((error: unknown) => {
+          if (error instanceof ReadFailure) noteUnreadable(error)
+          else if (!signal.aborted) log.warn({ error }, 'the scrub failed; retrying')
+        })
   }
+  const { unreadable } = store.repairs
+  function noteUnreadable({ path, message }: ReadFailure): void {
+    if (!unreadable.has(path))
+      log.error({ reason: message }, 'a file of the database cannot be read; retrying')
+    unreadable.add(path)
+  }
+  async function readAgain(): Promise<void> {
+    for (const path of unreadable) {
+      if (!(await isReadable(path))) continue
+      unreadable.delete(path)
+      log.info({ path }, 'the file can be read again')
+    }
+  }
+  level.onReadFailure = noteUnreadable
   const repairCount = () => [...store.repairs.counts.values()].reduce((sum, count) => sum + count)
 
   async function throttled(work: AsyncIterable<void>, percent: number): Promise<void> {
@@ -69,12 +89,13 @@ export function startScrub(options: ScrubOptions): () => Promise<void> {
   let verifiedAfter = 0
   async function verifyAfterDamage(): Promise<void> {
     const damageCount = repairCount() + store.repairs.unrepaired.length
-    if (damageCount === verifiedAfter) return
+    if (damageCount === verifiedAfter || unreadable.size > 0) return
     await throttled(fileSteps(options), urgentCpuPercent)
     verifiedAfter = damageCount
   }
 
   const pass = () => throttled(steps(options), cpuPercent).then(onPass)
+  void repeat(readAgain, choresEveryMs)
   void repeat(verifyAfterDamage, choresEveryMs)
   void repeat(() => level.tidy().then(() => store.repairs.retry()), choresEveryMs)
   if (cpuPercent > 0)
@@ -83,6 +104,16 @@ export function startScrub(options: ScrubOptions): () => Promise<void> {
     stopping.abort()
     // Last chance to save the writes of a damaged log from memory.
     for await (const finding of level.scrubFiles(0)) if (finding?.isLost !== true) noteFinding(store, finding)
+  }
+}
+
+/** Reads a file completely, or lists a directory. A path that is gone cannot fail any more. */
+async function isReadable(path: string): Promise<boolean> {
+  try {
+    if (exists(path)) await ((await stat(path)).isDirectory() ? readdir(path) : readIfThere(path))
+    return true
+  } catch {
+    return false
   }
 }
 

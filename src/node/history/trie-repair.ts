@@ -16,7 +16,7 @@ type Store = Pick<ChainStore, 'tip' | 'repairs' | 'readMessages' | 'saveTrie'>
 export class RepairingTrie implements StateTrie {
   readonly #trie: RepairableTrie
   readonly #store: Store
-  readonly #onLost: (error: TrieError) => void
+  readonly #onLost: (error: unknown) => void
   /** Height of the last block whose append has begun. */
   #appended: number
   /** Appends wait for this. */
@@ -24,8 +24,9 @@ export class RepairingTrie implements StateTrie {
   #repairCount = 0
   #isClosed = false
 
-  /** @param onLost called for damage that only rebuilding all pages repairs, with the node stopped. */
-  constructor(trie: RepairableTrie, store: Store, onLost: (error: TrieError) => void) {
+  /** @param onLost called for damage that only rebuilding all pages repairs, with the node stopped, and for a
+   *  rewrite that failed halfway. */
+  constructor(trie: RepairableTrie, store: Store, onLost: (error: unknown) => void) {
     this.#trie = trie
     this.#store = store
     this.#onLost = onLost
@@ -121,7 +122,7 @@ export class RepairingTrie implements StateTrie {
       this.#rewriting = undefined
       this.#repairCount += 1
     })
-    this.#rewriting = Promise.allSettled([rewriting])
+    this.#rewriting = rewriting.catch(this.#onLost)
     return rewriting
   }
 }

@@ -1,7 +1,7 @@
 // The remote signer process. It opens a home's keys and signing record, and serves the validator's nodes on a Unix
 // socket and optionally over TLS.
 import { hkdfSync } from 'node:crypto'
-import { existsSync, lstatSync, rmSync } from 'node:fs'
+import { lstatSync, rmSync } from 'node:fs'
 import { type AddressInfo, connect, createServer, type Server, type Socket } from 'node:net'
 import { dirname } from 'node:path'
 import { encodeDelegationBody } from '../../codec/index.ts'
@@ -28,6 +28,7 @@ import {
   SigningRecord,
   signatureCount,
 } from '../../storage/index.ts'
+import { exists } from '../../storage/whole-file.ts'
 import type { PublicKey, SignedKind, SignedPayload } from '../../types/index.ts'
 import { toError } from '../../util/errors.ts'
 import { deriveAttestingKey } from './attesting-key.ts'
@@ -72,7 +73,7 @@ export async function startSigner(options: SignerOptions): Promise<RunningSigner
   const vrf = createVrfProver(vrfSeed)
   const validator = genesis.validators.find((each) => each.votingKey === votingKey)
   // A validator that joined later is not in the genesis file, but has a signing record.
-  if (validator === undefined ? !existsSync(paths.signingRecord) : validator.vrfKey !== vrf.publicKey) {
+  if (validator === undefined ? !exists(paths.signingRecord) : validator.vrfKey !== vrf.publicKey) {
     const reason = `${paths.keys}: these keys do not belong to a validator of "${genesis.chainId}"`
     throw new HomeError(
       'wrong-keys',
@@ -185,7 +186,7 @@ async function assertFree(path: string, home: string): Promise<void> {
   const problem =
     sizeBytes > socketPathBytesMax
       ? `a socket path is limited to ${socketPathBytesMax} bytes, but this one has ${sizeBytes}`
-      : existsSync(dirname(path))
+      : exists(dirname(path))
         ? undefined
         : 'the directory does not exist'
   if (problem !== undefined)

@@ -1,5 +1,6 @@
 // Assembles the views of a running node that the API, the metrics and the operator log read.
 
+import { basename } from 'node:path'
 import type { ApiPorts, ApiServer, WarningView } from '../../api/index.ts'
 import { sha256 } from '../../crypto/native/index.ts'
 import { genesisTimeProblem } from '../../home/genesis-time.ts'
@@ -64,7 +65,11 @@ export function createViews(home: OpenHome, chain: OpenChain, servers: readonly 
     trie,
     namespaces: home.namespaces,
     lost,
-    unrepaired: () => [...(lost.isRebuilding() ? ['the whole database'] : []), ...store.repairs.unrepaired],
+    unrepaired: () => [
+      ...(lost.isRebuilding() ? ['the whole database'] : []),
+      ...store.repairs.unrepaired,
+      ...[...store.repairs.unreadable].map((path) => `${basename(path)}, which cannot be read`),
+    ],
     lag: new LagWatch(() => performance.now()),
     poolMaxBytes: config.poolMaxBytes,
     signing: role.signing,

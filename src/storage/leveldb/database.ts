@@ -1,16 +1,19 @@
 // LevelDB itself: opens it, reads it, and translates its errors.
 import { randomInt } from 'node:crypto'
-import { existsSync, rmSync, writeFileSync } from 'node:fs'
+import { rmSync, writeFileSync } from 'node:fs'
 import { mkdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import { Level } from 'level'
 import { errorMessage } from '../../util/errors.ts'
 import { lostValue } from '../checksummed.ts'
-import { likelyCause, StorageError } from '../errors.ts'
+import { ioError, isIoError, likelyCause, ReadFailure, StorageError } from '../errors.ts'
 import { lockFailure } from '../home-lock.ts'
 import type { KeyRange, KeyValueEntry } from '../key-value.ts'
+import { exists } from '../whole-file.ts'
 import type { RawStore } from './copies.ts'
-import { type Finding, type Inspection, inspectFiles } from './inspection.ts'
+import { type Finding, type Inspection, inspectFiles, isUnused, pathOf, readLiveFiles } from './inspection.ts'
+import type { Log } from './log.ts'
+import { finishRecovery, hasGap, keepLogs } from './recovery.ts'
 
 export type Database = Level<Uint8Array, Uint8Array>
 
@@ -40,24 +43,39 @@ interface OpenOptions {
   readonly tableBytesMax?: number
 }
 
-/** Repairs LevelDB's files, and opens it. @throws StorageError `home-locked`, `corrupted` or `open-failed`. */
+interface Opened {
+  readonly database: Database
+  readonly isNew: boolean
+  readonly findings: readonly Finding[]
+  /** Whether the write-ahead logs lacked a write, and may have had later ones. */
+  readonly hasLostWrites: boolean
+}
+
+/** Repairs LevelDB's files, and opens it.
+ *  @throws StorageError `home-locked`, `corrupted`, `read-failed` or `open-failed`. */
 export async function openLevel(
   directory: string,
   { maxOpenFiles, isSalvaged = false, tableBytesMax = tableBytesAtOpen }: OpenOptions,
-): Promise<{ readonly database: Database; readonly isNew: boolean; readonly findings: readonly Finding[] }> {
+): Promise<Opened> {
+  let opened: Database | undefined
   try {
     await mkdir(directory, { recursive: true })
-    const isNew = !existsSync(join(directory, 'CURRENT'))
+    const isNew = await isUnused(directory)
     const marker = join(directory, probation.name)
-    let isOnProbation = existsSync(marker)
+    let isOnProbation = exists(marker)
     const onPartial = () => {
       isOnProbation = true
     }
     const limit = isOnProbation ? {} : { tableBytesMax, onPartial }
-    const findings = isSalvaged ? [] : await findingsIn(directory, { repairs: true, ...limit })
+    const logs = new Map<number, Log>()
+    const onLog = (number: number, log: Log) => void logs.set(number, log)
+    const findings = isSalvaged ? [] : await findingsIn(directory, { repairs: true, onLog, ...limit })
     const lost = findings.find(({ isLost }) => isLost)
     if (lost !== undefined) throw lostError(lost)
+    const due = logs.size > 0 && (await requireUnused(directory)) ? await keepLogs(directory, logs) : logs
     const database: Database = new Level(directory, {
+      // LevelDB takes any error in looking for CURRENT for its absence, and would then delete all tables.
+      createIfMissing: isNew,
       keyEncoding: 'view',
       valueEncoding: 'view',
       writeBufferSize: randomInt(writeBufferBytes.min, writeBufferBytes.max),
@@ -65,16 +83,34 @@ export async function openLevel(
       cacheSize: 0,
       maxOpenFiles,
     })
-    await database.open()
+    await database.open().catch((error: unknown) => rethrowOpen(error, directory))
+    opened = database
+    await finishRecovery(directory, due, (operations) => database.batch(operations, { sync: true }))
     if (isOnProbation) markUntilStable(database, marker)
-    return { database, isNew, findings }
+    const hasLostWrites = hasGap(logs) || findings.some(({ droppedBytes = 0 }) => droppedBytes > 0)
+    return { database, isNew, findings, hasLostWrites }
   } catch (error) {
+    await opened?.close()
     throw openFailure(error, directory)
   }
 }
 
+/** If listing the directory fails halfway, LevelDB reports the remaining tables as missing. */
+async function rethrowOpen(error: unknown, directory: string): Promise<never> {
+  if (!/^Corruption: \d+ missing files/.test(errorMessage(causeOf(error)))) throw error
+  const { tables } = await readLiveFiles(directory)
+  if (![...tables.keys()].every((number) => exists(pathOf(directory, number, 'ldb')))) throw error
+  throw ioError('LevelDB did not see all of its files')
+}
+
 function markUntilStable(database: Database, marker: string): void {
-  const unmark = () => rmSync(marker, { force: true })
+  const unmark = () => {
+    try {
+      rmSync(marker, { force: true })
+    } catch {
+      // The next start merely verifies all tables.
+    }
+  }
   writeFileSync(marker, '')
   const timer = setTimeout(unmark, probation.ms).unref()
   database.once('closed', () => {
@@ -86,7 +122,10 @@ function markUntilStable(database: Database, marker: string): void {
 /** Verifies the files of a database that is not open. @throws StorageError `home-locked`. */
 export async function findingsIn(
   directory: string,
-  { repairs, ...limit }: { readonly repairs: boolean } & Pick<Inspection, 'tableBytesMax' | 'onPartial'>,
+  {
+    repairs,
+    ...limit
+  }: { readonly repairs: boolean } & Pick<Inspection, 'tableBytesMax' | 'onPartial' | 'onLog'>,
 ): Promise<Finding[]> {
   const mayWrite = async () => repairs && (await requireUnused(directory))
   const findings = (await Array.fromAsync(inspectFiles(directory, { ...limit, mayWrite }))).flatMap(
@@ -118,7 +157,7 @@ export function rawStoreOf(database: Database): RawStore {
         try {
           return snapshot === undefined ? database.getSync(key) : database.getSync(key, { snapshot })
         } catch (error) {
-          if (isUnreadable(causeOf(error))) return lostValue
+          if (isDamaged(causeOf(error))) return lostValue
           throw error
         }
       })
@@ -132,17 +171,34 @@ export function rawStoreOf(database: Database): RawStore {
     getMany: (keys) => database.getMany([...keys]).catch(() => get(keys)),
     async *iterate({ limit = iterationStep, ...range }): AsyncGenerator<KeyValueEntry, void> {
       const iterator = database.iterator(range)
+      let isLeftEarly = false
       try {
         for (;;) {
+          isLeftEarly = false
           const entries = await iterator.nextv(Math.min(limit, iterationStep))
           if (entries.length === 0) return
+          isLeftEarly = true
           yield* entries
         }
       } finally {
-        await iterator.close()
+        await (isLeftEarly ? skipToEnd(iterator, range) : Promise.resolve()).finally(() => iterator.close())
       }
     },
   }
+}
+
+/** An iterator skips the tables that it cannot read, and reports the error only at the end of its range. */
+async function skipToEnd(
+  iterator: { seek(key: Uint8Array): void; nextv(size: number): Promise<unknown[]> },
+  { gte, lt, reverse }: KeyRange,
+): Promise<void> {
+  const last = lt.at(-1) ?? 0
+  const below = Uint8Array.of(
+    ...lt.subarray(0, -1),
+    ...(last === 0 ? [] : [last - 1, 0xff, 0xff, 0xff, 0xff]),
+  )
+  iterator.seek(reverse === true || Buffer.compare(below, gte) < 0 ? gte : below)
+  while ((await iterator.nextv(iterationStep)).length > 0);
 }
 
 /** Also writes the memtable to a table, and starts a new log. */
@@ -157,7 +213,8 @@ export function compactRange(database: Database, { gte, lt }: Pick<KeyRange, 'gt
 export function openFailure(error: unknown, directory: string): StorageError {
   if (error instanceof StorageError) return error
   const cause = causeOf(error)
-  const [code, message] = isUnreadable(cause)
+  if (isIoError(cause)) return new ReadFailure(directory, cause)
+  const [code, message] = isDamaged(cause)
     ? (['corrupted', `the database in ${directory} is corrupted`] as const)
     : (['open-failed', `${directory} cannot be opened`] as const)
   return (
@@ -179,7 +236,9 @@ export function writeFailure(error: unknown): StorageError {
 export function readFailure(error: unknown): StorageError {
   if (error instanceof StorageError) return error
   const cause = causeOf(error)
-  const code = isUnreadable(cause) ? 'corrupted' : 'read-failed'
+  const path = /^IO error: (.+\.ldb): /.exec(errorMessage(cause))?.[1]
+  if (path !== undefined && !isDamaged(cause)) return new ReadFailure(path, cause)
+  const code = isDamaged(cause) ? 'corrupted' : 'read-failed'
   return new StorageError(code, `the database could not be read: ${errorMessage(cause)}`, { cause: error })
 }
 
@@ -194,8 +253,6 @@ function isCorruption(error: unknown): boolean {
   return code === 'LEVEL_CORRUPTION' || /\.ldb: Invalid argument/.test(errorMessage(error))
 }
 
-function isUnreadable(error: unknown): boolean {
-  return (
-    isCorruption(error) || /\.ldb: (No such file|Input\/output error|I\/O error)/.test(errorMessage(error))
-  )
+function isDamaged(error: unknown): boolean {
+  return isCorruption(error) || /\.ldb: No such file/.test(errorMessage(error))
 }

@@ -1,11 +1,12 @@
 // Verifies and repairs LevelDB's own files. LevelDB checksums them all, but its binding never verifies a table, and
 // recovery skips a damaged or missing log without an error. It also maps tables into memory, so an unreadable sector
 // kills the process unless a plain read finds it first, and it aborts if a compaction meets keys out of order.
-import { type FileHandle, open, readdir } from 'node:fs/promises'
+// An I/O error ends the inspection, and is never a finding.
+import { readdir } from 'node:fs/promises'
 import { join } from 'node:path'
-import { isBadSector } from '../errors.ts'
-import { writeAll } from '../whole-file.ts'
-import { type LiveFiles, liveFilesOf, repairLog } from './log.ts'
+import { readIfThere } from '../whole-file.ts'
+import { FileImage } from './file-image.ts'
+import { type LiveFiles, type Log, liveFilesOf, parseLog, repairLog } from './log.ts'
 import { repairTable, type Verdict } from './table.ts'
 
 /** Damage to one of LevelDB's files. */
@@ -27,43 +28,56 @@ export interface Inspection {
   readonly rewriteTable?: (firstKey: Uint8Array) => Promise<void>
   /** Called if a log is empty or ends within a write. That is normal after a crash. */
   readonly onShortLog?: (sizeBytes: number) => void
+  /** Called with each write-ahead log whose writes are in no table, oldest first. */
+  readonly onLog?: (number: number, log: Log) => void
 }
 
-/** The unit in which a disk fails and in which the kernel writes without reading first. */
-const sectorBytes = 4_096
 const missing = 'it is missing'
+const flippedBit = { fault: 'a bit was flipped', isLossy: false }
 
 /** Verifies the files of a database, which may be running. Yields findings, and undefined between steps. Ends with the
- *  first finding that `isLost`. */
+ *  first finding that `isLost`. @throws ReadFailure, or the system error. */
 export async function* inspectFiles(
   directory: string,
   inspection: Inspection,
 ): AsyncGenerator<Finding | undefined, void> {
-  const names = await readdir(directory)
-  // LevelDB creates its first log after CURRENT. It would take a database without that file for a new one.
-  if (!names.some((name) => /^CURRENT$|\.(log|ldb)$/.test(name))) return
-  const current = await FileImage.read(join(directory, 'CURRENT'))
-  const name = /^(MANIFEST-\d+)\n$/.exec(current?.bytes.toString() ?? '')?.[1]
+  if (await isUnused(directory)) return
+  const name = await manifestName(directory)
   const path = join(directory, name ?? 'CURRENT')
   if (name === undefined) return yield { path, fault: 'it is missing or corrupted', isLost: true }
   const manifest = await FileImage.read(path)
   if (manifest === undefined) return yield { path, fault: missing, isLost: true }
   const edits = yield* repairLog(manifest.bytes)
-  if (edits.droppedBytes > 0 || manifest.hasBadSector || edits.records.length === 0)
+  if (edits.droppedBytes > 0 || edits.records.length === 0)
     return yield { path, fault: 'it is corrupted', isLost: true }
-  if (edits.isCorrected) yield await manifest.repaired('a bit was flipped', inspection)
+  if (edits.isCorrected) yield await repaired(manifest, flippedBit, inspection)
   const live = { ...liveFilesOf(edits), refresh }
   async function refresh(): Promise<void> {
-    const steps = repairLog((await FileImage.read(path))?.bytes ?? Buffer.of())
-    let step = steps.next()
-    while (step.done !== true) step = steps.next()
-    Object.assign(live, liveFilesOf(step.value))
+    Object.assign(live, await readLiveFiles(directory))
   }
   for (const inspect of [inspectLogs, inspectTables])
     for await (const finding of inspect(directory, live, inspection)) {
       yield finding
       if (finding?.isLost === true) return
     }
+}
+
+/** Whether no database was ever created in a directory. LevelDB creates its first log after CURRENT. It would take a
+ *  database without that file for a new one, and delete its tables. */
+export async function isUnused(directory: string): Promise<boolean> {
+  return !(await readdir(directory)).some((name) => /^CURRENT$|\.(log|ldb)$/.test(name))
+}
+
+async function manifestName(directory: string): Promise<string | undefined> {
+  const current = await readIfThere(join(directory, 'CURRENT'))
+  return /^(MANIFEST-\d+)\n$/.exec(current?.toString() ?? '')?.[1]
+}
+
+/** What the manifest lists; nothing if it is missing. */
+export async function readLiveFiles(directory: string): Promise<LiveFiles> {
+  const name = await manifestName(directory)
+  const bytes = name === undefined ? undefined : await readIfThere(join(directory, name))
+  return liveFilesOf(parseLog(bytes ?? Buffer.of()))
 }
 
 /** A running database deletes files after it has appended to its manifest, so a file is missing only if the manifest
@@ -79,6 +93,7 @@ async function* inspectLogs(
   const later = (await readdir(directory))
     .flatMap((name) => (/^\d+\.log$/.test(name) ? Number.parseInt(name, 10) : []))
     .filter((number) => number > firstLog)
+    .sort((a, b) => a - b)
   for (const number of firstLog === 0 ? later : [firstLog, ...later]) {
     const path = pathOf(directory, number, 'log')
     const file = await FileImage.read(path)
@@ -90,11 +105,13 @@ async function* inspectLogs(
       yield { path, fault: missing, droppedBytes: 0, isLost: later.length > 0 }
       continue
     }
-    const { isCorrected, droppedBytes, isTorn } = yield* repairLog(file.bytes)
-    if (droppedBytes > 0 || file.hasBadSector)
-      yield { ...(await file.repaired('writes in it are corrupted', inspection)), droppedBytes }
-    else if (isCorrected) yield await file.repaired('a bit was flipped', inspection)
+    const log = yield* repairLog(file.bytes)
+    const { isCorrected, droppedBytes, isTorn } = log
+    const damage = { fault: 'writes in it are corrupted', isLossy: true }
+    if (droppedBytes > 0) yield { ...(await repaired(file, damage, inspection)), droppedBytes }
+    else if (isCorrected) yield await repaired(file, flippedBit, inspection)
     if (isTorn || file.bytes.length === 0) inspection.onShortLog?.(file.bytes.length)
+    inspection.onLog?.(number, log)
   }
 }
 
@@ -117,98 +134,21 @@ async function* inspectTables(
       yield { path, fault: file === undefined ? missing : 'it is truncated', isLost: live.tables.has(number) }
       continue
     }
-    const { fault, isLost } = yield* repairTable(file.bytes.subarray(0, sizeBytes))
+    const { fault, isLost, isLossy } = yield* repairTable(file.bytes.subarray(0, sizeBytes))
     if (isLost === true) yield { path, fault: fault ?? '', isLost }
-    else if (fault !== undefined || file.hasBadSector) yield await file.repaired(fault ?? '', inspection)
-    else yield undefined
+    else yield fault === undefined ? undefined : await repaired(file, { fault, isLossy }, inspection)
   }
 }
 
-/** Repairs what can be repaired in each table and log of a database that was given up, whatever its manifest says, so
- *  that its remaining data can be read. */
-export async function salvageFiles(directory: string): Promise<void> {
-  for (const name of await readdir(directory)) {
-    const repair = name.endsWith('.ldb') ? repairTable : name.endsWith('.log') ? repairLog : undefined
-    const file = repair && (await FileImage.read(join(directory, name)))
-    if (repair === undefined || file === undefined) continue
-    const before = Buffer.from(file.bytes)
-    Array.from(repair(file.bytes))
-    if (file.hasBadSector || !before.equals(file.bytes)) await file.writeBack()
-  }
+async function repaired(
+  file: FileImage,
+  { fault, isLossy }: { readonly fault: string; readonly isLossy: boolean },
+  { mayWrite }: Inspection,
+): Promise<Finding> {
+  if (await mayWrite()) await file.writeBack({ isLossy })
+  return { path: file.path, fault }
 }
 
-function pathOf(directory: string, number: number, extension: string): string {
+export function pathOf(directory: string, number: number, extension: string): string {
   return join(directory, `${String(number).padStart(6, '0')}.${extension}`)
-}
-
-/** A file in memory, with zeros in place of unreadable sectors. */
-class FileImage {
-  readonly path: string
-  readonly bytes: Buffer
-  /** Offsets of the unreadable sectors. */
-  readonly #badSectors: number[] = []
-
-  private constructor(path: string, sizeBytes: number) {
-    this.path = path
-    this.bytes = Buffer.alloc(sizeBytes)
-  }
-
-  /** Undefined if there is no such file. */
-  static read(path: string): Promise<FileImage | undefined> {
-    return withFile(path, 'r', async (file) => {
-      const image = new FileImage(path, (await file.stat()).size)
-      if (await fill(file, image.bytes, 0)) return image
-      for (let at = 0; at < image.bytes.length; at += sectorBytes)
-        if (!(await fill(file, image.bytes.subarray(at, at + sectorBytes), at))) image.#badSectors.push(at)
-      return image
-    })
-  }
-
-  get hasBadSector(): boolean {
-    return this.#badSectors.length > 0
-  }
-
-  async repaired(fault: string, { mayWrite }: Inspection): Promise<Finding> {
-    if (await mayWrite()) await this.writeBack()
-    return { path: this.path, fault: this.hasBadSector ? 'a sector was unreadable' : fault }
-  }
-
-  /** Overwrites the sectors that differ or are unreadable, which makes a disk remap them. The file is not replaced,
-   *  because LevelDB may have it open. */
-  async writeBack(): Promise<void> {
-    await withFile(this.path, 'r+', async (file) => {
-      // The error was transient, as from a loose cable, and zeros would destroy the sector's data.
-      for (const at of this.#badSectors) if (await fill(file, Buffer.alloc(sectorBytes), at)) return
-      for (let at = 0; at < this.bytes.length; at += sectorBytes) {
-        const due = this.bytes.subarray(at, at + sectorBytes)
-        const found = Buffer.alloc(due.length)
-        if (!(await fill(file, found, at)) || !found.equals(due)) await writeAll(file, due, at)
-      }
-      await file.datasync()
-    })
-  }
-}
-
-async function withFile<T>(
-  path: string,
-  flags: string,
-  use: (file: FileHandle) => Promise<T>,
-): Promise<T | undefined> {
-  const file = await open(path, flags).catch((error: unknown) => {
-    if ((error as NodeJS.ErrnoException).code === 'ENOENT' || isBadSector(error)) return undefined
-    throw error
-  })
-  return file && use(file).finally(() => file.close())
-}
-
-/** @returns false if the disk cannot read the range. */
-async function fill(file: FileHandle, into: Buffer, position: number): Promise<boolean> {
-  try {
-    for (let [at, read] = [0, 1]; at < into.length && read > 0; at += read)
-      read = (await file.read(into, at, into.length - at, position + at)).bytesRead
-    return true
-  } catch (error) {
-    if (isBadSector(error)) return false
-    throw error
-  }
 }

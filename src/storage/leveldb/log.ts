@@ -7,11 +7,12 @@ import { Cursor, keySuffixBytes } from './cursor.ts'
 
 const blockBytes = 32 * 1024
 const headerBytes = 7
-/** Types of the fragments that complete a record. */
+/** Types of the fragments that begin a record, and of those that complete one. */
+const firstTypes: readonly number[] = [1, 2]
 const lastTypes: readonly number[] = [1, 4]
 
 export interface Log {
-  /** Each record's fragments. Meaningless if bytes were dropped. */
+  /** The fragments of each intact record. */
   readonly records: readonly (readonly Buffer[])[]
   readonly isCorrected: boolean
   /** Damaged bytes that LevelDB will skip. */
@@ -23,7 +24,8 @@ export interface Log {
 /** Corrects flipped bits in memory. Yields after about a megabyte. */
 export function* repairLog(file: Buffer): Generator<undefined, Log> {
   const log = { records: [] as Buffer[][], isCorrected: false, droppedBytes: 0, isTorn: false }
-  let fragments: Buffer[] = []
+  /** Undefined between records, and in one that has lost a fragment. */
+  let fragments: Buffer[] | undefined
   for (let start = 0; start < file.length; start += blockBytes) {
     let rest = file.subarray(start, start + blockBytes)
     while (rest.length >= headerBytes) {
@@ -34,19 +36,39 @@ export function* repairLog(file: Buffer): Generator<undefined, Log> {
         const isTorn = (end > tail.length && tail.length === rest.length) || tail.every((byte) => byte === 0)
         if (isTorn) return { ...log, isTorn }
         log.droppedBytes += rest.length
+        fragments = undefined
         break
       }
       log.isCorrected ||= outcome === 'corrected'
-      fragments.push(rest.subarray(headerBytes, end))
-      if (lastTypes.includes(rest.readUInt8(6))) {
-        log.records.push(fragments)
-        fragments = []
-      }
+      fragments = addFragment(rest.subarray(0, end), fragments, log.records)
       rest = rest.subarray(end)
     }
     if (start % (32 * blockBytes) === 0) yield
   }
-  return { ...log, isTorn: fragments.length > 0 }
+  return { ...log, isTorn: fragments !== undefined }
+}
+
+/** @returns the fragments of the record that is still incomplete, if any. */
+function addFragment(
+  fragment: Buffer,
+  earlier: Buffer[] | undefined,
+  records: Buffer[][],
+): Buffer[] | undefined {
+  const type = fragment.readUInt8(headerBytes - 1)
+  const fragments = firstTypes.includes(type) ? [] : earlier
+  fragments?.push(fragment.subarray(headerBytes))
+  if (fragments === undefined || !lastTypes.includes(type)) return fragments
+  records.push(fragments)
+  return undefined
+}
+
+/** `repairLog` without pauses. */
+export function parseLog(file: Buffer): Log {
+  const steps = repairLog(file)
+  for (;;) {
+    const step = steps.next()
+    if (step.done === true) return step.value
+  }
 }
 
 function repairFragment(rest: Buffer): ReturnType<typeof verify> {
@@ -70,16 +92,18 @@ export interface LiveFiles {
   readonly tables: ReadonlyMap<number, { readonly sizeBytes: number; readonly firstKey: Uint8Array }>
   /** Number of the oldest log whose writes are in no table; 0 if there is none yet. */
   readonly firstLog: number
+  /** LevelDB numbers its operations. This is the last one before the manifest's last change. */
+  readonly lastSequence: number
 }
 
 /** How many numbers and then strings an entry of a manifest has, by its tag. See leveldb/db/version_edit.cc. */
 const numbersOfTag = [0, 0, 1, 1, 1, 1, 2, 3, 0, 1]
 const stringsOfTag = [0, 1, 0, 0, 0, 1, 0, 2, 0, 0]
-const tags = { logNumber: 2, deletedTable: 6, newTable: 7 }
+const tags = { logNumber: 2, lastSequence: 4, deletedTable: 6, newTable: 7 }
 
 export function liveFilesOf({ records }: Log): LiveFiles {
   const tables = new Map<number, { sizeBytes: number; firstKey: Uint8Array }>()
-  let firstLog = 0
+  let [firstLog, lastSequence] = [0, 0]
   for (const fragments of records)
     for (const edit = new Cursor(Buffer.concat(fragments)); !edit.isAtEnd; ) {
       const tag = edit.varint()
@@ -88,8 +112,9 @@ export function liveFilesOf({ records }: Log): LiveFiles {
       )
       const [key = Buffer.of()] = Array.from({ length: stringsOfTag[tag] ?? 0 }, () => edit.bytes())
       if (tag === tags.logNumber) firstLog = first
+      if (tag === tags.lastSequence) lastSequence = first
       if (tag === tags.deletedTable) tables.delete(number)
       if (tag === tags.newTable) tables.set(number, { sizeBytes, firstKey: key.subarray(0, -keySuffixBytes) })
     }
-  return { tables, firstLog }
+  return { tables, firstLog, lastSequence }
 }

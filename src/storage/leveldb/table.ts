@@ -14,6 +14,13 @@ export interface Verdict {
   readonly isLost?: boolean
 }
 
+interface TableVerdict extends Verdict {
+  /** Whether the table has data that the repair could not restore. */
+  readonly isLossy: boolean
+  /** Whether repairs have emptied all of its blocks. */
+  readonly isEmpty?: boolean
+}
+
 const footerBytes = 48
 const magic = Buffer.from('57fb808b247547db', 'hex')
 const trailerBytes = 5
@@ -27,20 +34,22 @@ const blankFilter = Buffer.of(0xff, 0xfe, 0xfd, 0xfc, 0xfb)
 /** Corrects a flipped bit. A worse data block gets a valid checksum if LevelDB can still read it, because its values have
  *  their own. Otherwise it is emptied: LevelDB would abort or refuse all writes once a compaction reaches it. The
  *  readers of its keys then find them missing. */
-export function* repairTable(table: Buffer): Generator<undefined, Verdict> {
+export function* repairTable(table: Buffer): Generator<undefined, TableVerdict> {
   let fault: string | undefined
+  let isLossy = false
   const isSound = (block: Buffer): boolean => {
     const outcome = verify(block.subarray(0, -4), block.subarray(-4))
     if (outcome === 'corrected') fault ??= 'a bit was flipped'
     return outcome !== 'corrupt'
   }
   const layout = layoutOf(table, isSound)
-  if (layout === undefined) return { fault: 'its index is corrupted', isLost: true }
+  if (layout === undefined) return { fault: 'its index is corrupted', isLost: true, isLossy: true }
   const damaged = { originals: false, copies: false }
   let after: Buffer | undefined
   for (const [at, { block, lastKey }] of layout.data.entries()) {
     if (!isSound(block)) {
       fault = 'a block was corrupted'
+      isLossy = true
       seal(block, isWellFormed(block, { after, lastKey }) ? undefined : 0)
       damaged.originals ||= after === undefined || !isCopyKey(after)
       damaged.copies ||= isCopyKey(lastKey)
@@ -52,8 +61,11 @@ export function* repairTable(table: Buffer): Generator<undefined, Verdict> {
     fault ??= 'its Bloom filter was corrupted'
     seal(layout.filter, blankFilter)
   }
+  const isEmpty = layout.data.every(({ block }) => block.subarray(0, -4).every((byte) => byte === 0))
   // Nobody would miss a key that is gone together with its copy.
-  return fault === undefined ? {} : { fault, isLost: damaged.originals && damaged.copies }
+  return fault === undefined
+    ? { isLossy, isEmpty }
+    : { fault, isLossy, isEmpty, isLost: damaged.originals && damaged.copies }
 }
 
 /** Gives a block a valid checksum. @param filling replaces its content. */

@@ -4,13 +4,12 @@
 // length u16, big-endian · bytes · CRC-32 of the page number and the bytes, u32, big-endian
 //
 // A crash may tear pages that no checkpoint refers to yet. The next start truncates them.
-import { existsSync } from 'node:fs'
 import { type FileHandle, mkdir, open, readdir, rm, stat, truncate } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import type { PagePiece } from '../../trie/ports.ts'
 import { errorMessage } from '../../util/errors.ts'
 import { likelyCause, StorageError } from '../errors.ts'
-import { syncDirectory, writeAll } from '../whole-file.ts'
+import { exists, syncDirectory, writeAll } from '../whole-file.ts'
 import { WriteGuard } from '../write-guard.ts'
 import { firstPageOf, PageSource, pageFileName, setChecksums } from './page-bytes.ts'
 import { assertNext, type PageLog } from './page-log.ts'
@@ -130,7 +129,7 @@ export class PageFiles extends PageSource implements PageLog {
     const last = this.#files.at(-1)
     assertNext(piece, last === undefined ? undefined : endOf(last))
     // Pages appended to a file that somebody deleted would be lost too.
-    const hasRoom = last !== undefined && last.sizeBytes < this.#fileBytesMax && existsSync(last.path)
+    const hasRoom = last !== undefined && last.sizeBytes < this.#fileBytesMax && exists(last.path)
     const file = hasRoom ? last : await this.#begin(piece.firstId)
     file.handle ??= await open(file.path, 'r+')
     setChecksums(piece)

@@ -1,8 +1,9 @@
 // Reads trie page files while another thread of the process appends to and deletes them (page-files.ts). The reader is
 // asked only for pages that have already been written (see `StateTrie.append`).
 import { readdirSync } from 'node:fs'
+import { ReadFailure } from '../errors.ts'
 import { firstPageOf, PageSource } from './page-bytes.ts'
-import { ReadDescriptors, readFailure } from './read-descriptors.ts'
+import { ReadDescriptors } from './read-descriptors.ts'
 
 export class PageFileReader extends PageSource {
   readonly #directory: string
@@ -41,7 +42,7 @@ export class PageFileReader extends PageSource {
       const firsts = readdirSync(this.#directory).flatMap((name) => firstPageOf(name) ?? [])
       for (const first of firsts.sort((a, b) => a - b)) if (first > last) this.#files.push(first)
     } catch (error) {
-      throw readFailure(this.#directory, error)
+      throw new ReadFailure(this.#directory, error)
     }
   }
 }

@@ -3,8 +3,7 @@
 import { closeSync, openSync, readSync } from 'node:fs'
 import { join } from 'node:path'
 import { BoundedMap } from '../../util/bounded-map.ts'
-import { errorMessage } from '../../util/errors.ts'
-import { corrupted, isBadSector, StorageError } from '../errors.ts'
+import { ReadFailure } from '../errors.ts'
 import { pageFileName } from './page-bytes.ts'
 
 const descriptorsMax = 16
@@ -23,15 +22,14 @@ export class ReadDescriptors {
   }
 
   /** Reads starting at page `id`; undefined if the file is too short or missing.
-   *  @throws StorageError `corrupted` or `read-failed`. */
+   *  @throws ReadFailure */
   read(file: number, id: number, into: Buffer): Buffer | undefined {
     try {
       const length = readSync(this.#descriptorOf(file), into, 0, into.length, id - file)
       return length === 0 ? undefined : into.subarray(0, length)
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code === 'ENOENT') return undefined
-      if (isBadSector(error)) throw corrupted(`trie page ${id}`, 'a sector is unreadable')
-      throw readFailure(this.#pathOf(file), error)
+      throw new ReadFailure(this.#pathOf(file), error)
     }
   }
 
@@ -57,9 +55,4 @@ export class ReadDescriptors {
   #pathOf(file: number): string {
     return join(this.#directory, pageFileName(file))
   }
-}
-
-export function readFailure(path: string, error: unknown): StorageError {
-  const reason = errorMessage(error)
-  return new StorageError('read-failed', `${path} could not be read: ${reason}`, { cause: error })
 }

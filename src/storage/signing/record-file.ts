@@ -9,7 +9,7 @@ import { constants, statSync, writeFileSync } from 'node:fs'
 import { type FileHandle, mkdir, open, readFile } from 'node:fs/promises'
 import { dirname, resolve } from 'node:path'
 import { errorCode, errorMessage } from '../../util/errors.ts'
-import { likelyCause, StorageError } from '../errors.ts'
+import { likelyCause, ReadFailure, StorageError } from '../errors.ts'
 import { behindLinks, replaceFile, syncDirectory } from '../whole-file.ts'
 
 /** File operations that the signing record needs. Calls must not overlap. Failures are `StorageError`s. */
@@ -51,9 +51,7 @@ export class NodeRecordFile implements RecordFile {
         this.#sizeBytes = 0
         return undefined
       }
-      throw new StorageError('read-failed', `${this.#path} could not be read: ${errorMessage(error)}`, {
-        cause: error,
-      })
+      throw new ReadFailure(this.#path, error)
     }
   }
 

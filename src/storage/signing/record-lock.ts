@@ -2,11 +2,11 @@
 // process is a node with local keys, a remote signer, or a command that modifies the record. The lock on the node's
 // home directory (home-lock.ts) is not enough, because a node and its signer may use one home at the same time. Both
 // are LevelDB locks; the record's lock is that of an empty database in a separate directory.
-import { existsSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { Level } from 'level'
 import { StorageError } from '../errors.ts'
 import { lockFailure } from '../home-lock.ts'
+import { exists } from '../whole-file.ts'
 import type { SigningRecord } from './signing-record.ts'
 
 /** Acquires a signing record's lock and resolves with a function that releases it.
@@ -14,7 +14,7 @@ import type { SigningRecord } from './signing-record.ts'
 export async function lockRecord(path: string): Promise<() => Promise<void>> {
   // The directory may be on a disk that is not mounted. LevelDB would create the directory. A record behind a symlink
   // would then appear lost, or a new record would be started under the mount point.
-  if (!existsSync(dirname(path)))
+  if (!exists(dirname(path)))
     throw new StorageError(
       'open-failed',
       `${path}: the signing record's directory does not exist; mount its disk`,

@@ -57,6 +57,11 @@ export function decodeReference(key: Uint8Array, stored: Uint8Array | undefined)
   return { file: view.getUint32(0), offset: view.getUint32(4), length: view.getUint32(8) }
 }
 
+/** Whether the stored bytes are a reference that fails its checksum, and may thus point to any file. */
+export function isDamagedReference(key: Uint8Array, stored: Uint8Array | undefined): boolean {
+  return stored?.length === referenceBytes && decodeReference(key, stored) === undefined
+}
+
 /** Start of the key range reserved for lists, which is hidden from the store's users. */
 export const firstListKey = Uint8Array.of(0xff, 0xff)
 

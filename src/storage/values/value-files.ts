@@ -4,18 +4,19 @@
 // - A value is durable in its file before the reference is written to the database.
 // - A process appends only to files that it created, so a torn tail is never extended or read.
 // - A file is deleted only after an fsynced write, when no key refers to it.
-import { closeSync, existsSync, fstatSync, openSync, readSync } from 'node:fs'
+import { closeSync, fstatSync, openSync, readSync } from 'node:fs'
 import { type FileHandle, mkdir, open, readdir, rm } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { lostValue } from '../checksummed.ts'
-import { isBadSector } from '../errors.ts'
+import { ReadFailure } from '../errors.ts'
 import type { KeyRange, KeyValueEntry, WriteOperation } from '../key-value.ts'
-import { syncDirectory, writeAll } from '../whole-file.ts'
+import { exists, syncDirectory, writeAll } from '../whole-file.ts'
 import {
   decodeList,
   decodeReference,
   encodeReference,
   fileOfList,
+  isDamagedReference,
   type Lane,
   laneOf,
   listKey,
@@ -60,7 +61,7 @@ interface OpenFile {
 }
 
 export class ValueFiles {
-  /** Why a file that a key refers to could not be read, by path. */
+  /** What is wrong with a file that a key refers to, by path. */
   readonly faults = new Map<string, string>()
   readonly #directory: string
   readonly #fileBytesMax: number
@@ -144,9 +145,9 @@ export class ValueFiles {
     }
   }
 
-  /** Resolves a key's stored bytes, which may be a reference; `lostValue` if its file is missing, truncated or
-   *  unreadable. If the file is gone because the key changed after it was read, returns the current value.
-   *  @throws other system errors. */
+  /** Resolves a key's stored bytes, which may be a reference; `lostValue` if its file is missing or
+   *  truncated. If the file is gone because the key changed after it was read, returns the current value.
+   *  @throws ReadFailure */
   valueOf(
     store: Pick<ReferenceStore, 'get'>,
     key: Uint8Array,
@@ -172,7 +173,7 @@ export class ValueFiles {
       if (list === undefined) return
       file = Math.max(file, fileOfList(list[0]))
       const lane = laneOf(decodeList(...list)?.[0] ?? lostValue)
-      if (lane === undefined || existsSync(this.#pathOf(lane, file))) continue
+      if (lane === undefined || exists(this.#pathOf(lane, file))) continue
       for (const key of await keysIn(store, file))
         if (decodeReference(key, store.get(key))?.file === file) yield key
       // The next sweep deletes its lists.
@@ -198,6 +199,15 @@ export class ValueFiles {
     this.#unswept.clear()
     // The last references to these files, and the recorded deletions, may still be in flight.
     await store.written()
+    try {
+      yield* this.#deleteUnused(store, closed)
+    } catch (error) {
+      for (const [, lane] of closed) this.#unswept.add(lane)
+      throw error
+    }
+  }
+
+  async *#deleteUnused(store: ReferenceStore, closed: readonly [number, Lane][]): AsyncGenerator<void, void> {
     for (const [number, lane] of closed) {
       const isOverdue = lane === poolLane && number < (this.#latestPoolFiles.at(-laterPoolFilesMax) ?? 0)
       if (isOverdue) await this.#evacuate(store, number)
@@ -297,7 +307,7 @@ async function keysIn(store: ReferenceStore, file: number): Promise<Uint8Array[]
 async function listsIfUnused(store: ReferenceStore, file: number): Promise<Uint8Array[] | undefined> {
   const lists: Uint8Array[] = []
   const mayRefer = (key: Uint8Array, stored = store.get(key)) =>
-    stored === lostValue || decodeReference(key, stored)?.file === file
+    stored === lostValue || isDamagedReference(key, stored) || decodeReference(key, stored)?.file === file
   for await (const [key, stored] of store.iterate(listsOf(file))) {
     if (decodeList(key, stored)?.some((each) => mayRefer(each)) !== false) return undefined
     lists.push(key)
@@ -320,8 +330,7 @@ function readAt(path: string, { offset, length }: Reference): Uint8Array | strin
     return value
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === 'ENOENT') return 'it is missing'
-    if (isBadSector(error)) return 'a sector is unreadable'
-    throw error
+    throw new ReadFailure(path, error)
   } finally {
     if (descriptor !== undefined) closeSync(descriptor)
   }

@@ -5,7 +5,9 @@ import { crashes, survivesCrash } from '../../support/damage/crashes.ts'
 import { documentedCells, Table, titleOf } from '../../support/damage/table.ts'
 
 const sample = [
-  'value file, recent block, EIO, at startup, 4 validators',
+  'value file, recent block, zeroed, at startup, 4 validators',
+  'LevelDB table, EIO, while running, 1 validator',
+  'LevelDB log, EIO, at startup, 1 validator',
   'index run, missing, while running, 4 validators',
   'namespace index, bit in a key, while running, 1 validator',
   'LevelDB table, truncated, at startup, 4 validators',

@@ -26,4 +26,89 @@ export default [
     patch: { file: 'storage/chain-store.ts', from: 'sync ? [] : [put]', to: '[]' },
     killedBy: 'a save repeats the signing number',
   },
+  {
+    name: 'read-error-taken-for-absence',
+    patch: {
+      file: 'storage/whole-file.ts',
+      from: "if (errorCode(error) === 'ENOENT') return undefined",
+      to: "if (path !== '') return undefined",
+    },
+    killedBy: 'are left as they are however long reads fail',
+  },
+  {
+    name: 'repair-after-one-read',
+    patch: { file: 'storage/leveldb/file-image.ts', from: 'crc32(found) !== this.#checksum', to: 'false' },
+    killedBy: 'that a second read does not find',
+  },
+  {
+    name: 'lossy-repair-unsaved',
+    patch: { file: 'storage/leveldb/file-image.ts', from: 'if (isLossy)', to: 'if (false)' },
+    killedBy: 'are saved before a repair drops',
+  },
+  {
+    name: 'skipped-table-unnoticed',
+    patch: { file: 'storage/leveldb/database.ts', from: 'isLeftEarly = true', to: 'isLeftEarly = false' },
+    killedBy: 'hide no key from a short iteration',
+  },
+  {
+    name: 'skipped-log-unnoticed',
+    patch: {
+      file: 'storage/leveldb/recovery.ts',
+      from: 'report.ioError !== undefined || ![...logs.keys()].every(isRecovered)',
+      to: 'false',
+    },
+    killedBy: 'loses no write of a log that it could not read',
+  },
+  {
+    name: 'database-created-over-tables',
+    patch: {
+      file: 'storage/leveldb/database.ts',
+      from: 'createIfMissing: isNew',
+      to: 'createIfMissing: true',
+    },
+    killedBy: 'whose CURRENT it cannot see',
+  },
+  {
+    name: 'gap-between-logs-unnoticed',
+    patch: { file: 'storage/leveldb/database.ts', from: 'hasGap(logs) ||', to: '' },
+    killedBy: 'reports a write that is missing between two logs',
+  },
+  {
+    name: 'unreadable-value-taken-for-lost',
+    patch: {
+      file: 'storage/values/value-files.ts',
+      from: 'throw new ReadFailure(path, error)',
+      to: "return 'unreadable'",
+    },
+    killedBy: 'neither discarded nor overwritten',
+  },
+  {
+    name: 'damaged-reference-frees-its-file',
+    patch: { file: 'storage/values/value-files.ts', from: '|| isDamagedReference(key, stored)', to: '' },
+    killedBy: 'a damaged reference keeps its value file',
+  },
+  {
+    name: 'io-error-taken-for-damage',
+    patch: {
+      file: 'storage/chain-reader.ts',
+      from: "(error.code === 'corrupted' || error.code === 'closed')",
+      to: 'true',
+    },
+    killedBy: 'an I/O error hides no block',
+  },
+  {
+    name: 'partly-read-database-deleted',
+    patch: { file: 'node/history/repair.ts', from: 'if (old.isWhole && (store', to: 'if ((store' },
+    killedBy: 'is deleted only if all of it was read',
+  },
+  {
+    name: 'rebuild-ends-without-a-peer',
+    patch: { file: 'node/history/repair.ts', from: '!(old.isWhole || isUpToDate)', to: 'false' },
+    killedBy: 'is deleted only if all of it was read',
+  },
+  {
+    name: 'older-download-replaces-database',
+    patch: { file: 'storage/joined-store.ts', from: 'into.tip.height <= from.tip.height', to: 'false' },
+    killedBy: 'damaged or not ahead is removed',
+  },
 ] satisfies Mutant[]

@@ -227,15 +227,6 @@ export default [
     killedBy: 'ids that are lost rather than pruned',
   },
   {
-    name: 'readable-sector-zeroed',
-    patch: {
-      file: 'storage/leveldb/inspection.ts',
-      from: 'const at of this.#badSectors',
-      to: 'const at of []',
-    },
-    killedBy: 'unreadable only for a moment',
-  },
-  {
     name: 'outdated-copy-of-a-large-value',
     patch: { file: 'storage/leveldb/copies.ts', from: '[checksumOf, hashedChecksum]', to: '[checksumOf]' },
     killedBy: 'does not stand in for an intact value',

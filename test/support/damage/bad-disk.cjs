@@ -1,9 +1,9 @@
 // Preloaded into a node to give it a failing disk. BAD_DISK names a JSON file, which may appear at any time:
 //
-// { "inode": 7, "offset": 4096 }       reads of that sector fail with EIO until it is overwritten
+// { "inode": 7, "offset": 4096 }       Node's reads of that sector fail with EIO
 // { "kill": "\\.pages$", "skip": 2 }   the process dies after its third write or fsync to such a file
 //
-// LevelDB's native reads cannot be intercepted, so the test also zeroes an unreadable sector.
+// failing-calls.c makes LevelDB's own reads fail.
 const fs = require('node:fs')
 const promises = require('node:fs/promises')
 
@@ -43,7 +43,6 @@ promises.open = async (name, ...rest) => {
     const original = handle[method].bind(handle)
     handle[method] = async (...call) => {
       const result = await original(...call)
-      if (method === 'write' && touches(handle.fd, call[3], call[2])) fs.rmSync(path)
       const { kill, skip } = fault()
       if (kill !== undefined && new RegExp(kill).test(name) && writes++ === skip) process.kill(process.pid, 'SIGKILL')
       return result

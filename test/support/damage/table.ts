@@ -18,7 +18,7 @@ import { join } from 'node:path'
 import { checkHome } from '../../../src/check/check.ts'
 import { homePaths } from '../../../src/home/home.ts'
 import { dataKey } from '../../../src/proofs/index.ts'
-import { liveFilesOf, repairLog } from '../../../src/storage/leveldb/log.ts'
+import { liveFilesOf, parseLog } from '../../../src/storage/leveldb/log.ts'
 import { finalize, waitForMesh } from '../cluster.ts'
 import type { NodeProcess } from '../node-process.ts'
 import { defer, type TestScope, tempDir } from '../scope.ts'
@@ -42,6 +42,7 @@ export const damages = [
   'overwritten',
   'truncated',
   'missing',
+  'zeroed',
   'EIO',
 ] as const
 type Damage = (typeof damages)[number]
@@ -54,8 +55,9 @@ export interface Cell {
 }
 
 /** `repaired`: that part alone, and the node stayed online. `restart`: it rebuilt all tries while offline. `rebuilt`: it
- *  rebuilt its database. `error`: no copy of the data exists; requests for it fail, and the node raises an alarm. */
-export type Outcome = 'repaired' | 'restart' | 'rebuilt' | 'error'
+ *  rebuilt its database. `error`: no copy of the data exists; requests for it fail, and the node raises an alarm.
+ *  `waits`: it repaired nothing, and read everything once the errors had ended. */
+export type Outcome = 'waits' | 'repaired' | 'restart' | 'rebuilt' | 'error'
 
 /** Finds an offset in a file; negative if the file has no such place.
  *  @param round names the messages that were sent last. */
@@ -134,10 +136,7 @@ export const files = {
  *  but a rebuild would find a second copy of the data there. */
 function removeObsoleteTables(database: string): void {
   const read = (file: string) => readFileSync(join(database, file))
-  const steps = repairLog(read(read('CURRENT').toString().trim()))
-  let step = steps.next()
-  while (!step.done) step = steps.next()
-  const { tables } = liveFilesOf(step.value)
+  const { tables } = liveFilesOf(parseLog(read(read('CURRENT').toString().trim())))
   for (const name of readdirSync(database).filter((each) => each.endsWith('.ldb'))) {
     const number = Number.parseInt(name, 10)
     // A newer table may be the output of a running compaction.
@@ -165,15 +164,14 @@ function inflict(
     writeSync(descriptor, bytes.subarray(0, statSync(path).size - at), 0, undefined, at)
     closeSync(descriptor)
   }
+  const sector = offset - (offset % 4_096)
   if (damage === 'missing') rmSync(path)
   else if (damage === 'truncated') truncateSync(path, offset)
   else if (damage === 'overwritten') overwrite(Buffer.from(textOf('garbage', 16)), offset)
-  else if (damage !== 'EIO') overwrite(Uint8Array.of((readFileSync(path)[offset] ?? 0) ^ 4), offset)
-  else {
-    const sector = offset - (offset % 4_096)
-    overwrite(new Uint8Array(4_096), sector)
+  else if (damage === 'zeroed') overwrite(new Uint8Array(4_096), sector)
+  else if (damage === 'EIO')
     writeFileSync(badDisk, JSON.stringify({ inode: statSync(path).ino, offset: sector }))
-  }
+  else overwrite(Uint8Array.of((readFileSync(path)[offset] ?? 0) ^ 4), offset)
 }
 
 /** Runs cells on copies of homes that it makes once. */
@@ -205,15 +203,24 @@ export class Table {
       cell.validators,
     )
     const { home } = damaged
+    const endErrors = async () => {
+      if (cell.damage !== 'EIO') return
+      await waitFor('the node has met the error', () =>
+        damaged.log.some((line) => /EIO.*; check the disk/.test(line)),
+      )
+      await ask(damaged, questions)
+      rmSync(badDisk)
+    }
     if (cell.moment === 'startup') {
       inflict(cell, { home, round: 'template', badDisk })
       await Promise.all(peers.map((node) => node.start()))
-      await damaged.start()
+      await Promise.all([damaged.start(), endErrors()])
     } else {
       await Promise.all(all.map((node) => node.start()))
       await waitForMesh(all, all)
       questions.push(...(await questionsOf(damaged, await sendLatest('running', all))))
       inflict(cell, { home, round: 'running', badDisk })
+      await endErrors()
     }
     await ask(damaged, questions)
     const isIntact = await settle(damaged, peers.length === 0, () => ask(damaged, questions))
@@ -226,14 +233,16 @@ export class Table {
       assert(!isReady || failed.length < questions.length / 2, `${failed.length} requests failed`)
       return 'error'
     }
+    const hasRepaired = /corrupted|pages are missing/.test(log)
     // A truncated log looks like one that a crash has cut short.
-    if (cell.file !== 'LevelDB log' || cell.damage !== 'truncated')
-      assert.match(log, /corrupted|pages are missing/, 'the damage went unnoticed')
+    if (cell.damage !== 'EIO' && (cell.file !== 'LevelDB log' || cell.damage !== 'truncated'))
+      assert(hasRepaired, 'the damage went unnoticed')
     await finalize('after the damage', damaged, all)
     await Promise.all(all.map((node) => node.stop()))
     // Replaying a closed trie takes longer than the rest of the cell.
     if (files[cell.file].chain !== 'forest')
       assert.deepEqual((await checkHome({ home })).problems, [], damaged.tail(20))
+    if (cell.damage === 'EIO' && !hasRepaired) return 'waits'
     if (/the database is corrupted; rebuilding/.test(log)) return 'rebuilt'
     return /rebuilding (them|the trie) from/.test(log) ? 'restart' : 'repaired'
   }
@@ -272,11 +281,13 @@ async function settle(
     // Only its signing record knows of the blocks that a truncated log held.
     if (isAlone && status.signing.code === 'blocks-missing') return !status.isReady && 'lost'
     if (unrepaired === 0) {
-      const isDone = status.isReady && !existsSync(homePaths(node.home).damagedDatabase)
+      // Without a peer, a database that was not read completely stays until the next block.
+      const isKept = isAlone && node.log.some((line) => line.includes('parts of the corrupted database'))
+      const isDone = status.isReady && (isKept || !existsSync(homePaths(node.home).damagedDatabase))
       return isDone && (await askAll()).length === 0 && 'intact'
     }
     assert(status.alarms.some(({ name }) => name === 'DiseqStorageDamaged'))
-    return isAlone && 'lost'
+    return isAlone && !JSON.stringify(status.alarms).includes('cannot be read') && 'lost'
   })
   return outcome === 'intact'
 }

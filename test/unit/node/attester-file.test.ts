@@ -23,4 +23,5 @@ test('lists come back from the file; one that is damaged or of another chain cou
     assert.deepEqual((await open()).known, { cards: [], lists: [] })
   }
   assert.equal(warnings, 4)
+  assert.equal(readFileSync(`${path}.damaged-2`, 'utf8'), 'null', 'no save may overwrite it')
 })

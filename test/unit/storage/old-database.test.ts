@@ -2,8 +2,9 @@ import assert from 'node:assert/strict'
 import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
-import { ChainStore, LevelStore, OldDatabase } from '../../../src/storage/index.ts'
+import { ChainStore, LevelStore, OldDatabase, ReadFailure } from '../../../src/storage/index.ts'
 import { blockBatchKey, heightKey, metaKeys } from '../../../src/storage/keys.ts'
+import { Cursor } from '../../../src/storage/leveldb/cursor.ts'
 import type { ChainBuilder } from '../../support/chain-builder.ts'
 import { MemoryStore } from '../../support/memory-store.ts'
 import { defer, tempDir } from '../../support/scope.ts'
@@ -23,7 +24,7 @@ test('of a database with a damaged table the whole blocks can be read, and what 
   writeFileSync(join(folder, table), bytes)
   rmSync(join(folder, 'CURRENT'))
 
-  const old = (await OldDatabase.open(folder, chain.genesis)) ?? assert.fail()
+  const old = await OldDatabase.open(folder, chain.genesis)
   let wholeCount = 0
   for (let height = 1; height <= old.tipHeight; height++) {
     const block = await old.blockAt(height)
@@ -52,7 +53,7 @@ test('a database that cannot be opened for another reason than damage is no empt
   writeFileSync(join(folder, 'repaired'), '')
   await assert.rejects(OldDatabase.open(folder, genesis), { code: 'home-locked' })
   await store.close()
-  const old = (await OldDatabase.open(folder, genesis)) ?? assert.fail()
+  const old = await OldDatabase.open(folder, genesis)
   assert.ok(old.tipHeight >= 3)
   await old.close()
 
@@ -78,7 +79,7 @@ test('a damaged key or block is not the end of the chain in a damaged database',
     { sync: true },
   )
   await store.close()
-  const old = (await OldDatabase.open(folder, genesis)) ?? assert.fail()
+  const old = await OldDatabase.open(folder, genesis)
   defer(t, () => old.close())
   assert.equal(old.tipHeight, 7)
   assert.equal(await old.blockAt(5), undefined, 'another block stands there')
@@ -118,4 +119,37 @@ test('a damaged record of the first height does not cost a pruned database its b
     t.mock.method(store, 'write', () => assert.fail('a write could spoil blocks from before checksums'))
   })
   assert.deepEqual([old.firstHeight, old.tip], [5, chain.store.tip])
+})
+
+test('an I/O error hides no block, pending message or signature of a damaged database', async (t) => {
+  const store = new MemoryStore()
+  const { genesis } = await aFullStore(store, 3)
+  const open = () => OldDatabase.of({ store, genesis, remove: async () => {} })
+  const [old, fresh] = [await open(), await ChainStore.open({ store: new MemoryStore(), genesis })]
+  const fail = () => {
+    throw new ReadFailure('a table', new Error('i/o error'))
+  }
+  t.mock.method(store, 'getMany', fail)
+  await assert.rejects(open(), { code: 'read-failed' })
+  t.mock.method(store, 'iterate', fail)
+  await assert.rejects(old.carryOver(fresh), { code: 'read-failed' })
+  t.mock.method(store, 'get', fail)
+  assert.throws(() => old.signingNumber, { code: 'read-failed' })
+  assert.throws(() => old.recordedIdAt(2), { code: 'read-failed' })
+})
+
+test('a table without one intact block is set aside', async (t) => {
+  const folder = tempDir(t)
+  const store = await LevelStore.open(folder)
+  const { genesis } = await aFullStore(store, 3)
+  await store.compact({ gte: Uint8Array.of(0), lt: Uint8Array.of(0) })
+  await store.close()
+  const table = readdirSync(folder).find((name) => name.endsWith('.ldb')) ?? assert.fail()
+  const bytes = readFileSync(join(folder, table))
+  // The footer starts with the offset of the metaindex, which follows the data and the filter.
+  writeFileSync(join(folder, table), bytes.fill(0, 0, new Cursor(bytes.subarray(-48)).varint()))
+  const old = await OldDatabase.open(folder, genesis)
+  await old.close()
+  assert.deepEqual([old.tip.height, old.isWhole], [0, false])
+  assert.ok(readdirSync(join(folder, 'lost')).includes(table))
 })

@@ -1,6 +1,6 @@
 // The database that a node collected takes the place of its old one, wherever a crash interrupts that.
 import assert from 'node:assert/strict'
-import { cpSync, existsSync, readdirSync, renameSync, rmSync } from 'node:fs'
+import { cpSync, existsSync, readdirSync, renameSync, rmSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { homePaths } from '../../../../src/home/home.ts'
@@ -74,17 +74,33 @@ test('messages, evidence and the last signature come along, and every interrupte
   }
 })
 
-test('an unfinished one is removed, and the old one stays', async (t) => {
+test('one that is unfinished, damaged or not ahead is removed, and the old one stays', async (t) => {
+  for (const [height, isDamaged] of [
+    [0, false],
+    [2, false],
+    [5, true],
+  ] as const) {
+    const paths = homePaths(tempDir(t))
+    const write = async (path: string, blocks: number) => {
+      const level = await LevelStore.open(path)
+      const chain = await ChainBuilder.create({ store: level })
+      await chain.addBlocksUpTo(blocks)
+      await level.close()
+      return chain
+    }
+    const { genesis } = await write(paths.database, 2)
+    await write(paths.joiningDatabase, height)
+    if (isDamaged) rmSync(join(paths.joiningDatabase, 'CURRENT'))
+    const { ino } = statSync(paths.database)
+    assert.equal(await takeJoinedDatabase({ paths, genesis, log }).catch(String), undefined)
+    assert.deepEqual([existsSync(paths.joiningDatabase), statSync(paths.database).ino], [false, ino])
+  }
+})
+
+test('the old one comes back if a crash has left no other', async (t) => {
   const home = tempDir(t)
   const paths = homePaths(home)
-  const level = await LevelStore.open(paths.database)
-  const chain = await ChainBuilder.create({ store: level })
-  await chain.addBlocksUpTo(2)
-  await level.close()
-  await (await LevelStore.open(paths.joiningDatabase)).close()
-  await takeJoinedDatabase({ paths, genesis: chain.genesis, log })
-  assert.equal(existsSync(paths.joiningDatabase), false)
-  const kept = await LevelStore.open(paths.database)
-  assert.equal((await ChainStore.open({ store: kept, genesis: chain.genesis })).tip.height, 2)
-  await kept.close()
+  await (await LevelStore.open(paths.leftDatabase)).close()
+  await takeJoinedDatabase({ paths, genesis: (await ChainBuilder.create()).genesis, log })
+  assert.deepEqual(readdirSync(home), ['database'])
 })

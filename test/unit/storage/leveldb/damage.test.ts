@@ -1,16 +1,26 @@
 // Damage to LevelDB's own files: what a store repairs, what it reports, and that it never takes a hidden key for absent.
 import assert from 'node:assert/strict'
 import { createHash } from 'node:crypto'
-import { cpSync, readdirSync, readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs'
+import {
+  cpSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  statSync,
+  symlinkSync,
+  truncateSync,
+  writeFileSync,
+} from 'node:fs'
 import { type FileHandle, open as openFile } from 'node:fs/promises'
 import { basename, join } from 'node:path'
 import { describe, it, type TestContext } from 'node:test'
 import { Level } from 'level'
 import { checked } from '../../../../src/storage/checked-store.ts'
 import { checksumFault, lostValue, putChecksummed } from '../../../../src/storage/checksummed.ts'
-import { LevelStore } from '../../../../src/storage/index.ts'
+import { LevelStore, type ReadFailure } from '../../../../src/storage/index.ts'
 import { allOf, type KeyKind, kinds, metaKeys } from '../../../../src/storage/keys.ts'
-import { openLevel } from '../../../../src/storage/leveldb/database.ts'
+import { openLevel, rawStoreOf, readFailure } from '../../../../src/storage/leveldb/database.ts'
 import { repairLog } from '../../../../src/storage/leveldb/log.ts'
 import { repairTable } from '../../../../src/storage/leveldb/table.ts'
 import { defer, tempDir } from '../../../support/scope.ts'
@@ -64,6 +74,42 @@ function flip(bytes: Buffer, at: number): void {
 
 function assertWhole(store: LevelStore): void {
   for (const { key, value } of records) assert.deepEqual(store.get(key), value)
+}
+
+/** Calls `after` with the result of each read of this size. */
+async function onReadsOf(t: TestContext, sizeBytes: number, after: (bytes: Buffer) => void) {
+  const probe = await openFile(import.meta.filename)
+  await probe.close()
+  const { read } = probe
+  return t.mock.method(
+    Object.getPrototypeOf(probe),
+    'read',
+    async function (this: FileHandle, ...call: Buffer[]) {
+      const result = await read.apply(this, call as never)
+      if (call[0]?.length === sizeBytes) after(call[0])
+      return result
+    },
+  ).mock
+}
+
+/** Opening a symlink to itself fails, for root too. @returns a function that puts the file back. */
+function makeUnreadable(path: string): () => void {
+  renameSync(path, `${path}.away`)
+  symlinkSync(path, path)
+  return () => renameSync(`${path}.away`, path)
+}
+
+/** Runs `before` and its result around the next time that LevelDB opens a database. */
+function aroundOpen(t: TestContext, before: () => () => void): void {
+  type Open = (options: { errorIfExists: boolean }) => Promise<void>
+  const prototype = Level.prototype as unknown as { _open: Open }
+  const original = prototype._open
+  const { mock } = t.mock.method(prototype, '_open', function (this: unknown, options: Parameters<Open>[0]) {
+    if (options.errorIfExists) return original.call(this, options)
+    mock.restore()
+    const after = before()
+    return original.call(this, options).finally(after)
+  })
 }
 
 const found = async <T>(steps: AsyncIterable<T | undefined>) =>
@@ -161,23 +207,66 @@ describe("LevelDB's files", () => {
     assert.ok(lostCounts.has(1) && Math.max(...lostCounts) > 10, [...lostCounts].join())
   })
 
-  it('keep a sector that was unreadable only for a moment', async (t) => {
-    const { pathOf, open } = await aDatabase(t)
-    const [store, whole] = [await open(), readFileSync(pathOf(/\.ldb$/))]
-    const probe = await openFile(pathOf(/\.ldb$/))
-    await probe.close()
-    const { read } = probe
-    // The read of the whole table fails, and then that of its second sector.
-    const failing = [whole.length, 4_096]
-    t.mock.method(Object.getPrototypeOf(probe), 'read', function (this: FileHandle, ...call: number[]) {
-      if (!failing.includes(call[2] === whole.length ? call[2] : (call[3] ?? 0)))
-        return read.apply(this, call as never)
-      failing.shift()
-      return Promise.reject(Object.assign(new Error('i/o error'), { code: 'EIO' }))
+  it('are left as they are however long reads fail, running or not', async (t) => {
+    const { directory, pathOf, open } = await aDatabase(t)
+    const [store, path] = [await open(), pathOf(/\.ldb$/)]
+    const [whole, names] = [readFileSync(path), readdirSync(directory)]
+    const reads = await onReadsOf(t, whole.length, () => {
+      throw Object.assign(new Error('i/o error'), { code: 'EIO' })
     })
-    await found(store.scrubFiles())
-    assert.deepEqual(failing, [])
+    await assert.rejects(found(store.scrubFiles()), { code: 'read-failed', path })
+    await store.close()
+    await assert.rejects(open(), { code: 'read-failed', message: /\.ldb could not be read.*check the disk/ })
+    assert.ok(readFileSync(path).equals(whole))
+    assert.deepEqual(readdirSync(directory), names)
+    reads.restore()
+    assertWhole(await open())
+  })
+
+  it('are not repaired for damage that a second read does not find', async (t) => {
+    const { pathOf, open } = await aDatabase(t)
+    const whole = readFileSync(pathOf(/\.ldb$/))
+    const reads = await onReadsOf(t, whole.length, (bytes) => {
+      bytes.fill(0, 0, 4_096)
+      reads.restore()
+    })
+    await assert.rejects(open(), { code: 'read-failed', message: /two reads returned different bytes/ })
     assert.ok(readFileSync(pathOf(/\.ldb$/)).equals(whole))
+  })
+
+  it('are saved before a repair drops any of their bytes', async (t) => {
+    for (const [starts, name] of [
+      [2, /\.ldb$/],
+      [1, /\.log$/],
+    ] as const) {
+      const { directory, pathOf, open } = await aDatabase(t, starts)
+      change(pathOf(name), (bytes) => bytes.fill(7, 100, 200))
+      const damaged = readFileSync(pathOf(name))
+      await open()
+      const saved = readdirSync(directory).filter((each) => each.endsWith('.damaged'))
+      assert.deepEqual(
+        saved.map((each) => readFileSync(join(directory, each)).equals(damaged)),
+        [true],
+      )
+    }
+  })
+
+  it('hide no key from a short iteration when a table cannot be opened', async (t) => {
+    const { directory, pathOf } = await aDatabase(t)
+    const { database } = await openLevel(directory, { maxOpenFiles: 100 })
+    defer(t, () => database.close())
+    await database.batch([recordOf('blockHeight', -1), recordOf('blockHeight', -2)])
+    const [store, path] = [rawStoreOf(database), pathOf(/\.ldb$/)]
+    const first = async (reverse: boolean) => {
+      for await (const [key] of store.iterate({ ...allOf('blockHeight'), reverse, limit: 1 })) return key
+      return undefined
+    }
+    const isReadFailure = (error: unknown) => (readFailure(error) as ReadFailure).path === path
+    const restore = makeUnreadable(path)
+    for (const reverse of [false, true]) await assert.rejects(first(reverse), isReadFailure)
+    assert.throws(() => store.get([keyOf('blockHeight', 1)]), isReadFailure)
+    restore()
+    assert.ok((await first(false)) && (await first(true)))
   })
 
   const losses: Record<string, (pathOf: (name: RegExp) => string) => void> = {
@@ -237,6 +326,72 @@ describe("LevelDB's files", () => {
       await store.close()
       assert.deepEqual((await open()).get(record.key), record.value)
     })
+})
+
+describe("LevelDB's recovery", () => {
+  /** LevelDB cannot open the log, and deletes it. */
+  const losingLog = (path: string) => () => {
+    rmSync(path)
+    symlinkSync(path, path)
+    return () => undefined
+  }
+
+  it('loses no write of a log that it could not read', async (t) => {
+    const { directory, pathOf, open } = await aDatabase(t, 1)
+    aroundOpen(t, losingLog(pathOf(/\.log$/)))
+    assertWhole(await open())
+    assert.deepEqual(
+      readdirSync(directory).filter((name) => name.endsWith('.kept')),
+      [],
+    )
+  })
+
+  it('is completed by the next start, unless an earlier release has written since', async (t) => {
+    for (const hasWritten of [false, true]) {
+      const { pathOf, open, writeRaw } = await aDatabase(t, 1)
+      const log = pathOf(/\.log$/)
+      aroundOpen(t, () => {
+        losingLog(log)()
+        return () =>
+          t.mock.method(Level.prototype, 'batch', () => Promise.reject(new Error('no')), { times: 1 })
+      })
+      await assert.rejects(open(), { code: 'open-failed' })
+      const newer = recordOf('blockHeight', 0, 1)
+      if (hasWritten) await writeRaw(newer.key, newer.value)
+      const store = await open()
+      if (hasWritten) assert.deepEqual(store.get(newer.key), newer.value)
+      else assertWhole(store)
+    }
+  })
+
+  it('does not take a database whose CURRENT it cannot see for a new one', async (t) => {
+    const { pathOf, open } = await aDatabase(t)
+    const current = pathOf(/^CURRENT$/)
+    aroundOpen(t, () => makeUnreadable(current))
+    await assert.rejects(open(), { code: 'open-failed' })
+    assertWhole(await open())
+  })
+
+  it('reports a write that is missing between two logs', async (t) => {
+    for (const kept of [2, 1, 0]) {
+      const { directory, pathOf, open } = await aDatabase(t)
+      const [store, log, manifest] = [await open(), pathOf(/\.log$/), pathOf(/^MANIFEST/)]
+      const sizes = [0]
+      for (const at of [-1, -2]) {
+        await store.write([recordOf('blockHeight', at)], { sync: false })
+        sizes.push(statSync(log).size)
+      }
+      const [writes, edits] = [readFileSync(log), readFileSync(manifest)]
+      await store.compact({ gte: Uint8Array.of(0), lt: Uint8Array.of(0) })
+      await store.write([recordOf('blockHeight', -3)], { sync: true })
+      await store.close()
+      writeFileSync(log, writes.subarray(0, sizes[kept]))
+      writeFileSync(manifest, edits)
+      const again = await LevelStore.open(directory)
+      await again.close()
+      assert.equal(again.hasLostWrites, kept < 2)
+    }
+  })
 })
 
 describe('the copy of a record', () => {

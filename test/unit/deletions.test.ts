@@ -1,0 +1,55 @@
+// Holds the table "What may be deleted or overwritten" of docs/architecture.md to the source.
+import assert from 'node:assert/strict'
+import { globSync, readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { test } from 'node:test'
+
+const root = join(import.meta.dirname, '../..')
+const sources = globSync('**/*.ts', {
+  cwd: join(root, 'src'),
+  exclude: ['explorer/**', 'simulation/**'],
+}).map((file) => ({
+  file: file.replaceAll('\\', '/'),
+  code: readFileSync(join(root, 'src', file), 'utf8').replace(/^\s*(\/\/|\/?\*).*$/gm, ''),
+}))
+
+const destructive = [
+  /(?<!function )\b(rm|rmdir|unlink|rename|f?truncate|writeFile|copyFile|cp|replaceFile|writeAll)(Sync)?\((?!1,)/g,
+  /\bopen(Sync)?\(.*, 'w\+?'/g,
+  /(?<!readonly )type: 'del'/g,
+]
+
+test('every call that deletes or overwrites stored data has a row in the docs, with the reason why it may', () => {
+  const found = sources.flatMap(({ file, code }) => {
+    const count = destructive.flatMap((pattern) => code.match(pattern) ?? []).length
+    return count === 0 ? [] : `${file} (${count})`
+  })
+  const text = readFileSync(join(root, 'docs/architecture.md'), 'utf8')
+  const table = text.split('### What may be deleted or overwritten')[1] ?? ''
+  const listed = [...table.matchAll(/`([\w/-]+\.ts)` \((\d+)\)/g)].map(
+    ([, file, count]) => `${file} (${count})`,
+  )
+  assert.deepEqual(found.sort(), listed.sort())
+})
+
+test('code that handles a home does not use existsSync, which takes an I/O error for absence', () => {
+  const users = sources.filter(
+    ({ file, code }) => /^(storage|node|home|check)\//.test(file) && /\bexistsSync\b/.test(code),
+  )
+  // In these, a wrong answer costs no data.
+  const harmless = [
+    'home/guards.ts',
+    'home/text.ts',
+    'node/settings/config-watch.ts',
+    'storage/whole-file.ts',
+  ]
+  assert.deepEqual(
+    users.map(({ file }) => file).filter((file) => !harmless.includes(file)),
+    [],
+  )
+})
+
+test('only the signing number and the scratch database of a check are written without fsync', () => {
+  const users = sources.filter(({ code }) => code.includes('sync: false')).map(({ file }) => file)
+  assert.deepEqual(users.sort(), ['check/check.ts', 'storage/chain-store.ts'])
+})
