@@ -210,10 +210,13 @@ export class LocalStateTrie implements RepairableTrie {
         range: { ...pageRange, first: descriptorIds.at(-1) ?? pageRange.first },
       }
     })
-    const { done, value } = this.#scrubbing.next()
-    if (done !== true) return value
+    // A pass that has thrown must not count as done.
+    const steps = this.#scrubbing
     this.#scrubbing = undefined
-    return 'done'
+    const { done, value } = steps.next()
+    if (done === true) return 'done'
+    this.#scrubbing = steps
+    return value
   }
 
   async rebuild(height: number, data: readonly Uint8Array[]): Promise<boolean> {
