@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { duplexPair } from 'node:stream'
 import { test } from 'node:test'
-import { SignerServer, SignerService } from '../../../src/signer/index.ts'
+import { Failover, SignerServer, SignerService } from '../../../src/signer/index.ts'
 import { readMethodCall, signerProtocol, writeLine } from '../../../src/signer/wire.ts'
 import type { SigningRequest } from '../../../src/storage/index.ts'
 import {
@@ -226,4 +226,41 @@ test('a request with any field of another type, or to sign for another purpose, 
   for (const call of calls) readMethodCall({ id: 1, ...call })
   for (const call of [...calls.flatMap(spoiled), ...others])
     assert.throws(() => readMethodCall({ id: 1, ...call }), TypeError, JSON.stringify(call))
+})
+
+test('a commitment may be discarded a minute after it was signed, although nothing was signed since', async () => {
+  const { ask, sign, clock, record } = await aSigner()
+  const [{ signature }] = await sign(aPoolCommitment(5))
+  clock.nowMs += 60_000
+  await ask({ ask: 'strike', signature })
+  assert.deepEqual(record.entries(), [])
+})
+
+test("a standby's call waits while any of its requests is open, and gets the active node's signatures", async () => {
+  const { options, client: active } = await aSigner()
+  const service = new SignerService({ ...options, failover: new Failover({ schedule: () => silent }) })
+  const standby = { name: 'standby', isKnown: true }
+  for (const node of [active, standby]) service.arrive(node)
+  assert.equal(service.stateFor(standby).isBehindAnother, true)
+  const [first, own, other] = [aVote('notarize', 5, 0), aPoolCommitment(6), aPoolCommitment(6, 9)]
+  await service.answer({ ask: 'sign', requests: [first] }, active)
+  const waiting = service.answer({ ask: 'sign', requests: [first, other] }, standby)
+  await new Promise(setImmediate)
+  await service.answer({ ask: 'sign', requests: [own] }, active)
+  assert.deepEqual((await waiting)[1], { refused: 'second-commitment', signed: signed(own) })
+})
+
+test('a node that is silent for ten seconds is disconnected', async (t) => {
+  const { options } = await aSigner()
+  t.mock.timers.enable({ apis: ['setInterval'] })
+  const [own, served] = duplexPair()
+  new SignerServer(options).serve(served, 'a node')
+  for (const _ of [1, 2]) {
+    writeLine(own, { id: 1, ...hello })
+    await once(own, 'data')
+    t.mock.timers.tick(10_000)
+    assert.equal(served.destroyed, false)
+  }
+  t.mock.timers.tick(2_000)
+  assert.equal(served.destroyed, true)
 })

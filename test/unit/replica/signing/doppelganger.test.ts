@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import type { Frame } from '../../../../src/codec/index.ts'
 import type { FinalEvent } from '../../../../src/replica/index.ts'
+import { CollectedSignatures } from '../../../../src/replica/signing/doppelganger.ts'
 import { Signing, usedElsewhere } from '../../../../src/replica/signing/signing.ts'
 import { makeEvidence, messageOfEvidence } from '../../../../src/sequencing/index.ts'
 import type { SigningRequest } from '../../../../src/storage/index.ts'
@@ -221,6 +222,14 @@ describe('a validator whose key nobody else uses goes on signing', () => {
     })
   }
 
+  it('when a certificate of any kind has its vote', async () => {
+    const { record, signing } = await aValidator()
+    await record.signAll([aVote('finalize', 5, 0), aVote('nullify', 6, 0)])
+    for (const each of [certificate('finalization', 5), certificate('nullification', 6)])
+      signing.notice({ kind: 'certificate', certificate: each })
+    assert.equal(signing.halted, undefined)
+  })
+
   it('when the record had a gap, and what it signed before comes back', async () => {
     const { file, record, signing } = await aValidator()
     await record.startRecovery()
@@ -269,4 +278,17 @@ describe('a validator whose key nobody else uses goes on signing', () => {
     for (const height of [5, 6]) signing.notice({ kind: 'pool-commitment', commitment: commitment(height) })
     assert.equal(signing.halted, undefined)
   })
+})
+
+it('a gap collects the signatures of its three highest heights, up to a limit', () => {
+  const [collected, gap] = [new CollectedSignatures(), { name: 'gap', isDecided: false }]
+  const held = () => collected.of(gap.name, [], self).held
+  const at = (height: number) => signed(aPoolCommitment(height))
+  collected.collect(gap, [6, 7, 9, 6, 8].map(at))
+  assert.deepEqual(held(), [7, 9, 8].map(at))
+  collected.collect(
+    gap,
+    Array.from({ length: 5_000 }, (_, view) => signed(aVote('nullify', 9, view))),
+  )
+  assert.equal(held().length, 4_096)
 })

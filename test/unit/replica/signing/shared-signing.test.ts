@@ -144,6 +144,12 @@ test('signatures that turn up in a gap close it, with those on disk, and a notar
   )
 })
 
+test('a recovery fails if the signer cannot end it', async () => {
+  const { signing, signer } = aNode()
+  signer.finishRecovery = () => Promise.reject(new Error('closed'))
+  await assert.rejects(signing.finishRecovery({ name: 'gap', from: 8, isSure: true }), /closed/)
+})
+
 test('a commitment stays among the earlier signatures until the signer has discarded it', async () => {
   const { signing, signer } = aNode([aPoolCommitment(5), aVote('notarize', 5, 0), aPoolCommitment(6)])
   const kindsAfter = async (discardCommitment: () => Promise<void>) => {

@@ -201,3 +201,28 @@ test('the core hears that a block is valid only if it was executed, and an unsig
   await outputs.perform(blocks.map((each) => ({ kind: 'append-block', block: each })))
   assert.deepEqual(actions, ['fetched', 'fetched', 'appended'])
 })
+
+test('a follower signs nothing, and every other output reaches the part that performs it', async () => {
+  const calls: string[] = []
+  const listed = (name: string) => () => void calls.push(name)
+  const { outputs, effects } = anOutputs({
+    signing: undefined,
+    gossipRepair: { fetchBlock: listed('fetchBlock'), soon: listed('soon') },
+    submissions: { onVote: listed('onVote') },
+    evidence: { report: listed('report') },
+    unbacked: { isReplacement: (pair) => pair === 'replacement', onUnbuildable: listed('onUnbuildable') },
+    proofs: { prove: () => new Uint8Array(80) },
+    work: { build: async ({ view }) => (view === 0 ? block : undefined) },
+  })
+  await outputs.perform([
+    ...[vote, statements.finalize, { kind: 'fetch-block' }, { kind: 'fetch-view' }, { kind: 'resend-own' }],
+    ...['replacement', 'conflict'].map((pair) => ({ kind: 'evidence', pair })),
+    ...[0, 1].map((view) => ({ kind: 'build-block', height: 1, view })),
+  ])
+  await turn()
+  assert.deepEqual(calls, ['onVote', 'fetchBlock', 'soon', 'soon', 'report', 'onUnbuildable'])
+  assert.deepEqual(
+    effects.map(({ kind }) => kind),
+    ['block-built', 'block-unbuildable'],
+  )
+})

@@ -171,6 +171,7 @@ describe('a record', () => {
   const commitment = aPoolCommitment(5)
   const changes: Record<string, (record: SigningRecord) => Promise<unknown>> = {
     'a signature': (record) => record.signAll([aVote('notarize', 5, 0)]),
+    'a signature that compacts the file': (record) => record.signAll([aPoolCommitment(6, 5, 6_000)]),
     'a halt': (record) => record.halt('exported'),
     'a gap': (record) => record.startRecovery(),
     'the end of a gap': (record) => record.finishRecovery({ name: record.gap?.name ?? '', from: 6 }),
@@ -270,6 +271,34 @@ describe('a record', () => {
         [false, true],
       )
     }
+  })
+
+  it('has its first signature on disk when the call resolves', async () => {
+    const file = new MemoryRecordFile()
+    const replace = file.replace.bind(file)
+    file.replace = (bytes) => new Promise(setImmediate).then(() => replace(bytes))
+    await (await openRecord(file)).signAll([commitment])
+    assert.equal((await openRecord(file)).number, 1)
+  })
+
+  it('never reopens a height, whatever is signed, discarded or imported at lower ones', async () => {
+    const { record: old } = await aRecord('')
+    const { file, record } = await aRecord('')
+    await record.signAll([
+      aVote('notarize', 9, 0),
+      aVote('notarize', 7, 0),
+      aPoolCommitment(9),
+      aPoolCommitment(8),
+    ])
+    for (const index of [-2, -1]) await record.discardCommitment(record.entries().at(index)?.signature)
+    await old.importRecord(record.exportRecord())
+    for (const each of [record, old, await openRecord(file)]) {
+      assert.deepEqual([each.first, each.votedHeight, each.entries().length], [7, 9, 2])
+      assert.deepEqual([each.isOpen(aPoolCommitment(6)), each.lacks(aPoolCommitment(9))], [false, false])
+    }
+    await record.startRecovery()
+    await record.finishRecovery({ name: record.gap?.name ?? '', from: 8 })
+    assert.equal(record.entries().length, 1)
   })
 
   it('answers for evidence from the height at which it resumed, and not in a gap', async () => {
