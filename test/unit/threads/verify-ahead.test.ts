@@ -204,9 +204,14 @@ test('a bad signature is never remembered, wherever it is in a block, and each c
 
 test('a VRF proof that was verified ahead counts for no other key, input or proof', async () => {
   const { ahead } = anAhead(async (claims) => findingsOf(claims))
-  await ahead.verify(second, first.block)
   const { publicKey, proof } = vrfOf(second, first)
   const { alpha, output } = findingsOf({ signatures: [], vrf: vrfOf(second, first) }).vrf ?? assert.fail()
+  assert.deepEqual(
+    ahead.schemes.verifyVrf({ publicKey, alpha, proof }),
+    output,
+    'before it was verified ahead',
+  )
+  await ahead.verify(second, first.block)
   assert.deepEqual(ahead.schemes.verifyVrf({ publicKey, alpha, proof }), output)
   const otherKey = chain.genesis.validators.find(({ vrfKey }) => vrfKey !== publicKey)?.vrfKey
   for (const other of [

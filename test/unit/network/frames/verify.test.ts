@@ -409,3 +409,15 @@ test('takes evidence against a validator that has left, and none against an inde
     )
   }
 })
+
+test('takes a large proposal where the height allows only the smallest commitments', () => {
+  const rules = { ...fixedSets(chain.genesis).newest, entriesMax: 0 }
+  const justification = Array.from({ length: 20 }, (_, view) =>
+    chain.certificate({ kind: 'nullify', height: 1, view }),
+  )
+  const proposal = chain.proposal({ block: chain.block({ view: 20, commitments: [] }), justification })
+  assert.equal(
+    rejectionOf({ kind: 'proposal', proposal }, chain.verifier({ sets: { at: () => rules, newest: rules } })),
+    undefined,
+  )
+})

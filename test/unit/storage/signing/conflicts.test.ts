@@ -341,6 +341,55 @@ describe('a record', () => {
     }
   })
 
+  it('is corrupted if an intact line with the right number conflicts with an earlier one', async () => {
+    const lineOf = async (...requests: SigningRequest[]) => {
+      const file = new MemoryRecordFile()
+      const record = await openRecord(file)
+      for (const request of requests) await record.signAll([request])
+      return `${Buffer.from(file.content ?? [])
+        .toString()
+        .split('\n')
+        .at(-2)}\n`
+    }
+    const { file } = await aRecord('')
+    for (const request of [commitment, aPoolCommitment(5, 9)]) {
+      const content = Buffer.concat([file.content, Buffer.from(await lineOf(aPoolCommitment(4), request))])
+      await assert.rejects(openRecord(new MemoryRecordFile(content)), { code: 'record-corrupted' })
+    }
+  })
+
+  it('imports no text in which a field is missing or of another type', async () => {
+    const { record } = await aRecord('in a gap')
+    const whole = JSON.parse(record.exportRecord())
+    const spoiled = (part: object, keys: readonly string[]) =>
+      keys.flatMap((key) => [undefined, null, -1, 0.5, []].map((wrong) => ({ ...part, [key]: wrong })))
+    const [entry] = whole.entries
+    const texts = [
+      ...spoiled(whole, [
+        'record',
+        'version',
+        'genesis',
+        'votingKey',
+        'number',
+        'kept',
+        'from',
+        'lateTo',
+        'entries',
+      ]),
+      ...[...spoiled(whole.gap, ['name', 'isDecided']), { ...whole.gap, unsignedFrom: -1 }].map((gap) => ({
+        ...whole,
+        gap,
+      })),
+      ...[
+        ...spoiled(entry, Object.keys(entry)),
+        { ...entry, kind: 'notarize' },
+        { ...entry, signature: '*' },
+      ].map((each) => ({ ...whole, entries: [each] })),
+      { ...whole, halted: 'for no reason' },
+    ].map((value) => JSON.stringify(value))
+    for (const text of texts) await assert.rejects(record.importRecord(text), { name: 'StorageError' }, text)
+  })
+
   it('keeps the stricter of each limit in an import', async () => {
     const recovered = async (from: number) => {
       const record = await openRecord(new MemoryRecordFile())
