@@ -25,6 +25,11 @@ export default [
     killedBy: whenSynchronous,
   },
   {
+    name: 'cache-ignores-key',
+    patch: { file: 'network/frames/signatures.ts', from: '{publicKey}/', to: '{0}/' },
+    killedBy: 'a final block, with or without a given validator set',
+  },
+  {
     name: 'nullification-below-quorum',
     patch: {
       file: verify,
@@ -97,6 +102,24 @@ export default [
     name: 'inherited-record-not-synced',
     patch: { file: 'storage/signing/signing-record.ts', from: 'options.file.sync?.()', to: 'undefined' },
     killedBy: 'is synced when a record is opened',
+  },
+  {
+    name: 'compaction-not-awaited',
+    patch: {
+      file: 'storage/signing/signing-record.ts',
+      from: 'await this.#replace(content)',
+      to: 'void this.#replace(content)',
+    },
+    killedBy: 'has its first signature on disk when the call resolves',
+  },
+  {
+    name: 'lower-signature-reopens-heights',
+    patch: {
+      file: 'storage/signing/double-sign-protection.ts',
+      from: 'if (subject.height <= this.#top) return',
+      to: '',
+    },
+    killedBy: 'never reopens a height, whatever is signed',
   },
   {
     name: 'voter-examines-64-views',

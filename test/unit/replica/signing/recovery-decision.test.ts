@@ -187,3 +187,29 @@ test('the only validator asks for no decision, and heeds none, while it fetches 
   assert.equal(decideRecovery(after(4_999, true)), undefined)
   assert.deepEqual(decideRecovery(after(5_000, true)), { from: 10, isSure: false })
 })
+
+test('an answer counts only if its sender was not too far ahead to report the signatures of this height', () => {
+  const answers = [{ final: 10 }, { final: 11 }, { reportedFrom: 10 }, { reportedFrom: 11 }]
+  const verdicts = answers.map((answer) =>
+    hasAsked(aSituation([1, 1, 1, 1], { 1: witness, 2: { ...witness, ...answer } })),
+  )
+  assert.deepEqual(verdicts, [true, false, true, false])
+})
+
+test("an operator's decision waits for the quiet period, and for no validator that is out of reach", () => {
+  const endsAt = (nowMs: number) =>
+    decideRecovery(aSituation([1], {}, { isDecided: true, nowMs })) !== undefined
+  assert.deepEqual([4_999, 5_000].map(endsAt), [false, true])
+  const behindRelay = aSituation([1, 1, 1, 1], {}, { isDecided: true, hasRelay: true })
+  assert.deepEqual(decideRecovery(behindRelay), { from: 10, isSure: false })
+  assert.equal(decideRecovery({ ...behindRelay, nowMs: quietMs - 1 }), undefined)
+})
+
+test('no decision is asked for while the others may still answer, or if all of them have where f = 0', () => {
+  const asksAt = (nowMs: number) => needsDecision(aSituation([1, 1, 1, 1], { 1: witness }, { nowMs }))
+  assert.deepEqual([2 * quietMs, 2 * quietMs + 1].map(asksAt), [false, true])
+  assert.equal(
+    needsDecision(aSituation([1, 1, 1], { 1: witness, 2: witness }, { nowMs: 3 * quietMs })),
+    false,
+  )
+})

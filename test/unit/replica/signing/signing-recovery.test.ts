@@ -28,6 +28,10 @@ function aValidator(powers: number[], gap?: Gap) {
     place: 0 as number | undefined,
     claimed: new Map<number, number>(),
     infos: [] as string[],
+    knownFinal: 0,
+    /** A peer's reply with the frames that it holds. */
+    reply: async (_peer: string): Promise<string[]> => [],
+    frames: [] as string[],
     peers: powers.map((_, validator) => ({ peerId: `peer ${validator}`, validator })).slice(1),
     state: { height: 9, set, nextSet: set },
   }
@@ -35,17 +39,18 @@ function aValidator(powers: number[], gap?: Gap) {
   const signingGate = new SigningGate({ genesis, signing })
   const recovery = new SigningRecovery({
     ...{ genesis, signing, head: world, keys: {}, sets: { indexOf: () => world.place } },
-    heights: { knownFinal: 0, claimed: world.claimed },
+    heights: world,
     signingGate,
     store: { loadFrames: async () => [] },
     transport: {
       peers: () => world.peers,
-      ask: async (_: string, kind: string) => (kind === 'view' ? [] : status),
+      ask: async (peer: string, kind: string) => (kind === 'view' ? world.reply(peer) : status),
     },
     answers: { status: () => world.told++ },
     clock: { elapsedMs: () => world.nowMs, schedule: () => nothing },
     log: { info: (_: object, text: string) => world.infos.push(text), debug: nothing },
-    ...{ onFrame: nothing, onStatus: nothing, onChange: () => world.changes++, onFatal: assert.ifError },
+    onFrame: (frame: string) => world.frames.push(frame),
+    ...{ onStatus: nothing, onChange: () => world.changes++, onFatal: assert.ifError },
   })
   const poll = async (afterMs = 500) => {
     world.nowMs += afterMs
@@ -196,4 +201,70 @@ test('a validator sends the others its status while it waits for its first heigh
     return world.told
   }
   assert.deepEqual([await toldWith(11), await toldWith(10)], [3, 0])
+})
+
+test('the signatures that peers hold arrive before the validator signs, and a peer that is ahead reports none', async () => {
+  for (const [finalHeight, hasAsked] of [
+    [10, true],
+    [11, false],
+  ] as const) {
+    const { signingGate, status, world, poll } = aValidator([1, 1, 1])
+    status.finalHeight = finalHeight
+    world.reply = async (peer) => [`held by ${peer}`]
+    await poll()
+    assert.deepEqual(world.frames, ['held by peer 1', 'held by peer 2'])
+    assert.deepEqual([signingGate.hasAsked, world.changes], [hasAsked, Number(hasAsked)])
+    // That peer's answer counts from three heights above the one that it was working on.
+    world.peers.length = 0
+    for (const height of hasAsked ? [] : [13, 14]) {
+      world.state.height = height
+      await poll()
+      assert.equal(signingGate.hasAsked, height === 14)
+    }
+  }
+})
+
+test('an answer that was requested before a gap opened does not close it', async () => {
+  const { signing, closings, world, poll } = aValidator([1, 1, 1, 1])
+  const late = Promise.withResolvers<string[]>()
+  world.reply = () => late.promise
+  await poll()
+  signing.gap = { name: 'new', isDecided: false }
+  await poll()
+  late.resolve([])
+  await turn()
+  assert.equal(closings.length, 0)
+  await poll()
+  assert.equal(closings.length, 1)
+})
+
+test('a gap is closed once, and not while the node is known to be behind', async () => {
+  const { closings, world, poll } = aValidator([1, 1, 1, 1], { name: 'a', isDecided: false })
+  world.knownFinal = 10
+  await poll()
+  assert.equal(closings.length, 0)
+  world.knownFinal = 9
+  for (const _ of [1, 2]) await poll()
+  assert.deepEqual(
+    closings.map(({ from }) => from),
+    [13],
+  )
+})
+
+test('where f = 0, a gap ends a minute after it opened, with the answers of peers that are not ahead', async () => {
+  const { recovery, signing, status, closings, poll } = aValidator([1, 1, 1])
+  await poll(100_000)
+  signing.gap = { name: 'a', isDecided: false }
+  status.holding.height = 0
+  await poll()
+  assert.deepEqual(recovery.awaited, [1, 2], 'they are no witnesses')
+  status.holding.height = 10
+  await poll(59_999)
+  assert.deepEqual([closings.length, recovery.awaited], [0, []])
+  status.finalHeight = 10
+  await poll(1)
+  assert.equal(closings.length, 0)
+  status.finalHeight = 9
+  await poll()
+  assert.equal(closings[0]?.from, 10)
 })

@@ -186,6 +186,21 @@ describe('SigningRecord: records of older releases', () => {
     assert.equal(record.first, 13)
   })
 
+  it('sign from the highest of their limits, and are refused if one is missing', async () => {
+    const firstOf = async (fields: object, requests: Parameters<typeof oldFile>[1] = []) =>
+      (await openRecord(oldFile({ number: 9, kept: requests.length, ...fields }, requests))).first
+    assert.equal(await firstOf({ voteHeight: 20 }), 21)
+    assert.equal(await firstOf({ signFrom: 30 }), 30)
+    assert.equal(await firstOf({ voteHeight: 9 }, [aPoolCommitment(9)]), 10, 'a commitment is no vote')
+    assert.equal(await firstOf({ voteHeight: -1 }, [aPoolCommitment(8), aPoolCommitment(9)]), 8)
+    for (const fields of [
+      ...Object.keys(marks).map((name) => ({ [name]: undefined })),
+      { version: 0 },
+      { halted: 1 },
+    ])
+      await assert.rejects(firstOf(fields), { code: 'record-corrupted' })
+  })
+
   it('have a gap where they waited for a floor, and stay halted', async () => {
     const waiting = await openRecord(oldFile({ commitmentHeight: 8, awaitsFloor: true }))
     assert.match(waiting.gap?.name ?? '', /^[0-9a-f]{16}$/)
