@@ -37,7 +37,7 @@ export async function rebuildBase({
         return quiet
       },
     },
-    log: { debug: quiet, info: quiet, warn: quiet, error: quiet },
+    log: { debug: quiet, info: quiet, warn: quiet, error: rethrow },
     roundsMax: 1,
     partMessages,
   })
@@ -49,4 +49,9 @@ export async function rebuildBase({
     onProblem(`the start of the chain, before block ${start}: ${error.message}`)
     return 'halted'
   }
+}
+
+/** A bug must not pass for damage. */
+function rethrow(fields: object, text: string): never {
+  throw 'error' in fields ? fields.error : new Error(text)
 }

@@ -70,6 +70,7 @@ export class ValidatorSets {
 
   /** @param final height of the last final block.
    *  @param stored the sets that change requests created up to that block, oldest first.
+   *  @param served these sets as the older links date them (E9). They only say when former validators left.
    *  @param checkpoint trusted without verification: its block is final, and its set is in force after it.
    *  @param knownProtocol the newest protocol version that this node supports; defaults to that of the release. */
   constructor(
@@ -77,11 +78,13 @@ export class ValidatorSets {
     {
       final = 0,
       stored = [],
+      served = stored,
       checkpoint,
       knownProtocol = protocolNumber,
     }: {
       readonly final?: Height
       readonly stored?: readonly StoredSet[]
+      readonly served?: readonly StoredSet[]
       readonly checkpoint?: Checkpoint | undefined
       readonly knownProtocol?: number | undefined
     } = {},
@@ -91,7 +94,7 @@ export class ValidatorSets {
     const first = this.#periodOf(1, setOfGenesis(genesis))
     this.#periods = [first, ...stored.map(({ from, set }) => this.#periodOf(from, set))]
     this.#final = final
-    for (const period of this.#periods) this.#noteOutgoing(period)
+    for (const { from, set } of [{ from: 1, set: first.rules.set }, ...served]) this.#noteOutgoing(from, set)
     this.#forgetOld()
     this.#notePeers()
     if (checkpoint !== undefined) this.trust(checkpoint.height, checkpoint)
@@ -108,12 +111,12 @@ export class ValidatorSets {
    *  @throws StorageError `corrupted`. */
   static async of(
     genesis: Genesis,
-    store: Pick<ChainStore, 'tip' | 'readSets'>,
+    store: Pick<ChainStore, 'tip' | 'readSets' | 'readServedSets'>,
     checkpoint?: Checkpoint,
     knownProtocol?: number,
   ): Promise<ValidatorSets> {
-    const stored = await store.readSets()
-    return new ValidatorSets(genesis, { final: store.tip.height, stored, checkpoint, knownProtocol })
+    const [stored, served] = [await store.readSets(), await store.readServedSets()]
+    return new ValidatorSets(genesis, { final: store.tip.height, stored, served, checkpoint, knownProtocol })
   }
 
   /** The set in force at a height; undefined if the chain does not determine it yet, or the set is too old to be
@@ -251,7 +254,7 @@ export class ValidatorSets {
     if (last?.rules.set.hash !== nextSet.hash) {
       const period = this.#periodOf(final + 2, nextSet)
       this.#periods = [...this.#periods, period]
-      this.#noteOutgoing(period)
+      this.#noteOutgoing(period.from, nextSet)
     }
     if (this.#proven !== undefined && this.#proven.from <= final + 2) this.#proven = undefined
     if (this.#periods.length === 1 && this.#proven === undefined) return
@@ -287,8 +290,8 @@ export class ValidatorSets {
     return { from, rules: rulesOfSet(set, this.#genesis.faultModel) }
   }
 
-  #noteOutgoing({ from, rules }: Period): void {
-    for (const [index, power] of rules.powers.entries()) {
+  #noteOutgoing(from: Height, { validators }: ValidatorSet): void {
+    for (const [index, { power }] of validators.entries()) {
       if (power > 0) this.#leftAt.delete(index)
       else if (!this.#leftAt.has(index)) this.#leftAt.set(index, from)
     }

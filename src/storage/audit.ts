@@ -54,7 +54,12 @@ interface JoinedEntry {
 
 const allKeys = { gte: Uint8Array.of(0), lt: new Uint8Array(64).fill(0xff) }
 /** Meta values that are verified only by checksum. */
-const ownMeta: readonly Uint8Array[] = [metaKeys.trieCheckpoint, metaKeys.formatAgain, metaKeys.checkedFrom]
+const ownMeta: readonly Uint8Array[] = [
+  metaKeys.trieCheckpoint,
+  metaKeys.formatAgain,
+  metaKeys.checkedFrom,
+  metaKeys.ownSets,
+]
 const derivedMeta: readonly Uint8Array[] = [
   metaKeys.genesis,
   metaKeys.tip,

@@ -397,10 +397,10 @@ export class ChainReader {
     return found
   }
 
-  /** The validator sets after the genesis set, oldest first. In a pruned chain they start at the oldest header, and say
+  /** The validator sets after the genesis set, oldest first. After state sync they start at the oldest header, and say
    *  nothing about the heights below it. */
   readSets(): Promise<StoredSet[]> {
-    return this.firstHeight === 1 ? readServedSets(this.store) : readTiedSets(this.store)
+    return readTiedSets(this.store, this.firstHeight)
   }
 
   /** The sets as the stored links present them. Former validators may have forged those that `readSets` omits, and the

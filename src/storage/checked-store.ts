@@ -60,7 +60,13 @@ const heightKinds: ReadonlySet<number> = new Set(
 )
 const oldFormOfByte: (IsOldForm | undefined)[] = []
 for (const [kind, isOldForm] of Object.entries(oldForms)) oldFormOfByte[kinds[kind as KeyKind]] = isOldForm
-const wrappedMeta = [metaKeys.genesis, metaKeys.tip, metaKeys.firstHeight, metaKeys.firstPart]
+const wrappedMeta = [
+  metaKeys.genesis,
+  metaKeys.tip,
+  metaKeys.firstHeight,
+  metaKeys.firstPart,
+  metaKeys.ownSets,
+]
 const known = new WeakMap<KeyValueStore, CheckedStore>()
 
 /** Wraps a store with checksums. Idempotent, and returns the same wrapper for the same store. */

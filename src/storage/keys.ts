@@ -98,6 +98,9 @@ export const metaKeys = {
   tip: metaKey('tip'),
   /** u64: height of the first complete block, if not 1. */
   firstHeight: metaKey('first-height'),
+  /** A digest of the validator sets up to `firstHeight`, if this node has verified them all itself before it pruned
+   *  their blocks. */
+  ownSets: metaKey('own-sets'),
   /** Before format 8, u64: the first part of the message index, if that is not 0. */
   firstPart: metaKey('first-part'),
   /** The segments of the message index (message-index/manifest.ts); absent while it is empty. */

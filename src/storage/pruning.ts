@@ -21,7 +21,7 @@ import {
 } from './keys.ts'
 import type { MessageIndex } from './message-index/message-index.ts'
 import { decodeBatchPosition, decodeNumber, encodeNumber } from './records.ts'
-import { putLinkProof, readLinkProof } from './set-records.ts'
+import { keepOwnSets, putLinkProof, readLinkProof } from './set-records.ts'
 
 /** Operations per write, so that other writes can run in between. */
 const operationsMax = 2_000
@@ -37,7 +37,7 @@ export async function operationsToBegin(
   store: KeyValueStore,
   { whole }: Pick<KeptFrom, 'whole'>,
 ): Promise<WriteOperation[]> {
-  const operations: WriteOperation[] = []
+  const operations = await keepOwnSets(store, { firstHeight: readFirstHeight(store), whole })
   for await (const [key] of store.iterate({
     ...allOf('validatorSet'),
     lt: heightKey('validatorSet', whole + 1),

@@ -14,7 +14,7 @@ import { headPiecesOf } from './block-records.ts'
 import type { CheckedStore } from './checked-store.ts'
 import { corrupted } from './errors.ts'
 import type { KeyValueStore, WriteOperation } from './key-value.ts'
-import { allOf, heightKey, heightOfKey } from './keys.ts'
+import { allOf, heightKey, heightOfKey, metaKeys } from './keys.ts'
 
 /** A validator set, in effect from the height `from` until the next set. */
 export interface StoredSet {
@@ -33,17 +33,38 @@ export function putSet({ from, set }: StoredSet): WriteOperation[] {
   return [{ type: 'put', key: heightKey('validatorSet', from), value: set.bytes }]
 }
 
-/** The validator sets that the stored headers name, except the genesis set, oldest first. None starts below the oldest
- *  header. @throws StorageError `corrupted`. */
-export async function readTiedSets(store: CheckedStore): Promise<StoredSet[]> {
+/** The validator sets that this node has verified, except the genesis set, oldest first. Unless it has had the whole
+ *  chain, none starts below the oldest header. @throws StorageError `corrupted`. */
+export async function readTiedSets(store: CheckedStore, firstHeight: Height): Promise<StoredSet[]> {
   const sets = await readServedSets(store)
-  if (sets.length === 0) return sets
+  if (areOwn(store, sets, firstHeight)) return sets
   for await (const key of store.keys(allOf('header'))) {
     const oldest = heightOfKey(key)
     const first = sets.findLast(({ from }) => from <= oldest)
     return [...(first ? [{ ...first, from: oldest }] : []), ...sets.filter(({ from }) => from > oldest)]
   }
   return sets.slice(-1)
+}
+
+/** The operations by which a node that prunes up to a height keeps trusting the sets that it has verified. */
+export async function keepOwnSets(
+  store: KeyValueStore,
+  { firstHeight, whole }: { readonly firstHeight: Height; readonly whole: Height },
+): Promise<WriteOperation[]> {
+  const sets = await readServedSets(store)
+  const isNeeded = sets.some(({ from }) => from <= whole) && areOwn(store, sets, firstHeight)
+  return isNeeded ? [{ type: 'put', key: metaKeys.ownSets, value: digestOf(sets, whole) }] : []
+}
+
+function areOwn(store: Pick<KeyValueStore, 'get'>, sets: readonly StoredSet[], firstHeight: Height): boolean {
+  if (sets.every(({ from }) => from > firstHeight)) return true
+  const digest = store.get(metaKeys.ownSets)
+  return digest !== undefined && Buffer.compare(digest, digestOf(sets, firstHeight)) === 0
+}
+
+function digestOf(sets: readonly StoredSet[], upTo: Height): Uint8Array {
+  const lines = sets.filter(({ from }) => from <= upTo).map(({ from, set }) => `${from} ${set.hash}\n`)
+  return sha256(Buffer.from(lines.join('')))
 }
 
 /** All stored sets, including those that rest on older links alone. @throws StorageError `corrupted`. */

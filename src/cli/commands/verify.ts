@@ -73,7 +73,7 @@ function describeRefusal(refused: Refused, { trust, genesis }: { trust: Trust; g
   const isUnknownSet = reason === 'other-validators'
   const first = trust.sets[0]?.from ?? 1
   if (isUnknownSet && Number(/^height (\d+)/.exec(detail)?.[1]) < first)
-    return `it is for a block before ${first}, where the checkpoint's validators took over; verify it without the checkpoint, or tie it to the checkpoint with "diseq-verify audit"`
+    return `it is for a block before ${first}, the first height that the checkpoint covers; verify it without the checkpoint, or tie it to the checkpoint with "diseq-verify audit"`
   if (isOtherGenesis(refused)) {
     const { chainId, hash } = trust.genesis
     const other = isUnknownSet ? 'lacks the validator set changes that replaced all of them' : 'is forged'

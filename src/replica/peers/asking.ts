@@ -47,9 +47,9 @@ export async function followLinks(
   chain: LinkFollower<unknown>,
   linksAfter: (height: Height) => Promise<readonly SetLink[]>,
 ): Promise<void> {
-  for (let asked = -1; chain.linksAfter !== undefined && chain.linksAfter > asked; ) {
-    asked = chain.linksAfter
-    for (const link of await linksAfter(asked)) unlessInvalid(chain.follow(link))
+  for (let isExtended = true; isExtended && chain.linksAfter !== undefined; ) {
+    const links = await linksAfter(chain.linksAfter)
+    isExtended = links.filter((link) => unlessInvalid(chain.follow(link)) !== undefined).length > 0
   }
 }
 

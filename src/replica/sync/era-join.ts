@@ -11,7 +11,15 @@ import { type FinalBlock, maxRequestedIds } from '../../codec/index.ts'
 import { sha256 } from '../../crypto/native/index.ts'
 import { eraStart, isInItsTime, keptFrom, nextSet } from '../../sequencing/index.ts'
 import { EraBase, type KeyValueStore, messagesOf, type StoredSet, skippedOf } from '../../storage/index.ts'
-import type { Checkpoint, Genesis, Height, KeptFrom, Message, ValidatorSet } from '../../types/index.ts'
+import type {
+  Checkpoint,
+  Genesis,
+  Height,
+  KeptFrom,
+  Message,
+  PeerId,
+  ValidatorSet,
+} from '../../types/index.ts'
 import { assert } from '../../util/assert.ts'
 import { mark } from '../../util/marks.ts'
 import { followLinks, requireIds, requireWhole, unlessInvalid, WrongAnswer } from '../peers/asking.ts'
@@ -137,15 +145,18 @@ async function fetchPlan(
 
 /** Afterwards the base is the lowest block that `trust` knows. */
 async function fetchBaseId({ trust, source, anchor, transport }: Download, height: Height) {
-  if (height > anchor.height)
-    await source.ask(`block ${height}`, async (peer) => {
-      for await (const final of transport.ask(peer, 'blocks', { from: height, count: 1 })) {
-        if (final.block.header.height !== height)
-          throw new WrongAnswer(`it is of height ${final.block.header.height}`)
-        return unlessInvalid(trust.addFinal(final))
-      }
-      return undefined
-    })
+  const ask = async (peer: PeerId) => {
+    for await (const final of transport.ask(peer, 'blocks', { from: height, count: 1 })) {
+      if (final.block.header.height !== height)
+        throw new WrongAnswer(`it is of height ${final.block.header.height}`)
+      return unlessInvalid(trust.addFinal(final))
+    }
+    return undefined
+  }
+  if (height > anchor.height && (await unlessEnded(source.ask(`block ${height}`, ask))) === undefined)
+    throw new SourceEnded(
+      `no peer has block ${height} and links to its validators; connect to a peer that keeps all blocks, or set a recent checkpoint`,
+    )
   return anchor.idAt(height)
 }
 

@@ -1,6 +1,5 @@
 // The links from genesis to the first block of a state sync (protocol E9). Former validators can forge those below the
 // oldest header, so the node only serves them: verifiers that start at genesis need them.
-import { maxSetLinks } from '../../codec/index.ts'
 import type { OlderLink } from '../../storage/index.ts'
 import type { BlockId, Hash, Height, SetLink, ValidatorSet } from '../../types/index.ts'
 import { accepted, type Judged, overlap, type Term, unrelated } from './facts.ts'
@@ -27,10 +26,7 @@ export class OlderLinks implements LinkFollower<OlderLink> {
   }
 
   get linksAfter(): Height | undefined {
-    const { last } = this.#demands
-    // Each real link raises the number or adds a conviction. The margin is for chains that are partly forged.
-    const isTooLong = this.#links.length > last.number + last.convicted.length + maxSetLinks
-    return this.#newest.set.hash === last.hash || isTooLong ? undefined : this.#newest.from - 1
+    return this.#newest.set.hash === this.#demands.last.hash ? undefined : this.#newest.from - 1
   }
 
   /** The links, once they lead to the last set and meet all demands. */
@@ -47,6 +43,7 @@ export class OlderLinks implements LinkFollower<OlderLink> {
     const judged = verifyLink(link, this.#newest, this.#demands)
     if (judged.kind !== 'accepted') return judged
     const { from, set, last } = judged.value
+    if (!isBetween(set, this.#newest.set, this.#demands.last)) return unrelated
     const isOfOtherBlock = (this.#demands.idAt(from - 1) ?? last.blockId) !== last.blockId
     if (isOfOtherBlock || !this.#fits(this.#newest, from - 1) || !this.#fits({ from, set })) return unrelated
     const older = { from, set, header: link.header, finalization: link.finalization }
@@ -72,4 +69,12 @@ export class OlderLinks implements LinkFollower<OlderLink> {
       term.hash === hash ? from <= term.from && term.to <= to : !overlap(term, { from, to, hash }),
     )
   }
+}
+
+/** Each real link raises the number or adds a conviction, and the registry only grows. So a forged chain is no longer
+ *  than the real one can be, and names no more validators. */
+function isBetween(set: ValidatorSet, previous: ValidatorSet, last: ValidatorSet): boolean {
+  const stepsOf = ({ number, convicted }: ValidatorSet) => number + convicted.length
+  const isEarlier = stepsOf(set) < stepsOf(last) && set.validators.length <= last.validators.length
+  return stepsOf(previous) < stepsOf(set) && (isEarlier || set.hash === last.hash)
 }

@@ -104,6 +104,11 @@ export const forgedLinks = {
     [0, 5, 1],
     [1, 21, 2],
   ],
+  'are padded': [
+    [0, 2, 1],
+    [1, 3, 3],
+    [3, 4, 2],
+  ],
   'replace the parent of the oldest header': [[0, kept.ids - 1, 2]],
   'end inside the kept headers': [[0, kept.ids + 1, 2]],
 }
@@ -125,7 +130,7 @@ export async function trustWorld(ownHeights: readonly number[]) {
   const { real } = histories
   const { genesis } = real.chain
   const verifier = rememberingVerifier(genesis)
-  const sets = [0, 5, 21].map((height) => real.checkpoints[height].set)
+  const sets = [0, 5, 21, 101].map((height) => real.checkpoints[height].set)
   const { header } = (await real.chain.readFinal(1)).block
 
   /** The real chain, pruned, with forged links in place of the first two. */

@@ -7,6 +7,7 @@ import { validatorSetView } from '../../../src/node/status/set-view.ts'
 import { verifySets } from '../../../src/proofs/index.ts'
 import { makeSetChain } from '../../../src/proofs/make.ts'
 import { trustedSet, withSets } from '../../../src/proofs/trust.ts'
+import { ValidatorSets } from '../../../src/replica/index.ts'
 import { isLong } from '../../support/extent.ts'
 import { base, forgedLinks, kept, losses, safeFrom, tip, trustWorld } from './trust-cases.ts'
 
@@ -184,7 +185,18 @@ test('a node reports which heights of a set rest on older links alone', async ()
     return [from, verifiedFrom]
   }
   assert.deepEqual(await heightsAt(archive, 90), [22, 22])
-  assert.deepEqual(await heightsAt(pruned, 10), [6, null])
+  assert.deepEqual(await heightsAt(pruned, 10), [6, 6], 'it has verified that set itself')
+  assert.deepEqual(await heightsAt(misled.get('name other blocks'), 10), [6, 6], 'the sets are the same')
+  assert.deepEqual(await heightsAt(misled.get('date the sets early'), 3), [3, null])
   assert.deepEqual(await heightsAt(misled.get('skip a set'), 90), [2, kept.ids])
   assert.deepEqual(await heightsAt(misled.get('skip a set'), tip), [102, 102])
+})
+
+test('a node that joined trusts no older set, even after it has pruned, but knows when a validator left', async () => {
+  const databases = await world.databasesOf(real.disks.get(0), 'nothing')
+  const { store } = await world.join(databases, undefined, { archive })
+  for await (const _ of store.prune({ ...kept, whole: kept.whole + 1 }));
+  assert.equal((await store.readSets())[0].from, kept.ids)
+  const sets = await ValidatorSets.of(world.genesis, store)
+  assert.equal(sets.leftAt(world.genesis.validators[0].votingKey), 6)
 })

@@ -139,9 +139,9 @@ export default [
   {
     name: 'older-link-dates-a-set',
     patch: {
-      file: 'storage/chain-reader.ts',
-      from: 'this.firstHeight === 1 ? readServedSets',
-      to: 'true ? readServedSets',
+      file: 'storage/set-records.ts',
+      from: 'if (areOwn(store, sets, firstHeight)) return',
+      to: 'if (true) return',
     },
     killedBy: 'a node reports which heights of a set rest on older links',
   },

@@ -37,7 +37,11 @@ export default [
   },
   {
     name: 'sets-forgotten-at-restart',
-    patch: { file: sets, from: 'stored, checkpoint, knownProtocol })', to: 'checkpoint, knownProtocol })' },
+    patch: {
+      file: sets,
+      from: 'stored, served, checkpoint, knownProtocol })',
+      to: 'checkpoint, knownProtocol })',
+    },
     killedBy: 'holds after a restart, at every height around it',
   },
   {

@@ -144,6 +144,15 @@ test('blocks supply that set too', async () => {
   assert.equal(trust.newest?.from, 10)
 })
 
+test('blocks that arrive meanwhile cause no further request', async () => {
+  const { head, hear, asked } = await aBeginner(() => {
+    head.state = { ...head.state, height: head.state.height + 1 }
+    return []
+  })
+  await hear(1_000)
+  assert.equal(asked.length, 1)
+})
+
 test('it asks again only after a pause', async () => {
   const { hear, asked, clock } = await aBeginner(() => [])
   await hear(9)
