@@ -5,6 +5,7 @@ import type { RequestName } from '../codec/index.ts'
 import { type SigningKind, signingInput } from '../crypto/native/index.ts'
 import type { AnySigning, Replica, Submission } from '../replica/index.ts'
 import { type ChainStore, readSigningNumber, SigningRecord, StorageError } from '../storage/index.ts'
+import { TrieError } from '../trie/index.ts'
 import type { Message, PeerId, SignedKind, ValidatorIndex } from '../types/index.ts'
 import { errorMessage } from '../util/errors.ts'
 import { Behaviours } from './behaviours.ts'
@@ -238,8 +239,9 @@ export class SimulatedNode implements Machine {
   #fail(error: unknown): void {
     this.#options.events.onLog('fatal', errorMessage(error), {})
     const isDisk =
-      error instanceof StorageError &&
-      (this.disk.isFull || this.record.isFull || this.disk.isDamaged || error.code === 'record-corrupted')
+      error instanceof StorageError
+        ? this.disk.isFull || this.record.isFull || this.disk.isDamaged || error.code === 'record-corrupted'
+        : error instanceof TrieError && error.code === 'bad-page' && this.disk.isDamaged
     this.crash({ losesPower: false })
     if (!isDisk) this.#options.events.onFatal(error)
   }

@@ -266,7 +266,15 @@ const withRepair: CombinedScenario = (given, random) => {
   const { healMs, powers } = scenario
   const node = random.between(0, powers.length - 1)
   const atMs = random.between(1_000, Math.floor(healMs * 0.7))
-  const damage: Fault = { kind: 'damaged-database', node, atMs, lost: random.pick([0, 0.1]), forMs: 300 }
+  const lost = random.pick([0, 0.1])
+  // Nobody else has the blocks of an only validator, which then rightly stays halted.
+  const damage: Fault = {
+    kind: 'damaged-database',
+    node,
+    atMs,
+    lost: powers.length > 1 ? lost : 0,
+    forMs: 300,
+  }
   const others = [...powers.keys()].filter((other) => other !== node)
   return {
     ...honest(scenario),
