@@ -1,4 +1,4 @@
-// Reloads a file when it changes. A file that is invalid, lost or stale changes nothing, and raises a warning.
+// Reloads a file when it changes. A file that is invalid or lost changes nothing. It raises a warning, as a stale one does.
 import { readFileSync, realpathSync, type Stats, statSync } from 'node:fs'
 import type { WarningView } from '../../api/index.ts'
 import { HomeError } from '../../home/home-error.ts'
@@ -13,6 +13,8 @@ export class FileWatch {
   #seen: string
   /** The last version that was applied or found invalid. */
   #judged: string | undefined
+  /** Of the content that was last applied. */
+  #applied: string
   #failure: string | undefined
 
   /** The caller applies the file's present content, after this call. @param load applies the file, or throws. */
@@ -22,6 +24,7 @@ export class FileWatch {
     this.#mountedFrom = mountSourceOf(path)
     this.#seen = versionOf(path)
     this.#judged = this.#seen
+    this.#applied = stampOf(path)
     this.#failure = this.#staleness()
   }
 
@@ -41,9 +44,12 @@ export class FileWatch {
   reload(): void {
     this.#judged = this.#seen
     this.#failure = this.#staleness()
-    if (this.#failure !== undefined) return
+    const stamp = stampOf(this.#path)
+    // An edit of a stale file still applies: it may revoke a token.
+    if (this.#failure !== undefined && stamp === this.#applied) return
     try {
       this.#load()
+      this.#applied = stamp
     } catch (error) {
       this.#failure = (error as Error).message
       // A read may succeed later, whereas invalid content stays invalid.
@@ -85,6 +91,12 @@ function versionOf(path: string): string {
   return stats === undefined
     ? 'missing'
     : [stats.ino, stats.nlink, stats.size, stats.mtimeMs, stats.ctimeMs].join()
+}
+
+/** Unlike the version, it stays the same when the file is renamed or unlinked. */
+function stampOf(path: string): string {
+  const stats = statsOf(path)
+  return [stats?.ino, stats?.size, stats?.mtimeMs].join()
 }
 
 function statsOf(path: string): Stats | undefined {

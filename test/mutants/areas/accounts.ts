@@ -22,6 +22,11 @@ export default [
     killedBy: 'a file without links is stale',
   },
   {
+    name: 'edit-of-stale-file-ignored',
+    patch: { file: 'node/settings/file-watch.ts', from: ' && stamp === this.#applied', to: '' },
+    killedBy: 'a file without links is stale',
+  },
+  {
     name: 'invalid-file-parsed-again',
     patch: {
       file: 'node/settings/file-watch.ts',

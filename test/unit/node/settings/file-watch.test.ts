@@ -61,7 +61,9 @@ test('it follows the symlink that Kubernetes swaps in a Secret', (t) => {
   assert.deepEqual([settle(), read], ['', ['..2']])
 })
 
-test('a file without links is stale, and is not reloaded', { skip: process.platform !== 'linux' }, (t) => {
+test('a file without links is stale, and is reloaded only if it is edited', {
+  skip: process.platform !== 'linux',
+}, (t) => {
   const source = join(tempDir(t), 'file')
   writeFileSync(source, 'old')
   // Like a mount, the descriptor stays with the old file.
@@ -74,4 +76,7 @@ test('a file without links is stale, and is not reloaded', { skip: process.platf
   assert.match(settle(), /a stale mount/)
   assert.deepEqual(read, [])
   assert.match(aWatch(`/proc/self/fd/${file}`).settle(), /a stale mount/)
+  writeFileSync(`/proc/self/fd/${file}`, 'edited')
+  assert.match(settle(), /a stale mount/)
+  assert.deepEqual(read, ['edited'])
 })
