@@ -56,17 +56,16 @@ export async function finishRecovery(
   if (logs.size === 0) return
   const report = await readReport(directory)
   const isRecovered = (number: number) => report.text.includes(`Recovering log #${number}\n`)
-  if (report.ioError !== undefined || ![...logs.keys()].every(isRecovered))
+  if (report.ioErrors.length > 0 || ![...logs.keys()].every(isRecovered))
     await write([...logs.values()].flatMap(({ records }) => records.flatMap(operationsOf)))
   for (const { path } of await keptLogs(directory)) await rm(path)
   await syncDirectory(directory)
 }
 
-/** LevelDB's LOG of its last start or repair, and the first I/O error in it. A read past the end of a damaged table
- *  counts as an invalid argument there. */
-export async function readReport(directory: string): Promise<{ text: string; ioError: string | undefined }> {
+/** LevelDB's LOG of its last start or repair, and the I/O errors in it. */
+export async function readReport(directory: string): Promise<{ text: string; ioErrors: string[] }> {
   const text = (await readIfThere(join(directory, 'LOG')))?.toString().replaceAll('\r', '') ?? ''
-  return { text, ioError: /IO error: (?!.*: Invalid argument$).*/m.exec(text)?.[0] }
+  return { text, ioErrors: text.match(/IO error: .*/g) ?? [] }
 }
 
 /** Whether the logs lack writes from before their last one, as after a power loss that cut an older log short. */

@@ -54,7 +54,7 @@ export default [
     name: 'skipped-log-unnoticed',
     patch: {
       file: 'storage/leveldb/recovery.ts',
-      from: 'report.ioError !== undefined || ![...logs.keys()].every(isRecovered)',
+      from: 'report.ioErrors.length > 0 || ![...logs.keys()].every(isRecovered)',
       to: 'false',
     },
     killedBy: 'loses no write of a log that it could not read',
@@ -110,5 +110,19 @@ export default [
     name: 'older-download-replaces-database',
     patch: { file: 'storage/joined-store.ts', from: 'into.tip.height <= from.tip.height', to: 'false' },
     killedBy: 'damaged or not ahead is removed',
+  },
+  {
+    name: 'salvage-overwrites-unlisted-table',
+    patch: { file: 'storage/leveldb/salvage.ts', from: ' * (files.length + 1)', to: '' },
+    killedBy: 'overwrites no table that a failed listing',
+  },
+  {
+    name: 'invalid-argument-taken-for-damage',
+    patch: {
+      file: 'storage/leveldb/salvage.ts',
+      from: '!isDamage(error)',
+      to: "!error.endsWith('argument')",
+    },
+    killedBy: 'an invalid argument in reading an intact table',
   },
 ] satisfies Mutant[]

@@ -1,7 +1,16 @@
 import assert from 'node:assert/strict'
-import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { join } from 'node:path'
-import { test } from 'node:test'
+import {
+  appendFileSync,
+  existsSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs'
+import { basename, dirname, join } from 'node:path'
+import { type TestContext, test } from 'node:test'
+import { Level } from 'level'
 import { ChainStore, LevelStore, OldDatabase, ReadFailure } from '../../../src/storage/index.ts'
 import { blockBatchKey, heightKey, metaKeys } from '../../../src/storage/keys.ts'
 import { Cursor } from '../../../src/storage/leveldb/cursor.ts'
@@ -85,6 +94,42 @@ test('a damaged key or block is not the end of the chain in a damaged database',
   assert.equal(await old.blockAt(5), undefined, 'another block stands there')
   assert.equal((await old.blockAt(6))?.block.header.height, 6)
 })
+
+/** The next repair by LevelDB does not see the only table, and `afterwards` gets its path. Then all blocks must be there. */
+async function repairWithoutTable(t: TestContext, afterwards: (table: string, hidden: string) => void) {
+  const folder = tempDir(t)
+  const store = await LevelStore.open(folder)
+  const chain = await aFullStore(store, 4)
+  // The new log gets its number just before the table does.
+  await store.compact({ gte: Uint8Array.of(0), lt: Uint8Array.of(0) })
+  await chain.addBlocksUpTo(6)
+  await store.close()
+  const level = Level as unknown as { repair(directory: string): Promise<void> }
+  const { repair } = level
+  const repairing = async () => {
+    const table = join(folder, readdirSync(folder).find((name) => name.endsWith('.ldb')) ?? assert.fail())
+    const hidden = join(folder, 'hidden')
+    renameSync(table, hidden)
+    await repair(folder)
+    afterwards(table, hidden)
+  }
+  t.mock.method(level, 'repair', repairing, { times: 1 })
+  await assert.rejects(OldDatabase.open(folder, chain.genesis))
+  const old = await OldDatabase.open(folder, chain.genesis)
+  defer(t, () => old.close())
+  for (let height = 1; height <= 6; height++) assert.ok(await old.blockAt(height), `block ${height}`)
+}
+
+test("LevelDB's repair overwrites no table that a failed listing has left out", (t) =>
+  repairWithoutTable(t, (table, hidden) => {
+    if (!existsSync(table)) renameSync(hidden, table)
+  }))
+
+test('an invalid argument in reading an intact table is an I/O error', (t) =>
+  repairWithoutTable(t, (table, hidden) => {
+    renameSync(hidden, join(dirname(table), 'lost', basename(table)))
+    appendFileSync(join(dirname(table), 'LOG'), `dropped: IO error: ${table}: Invalid argument\n`)
+  }))
 
 async function anOldDatabase(damage: (store: MemoryStore, chain: ChainBuilder) => Promise<unknown>) {
   const store = new MemoryStore()

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict'
 import { createHash } from 'node:crypto'
 import {
+  appendFileSync,
   cpSync,
   readdirSync,
   readFileSync,
@@ -344,6 +345,18 @@ describe("LevelDB's recovery", () => {
       readdirSync(directory).filter((name) => name.endsWith('.kept')),
       [],
     )
+  })
+
+  it('loses no write of a log whose read failed with an invalid argument', async (t) => {
+    const { directory, pathOf, open } = await aDatabase(t, 1)
+    const log = pathOf(/\.log$/)
+    aroundOpen(t, () => {
+      // LevelDB finds no write in the log, and says why only afterwards.
+      rmSync(log)
+      writeFileSync(log, '')
+      return () => appendFileSync(join(directory, 'LOG'), `IO error: ${log}: Invalid argument\n`)
+    })
+    assertWhole(await open())
   })
 
   it('is completed by the next start, unless an earlier release has written since', async (t) => {
