@@ -101,6 +101,8 @@ export class LevelStore implements KeyValueStore {
     try {
       const copies = new Copies(rawStoreOf(database), isSalvaged ? 'salvaged' : isNew ? 'new' : 'existing')
       const values = await ValueFiles.open(join(directory, 'values'), copies, fileBytesMax)
+      if (isNew || found.findings.some(({ droppedBytes }) => droppedBytes !== undefined))
+        await values.setUnlistedAside(copies)
       const pages = await PageFiles.open(pagesDirectory(directory), { guard })
       return new LevelStore(database, { directory, pages, copies, values, guard, ...found })
     } catch (error) {

@@ -5,12 +5,13 @@
 // - A process appends only to files that it created, so a torn tail is never extended or read.
 // - A file is deleted only after an fsynced write, when no key refers to it.
 import { closeSync, fstatSync, openSync, readSync } from 'node:fs'
-import { type FileHandle, mkdir, open, readdir, rm } from 'node:fs/promises'
+import { type FileHandle, mkdir, open, readdir, rename, rm } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { lostValue } from '../checksummed.ts'
 import { ReadFailure } from '../errors.ts'
 import type { KeyRange, KeyValueEntry, WriteOperation } from '../key-value.ts'
-import { exists, syncDirectory, writeAll } from '../whole-file.ts'
+import { damagedSuffix } from '../leveldb/file-image.ts'
+import { exists, freeName, syncDirectory, writeAll } from '../whole-file.ts'
 import {
   decodeList,
   decodeReference,
@@ -99,6 +100,17 @@ export class ValueFiles {
     const [last] = await Array.fromAsync(store.iterate({ ...listsFrom(0), reverse: true, limit: 1 }))
     const lastNumber = last === undefined || decodeList(...last) === undefined ? 0 : fileOfList(last[0])
     return new ValueFiles(directory, lanes, fileBytesMax, lastNumber)
+  }
+
+  /** Renames the files of which the database has no record, so that no sweep deletes them. Call before the first write
+   *  if the database may have lost writes: the files may hold the only copy of their messages. */
+  async setUnlistedAside(store: Pick<ReferenceStore, 'iterate'>): Promise<void> {
+    for (const [number, lane] of this.#lanes) {
+      if ((await Array.fromAsync(store.iterate({ ...listsOf(number), limit: 1 }))).length > 0) continue
+      const path = this.#pathOf(lane, number)
+      await rename(path, freeName(`${path}${damagedSuffix}`))
+      this.#lanes.delete(number)
+    }
   }
 
   /** Starts appending a write's large values to files.

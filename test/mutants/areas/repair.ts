@@ -125,4 +125,9 @@ export default [
     },
     killedBy: 'an invalid argument in reading an intact table',
   },
+  {
+    name: 'values-of-lost-log-deleted',
+    patch: { file: 'storage/level.ts', from: 'await values.setUnlistedAside(copies)', to: 'void values' },
+    killedBy: 'a value file is kept if LevelDB has lost',
+  },
 ] satisfies Mutant[]

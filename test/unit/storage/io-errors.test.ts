@@ -1,7 +1,7 @@
 // An I/O error in one of the files beside LevelDB is no proof of damage or absence. LevelDB's own files are in
 // leveldb/damage.test.ts.
 import assert from 'node:assert/strict'
-import fs, { readdirSync, readFileSync, writeFileSync } from 'node:fs'
+import fs, { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import promises from 'node:fs/promises'
 import { syncBuiltinESMExports } from 'node:module'
 import { join } from 'node:path'
@@ -71,6 +71,27 @@ test('a damaged reference keeps its value file', async (t) => {
   await again.tidy()
   await again.close()
   assert.equal(readdirSync(join(directory, 'values')).length, 1)
+})
+
+test('a value file is kept if LevelDB has lost the writes that refer to it', async (t) => {
+  const damages: Record<string, (path: string) => void> = {
+    'a corrupted log': (path) =>
+      path.endsWith('.log') && writeFileSync(path, readFileSync(path).fill(0x55, 10, 20)),
+    'a missing log': (path) => path.endsWith('.log') && rmSync(path),
+    'no files': (path) => rmSync(path),
+  }
+  for (const [what, damage] of Object.entries(damages)) {
+    const { directory, level } = await withPendingBatch(t)
+    await level.close()
+    const values = join(directory, 'values')
+    const before = readdirSync(values)
+    for (const entry of readdirSync(directory, { withFileTypes: true }))
+      if (entry.isFile()) damage(join(directory, entry.name))
+    const again = await LevelStore.open(directory)
+    await again.tidy()
+    await again.close()
+    assert.deepEqual(readdirSync(values), [`${before[0]}.damaged`], what)
+  }
 })
 
 test('a trie page that cannot be read is not a damaged one', async (t) => {
