@@ -104,10 +104,13 @@ export async function loadCredentials(
   if (known.size > 0) process.title = `diseq ${command.name()}`
   const tokens = tokenFile === undefined ? new Map<string, string>() : readTokenFile(tokenFile)
   const single = tokens.get('') ?? plainValue(env.DISEQ_TOKEN ?? '')
+  // In these commands, the last `--node` used to override the others. It is the first of `urls`.
+  const isOverriding = ['block', 'checkpoint', 'message', 'proof'].includes(command.name())
+  const receivers = new Set((isOverriding ? urls.slice(0, 1) : urls).map(prefixOf))
   for (const [prefix, url] of new Map(urls.map((url) => [prefixOf(url), url]))) {
-    const token = tokens.get(prefix) ?? single
+    const token = tokens.get(prefix) ?? (receivers.has(prefix) ? single : '')
     // Every node that receives a token can use it at the others.
-    if (token !== '' && !tokens.has(prefix) && urls.some((other) => prefixOf(other) !== prefix))
+    if (token !== '' && !tokens.has(prefix) && receivers.size > 1)
       throw new UsageError(`${url}: with several nodes, each token needs a line "URL TOKEN" in --token-file`)
     if (token !== '' && known.has(prefix))
       throw new UsageError(`${url}: pass either a token or a password, not both`)

@@ -113,4 +113,9 @@ export default [
     patch: { file: 'cli/commands/follow/position-lock.ts', from: 'if (isHeld(error))', to: 'if (false)' },
     killedBy: 'a position file has one reader at a time',
   },
+  {
+    name: 'overridden-node-refuses-token',
+    patch: { file: 'cli/credentials.ts', from: 'isOverriding ? urls.slice(0, 1) : urls', to: 'urls' },
+    killedBy: 'a single token goes to the last node alone',
+  },
 ] satisfies Mutant[]

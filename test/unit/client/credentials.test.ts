@@ -152,6 +152,15 @@ test('a command takes a token from its variable or from a file, as people write 
   assert.match((await run(t, [...both, '--token-file', file])).text, /tokens, line 2: expected a URL/)
 })
 
+test('a single token goes to the last node alone, where that option used to override the others', async (t) => {
+  for (const command of [['block', '1'], ['checkpoint'], ['message', 'a'.repeat(64)], ['proof', '--sets']]) {
+    const args = [...command, '--node', 'http://n401', '--node', 'http://n404']
+    const { calls } = await run(t, args, { DISEQ_TOKEN: token })
+    const sent = new Set(calls.map((call) => call.replace(/\/v1\S*/, '')))
+    assert.deepEqual(sent, new Set([`http://n404 Bearer ${token}`, 'http://n401 null']), command[0])
+  }
+})
+
 test('no error of a command shows a secret', async (t) => {
   const mistakes = [
     ['status', '--node', 'http://anna:s3cret@down'],
