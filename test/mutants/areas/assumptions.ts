@@ -153,4 +153,40 @@ export default [
     patch: { file: 'replica/restart.ts', from: '.slice(-maxJustification)', to: '' },
     killedBy: 'a leader that restarts in a late view sends a proposal that others accept',
   },
+  {
+    name: 'listing-outlasts-an-invalid-block',
+    patch: {
+      file: 'network/frames/signatures.ts',
+      from: 'return check() ? wanted : []\n    } finally {\n      this.#collecting = undefined',
+      to: 'if (!check()) return []\nthis.#collecting = undefined\nreturn wanted\n} finally {',
+    },
+    killedBy: 'signatures are verified again after a block was listed',
+  },
+  {
+    name: 'unknown-validator-proves-lag',
+    patch: {
+      file: 'network/frames/admission.ts',
+      from: 'if (!verified.ok) return this.#rejectUnlessUnknownSet(from, verified)',
+      to: "if (provesLag && verified.rejected === 'unknown-set') this.#relevance.reportAhead(frame, from)\nif (!verified.ok) return this.#rejectUnlessUnknownSet(from, verified)",
+    },
+    killedBy: 'reports no height on a signature by a validator that it does not know yet',
+  },
+  {
+    name: 'thread-reuses-job-ids',
+    patch: {
+      file: 'threads/verifying-thread.ts',
+      from: 'const id = this.#nextId++',
+      to: 'const id = this.#pending.size',
+    },
+    killedBy: 'a call that starts between two answers of the thread gets its own findings',
+  },
+  {
+    name: 'record-sync-ignores-symlink',
+    patch: {
+      file: 'storage/signing/record-file.ts',
+      from: 'dirname(behindLinks(this.#path))',
+      to: 'dirname(this.#path)',
+    },
+    killedBy: 'syncs the folder that holds the file, not that of a symlink to it',
+  },
 ] satisfies Mutant[]

@@ -237,4 +237,56 @@ export default [
     },
     killedBy: 'a batch that clients were answered for is kept as such on disk',
   },
+  {
+    name: 'discard-drops-signature-under-way',
+    patch: [
+      {
+        file: 'storage/signing/signing-record.ts',
+        from: '  discardCommitment(signature: Uint8Array): Promise<void> {\n',
+        to: '  discardCommitment(signature: Uint8Array): Promise<void> {\n    const state = this.#content.state.clone()\n',
+      },
+      {
+        file: 'storage/signing/signing-record.ts',
+        from: '      const state = this.#content.state.clone()\n      state.discardCommitment',
+        to: '      state.discardCommitment',
+      },
+    ],
+    killedBy: 'a rewrite keeps a signature that was still being written',
+  },
+  {
+    name: 'signer-asked-below-proven-height',
+    patch: {
+      file: 'replica/signing/shared-signing.ts',
+      from: 'heightOfUnsigned(item) >= sets.provenFrom',
+      to: 'heightOfUnsigned(item) + 1 >= sets.provenFrom',
+    },
+    killedBy: 'a validator whose home was lost signs nothing below the height of a later set',
+  },
+  {
+    name: 'report-dated-on-arrival',
+    patch: {
+      file: 'replica/signing/signing-recovery.ts',
+      from: '{ askedMs, final, isComplete',
+      to: '{ askedMs: clock.elapsedMs(), final, isComplete',
+    },
+    killedBy: 'an answer that was requested within the quiet period does not close a gap',
+  },
+  {
+    name: 'restart-keeps-batches-of-one-block',
+    patch: {
+      file: 'replica/restart.ts',
+      from: "frames.flatMap((frame) => (frame.kind === 'block' ? frame.block.commitments : []))",
+      to: "frames.find((frame) => frame.kind === 'block')?.block.commitments ?? []",
+    },
+    killedBy: 'a restart keeps the batches of every own commitment and saved block',
+  },
+  {
+    name: 'signer-key-of-another-type-accepted',
+    patch: {
+      file: 'signer/tls.ts',
+      from: 'if (found !== signerKey)',
+      to: 'if (found !== undefined && found !== signerKey)',
+    },
+    killedBy: 'a node does not talk to a server whose key is of another type',
+  },
 ] satisfies Mutant[]

@@ -1,13 +1,15 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { HeldBatches } from '../../../src/replica/blocks/held-batches.ts'
 import { openStateTrie } from '../../../src/replica/blocks/open-trie.ts'
-import { heightFrom, loadChain, signedEarlier } from '../../../src/replica/restart.ts'
+import { heightFrom, loadChain, restorePool, signedEarlier } from '../../../src/replica/restart.ts'
 import { Signing } from '../../../src/replica/signing/signing.ts'
 import { ChainStore } from '../../../src/storage/index.ts'
 import { blockBatchKey, heightKey, metaKeys } from '../../../src/storage/keys.ts'
 import { pieceOf } from '../../contract/page-log.ts'
 import { aMessage, ChainBuilder } from '../../support/chain-builder.ts'
 import { MemoryStore } from '../../support/memory-store.ts'
+import { aChain as aSigningChain } from '../network/signed-frames.ts'
 import { aPoolCommitment, aVote, MemoryRecordFile, openRecord } from '../storage/signing/signing-fixture.ts'
 
 test('a chain with a hole among its last blocks is damage, not a bug of the program', async () => {
@@ -87,6 +89,38 @@ test('a node with a new database finds its recorded signatures when it reaches t
   assert.equal(signedEarlier(validator, 4), undefined)
   const earlier = signedEarlier(validator, 5)
   assert.deepEqual([earlier?.commitments.length, earlier?.votes.map(({ kind }) => kind)], [1, ['notarize']])
+})
+
+test('a restart keeps the batches of every own commitment and saved block until their height is final', async () => {
+  const signed = aSigningChain()
+  const removed: string[] = []
+  const batches = new HeldBatches({
+    mempool: { get: () => undefined, isPinned: () => false },
+    store: { saveStep: async ({ removedPoolBatches }) => void removed.push(...removedPoolBatches) },
+  })
+  const listing = (height: number, ...ids: string[]) => ({
+    height,
+    entries: ids.map((batchId) => ({ batchId })),
+  })
+  const blockOf = (...commitments: object[]) => ({ kind: 'block', block: { commitments } })
+  await restorePool({
+    pooled: [...'abcdefg'].map((id) => ({ batch: { ...signed.batch(), id } })),
+    commitments: [listing(5, 'a', 'b'), listing(6, 'c')],
+    frames: [blockOf(listing(5, 'd'), listing(5, 'e')), { kind: 'certificate' }, blockOf(listing(5, 'f'))],
+    batches,
+    // None of them returns to the mempool.
+    renewal: { restore: async () => [], renewIfDue: () => {} },
+  })
+  assert.deepEqual(removed.splice(0), ['g'])
+  for (const [height, ids] of [
+    [4, ''],
+    [5, 'abdef'],
+    [6, 'c'],
+  ] as const) {
+    batches.settle(height)
+    await batches.collect()
+    assert.deepEqual(removed.splice(0), [...ids])
+  }
 })
 
 /** Its signing record has a commitment and a vote at height 5, and a commitment for height 6. */

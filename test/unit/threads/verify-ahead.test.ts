@@ -178,6 +178,26 @@ test('nothing is verified ahead for a block that cannot be valid', () => {
   assert.equal(verifier.verifications, 0)
 })
 
+test('signatures are verified again after a block was listed, whether or not it could be valid', () => {
+  const noQuorum = { ...second, finalization: { ...second.finalization, signatures: [] } }
+  for (const listed of [second, noQuorum]) {
+    const verifier = createVerifier(chain.genesis)
+    verifier.unverifiedOf(listed)
+    assert.equal(verifier.verifyFinalBlock(withBadBatch(third)).ok, false)
+  }
+})
+
+test('a call that starts between two answers of the thread gets its own findings', async (t) => {
+  const { thread } = aThread(t)
+  const [{ signed: good }] = createVerifier(chain.genesis).unverifiedOf(second)
+  const bad = { ...good, signature: new Uint8Array(64) }
+  const holdsOf = async (signed: typeof good) => (await thread.find({ signatures: [signed] }))?.holds
+  const next = holdsOf(good).then(() => holdsOf(bad))
+  const underWay = holdsOf(good)
+  assert.deepEqual(await next, [false])
+  assert.deepEqual(await underWay, [true])
+})
+
 test('a bad signature is never remembered, wherever it is in a block, and each call gets its own findings', async (t) => {
   const { thread } = aThread(t)
   const { finalization } = second

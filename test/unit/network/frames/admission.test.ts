@@ -3,6 +3,7 @@ import { test } from 'node:test'
 import { encodeFrame, type Frame, heightOf, highestLimits } from '../../../../src/codec/index.ts'
 import { encodeBundle } from '../../../../src/network/frames/bundles.ts'
 import { channelOf } from '../../../../src/network/frames/topics.ts'
+import { fixedSets } from '../../../support/fixed-sets.ts'
 import { aBlockId, flipped } from '../signed-frames.ts'
 import { anAdmission, chain, peer, voteOf } from './admission-fixture.ts'
 
@@ -76,6 +77,16 @@ test('reports a height far ahead once, and only on a good signature', async () =
   admit(voteOf(41))
   await Promise.resolve()
   assert.deepEqual(ahead, [40, 40, 41])
+})
+
+test('reports no height on a signature by a validator that it does not know yet', async () => {
+  const sets = { ...fixedSets(chain.genesis), at: () => undefined }
+  const { admit, ahead } = anAdmission({}, { sets, verifier: chain.verifier({ sets }) })
+  const vote = { ...voteOf(900).vote, validator: chain.genesis.validators.length }
+  assert.equal(admit({ kind: 'vote', vote }), 'ignore')
+  admit(voteOf(40))
+  await Promise.resolve()
+  assert.deepEqual(ahead, [40])
 })
 
 test('rejects a frame over the size of its topic, before it is looked at', () => {

@@ -268,3 +268,16 @@ test('where f = 0, a gap ends a minute after it opened, with the answers of peer
   await poll()
   assert.equal(closings[0]?.from, 10)
 })
+
+test('an answer that was requested within the quiet period does not close a gap, however late it arrives', async () => {
+  const { closings, world, poll } = aValidator([1, 1, 1], { name: 'a', isDecided: false })
+  const late = Promise.withResolvers<string[]>()
+  world.reply = () => late.promise
+  await poll(59_999)
+  await poll(1)
+  late.resolve([])
+  await turn()
+  assert.equal(closings.length, 0)
+  await poll(0)
+  assert.equal(closings.length, 1)
+})

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { readdirSync, readFileSync } from 'node:fs'
-import { type FileHandle, open, readdir, readFile, rm, stat, writeFile } from 'node:fs/promises'
+import { type FileHandle, open, readdir, readFile, rm, stat, symlink, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { describe, it, type TestContext } from 'node:test'
 import { NodeRecordFile } from '../../../../src/storage/index.ts'
@@ -71,6 +71,19 @@ describe('NodeRecordFile', () => {
       syncs.map((text) => text.split(' ')[0]),
       ['file', 'folder'],
     )
+  })
+
+  it('syncs the folder that holds the file, not that of a symlink to it', {
+    skip: process.platform === 'win32',
+  }, async (t) => {
+    const [path, link] = [aPath(), join(parent, 'link')]
+    await new NodeRecordFile(path).replace(bytes('a'))
+    await symlink(path, link)
+    const syncs = await watchSyncs(t, path)
+    const file = new NodeRecordFile(link)
+    await file.sync()
+    await file.replace(bytes('b'))
+    assert.deepEqual(syncs, ['file with a', 'folder with a', 'draft with b', 'folder with b'])
   })
 
   it('fails a write whose sync fails, or during whose sync another process appends', async (t) => {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { createHash } from 'node:crypto'
 import { describe, it } from 'node:test'
-import { checkAgainstDatabase } from '../../../../src/storage/index.ts'
+import { checkAgainstDatabase, type SigningRecord } from '../../../../src/storage/index.ts'
 import {
   aPoolCommitment,
   aVote,
@@ -141,6 +141,34 @@ describe('SigningRecord: a gap', () => {
       assert.equal(opened.lacks(aVote('nullify', 10, 0)), true)
     })
   })
+})
+
+describe('SigningRecord: a rewrite keeps a signature that was still being written', () => {
+  const rewrites: Record<string, (record: SigningRecord) => Promise<void>> = {
+    'discarding a commitment': (record) =>
+      record.discardCommitment(signatureOf('pool-commitment', aPoolCommitment(8).bytes)),
+    'a halt': (record) => record.halt('exported'),
+    'opening a gap': (record) => record.startRecovery(),
+    'an import': (record) => record.importRecord(record.exportRecord()),
+  }
+  for (const [name, rewrite] of Object.entries(rewrites))
+    it(name, async () => {
+      const file = new MemoryRecordFile()
+      const record = await openRecord(file)
+      await record.signAll([aPoolCommitment(8)])
+      const append = file.append.bind(file)
+      let rewritten: Promise<void> | undefined
+      file.append = (bytes) => {
+        rewritten = rewrite(record)
+        return append(bytes)
+      }
+      // A halt refuses the signature after it was written.
+      await Promise.allSettled([record.signAll([aVote('finalize', 8, 0)])])
+      await (rewritten ?? assert.fail('nothing was appended'))
+      await nowAndAfterRestart(file, record, async (opened) =>
+        assert.equal(opened.entries().at(-1)?.subject.kind, 'finalize'),
+      )
+    })
 })
 
 describe('SigningRecord: records of older releases', () => {
