@@ -78,7 +78,7 @@ export default [
       from: 'return damaged !== undefined &&',
       to: 'return false &&',
     },
-    killedBy: nodes,
+    killedBy: 'a rebuilt database takes no other block than the one that was lost',
   },
   {
     name: 'rebuild-skips-lost-checkpoint',

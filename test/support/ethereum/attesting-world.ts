@@ -25,6 +25,7 @@ import { ValidatorSets } from '../../../src/replica/validator-sets.ts'
 import { nativeSchemes, createSignedVerifier } from '../../../src/replica/signature-schemes.ts'
 import { Scheduler } from '../../../src/simulation/world/scheduler.ts'
 import type { Message, PeerId, PublicKey } from '../../../src/types/index.ts'
+import { RequestFailed } from '../../../src/util/errors.ts'
 import { callsTo } from '../api-calls.ts'
 import { FakeNode } from '../api-node.ts'
 import type { ChainBuilderOptions } from '../chain-builder.ts'
@@ -236,7 +237,7 @@ export class AttestingWorld {
             const kind = requestKinds(genesis, {} as never)[name]
             const to = this.#indexOf(peer)
             this.asked.push({ from: at, to, name, atMs: this.scheduler.nowMs })
-            schedule(kind.timeoutMs, () => reject(new Error('timeout')))
+            schedule(kind.timeoutMs, () => reject(new RequestFailed('timeout')))
             const answer = async () => {
               const decoded = kind.decode(kind.encode(request))
               assert(decoded.ok)
@@ -252,7 +253,10 @@ export class AttestingWorld {
               assert(reply.ok)
               schedule(this.delayMs(), () => resolve(reply.value))
             }
-            schedule(this.delayMs(), () => void answer().catch(reject))
+            schedule(
+              this.delayMs(),
+              () => void answer().catch((cause: unknown) => reject(new RequestFailed('broken', { cause }))),
+            )
           })) as never,
         reportPeer: (peer, reason) => void this.reports.push(`${this.#indexOf(peer)}: ${reason}`),
       },
