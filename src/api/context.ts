@@ -3,6 +3,7 @@ import type { Readable } from 'node:stream'
 import type { FastifyInstance, FastifyRequest } from 'fastify'
 import { weighJson } from '../codec/index.ts'
 import { type BodyBudget, BodyReader, parseJson } from './body.ts'
+import type { BlockWaits } from './block-waits.ts'
 import { BodyCharge } from './body-charge.ts'
 import { asUtf8 } from './body-text.ts'
 import { charsetOf, jsonType, nameBodyTypes } from './body-type.ts'
@@ -31,6 +32,7 @@ export interface ApiContext {
   readonly budget: BodyBudget
   readonly waits: Waits
   /** Queue of NDJSON uploads waiting for mempool capacity. */
+  readonly blockWaits: BlockWaits
   readonly roomLine: WaitingLine
   readonly finality: FinalityWaiters
   readonly readers: StreamReaders

@@ -6,6 +6,7 @@ import { type FastifyError, type FastifyInstance, fastify, LogController } from 
 import { Accounts } from '../accounts/index.ts'
 import { deniedOr, enforceRights, nameCallers } from './access.ts'
 import { AllAddresses } from './all-addresses.ts'
+import { BlockWaits } from './block-waits.ts'
 import { BodyBudget } from './body.ts'
 import { rateLimited } from './body-charge.ts'
 import { linesType } from './body-type.ts'
@@ -114,6 +115,7 @@ export function createServer(ports: ApiPorts, overrides: Partial<ApiOptions> = {
     options,
     budget: new BodyBudget(options.maxBodyBytesInFlight),
     waits: new Waits(options.maxWaiting),
+    blockWaits: new BlockWaits(ports, Math.ceil(options.maxConnections / 4)),
     roomLine: new WaitingLine(),
     finality: new FinalityWaiters(ports, options.maxWaitedMessages),
     readers: streamReaders(ports, options),
@@ -161,6 +163,7 @@ export function createServer(ports: ApiPorts, overrides: Partial<ApiOptions> = {
   })
   app.addHook('preClose', async () => {
     context.waits.close()
+    context.blockWaits.close()
     context.readers.stop()
     context.live.stop()
   })

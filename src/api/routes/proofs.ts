@@ -38,6 +38,27 @@ const sets = {
     'If true, include the validator set changes, so that the proof verifies with only the genesis file.',
 } as const
 
+/** Below the usual timeouts of proxies. */
+const maxWaitMs = 20_000
+const paging = {
+  waitMs: numberText(
+    `If block from is not final yet, wait this long for it, at most ${maxWaitMs} ms. Blocks without a message of the namespace are collected for up to 500 ms. A busy node may not wait.`,
+  ),
+  maxBytes: numberText("End the proof soon after the namespace's messages in it exceed this size."),
+}
+
+interface Paging {
+  waitMs?: string
+  maxBytes?: string
+}
+
+function pagingOf({ waitMs, maxBytes }: Paging): { readonly waitMs: number; readonly maxBytes: number } {
+  return {
+    waitMs: numberOf(waitMs, { fallback: 0, max: maxWaitMs }),
+    maxBytes: numberOf(maxBytes, { fallback: Infinity, max: Infinity }),
+  }
+}
+
 export function registerProofRoutes(scope: FastifyInstance, context: ApiContext): void {
   addFinality(scope, context)
   addNamespaceBlock(scope, context)
@@ -109,7 +130,7 @@ const namespaceRoutes = [
 
 interface NamespaceRoute {
   Params: { namespace?: string; height: string }
-  Querystring: { namespace?: string; from: string; to?: string; limit?: string }
+  Querystring: { namespace?: string; from: string; to?: string; limit?: string } & Paging
 }
 
 const summaryNames = spanLengths.map((_, below) => spanNamespace(below + 1))
@@ -166,10 +187,11 @@ function addNamespaceBlock(scope: FastifyInstance, { ports }: ApiContext): void 
   }
 }
 
-function addNamespaceRange(scope: FastifyInstance, { ports }: ApiContext): void {
+function addNamespaceRange(scope: FastifyInstance, { ports, blockWaits }: ApiContext): void {
   const range = {
     from: { ...heightParam, description: 'The first height.' },
     limit: numberText(`Maximum number of blocks, capped at ${maxNamespaceBlocks}. Default: 100.`),
+    ...paging,
     sets,
   }
   for (const { path, location, suffix } of namespaceRoutes) {
@@ -184,7 +206,7 @@ function addNamespaceRange(scope: FastifyInstance, { ports }: ApiContext): void 
       tags,
       ...(isInQuery ? {} : { params: objectOf({ namespace: namespaceParam }) }),
       querystring: objectOf(isInQuery ? { namespace: namespaceParam, ...range } : range, {
-        optional: ['limit', 'sets'],
+        optional: ['limit', 'waitMs', 'maxBytes', 'sets'],
       }),
       response: namespaceReply(proofReply('NamespaceProof', 'A proof for the blocks.')),
     }
@@ -192,13 +214,15 @@ function addNamespaceRange(scope: FastifyInstance, { ports }: ApiContext): void 
       const count = numberOf(request.query.limit, { fallback: 100, max: maxNamespaceBlocks })
       const from = heightOf(request.query.from)
       const namespace = await provableNamespace(ports, request, from)
-      const text = await ports.namespaceProof(namespace, { from, count: Math.max(1, count) })
+      const { waitMs, maxBytes } = pagingOf(request.query)
+      await blockWaits.hold(reply.raw, { from, to: from + count - 1, namespace, waitMs })
+      const text = await ports.namespaceProof(namespace, { from, count: Math.max(1, count), maxBytes })
       return sendProof(reply, await withSets(ports, request, text), `Block ${from} is not final yet.`)
     })
   }
 }
 
-function addSpans(scope: FastifyInstance, { ports }: ApiContext): void {
+function addSpans(scope: FastifyInstance, { ports, blockWaits }: ApiContext): void {
   const schema = {
     operationId: 'getSpanProof',
     summary: "Get a namespace's messages in a range of blocks, with a completeness proof that skips blocks",
@@ -211,9 +235,10 @@ function addSpans(scope: FastifyInstance, { ports }: ApiContext): void {
         namespace: namespaceParam,
         from: { ...heightParam, description: 'The first height.' },
         to: { ...heightParam, description: 'The last height. Default: the latest.' },
+        ...paging,
         sets,
       },
-      { optional: ['to', 'sets'] },
+      { optional: ['to', 'waitMs', 'maxBytes', 'sets'] },
     ),
     response: namespaceReply(proofReply('SpanProof', 'A proof for the blocks.')),
   }
@@ -225,7 +250,10 @@ function addSpans(scope: FastifyInstance, { ports }: ApiContext): void {
       const from = heightOf(query.from)
       const to = query.to === undefined ? Number.MAX_SAFE_INTEGER : heightOf(query.to)
       if (to < from) throw new ApiError('invalid-parameter', 'to must not be less than from.')
-      const text = await ports.spanProof(await provableNamespace(ports, request, from), { from, to })
+      const namespace = await provableNamespace(ports, request, from)
+      const { waitMs, maxBytes } = pagingOf(query)
+      await blockWaits.hold(reply.raw, { from, to, namespace, waitMs })
+      const text = await ports.spanProof(namespace, { from, to, maxBytes })
       return sendProof(reply, await withSets(ports, request, text), `Block ${from} is not final yet.`)
     },
   )
@@ -317,7 +345,7 @@ function stateNotKept(): ApiError {
   )
 }
 
-function addHeaders(scope: FastifyInstance, { ports }: ApiContext): void {
+function addHeaders(scope: FastifyInstance, { ports, blockWaits }: ApiContext): void {
   const schema = {
     operationId: 'listHeaders',
     summary: "Get consecutive headers and the last one's finalization, for light clients",
@@ -326,19 +354,21 @@ function addHeaders(scope: FastifyInstance, { ports }: ApiContext): void {
       {
         from: { ...heightParam, description: 'The first height.' },
         limit: numberText(`Maximum number of headers, capped at ${maxHeaders}. Default: 100.`),
+        waitMs: numberText(`If block from is not final yet, wait this long for it, at most ${maxWaitMs} ms.`),
         sets,
       },
-      { optional: ['limit', 'sets'] },
+      { optional: ['limit', 'waitMs', 'sets'] },
     ),
     response: proofReply('HeaderChain', 'At least one header.'),
   }
-  scope.get<{ Querystring: { from: string; limit?: string } }>(
+  scope.get<{ Querystring: { from: string; limit?: string } & Paging }>(
     '/v1/headers',
     { schema, config: { shows: 'chain' } },
     async (request, reply) => {
       const count = numberOf(request.query.limit, { fallback: 100, max: maxHeaders })
       const from = heightOf(request.query.from)
       requireKept(ports, from)
+      await blockWaits.hold(reply.raw, { from, to: from, waitMs: pagingOf(request.query).waitMs })
       const text = await ports.headers({ from, count: Math.max(1, count) })
       return sendProof(reply, await withSets(ports, request, text), `Block ${from} is not final yet.`)
     },

@@ -3,7 +3,7 @@
 import type { Sha256 } from '../../codec/index.ts'
 import { type ChainReader, corrupted } from '../../storage/index.ts'
 import { keyOf, type LeafNode } from '../../trie/index.ts'
-import type { BlockId, Finalization, Header, Height } from '../../types/index.ts'
+import type { BlockId, Finalization, Header, Height, Message } from '../../types/index.ts'
 
 export type ProofStore = Pick<ChainReader, 'withRepair' | 'dataOf' | 'readHeaders' | 'readFinalization'>
 
@@ -14,6 +14,17 @@ export interface ReadBudget {
 
 /** Fixed cost of reading a message or a row of a table, expressed in bytes of data. */
 export const messageBytes = 200
+
+/** What a message adds to a proof besides its data, roughly. */
+const shownMessageBytes = 32
+
+/** The approximate size of a namespace's messages in a proof, before base64. */
+export function shownBytesOf(messages: readonly { readonly message: Message }[], namespace: string): number {
+  let sizeBytes = 0
+  for (const { message } of messages)
+    if (message.namespace === namespace) sizeBytes += shownMessageBytes + message.data.length
+  return sizeBytes
+}
 
 /** Returns the data of the message that a trie leaf references, checked against the leaf's key.
  *  @throws StorageError `corrupted` if no peer has the block. */

@@ -34,7 +34,14 @@ import type {
   SequencedMessage,
 } from '../../types/index.ts'
 import { BoundedMap } from '../../util/bounded-map.ts'
-import { finalizationAt, headersAt, messageBytes, type ProofStore, type ReadBudget } from './proof-data.ts'
+import {
+  finalizationAt,
+  headersAt,
+  messageBytes,
+  type ProofStore,
+  type ReadBudget,
+  shownBytesOf,
+} from './proof-data.ts'
 import { SpanJumps } from './span-jumps.ts'
 import { TrieProofs } from './trie-proofs.ts'
 
@@ -59,6 +66,11 @@ interface ProofMakerOptions {
 interface BlockRange {
   readonly from: Height
   readonly count: number
+}
+
+/** A proof ends with the step in which its messages exceed this size. */
+interface PageLimit {
+  readonly maxBytes?: number
 }
 
 /** Maximum headers per reply; each is about 0.6 KB of base64. */
@@ -106,14 +118,19 @@ export class ProofMaker {
   }
 
   /** Returns undefined if block `from` is not final or is the genesis block. */
-  async namespace(namespace: string, range: BlockRange): Promise<NamespaceProofJson | undefined> {
+  async namespace(
+    namespace: string,
+    { maxBytes = Infinity, ...range }: BlockRange & PageLimit,
+  ): Promise<NamespaceProofJson | undefined> {
     const { sha256 } = this.#options
     const headers: Header[] = []
     const blocks: NamespaceBlockJson[] = []
     const budget = { leftBytes: maxReadBytes }
+    let roomBytes = maxBytes
     for (const header of await this.#headers(range)) {
-      const content = budget.leftBytes < 0 ? undefined : await this.#content(header, budget)
+      const content = budget.leftBytes < 0 || roomBytes < 0 ? undefined : await this.#content(header, budget)
       if (content === undefined) break
+      roomBytes -= shownBytesOf(content.messages, namespace)
       headers.push(header)
       blocks.push(namespaceBlock({ namespace, ...content, sha256 }))
     }
@@ -125,7 +142,7 @@ export class ProofMaker {
   /** Like `namespace`, but jumps over blocks wherever it can (protocol NS8). */
   async spans(
     namespace: string,
-    { from, to }: { readonly from: Height; readonly to: Height },
+    { from, to, maxBytes = Infinity }: { readonly from: Height; readonly to: Height } & PageLimit,
     index: Pick<NamespaceIndex, 'query'>,
   ): Promise<SpanProofJson | undefined> {
     const { store, sha256 } = this.#options
@@ -137,10 +154,11 @@ export class ProofMaker {
       return content && namespaceTree(content.messages, sha256, content.spanLeaves).leaves
     }
     const sources = { store, index, summaries: this.#summaries, sha256, budget, leavesOf }
-    const jumps = new SpanJumps(sources, namespace, Math.min(to, store.tip.height))
+    const jumps = new SpanJumps(sources, namespace, Math.min(to, store.tip.height), maxBytes)
     const headers: Header[] = []
     const blocks: SpanProofJson['blocks'][number][] = []
-    const isFull = () => budget.leftBytes < 0 || headers.length + 1 >= maxHeadersPerReply
+    let roomBytes = maxBytes
+    const isFull = () => budget.leftBytes < 0 || roomBytes < 0 || headers.length + 1 >= maxHeadersPerReply
     for (let height = from; height <= jumps.to; ) {
       const header = await headerAt(height)
       if (header === undefined) return undefined
@@ -153,6 +171,7 @@ export class ProofMaker {
       }
       const content = await this.#content(header, budget)
       if (content === undefined) return undefined
+      roomBytes -= shownBytesOf(content.messages, namespace)
       blocks.push(namespaceBlock({ namespace, ...content, sha256 }))
       if (isFull()) break
     }

@@ -7,7 +7,7 @@ import type { StoredSummaries } from '../../replica/index.ts'
 import { type NamespaceLeaf, spanLengths } from '../../sequencing/index.ts'
 import { type ChainStore, findPositions, type NamespaceIndex } from '../../storage/index.ts'
 import type { Height } from '../../types/index.ts'
-import { messageBytes, type ReadBudget } from './proof-data.ts'
+import { messageBytes, type ReadBudget, shownBytesOf } from './proof-data.ts'
 
 interface Sources {
   readonly store: Pick<ChainStore, 'readHeader' | 'checkedMessagesAt'>
@@ -30,7 +30,11 @@ export class SpanJumps {
   /** The namespace's messages from the first possible jump on. */
   #entries: readonly SpanEntry[] | undefined
 
-  constructor(sources: Sources, namespace: string, to: Height) {
+  readonly #maxBytes: number
+
+  /** @param maxBytes the proof ends with the block in which the messages from the first possible jump on exceed this. */
+  constructor(sources: Sources, namespace: string, to: Height, maxBytes: number) {
+    this.#maxBytes = maxBytes
     this.#sources = sources
     this.#namespace = namespace
     this.to = to
@@ -71,6 +75,7 @@ export class SpanJumps {
     }
     const positions = (await index.query((view) => findPositions(view, search))) ?? []
     const entries: SpanEntry[] = []
+    let roomBytes = this.#maxBytes
     for (const [height, ofBlock] of Map.groupBy(positions, (position) => position.height)) {
       const indexes = ofBlock.map((position) => position.index)
       budget.leftBytes -= blockBytes + messageBytes * indexes.length
@@ -88,6 +93,11 @@ export class SpanJumps {
         message,
       }))
       entries.push({ height, time, messages })
+      roomBytes -= shownBytesOf(messages, this.#namespace)
+      if (roomBytes < 0) {
+        this.to = height
+        break
+      }
     }
     return entries
   }

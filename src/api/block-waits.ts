@@ -1,0 +1,73 @@
+// Long polling for proofs: holds a request whose first block is not final yet, so that a reader gets it at once.
+import type { ServerResponse } from 'node:http'
+import type { Height } from '../types/index.ts'
+import type { ApiPorts } from './ports.ts'
+import { Waits } from './waiting.ts'
+
+interface Wanted {
+  readonly from: Height
+  readonly to: Height
+  /** Without it, any block ends the wait. */
+  readonly namespace?: string
+  readonly waitMs: number
+}
+
+/** Blocks without a message of the namespace end a wait only after this time, so that a quiet namespace of a busy chain
+ *  does not cost a request for every block. */
+const quietMs = 500
+
+type Source = Pick<ApiPorts, 'tipHeight' | 'onFinalBlock' | 'block'>
+
+export class BlockWaits {
+  readonly #source: Source
+  readonly #waits: Waits
+  /** The namespaces of the newest block that a request has waited for. */
+  #newest: { readonly height: Height; readonly namespaces: Promise<ReadonlySet<unknown>> } | undefined
+
+  /** @param maxWaiting further requests are not held. */
+  constructor(source: Source, maxWaiting: number) {
+    this.#source = source
+    this.#waits = new Waits(maxWaiting)
+  }
+
+  /** Resolves when the request should be answered, whether or not its block is final by then. */
+  async hold(response: ServerResponse, wanted: Wanted): Promise<void> {
+    if (wanted.waitMs === 0 || this.#source.tipHeight() >= wanted.from) return
+    await this.#waits.run({ response, timeoutMs: wanted.waitMs }, (signal) => this.#wait(wanted, signal))
+  }
+
+  /** Ends all waits and refuses new ones. */
+  close(): void {
+    this.#waits.close()
+  }
+
+  async #wait({ from, to, namespace }: Wanted, signal: AbortSignal): Promise<void> {
+    const { promise, resolve } = Promise.withResolvers<void>()
+    let isAnyWanted = namespace === undefined
+    const timer = setTimeout(() => {
+      isAnyWanted = true
+      if (this.#source.tipHeight() >= from) resolve()
+    }, quietMs)
+    const unsubscribe = this.#source.onFinalBlock(({ height, messageIds }) => {
+      if (height < from) return
+      if (isAnyWanted || height >= to) resolve()
+      else if (messageIds.length > 0)
+        void this.#namespacesAt(height).then((all) => all.has(namespace) && resolve())
+    })
+    signal.addEventListener('abort', () => resolve())
+    await promise
+    clearTimeout(timer)
+    unsubscribe()
+  }
+
+  /** Empty if the block cannot be read; the proof then reports that. */
+  #namespacesAt(height: Height): Promise<ReadonlySet<unknown>> {
+    if (this.#newest?.height === height) return this.#newest.namespaces
+    const namespaces = this.#source.block(height).then(
+      (view) => new Set(view?.kind === 'final' ? view.messages.map(({ message }) => message.namespace) : []),
+      () => new Set(),
+    )
+    this.#newest = { height, namespaces }
+    return namespaces
+  }
+}
