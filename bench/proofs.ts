@@ -1,6 +1,6 @@
 // Measures the size of proofs and the CPU time of their verification, with 4, 21 and 100 validators of equal
 // power. Prints a Markdown table for docs/performance.md. Run: `node bench/proofs.ts`.
-import { sha256, verifySignature } from '../src/crypto/native/index.ts'
+import { sha256, verifySignature } from '../src/crypto/portable/library.ts'
 import { type Trust, trustGenesis, verifyProof } from '../src/proofs/index.ts'
 import { thresholdsOf } from '../src/quorum/index.ts'
 import type { Message } from '../src/types/index.ts'
@@ -65,8 +65,8 @@ for (const validatorCount of [4, 21, 100]) {
   }
   for (const [name, proof] of Object.entries(proofs)) {
     const text = JSON.stringify(proof)
-    const portable = trustGenesis(chain.genesisText)
-    const native = trustGenesis(chain.genesisText, { sha256, verifySignature })
+    const portable = trustGenesis(chain.genesisText, { sha256, verifySignature })
+    const native = trustGenesis(chain.genesisText)
     if (!portable.ok || !native.ok) throw new Error('no genesis')
     const times = [measure(portable.value, text), measure(native.value, text)]
     const shown = times.map((ms) => `${ms.toFixed(1)} ms`).join(' | ')

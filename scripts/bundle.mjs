@@ -42,8 +42,9 @@ export async function bundle(sources, { from, to }) {
   return { files, inputs: Object.keys(metafile.inputs) }
 }
 
-/** Leaves imports between our files as they are, but for the ending. */
+/** Leaves imports between our files as they are, but for the ending. Whoever loads `#crypto` chooses its file. */
 function keepOwnFiles({ onResolve }, folder) {
+  onResolve({ filter: /^#crypto$/ }, () => ({ path: '#dist/crypto', external: true }))
   onResolve({ filter: /^\.\.?\// }, ({ path, importer }) =>
     importer.startsWith(folder) ? { path: path.replace(/\.ts$/, '.js'), external: true } : undefined,
   )

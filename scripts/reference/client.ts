@@ -33,7 +33,7 @@ export function clientReference(): string {
       ...results.map(resultText),
     ].join('\n\n')
   })
-  return `${notice}\n\n# Client API reference\n\nThe package runs in Node and in browsers, and includes its types. \`import … from 'diseq'\` exports both \`diseq/client\` and \`diseq/verify\`.\nThe [client guide](client-guide.md) shows how to use them.\n\n${sections.join('\n\n')}\n`
+  return `${notice}\n\n# Client API reference\n\nThe package runs in Node and in browsers, and includes its types. \`import … from 'diseq'\` exports \`diseq/client\`, \`diseq/verify\` and \`consume\`.\nThe [client guide](client-guide.md) shows how to use them.\n\n${sections.join('\n\n')}\n`
 }
 
 function classText({ name, comment, members }: Declaration): string {

@@ -1,6 +1,6 @@
 // Separates a node's credentials from its URL, so that errors and logs show only the URL, and attaches them to the
 // requests for that node alone.
-import { toBase64 } from './base64.ts'
+import { toBase64 } from '../codec/index.ts'
 
 /** A node's URL, with `user:password@` if its proxy requires that, or its URL and an account's token. */
 export type NodeAddress = string | { readonly url: string; readonly token?: string | undefined }

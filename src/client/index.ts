@@ -1,6 +1,6 @@
 // The public API of the client library.
 export type { AttestationsReply, AttestersReply, RangeAttestationsReply } from './attestations.ts'
-export { fromBase64, toBase64 } from './base64.ts'
+export { fromBase64, toBase64 } from '../codec/index.ts'
 export {
   Client,
   type ClientOptions,

@@ -1,5 +1,5 @@
 // Reads a namespace as a log, and lists namespaces. Responses are trusted, not verified.
-import { fromBase64 } from './base64.ts'
+import { fromBase64 } from '../codec/index.ts'
 import { type Bounds, type Candidate, Coverage, type End } from './coverage.ts'
 import { requireChain } from './errors.ts'
 import { bodyOf } from './exchange.ts'

@@ -1,7 +1,9 @@
 // Verifies the sender of a signed message (docs/signed-messages.md). The verdict depends only on the message and its
 // height, so readers are stateless and agree wherever they start.
+import { verifyMany, verifySignature } from '#crypto'
 import { decodeEnvelope, encodeSenderStatement } from '../codec/index.ts'
 import { signingInput } from '../crypto/domain.ts'
+import type { SignedBytes } from '../crypto/portable/index.ts'
 import type { Trust } from '../proofs/index.ts'
 import type { Hash, Message, PublicKey } from '../types/index.ts'
 
@@ -35,6 +37,35 @@ export function verifySignedMessage({
   readonly message: Message
   readonly height: number
 }): SenderVerdict {
+  const claim = claimOf(trust, { message, height })
+  return 'reason' in claim ? claim : verdictOn(claim, trust.verifySignature(claim))
+}
+
+/** A message in the block at `height`. */
+interface Placed {
+  readonly message: Message
+  readonly height: number
+}
+
+/** Like `verifySignedMessage` for each message in turn, but uses several cores under Node. */
+export function* verifySignedMessages(
+  trust: SenderTrust,
+  messages: readonly Placed[],
+): Generator<SenderVerdict, void> {
+  const claims = messages.map((placed) => claimOf(trust, placed))
+  const signed = claims.filter((claim): claim is Claim => !('reason' in claim))
+  const holds = trust.verifySignature === verifySignature ? verifyMany(signed) : undefined
+  let index = 0
+  for (const claim of claims)
+    yield 'reason' in claim ? claim : verdictOn(claim, holds?.(index++) ?? trust.verifySignature(claim))
+}
+
+/** A signature that is yet to be verified. */
+interface Claim extends SignedBytes {
+  readonly content: Uint8Array
+}
+
+function claimOf(trust: SenderTrust, { message, height }: Placed): Claim | Refusal {
   const envelope = decodeEnvelope(message.data)
   if (envelope === undefined) return refused('not-signed')
   const blocksLeft = (message.expiresAt ?? -1) - height
@@ -42,11 +73,15 @@ export function verifySignedMessage({
   const { sender, signature, content } = envelope
   const bytes = encodeSenderStatement(sender, { ...message, data: content }, trust.sha256)
   const input = signingInput({ kind: 'message', genesisHash: trust.genesis.hash, bytes })
-  return trust.verifySignature({ publicKey: sender, message: input, signature })
-    ? { ok: true, sender, content }
-    : refused('bad-signature')
+  return { publicKey: sender, message: input, signature, content }
 }
 
-function refused(reason: keyof typeof details): SenderVerdict {
+function verdictOn({ publicKey, content }: Claim, isValid: boolean): SenderVerdict {
+  return isValid ? { ok: true, sender: publicKey, content } : refused('bad-signature')
+}
+
+type Refusal = Extract<SenderVerdict, { ok: false }>
+
+function refused(reason: keyof typeof details): Refusal {
   return { ok: false, reason, detail: details[reason] }
 }

@@ -4,7 +4,7 @@
 import { type Decoded, decodeText } from '../codec/index.ts'
 import { isValidPublicKey } from '../crypto/portable/index.ts'
 import type { Message, PublicKey } from '../types/index.ts'
-import { type SenderTrust, verifySignedMessage } from './sender-verdict.ts'
+import { type SenderTrust, type SenderVerdict, verifySignedMessage } from './sender-verdict.ts'
 
 /** One line of a list of senders. */
 export interface ListedSender {
@@ -44,9 +44,13 @@ export function verifyListedMessage({
   readonly message: Message
   readonly height: number
 }): ListedVerdict {
-  const verdict = verifySignedMessage(signed)
+  return listedVerdictOf(verifySignedMessage(signed), senders, signed.height)
+}
+
+/** Applies a list of senders to the verdict on a message in block `height`. */
+export function listedVerdictOf(verdict: SenderVerdict, senders: Senders, height: number): ListedVerdict {
   if (!verdict.ok) return { ok: false, reason: verdict.reason }
-  const listed = senderAt(senders, verdict.sender, signed.height)
+  const listed = senderAt(senders, verdict.sender, height)
   if (listed !== undefined) return { ...verdict, senderName: listed.name }
   return { ok: false, reason: senders.has(verdict.sender) ? 'outside-validity' : 'unlisted' }
 }

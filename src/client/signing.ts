@@ -1,7 +1,7 @@
 // Signs messages (docs/signed-messages.md).
+import { createSigner } from '#crypto'
 import { encodeEnvelope, encodeSenderStatement, isHexOf } from '../codec/index.ts'
 import { signingInput } from '../crypto/domain.ts'
-import { createSigner } from '../crypto/portable/index.ts'
 import type { PublicKey } from '../types/index.ts'
 import { checkMessage, type OutgoingMessage } from './replies.ts'
 import type { SenderTrust } from './sender-verdict.ts'
@@ -13,9 +13,14 @@ export interface MessageSender {
   sign(bytes: Uint8Array<ArrayBuffer>): Uint8Array | ArrayBuffer | Promise<Uint8Array | ArrayBuffer>
 }
 
+/** The key of each signing function that this library has made. */
+const ownKeys = new WeakMap<MessageSender['sign'], string>()
+
 /** Creates a sender from a 32-byte Ed25519 seed. @throws RangeError for any other length. */
 export function senderOfSeed(seed: Uint8Array): MessageSender {
-  return createSigner(seed)
+  const signer = createSigner(seed)
+  ownKeys.set(signer.sign, signer.publicKey)
+  return signer
 }
 
 /** Wraps a message's data in a signed envelope. Take its `expiresAt` from `VerifiedClient.expiry`. To retry, send the result
@@ -44,9 +49,10 @@ export async function signMessage({
   const publicKey = sender.publicKey as PublicKey
   const bytes = encodeSenderStatement(publicKey, unsigned, trust.sha256)
   const input = signingInput({ kind: 'message', genesisHash: trust.genesis.hash, bytes })
+  const isOwn = ownKeys.get(sender.sign) === publicKey
   const signature = new Uint8Array(await sender.sign(new Uint8Array(input)))
-  // Nodes would accept a bad signature, but every reader would skip the message.
-  if (!trust.verifySignature({ publicKey, message: input, signature }))
+  // Nodes would accept a bad signature, but every reader would skip the message. The check costs three signatures.
+  if (!isOwn && !trust.verifySignature({ publicKey, message: input, signature }))
     throw new RangeError('sender.sign: its result is not an Ed25519 signature by sender.publicKey')
   return { ...unsigned, data: encodeEnvelope({ sender: publicKey, signature, content: unsigned.data }) }
 }

@@ -1,6 +1,7 @@
 // Canonical binary encoding and decoding, with a limit on every field.
 export * from './attest-requests.ts'
 export * from './attestation.ts'
+export * from './base64.ts'
 export * from './block-ids.ts'
 export { requireBytes, isBytes } from './bytes.ts'
 export { type Claim, claimOf } from './claims.ts'

@@ -1,14 +1,15 @@
 // The verified consumer (protocol N1 to N6): a namespace as a sequence of numbered items, each with its own cursor.
 import { ClientError, isPruned } from '../client/errors.ts'
-import {
-  parseSenders,
-  type Senders,
-  type SkipReason,
-  verifyListedMessage,
-  verifySignedMessage,
-} from '../client/index.ts'
+import { type SenderVerdict, verifySignedMessages } from '../client/sender-verdict.ts'
+import { listedVerdictOf, parseSenders, type Senders, type SkipReason } from '../client/senders.ts'
 import { isBytes, maxNamespaceBytes } from '../codec/index.ts'
-import { checkpointAt, type NamespaceMessage, type Trust, type TrustedBlock } from '../proofs/index.ts'
+import {
+  checkpointAt,
+  type NamespaceMessage,
+  type SpanBlock,
+  type Trust,
+  type TrustedBlock,
+} from '../proofs/index.ts'
 import type { MessageId, PublicKey } from '../types/index.ts'
 import { type Cursor, positionOf, startOf, withPin } from './cursor.ts'
 import type { FollowerOptions } from './follower.ts'
@@ -129,17 +130,25 @@ function* itemsOf(
     if (anchor !== undefined && anchor.height !== checkpoint.height) checkpoint = checkpointAt(trust, anchor)
     return withPin({ ...start, number, next, checkpoint }, pin)
   }
-  for (const { height, time, messages, trusted, provenBy } of blocks) {
-    for (const entry of messages) {
-      const { index } = entry
-      if (height < next.height || (height === next.height && index < next.index)) continue
-      const item = itemOf(entry, { number, height, time, trust, senders, namespace: start.namespace })
+  const unreadOf = ({ height, messages }: SpanBlock) =>
+    messages.filter(
+      ({ index }) =>
+        !(height < start.next.height || (height === start.next.height && index < start.next.index)),
+    )
+  const verdicts = verifySignedMessages(
+    trust,
+    blocks.flatMap((block) => unreadOf(block).map(({ message }) => ({ message, height: block.height }))),
+  )
+  for (const block of blocks) {
+    const { height, time, messages, trusted, provenBy } = block
+    for (const entry of unreadOf(block)) {
       const isLast = entry === messages.at(-1)
       if (isLast) anchor = trusted ?? anchor
-      next = isLast ? { height: height + 1, index: 0 } : { height, index: index + 1 }
+      next = isLast ? { height: height + 1, index: 0 } : { height, index: entry.index + 1 }
       number += 1
       if (provenBy.height > (pin?.height ?? 0)) pin = provenBy
-      yield { ...item, cursor: cursor() }
+      const place = { number: number - 1, height, time, cursor: cursor() }
+      yield itemOf(entry, place, verdicts.next().value as SenderVerdict, senders)
     }
     anchor = trusted ?? anchor
   }
@@ -150,21 +159,17 @@ function* itemsOf(
 
 function itemOf(
   { index, id, message }: NamespaceMessage,
-  context: Pick<MessageItem, 'number' | 'height' | 'time' | 'namespace'> & {
-    trust: Trust
-    senders: Senders | undefined
-  },
-): Omit<MessageItem, 'cursor'> | Omit<SkippedItem, 'cursor'> {
-  const { number, height, time, namespace, trust, senders } = context
-  const signed = { trust, message, height }
-  const verdict =
-    senders === undefined ? verifySignedMessage(signed) : verifyListedMessage({ ...signed, senders })
+  { number, height, time, cursor }: Pick<MessageItem, 'number' | 'height' | 'time' | 'cursor'>,
+  signed: SenderVerdict,
+  senders: Senders | undefined,
+): MessageItem | SkippedItem {
+  const verdict = senders === undefined ? signed : listedVerdictOf(signed, senders, height)
   if (!verdict.ok && senders !== undefined)
-    return { kind: 'skipped', number, height, index, reason: verdict.reason }
-  const item = { kind: 'message', number, height, time, index, id, namespace, ...message } as const
-  if (!verdict.ok) return item
+    return { kind: 'skipped', number, height, index, reason: verdict.reason, cursor }
+  const { namespace } = cursor
+  if (!verdict.ok) return { kind: 'message', number, height, time, index, id, namespace, ...message, cursor }
   const { ok: _, ...sender } = verdict
-  return { ...item, ...sender }
+  return { kind: 'message', number, height, time, index, id, namespace, ...message, ...sender, cursor }
 }
 
 /** Only a missing option turns the filter off. @throws RangeError */

@@ -1,6 +1,5 @@
 // A consumer's position in a namespace (protocol N1), as plain JSON that python/diseq_verify.py reads and writes too.
-import { isHexOf, setOfGenesis } from '../codec/index.ts'
-import { toBase64 } from '../client/index.ts'
+import { isHexOf, setOfGenesis, toBase64 } from '../codec/index.ts'
 import type { KnownBlock } from '../client/latest.ts'
 import {
   type CheckpointJson,

@@ -1,6 +1,6 @@
 // Strict parsing of proof JSON: exactly the known fields, no coercion, and a limit on everything. Ambiguous input
 // could prove two different things.
-import { isBytes, isHexOf, parseStrictJson } from '../codec/index.ts'
+import { fromCanonicalBase64, isBytes, isHexOf, parseStrictJson } from '../codec/index.ts'
 import { ensure } from './refusals.ts'
 
 /** Maximum length of a proof's text. The largest proof is a range of full blocks; nodes send less at a time. */
@@ -58,7 +58,7 @@ export function hexOf<T extends string>(value: unknown, sizeBytes: number, at: s
 export function base64Of(value: unknown, maxBytes: number, at: string): Uint8Array {
   ensure(typeof value === 'string', 'malformed', `${at} is not a string`)
   ensure(value.length <= 4 * Math.ceil(maxBytes / 3), 'malformed', `${at} has more than ${maxBytes} bytes`)
-  const bytes = fromBase64(value)
+  const bytes = fromCanonicalBase64(value)
   ensure(bytes !== undefined, 'malformed', `${at} is not base64`)
   return bytes
 }
@@ -71,29 +71,6 @@ export function namespaceOf(value: unknown, at: string): string {
 }
 
 const utf8 = new TextEncoder()
-// The number of arguments per call is limited, and this many are safe everywhere. A multiple of three, so that the
-// encoded chunks can be concatenated.
-const chunkBytes = 8_190
-
-/** Base64 with padding. */
-export function toBase64(bytes: Uint8Array): string {
-  let text = ''
-  for (let at = 0; at < bytes.length; at += chunkBytes) {
-    text += btoa(String.fromCharCode(...bytes.subarray(at, at + chunkBytes)))
-  }
-  return text
-}
-
-/** `atob` ignores whitespace, missing padding and unused bits, so only text that round-trips is accepted. */
-function fromBase64(text: string): Uint8Array | undefined {
-  try {
-    const bytes = Uint8Array.from(atob(text), (character) => character.charCodeAt(0))
-    return toBase64(bytes) === text ? bytes : undefined
-  } catch {
-    // The text contains characters outside the base64 alphabet.
-    return undefined
-  }
-}
 
 function isObject(value: unknown): value is Readonly<Record<string, unknown>> {
   return typeof value === 'object' && value !== null && !Array.isArray(value)

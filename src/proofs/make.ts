@@ -1,5 +1,12 @@
 // Builds proofs from stored blocks that the caller supplies. Pure. Not part of `diseq/verify`.
-import { bytesToHex, encodeCertificate, encodeHeader, encodeMessage, type Sha256 } from '../codec/index.ts'
+import {
+  bytesToHex,
+  encodeCertificate,
+  encodeHeader,
+  encodeMessage,
+  type Sha256,
+  toBase64,
+} from '../codec/index.ts'
 import { merklePath, merkleRangePath } from '../sequencing/merkle.ts'
 import {
   compareNamespaces,
@@ -37,7 +44,6 @@ import {
   type TrieProofJson,
   type TrieRangeProofJson,
 } from './formats.ts'
-import { toBase64 } from './json.ts'
 import type { ReceiptBody } from './receipt.ts'
 
 /** A stored block's header and its finalization. */

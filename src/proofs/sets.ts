@@ -1,12 +1,12 @@
 // Light-client verification of validator set changes, each proven by the preceding set, and checkpoints as an
 // alternative root of trust.
-import { bytesToHex, decodeSet, maxSetBytes, maxSetLinks, setOfGenesis } from '../codec/index.ts'
+import { bytesToHex, decodeSet, maxSetBytes, maxSetLinks, setOfGenesis, toBase64 } from '../codec/index.ts'
 import type { BlockId, Hash, ValidatorSet } from '../types/index.ts'
 import { hasNextSet } from './anchor.ts'
 import { finalised, readHeader } from './final-header.ts'
 import { decodedHeader } from './header.ts'
 import { type CheckpointJson, checkpointType, proofTypes } from './formats.ts'
-import { base64Of, fieldsOf, hexOf, integerOf, jsonOf, listOf, toBase64 } from './json.ts'
+import { base64Of, fieldsOf, hexOf, integerOf, jsonOf, listOf } from './json.ts'
 import { ensure, type Verdict, verdictOf } from './refusals.ts'
 import {
   newestOf,

@@ -1,4 +1,5 @@
 // A verifier's trusted state: a genesis file or checkpoint, and the validator sets proven since.
+import { sha256, verifySignature } from '#crypto'
 import {
   type Decoded,
   isBytes,
@@ -7,13 +8,7 @@ import {
   type Sha256,
   setOfGenesis,
 } from '../codec/index.ts'
-import {
-  isValidPublicKey,
-  isValidVrfKey,
-  type SignedBytes,
-  sha256,
-  verifySignature,
-} from '../crypto/portable/index.ts'
+import { isValidPublicKey, isValidVrfKey, type SignedBytes } from '../crypto/portable/index.ts'
 import { type Thresholds, thresholdsOf } from '../quorum/index.ts'
 import type { BlockId, Genesis, Hash, Height, TimeMs, ValidatorSet } from '../types/index.ts'
 
@@ -52,7 +47,7 @@ export interface TrustedBlock {
   readonly nextValidatorsHash?: Hash
 }
 
-/** Faster implementations that a Node program may supply. They must give identical results. */
+/** Replacements for the library's cryptography, which is native under Node. They must give identical results. */
 export interface TrustOptions {
   readonly sha256?: Sha256
   readonly verifySignature?: (signed: SignedBytes) => boolean

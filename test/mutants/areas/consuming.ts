@@ -27,7 +27,7 @@ export default [
   },
   {
     name: 'resumed-consumer-repeats-block',
-    patch: { file: 'light/consume.ts', from: 'index < next.index', to: 'false' },
+    patch: { file: 'light/consume.ts', from: 'index < start.next.index', to: 'false' },
     killedBy: resumes,
   },
   {

@@ -1,6 +1,5 @@
-import { encodeEvidence } from '../../../src/codec/index.ts'
+import { encodeEvidence, toBase64 } from '../../../src/codec/index.ts'
 import { proofTypes } from '../../../src/proofs/formats.ts'
-import { toBase64 } from '../../../src/proofs/json.ts'
 import type { Evidence } from '../../../src/types/index.ts'
 
 /** The proof that `/v1/evidence` gives. */

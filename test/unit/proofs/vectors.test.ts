@@ -1,9 +1,10 @@
-// This verifier agrees with the vectors for verifiers in other languages.
+// This verifier agrees with the vectors for verifiers in other languages, with native and with portable cryptography.
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { test } from 'node:test'
 import { genesisToJson } from '../../../src/codec/index.ts'
-import { trustGenesis, verifyProof } from '../../../src/proofs/index.ts'
+import { sha256, verifySignature } from '../../../src/crypto/portable/library.ts'
+import { type TrustOptions, trustGenesis, verifyProof } from '../../../src/proofs/index.ts'
 import type { Genesis } from '../../../src/types/index.ts'
 import { forestVectorsPath } from '../../support/vectors/forest-vectors.ts'
 import { type GenesisVector, genesisVectorsPath } from '../../support/vectors/genesis-vectors.ts'
@@ -15,12 +16,14 @@ for (const [subject, path] of [
   ['the synchronous model', synchronousVectorsPath],
   ['a forest', forestVectorsPath],
 ]) {
-  test(`every vector of ${subject} is accepted or refused as it says, and proves what it says`, () =>
-    checkVectors(JSON.parse(readFileSync(path, 'utf8'))))
+  test(`every vector of ${subject} is accepted or refused as it says, and proves what it says`, () => {
+    for (const options of [{}, { sha256, verifySignature }])
+      checkVectors(JSON.parse(readFileSync(path, 'utf8')), options)
+  })
 }
 
-function checkVectors({ genesis, genesisHash, vectors }: ProofVectors): void {
-  const trust = trustGenesis(genesisToJson(genesis as Genesis))
+function checkVectors({ genesis, genesisHash, vectors }: ProofVectors, options: TrustOptions): void {
+  const trust = trustGenesis(genesisToJson(genesis as Genesis), options)
   assert(trust.ok)
   assert.equal(trust.value.genesis.hash, genesisHash)
   for (const { name, proof, text, valid, proves, refusal } of vectors) {

@@ -1,0 +1,108 @@
+// Verifies a list of signatures on several cores. The caller works from the front of the list, and helper threads from
+// its end. The caller never waits for a helper, so one that is slow, has failed or cannot start changes only the speed.
+import { availableParallelism } from 'node:os'
+import { parentPort, Worker, workerData } from 'node:worker_threads'
+import type { PublicKey } from '../../types/index.ts'
+import { signatureBytes } from '../portable/encoding.ts'
+import { type SignedBytes, verifySignature } from './ed25519.ts'
+
+/** A list of claims in shared memory. */
+interface Job {
+  /** One of `states` for each claim. */
+  readonly progress: Uint8Array
+  readonly keys: readonly PublicKey[]
+  /** Each claim's signature and message. */
+  readonly bytes: Uint8Array
+  /** Where each claim starts in `bytes`, and where the last one ends. */
+  readonly offsets: readonly number[]
+}
+
+const states = { open: 0, taken: 1, valid: 2, invalid: 3 } as const
+
+/** Passed as `workerData`, so that this file knows that it is running as a helper. */
+const role = 'diseq-verify-many'
+/** A helper takes 40 ms to start, which is the time of some 600 signatures. */
+const claimsMin = { toStart: 500, toShare: 16 } as const
+const helpersMax = 3
+const idleMs = 5_000
+const resourceLimits = { maxYoungGenerationSizeMb: 4 }
+
+let helpers: Worker[] = []
+let hasFailed = false
+let idle: NodeJS.Timeout | undefined
+
+/** Returns a function that gives the verdict of `verifySignature` on the claim with an index. It is fastest if the indexes
+ *  ascend. The helpers keep no process alive. */
+export function verifyMany(claims: readonly SignedBytes[]): (index: number) => boolean {
+  if (helpers.length === 0 && claims.length >= claimsMin.toStart) startHelpers()
+  const progress = helpers.length > 0 && claims.length >= claimsMin.toShare ? share(claims) : undefined
+  return (index) => {
+    const state = progress && Atomics.compareExchange(progress, index, states.open, states.taken)
+    if (state === states.valid || state === states.invalid) return state === states.valid
+    return verifySignature(claims[index] as SignedBytes)
+  }
+}
+
+function startHelpers(): void {
+  try {
+    while (!hasFailed && helpers.length < Math.min(helpersMax, availableParallelism() - 1)) {
+      // The program's own options, such as `--import`, are not meant for this file.
+      const options = { workerData: role, execArgv: [], env: {}, resourceLimits }
+      const helper = new Worker(new URL(import.meta.url), options).on('error', giveUp)
+      helper.unref()
+      helpers.push(helper)
+    }
+  } catch {
+    giveUp()
+  }
+}
+
+/** The system may forbid threads, or have too many. */
+function giveUp(): void {
+  hasFailed = true
+  stopHelpers()
+}
+
+function stopHelpers(): void {
+  for (const helper of helpers) helper.postMessage(undefined)
+  helpers = []
+}
+
+/** Hands the claims to the helpers, and returns their progress. */
+function share(claims: readonly SignedBytes[]): Uint8Array {
+  const sizeBytes = claims.reduce((sum, { message }) => sum + signatureBytes + message.length, 0)
+  const progress = new Uint8Array(new SharedArrayBuffer(claims.length))
+  const bytes = new Uint8Array(new SharedArrayBuffer(sizeBytes))
+  const offsets = [0]
+  let end = 0
+  for (const [index, { signature, message }] of claims.entries()) {
+    if (signature.length === signatureBytes) bytes.set(signature, end)
+    else progress[index] = states.invalid
+    bytes.set(message, end + signatureBytes)
+    end += signatureBytes + message.length
+    offsets.push(end)
+  }
+  const job: Job = { progress, keys: claims.map(({ publicKey }) => publicKey), bytes, offsets }
+  for (const helper of helpers) helper.postMessage(job)
+  clearTimeout(idle)
+  idle = setTimeout(stopHelpers, idleMs).unref()
+  return progress
+}
+
+function help({ progress, keys, bytes: shared, offsets }: Job): void {
+  // Native code expects memory that no other thread can change.
+  const bytes = shared.slice()
+  for (let index = keys.length - 1; index >= 0; index--) {
+    if (Atomics.compareExchange(progress, index, states.open, states.taken) !== states.open) continue
+    const claim = bytes.subarray(offsets[index], offsets[index + 1])
+    const isValid = verifySignature({
+      publicKey: keys[index] as PublicKey,
+      signature: claim.subarray(0, signatureBytes),
+      message: claim.subarray(signatureBytes),
+    })
+    Atomics.store(progress, index, isValid ? states.valid : states.invalid)
+  }
+}
+
+if (workerData === role)
+  parentPort?.on('message', (job: Job | undefined) => (job === undefined ? parentPort?.close() : help(job)))

@@ -1,0 +1,10 @@
+// `#crypto` for browsers and bundlers: the cryptography of the client library. Node gets native/library.ts instead.
+import { type SignedBytes, verifySignature } from './ed25519.ts'
+
+export { createSigner, verifySignature } from './ed25519.ts'
+export { sha256 } from './hash.ts'
+
+/** Returns a function that gives the verdict of `verifySignature` on the claim with an index. */
+export function verifyMany(claims: readonly SignedBytes[]): (index: number) => boolean {
+  return (index) => verifySignature(claims[index] as SignedBytes)
+}

@@ -1,0 +1,94 @@
+// The library's cryptography is native under Node and portable elsewhere, with the same verdicts.
+import assert from 'node:assert/strict'
+import { availableParallelism } from 'node:os'
+import { test } from 'node:test'
+import { build } from 'esbuild'
+import { senderOfSeed, signMessage } from '../../../src/client/index.ts'
+import * as native from '../../../src/crypto/native/library.ts'
+import { createSigner, verifyMany, verifySignature } from '../../../src/crypto/portable/library.ts'
+import { trustGenesis } from '../../../src/proofs/index.ts'
+import { aMessage } from '../../support/chain-builder.ts'
+import { provenChain } from '../../support/proven-chain.ts'
+import { waitFor } from '../../support/wait.ts'
+import strict from '../../vectors/ed25519-strict.json' with { type: 'json' }
+
+const trust = trustGenesis((await provenChain()).genesisText).value
+const claims = strict.vectors.map(({ publicKeyHex, messageHex, signatureHex }) => ({
+  publicKey: publicKeyHex,
+  message: new Uint8Array(Buffer.from(messageHex, 'hex')),
+  signature: new Uint8Array(Buffer.from(signatureHex, 'hex')),
+}))
+const verdicts = strict.vectors.map(({ valid }) => valid)
+
+test('under Node, a trust uses native cryptography by itself', () => {
+  assert.deepEqual([trust.sha256, trust.verifySignature], [native.sha256, native.verifySignature])
+})
+
+test('bundlers get the portable cryptography, whatever their target', async () => {
+  for (const platform of ['browser', 'neutral', 'node'] as const) {
+    const entryPoints = [`${import.meta.dirname}/../../../src/index.ts`]
+    const options = {
+      entryPoints,
+      platform,
+      bundle: true,
+      format: 'esm',
+      write: false,
+      metafile: true,
+    } as const
+    const inputs = Object.keys((await build(options)).metafile.inputs)
+    assert.deepEqual(
+      inputs
+        .filter((path) => /crypto\/(native|portable\/library)/.test(path))
+        .map((path) => path.split('src/').at(-1)),
+      ['crypto/portable/library.ts'],
+    )
+  }
+})
+
+test('a list of signatures gets the verdicts of the strict vectors', () => {
+  for (const holds of [native.verifyMany(claims), verifyMany(claims)]) {
+    assert.deepEqual(
+      claims.map((_, index) => holds(index)),
+      verdicts,
+    )
+  }
+})
+
+test('helper threads give the verdicts of the strict vectors', {
+  skip: availableParallelism() < 2 && 'one core',
+}, async () => {
+  const rounds = Math.ceil(600 / claims.length)
+  const list = Array.from({ length: rounds }, () => claims).flat()
+  // The caller reads a claim only if it verifies it itself.
+  let ownCount = 0
+  const watched = list.map((claim) => new Proxy(claim, { get: (_, name) => ++ownCount && claim[name] }))
+  let holds = native.verifyMany(watched)
+  let probed = 0
+  await waitFor('the helpers to reach the front of the list', () => {
+    if (probed === claims.length) [holds, probed] = [native.verifyMany(watched), 0]
+    ownCount = 0
+    holds(probed++)
+    return ownCount === 0
+  })
+  ownCount = 0
+  const last = list.length - claims.length
+  assert.deepEqual(
+    claims.map((_, index) => holds(last + index)),
+    verdicts,
+  )
+  assert.equal(ownCount, 0)
+})
+
+test("a signature is checked unless the library's own signer made it for its own key", async () => {
+  const [sender, other] = [1, 2].map((fill) => senderOfSeed(new Uint8Array(32).fill(fill)))
+  const message = { ...aMessage('a'), expiresAt: 9 }
+  let checks = 0
+  const counting = { ...trust, verifySignature: (signed) => ++checks > 0 && verifySignature(signed) }
+  const signed = await signMessage({ trust: counting, sender, message })
+  assert.equal(checks, 0)
+  const foreign = createSigner(new Uint8Array(32).fill(1))
+  assert.deepEqual(await signMessage({ trust: counting, sender: foreign, message }), signed)
+  assert.equal(checks, 1)
+  const mixed = { ...sender, publicKey: other.publicKey }
+  await assert.rejects(signMessage({ trust, sender: mixed, message }), /not an Ed25519 signature/)
+})
