@@ -68,8 +68,8 @@ interface PooledBatch {
   readonly isPinned: boolean
   /** The batch's predecessors that are still in the pool. All were received before the batch. */
   readonly after: readonly BatchId[]
-  /** True for this node's own batch if the batch had no room for a trailer. It is not published until its predecessors
-   *  have left the pool. */
+  /** True for a batch of this node that other nodes must not see: a draft, or one that had no room for a trailer and
+   *  still has predecessors in the pool. */
   readonly isWithheld: boolean
 }
 
@@ -128,8 +128,9 @@ export class Mempool {
   readonly #held = new Map<BatchId, TimeMs>()
   readonly #live: LiveMessages<Entry>
   readonly #shares: Shares
-  /** The newest pinned batch of each namespace. */
-  readonly #tails = new Map<Namespace, BatchId>()
+  /** The newest pinned batch of each namespace. Drafts are newer than all others, and are replaced together. */
+  readonly #tails = { batches: new Map<Namespace, BatchId>(), drafts: new Map<Namespace, BatchId>() }
+  readonly #drafts = new Map<BatchId, Batch>()
   /** Batches without a live message, which stay only until their predecessors have left the pool. */
   readonly #spent = new Set<Entry>()
   readonly #refused: Record<RefusalReason, number> = {
@@ -174,19 +175,22 @@ export class Mempool {
    *  @param deadMessages the batch's messages that are in the chain or invalid in their reserved namespace; the pool
    *  detects expiry itself. The caller must list every final message, or that message would never leave the pool.
    *  @param isPinned whether this node has promised to keep the batch: true for a batch acknowledged with 202, also
-   *  after a restart. */
+   *  after a restart.
+   *  @param isDraft whether it is a pinned batch that this node will replace before it publishes the messages (O6). */
   add({
     batch,
     receivedAt,
     from,
     deadMessages = noMessages,
     isPinned,
+    isDraft = false,
   }: {
     readonly batch: Batch
     readonly receivedAt: TimeMs
     readonly from: Origin
     readonly deadMessages?: ReadonlySet<MessageId>
     readonly isPinned: boolean
+    readonly isDraft?: boolean
   }): AddResult {
     if (this.#entries.has(batch.id)) {
       if (isPinned) this.pin(batch.id)
@@ -201,9 +205,12 @@ export class Mempool {
     const named = new Set(declared)
     const undeclared = isPinned ? this.tailsOf(batch.messages).filter((id) => !named.has(id)) : []
     const after = [...named, ...undeclared]
+    // Drafts may come faster than one a millisecond. No commitment lists them, so their trailers alone order them.
+    const earliestAfter = (id: BatchId) =>
+      (this.#held.get(id) ?? 0) + (this.#drafts.has(id) && named.has(id) ? 0 : 1)
     const entry: Entry = {
       batch,
-      receivedAt: after.reduce((time, id) => Math.max(time, (this.#held.get(id) ?? 0) + 1), receivedAt),
+      receivedAt: after.reduce((time, id) => Math.max(time, earliestAfter(id)), receivedAt),
       charge: admission.charge,
       isPinned: false,
       liveCount: 0,
@@ -214,6 +221,7 @@ export class Mempool {
     }
     this.#live.addBatch(entry, live)
     this.#insert(entry)
+    if (isDraft) this.#drafts.set(batch.id, batch)
     if (isPinned) this.pin(batch.id)
     return { kind: 'added' }
   }
@@ -226,7 +234,12 @@ export class Mempool {
 
   /** The newest pinned batch of a namespace. */
   tailOf(namespace: Namespace): BatchId | undefined {
-    return this.#tails.get(namespace)
+    return this.#tails.drafts.get(namespace) ?? this.#tails.batches.get(namespace)
+  }
+
+  /** This node's drafts, oldest first. */
+  get drafts(): ReadonlyMap<BatchId, Batch> {
+    return this.#drafts
   }
 
   /** Whether the quotas would admit another node's batch now. */
@@ -254,7 +267,7 @@ export class Mempool {
     if (entry.isPinned) return true
     entry.isPinned = true
     entry.namespaces = namespacesOf(entry.batch.messages)
-    for (const namespace of entry.namespaces) this.#tails.set(namespace, batchId)
+    for (const namespace of entry.namespaces) this.#tailsFor(batchId).set(namespace, batchId)
     this.#countPinned(entry, 1)
     return true
   }
@@ -351,7 +364,8 @@ export class Mempool {
 
   /** Whether this node must not publish the batch yet. See `PooledBatch.isWithheld`. */
   isWithheld(batchId: BatchId): boolean {
-    return this.#entries.get(batchId)?.undeclared.some((id) => this.#entries.has(id)) ?? false
+    const undeclared = this.#entries.get(batchId)?.undeclared ?? []
+    return this.#drafts.has(batchId) || undeclared.some((id) => this.#entries.has(id))
   }
 
   /** Whether a pooled batch has the message and the next block could include it. */
@@ -445,11 +459,17 @@ export class Mempool {
     this.#entries.delete(entry.batch.id)
     this.#held.delete(entry.batch.id)
     this.#spent.delete(entry)
+    const tails = this.#tailsFor(entry.batch.id)
     for (const namespace of entry.namespaces)
-      if (this.#tails.get(namespace) === entry.batch.id) this.#tails.delete(namespace)
+      if (tails.get(namespace) === entry.batch.id) tails.delete(namespace)
+    this.#drafts.delete(entry.batch.id)
     this.#shares.release(entry.charge)
     this.#chargedBytes -= entry.charge.bytes
     if (entry.isPinned) this.#countPinned(entry, -1)
+  }
+
+  #tailsFor(batchId: BatchId): Map<Namespace, BatchId> {
+    return this.#drafts.has(batchId) ? this.#tails.drafts : this.#tails.batches
   }
 
   #countPinned({ charge }: Entry, sign: 1 | -1): void {

@@ -6,6 +6,11 @@ export const systemClock: Clock = {
   nowMs: () => Date.now(),
   elapsedMs: () => performance.now(),
   schedule: (delayMs, action) => {
+    // The shortest timeout is a millisecond.
+    if (delayMs <= 0) {
+      const immediate = setImmediate(action)
+      return () => clearImmediate(immediate)
+    }
     const timer = setTimeout(action, delayMs)
     return () => clearTimeout(timer)
   },

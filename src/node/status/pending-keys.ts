@@ -5,7 +5,7 @@ import { isTrailer } from '../../codec/index.ts'
 import { toHex } from '../../crypto/native/index.ts'
 import type { Mempool } from '../../mempool/index.ts'
 import { type Hasher, keyOf } from '../../trie/index.ts'
-import type { BatchId } from '../../types/index.ts'
+import type { Batch, BatchId } from '../../types/index.ts'
 
 /** The maps hold one entry per pending message, so the mempool's limits bound them. */
 export class PendingKeys {
@@ -16,6 +16,8 @@ export class PendingKeys {
   readonly #keysOf = new Map<BatchId, ReadonlySet<string>>()
   /** For each key, the number of batches containing a message with it. */
   readonly #counts = new Map<string, number>()
+  /** Nothing announces drafts, which leave the pool within a fraction of a second. */
+  readonly #draftKeys = new WeakMap<Batch, ReadonlySet<string>>()
 
   /** Afterwards, call `add` and `remove` as batches enter and leave the pool. */
   constructor(mempool: Mempool, hash: Hasher) {
@@ -46,14 +48,25 @@ export class PendingKeys {
   has(key: Uint8Array): boolean {
     for (const id of this.#new) this.#hashBatch(id)
     this.#new.clear()
-    return this.#counts.has(toHex(key))
+    const wanted = toHex(key)
+    if (this.#counts.has(wanted)) return true
+    return [...this.#mempool.drafts.values()].some((draft) => {
+      const keys = this.#draftKeys.get(draft) ?? this.#keysIn(draft)
+      this.#draftKeys.set(draft, keys)
+      return keys.has(wanted)
+    })
+  }
+
+  #keysIn({ messages }: Batch): ReadonlySet<string> {
+    return new Set(
+      messages.flatMap((message) => (isTrailer(message) ? [] : toHex(keyOf(message.data, this.#hash)))),
+    )
   }
 
   #hashBatch(id: BatchId): void {
     const batch = this.#mempool.get(id)
     if (batch === undefined) return
-    const messages = batch.messages.filter((message) => !isTrailer(message))
-    const keys = new Set(messages.map(({ data }) => toHex(keyOf(data, this.#hash))))
+    const keys = this.#keysIn(batch)
     this.#keysOf.set(id, keys)
     for (const key of keys) this.#counts.set(key, (this.#counts.get(key) ?? 0) + 1)
   }

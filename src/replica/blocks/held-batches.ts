@@ -35,6 +35,9 @@ export class HeldBatches {
   readonly #needed = new Set<BatchId>()
   /** The batches that must be on disk after the next write. */
   readonly #due = new Set<Entry>()
+  /** Drafts on disk whose replacements are due, and those whose replacements are on disk too. */
+  readonly #superseded: BatchId[] = []
+  readonly #obsolete: BatchId[] = []
   /** Resolves when all writes so far have completed. */
   #written: Promise<void> = Promise.resolve()
   #deletionCount = 0
@@ -83,6 +86,15 @@ export class HeldBatches {
     const entry = this.#entryOf(batch)
     entry.untilHeight = Math.max(entry.untilHeight, untilHeight)
     this.#due.add(entry)
+  }
+
+  /** Call with drafts that have left the pool, after `keep` for the batches that replace them. A later write deletes
+   *  them, so that a merge costs no write of its own and delays no other. */
+  supersede(ids: readonly BatchId[]): void {
+    for (const entry of ids.flatMap((id) => this.#entries.get(id) ?? [])) {
+      this.#drop(entry)
+      if (entry.disk !== 'absent') this.#superseded.push(entry.batch.id)
+    }
   }
 
   /** Resolves when these frames and every kept batch are on disk. They share one fsynced write. */
@@ -143,13 +155,17 @@ export class HeldBatches {
     }
     this.#due.clear()
     if (frames.length + batches.length + removed.length === 0) return this.#written
-    // Writes run concurrently and may land in any order, so none may overlap a deletion.
+    const superseded = this.#superseded.splice(0)
+    // Nothing writes these again, unless they are held again.
+    const obsolete = this.#obsolete.splice(0).filter((id) => !this.#entries.has(id))
+    // Writes run concurrently and may land in any order, so none may overlap another deletion.
     const deletions = Math.sign(removed.length)
     this.#deletionCount += deletions
-    const write = () => store.saveStep({ frames, batches, removedPoolBatches: removed })
+    const write = () => store.saveStep({ frames, batches, removedPoolBatches: [...removed, ...obsolete] })
     const writing = this.#deletionCount > 0 ? this.#written.then(write) : write()
     this.#written = Promise.all([this.#written, writing]).then(() => {
       this.#deletionCount -= deletions
+      this.#obsolete.push(...superseded)
     })
     return this.#written
   }

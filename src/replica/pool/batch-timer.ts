@@ -1,4 +1,4 @@
-// Batching policy: decides when buffered messages are flushed as a batch.
+// Batching policy: decides when acknowledged messages are published as a batch.
 //
 // The first message after an idle period is sent immediately, so a client that waits for each message's finality sees
 // no added latency. Under load, a validator makes one batch per block and sends it with its vote. Fewer batches are
@@ -16,8 +16,8 @@ export interface BatchTimerOptions {
 }
 
 /** Time between batches, as a multiple of the block interval, with a cap in milliseconds. Under load, a small batch
- *  waits for this validator's vote, which comes once per block. Waiting also delays the responses to clients, so a
- *  batch of `fewMessages` or more does not wait for the vote. */
+ *  waits for this validator's vote, which comes once per block. A batch of `fewMessages` or more is worth its
+ *  cost, and does not wait for the vote. */
 const spacing = { usual: { blocks: 0.5, maxMs: 50 }, untilVote: { blocks: 1.25, maxMs: 125 } } as const
 const fewMessages = 64
 /** With more validators the caps grow in proportion, because every node processes the batches of all. */
@@ -38,11 +38,16 @@ export class BatchTimer {
     this.#onDue = onDue
   }
 
-  /** Call when messages are buffered. A full batch is due immediately, and new messages never postpone the flush. */
-  plan({ count, isFull }: { readonly count: number; readonly isFull: boolean }): void {
+  /** Whether a batch of this many messages is due now. */
+  isDue(count: number): boolean {
+    return this.#lastBatchMs + this.#spacingMs(count) <= this.#options.clock.elapsedMs()
+  }
+
+  /** Call when messages wait for a batch. New messages never postpone it. */
+  plan(count: number): void {
     const { clock } = this.#options
     const nowMs = clock.elapsedMs()
-    const dueMs = isFull ? nowMs : Math.max(nowMs, this.#lastBatchMs + this.#spacingMs(count))
+    const dueMs = Math.max(nowMs, this.#lastBatchMs + this.#spacingMs(count))
     if (this.#planned !== undefined && this.#planned.dueMs <= dueMs) return
     this.cancel()
     this.#planned = { dueMs, cancel: clock.schedule(dueMs - nowMs, this.#onDue) }

@@ -79,7 +79,7 @@ export class Renewal {
       const items = itemsOf(replaced).filter(({ id }) => pending.delete(id))
       if (items.length === 0) continue
       const batch = own.make(this.#leased(items, end))
-      if (admission.addOwn(batch, receivedAt).kind === 'refused') continue
+      if (admission.addOwn(batch, { replacedAt: receivedAt }).kind === 'refused') continue
       own.shares.replace(replaced.id, batch.id)
       own.publish(batch)
     }

@@ -1,14 +1,15 @@
-// Message submission: turns clients' messages into this node's own batches. A client gets HTTP 202 once the batch with
-// its message is on this node's disk. Messages that arrive close together share a batch, a signature and a write (group
-// commit); batch-timer.ts decides when to flush.
+// Message submission: turns clients' messages into this node's own batches. A client gets HTTP 202 once its messages
+// are on this node's disk, which takes one write. Messages that arrive during a write share the next (group commit).
+// They are stored as a batch if one is due (batch-timer.ts), and otherwise as a draft (drafts.ts).
 import type { Mempool } from '../../mempool/index.ts'
-import { oldestThatCounts } from '../../sequencing/index.ts'
+import { isReserved, oldestThatCounts } from '../../sequencing/index.ts'
 import type { ChainStore, MessagePosition } from '../../storage/index.ts'
-import type { Batch, Message, MessageId, ProtocolLimits } from '../../types/index.ts'
+import type { Batch, Message, MessageId, ProtocolLimits, TimeMs } from '../../types/index.ts'
 import type { HeldBatches } from '../blocks/held-batches.ts'
 import type { Clock, Keys } from '../ports.ts'
 import { Backlog } from './backlog.ts'
 import { BatchTimer, type BatchTimerOptions } from './batch-timer.ts'
+import { Drafts } from './drafts.ts'
 import { expiring } from './expiry.ts'
 import type { OwnBatches } from './own-batches.ts'
 import { pack } from './packing.ts'
@@ -36,7 +37,7 @@ export interface SubmissionOptions extends CheckOptions, Omit<BatchTimerOptions,
    *  `pool-full`. */
   readonly backlogMaxMs: number
   readonly own: Pick<OwnBatches, 'make' | 'publish' | 'shares'>
-  readonly batches: Pick<HeldBatches, 'save'>
+  readonly batches: Pick<HeldBatches, 'save' | 'supersede'>
   readonly onFatal: (error: unknown) => void
 }
 
@@ -53,11 +54,14 @@ interface Waiter {
 const collectedMaxBytes = 32 * 1024 * 1024
 /** How long a batch may wait to be sent with a vote. */
 const voteMaxMs = 20
+/** From this size on, a batch of its own costs the network less than a draft costs this node. */
+const draftMax = { messages: 256, bytes: 64 * 1024 } as const
 
 export class Submissions {
   readonly #options: SubmissionOptions
   readonly #backlog: Backlog
   readonly #timer: BatchTimer
+  readonly #drafts: Drafts
   /** Total bytes of this node's accepted batches that blocks had removed from the pool, as of the last block. */
   #goneBytes = 0
   #collected: Pending[] = []
@@ -66,13 +70,15 @@ export class Submissions {
   readonly #waiters = new Map<MessageId, Waiter[]>()
   /** Atomic groups that are being written, by the ids of their messages. */
   readonly #groups = new Map<string, Promise<boolean>>()
+  /** Whether a write is scheduled or in progress. */
   #isFlushing = false
   #isStopped = false
 
   constructor(options: SubmissionOptions) {
     this.#options = options
     this.#backlog = new Backlog(options.backlogMaxMs)
-    this.#timer = new BatchTimer(options, () => void this.#flush())
+    this.#drafts = new Drafts(options)
+    this.#timer = new BatchTimer(options, () => this.#publishDrafts())
   }
 
   /** Submits all messages or none, unless the pool fills up midway (`stored`). Resolves when each message is on this
@@ -162,11 +168,10 @@ export class Submissions {
     this.#backlog.onBlock({ nowMs: clock.elapsedMs(), takenBytes, waitingBytes: pinnedBytes })
   }
 
-  /** Call when this validator starts to vote for a block. Buffered messages are sent with the vote, so that the other
+  /** Call when this validator starts to vote for a block. Drafted messages are sent with the vote, so that the other
    *  validators have them in time for the next block. */
   onVote(): void {
-    if (this.#isFlushing || this.#collected.length === 0 || this.#isStopped) return
-    void this.#flush(voteMaxMs)
+    this.#publishDrafts(voteMaxMs)
   }
 
   /** Expected wait for a new message; undefined if the next block or two will drain the pool. */
@@ -255,16 +260,12 @@ export class Submissions {
 
   #scheduleFlush(): void {
     if (this.#isFlushing || this.#collected.length === 0 || this.#isStopped) return
-    // A group is flushed immediately. Waiting would gain nothing: a group never shares its batch, and a client that
-    // preserves order sends its next group only after the response.
-    const isFull = this.#collectedBytes >= this.#batchMaxBytes || this.#collected[0]?.group !== undefined
-    this.#timer.plan({ count: this.#collected.length, isFull })
+    this.#isFlushing = true
+    // Requests that have arrived together share the write.
+    this.#options.clock.schedule(0, () => void this.#flush())
   }
 
-  /** @param withinMs how long the batch may wait to be sent with a vote. */
-  async #flush(withinMs = 0): Promise<void> {
-    this.#isFlushing = true
-    this.#timer.onBatch()
+  async #flush(): Promise<void> {
     const collected = this.#collected
     this.#collected = []
     this.#collectedBytes = 0
@@ -277,11 +278,15 @@ export class Submissions {
         items = await this.#newOf(items)
       }
       if (this.#isStopped) return
-      const accepted = this.#addBatches(items)
+      const isDraft = this.#isDraft(items)
+      if (!isDraft) this.#publishDrafts()
+      const accepted = this.#addBatches(items, isDraft)
+      if (isDraft) this.#planBatch()
+      else if (accepted.length > 0) this.#timer.onBatch()
       const isSaved = this.#options.batches.save()
       // Gossip need not wait for the write. The batch only has to be on disk before this node acknowledges it or lists
       // it in a pool commitment.
-      for (const batch of accepted) this.#options.own.publish(batch, withinMs)
+      for (const batch of isDraft ? [] : accepted) this.#options.own.publish(batch)
       await isSaved
       for (const batch of accepted) for (const id of batch.messageIds) this.#answer(id, true)
     } catch (error) {
@@ -292,29 +297,74 @@ export class Submissions {
     }
   }
 
-  /** Packs the messages into batches and adds those to the pool. For a message that ends up in no batch, answers the
-   *  waiting requests immediately. */
-  #addBatches(items: readonly Pending[]): Batch[] {
-    const { mempool, admission, own } = this.#options
+  /** Groups and reserved messages never share a batch, so a draft would gain nothing. Messages that follow a draft
+   *  join it, even if a batch is due. */
+  #isDraft(items: readonly Pending[]): boolean {
+    const sizeBytes = items.reduce((sum, item) => sum + item.sizeBytes, 0)
+    if (items.length >= draftMax.messages || sizeBytes >= draftMax.bytes) return false
+    if (items.some(({ group, message }) => group !== undefined || isReserved(message))) return false
+    return this.#drafts.count > 0 || !this.#timer.isDue(items.length)
+  }
+
+  #planBatch(): void {
+    const { count, sizeBytes } = this.#drafts
+    if (sizeBytes >= this.#batchMaxBytes || this.#timer.isDue(count)) this.#publishDrafts()
+    else if (count > 0) this.#timer.plan(count)
+  }
+
+  /** @param withinMs how long the batches may wait to be sent with a vote. */
+  #publishDrafts(withinMs = 0): void {
+    if (this.#drafts.count === 0 || this.#isStopped) return
+    const { admission, own, clock, onFatal } = this.#options
+    this.#timer.onBatch()
+    const replace = (items: readonly Pending[], notBefore: TimeMs) => {
+      const replacedAt = Math.max(clock.nowMs(), notBefore)
+      const added: Batch[] = []
+      for (const part of this.#packed(items)) {
+        const batch = own.make(part)
+        if (admission.addOwn(batch, { replacedAt }).kind === 'refused') continue
+        own.shares.add(batch, part)
+        own.publish(batch, withinMs)
+        added.push(batch)
+      }
+      return added
+    }
+    try {
+      this.#drafts.merge(replace)
+    } catch (error) {
+      onFatal(error)
+    }
+  }
+
+  /** The messages of each batch. Add each batch to the pool before taking the next. */
+  #packed(items: readonly Pending[], { isDraft = false } = {}): Iterable<Pending[]> {
+    const { mempool, own } = this.#options
     const isBacklogged =
       this.expectedWaitMs !== undefined || 2 * mempool.pinnedBytes >= this.#limits.maxBlockBytes
-    const lists = isBacklogged ? own.shares.separate(items, this.#batchMaxBytes) : [items]
+    const lists = isBacklogged && !isDraft ? own.shares.separate(items, this.#batchMaxBytes) : [items]
+    return pack(lists, { limits: this.#limits, targetBytes: this.#batchMaxBytes, mempool })
+  }
+
+  /** Packs the messages into batches and adds those to the pool. For a message that ends up in no batch, answers the
+   *  waiting requests immediately. */
+  #addBatches(items: readonly Pending[], isDraft: boolean): Batch[] {
+    const { admission, own } = this.#options
     const added: Batch[] = []
     // A refused request will be retried, and later messages must not overtake it in the meantime.
     const refusedIn = new Set<Message['namespace']>()
     for (const { id, message } of items)
       if (this.#waiters.get(id)?.every(({ rejected }) => rejected.size > 0)) refusedIn.add(message.namespace)
-    const room = { limits: this.#limits, targetBytes: this.#batchMaxBytes, mempool }
-    for (const part of pack(lists, room)) {
+    for (const part of this.#packed(items, { isDraft })) {
       // Since the group was checked, the chain may have included one of its messages from another batch.
       const isWhole = part.length >= (part[0]?.group?.size ?? 0)
       let isAccepted = isWhole && !part.some(({ message }) => refusedIn.has(message.namespace))
       if (isAccepted) {
         const batch = own.make(part)
-        const result = admission.addOwn(batch)
+        const result = admission.addOwn(batch, { isDraft })
         if (result.kind !== 'refused') {
           added.push(batch)
-          own.shares.add(batch, part)
+          if (isDraft) this.#drafts.add(batch, part)
+          else own.shares.add(batch, part)
           continue
         }
         isAccepted = result.reason === 'no-new-message'

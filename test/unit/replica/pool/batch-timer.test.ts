@@ -19,7 +19,7 @@ function spacingMs(validators: number, blockMs: number): number {
     () => {},
   )
   timer.onBatch()
-  timer.plan({ count: 100, isFull: false })
+  timer.plan(100)
   return plannedMs
 }
 

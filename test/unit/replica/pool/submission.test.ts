@@ -142,7 +142,8 @@ async function makePaced(overrides: object = {}) {
       schedule: (delayMs: number, action: () => void) => {
         const timer = { atMs: nowMs + delayMs, action }
         // Longer timers are those of releases.
-        if (delayMs < 500) timers.push(timer)
+        if (delayMs === 0) queueMicrotask(action)
+        else if (delayMs < 500) timers.push(timer)
         return () => {
           timers = timers.filter((other) => other !== timer)
         }

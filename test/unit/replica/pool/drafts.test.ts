@@ -1,0 +1,125 @@
+// O6: small requests are acknowledged after one write, and published together.
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { setImmediate as turn } from 'node:timers/promises'
+import { isTrailer } from '../../../../src/codec/index.ts'
+import { sha256 } from '../../../../src/crypto/native/index.ts'
+import { PendingKeys } from '../../../../src/node/status/pending-keys.ts'
+import { PoolWork } from '../../../../src/replica/pool/pool-work.ts'
+import { keyOf } from '../../../../src/trie/index.ts'
+import { ChainBuilder } from '../../../support/chain-builder.ts'
+import { fc } from '../../../support/fast-check.ts'
+import { aPoolNode } from '../../../support/submissions.ts'
+
+const slow = { blockPace: { intervalMs: 1_000 } }
+const messageOf = (timestamp, namespace = 'a') => ({ namespace, timestamp, data: Uint8Array.of(timestamp) })
+const numbersIn = ({ messages }) =>
+  messages.filter((each) => !isTrailer(each)).map(({ timestamp }) => timestamp)
+
+/** A node that has just published message 0, so that no batch is due. */
+async function aBusyNode(options = {}) {
+  const node = await aPoolNode({ ...slow, ...options })
+  await node.submissions.submit([messageOf(0)])
+  return node
+}
+
+test('each acknowledgement takes one write and no time, and the messages then share one batch', async (t) => {
+  const { submissions, store, published, clock, mempool } = await aBusyNode()
+  const writes = t.mock.method(store, 'saveStep')
+  for (let number = 1; number <= 20; number++) {
+    const { ids } = await submissions.submit([messageOf(number)])
+    assert.ok(mempool.hasMessage(ids[0]))
+    assert.equal((await store.loadPool()).length, number + 1)
+  }
+  assert.equal(published.length, 1)
+  await clock.pass(50)
+  assert.deepEqual(published.map(numbersIn), [[0], Array.from({ length: 20 }, (_, at) => at + 1)])
+  assert.deepEqual(mempool.oldest(9)[1].after, [published[0].id])
+  assert.equal(writes.mock.callCount(), 20)
+})
+
+test('later writes delete the drafts', async () => {
+  const { submissions, store, published, clock } = await aBusyNode()
+  for (const number of [1, 2]) await submissions.submit([messageOf(number)])
+  await clock.pass(50)
+  for (const number of [3, 4]) await submissions.submitGroup([messageOf(number)])
+  assert.deepEqual(
+    (await store.loadPool()).map(({ batch }) => batch.id),
+    published.map(({ id }) => id),
+  )
+})
+
+test('a draft is pending for clients, but is neither offered to others nor work for consensus', async () => {
+  const { submissions, mempool, published, finalize } = await aBusyNode()
+  const keys = new PendingKeys(mempool, sha256)
+  await submissions.submit([messageOf(1)])
+  await finalize({ batches: published })
+  const inputs = []
+  new PoolWork({ mempool, inputs: { add: (input) => inputs.push(input) } }).notify()
+  assert.deepEqual([inputs, mempool.oldest(9).map(({ isWithheld }) => isWithheld)], [[], [true]])
+  assert.ok(keys.has(keyOf(messageOf(1).data, sha256)))
+  assert.deepEqual((await submissions.submit([messageOf(1)])).duplicates, [0])
+})
+
+test('a vote, a group and a large request each publish the drafts first', async () => {
+  const large = Array.from({ length: 256 }, (_, at) => ({ ...messageOf(3), data: Uint8Array.of(at) }))
+  for (const next of [(s) => s.onVote(), (s) => s.submitGroup([messageOf(3)]), (s) => s.submit(large)]) {
+    const { submissions, published } = await aBusyNode()
+    for (const number of [1, 2]) await submissions.submit([messageOf(number)])
+    await next(submissions)
+    assert.deepEqual(published.slice(0, 2).map(numbersIn), [[0], [1, 2]])
+  }
+})
+
+test("a drafted message that another node's batch makes final is not published", async () => {
+  const { submissions, published, clock, finalize } = await aBusyNode()
+  await submissions.submit([messageOf(1), messageOf(2)])
+  await finalize({ messages: [messageOf(1)] })
+  await clock.pass(50)
+  assert.deepEqual(published.map(numbersIn), [[0], [2]])
+})
+
+test('after a power cut at any moment, every acknowledged message is restored, behind the earlier ones', async () => {
+  const chain = await ChainBuilder.create()
+  const step = fc.tuple(fc.constantFrom('send', 'send', 'send', 'time', 'vote', 'land', 'land'), fc.nat(2))
+  await fc.assert(
+    fc.asyncProperty(fc.array(step, { maxLength: 40, size: 'max' }), async (steps) => {
+      const disk = new Map()
+      const writes = []
+      const saveStep = ({ batches, removedPoolBatches }) =>
+        new Promise((done) => {
+          writes.push(() => {
+            for (const saved of batches) disk.set(saved.batch.id, saved)
+            for (const id of removedPoolBatches) disk.delete(id)
+            done()
+          })
+        })
+      const loadPool = async () =>
+        [...disk.values()].sort((a, b) => a.receivedAt - b.receivedAt || (a.batch.id < b.batch.id ? -1 : 1))
+      Object.assign(chain.store, { saveStep, loadPool })
+      const node = await aPoolNode({ chain, ...slow })
+      const acknowledged = []
+      for (const [number, [kind, choice]] of steps.entries()) {
+        const message = messageOf(number, 'aab'[choice])
+        if (kind === 'send') void node.submissions.submit([message]).then(() => acknowledged.push(message))
+        else if (kind === 'time') await node.clock.pass(30)
+        else if (kind === 'land') writes.splice(choice % (writes.length || 1), 1)[0]?.()
+        else {
+          node.submissions.onVote()
+          void node.batches.save()
+        }
+        await turn()
+      }
+      chain.store.saveStep = async () => {}
+      const restored = (await aPoolNode({ chain })).mempool.oldest(Number.POSITIVE_INFINITY)
+      for (const namespace of 'ab') {
+        const numbersOf = (messages) =>
+          messages.filter((each) => each.namespace === namespace).map(({ timestamp }) => timestamp)
+        const firstCopies = [...new Set(restored.flatMap(({ batch }) => numbersOf(batch.messages)))]
+        const promised = numbersOf(acknowledged)
+        assert.deepEqual(firstCopies.slice(0, promised.length), promised)
+      }
+    }),
+    { numRuns: 300 },
+  )
+})
