@@ -103,6 +103,12 @@ export function isNotThere({ status, body }: Pick<Reply, 'status' | 'body'>): bo
   return type === `${problemPrefix}not-found` && !String(detail).startsWith('There is no such route')
 }
 
+/** Whether a busy node would refuse any other request of this client too. */
+export function isBusyForAll({ body }: Pick<Reply, 'body'>): boolean {
+  const { type } = (body ?? {}) as { type?: unknown }
+  return type === `${problemPrefix}rate-limited` || type === `${problemPrefix}not-ready`
+}
+
 /** Maps an unsuccessful response to an error. */
 export function errorOfReply({
   status,

@@ -3,7 +3,7 @@
 import { type NodeAddress, parseNode, withCredentials } from './credentials.ts'
 import { requireDuration, sleep } from './durations.ts'
 import { type ClientError, isInvalid, isPruned, worstOf } from './errors.ts'
-import { errorOfReply, exchange, isNotThere, type Reply } from './exchange.ts'
+import { errorOfReply, exchange, isBusyForAll, isNotThere, type Reply } from './exchange.ts'
 import { type At, firstAnswer } from './failover.ts'
 import { NodeHealth, type Nodes } from './node-health.ts'
 
@@ -70,6 +70,8 @@ export interface Request {
   readonly timeoutMs?: number
   /** How long the node may hold the request, in addition to the timeout. */
   readonly waitMs?: number
+  /** Called before each retry of a request whose content the node may have no room or quota for. It may throw. */
+  readonly onThrottled?: (() => void) | undefined
 }
 
 /** The retry delay if a busy node sends no Retry-After. */
@@ -123,6 +125,7 @@ async function requestUntilNotBusy(options: HttpOptions, node: string, request: 
       continue
     }
     const error = errorOfReply({ ...reply, path })
+    if (error.code === 'busy' && !isBusyForAll(reply)) request.onThrottled?.()
     const askedMs = retryAfterMs(reply.retryAfter)
     const waitMs = Math.min(askedMs, retryAfterMaxMs)
     // A quota refills no sooner than the node says, whereas a full pool may drain at any time.

@@ -8,10 +8,9 @@ import { ClientError, isInvalid } from './errors.ts'
 import type { Reply } from './exchange.ts'
 import { at, unlessFrozen } from './failover.ts'
 import type { ClientOptions, HttpOptions } from './http.ts'
-import type { OutgoingMessage } from './replies.ts'
 import { resend, statusOf } from './resend.ts'
 import { type Entry, SentLog } from './sent-log.ts'
-import { jsonOf, type Submission, submitTo } from './submission.ts'
+import { type Submission, submitTo } from './submission.ts'
 import { mayHaveArrived } from './unreachable.ts'
 import { retryDuringRestart, overdueMs, type ResendHook, statesOf } from './polling.ts'
 
@@ -61,16 +60,13 @@ export class Outbox {
   }
 
   /** Resolves once a node has acknowledged the messages. @throws ClientError for a refusal, or the last node's
-   *  error. */
+   *  error.
+   *  @param namespaces of each message. */
   async send<T>(
-    messages: readonly OutgoingMessage[],
-    options: Omit<Submission, 'json'>,
+    submission: Submission,
+    namespaces: readonly (string | undefined)[],
     read: Reader<T>,
   ): Promise<Sent<T>> {
-    const submission = { ...options, json: jsonOf(messages) }
-    const lastOf = new Map<string | undefined, number>()
-    if (this.#lanes.length > 1)
-      for (const [at, { namespace }] of messages.entries()) lastOf.set(namespace ?? undefined, at)
     const copies = { mayExist: false }
     const { answer, reply, lanes } = await retryDuringRestart(this.#http, () =>
       this.#submit(submission, read, copies),
@@ -79,7 +75,9 @@ export class Outbox {
     if (this.#lanes.length === 1) return { answer, node, resendHook: undefined, onSettled: () => undefined }
     const holders = lanes.map((lane) => lane.node)
     const atMs = this.#http.now()
-    const entry = this.#log.add({ ...submission, ids: answer.ids, lastOf, holders, genesisHash, atMs })
+    const { json, isGroup } = submission
+    const lastOf = new Map(namespaces.map((namespace, at) => [namespace, at]))
+    const entry = this.#log.add({ json, isGroup, ids: answer.ids, lastOf, holders, genesisHash, atMs })
     if (!this.isSpread) for (const lane of lanes) lane.ahead.add(entry.at)
     return {
       answer,

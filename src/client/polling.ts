@@ -144,18 +144,19 @@ export async function untilFinal(
     if ((await askUntil(http, { deadline, hasAnswered: true }, poll)) === undefined)
       throw new ClientError('timeout', `${node} has the messages, but they are not final yet`, { node })
   } catch (error) {
-    if (!(error instanceof ClientError)) throw error
-    const { code, message, status, cause } = error
-    throw new ClientError(code, message, {
-      node: error.node,
-      ids,
-      cause,
-      ...(status === undefined ? {} : { status }),
-    })
+    throw error instanceof ClientError ? withIds(error, ids) : error
   } finally {
     done.abort()
   }
   return ids.map((id) => settled.get(id) ?? { id, state: 'pending' })
+}
+
+/** The same error, for messages that a node has accepted. */
+export function withIds(
+  { code, message, node, status, cause }: ClientError,
+  ids: readonly MessageId[],
+): ClientError {
+  return new ClientError(code, message, { node, ids, cause, ...(status === undefined ? {} : { status }) })
 }
 
 interface Question {

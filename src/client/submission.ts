@@ -18,6 +18,8 @@ export interface Submission {
   readonly json: string
   readonly isGroup: boolean
   readonly withReceipt?: boolean
+  /** As in `Request`. */
+  readonly onThrottled?: (() => void) | undefined
 }
 
 /** A submission that a node has acknowledged. */
@@ -42,11 +44,11 @@ export function jsonOf(messages: readonly OutgoingMessage[]): string {
 export async function submitTo(
   http: HttpOptions,
   node: string,
-  { json, isGroup, withReceipt }: Submission,
+  { json, isGroup, withReceipt, onThrottled }: Submission,
   isRepeated: boolean,
 ): Promise<Reply> {
   const query = [...(isGroup ? ['group=true'] : []), ...(withReceipt ? ['receipt=true'] : [])].join('&')
-  const request = { path: `/v1/messages${query === '' ? '' : '?'}${query}`, json }
+  const request = { path: `/v1/messages${query === '' ? '' : '?'}${query}`, json, onThrottled }
   const deadline = http.now() + http.busyTimeoutMs
   for (;;) {
     try {

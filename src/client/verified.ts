@@ -37,7 +37,7 @@ import { Outbox } from './outbox.ts'
 import { type MessageProofOptions, messageProofPath, type Paths } from './paths.ts'
 import { checkMessage, duplicatesOf, type NodeStatus, type OutgoingMessage } from './replies.ts'
 import { signedLifeBlocks } from './sender-verdict.ts'
-import { listOf } from './submission.ts'
+import { jsonOf, listOf } from './submission.ts'
 import { askUntil, retryDuringRestart, watchdog } from './polling.ts'
 
 export interface VerifiedClientOptions extends ClientOptions {
@@ -206,14 +206,16 @@ export class VerifiedClient {
   }
 
   /** Sends messages and returns the first valid signed receipt for exactly these messages. `validator` is the node's
-   *  validator index, or undefined for a follower. Preserves order like `Client.send`.
+   *  validator index, or undefined for a follower. Each call is one request, and follows the calls that have resolved.
    *  @throws ClientError from the last node, if none returns a receipt. */
   async send(messages: readonly OutgoingMessage[] | OutgoingMessage): Promise<Answer<ReceiptReply>> {
     const list = listOf(messages)
     const { sha256 } = this.trust
     const ids = list.map((message) => idOf(message, sha256))
     const read = (reply: Reply, isRepeated: boolean) => this.#receiptOf(reply, { ids, isRepeated })
-    return (await this.#outbox.send(list, { isGroup: false, withReceipt: true }, read)).answer
+    const submission = { json: jsonOf(list), isGroup: false, withReceipt: true }
+    const namespaces = list.map(({ namespace }) => namespace ?? undefined)
+    return (await this.#outbox.send(submission, namespaces, read)).answer
   }
 
   /** The proof that a message is in the block at `height`. Undefined if no node proves that, or if the nodes are too

@@ -4,7 +4,7 @@ import type { Patch } from '../mutants/patch.ts'
 
 /** Runs `statement` each time that a node publishes a batch of its clients' messages. */
 function withEachBatch(statement: string): Patch {
-  const from = 'else transport.publish({ kind: \'batch\', batch }, withinMs)'
+  const from = "else transport.publish({ kind: 'batch', batch }, withinMs)"
   return { file: 'replica/pool/own-batches.ts', from, to: `${from}; ${statement}` }
 }
 

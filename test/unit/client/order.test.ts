@@ -257,8 +257,9 @@ test('sendMany merges queued groups in order, also from a source that reuses its
   const { client, nodes } = networkOf()
   const texts = Array.from({ length: 90 }, (_, at) => String(10 + at))
   const data = Buffer.alloc(2)
-  function* source() {
+  async function* source() {
     for (const text of texts) {
+      if (text.endsWith('0')) await nextTurn()
       data.write(text)
       yield [{ data }]
     }

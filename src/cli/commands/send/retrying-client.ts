@@ -20,7 +20,10 @@ export class RetryingClient extends Client {
     options: SendOptions = {},
   ): Promise<readonly MessageState[]> {
     try {
-      return await super.send(messages, this.failure === undefined ? options : {})
+      return await super.send(
+        messages,
+        this.failure === undefined ? options : { ...options, isFinalAwaited: false },
+      )
     } catch (error) {
       if (!(error instanceof ClientError) || error.ids === undefined) throw error
       this.failure ??= error

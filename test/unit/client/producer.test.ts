@@ -1,0 +1,186 @@
+// `Client.send` keeps the order of its calls, merges them, and gives each its own result (protocol O5).
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { setImmediate as turn } from 'node:timers/promises'
+import { Client } from '../../../src/client/index.ts'
+import { fc } from '../../support/fast-check.ts'
+
+const problem = (status, code, detail = code) =>
+  Response.json({ type: `urn:diseq:problem:${code}`, detail }, { status })
+/** A message's id is its timestamp. */
+const message = (timestamp, namespace = 'a', sizeBytes = 1) => ({
+  namespace,
+  timestamp,
+  data: new Uint8Array(sizeBytes),
+})
+const outcomesOf = async (calls) =>
+  (await Promise.allSettled(calls)).map(
+    ({ value, reason }) => value?.[0].id ?? reason.status ?? reason.code ?? reason.name,
+  )
+
+/** A node that takes `delay()` turns for a request. Its clock moves only while the client sleeps. */
+function aNode({ delay = () => 1 } = {}) {
+  const node = {
+    requests: [],
+    accepted: [],
+    polls: 0,
+    throttled: new Set(),
+    slow: new Set(),
+    fault: undefined,
+  }
+  let nowMs = 0
+  const submit = (messages) => {
+    node.requests.push(messages.map(({ timestamp }) => timestamp))
+    if (node.fault !== undefined) return node.fault()
+    const invalid = messages.findIndex(({ namespace }) => namespace === '')
+    if (invalid >= 0 || messages.length === 0) return problem(422, 'invalid-namespace', `message ${invalid}`)
+    if (messages.some(({ namespace }) => namespace === 'forbidden')) return problem(403, 'forbidden')
+    if (messages.some(({ namespace }) => node.throttled.has(namespace))) return problem(503, 'pool-full')
+    node.accepted.push(...messages)
+    return Response.json({ ids: messages.map(({ timestamp }) => `${timestamp}`) }, { status: 202 })
+  }
+  const fetch = async (url, { body }) => {
+    for (let turns = delay(); turns > 0; turns--) await turn()
+    if (!url.includes('/states')) return submit(JSON.parse(body))
+    node.polls += 1
+    const stateOf = (id) => ({
+      id,
+      state: node.slow.has(id) ? 'pending' : 'final',
+      height: 1,
+      index: Number(id),
+    })
+    return Response.json({ messages: JSON.parse(body).ids.map(stateOf) })
+  }
+  const sleep = async (ms) => {
+    await turn()
+    nowMs += ms
+  }
+  return { node, client: new Client({ nodes: ['http://node'], fetch, sleep, now: () => nowMs, busyTimeoutMs: 1e7 }) }
+}
+
+test('calls that are made while a request is in flight share the next, in their order', async () => {
+  const { node, client } = aNode({ delay: () => 3 })
+  const calls = [client.send(message(0))]
+  await turn()
+  for (const number of [1, 2, 3])
+    calls.push(client.send(message(number, `ns ${number % 2}`), { wait: number > 0 }))
+  assert.deepEqual(await outcomesOf(calls), ['0', '1', '2', '3'])
+  assert.deepEqual(node.requests, [[0], [1, 2, 3]])
+  assert.equal(node.polls, 2, 'one for each namespace')
+})
+
+test('an invalid or forbidden message fails only its own call, with an index into that call', async () => {
+  const { node, client } = aNode()
+  const calls = [
+    [message(0)],
+    [message(1), message(2, '')],
+    [message(3)],
+    [message(4, 'forbidden')],
+    [],
+    [message(5, 'b')],
+  ].map((messages) => client.send(messages))
+  assert.deepEqual(await outcomesOf(calls), ['0', 422, '3', 403, 422, '5'])
+  await assert.rejects(calls[1], /message 1/)
+  assert.deepEqual(node.accepted.map(({ timestamp }) => timestamp).sort(), [0, 3, 5])
+})
+
+test('a throttled namespace holds up no other, whether or not they shared a request', async () => {
+  for (const isShared of [false, true]) {
+    const { node, client } = aNode()
+    node.throttled.add('busy')
+    const held = [client.send(message(0, 'busy'))]
+    if (!isShared) await turn()
+    for (const number of [1, 2, 3]) {
+      const other = client.send(message(10 + number))
+      held.push(client.send(message(number, 'busy')))
+      await other
+    }
+    node.throttled.clear()
+    await Promise.all(held)
+    assert.deepEqual(
+      node.accepted.map(({ timestamp }) => timestamp),
+      [11, 12, 13, 0, 1, 2, 3],
+    )
+  }
+})
+
+test('a rate limit does not split a request into many', async () => {
+  const { node, client } = aNode()
+  node.fault = () => {
+    node.fault = undefined
+    return problem(429, 'rate-limited')
+  }
+  await Promise.all([0, 1].map((number) => client.send(message(number, `ns ${number}`))))
+  assert.deepEqual(node.requests, [
+    [0, 1],
+    [0, 1],
+  ])
+})
+
+test('when the node is down, waiting calls fail together instead of one request after another', async () => {
+  const { node, client } = aNode()
+  node.fault = () => Promise.reject(new TypeError('fetch failed'))
+  const calls = Array.from({ length: 30 }, (_, number) => client.send(message(number, 'a', 300_000)))
+  assert.deepEqual(new Set(await outcomesOf(calls)), new Set(['unreachable']))
+  assert.equal(node.requests.length, 1)
+})
+
+test("a call that shares a wait is not failed by another call's late message", async () => {
+  const { node, client } = aNode()
+  node.slow.add('1')
+  const calls = [0, 1].map((number) => client.send(message(number), { wait: true, waitTimeoutMs: 1 }))
+  assert.deepEqual(await outcomesOf(calls), ['0', 'timeout'])
+  await assert.rejects(calls[1], { ids: ['1'] })
+})
+
+test('the client copies 32 MiB of waiting data, and notices if later data changes before it is sent', async () => {
+  const { node, client } = aNode()
+  const messages = Array.from({ length: 130 }, (_, number) => message(number, 'a', 250_000))
+  const calls = messages.map((each) => client.send(each))
+  for (const number of [0, 128]) messages[number].data[9] = 1
+  const outcomes = await outcomesOf(calls)
+  assert.deepEqual([outcomes[0], ...outcomes.slice(127)], ['0', '127', 'TypeError', '129'])
+  assert.ok(node.accepted.every(({ data }) => data.startsWith('AAAAAAAAAAAAAAAA')))
+})
+
+test('whatever is refused, throttled or slow, every call settles, and each namespace keeps its order', async () => {
+  const namespace = fc.constantFrom('a', 'a', 'b', 'c', 'busy', 'busy', 'forbidden', '')
+  const call = fc.record({
+    namespaces: fc.array(namespace, { minLength: 1, maxLength: 2 }),
+    isGroup: fc.nat(5).map((draw) => draw === 0),
+    pauses: fc.nat(2),
+  })
+  const delays = fc.array(fc.nat(4), { minLength: 1 })
+  await fc.assert(
+    fc.asyncProperty(fc.array(call, { maxLength: 25, size: 'max' }), delays, async (calls, turns) => {
+      let requests = 0
+      const { node, client } = aNode({ delay: () => turns[requests++ % turns.length] })
+      node.throttled.add('busy')
+      const sent = []
+      for (const [number, { namespaces, isGroup, pauses }] of calls.entries()) {
+        const messages = namespaces.map((name, at) => message(2 * number + at, name))
+        sent.push(
+          client.send(messages, { isGroup }).then(
+            () => messages,
+            () => [],
+          ),
+        )
+        for (let left = pauses - 1; left > 0; left--) await turn()
+      }
+      node.throttled.clear()
+      const acknowledged = await Promise.all(sent)
+      const isValid = ({ namespaces }) => !namespaces.includes('') && !namespaces.includes('forbidden')
+      assert.deepEqual(
+        acknowledged.map(({ length }) => length > 0),
+        calls.map(isValid),
+      )
+      const inOrder = (messages) =>
+        Object.groupBy(
+          messages.map(({ namespace, timestamp }) => [namespace, timestamp]),
+          ([name]) => name,
+        )
+      assert.deepEqual(inOrder(node.accepted), inOrder(acknowledged.flat()))
+    }),
+    { numRuns: 300 },
+  )
+})
