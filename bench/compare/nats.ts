@@ -17,8 +17,8 @@ import { outputOf, PeerProcesses } from './peer-processes.ts'
 
 const servers = 3
 const host = '127.0.0.1'
-const stream = 'BENCH'
-const subject = 'bench'
+export const stream = 'BENCH'
+export const subject = 'bench'
 /** Pause after the stream refused messages. */
 const retryAfterMs = 50
 
@@ -87,7 +87,7 @@ function takesConfig(program: string): boolean {
   }
 }
 
-async function startCluster(program: string) {
+export async function startCluster(program: string) {
   const processes = new PeerProcesses('nats')
   try {
     const basePort = await freePorts(2 * servers)
@@ -110,6 +110,7 @@ async function startCluster(program: string) {
     })
     return {
       target,
+      servers: ports.map((port) => `${host}:${port}`),
       stop: async () => {
         for (const connection of connections) connection.close()
         await processes.stop()
@@ -127,7 +128,7 @@ async function makeStream(port: number): Promise<boolean> {
   try {
     await connection.ask(`$JS.API.STREAM.CREATE.${stream}`, {
       name: stream,
-      subjects: [subject],
+      subjects: [subject, `${subject}.>`],
       storage: 'file',
       retention: 'limits',
       num_replicas: servers,

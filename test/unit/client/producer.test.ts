@@ -55,7 +55,10 @@ function aNode({ delay = () => 1 } = {}) {
     await turn()
     nowMs += ms
   }
-  return { node, client: new Client({ nodes: ['http://node'], fetch, sleep, now: () => nowMs, busyTimeoutMs: 1e7 }) }
+  return {
+    node,
+    client: new Client({ nodes: ['http://node'], fetch, sleep, now: () => nowMs, busyTimeoutMs: 1e7 }),
+  }
 }
 
 test('calls that are made while a request is in flight share the next, in their order', async () => {

@@ -1,0 +1,53 @@
+// Four validators with default settings, through the built library.
+import { randomBytes } from 'node:crypto'
+import { fileURLToPath } from 'node:url'
+import { BenchNetwork } from '../../src/cli/commands/bench/bench-network.ts'
+import { genesisToJson } from '../../src/codec/index.ts'
+import type { PortTo } from '../compare/contender.ts'
+import type { Connection, System } from './system.ts'
+
+const built = (path: string) => new URL(`../../dist/${path}`, import.meta.url)
+
+export async function startDiseq(options: {
+  readonly portTo: PortTo
+  readonly profileTo: string | undefined
+}): Promise<System> {
+  const library: typeof import('../../src/index.ts') = await import(built('index.js').href)
+  const { consume }: typeof import('../../src/light/index.ts') = await import(built('light/index.js').href)
+  const main = fileURLToPath(built('cli/main.js'))
+  const network = await BenchNetwork.start({ ...options, validators: 4, env: process.env, main })
+  const nodes = network.addresses
+  const trusted = library.trustGenesis(genesisToJson(network.genesis))
+  if (!trusted.ok) throw new Error(trusted.reason)
+  const trust = trusted.value
+  let count = 0
+  const connect = async (): Promise<Connection> => {
+    // Each further client starts at the next node.
+    const first = count++ % nodes.length
+    const client = new library.Client({ nodes: [...nodes.slice(first), ...nodes.slice(0, first)] })
+    return {
+      send: (namespace, data) => client.send({ namespace, data }),
+      sendMany: async (namespace, groups) => {
+        function* messages() {
+          for (const group of groups) yield group.map((data) => ({ namespace, data }))
+        }
+        for await (const _ of client.sendMany(messages()));
+      },
+      drain: (namespace) => client.send({ namespace, data: randomBytes(16) }, { isFinalAwaited: true }),
+      async *consume(namespace) {
+        for await (const item of consume({ nodes, trust, namespace }))
+          if (item.kind === 'message') yield item.data
+      },
+      sign: async (namespace, all) => {
+        const sender = library.senderOfSeed(randomBytes(32))
+        const signed: Awaited<ReturnType<typeof library.signMessage>>[] = []
+        for (const data of all)
+          signed.push(
+            await library.signMessage({ trust, sender, message: { namespace, data, expiresAt: 1e6 } }),
+          )
+        return () => client.send(signed, { isFinalAwaited: true })
+      },
+    }
+  }
+  return { name: 'diseq', processes: network.processes, connect, stop: () => network.stop() }
+}

@@ -1,0 +1,23 @@
+// A system as a program sees it through its own client library.
+import type { MeasuredProcess } from '../../src/bench/index.ts'
+
+export interface System {
+  readonly name: string
+  readonly processes: readonly MeasuredProcess[]
+  /** A client with default settings and all nodes. */
+  connect(): Promise<Connection>
+  stop(): Promise<void>
+}
+
+export interface Connection {
+  /** Resolves when the message is acknowledged. */
+  send(topic: string, data: Uint8Array): Promise<unknown>
+  /** Sends a stream of groups in order, and resolves when all are acknowledged. */
+  sendMany(topic: string, groups: Iterable<readonly Uint8Array[]>): Promise<void>
+  /** Resolves when everything that was sent to the topic can be read. */
+  drain(topic: string): Promise<unknown>
+  /** Yields the topic's messages from the first on, verified if the system can do that. */
+  consume(topic: string): AsyncIterable<Uint8Array>
+  /** Absent if messages cannot be signed. @returns a function that sends the signed messages. */
+  sign?(topic: string, data: readonly Uint8Array[]): Promise<() => Promise<unknown>>
+}
