@@ -22,6 +22,11 @@ export function toBase64(bytes: Uint8Array): string {
 
 /** @throws DOMException for text that is not base64. */
 export function fromBase64(text: string): Uint8Array<ArrayBuffer> {
+  return decode(text)
+}
+
+/** @param scratch holds the result of a short text. */
+function decode(text: string, scratch?: Uint8Array<ArrayBuffer>): Uint8Array<ArrayBuffer> {
   try {
     const native = text.length < longTextLength ? undefined : (Uint8Array as Platform).fromBase64?.(text)
     if (native !== undefined) return native
@@ -29,15 +34,22 @@ export function fromBase64(text: string): Uint8Array<ArrayBuffer> {
     // `atob` refuses the same texts, with the documented error.
   }
   const binary = atob(text)
-  const bytes = new Uint8Array(binary.length)
+  const bytes =
+    scratch && binary.length <= scratch.length
+      ? scratch.subarray(0, binary.length)
+      : new Uint8Array(binary.length)
   for (let at = 0; at < binary.length; at++) bytes[at] = binary.charCodeAt(at)
   return bytes
 }
 
-/** Undefined unless the text is exactly what `toBase64` makes of its bytes. */
-export function fromCanonicalBase64(text: string): Uint8Array<ArrayBuffer> | undefined {
+/** Undefined unless the text is exactly what `toBase64` makes of its bytes.
+ *  @param scratch may hold the result, which saves an allocation. */
+export function fromCanonicalBase64(
+  text: string,
+  scratch?: Uint8Array<ArrayBuffer>,
+): Uint8Array<ArrayBuffer> | undefined {
   try {
-    const bytes = fromBase64(text)
+    const bytes = decode(text, scratch)
     const padding = (3 - (bytes.length % 3)) % 3
     // Decoders ignore whitespace, missing padding and unused bits. The length and the end reveal all three.
     const isWhole = 3 * text.length === 4 * (bytes.length + padding)

@@ -5,7 +5,7 @@ import { encodeMessage, type Sha256 } from './message.ts'
 import { ByteWriter } from './writer.ts'
 
 /** Encoded like `text`: length, then bytes. */
-const tag = '\x0ediseq/1/signed'
+const tag = new TextEncoder().encode('\x0ediseq/1/signed')
 const senderAt = 15
 const signatureAt = 47
 const contentAt = 111
@@ -17,17 +17,12 @@ export interface Envelope {
 }
 
 export function encodeEnvelope({ sender, signature, content }: Envelope): Uint8Array {
-  return new ByteWriter()
-    .raw(new TextEncoder().encode(tag))
-    .hex(sender, 32)
-    .raw(signature)
-    .raw(content)
-    .finish()
+  return new ByteWriter().raw(tag).hex(sender, 32).raw(signature).raw(content).finish()
 }
 
 /** Undefined for data in any other format. Verifies nothing, so `sender` is only a claim. */
 export function decodeEnvelope(data: Uint8Array): Envelope | undefined {
-  if (data.length < contentAt || String.fromCharCode(...data.subarray(0, senderAt)) !== tag) return undefined
+  if (data.length < contentAt || !tag.every((byte, at) => data[at] === byte)) return undefined
   return {
     sender: bytesToHex(data.subarray(senderAt, signatureAt)) as PublicKey,
     signature: data.subarray(signatureAt, contentAt),

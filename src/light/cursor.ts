@@ -103,8 +103,10 @@ export function isAfter(cursor: Cursor, checkpoint: Pin | undefined): boolean {
 }
 
 /** A pin is left out once the anchor has reached it, because the Python verifier of release 0.3.0 refuses the field. */
-export function withPin({ pin: _, ...cursor }: Cursor, pin: Pin | undefined): Cursor {
-  if (pin === undefined || pin.height <= cursor.checkpoint.height) return cursor
+export function withPin(position: Cursor, pin: Pin | undefined): Cursor {
+  const { type, namespace, from, number, next, checkpoint } = position
+  const cursor = { type, namespace, from, number, next, checkpoint }
+  if (pin === undefined || pin.height <= checkpoint.height) return cursor
   return { ...cursor, pin: { height: pin.height, id: pin.id } }
 }
 

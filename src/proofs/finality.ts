@@ -63,6 +63,9 @@ export function readFinalityProof(trust: Trust, value: unknown): ProvenMessage {
   return { ...inclusion, trie }
 }
 
+/** For the encoding of a small message, of which only a copy of the data is kept. */
+const scratch = new Uint8Array(1_024)
+
 /** Reads a message from its exact bytes. */
 export function readMessage(
   { genesis, sha256 }: Trust,
@@ -70,7 +73,7 @@ export function readMessage(
   at: string,
 ): { readonly id: MessageId; readonly message: ReceivedMessage } {
   const { limits } = decodingLimits(genesis)
-  const bytes = base64Of(value, limits.maxMessageBytes, at)
+  const bytes = base64Of(value, limits.maxMessageBytes, at, scratch)
   const decoded = decodeMessage(bytes, limits)
   ensure(decoded.ok, 'bad-message', decoded.ok ? at : decoded.reason)
   const message = { ...decoded.value, data: decoded.value.data.slice() }

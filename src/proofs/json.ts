@@ -54,11 +54,17 @@ export function hexOf<T extends string>(value: unknown, sizeBytes: number, at: s
   return value as string as T
 }
 
-/** Decodes padded base64. Accepts only the canonical encoding of each value. */
-export function base64Of(value: unknown, maxBytes: number, at: string): Uint8Array {
+/** Decodes padded base64. Accepts only the canonical encoding of each value.
+ *  @param scratch may hold the result. */
+export function base64Of(
+  value: unknown,
+  maxBytes: number,
+  at: string,
+  scratch?: Uint8Array<ArrayBuffer>,
+): Uint8Array {
   ensure(typeof value === 'string', 'malformed', `${at} is not a string`)
   ensure(value.length <= 4 * Math.ceil(maxBytes / 3), 'malformed', `${at} has more than ${maxBytes} bytes`)
-  const bytes = fromCanonicalBase64(value)
+  const bytes = fromCanonicalBase64(value, scratch)
   ensure(bytes !== undefined, 'malformed', `${at} is not base64`)
   return bytes
 }

@@ -4,6 +4,8 @@ import type { Sha256 } from '../codec/index.ts'
 import { equalBytes } from '../util/bytes.ts'
 
 const nodeSize = 32
+/** Reused, because allocating it takes as long as hashing it. */
+const nodeInput = new Uint8Array(1 + 2 * nodeSize)
 
 /** Root over the leaves in order. The root of an empty tree is SHA-256 of the empty string. */
 export function merkleRoot(leaves: readonly Uint8Array[], sha256: Sha256): Uint8Array {
@@ -113,11 +115,10 @@ function hashLeaf(leaf: Uint8Array, sha256: Sha256): Uint8Array {
 }
 
 function hashNode(left: Uint8Array, right: Uint8Array, sha256: Sha256): Uint8Array {
-  const input = new Uint8Array(1 + 2 * nodeSize)
-  input[0] = 1
-  input.set(left, 1)
-  input.set(right, 1 + nodeSize)
-  return sha256(input)
+  nodeInput[0] = 1
+  nodeInput.set(left, 1)
+  nodeInput.set(right, 1 + nodeSize)
+  return sha256(nodeInput)
 }
 
 function isU32(value: number): boolean {
