@@ -1,11 +1,11 @@
-// Replicates a namespace into SQLite exactly once, trusting no node. Each item and its cursor are stored in one
+// Replicates a namespace into SQLite exactly once, trusting no node. Items and the cursor after them are stored in one
 // transaction, so the program may be killed at any moment and started again.
 //
 // npx node examples/replicate.ts --namespace counter --database counter.sqlite
 import { readFileSync } from 'node:fs'
 import { DatabaseSync } from 'node:sqlite'
 import { parseArgs } from 'node:util'
-import { consume, trustGenesis } from 'diseq/light'
+import { consume, type Item, trustGenesis } from 'diseq'
 
 const { values } = parseArgs({
   options: {
@@ -33,6 +33,21 @@ const insertMessage = database.prepare('INSERT INTO messages VALUES (?, ?, ?, ?,
 const saveCursor = database.prepare('REPLACE INTO position VALUES (1, ?)')
 const stored = database.prepare('SELECT cursor FROM position').get() as { cursor: string } | undefined
 
+function commit(items: readonly Item[]): void {
+  const lines: string[] = []
+  database.exec('BEGIN')
+  for (const item of items) {
+    if (item.kind === 'skipped') lines.push(`skipped message ${item.number}: ${item.reason}`)
+    if (item.kind !== 'message') continue
+    insertMessage.run(item.number, item.height, item.id, item.sender ?? null, item.content ?? item.data)
+    lines.push(`stored message ${item.number} of block ${item.height}`)
+  }
+  saveCursor.run(JSON.stringify(items.at(-1)?.cursor))
+  database.exec('COMMIT')
+  if (lines.length > 0) console.log(lines.join('\n'))
+}
+
+const items: Item[] = []
 for await (const item of consume({
   trust: trust.value,
   nodes: values.node,
@@ -41,11 +56,8 @@ for await (const item of consume({
   senders: values.senders === undefined ? undefined : readFileSync(values.senders),
   to: values.until === undefined ? undefined : Number(values.until),
 })) {
-  database.exec('BEGIN')
-  if (item.kind === 'message')
-    insertMessage.run(item.number, item.height, item.id, item.sender ?? null, item.content ?? item.data)
-  saveCursor.run(JSON.stringify(item.cursor))
-  database.exec('COMMIT')
-  if (item.kind === 'message') console.log(`stored message ${item.number} of block ${item.height}`)
-  if (item.kind === 'skipped') console.log(`skipped message ${item.number}: ${item.reason}`)
+  items.push(item)
+  // A commit waits for the disk, so one for each message would be far slower than the chain. Every page ends with a
+  // progress item, so no message waits for a later one.
+  if (item.kind === 'progress') commit(items.splice(0))
 }
