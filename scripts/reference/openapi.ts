@@ -7,7 +7,7 @@ export async function openApiDocument(): Promise<unknown> {
   const node = {
     onPending: nothing,
     onFinalBlock: nothing,
-    status: () => ({ genesisHash: '' }),
+    status: () => ({ genesisHash: '', peerId: '' }),
     limits: () => defaultLimits,
   }
   const { app } = createServer(node as unknown as Parameters<typeof createServer>[0])

@@ -17,6 +17,10 @@ export class BodyBudget {
     return this.#usedBytes
   }
 
+  get isHalfUsed(): boolean {
+    return 2 * this.#usedBytes >= this.#maxBytes
+  }
+
   take(sizeBytes: number): void {
     if (this.#usedBytes + sizeBytes > this.#maxBytes) {
       throw new ApiError('busy', 'The node is overloaded; retry shortly.', {
@@ -31,9 +35,12 @@ export class BodyBudget {
   }
 }
 
+/** Half of 200 kbit/s. */
+const steadyBytesPerMs = 12.5
+
 /** Timeouts for reading a body. */
 export interface BodyTimeouts {
-  /** Timeout for a body that is read whole. */
+  /** Timeout for a body that is read whole. It starts again if the body keeps arriving at `steadyBytesPerMs`. */
   readonly wholeMs: number
   /** Timeout for each line of a streamed body, which may continue as long as lines keep arriving. */
   readonly lineMs: number
@@ -78,7 +85,16 @@ export class BodyReader {
       }
       const onEnd = (): void => settle()
       const onCut = (): void => settle(cutOff())
-      const timer = setTimeout(() => settle(tooSlow()), this.#timeouts.wholeMs)
+      const { wholeMs } = this.#timeouts
+      let receivedBefore = 0
+      const onTimeout = (): void => {
+        // Slow bodies get no extension while they could keep others out.
+        if (received - receivedBefore < wholeMs * steadyBytesPerMs || this.#budget.isHalfUsed)
+          settle(tooSlow())
+        else timer = setTimeout(onTimeout, wholeMs)
+        receivedBefore = received
+      }
+      let timer = setTimeout(onTimeout, wholeMs)
       onStart()
       payload.on('data', onData).on('end', onEnd).on('error', onCut).on('close', onCut)
     })

@@ -7,6 +7,7 @@ import { Accounts } from '../accounts/index.ts'
 import { deniedOr, enforceRights, nameCallers } from './access.ts'
 import { AllAddresses } from './all-addresses.ts'
 import { BlockWaits } from './block-waits.ts'
+import { identify } from './identity.ts'
 import { BodyBudget } from './body.ts'
 import { rateLimited } from './body-charge.ts'
 import { linesType } from './body-type.ts'
@@ -296,12 +297,7 @@ function registerRoutes(app: FastifyInstance, context: ApiContext): void {
   add(registerOperatorRoutes)
   add((scope) => {
     compressReplies(scope)
-    const { genesisHash } = context.ports.status()
-    scope.addHook('onRequest', (_request, reply, done) => {
-      // Identify the chain, because another network may have taken over this address since the client's last request.
-      reply.header('cache-control', 'no-store').header('diseq-genesis-hash', genesisHash)
-      done()
-    })
+    identify(scope, context.ports.status())
     registerMessageRoutes(scope, context)
     registerNamespaceRoutes(scope, context)
     registerBlockRoutes(scope, context)

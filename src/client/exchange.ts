@@ -1,6 +1,6 @@
 // Sends one HTTP request to one node and classifies the response. A proxy may be in front of the node, or another
 // service may be at its address, so only responses from the node itself are authoritative.
-import { timerMaxMs } from './durations.ts'
+import { Deadline } from './deadline.ts'
 import { ClientError } from './errors.ts'
 import { pageOrigin, unreachable } from './unreachable.ts'
 
@@ -10,8 +10,13 @@ export interface Exchange {
   readonly path: string
   /** The POST body. Without it, the request is a GET. */
   readonly json?: string | undefined
+  /** The longest silence. */
   readonly timeoutMs: number
   readonly signal?: AbortSignal | undefined
+  /** Any other node behind the address refuses the POST with 412. */
+  readonly nodeId?: string | undefined
+  /** Called for each part of a successful response's body. */
+  readonly onBytes?: ((sizeBytes: number) => void) | undefined
 }
 
 export interface Reply {
@@ -20,6 +25,8 @@ export interface Reply {
   readonly node: string
   /** The node's genesis hash; undefined if the node is too old to send it. */
   readonly genesisHash: string | undefined
+  /** Tells the nodes behind a load balancer apart; undefined if the node is too old to send it. */
+  readonly nodeId?: string | undefined
 }
 
 export interface ReceivedReply extends Reply {
@@ -30,6 +37,7 @@ export interface ReceivedReply extends Reply {
 /** Maximum response size: the largest block in JSON, plus headroom. A node that sends more is malicious. */
 export const maxReplyBytes = 64 * 1024 * 1024
 
+const nodeIdHeader = 'diseq-node'
 const problemPrefix = 'urn:diseq:problem:'
 
 /** @throws ClientError if there is no response, or it cannot have come from a node. */
@@ -40,9 +48,12 @@ export async function exchange({
   json,
   timeoutMs,
   signal,
+  nodeId,
+  onBytes,
 }: Exchange): Promise<ReceivedReply> {
   const accept = 'application/json'
-  const post = { method: 'POST', headers: { 'content-type': 'application/json', accept }, body: json ?? null }
+  const headers = { 'content-type': 'application/json', accept, ...(nodeId && { [nodeIdHeader]: nodeId }) }
+  const post = { method: 'POST', headers, body: json ?? null }
   // Force revalidation: caches keep final blocks forever, but another network may now be at this address. Browsers use
   // fetch's `cache` option, because a `cache-control` header would cost a CORS preflight. Other platforms use the
   // header, because they may not support the option (Cloudflare Workers reject it).
@@ -52,8 +63,7 @@ export async function exchange({
       : { headers: { accept }, cache: 'no-cache' as const }
   const controller = new AbortController()
   const cancel = () => controller.abort()
-  const timer =
-    timeoutMs === Infinity ? undefined : setTimeout(cancel, Math.min(Math.ceil(timeoutMs), timerMaxMs))
+  const deadline = new Deadline(timeoutMs, json?.length ?? 0, cancel)
   signal?.addEventListener('abort', cancel)
   try {
     signal?.throwIfAborted()
@@ -61,8 +71,12 @@ export async function exchange({
       ...(json === undefined ? get : post),
       signal: controller.signal,
     })
-    const text = await textOf(response, node)
-    const { ok, redirected, status, statusText, headers } = response
+    const { ok, redirected, status, statusText } = response
+    deadline.heard(0)
+    const text = await textOf(response, node, (sizeBytes) => {
+      deadline.heard(sizeBytes)
+      if (ok) onBytes?.(sizeBytes)
+    })
     // Most redirects turn a POST into a GET, so report the redirect as the cause of the failure.
     if (redirected && !ok && json !== undefined) {
       const sentence = `${node} redirects to ${new URL(response.url).origin}: use that address`
@@ -74,25 +88,27 @@ export async function exchange({
       node,
       body: parseBody(text, response, node),
       genesisHash: genesisHashOf(response),
-      retryAfter: headers.get('retry-after'),
+      nodeId: nodeIdOf(response),
+      retryAfter: response.headers.get('retry-after'),
     }
   } catch (error) {
     if (error instanceof ClientError) throw error
     if (signal?.aborted) throw new ClientError('timeout', `${node} has stopped responding`, { node })
     if (!controller.signal.aborted && (error as Error | undefined)?.name !== 'TimeoutError')
       throw unreachable(node, error)
-    throw new ClientError('timeout', `${node} did not respond within ${timeoutMs / 1000} s`, {
-      node,
-      cause: error,
-    })
+    throw new ClientError('timeout', `${node} ${deadline.reason}`, { node, cause: error })
   } finally {
-    clearTimeout(timer)
+    deadline.end()
     signal?.removeEventListener('abort', cancel)
   }
 }
 
 export function genesisHashOf({ headers }: Response): string | undefined {
   return headers.get('diseq-genesis-hash') ?? undefined
+}
+
+export function nodeIdOf({ headers }: Response): string | undefined {
+  return headers.get(nodeIdHeader) ?? undefined
 }
 
 /** Whether a 404 is a node's own "resource not found". Proxies and other services also return 404, and so does a node
@@ -134,7 +150,11 @@ export function errorOfReply({
   return new ClientError(code, `${node} responded: ${sentence}`, { node, status })
 }
 
-async function textOf(response: Response, node: string): Promise<string> {
+async function textOf(
+  response: Response,
+  node: string,
+  onBytes: (sizeBytes: number) => void,
+): Promise<string> {
   if (response.body === null) return ''
   const decoder = new TextDecoder()
   let text = ''
@@ -142,6 +162,7 @@ async function textOf(response: Response, node: string): Promise<string> {
   for await (const chunk of chunksOf(response.body)) {
     sizeBytes += chunk.length
     if (sizeBytes > maxReplyBytes) throw tooLarge(node)
+    onBytes(chunk.length)
     text += decoder.decode(chunk, { stream: true })
   }
   return text + decoder.decode()

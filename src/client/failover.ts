@@ -1,5 +1,6 @@
 // Fails over between nodes without waiting for a timeout. A read is hedged: it also goes to the next node, and the
 // first answer wins. A write stays with its node until that node fails or is frozen.
+import { Downloads } from './downloads.ts'
 import { childOf, sleep } from './durations.ts'
 import { ClientError, isWithheld } from './errors.ts'
 import type { Nodes } from './node-health.ts'
@@ -9,8 +10,6 @@ export type At<H extends Nodes> = H & { readonly node: string }
 
 /** A node that has not answered after this time is no longer the only one asked. */
 export const hedgeMs = 1_000
-/** More downloads of the same response would only compete for a slow link. */
-const downloadsMax = 2
 
 export function at<H extends Nodes>(http: H, node: string, signal = http.signal): At<H> {
   return { ...http, nodes: [node], node, signal }
@@ -60,11 +59,11 @@ export async function firstAnswer<H extends Nodes, T>(
   ask: (http: At<H>) => Promise<T | undefined>,
   { startAt, patience = (_, signal) => sleep(hedgeMs, signal), onFailure, betweenRounds }: Race = {},
 ): Promise<Outcome<T>> {
-  const { health, fetch: plainFetch } = http
+  const { health } = http
   const race = childOf(http.signal)
   /** In the order in which they were started. */
   const running = new Map<string, AbortController>()
-  const downloading = new Set<string>()
+  const downloads = new Downloads(health.lostTrials)
   const results = new Map<string, ClientError | 'nothing'>()
   let end: { readonly answer: T } | { readonly thrown: unknown } | undefined
   const outcome = (): Outcome<never> => ({
@@ -72,14 +71,8 @@ export async function firstAnswer<H extends Nodes, T>(
     hasNothing: [...results.values()].includes('nothing'),
   })
   const attempt = async (node: string, signal: AbortSignal): Promise<void> => {
-    const fetch: typeof http.fetch = async (input, init) => {
-      downloading.delete(node)
-      const response = await plainFetch(input, init)
-      if (response.ok) downloading.add(node)
-      return response
-    }
     try {
-      const answer = await ask({ ...at(http, node, signal), fetch })
+      const answer = await downloads.run(node, signal, (link) => ask({ ...at(http, node), ...link }))
       if (race.signal.aborted) return
       if (answer === undefined) return void results.set(node, 'nothing')
       const started = [...running.keys()]
@@ -106,7 +99,6 @@ export async function firstAnswer<H extends Nodes, T>(
         if (end !== undefined) race.abort()
         controller.abort()
         running.delete(node)
-        downloading.delete(node)
       })
     return controller.signal
   }
@@ -117,19 +109,14 @@ export async function firstAnswer<H extends Nodes, T>(
     do {
       const nodes = health.inOrder(http.nodes, startAt)
       if (running.size === nodes.length) await sleep(hedgeMs, running.values().next().value?.signal)
-      for (const node of nodes) {
-        while (downloading.size >= downloadsMax && !race.signal.aborted) await sleep(hedgeMs, race.signal)
+      for (const node of nodes)
         if (!running.has(node) && !race.signal.aborted) await patience(node, start(node))
-      }
       if (!race.signal.aborted) await betweenRounds?.(outcome(), race.signal)
     } while (betweenRounds !== undefined && !race.signal.aborted)
     // A slow node may be the only one with an answer. A frozen one is awaited only if no other has responded.
-    await Promise.all(
-      [...running].map(async ([node, { signal }]) => {
-        const isFrozen = await health.untilFrozen(http, node, signal)
-        if (!isFrozen || !outcome().hasNothing) await sleep(Infinity, signal)
-      }),
-    )
+    while (running.size > 0 && !outcome().hasNothing && !race.signal.aborted)
+      await Promise.race([...running.values()].map(({ signal }) => sleep(Infinity, signal)))
+    await Promise.all([...running].map(([node, { signal }]) => health.untilFrozen(http, node, signal)))
   } finally {
     race.abort()
   }

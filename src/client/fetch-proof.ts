@@ -14,9 +14,10 @@ import {
   verifySpans,
 } from '../proofs/index.ts'
 import { ClientError, requireChain } from './errors.ts'
+import type { Reply } from './exchange.ts'
 import { type OneNode, requestJson } from './http.ts'
 import type { KnownSets } from './known-sets.ts'
-import { headersPath, namespacePaths, type Paths, spansPath } from './paths.ts'
+import { headersPath, namespacePaths, type Paths, type Range, spansPath } from './paths.ts'
 
 /** The maximum number of blocks in one proof. */
 export const rangeMax = 1_000
@@ -31,6 +32,19 @@ export interface BlockRange {
   readonly to?: number
   /** The block before `from`, which the result must extend. */
   readonly trusted?: TrustedBlock | undefined
+}
+
+/** A request for the proof of a range of blocks. */
+export interface RangeRequest {
+  readonly from: number
+  /** The paths for a proof of the same kind that starts at another block, and ends by `to`. */
+  readonly pathsOf: (from: number, to: number) => Paths
+  readonly hasMessages: boolean
+}
+
+/** A node, and the way to request a range from it if that is not a plain request. */
+export type RangeNode = OneNode & {
+  readonly requestRange?: (http: OneNode, range: RangeRequest) => Promise<Reply>
 }
 
 /** A verified result, with its proof and the node that served it. */
@@ -49,8 +63,15 @@ export async function fetchProof<T extends OfBlock>(
   paths: Paths,
   check: Check<T>,
 ): Promise<Answer<T> | undefined> {
-  const { node } = http
-  const { status, body, genesisHash } = await requestJson(http, paths)
+  return answerOf(http, sets, await requestJson(http, paths), check)
+}
+
+async function answerOf<T extends OfBlock>(
+  http: OneNode,
+  sets: KnownSets,
+  { node, status, body, genesisHash }: Reply,
+  check: Check<T>,
+): Promise<Answer<T> | undefined> {
   requireChain(node, genesisHash, sets.trust.genesis.hash)
   if (status === 404) return undefined
   const verdict = await sets.checkWithUpdates(http, () => (isBare(body) ? check(body) : notBare))
@@ -68,7 +89,9 @@ export function fetchHeaders(
   sets: KnownSets,
   range: BlockRange,
 ): Promise<Answer<ProvenHeaders> | undefined> {
-  return fetchRange(http, sets, range, { path: headersPath(queryOf(range)) }, verifyHeaders)
+  const queryOf = queriesOf(range)
+  const pathsOf = (from: number, to: number) => ({ path: headersPath(queryOf(from, to)) })
+  return fetchRange(http, sets, range, { pathsOf, hasMessages: false }, verifyHeaders)
 }
 
 export function fetchNamespace(
@@ -77,8 +100,11 @@ export function fetchNamespace(
   namespace: string,
   range: BlockRange,
 ): Promise<Answer<ProvenNamespace> | undefined> {
-  const paths = namespacePaths(namespace, queryOf(range))
-  return fetchRange(http, sets, range, paths, (claim) => verifyNamespace({ ...claim, namespace }))
+  const queryOf = queriesOf(range)
+  const pathsOf = (from: number, to: number) => namespacePaths(namespace, queryOf(from, to))
+  return fetchRange(http, sets, range, { pathsOf, hasMessages: true }, (claim) =>
+    verifyNamespace({ ...claim, namespace }),
+  )
 }
 
 /** A span proof from block `from` on. The node is asked to end it by `to`, and by the checkpoint, which no jump may
@@ -90,15 +116,19 @@ export function fetchSpans(
   { from, to, trusted }: Pick<BlockRange, 'from' | 'trusted'> & { readonly to: number },
 ): Promise<Answer<ProvenSpans> | undefined> {
   const pinned = sets.trust.checkpoint?.height ?? 0
-  const path = spansPath(namespace, { from, to: pinned < from ? to : Math.min(to, pinned) })
-  return fetchRange(http, sets, { from, trusted }, { path }, (claim) => verifySpans({ ...claim, namespace }))
+  const pathsOf = (first: number, last: number) => ({
+    path: spansPath(namespace, { from: first, to: Math.min(to, last, pinned < first ? Infinity : pinned) }),
+  })
+  return fetchRange(http, sets, { from, trusted }, { pathsOf, hasMessages: true }, (claim) =>
+    verifySpans({ ...claim, namespace }),
+  )
 }
 
 async function fetchRange<T extends OfBlock>(
-  http: OneNode,
+  http: RangeNode,
   sets: KnownSets,
   { from, to, trusted: given }: BlockRange,
-  paths: Paths,
+  request: Omit<RangeRequest, 'from'>,
   verify: (claim: RangeClaim & { readonly trust: Trust; readonly proof: unknown }) => Verdict<T>,
 ): Promise<Answer<T> | undefined> {
   // A stored position from another chain would otherwise be awaited forever, or spliced onto this chain.
@@ -109,7 +139,9 @@ async function fetchRange<T extends OfBlock>(
   }
   const trusted = given && (await sets.anchorAt(http, given))
   if (given !== undefined && trusted === undefined) return undefined
-  return fetchProof(http, sets, paths, (proof) =>
+  const reply = await (http.requestRange?.(http, { ...request, from }) ??
+    requestJson(http, request.pathsOf(from, Infinity)))
+  return answerOf(http, sets, reply, (proof) =>
     unlessShort(to, (last) => verify({ trust: sets.trust, from, to: last, trusted, proof })),
   )
 }
@@ -137,10 +169,13 @@ function unlessShort<T extends OfBlock>(
   return shorter.ok && shorter.block.header.height < to ? undefined : verdict
 }
 
-/** The blocks to request; with `to`, the whole range. */
-function queryOf({ from, to, limit }: BlockRange): { readonly from: number; readonly limit?: number } {
-  if (to === undefined) return limit === undefined ? { from } : { from, limit }
-  const count = to - from + 1
-  if (count >= 1 && count <= rangeMax) return { from, limit: count }
-  throw new RangeError(`to: expected one of the ${rangeMax} blocks starting at ${from}, got ${to}`)
+/** The blocks to request from a first one on, up to a last one: as many as `range` has, and with `to` all of them. */
+function queriesOf({ from, to, limit }: BlockRange): (first: number, last: number) => Range {
+  const count = to === undefined ? limit : to - from + 1
+  if (to !== undefined && !(to >= from && to - from < rangeMax))
+    throw new RangeError(`to: expected one of the ${rangeMax} blocks starting at ${from}, got ${to}`)
+  return (first, last) => ({
+    from: first,
+    ...(count !== undefined && { limit: Math.min(count, last - first + 1) }),
+  })
 }

@@ -3,13 +3,21 @@
 import { type NodeAddress, parseNode, withCredentials } from './credentials.ts'
 import { requireDuration, sleep } from './durations.ts'
 import { type ClientError, isInvalid, isPruned, worstOf } from './errors.ts'
-import { errorOfReply, exchange, isBusyForAll, isNotThere, type Reply } from './exchange.ts'
+import {
+  errorOfReply,
+  exchange,
+  isBusyForAll,
+  isNotThere,
+  type ReceivedReply,
+  type Reply,
+} from './exchange.ts'
 import { type At, firstAnswer } from './failover.ts'
 import { NodeHealth, type Nodes } from './node-health.ts'
 
 export interface RequestOptions {
   readonly fetch: typeof globalThis.fetch
-  /** Timeout for one response, including its body. Must be positive. */
+  /** How long a node may be silent, before or within its response. An upload gets more time by its size. Must be
+   *  positive. */
   readonly timeoutMs: number
   /** How long to retry a node that is full or rate limiting, or that was reachable before and is now down. */
   readonly busyTimeoutMs: number
@@ -18,7 +26,10 @@ export interface RequestOptions {
   readonly now: () => number
 }
 
-export interface HttpOptions extends RequestOptions, Nodes {}
+export interface HttpOptions extends RequestOptions, Nodes {
+  /** As in `Exchange`. */
+  readonly nodeId?: string | undefined
+}
 
 export type OneNode = At<HttpOptions>
 
@@ -109,15 +120,12 @@ export function requireValid(error: ClientError): void {
 }
 
 async function requestUntilNotBusy(options: HttpOptions, node: string, request: Request): Promise<Reply> {
-  const { fetch, signal } = options
-  const { json } = request
-  const timeoutMs = (request.timeoutMs ?? options.timeoutMs) + (request.waitMs ?? 0)
+  const { signal } = options
   const deadline = options.now() + options.busyTimeoutMs
   let { path, olderPath } = request
   for (;;) {
-    const reply = await exchange({ fetch, node, path, json, timeoutMs, signal })
+    const reply = await exchangeWithAny(options, node, { ...request, path })
     const { status } = reply
-    options.health.heard(node, status)
     if ((status >= 200 && status < 300) || isNotThere(reply)) return reply
     if (status === 404 && olderPath !== undefined) {
       path = olderPath
@@ -128,9 +136,31 @@ async function requestUntilNotBusy(options: HttpOptions, node: string, request: 
     if (error.code === 'busy' && !isBusyForAll(reply)) request.onThrottled?.()
     const askedMs = retryAfterMs(reply.retryAfter)
     const waitMs = Math.min(askedMs, retryAfterMaxMs)
+    if (error.code === 'busy' && reply.retryAfter !== null)
+      options.health.pauses.set(node, { untilMs: options.now() + waitMs, error })
     // A quota refills no sooner than the node says, whereas a full pool may drain at any time.
     if (error.code !== 'busy' || options.now() + (status === 429 ? askedMs : waitMs) > deadline) throw error
     await options.sleep(waitMs, signal)
+  }
+}
+
+/** One exchange, repeated if another node behind the same address may have what this one lacks. */
+async function exchangeWithAny(options: HttpOptions, node: string, request: Request): Promise<ReceivedReply> {
+  const { fetch, signal, health, nodeId } = options
+  const { path, json, isElsewhereAsked } = request
+  const timeoutMs = (request.timeoutMs ?? options.timeoutMs) + (request.waitMs ?? 0)
+  const onBytes = (sizeBytes: number) => {
+    health.heard(node)
+    options.onBytes?.(sizeBytes)
+  }
+  for (let repeats = 0; ; repeats++) {
+    const reply = await exchange({ fetch, node, path, json, timeoutMs, signal, nodeId, onBytes })
+    health.heard(node, reply.status)
+    if (repeats > 0 && reply.status === 200) health.balancers.contradicted(node, reply.nodeId)
+    // A proxy's own errors name no node.
+    else if (reply.genesisHash !== undefined || isPruned(reply)) health.balancers.heard(node, reply.nodeId)
+    const lack = isPruned(reply) ? 'pruned' : isElsewhereAsked && isNotThere(reply) && 'absent'
+    if (!lack || !health.balancers.isWorthRepeating(node, lack, repeats)) return reply
   }
 }
 

@@ -1,5 +1,7 @@
 // What a client has learned about its nodes: which failed recently, and which are frozen. A frozen node accepts
 // connections but responds to nothing, so without a probe it looks like one that is slow, or has nothing to send.
+import { Balancers } from './balancers.ts'
+import type { LostTrials } from './downloads.ts'
 import { sleep } from './durations.ts'
 import { ClientError } from './errors.ts'
 import { exchange } from './exchange.ts'
@@ -12,6 +14,8 @@ export interface Nodes {
   readonly health: NodeHealth
   /** Cancels requests. */
   readonly signal?: AbortSignal | undefined
+  /** As in `Exchange`. */
+  readonly onBytes?: ((sizeBytes: number) => void) | undefined
 }
 
 /** How long a node that failed is asked last. */
@@ -23,6 +27,10 @@ const headStartMs = { usual: 800, suspect: 250 } as const
 const probeTimeoutMs = 5_000
 
 export class NodeHealth {
+  readonly balancers = new Balancers()
+  readonly lostTrials: LostTrials = new Map()
+  /** The time until which a busy node has asked to be left alone, on the client's clock, and its error. */
+  readonly pauses = new Map<string, { readonly untilMs: number; readonly error: ClientError }>()
   readonly #heardAtMs = new Map<string, number>()
   readonly #failedAtMs = new Map<string, number>()
   /** Nodes that have not responded since they kept the client waiting. */

@@ -4,6 +4,7 @@
 // submission, it gets every earlier acknowledged one that may still be pending. Each node then holds a prefix of the
 // same sequence, so it does not matter whose batches reach a block first.
 import type { MessageId } from '../types/index.ts'
+import { Affinity } from './affinity.ts'
 import { ClientError, isInvalid } from './errors.ts'
 import type { Reply } from './exchange.ts'
 import { at, unlessFrozen } from './failover.ts'
@@ -46,6 +47,8 @@ export class Outbox {
   readonly #http: HttpOptions
   readonly #fanout: number
   readonly #log = new SentLog()
+  /** By address; none if the order does not matter. */
+  readonly #affinities: ReadonlyMap<string, Affinity>
   /** In failover order. */
   #lanes: Lane[]
 
@@ -55,6 +58,7 @@ export class Outbox {
       throw new RangeError(`fanout: expected a positive number of nodes, got ${fanout}`)
     this.isSpread = isSpread === true
     this.#http = http
+    this.#affinities = new Map(this.isSpread ? [] : http.nodes.map((node) => [node, new Affinity()]))
     this.#lanes = [...new Set(http.nodes)].map((node) => laneOf(node, -Infinity))
     this.#fanout = Math.min(fanout, this.#lanes.length)
   }
@@ -117,7 +121,8 @@ export class Outbox {
           const nodes = [lane.node, ...http.nodes.filter((node) => !tried.has(node))]
           const reply = await unlessFrozen({ ...http, nodes }, lane.node, async (own) => {
             if (this.#lacks(lane, end)) await this.#catchUp(lane, end, own)
-            return submitTo(own, lane.node, submission, copies.mayExist)
+            const submit = (one: HttpOptions) => submitTo(one, lane.node, submission, copies.mayExist)
+            return this.#affinities.get(lane.node)?.inOrder(own, submit) ?? submit(own)
           })
           const answer = read(reply, copies.mayExist || this.#fanout > 1)
           acknowledged.push({ answer, reply, lane })

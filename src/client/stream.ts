@@ -2,9 +2,9 @@
 // exactly once and in order, even if individual nodes or their proxies fail.
 import type { Hash } from '../types/index.ts'
 import { childOf } from './durations.ts'
-import { ClientError, isInvalid, isWithheld, requireChain } from './errors.ts'
+import { ClientError, isInvalid, isPruned, isWithheld, requireChain } from './errors.ts'
 import { EventReader, type ServerEvent } from './event-stream.ts'
-import { chunksOf, errorOfReply, genesisHashOf, maxReplyBytes, tooLarge } from './exchange.ts'
+import { chunksOf, errorOfReply, genesisHashOf, maxReplyBytes, nodeIdOf, tooLarge } from './exchange.ts'
 import { unlessFrozen } from './failover.ts'
 import { type HttpOptions, requestJson } from './http.ts'
 import { isLagging } from './latest.ts'
@@ -178,7 +178,7 @@ async function* readUpdates(http: HttpOptions, node: string, options: Wanted): A
 }
 
 async function open(
-  { fetch }: HttpOptions,
+  { fetch, health }: HttpOptions,
   node: string,
   { from, since, to, namespace }: Wanted,
   signal: AbortSignal,
@@ -190,7 +190,14 @@ async function open(
   for (const name of [namespace ?? []].flat()) query.append('namespace', name)
   const text = query.toString()
   const path = `/v1/stream${text === '' ? '' : `?${text}`}`
-  const response = await fetch(`${node}${path}`, { signal, headers: { accept: 'text/event-stream' } })
+  let response: Response
+  for (let repeats = 0; ; repeats++) {
+    response = await fetch(`${node}${path}`, { signal, headers: { accept: 'text/event-stream' } })
+    if (genesisHashOf(response) === undefined) break
+    health.balancers.heard(node, nodeIdOf(response))
+    if (!isPruned(response) || !health.balancers.isWorthRepeating(node, 'pruned', repeats)) break
+    await response.body?.cancel()
+  }
   const { status, statusText, headers } = response
   if (status === 204 && to !== Infinity) return response
   if (status !== 200) {

@@ -12,7 +12,7 @@ import {
 } from '../proofs/index.ts'
 import type { MessageId, PublicKey } from '../types/index.ts'
 import { type Cursor, positionOf, startOf, withPin } from './cursor.ts'
-import type { FollowerOptions } from './follower.ts'
+import type { FollowerOptions } from './page-fetcher.ts'
 import { type Page, pagesAfter } from './pages.ts'
 
 export interface ConsumeOptions extends FollowerOptions {

@@ -10,5 +10,5 @@ export {
   type SkippedItem,
 } from './consume.ts'
 export type { Cursor } from './cursor.ts'
-export { type FollowerOptions, ForkError } from './follower.ts'
+export { type FollowerOptions, ForkError } from './page-fetcher.ts'
 export { LightClient, type LightClientOptions } from './light-client.ts'

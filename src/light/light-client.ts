@@ -17,13 +17,13 @@ import {
   trustedBlockOf,
 } from '../proofs/index.ts'
 import {
-  Follower,
+  PageFetcher,
   type FollowerOptions,
   type GiveUp,
   type Headers,
   lagWatch,
   type PageReader,
-} from './follower.ts'
+} from './page-fetcher.ts'
 import { readPage } from './pages.ts'
 
 export interface LightClientOptions extends FollowerOptions {
@@ -41,18 +41,18 @@ const giveUp: GiveUp = (errors) => {
 
 /** Follows headers or whole blocks. To process a namespace's messages, use `consume`. */
 export class LightClient {
-  readonly #follower: Follower
+  readonly #fetcher: PageFetcher
   #tip: TrustedBlock
 
   constructor({ checkpoint, ...options }: LightClientOptions) {
     const { trust, timeoutMs = 10_000, pollMs = 1_000 } = options
-    this.#follower = new Follower({ ...options, timeoutMs, pollMs })
+    this.#fetcher = new PageFetcher({ ...options, timeoutMs, pollMs })
     this.#tip = checkpoint ?? trust.checkpoint ?? genesisBlock(trust)
   }
 
   /** The trusted genesis file and the validator sets proven since. */
   get trust(): Trust {
-    return this.#follower.sets.trust
+    return this.#fetcher.sets.trust
   }
 
   /** The last block that this client has returned or yielded; another can resume from it as `checkpoint`. */
@@ -68,7 +68,7 @@ export class LightClient {
 
   /** Evidence of a fork (two final blocks at one height), if the client has seen one. */
   get evidence(): ForkJson | undefined {
-    return this.#follower.evidence
+    return this.#fetcher.evidence
   }
 
   /** Returns the next final headers and advances the tip to the last; empty if no node has more.
@@ -85,9 +85,9 @@ export class LightClient {
   /** Like `nextBlocks`, but uses span proofs where the chain has them. So it returns no headers, and may leave out blocks
    *  without messages, except the last. */
   async nextMessages(namespace: string): Promise<readonly SpanBlock[]> {
-    const { sets, pageBlocks } = this.#follower
+    const { sets, pageBlocks } = this.#fetcher
     const query = { ...this.#range(), namespace, to: Infinity, pageBlocks }
-    const page = await this.#follower.next((http) => readPage(http, sets, query), this.#tip)
+    const page = await this.#fetcher.next((http) => readPage(http, sets, query), this.#tip)
     this.#tip = page?.last ?? this.#tip
     return page?.blocks ?? []
   }
@@ -108,25 +108,25 @@ export class LightClient {
   /** Asks every node for the latest verified block, or its own latest. @throws ForkError if a node has a different
    *  final block. */
   async crossCheck(): Promise<void> {
-    const { http } = this.#follower
-    await Promise.all(http.nodes.map((node) => this.#follower.compare(at(http, node))))
+    const { http } = this.#fetcher
+    await Promise.all(http.nodes.map((node) => this.#fetcher.compare(at(http, node))))
   }
 
   #range() {
-    return { from: this.#tip.height + 1, limit: this.#follower.pageBlocks, trusted: this.#tip }
+    return { from: this.#tip.height + 1, limit: this.#fetcher.pageBlocks, trusted: this.#tip }
   }
 
   #headers(http: OneNode) {
-    return fetchHeaders(http, this.#follower.sets, this.#range())
+    return fetchHeaders(http, this.#fetcher.sets, this.#range())
   }
 
   async #blocks(http: OneNode, namespace: string) {
-    const page = await fetchNamespace(http, this.#follower.sets, namespace, this.#range())
+    const page = await fetchNamespace(http, this.#fetcher.sets, namespace, this.#range())
     return page && { ...page, headers: page.blocks }
   }
 
   async #next<T extends ProvenHeader>(read: Blocks<T>): Promise<readonly T[]> {
-    const blocks: readonly T[] = (await this.#follower.next(read, this.#tip))?.headers ?? []
+    const blocks: readonly T[] = (await this.#fetcher.next(read, this.#tip))?.headers ?? []
     const last = blocks.at(-1)
     if (last !== undefined) this.#tip = trustedBlockOf(this.trust, last)
     return blocks
@@ -137,7 +137,7 @@ export class LightClient {
     signal: AbortSignal | undefined,
   ): AsyncGenerator<T> {
     const watched = lagWatch({ height: this.#tip.height, source: 'the checkpoint' })
-    for await (const page of this.#follower.follow(watched(read), { signal, giveUp })) {
+    for await (const page of this.#fetcher.follow(watched(read), { signal, giveUp })) {
       const blocks: readonly T[] = page.headers
       for (const block of blocks) {
         if (signal?.aborted) return

@@ -1,7 +1,7 @@
 // The verified pages of a namespace after a cursor (protocol N3 and N4). `readPage` alone knows which proofs they are
 // made of.
 import { sleep } from '../client/durations.ts'
-import { ClientError, isPermanent, isInvalid, worstOf } from '../client/errors.ts'
+import { ClientError, isPermanent, isInvalid, isPruned, worstOf } from '../client/errors.ts'
 import { hedgeMs } from '../client/failover.ts'
 import { fetchHeaders, fetchNamespace, fetchSpans } from '../client/fetch-proof.ts'
 import type { HttpOptions, OneNode } from '../client/http.ts'
@@ -19,13 +19,13 @@ import {
 import { protocolOfSpans } from '../sequencing/spans.ts'
 import { anchorAt, isAfter, knownBlockOf, type Pin, type Position } from './cursor.ts'
 import {
-  Follower,
+  PageFetcher,
   type FollowerOptions,
   type GiveUp,
   type Headers,
   lagWatch,
   type PageReader,
-} from './follower.ts'
+} from './page-fetcher.ts'
 import { type Anchor, anchorOf, provenLatest } from './heights.ts'
 
 /** All of a namespace's messages from a height up to the block `last`. */
@@ -120,25 +120,25 @@ export async function* pagesAfter(
   const { checkpoint } = options.trust
   const anchor = anchorAt(position, options.trust)
   const { trust } = anchor
-  const follower = new Follower({ ...options, trust })
+  const fetcher = new PageFetcher({ ...options, trust })
   const known = knownBlockOf(options.trust, cursor)
-  const reading = { signal, giveUp: giveUpOf(follower.http.now), watched: lagWatch(known) }
+  const reading = { signal, giveUp: giveUpOf(fetcher.http), watched: lagWatch(known) }
   const to =
-    options.to === 'latest' ? await latestHeight({ ...follower.http, signal }, anchor, known) : options.to
+    options.to === 'latest' ? await latestHeight({ ...fetcher.http, signal }, anchor, known) : options.to
   if (cursor.next.height > to) return
-  if (isAfter(cursor, checkpoint)) await requireDescent(follower, options.trust, own, reading)
+  if (isAfter(cursor, checkpoint)) await requireDescent(fetcher, options.trust, own, reading)
   const from = Math.max(cursor.from, cursor.checkpoint.height + 1)
   const trusted = [trust.checkpoint, own.checkpoint].find((block) => block?.height === from - 1)
-  let query: Query = { namespace: cursor.namespace, from, to, trusted, pageBlocks: follower.pageBlocks }
+  let query: Query = { namespace: cursor.namespace, from, to, trusted, pageBlocks: fetcher.pageBlocks }
   const pins = [
     ...(checkpoint ? [{ ...checkpoint, source: 'the checkpoint' }] : []),
     ...(cursor.pin ? [{ ...cursor.pin, source: "the cursor's pin", isPassable: true }] : []),
   ].filter(({ height }) => height >= from)
   const sources = [
-    tiedPages(follower, anchor.block.height < from ? trust : own, { query, pins }, reading),
-    follower.follow(
-      reading.watched((http) => readPage(http, follower.sets, query)),
-      reading,
+    tiedPages(fetcher, anchor.block.height < from ? trust : own, { query, pins }, reading),
+    fetcher.follow(
+      reading.watched((http) => readPage(http, fetcher.sets, query)),
+      { ...reading, to },
     ),
   ]
   for (const source of sources)
@@ -149,13 +149,21 @@ export async function* pagesAfter(
     }
 }
 
+/** How long the search for the latest block waits for nodes that are overloaded. */
+const overloadMaxMs = 60_000
+
 /** 0 if `http.signal` aborts first. */
 async function latestHeight(http: HttpOptions, anchor: Anchor, known: KnownBlock): Promise<number> {
-  try {
-    return (await provenLatest(http, anchor, known)).height
-  } catch (error) {
-    if (http.signal?.aborted) return 0
-    throw error
+  const deadline = http.now() + overloadMaxMs
+  for (;;) {
+    try {
+      return (await provenLatest(http, anchor, known)).height
+    } catch (error) {
+      if (http.signal?.aborted) return 0
+      const pause = error instanceof ClientError ? http.health.pauses.get(error.node) : undefined
+      if (pause === undefined || pause.error !== error || http.now() >= deadline) throw error
+      await http.sleep(Math.max(hedgeMs, pause.untilMs - http.now()), http.signal)
+    }
   }
 }
 
@@ -165,12 +173,17 @@ function after(query: Query, block: TrustedBlock): Query {
 
 /** A cursor that is later than the checkpoint may still be on a history that former validators signed. So its validator
  *  set must be the checkpoint's, or follow from it by links (R2). */
-async function requireDescent(follower: Follower, given: Trust, own: Trust, reading: Reading): Promise<void> {
+async function requireDescent(
+  fetcher: PageFetcher,
+  given: Trust,
+  own: Trust,
+  reading: Reading,
+): Promise<void> {
   const block = { ...anchorOf(own).block, nextValidatorsHash: (own.sets[0] as TrustedSet).set.hash }
   if (hasNextSet(given, block)) return
   const prove = async (http: OneNode) =>
     (await new KnownSets(given).anchorAt(http, block)) && { servedBy: http.node }
-  await follower.poll(reading.watched(prove), reading)
+  await fetcher.poll(reading.watched(prove), reading)
 }
 
 interface NamedPin extends Pin {
@@ -187,7 +200,7 @@ const walkedBlocksMin = 100
  *  counts only once the same node has shown the pages from there through every pin. The ends of those pages are then
  *  trusted too, so each page is read at most twice. @param trust from before the first page. */
 async function* tiedPages(
-  follower: Follower,
+  fetcher: PageFetcher,
   trust: Trust,
   start: { readonly query: Query; readonly pins: readonly NamedPin[] },
   reading: Reading,
@@ -216,7 +229,7 @@ async function* tiedPages(
   ) {
     const route = { query, pins, isFirst: query === start.query }
     const read = reading.watched((http) => walk(http, walkerOf(http.node), route))
-    const page = await follower.poll(read, { ...reading, patience })
+    const page = await fetcher.poll(read, { ...reading, patience })
     if (page === undefined) return
     ahead = ahead.concat(page.ends.reverse())
     yield page
@@ -277,13 +290,16 @@ function requirePin({ node }: OneNode, { id }: { readonly id: string }, pin: Nam
 const invalidMaxMs = 30_000
 
 /** Gives up only if no node can help, so that one faulty node cannot stop a consumer while the others are down. */
-function giveUpOf(now: () => number): GiveUp {
+function giveUpOf({ now, health }: HttpOptions): GiveUp {
   let sinceMs: number | undefined
+  // Another node behind the same address may have the block.
+  const isFinal = (error: ClientError) =>
+    isPermanent(error) && !(isPruned(error) && health.balancers.isBalanced(error.node))
   return (errors) => {
     const isHopeless = (error: ClientError) =>
       isPermanent(error) || isInvalid(error) || error.code === 'bad-proof'
     sinceMs = errors.length > 0 && errors.every(isHopeless) ? (sinceMs ?? now()) : undefined
-    const isOver = sinceMs !== undefined && (errors.every(isPermanent) || now() - sinceMs >= invalidMaxMs)
+    const isOver = sinceMs !== undefined && (errors.every(isFinal) || now() - sinceMs >= invalidMaxMs)
     return isOver ? worstOf(errors) : undefined
   }
 }

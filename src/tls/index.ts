@@ -1,8 +1,10 @@
 // `diseq/tls`: client certificates, which Node's own fetch cannot present. Browsers use those that their user has
 // installed.
+import type { IncomingMessage } from 'node:http'
 import { Agent, request } from 'node:https'
-import { Readable } from 'node:stream'
+import { pipeline, Readable } from 'node:stream'
 import { createSecureContext } from 'node:tls'
+import { createGunzip } from 'node:zlib'
 
 export interface ClientCertificate {
   /** The certificate chain, in PEM format. */
@@ -22,12 +24,14 @@ export function fetchWithCertificate({ cert, key, ca }: ClientCertificate): type
   return (input, init = {}) => {
     if (!/^https:/i.test(String(input))) return plainFetch(input, init)
     const { method = 'GET', body, signal } = init
-    const headers = Object.fromEntries(new Headers(init.headers))
+    const headers = { 'accept-encoding': 'gzip', ...Object.fromEntries(new Headers(init.headers)) }
     return new Promise((resolve, reject) => {
       const sent = request(String(input), { agent, method, headers, ...(signal && { signal }) }, (reply) => {
         const { statusCode: status = 0, statusMessage: statusText = '' } = reply
         const isEmpty = [204, 205, 304].includes(status)
-        const stream = isEmpty ? void reply.resume() : (Readable.toWeb(reply) as ReadableStream<Uint8Array>)
+        const stream = isEmpty
+          ? void reply.resume()
+          : (Readable.toWeb(bodyOf(reply)) as ReadableStream<Uint8Array>)
         try {
           resolve(
             new Response(stream, { status, statusText, headers: reply.headers as Record<string, string> }),
@@ -40,4 +44,11 @@ export function fetchWithCertificate({ cert, key, ca }: ClientCertificate): type
       sent.on('error', (error) => reject(signal?.aborted ? signal.reason : error)).end(body ?? undefined)
     })
   }
+}
+
+/** The decompressed body. Errors reach its reader. */
+function bodyOf(reply: IncomingMessage): Readable {
+  return reply.headers['content-encoding'] === 'gzip'
+    ? pipeline(reply, createGunzip(), () => undefined)
+    : reply
 }

@@ -81,7 +81,7 @@ test('a quiet namespace among 2,000 blocks', async (t) => {
       items.flatMap(({ id }) => id ?? []),
       ids,
     )
-    assert.deepEqual(urls, [`${url}/v1/span-proofs?namespace=quiet&from=1&to=2000`])
+    assert.deepEqual(urls, [`${url}/v1/span-proofs?namespace=quiet&from=1&to=2000&maxBytes=65536`])
   })
 
   await t.test('the explorer verifies all of it at once', { skip: noBrowser }, async (t) => {

@@ -28,7 +28,7 @@ const openModules = new Set(['util', 'home', 'membership', 'check', 'node'])
 const entries: Readonly<Record<string, RegExp>> = {
   api: /^(idle-time|node-views|waiting)\.ts$/,
   client:
-    /^(credentials|durations|errors|failover|fetch-proof|http|known-sets|latest|node-health|paths|replies|sender-verdict|senders)\.ts$/,
+    /^(credentials|durations|errors|exchange|failover|fetch-proof|http|known-sets|latest|node-health|paths|replies|sender-verdict|senders)\.ts$/,
   light: /^(cursor|heights)\.ts$/,
   sealed: /^(scheme|tally)\.ts$/,
   consensus: /^synchronous\/later-heights\.ts$/,

@@ -1,9 +1,12 @@
 // Runs the nginx file of the documentation in Debian's nginx, before real nodes.
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
+import { readFileSync } from 'node:fs'
 import { request } from 'node:http'
 import { connect } from 'node:net'
 import { test } from 'node:test'
+import { Client } from '../../../src/client/index.ts'
+import { aMessage } from '../../support/chain-builder.ts'
 import { freePorts } from '../../support/free-ports.ts'
 import { aLocalNetwork } from '../../support/local-network.ts'
 import { nginxFileOf, startNginx, withoutNginx } from '../../support/programs/nginx.ts'
@@ -76,4 +79,36 @@ test('clients reach a node through the nginx file of the documentation', {
     assert.deepEqual([later.status, later.text], [200, 'retry: 2000\n\n'])
     assert.match(String(later.headers['content-type']), /^text\/event-stream/)
   })
+})
+
+test("a client keeps its order behind the documentation's balancer, and behind one that takes the nodes in turn", {
+  skip: withoutNginx,
+}, async (t) => {
+  const network = await aLocalNetwork(t, { validators: 2 })
+  const guide = readFileSync(new URL('../../../docs/behind-a-proxy.md', import.meta.url), 'utf8')
+  const [first, second] = network.addresses.map((address) => new URL(address).host)
+  const sticky = (/upstream diseq {\n {2}hash[^}]*}/.exec(guide)?.[0] ?? '')
+    .replace('10.0.0.1:8080', first)
+    .replace('10.0.0.2:8080', second)
+  for (const [namespace, upstream] of Object.entries({ sticky, turns: sticky.replace(/hash.*/, '') })) {
+    const port = await freePorts(1)
+    const site = nginxFileOf('behind-a-proxy').replace(/upstream diseq {[^}]*}/, upstream)
+    startNginx(t, site.replace('listen 80;', `listen 127.0.0.1:${port};`))
+    const url = `http://127.0.0.1:${port}`
+    await waitFor('nginx serves', async () => (await fetch(`${url}/health/ready`)).ok)
+    const seen = new Set<string>()
+    const watching = async (input, init) => {
+      const response = await fetch(input, init)
+      seen.add(response.headers.get('diseq-node'))
+      return response
+    }
+    const client = new Client({ nodes: [url], fetch: watching })
+    const ids: string[] = []
+    for (let count = 0; count < 20; count++)
+      ids.push((await client.send(aMessage(`${count}`, { namespace })))[0].id)
+    assert.equal((await new Client({ nodes: [url] }).wait(ids.at(-1))).state, 'final')
+    const direct = new Client({ nodes: network.addresses })
+    assert.deepEqual(await Array.fromAsync(direct.read(namespace), ({ id }) => id), ids)
+    assert.equal(seen.size, namespace === 'sticky' ? 1 : 2)
+  }
 })

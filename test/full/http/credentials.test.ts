@@ -185,6 +185,11 @@ test('every client authenticates', { skip: withoutNginx || noBrowser }, async (t
     const pem = readFileSync(cert)
     const fetch = fetchWithCertificate({ cert: pem, key: readFileSync(key), ca: pem })
     await everyClient(t, folder, { node, blobApi, env, fetch })
+    const block = await fetch(`${node}/v1/headers?from=1`)
+    assert.deepEqual(
+      [block.headers.get('content-encoding'), (await block.json()).type],
+      ['gzip', 'diseq/1/header-chain'],
+    )
     const status = (...more: string[]) =>
       runProgram(t, process.execPath, [commandFile, 'status', '--node', node, ...more], {
         env: { ...childEnvironment, ...trust },

@@ -81,7 +81,7 @@ export default [
   },
   {
     name: 'pruned-block-ends-light-client',
-    patch: { file: 'light/follower.ts', from: 'if (height <= block.height) return', to: 'return' },
+    patch: { file: 'light/page-fetcher.ts', from: 'if (height <= block.height) return', to: 'return' },
     killedBy: 'does not take a pruned block that the other nodes lack',
   },
   {
@@ -117,5 +117,63 @@ export default [
     name: 'overridden-node-refuses-token',
     patch: { file: 'cli/credentials.ts', from: 'isOverriding ? urls.slice(0, 1) : urls', to: 'urls' },
     killedBy: 'a single token goes to the last node alone',
+  },
+  {
+    name: 'base64-unused-bits-accepted',
+    patch: { file: 'codec/base64.ts', from: 'padding === 0 ||', to: 'true ||' },
+    killedBy: 'only the canonical base64 of a value is accepted in',
+  },
+  {
+    name: 'foreign-signature-unchecked',
+    patch: {
+      file: 'client/signing.ts',
+      from: 'ownKeys.get(sender.sign) === publicKey',
+      to: 'ownKeys.has(sender.sign)',
+    },
+    killedBy: "a signature is checked unless the library's own signer",
+  },
+  {
+    name: 'timeout-covers-whole-body',
+    patch: { file: 'client/exchange.ts', from: 'deadline.heard(sizeBytes)', to: '' },
+    killedBy: 'a response may take any time while bytes arrive',
+  },
+  {
+    name: 'trickle-never-ends',
+    patch: { file: 'client/deadline.ts', from: 'nowMs > this.#trickleAtMs', to: 'false' },
+    killedBy: 'a response that only trickles fails',
+  },
+  {
+    name: 'upload-gets-no-time',
+    patch: { file: 'client/exchange.ts', from: 'json?.length ?? 0', to: '0' },
+    killedBy: 'an upload gets the time that a slow line needs',
+  },
+  {
+    name: 'downloads-compete',
+    patch: {
+      file: 'client/downloads.ts',
+      from: 'sizeBytes >= advantage * (first.bytes - firstBytes)',
+      to: 'true',
+    },
+    killedBy: 'on a slow line, each other node gets one short trial',
+  },
+  {
+    name: 'endless-download-wins',
+    patch: { file: 'client/downloads.ts', from: 'share: 1 / 8', to: 'share: 0' },
+    killedBy: 'a node that fills a slow line without end is overtaken',
+  },
+  {
+    name: 'balanced-writer-overtakes',
+    patch: { file: 'client/affinity.ts', from: 'await this.#settle(http)', to: '' },
+    killedBy: 'a writer sends to another node of a balancer only when',
+  },
+  {
+    name: 'any-block-ends-hold',
+    patch: { file: 'api/block-waits.ts', from: 'all.has(namespace) && resolve()', to: 'resolve()' },
+    killedBy: 'holds a request until a block has a message of its namespace',
+  },
+  {
+    name: 'page-not-read-ahead',
+    patch: { file: 'light/page-requests.ts', from: '&& !ahead.isVoid', to: '&& false' },
+    killedBy: 'a consumer asks for the page after a large one before it yields',
   },
 ] satisfies Mutant[]

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { Readable } from 'node:stream'
+import { PassThrough, Readable } from 'node:stream'
 import { test } from 'node:test'
 import { BodyBudget, BodyReader, linesOf, parseJson } from '../../../src/api/body.ts'
 
@@ -91,4 +91,26 @@ test('a body that is read whole has its time', async (t) => {
   const slow = assert.rejects(body, { code: 'request-timeout' })
   t.mock.timers.tick(60_000)
   await slow
+})
+
+test('a body that arrives steadily gets more time, unless the budget is half used', async (t) => {
+  t.mock.timers.enable({ apis: ['setTimeout'] })
+  const outcomeOf = async (budgetBytes: number, chunkBytes: number) => {
+    const payload = new PassThrough()
+    const reader = new BodyReader(new BodyBudget(budgetBytes), { wholeMs: 80, lineMs: 80 })
+    const outcome = reader.read(payload, Number.NaN, 10_000).then(
+      ({ length }) => length,
+      ({ code }) => code,
+    )
+    for (let count = 0; count < 3; count++) {
+      payload.write(Buffer.alloc(chunkBytes))
+      await new Promise(setImmediate)
+      t.mock.timers.tick(80)
+    }
+    payload.end()
+    return outcome
+  }
+  assert.equal(await outcomeOf(6_001, 1_000), 3_000)
+  assert.equal(await outcomeOf(6_001, 999), 'request-timeout')
+  assert.equal(await outcomeOf(6_000, 1_000), 'request-timeout')
 })

@@ -2,9 +2,10 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { isPruned } from '../../../src/client/index.ts'
 import { type ConsumeOptions, consume, LightClient, trustCheckpoint } from '../../../src/light/index.ts'
+import { aMessage } from '../../support/chain-builder.ts'
 import { ChainNode, fetchOf } from '../../support/chain-node.ts'
 import { ann, ben, freezing, logChain, sendersText } from '../../support/consuming.ts'
-import { chainOf } from '../../support/proven-chain.ts'
+import { chainOf, provenChain } from '../../support/proven-chain.ts'
 
 const chain = await logChain()
 const { trust } = chain
@@ -156,4 +157,18 @@ test("a light client's tip is the last block that it has yielded", async () => {
     assert.deepEqual([light.tip.height, light.checkpoint.height], [header.height, header.height])
     if (header.height === 7) break
   }
+})
+
+test('a consumer asks for the page after a large one before it yields, and only for that', async () => {
+  const large = await provenChain({ validatorCount: 1 })
+  for (const text of 'abcd')
+    await large.builder.addBlock({ messages: [aMessage(text.repeat(60_000), { namespace: 'log' })] })
+  const starts = []
+  const onRequest = (url) => starts.push(new URL(url).searchParams.get('from'))
+  const own = fetchOf({ 'http://a': new ChainNode(large) }, { onRequest })
+  const items = consume({ ...usual, trust: large.trust, fetch: own, pageBlocks: 1, to: 4 })
+  await items.next()
+  assert.deepEqual(starts, ['1', '2'])
+  assert.deepEqual(placesOf(await Array.fromAsync(items)), ['2 2/0', '3 3/0', '4 4/0'])
+  assert.deepEqual(starts, ['1', '2', '3', '4'])
 })

@@ -33,8 +33,8 @@ test('a consumer asks for span proofs once it knows a set of protocol 4', async 
   const { messages, urls } = await read()
   assert.deepEqual(messages, all)
   assert.deepEqual(urls.join(' ').match(/\w+-proofs\S+/g), [
-    'namespace-proofs?namespace=log&from=1&limit=5',
-    'span-proofs?namespace=log&from=6&to=640',
+    'namespace-proofs?namespace=log&from=1&limit=5&maxBytes=65536',
+    'span-proofs?namespace=log&from=6&to=640&maxBytes=65536',
   ])
 })
 

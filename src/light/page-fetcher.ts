@@ -3,7 +3,7 @@
 import { childOf, requireDuration, sleep } from '../client/durations.ts'
 import { ClientError, isPruned, worstOf } from '../client/errors.ts'
 import { at, firstAnswer, type Race } from '../client/failover.ts'
-import { type Answer, fetchHeaders, rangeMax } from '../client/fetch-proof.ts'
+import { type Answer, fetchHeaders, type RangeNode, rangeMax } from '../client/fetch-proof.ts'
 import { type ClientOptions, type HttpOptions, httpOptionsOf, type OneNode } from '../client/http.ts'
 import { KnownSets } from '../client/known-sets.ts'
 import { type KnownBlock, lacking, reportOf } from '../client/latest.ts'
@@ -20,13 +20,15 @@ import {
 import type { BlockId, Height } from '../types/index.ts'
 import { BoundedMap } from '../util/bounded-map.ts'
 import { provenHeight } from './heights.ts'
+import { PageRequests } from './page-requests.ts'
 
 export interface FollowerOptions extends ClientOptions {
   /** The result of `trustGenesis` for the network's genesis file, or of `trustCheckpoint`. */
   readonly trust: Trust
   /** Blocks per request. A span proof may cover more. */
   readonly pageBlocks?: number
-  /** Polling interval while there are no new blocks. */
+  /** While there are no new blocks, one node holds a request open. The others, and older nodes, are polled at this
+   *  interval. */
   readonly pollMs?: number
   /** Interval between cross-checks of a block with another node. */
   readonly crossCheckMs?: number
@@ -60,8 +62,15 @@ export type GiveUp = (errors: readonly ClientError[]) => ClientError | undefined
 const recentMax = 64
 /** A cross-check that takes longer continues in the background. */
 const crossCheckWaitMs = 500
+/** How long a node holds a request for the next block. It is short, because the node may be behind. */
+const holdMs = 2_000
 
-export class Follower {
+interface Polling {
+  readonly signal: AbortSignal | undefined
+  readonly giveUp: GiveUp
+}
+
+export class PageFetcher {
   readonly http: HttpOptions
   readonly sets: KnownSets
   readonly pageBlocks: number
@@ -76,6 +85,8 @@ export class Follower {
   readonly #recent = new BoundedMap<Height, BlockId>(recentMax)
   /** Index of the node to ask first. */
   #turn = 0
+  /** Index of a node that has passed a cross-check, and gets the next turn. */
+  #nextTurn: number | undefined
   #crossCheckedAtMs = Number.NEGATIVE_INFINITY
 
   constructor({ trust, pageBlocks, pollMs, crossCheckMs, onFailure, ...http }: FollowerOptions) {
@@ -109,24 +120,30 @@ export class Follower {
     throw new ClientError('busy', sentence, { node })
   }
 
-  /** Polls the nodes until one has an answer; undefined once `signal` aborts. */
+  /** Polls the nodes until one has an answer; undefined once `signal` aborts.
+   *  @param polling.isPauseSkipped called after each round in which a node had nothing. */
   async poll<T extends Pick<Headers, 'servedBy'>>(
     read: PageReader<T>,
     {
       signal,
       giveUp,
       patience,
-    }: Pick<Race, 'patience'> & { signal: AbortSignal | undefined; giveUp: GiveUp },
+      isPauseSkipped,
+    }: Polling & Pick<Race, 'patience'> & { readonly isPauseSkipped?: () => boolean },
   ): Promise<T | undefined> {
-    const { nodes, sleep: pause } = this.http
-    const { answer } = await firstAnswer({ ...this.http, signal }, read, {
+    const { nodes, health, now, sleep: pause } = this.http
+    const unlessPaused: PageReader<T> = (http) => {
+      const paused = health.pauses.get(http.node)
+      return paused !== undefined && now() < paused.untilMs ? Promise.reject(paused.error) : read(http)
+    }
+    const { answer } = await firstAnswer({ ...this.http, signal }, unlessPaused, {
       startAt: this.#turn,
       patience,
       onFailure: this.#onFailure,
-      betweenRounds: async ({ errors }, over) => {
+      betweenRounds: async ({ errors, hasNothing }, over) => {
         const error = giveUp(errors.length === new Set(nodes).size ? errors : [])
         if (error !== undefined) throw error
-        await pause(this.#pollMs, over)
+        if (!(hasNothing && isPauseSkipped?.())) await pause(this.#pollMs, over)
       },
     })
     giveUp([])
@@ -134,12 +151,14 @@ export class Follower {
     return answer
   }
 
-  /** Yields page after page until `signal` aborts. @throws ForkError, or the error from `giveUp`. */
+  /** Yields page after page until `signal` aborts. @throws ForkError, or the error from `giveUp`.
+   *  @param polling.to the last block that `read` will ask for. */
   async *follow<T extends Headers>(
     read: PageReader<T>,
-    { signal, giveUp }: { readonly signal: AbortSignal | undefined; readonly giveUp: GiveUp },
+    { signal, giveUp, to = Infinity }: Polling & { readonly to?: number },
   ): AsyncGenerator<T> {
     const stop = childOf(signal)
+    const requests = new PageRequests(to, stop.signal)
     let failure: { readonly error: unknown } | undefined
     const crossCheck = () =>
       this.#crossCheckIfDue(stop.signal).catch((error: unknown) => {
@@ -150,9 +169,19 @@ export class Follower {
       void crossCheck()
       return giveUp(errors)
     }
+    // Until no node has had a page, a held request would only delay the one to a node that is further ahead.
+    let isLive = false
+    const isPauseSkipped = () => {
+      const wasLive = isLive
+      isLive = true
+      return !wasLive
+    }
     try {
       for (;;) {
-        const page = await this.poll(this.#checked(read), { signal: stop.signal, giveUp: afterRound })
+        if (requests.nodeAhead === undefined)
+          [this.#turn, this.#nextTurn] = [this.#nextTurn ?? this.#turn, undefined]
+        const reader = this.#checked(this.#holding(read, requests, () => isLive))
+        const page = await this.poll(reader, { signal: stop.signal, giveUp: afterRound, isPauseSkipped })
         if (page !== undefined) {
           this.#moveTo(page)
           const wait = new AbortController()
@@ -168,29 +197,57 @@ export class Follower {
     }
   }
 
+  /** A reader for one page that has one node at a time wait for it. If all did, all would send it. */
+  #holding<T>(read: PageReader<T>, requests: PageRequests, isLive: () => boolean): PageReader<T> {
+    const isStaying = () => this.#nextTurn === undefined
+    const readWith = (http: OneNode, waitMs: number) => {
+      const node: RangeNode = {
+        ...http,
+        requestRange: (own, range) => requests.request(own, range, { waitMs, isStaying }),
+      }
+      return read(node)
+    }
+    let isHeld = false
+    return async (http) => {
+      if (isHeld || !isLive()) return readWith(http, 0)
+      isHeld = true
+      try {
+        for (;;) {
+          const askedAtMs = performance.now()
+          const page = await readWith(http, holdMs)
+          // A node that does not wait is polled.
+          if (page !== undefined || performance.now() - askedAtMs < holdMs / 2) return page
+        }
+      } finally {
+        isHeld = false
+      }
+    }
+  }
+
   /** Compares our latest block with the node's at that height or, if the node is behind, at its latest height.
-   *  @throws ForkError */
-  async compare(http: OneNode): Promise<void> {
+   *  @returns whether the node has our latest block. @throws ForkError */
+  async compare(http: OneNode): Promise<boolean> {
     const [head, recent] = [this.#head, new Map(this.#recent)]
-    if (head === undefined) return
+    if (head === undefined) return false
     const [oldest = head.height] = recent.keys()
     const theirs =
       (await this.#headers(http, { from: head.height, to: head.height })) ??
       (await this.#headers(http, { from: oldest, limit: recentMax }))
-    if (theirs === undefined) return
+    if (theirs === undefined) return false
     const { height } = theirs.block.header
     const ours = recent.get(height)
-    if (ours === undefined || ours === theirs.block.id) return
+    if (ours === undefined || ours === theirs.block.id) return height >= head.height
     if (!this.#areQuorumAt(head.height + 1, theirs.block.finality.signers)) {
       const sentence = `${http.node} has another history, signed by validators that have since left`
       http.health.failed(http.node)
-      return this.#onFailure(new ClientError('bad-proof', sentence, { node: http.node }))
+      this.#onFailure(new ClientError('bad-proof', sentence, { node: http.node }))
+      return false
     }
     const first = ours === head.id ? head.proof : await this.#proofOf(height, ours, http.signal)
-    if (first === undefined) return
+    if (first === undefined) return false
     const { sets } = this.sets.attachTo(theirs.proof) as HeaderChainJson
     const fork: ForkJson = { type: proofTypes.fork, first, second: lastOf(theirs), ...(sets && { sets }) }
-    if (!verifyFork({ trust: this.sets.trust, proof: fork }).ok) return
+    if (!verifyFork({ trust: this.sets.trust, proof: fork }).ok) return false
     this.evidence = fork
     throw new ForkError(height, fork)
   }
@@ -219,7 +276,8 @@ export class Follower {
     this.#turn = this.http.nodes.indexOf(page.servedBy)
   }
 
-  /** Cross-checks with the next node and then reads from it, because the current one may serve a fork, or be slow. */
+  /** Cross-checks with the next node and then reads from it, unless it is behind. The current one may serve a fork, or be
+   *  slow. */
   async #crossCheckIfDue(signal: AbortSignal): Promise<void> {
     const { nodes, health, now } = this.http
     if (this.#head === undefined || now() - this.#crossCheckedAtMs < this.#crossCheckMs) return
@@ -227,8 +285,7 @@ export class Follower {
     if (node === undefined) return
     this.#crossCheckedAtMs = Number.POSITIVE_INFINITY
     try {
-      await this.compare(at(this.http, node, signal))
-      this.#turn = nodes.indexOf(node)
+      if (await this.compare(at(this.http, node, signal))) this.#nextTurn = nodes.indexOf(node)
     } finally {
       this.#crossCheckedAtMs = now()
     }

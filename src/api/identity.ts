@@ -1,0 +1,23 @@
+// Tells clients which chain and node they have reached. Another network may have taken over the address since a client's
+// last request, and several nodes may share it behind a load balancer.
+import type { FastifyInstance } from 'fastify'
+import { ApiError } from './errors.ts'
+
+/** The end of a peer id is enough to tell the nodes of one operator apart. */
+const nodeIdLength = 12
+
+/** Adds the headers to the responses of `scope`, and refuses a request that is meant for another node. */
+export function identify(
+  scope: FastifyInstance,
+  { genesisHash, peerId }: { readonly genesisHash: string; readonly peerId: string },
+): void {
+  const nodeId = peerId.slice(-nodeIdLength)
+  scope.addHook('onRequest', (request, reply, done) => {
+    reply
+      .header('cache-control', 'no-store')
+      .header('diseq-genesis-hash', genesisHash)
+      .header('diseq-node', nodeId)
+    if ((request.headers['diseq-node'] ?? nodeId) === nodeId) return done()
+    done(new ApiError('other-node', 'This is not the node that the diseq-node header names.'))
+  })
+}

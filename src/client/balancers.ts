@@ -1,0 +1,37 @@
+// Notices that several nodes share an address, behind a load balancer. Such an address may have a block or a message that
+// its last response lacked.
+
+/** An address counts as one node's again after this many consecutive responses of that node. */
+const streakMax = 32
+/** Until this many, a first node does not show that there is no other. */
+const streakMin = 4
+/** How often a request is repeated. Other clients take turns too, so the next node is as good as random. A 404 is the
+ *  usual response to a poll, and a later poll makes up for it. */
+const repeatsMax = { pruned: 16, absent: 2 } as const
+
+export class Balancers {
+  readonly #addresses = new Map<string, { nodeId: string | undefined; streak: number; hasChanged: boolean }>()
+
+  /** Records which node has responded at an address. Older nodes do not say. */
+  heard(address: string, nodeId: string | undefined): void {
+    const known = this.#addresses.get(address)
+    if (known !== undefined && known.nodeId === nodeId) known.streak += 1
+    else this.#addresses.set(address, { nodeId, streak: 1, hasChanged: known !== undefined })
+  }
+
+  /** Records that an address has served what it had just lacked. */
+  contradicted(address: string, nodeId: string | undefined): void {
+    this.#addresses.set(address, { nodeId, streak: 1, hasChanged: true })
+  }
+
+  isBalanced(address: string): boolean {
+    const known = this.#addresses.get(address)
+    return known?.hasChanged === true && known.streak < streakMax
+  }
+
+  /** Whether to send a request to the same address again, after it has been repeated so often. */
+  isWorthRepeating(address: string, outcome: keyof typeof repeatsMax, repeats: number): boolean {
+    const isUnknown = outcome === 'pruned' && (this.#addresses.get(address)?.streak ?? 0) < streakMin
+    return repeats < repeatsMax[outcome] && (isUnknown || this.isBalanced(address))
+  }
+}
