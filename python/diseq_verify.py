@@ -23,6 +23,7 @@ import stat
 import struct
 import sys
 import threading
+import zlib
 import unicodedata
 from collections import Counter, namedtuple
 from contextlib import ExitStack, contextmanager, suppress
@@ -1319,6 +1320,10 @@ HEDGE_SECONDS, POLL_SECONDS, TIMEOUT_SECONDS = 1, 0.5, 30
 DEMOTION_SECONDS = INVALID_SECONDS = 30
 # How long to wait for nodes that are catching up, and for nodes that lack a trusted block without knowing it.
 CATCH_UP_SECONDS, LAG_SECONDS = 10, 3
+# How long one node holds a request for the next block, how long a node keeps the first turn, and how long the search for
+# the latest block waits for nodes that are overloaded.
+HOLD_SECONDS, TURN_SECONDS, OVERLOAD_SECONDS = 2, 10, 60
+MAX_REPLY_BYTES = 64 * 2**20
 PERMANENT = {'pruned', 'denied', 'other-chain', 'other-history'}
 
 # `trust` has the validator set after each block.
@@ -1328,6 +1333,103 @@ Page = namedtuple('Page', 'trust blocks')
 Pin = namedtuple('Pin', 'height id source is_passable', defaults=[False])
 # The blocks that a node has. `behind` is its own explanation if it is catching up.
 Report = namedtuple('Report', 'node first height behind')
+
+
+class Yielded(Exception):
+    """Ends a download that is no longer needed, or that only competes with another one for the line."""
+
+
+class Paging:
+    """Sizes pages to the line. The first is small, so that its first item comes early."""
+
+    MIN_BYTES, MAX_BYTES, SECONDS = 2**16, 2**20, 2
+
+    def __init__(self) -> None:
+        # A node of release 0.3.0 limits a page only by its number of blocks.
+        self.max_bytes, self.max_blocks = self.MIN_BYTES, 1
+
+    def resize(self, size: int, seconds: float, blocks: int) -> None:
+        # A small page arrives in one burst, which says nothing about the line.
+        if size >= self.MIN_BYTES / 2:
+            self.max_bytes = round(min(max(size * self.SECONDS / max(seconds, 0.001), self.MIN_BYTES), self.MAX_BYTES))
+        fitting = int(blocks * min(8, self.max_bytes / size))
+        self.max_blocks = max(1, fitting, self.max_blocks if size < self.max_bytes else 0)
+
+
+class Attempt:
+    """One node's part of a hedged read. Only a second download shows whether the node or the line is slow, so one gets
+    a short trial. It continues if it is much faster, and otherwise yields to the first (N6)."""
+
+    FLOWING_BYTES_PER_SECOND, ADVANTAGE, TRIAL_SECONDS, MEMORY_SECONDS = 2_000, 4, 0.5, 120
+
+    def __init__(self, node: 'Node', running: list, over: threading.Event, hold_seconds: float) -> None:
+        self.node, self.running, self.over, self.hold_seconds = node, running, over, hold_seconds
+        self.size, self.started_at, self.heard_at, self.last_rate, self.trial = 0, math.inf, -math.inf, 0, None
+
+    def rate(self) -> float:
+        """An exponential moving average, in bytes per second. It is 0 after a second of silence."""
+        silence = monotonic() - self.heard_at
+        return 0 if silence > 1 else self.last_rate * math.exp(-silence)
+
+    @classmethod
+    def flowing(cls, attempts: list) -> list:
+        """The oldest download first."""
+        found = [each for each in list(attempts) if each.rate() >= cls.FLOWING_BYTES_PER_SECOND]
+        return sorted(found, key=lambda each: each.started_at)
+
+    @classmethod
+    def is_line_taken(cls, node: 'Node', attempts: list) -> bool:
+        flowing, (rate, until) = cls.flowing(attempts), node.lost_trial
+        return len(flowing) > 1 or any(monotonic() < until and rate < cls.ADVANTAGE * each.rate() for each in flowing)
+
+    def heard(self, size: int) -> None:
+        """Records a part of a response. Raises Yielded."""
+        now = monotonic()
+        if self.over.is_set():
+            raise Yielded
+        if now - self.heard_at > 1:
+            self.started_at = now
+        self.size, self.last_rate, self.heard_at = self.size + size, self.rate() + size, now
+        first = next((each for each in self.flowing(self.running) if each.started_at < self.started_at), None)
+        if first is None or self.trial is None or self.trial[0] is not first:
+            self.trial = first and (first, now, first.size, self.size)
+            return
+        _, since, first_size, own_size = self.trial
+        # A trial grows with the first download's time, so a node that never finishes is overtaken in the end.
+        if now - since < max(self.TRIAL_SECONDS, (since - first.started_at) / 8):
+            return
+        self.trial = None
+        if self.size - own_size < self.ADVANTAGE * (first.size - first_size):
+            self.node.lost_trial = (self.size - own_size) / (now - since), now + max(self.MEMORY_SECONDS, 16 * (now - since))
+            raise Yielded
+
+
+# `seconds` is the time from the body's first byte to its last.
+Response = namedtuple('Response', 'status headers body seconds')
+
+
+def read_body(reply, on_bytes) -> tuple:
+    """The decompressed body, and how long it took. The socket's timeout limits only silence, so a body that lasts for
+    ten timeouts also needs 1 kB/s."""
+    unzip = zlib.decompressobj(31) if reply.headers.get('content-encoding') == 'gzip' else None
+    body, started_at = bytearray(), monotonic()
+    while part := reply.read1(2**16):
+        body += unzip.decompress(part, MAX_REPLY_BYTES + 1 - len(body)) if unzip else part
+        demand(len(body) <= MAX_REPLY_BYTES, 'bad-reply', 'its response is larger than 64 MiB')
+        is_steady = monotonic() - started_at <= 10 * TIMEOUT_SECONDS + len(body) / 1_000
+        demand(is_steady, 'unreachable', 'it sends its response at less than 1 kB/s')
+        on_bytes(len(part))
+    demand(not reply.length and (unzip is None or unzip.eof), 'unreachable', 'response interrupted')
+    return bytes(body), monotonic() - started_at
+
+
+def is_not_there(body: bytes) -> bool:
+    """Whether a 404 is a node's own "not found". Proxies also return 404, and so does a node for an unknown route."""
+    with suppress(ValueError, AttributeError, RecursionError):
+        problem = json.loads(body)
+        is_route = str(problem.get('detail')).startswith('There is no such route')
+        return problem.get('type') == 'urn:diseq:problem:not-found' and not is_route
+    return False
 
 
 class Node:
@@ -1340,41 +1442,85 @@ class Node:
         demand(not (login and token) and re.fullmatch('[!-~]*', token or ''), 'malformed', 'expected one token, or a password')
         basic = login and 'Basic ' + base64_text(unquote_to_bytes(login if ':' in login else login + ':'))
         self.url, self.authorization, self.failed_at = scheme + rest, basic or (token and 'Bearer ' + token), -math.inf
+        # The rate in the last trial that it lost, and until when that counts.
+        self.lost_trial = 0, -math.inf
+        # Until when it has asked to be left alone, and until when it counts as too old for `maxBytes` and `waitMs`.
+        self.paused_until = self.older_until = -math.inf
+        # The node that responded last, how often in a row, and whether another one did before.
+        self.id, self.streak, self.has_changed = None, 0, False
 
-    def get(self, trust, path, **query):
-        """The parsed response; None for 404."""
+    def is_balanced(self) -> bool:
+        """Whether several nodes share the address, behind a load balancer."""
+        return self.has_changed and self.streak < 32
+
+    def exchange(self, path: str, query: dict, attempt) -> Response:
         # Imported late, so that the offline commands load no network code.
         from http.client import HTTPException
         from urllib.request import HTTPError, Request, urlopen
 
-        request = Request(('%s/v1/%s?%s' % (self.url, path, urlencode(query))).rstrip('?'), headers={'cache-control': 'max-age=0'})
+        headers = {'cache-control': 'max-age=0', 'accept-encoding': 'gzip'}
+        request = Request(('%s/v1/%s?%s' % (self.url, path, urlencode(query))).rstrip('?'), headers=headers)
         if self.authorization:
             request.add_unredirected_header('authorization', self.authorization)
         try:
             try:
-                reply = urlopen(request, timeout=TIMEOUT_SECONDS)
+                reply, on_bytes = urlopen(request, timeout=TIMEOUT_SECONDS + query.get('waitMs', 0) / 1_000), attempt and attempt.heard
             except HTTPError as error:
-                reply = error
+                reply, on_bytes = error, None
             with reply:
-                body = reply.read(64 * 2**20 + 1)
-        except (OSError, HTTPException, ValueError) as error:
+                return Response(reply.getcode(), reply.headers, *read_body(reply, on_bytes or (lambda size: None)))
+        except (OSError, HTTPException, ValueError, zlib.error) as error:
             raise Refused('unreachable', printable(str(getattr(error, 'reason', error)))) from None
-        status, own = reply.getcode(), trust.hash.hex()
-        demand(reply.headers.get('diseq-genesis-hash', own) == own, 'other-chain', 'it has another genesis')
+
+    def request(self, path: str, query: dict, attempt=None) -> Response:
+        """Repeats a request for a pruned block while another node behind the address may have it."""
+        for repeats in range(17):
+            response = self.exchange(path, query, attempt)
+            node_id = response.headers.get('diseq-node')
+            if repeats and response.status == 200:
+                self.id, self.streak, self.has_changed = node_id, 1, True
+            elif 'diseq-genesis-hash' in response.headers or response.status == 410:
+                is_other = self.streak > 0 and node_id != self.id
+                self.id, self.streak, self.has_changed = node_id, 1 if is_other else self.streak + 1, self.has_changed or is_other
+            if response.status != 410 or not (self.streak < 4 or self.is_balanced()):
+                break
+        return response
+
+    def value_of(self, trust: Trust, path: str, query: dict, response: Response):
+        """The parsed response; None if the node has no such thing."""
+        status, own = response.status, trust.hash.hex()
+        demand(response.headers.get('diseq-genesis-hash', own) == own, 'other-chain', 'it has another genesis')
         demand(status != 410, 'pruned', 'it no longer has block %s' % query.get('from'))
         demand(status not in (401, 403), 'denied', 'HTTP %d' % status)
+        if status in (429, 503) and re.fullmatch('[0-9]{1,9}', response.headers.get('retry-after', '')):
+            self.paused_until = monotonic() + min(int(response.headers['retry-after']), 30)
         demand(status < 500 and status != 429, 'unreachable', 'HTTP %d' % status)
         demand(status in (200, 404), 'bad-reply', 'HTTP %d' % status)
-        return parse_json(body.decode(errors='replace')) if status == 200 else None
+        why = 'it has no route /v1/%s: it is not a DISEQ node, runs another version, or is behind a misconfigured proxy' % path
+        demand(status == 200 or is_not_there(response.body), 'bad-reply', why)
+        return parse_json(response.body.decode(errors='replace')) if status == 200 else None
 
-    def page(self, trust, namespace, first, last):
+    def get(self, trust, path, **query):
+        """As `value_of`."""
+        return self.value_of(trust, path, query, self.request(path, query))
+
+    def page(self, trust, namespace, first, last, attempt=None, paging=None):
         """The verified blocks from `first` to at most `last`; None if the node has none. `trust` has a checkpoint."""
+        is_older = monotonic() < self.older_until
+        bound = min(last, first + paging.max_blocks - 1) if paging and is_older else last
         if trust.newest.protocol < PROTOCOL_OF_SPANS:
             last = min(last, first + PAGE_BLOCKS - 1)
-            wanted, path, query = NAMESPACE_PROOF, 'namespace-proofs', {'limit': last - first + 1}
+            wanted, path, query = NAMESPACE_PROOF, 'namespace-proofs', {'limit': min(last, bound) - first + 1}
         else:
-            wanted, path, query = SPAN_PROOF, 'span-proofs', {} if last == math.inf else {'to': last}
-        proof = self.get(trust, path, namespace=namespace, **{'from': first}, **query)
+            wanted, path, query = SPAN_PROOF, 'span-proofs', {} if bound == math.inf else {'to': bound}
+        query = {'namespace': namespace, 'from': first, **query}
+        if paging and not is_older:
+            query.update(maxBytes=paging.max_bytes, **{'waitMs': round(1_000 * attempt.hold_seconds)} if attempt.hold_seconds else {})
+        response = self.request(path, query, attempt)
+        if response.status == 400 and 'maxBytes' in query:
+            self.older_until = monotonic() + 600
+            return self.page(trust, namespace, first, last, attempt, paging)
+        proof = self.value_of(trust, path, query, response)
         if proof is None:
             return None
         kind, name, headers, *_ = fields(proof, ['type', 'namespace', 'headers', 'finalization', 'blocks'])
@@ -1383,6 +1529,8 @@ class Node:
         demand(is_asked and headers[-1]['height'] <= last, 'other-range', 'it is not the proof that was requested')
         demand(first > trust.checkpoint['height'] + 1 or headers[0]['time'] > trust.checkpoint['time'], 'time-goes-back')
         end = headers[-1]
+        if paging:
+            paging.resize(len(response.body), response.seconds, end['height'] - first + 1)
         while trust.newest.hash != end['nextValidatorsHash'] or any(
             each['validatorsHash'] != trust.set_at(max(first, each['height'])).hash for each in headers
         ):
@@ -1438,50 +1586,91 @@ def height_of_link(link):
     return decode_header(base64_of(fields(link, ['header', 'finalization', 'set'])[0]))['height']
 
 
-def first_answer(nodes, ask, on_failure):
-    """Polls until `ask(node, is_over)` has an answer. Gives up only if no node can help."""
-    results, running, errors, over, invalid_since = queue.SimpleQueue(), [], {}, threading.Event(), math.inf
+class Failover:
+    """Reads from whichever node answers first (N6)."""
 
-    def attempt(node):
+    def __init__(self, nodes: list, on_failure) -> None:
+        self.nodes, self.on_failure = nodes, on_failure
+        self.turn, self.turn_since = 0, monotonic()
+        # Until no node has had an answer, a held request would only delay the one to a node that is further ahead.
+        self.is_live = False
+
+    def first_answer(self, ask):
+        """Polls until `ask(attempt)` has an answer. Gives up only if no node can help."""
+        results, running, errors, over, invalid_since = queue.SimpleQueue(), [], {}, threading.Event(), math.inf
+        # From time to time the next node is asked first, because this one may be slow. It may be behind, so it does not hold.
+        newcomer = None
+        if monotonic() - self.turn_since >= TURN_SECONDS and len(self.nodes) > 1:
+            self.turn, self.turn_since = (self.turn + 1) % len(self.nodes), monotonic()
+            newcomer = self.nodes[self.turn]
         try:
-            results.put((node, ask(node, over.is_set)))
-        except Exception as error:
-            results.put((node, error))
+            while True:
+                nodes = self.nodes[self.turn :] + self.nodes[: self.turn]
+                for node in sorted(nodes, key=lambda each: monotonic() - each.failed_at < DEMOTION_SECONDS):
+                    is_asked = any(each.node is node for each in running)
+                    if is_asked or monotonic() < node.paused_until or Attempt.is_line_taken(node, running):
+                        continue
+                    # If all nodes held a request, all would send the page.
+                    may_hold = self.is_live and node is not newcomer and not any(each.hold_seconds for each in running)
+                    attempt = Attempt(node, running, over, HOLD_SECONDS if may_hold else 0)
+                    running.append(attempt)
+                    errors.pop(node, None)
+                    threading.Thread(target=self.run, args=[ask, attempt, results], daemon=True).start()
+                    if (answer := self.collect(results, running, errors, HEDGE_SECONDS, attempt)) is not None:
+                        return answer
+                is_first_lull = not self.is_live and len(errors) + len(running) < len(nodes)
+                self.is_live, newcomer = self.is_live or is_first_lull, None
+                if (answer := self.collect(results, running, errors, 0 if is_first_lull else POLL_SECONDS)) is not None:
+                    return answer
+                invalid_since = self.demand_hope(errors, invalid_since)
+        finally:
+            over.set()
 
-    try:
-        while True:
-            # None stands for the pause between two rounds.
-            for asked in [*sorted(nodes, key=lambda node: monotonic() - node.failed_at < DEMOTION_SECONDS), None]:
-                if asked in running:
-                    continue
-                if asked:
-                    running.append(asked)
-                    errors.pop(asked, None)
-                    threading.Thread(target=attempt, args=[asked], daemon=True).start()
-                deadline = monotonic() + (HEDGE_SECONDS if asked else POLL_SECONDS)
-                while asked is None or asked in running:
-                    try:
-                        node, result = results.get(timeout=max(0, deadline - monotonic()))
-                    except queue.Empty:
-                        break
-                    if isinstance(result, Refused):
-                        errors[node], node.failed_at = result, monotonic()
-                        on_failure(node.url, result)
-                    elif isinstance(result, Exception):
-                        raise result
-                    elif result is not None:
-                        for loser in running[: running.index(node)]:
-                            loser.failed_at = monotonic()
-                        return result
-                    running.remove(node)
-            reasons = {error.args[0] for error in errors.values()}
-            is_hopeless = len(errors) == len(nodes) and not reasons & {'unreachable', 'behind'}
-            invalid_since = min(invalid_since, monotonic()) if is_hopeless else math.inf
-            if is_hopeless and (reasons <= PERMANENT or monotonic() - invalid_since >= INVALID_SECONDS):
-                with naming('every node failed'), naming(nodes[0].url):
-                    raise errors[nodes[0]]
-    finally:
-        over.set()
+    @staticmethod
+    def run(ask, attempt: Attempt, results: queue.SimpleQueue) -> None:
+        try:
+            while True:
+                asked_at, answer = monotonic(), ask(attempt)
+                # A node that does not wait is polled.
+                has_held = 0 < attempt.hold_seconds / 2 <= monotonic() - asked_at
+                if answer is not None or not has_held or attempt.over.is_set():
+                    return results.put((attempt, answer))
+        except Exception as error:
+            results.put((attempt, None if isinstance(error, Yielded) else error))
+
+    def collect(self, results: queue.SimpleQueue, running: list, errors: dict, seconds: float, awaited=None):
+        """The answer that arrives within this time, and before the awaited attempt ends; otherwise None."""
+        deadline = monotonic() + seconds
+        while awaited is None or awaited in running:
+            try:
+                attempt, result = results.get(timeout=max(0, deadline - monotonic()))
+            except queue.Empty:
+                break
+            if isinstance(result, Refused):
+                errors[attempt.node], attempt.node.failed_at = result, monotonic()
+                self.on_failure(attempt.node.url, result)
+            elif isinstance(result, Exception):
+                raise result
+            elif result is not None:
+                for loser in running[: running.index(attempt)]:
+                    loser.node.failed_at = monotonic()
+                self.turn = self.nodes.index(attempt.node)
+                return result
+            running.remove(attempt)
+        return None
+
+    def demand_hope(self, errors: dict, invalid_since: float) -> float:
+        """Raises once no node can help. Returns since when all of them have sent only invalid responses."""
+        reasons = {error.args[0] for error in errors.values()}
+        if len(errors) < len(self.nodes) or reasons & {'unreachable', 'behind'}:
+            return math.inf
+        invalid_since = min(invalid_since, monotonic())
+        # Another node behind the same address may have a pruned block.
+        is_final = reasons <= PERMANENT and not any(error.args[0] == 'pruned' and node.is_balanced() for node, error in errors.items())
+        if is_final or monotonic() - invalid_since >= INVALID_SECONDS:
+            with naming('every node failed'), naming(self.nodes[0].url):
+                raise errors[self.nodes[0]]
+        return invalid_since
 
 
 def survey(nodes: list, trust: Trust) -> tuple:
@@ -1522,6 +1711,10 @@ def latest_height(nodes: list, anchor: Trust, namespace: str, known: Pin, on_fai
                 reports.append(claim if is_lower else claim._replace(height=claim.node.proven_height(anchor, namespace, claim)))
             except Refused as refusal:
                 errors[claim.node] = refusal
+        paused_until = min((node.paused_until for node in nodes if node.paused_until > monotonic()), default=None)
+        if not reports and paused_until and monotonic() - started < OVERLOAD_SECONDS:
+            sleep(max(0, paused_until - monotonic()))
+            continue
         if not reports:
             with naming('every node failed'), naming(nodes[0].url):
                 raise errors[nodes[0]]
@@ -1550,8 +1743,8 @@ def watching_lag(trust: Trust, known: Pin):
     current = set()
 
     def wrap(ask):
-        def watched(node: Node, is_over):
-            answer, report = ask(node, is_over), None
+        def watched(attempt: Attempt):
+            node, answer, report = attempt.node, ask(attempt), None
             if answer is None and known.height and node not in current:
                 with suppress(Refused):
                     report = node.report(trust)
@@ -1621,11 +1814,12 @@ def demand_consistent(cursor: dict, anchor: Trust, given: Trust) -> None:
         demand(anchor.newest.number > given.newest.number, 'other-history', why)
 
 
-def tied_page(node: Node, is_over, anchor: Trust, namespace: str, start: int, last, pins: list):
+def tied_page(attempt: Attempt, anchor: Trust, namespace: str, start: int, last, pins: list, paging: Paging):
     """The node's next page, and the ends of the pages that link it to the pins; None if it lacks any of them. Former
     validators could have signed the page, so it counts only with those links (N4)."""
     stops = [pin.height for pin in pins if not pin.is_passable or anchor.newest.protocol >= PROTOCOL_OF_SPANS]
-    page = node.page(anchor, namespace, start, min([last, *stops]))
+    # Pages that are read twice must end at the same blocks both times.
+    page = attempt.node.page(anchor, namespace, start, min([last, *stops]), attempt, None if pins else paging)
     if page is None:
         return None
     later, ends = page, []
@@ -1633,7 +1827,7 @@ def tied_page(node: Node, is_over, anchor: Trust, namespace: str, start: int, la
         while later.blocks[-1].height < pin.height:
             end = later.blocks[-1].header
             after = later.trust.with_checkpoint(later.trust.checkpoint_at(end))
-            later = None if is_over() else node.page(after, namespace, end['height'] + 1, pin.height)
+            later = attempt.node.page(after, namespace, end['height'] + 1, pin.height, attempt)
             if later is None:
                 return None
             ends.append(Pin(later.blocks[-1].height, later.blocks[-1].header['id'], pin.source))
@@ -1659,12 +1853,12 @@ def consume(trust, nodes, namespace, cursor=None, first=1, last=math.inf, sender
         if given:
             demand_consistent(cursor, anchor, given)
     known = known_block(cursor, given)
-    watched = watching_lag(trust, known)
+    watched, failover, paging = watching_lag(trust, known), Failover(nodes, on_failure), Paging()
     newest = given if given and given.checkpoint['height'] > anchor.checkpoint['height'] else anchor
     if last == 'latest':
         last = latest_height(nodes, newest, namespace, known, on_failure)
     if given and given.checkpoint['height'] < anchor.checkpoint['height'] and cursor['next']['height'] <= last:
-        first_answer(nodes, watched(lambda node, _, own=anchor: node.demand_links(given, own) or None), on_failure)
+        failover.first_answer(watched(lambda attempt, own=anchor: attempt.node.demand_links(given, own) or None))
     start = max(cursor['from'], anchor.checkpoint['height'] + 1)
     if newest.checkpoint['height'] < start:
         anchor = newest
@@ -1673,8 +1867,8 @@ def consume(trust, nodes, namespace, cursor=None, first=1, last=math.inf, sender
 
     while cursor['next']['height'] <= last:
         # The arguments are bound now, because a slow node's thread outlives the round.
-        ask = partial(tied_page, anchor=anchor, namespace=namespace, start=start, last=last, pins=pins)
-        page, ends = first_answer(nodes, watched(ask), on_failure)
+        ask = partial(tied_page, anchor=anchor, namespace=namespace, start=start, last=last, pins=pins, paging=paging)
+        page, ends = failover.first_answer(watched(ask))
         ahead += reversed(ends)
         pins = [ahead.pop()] if ahead else []
         for item in items_of(page, cursor, senders):
