@@ -34,9 +34,9 @@ for (const [platform, codec] of Object.entries({ Node: own, 'an older browser': 
       const isCanonical = reference(Buffer.from(text, 'base64')) === text
       assert.equal(codec.fromCanonicalBase64(text) !== undefined, isCanonical, JSON.stringify(rest))
     }
-    fc.assert(fc.property(fc.constantFrom('', 'A'.repeat(1_024)), end, check), { numRuns: 3_000 })
     for (let last = 0; last < 128; last++)
       for (const form of ['A?==', 'AA?=', 'AAA?', 'AA=?', '?AAA'])
         check('', form.replace('?', String.fromCharCode(last)))
+    fc.assert(fc.property(fc.constantFrom('', 'A'.repeat(1_024)), end, check), { numRuns: 3_000 })
   })
 }
