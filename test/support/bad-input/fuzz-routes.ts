@@ -74,7 +74,14 @@ export function routesTarget(test: TestContext): FuzzTarget {
       if ((method !== 'GET' && method !== 'POST') || !/^\/[!-~]*$/.test(url) || !/^[ -~]*$/.test(type)) return
       if (/^\/v1\/(stream|live)|wait=/.test(url)) return
       const headers = type === '' ? {} : { 'content-type': type }
-      const reply = await call({ method, url, headers, ...(method === 'POST' ? { payload } : {}) })
+      // `inject` resolves dot segments, and the reply must be checked against the route that it reaches.
+      const { pathname, search } = new URL(`http://node${url}`)
+      const reply = await call({
+        method,
+        url: pathname + search,
+        headers,
+        ...(method === 'POST' ? { payload } : {}),
+      })
       assert.ok(reply.statusCode !== 500, `${method} ${url}: ${reply.body}`)
     },
   }
