@@ -15,6 +15,7 @@ const groups = [
   ['sync', 'Block sync'],
   ['storage', 'Storage'],
   ['http', 'HTTP'],
+  ['reads', 'Read budget'],
   ['delay', 'Delays (synchronous fault model)'],
 ] as const
 

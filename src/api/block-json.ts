@@ -1,11 +1,12 @@
 // Serializes blocks as JSON for `/v1`.
 import { bytesToHex } from '../codec/index.ts'
 import { messageToJson } from './message-input.ts'
+import { jsonPieces, onDemand } from './pieces.ts'
 import type { BlockOrderView, BlockView } from './ports.ts'
 
 /** Serializes a block according to the `Block` schema. */
-export function blockText(view: BlockView): string {
-  return JSON.stringify(view.kind === 'genesis' ? genesisToJson(view) : blockToJson(view))
+export function blockPieces(view: BlockView): Iterable<string> {
+  return jsonPieces(view.kind === 'genesis' ? genesisToJson(view) : blockToJson(view))
 }
 
 export function idOfBlock(view: BlockView): string {
@@ -13,9 +14,9 @@ export function idOfBlock(view: BlockView): string {
 }
 
 /** Serializes a block's order according to the `BlockOrder` schema. */
-export function orderText({ block, batches }: BlockOrderView): string {
+export function orderPieces({ block, batches }: BlockOrderView): Iterable<string> {
   const { id, header, headerBytes, commitments } = block
-  return JSON.stringify({
+  return jsonPieces({
     height: header.height,
     id,
     headerBytes: Buffer.from(headerBytes).toString('base64'),
@@ -42,7 +43,7 @@ function blockToJson({ block, messages, finalization }: BlockView & { kind: 'fin
     header: { ...header, vrfProof: bytesToHex(header.vrfProof) },
     headerBytes: Buffer.from(headerBytes).toString('base64'),
     signature: bytesToHex(signature),
-    messages: messages.map(({ id, message }, index) => ({ index, id, ...messageToJson(message) })),
+    messages: onDemand(messages, ({ id, message }, index) => ({ index, id, ...messageToJson(message) })),
     commitments: commitments.map(({ validator, time, entries, signature }) => ({
       validator,
       time,

@@ -1,25 +1,87 @@
 // Gzips large responses for clients that accept it; blocks are mostly base64 and hex. Compression runs on zlib's
 // worker threads.
-import { gzip } from 'node:zlib'
-import type { FastifyInstance, FastifyReply } from 'fastify'
+import { once } from 'node:events'
+import { promisify } from 'node:util'
+import { createGzip, deflateRawSync, gzip, type ZlibOptions } from 'node:zlib'
+import type { FastifyReply } from 'fastify'
+import { assert } from '../util/assert.ts'
+import { SharedCache } from '../util/shared-cache.ts'
+import type { Turn } from './budget/read-budget.ts'
+import { bytesOf, digestOf, partsOf } from './pieces.ts'
 
 /** Smaller responses fit in one packet, so compression gains nothing. */
 const minLength = 1_400
+const level = 3
+/** CPU time of compression, measured on base64. It cannot be measured as it runs, because it runs on another thread. */
+const costMsPerByte = 20 / 1e6
+const sampleBytes = 8 * 1024
+/** Base64 of random bytes compresses to 0.75, or 0.65 with the JSON around small messages. */
+const incompressibleRatio = 0.62
+const cachedMaxBytes = 16 * 1024 * 1024
+/** Node allocates zlib's output in chunks of this size. */
+const cachedMinBytes = 16 * 1024
 
-/** Compresses the responses of the routes in `scope`, except streams and small responses. */
-export function compressReplies(scope: FastifyInstance): void {
-  scope.addHook('onSend', (request, reply, payload, done) => {
-    const isLarge = typeof payload === 'string' && payload.length >= minLength
-    // A 304 must carry the same Vary as the full response, whose size is unknown here.
-    if (isLarge || reply.statusCode === 304) reply.header('vary', varyWith(reply, 'accept-encoding'))
-    if (!isLarge) return done(null, payload)
-    if (!acceptsGzip(request.headers['accept-encoding'])) return done(null, payload)
-    gzip(payload, { level: 3 }, (error, compressed) => {
-      if (error !== null) return done(error)
-      reply.header('content-encoding', 'gzip')
-      done(null, compressed)
-    })
-  })
+const gzipAtOnce = promisify(gzip)
+
+/** Whether a response should be compressed. Sets its `Vary` header. @param body undefined for a stream. */
+export function isToCompress(
+  reply: FastifyReply,
+  body: string | Buffer | undefined,
+): body is string | Buffer {
+  const isLarge = body !== undefined && body.length >= minLength
+  // A 304 must carry the same Vary as the full response, whose size is unknown here.
+  if (isLarge || reply.statusCode === 304) reply.header('vary', varyWith(reply, 'accept-encoding'))
+  return isLarge && acceptsGzip(reply.request.headers['accept-encoding'])
+}
+
+/** Compresses responses. Consumers of one namespace get the same pages, and hashing one is 25 times cheaper than
+ *  compressing it, so the latest results are kept. */
+export class Compressor {
+  readonly #cache = new SharedCache<string, Buffer>(cachedMaxBytes, ({ length }) =>
+    Math.max(cachedMinBytes, length),
+  )
+
+  /** @param turn undefined for a response that is outside the read budget. */
+  async gzip(body: string | Buffer, turn: Turn | undefined): Promise<Buffer> {
+    if (turn === undefined) return gzipAtOnce(body, { level })
+    const bytes = typeof body === 'string' ? Buffer.from(body) : body
+    const compressed = await this.#cache.of(await digestOf(bytes, turn), () => gzipInTurn(bytes, turn))
+    assert(compressed !== undefined, 'compression has a result')
+    return compressed
+  }
+}
+
+/** Compresses part by part and charges for each, because the database needs the same threads. */
+async function gzipInTurn(body: Buffer, turn: Turn): Promise<Buffer> {
+  const parts = partsOf(body)
+  const middle = parts[(parts.length - 1) >> 1]
+  if (middle === undefined || parts.length === 1) {
+    turn.spend(body.length * costMsPerByte)
+    return gzipAtOnce(body, { level })
+  }
+  const stream = createGzip({ ...optionsFor(middle), chunkSize: 128 * 1024 })
+  const chunks: Buffer[] = []
+  stream.on('data', (chunk: Buffer) => chunks.push(chunk))
+  const ended = once(stream, 'end')
+  try {
+    for (const part of parts) {
+      await turn.pause()
+      turn.spend(part.length * costMsPerByte)
+      await Promise.race([ended, new Promise((resolve) => stream.write(part, resolve))])
+    }
+    stream.end()
+    await ended
+    return await bytesOf(chunks, turn)
+  } finally {
+    stream.destroy()
+  }
+}
+
+/** In signed or encrypted data only the JSON around it repeats. A small window finds that in two thirds of the time. */
+function optionsFor(part: Uint8Array): ZlibOptions {
+  const sample = part.subarray(0, sampleBytes)
+  const isRandom = deflateRawSync(sample, { level }).length > incompressibleRatio * sample.length
+  return isRandom ? { level: 1, windowBits: 11 } : { level }
 }
 
 /** Returns the `Vary` header with a name appended. */

@@ -35,10 +35,8 @@ export function messageOfInput(input: MessageInput, index: number): Message {
 export function messageToJson(message: Message): MessageInput {
   const { namespace, data, timestamp, expiresAt } = message
   const bytes = Buffer.from(data.buffer, data.byteOffset, data.byteLength)
-  return {
-    ...(namespace === undefined ? {} : { namespace }),
-    data: bytes.toString('base64'),
-    timestamp,
-    ...(expiresAt === undefined ? {} : { expiresAt }),
-  }
+  const text = bytes.toString('base64')
+  // Object spreads would cost more than the base64 of a small message.
+  const json = namespace === undefined ? { data: text, timestamp } : { namespace, data: text, timestamp }
+  return expiresAt === undefined ? json : { ...json, expiresAt }
 }

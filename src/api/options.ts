@@ -1,6 +1,7 @@
 // Options of the HTTP server, with their defaults and rationale.
 import type { FastifyBaseLogger } from 'fastify'
 import type { Accounts } from '../accounts/index.ts'
+import type { ReadBudget } from './budget/read-budget.ts'
 import { keepAliveTimeoutMs } from './idle-time.ts'
 import type { PageFile } from './page.ts'
 
@@ -53,9 +54,8 @@ export interface ApiOptions {
   readonly maxStreamReaders: number
   /** Maximum concurrent `/v1/live` clients. */
   readonly maxLiveClients: number
-  /** Buffer limit per stream client before backpressure applies, and the limit for all clients combined. */
+  /** Buffer limit per stream client before backpressure applies. */
   readonly streamReaderBufferBytes: number
-  readonly maxStreamBufferedBytes: number
   /** A stream client that reads nothing for this long is disconnected. */
   readonly streamStallTimeoutMs: number
   readonly streamHeartbeatMs: number
@@ -77,6 +77,8 @@ export interface ApiOptions {
   readonly maxConnections: number
   /** How long `close` waits for in-flight requests. */
   readonly closeGraceMs: number
+  /** Shared by all servers of a node. Absent: the server has its own. */
+  readonly readBudget?: ReadBudget
   /** Absent: everybody may read everything. */
   readonly accounts?: Accounts
   /** The explorer's files (`readPage`); absent if it was not built. */
@@ -105,7 +107,6 @@ export const defaultApiOptions: ApiOptions = {
   maxStreamReaders: 1_500,
   maxLiveClients: 200,
   streamReaderBufferBytes: 256 * 1024,
-  maxStreamBufferedBytes: 128 * 1024 * 1024,
   streamStallTimeoutMs: 30_000,
   streamHeartbeatMs: 15_000,
   rateLimit: { requestsPerSecond: 200, burst: 1_000 },

@@ -2,6 +2,7 @@
 // arrays of decimal numbers. Its clients compare these strings, so they must not change by a single byte.
 import { hexToBytes } from '../codec/index.ts'
 import type { Message, PublicKey } from '../types/index.ts'
+import { jsonPieces } from './pieces.ts'
 import type { BlockView, SignedSubmission, StateRootView } from './ports.ts'
 
 const decimals = Array.from({ length: 256 }, (_, byte) => Buffer.from(String(byte), 'latin1'))
@@ -41,11 +42,12 @@ export function jsonStateRoot({ hash, left, right }: StateRootView): string {
 
 /** The original DISEQ's fields in their original order, then ours. `timestamp` is in seconds, as a u32. `votingKeys` is
  *  indexed by validator. */
-export function jsonBlock(view: BlockView, votingKeys: readonly PublicKey[]): string {
+export function* jsonBlock(view: BlockView, votingKeys: readonly PublicKey[]): Generator<string, void> {
   if (view.kind === 'genesis') {
     const timestamp = secondsOf(view.time)
     const original = `"height":0,"messages":[],"signature":[],"commitments":null,"timestamp":${timestamp}`
-    return `{${original},"id":"${view.id}","timeMs":${view.time}}`
+    yield `{${original},"id":"${view.id}","timeMs":${view.time}}`
+    return
   }
   const { block, messages, finalization } = view
   const { header } = block
@@ -54,14 +56,13 @@ export function jsonBlock(view: BlockView, votingKeys: readonly PublicKey[]): st
     const key = jsonBytes(hexToBytes(votingKeys[validator] ?? ''))
     return `{"signature":${jsonBytes(signature)},"validator":${key},"timestamp":${timestamp}}`
   })
-  const original =
-    `"height":${header.height},"messages":[${messages.map(({ message }) => jsonMessage(message)).join(',')}],` +
-    `"signature":${jsonBytes(block.signature)},"commitments":[${commitments.join(',')}],"timestamp":${timestamp}`
-  const own =
-    `"id":"${block.id}","timeMs":${header.time},"previousBlockId":"${header.previousBlockId}",` +
-    `"view":${header.view},"leader":${header.leader},"stateRoot":"${header.stateRoot}",` +
-    `"messageIds":${JSON.stringify(messages.map(({ id }) => id))}`
-  return `{${original},${own}}`
+  yield `{"height":${header.height},"messages":[`
+  for (const [index, { message }] of messages.entries()) yield (index === 0 ? '' : ',') + jsonMessage(message)
+  yield `],"signature":${jsonBytes(block.signature)},"commitments":[${commitments.join(',')}],"timestamp":${timestamp},`
+  yield `"id":"${block.id}","timeMs":${header.time},"previousBlockId":"${header.previousBlockId}",`
+  yield `"view":${header.view},"leader":${header.leader},"stateRoot":"${header.stateRoot}","messageIds":`
+  yield* jsonPieces(messages.map(({ id }) => id))
+  yield '}'
 }
 
 function jsonBytesOrNull(bytes: Uint8Array | null): string {

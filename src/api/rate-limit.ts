@@ -45,7 +45,7 @@ export class RateLimiter {
 
   #bucketOf(address: string, nowMs: number): TokenBucket {
     const { requestsPerSecond: perSecond, burst: capacity } = this.#limit
-    const client = clientOf(address)
+    const client = subscriberOf(address)
     const bucket = this.#buckets.get(client) ?? new TokenBucket({ perSecond, capacity }, nowMs)
     this.#buckets.set(client, bucket)
     return bucket
@@ -53,7 +53,7 @@ export class RateLimiter {
 }
 
 /** The bucket key for an address. For IPv6 it is the /64 prefix, which belongs to a single subscriber. */
-function clientOf(address: string): string {
+export function subscriberOf(address: string): string {
   if (!isIPv6(address)) return address
   if (address.startsWith('::ffff:') && address.includes('.')) return address.slice('::ffff:'.length)
   const [head = '', tail] = address.toLowerCase().split('::')

@@ -11,8 +11,9 @@ import { identify } from './identity.ts'
 import { BodyBudget } from './body.ts'
 import { rateLimited } from './body-charge.ts'
 import { linesType } from './body-type.ts'
+import { ReadBudget } from './budget/read-budget.ts'
+import { budgetReplies, shareBudget } from './budget/requests.ts'
 import { ClientAddresses, isLoopback } from './client-address.ts'
-import { compressReplies } from './compression.ts'
 import type { ApiContext } from './context.ts'
 import { answerExpectations } from './continuing.ts'
 import { allowOrigins } from './cors.ts'
@@ -111,6 +112,7 @@ export function createServer(ports: ApiPorts, overrides: Partial<ApiOptions> = {
   const maxStreamReaders = Math.min(given.maxStreamReaders, Math.ceil((given.maxConnections * 3) / 4))
   const maxLiveClients = Math.min(given.maxLiveClients, Math.ceil(given.maxConnections / 8))
   const options = { ...given, maxStreamReaders, maxLiveClients }
+  const { readBudget = new ReadBudget() } = options
   const context: ApiContext = {
     ports,
     options,
@@ -119,12 +121,13 @@ export function createServer(ports: ApiPorts, overrides: Partial<ApiOptions> = {
     blockWaits: new BlockWaits(ports, Math.ceil(options.maxConnections / 4)),
     roomLine: new WaitingLine(),
     finality: new FinalityWaiters(ports, options.maxWaitedMessages),
-    readers: streamReaders(ports, options),
+    readers: streamReaders(ports, options, readBudget),
     live: liveClients(ports, options),
     pending: new PendingReaders((listener) => ports.onPending(listener)),
     limiter: options.rateLimit === false ? undefined : new RateLimiter(options.rateLimit),
   }
   const app = fastifyOf(options)
+  shareBudget(app, readBudget)
   const paths = new KnownPaths()
   paths.watch(app)
   describeRoutes(app, options.version)
@@ -182,9 +185,10 @@ function liveClients(ports: ApiPorts, options: ApiOptions): LiveClients {
   })
 }
 
-function streamReaders(ports: ApiPorts, options: ApiOptions): StreamReaders {
+function streamReaders(ports: ApiPorts, options: ApiOptions, budget: ReadBudget): StreamReaders {
   const source = {
-    events: new StreamEvents((height) => ports.block(height)),
+    events: new StreamEvents((height, pace) => ports.block(height, pace)),
+    laneFrom: (height: number) => budget.laneFrom(height, ports.tipHeight()),
     tipHeight: () => ports.tipHeight(),
     nextHeightWith: (namespaces: readonly string[], from: number) => ports.nextHeightWith(namespaces, from),
     onFinalBlock: (listener: () => void) => ports.onFinalBlock(listener),
@@ -193,7 +197,6 @@ function streamReaders(ports: ApiPorts, options: ApiOptions): StreamReaders {
   return new StreamReaders(source, {
     maxReaders: options.maxStreamReaders,
     readerBufferBytes: options.streamReaderBufferBytes,
-    maxBufferedBytes: options.maxStreamBufferedBytes,
     stallTimeoutMs: options.streamStallTimeoutMs,
     heartbeatMs: options.streamHeartbeatMs,
   })
@@ -287,7 +290,10 @@ function registerRoutes(app: FastifyInstance, context: ApiContext): void {
   const add = (register: (scope: FastifyInstance, context: ApiContext) => void): void => {
     app.register(async (scope) => register(scope, context))
   }
-  add(registerOriginalRoutes)
+  add((scope) => {
+    budgetReplies(scope, 'identity')
+    registerOriginalRoutes(scope, context)
+  })
   if (surface !== 'public') add(registerSignedRoutes)
   add(registerProbes)
   add(registerDescription)
@@ -296,7 +302,7 @@ function registerRoutes(app: FastifyInstance, context: ApiContext): void {
   add(registerPage)
   add(registerOperatorRoutes)
   add((scope) => {
-    compressReplies(scope)
+    budgetReplies(scope, 'gzip')
     identify(scope, context.ports.status())
     registerMessageRoutes(scope, context)
     registerNamespaceRoutes(scope, context)

@@ -1,5 +1,8 @@
 // The interface between the server and whatever responds to its calls: a node's chain, or a proxy's upstream nodes.
+import type { Lane } from '../api/budget/read-budget.ts'
 import type { Submitter } from '../api/ports.ts'
+import type { Height } from '../types/index.ts'
+import type { Pace } from '../util/steps.ts'
 import type { Turns } from './turns.ts'
 
 export interface Call extends Submitter {
@@ -9,6 +12,16 @@ export interface Call extends Submitter {
   readonly signal: AbortSignal
   /** Shared by calls whose blobs must stay in order. */
   readonly turns?: Turns
+  /** Absent: the call is outside any budget. */
+  readonly reading?: Reading
+}
+
+/** A call's access to the node's read budget. */
+export interface Reading {
+  /** Waits until the call may read. The turn lasts until its result, or its subscription's next value, is serialized.
+   *  @throws ReadRefused */
+  begin(lane: Lane): Promise<Pace>
+  laneFrom(from: Height, tipHeight: Height): Lane
 }
 
 export interface CallHandler {

@@ -1,8 +1,8 @@
 // Reads blobs from blocks. A blob is one message in the corresponding DISEQ namespace, or several if it is large.
-import { setImmediate as turn } from 'node:timers/promises'
 import type { Message, MessageId } from '../types/index.ts'
 import { BoundedMap } from '../util/bounded-map.ts'
-import { commitmentOf } from './commitment.ts'
+import { type Pace, paced } from '../util/steps.ts'
+import { commitmentSteps } from './commitment.ts'
 import { joinBlob, lastNamespaceOf } from './cut-blobs.ts'
 import { belowTail, blobNotFound, fromTheFuture, RpcError } from './errors.ts'
 import { joinedBytesMax, joinListed, listNamespaceOf } from './large-blobs.ts'
@@ -29,10 +29,6 @@ interface Wanted {
 
 /** Block cache size. A client requests the same block repeatedly: once per namespace, and for its header. */
 const keptBlocksMax = 4
-/** Blob bytes to compute commitments for before yielding to the event loop: about 3 ms of work. */
-const turnBytes = 256 * 1024
-/** One share, the minimum that a blob occupies. */
-const leastBytes = 512
 
 export class BlobChain {
   readonly #ports: BlobPorts
@@ -44,26 +40,26 @@ export class BlobChain {
   }
 
   /** @throws RpcError if the block does not exist yet or has been pruned. */
-  async block(height: number): Promise<BlockView> {
+  async block(height: number, pace: Pace): Promise<BlockView> {
     const kept = this.#kept.get(height)
     // A pruned block cannot be proven, even if it is still cached.
     if (kept !== undefined && height >= this.#ports.firstHeight()) return kept
     const tip = this.#ports.tipHeight()
     if (height > tip) throw fromTheFuture(tip, height)
-    const view = await this.#ports.block(height)
+    const view = await this.#ports.block(height, pace)
     if (view === undefined) throw belowTail(height, this.#ports.firstHeight())
     this.#kept.set(height, view)
     return view
   }
 
   /** Blobs of the namespaces in a block, in the block's order. */
-  async blobs(height: number, namespaces: readonly Uint8Array[]): Promise<Blob[]> {
-    const view = await this.block(height)
+  async blobs(height: number, namespaces: readonly Uint8Array[], pace: Pace): Promise<Blob[]> {
+    const view = await this.block(height, pace)
     if (view.kind === 'genesis') return []
     const wanted = new Map<string | undefined, Wanted>()
     for (const namespace of namespaces) {
       const name = messageNamespaceOf(namespace)
-      const place = { ports: this.#ports, namespace: name, height }
+      const place = { ports: this.#ports, namespace: name, height, pace }
       const budget = { leftBytes: joinedBytesMax }
       wanted.set(name, { namespace, dataOf: ({ data }) => data })
       wanted.set(lastNamespaceOf(name), { namespace, dataOf: ({ data }) => joinBlob(data, place) })
@@ -73,35 +69,40 @@ export class BlobChain {
       })
     }
     const blobs: Blob[] = []
-    let sizeBytes = 0
     for (const [index, { id, message }] of view.messages.entries()) {
       const found = wanted.get(message.namespace)
       if (found === undefined) continue
       const { namespace, dataOf } = found
       const data = await dataOf(message)
       if (data === undefined || data.length === 0) continue
-      blobs.push({ namespace, data, commitment: this.#commitment(namespace, message, data), index, id })
-      sizeBytes += Math.max(leastBytes, data.length)
-      if (sizeBytes < turnBytes) continue
-      sizeBytes = 0
-      await turn()
+      blobs.push({
+        namespace,
+        data,
+        commitment: await this.#commitment(namespace, { message, data }, pace),
+        index,
+        id,
+      })
     }
     return blobs
   }
 
   /** @throws RpcError if the block has no such blob. */
-  async blob(height: number, namespace: Uint8Array, commitment: Uint8Array): Promise<Blob> {
-    const blobs = await this.blobs(height, [namespace])
+  async blob(height: number, namespace: Uint8Array, commitment: Uint8Array, pace: Pace): Promise<Blob> {
+    const blobs = await this.blobs(height, [namespace], pace)
     const found = blobs.find((blob) => Buffer.compare(blob.commitment, commitment) === 0)
     if (found === undefined) throw new RpcError(blobNotFound)
     return found
   }
 
   /** @param data the blob's data, which equals the message's unless it references pieces. */
-  #commitment(namespace: Uint8Array, message: Message, data: Uint8Array): Uint8Array {
+  async #commitment(
+    namespace: Uint8Array,
+    { message, data }: { readonly message: Message; readonly data: Uint8Array },
+    pace: Pace,
+  ): Promise<Uint8Array> {
     const known = this.#commitments.get(message)
     if (known !== undefined) return known
-    const commitment = commitmentOf(namespace, data)
+    const commitment = await paced(commitmentSteps(namespace, data), pace)
     this.#commitments.set(message, commitment)
     return commitment
   }

@@ -2,6 +2,7 @@
 // 0. A blob is split into 512-byte shares, which are hashed with the namespace into subtrees whose width depends on
 // the blob's size. The commitment is the Merkle root of the subtree roots. Clients compute it too, and compare.
 import { sha256 } from '../crypto/native/index.ts'
+import { atOnce, endsStep, type Steps } from '../util/steps.ts'
 
 const shareBytes = 512
 /** Version (1 byte) and id. */
@@ -14,12 +15,19 @@ const subtreeRootThreshold = 64
 
 /** Returns the 32-byte commitment. @param data must not be empty. */
 export function commitmentOf(namespace: Uint8Array, data: Uint8Array): Uint8Array {
-  const leaves = sharesOf(namespace, data).map((share) => leafHash(namespace, share))
+  return atOnce(commitmentSteps(namespace, data))
+}
+
+/** `commitmentOf`, in steps. */
+export function* commitmentSteps(namespace: Uint8Array, data: Uint8Array): Steps<Uint8Array> {
+  const leaves: Uint8Array[] = []
+  for (const share of sharesOf(namespace, data)) if (endsStep(leaves.push(leafHash(namespace, share)))) yield
   const roots: Uint8Array[] = []
   let size = subtreeWidth(leaves.length)
   for (let at = 0; at < leaves.length; at += size) {
     while (size > leaves.length - at) size /= 2
     roots.push(subtreeRoot(namespace, leaves.slice(at, at + size)))
+    yield
   }
   return merkleRoot(roots.map((root) => sha256(Buffer.concat([zero, root]))))
 }
@@ -27,11 +35,8 @@ export function commitmentOf(namespace: Uint8Array, data: Uint8Array): Uint8Arra
 const zero = Uint8Array.of(0)
 const one = Uint8Array.of(1)
 
-function sharesOf(namespace: Uint8Array, data: Uint8Array): Uint8Array[] {
-  const shares: Uint8Array[] = []
-  let at = 0
-  while (at < data.length || shares.length === 0) {
-    const isFirst = shares.length === 0
+function* sharesOf(namespace: Uint8Array, data: Uint8Array): Generator<Uint8Array, void> {
+  for (let at = 0, isFirst = true; isFirst || at < data.length; isFirst = false) {
     const share = new Uint8Array(shareBytes)
     share.set(namespace)
     share[namespaceBytes] = isFirst ? 1 : 0
@@ -39,10 +44,9 @@ function sharesOf(namespace: Uint8Array, data: Uint8Array): Uint8Array[] {
     const start = isFirst ? firstHeaderBytes : headerBytes
     const part = data.subarray(at, at + shareBytes - start)
     share.set(part, start)
-    shares.push(share)
+    yield share
     at += part.length
   }
-  return shares
 }
 
 /** Leaves in the widest subtree: a power of two such that at most 64 subtrees cover the blob, capped at the width of

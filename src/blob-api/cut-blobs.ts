@@ -7,6 +7,7 @@
 import { ByteWriter, decodeAll, messageIdOf } from '../codec/index.ts'
 import { sha256 } from '../crypto/native/index.ts'
 import type { Height, MessageId } from '../types/index.ts'
+import { type Pace, unpaced } from '../util/steps.ts'
 import { belowTail } from './errors.ts'
 import { maxBlobBytes, pieceNamespaceOf, pieceWindowBlocks } from './large-blobs.ts'
 import type { BlobPorts } from './ports.ts'
@@ -63,12 +64,13 @@ export interface JoinOptions {
   readonly namespace: string
   /** Block of the last message. */
   readonly height: Height
+  readonly pace?: Pace
 }
 
 /** Reassembles a blob from its last message; undefined if that is invalid. @throws RpcError if a piece has been
  *  pruned. */
 export async function joinBlob(last: Uint8Array, options: JoinOptions): Promise<Uint8Array | undefined> {
-  const { ports, namespace, height } = options
+  const { ports, namespace, height, pace = unpaced } = options
   const opened = openLast(last, height)
   if (opened === undefined) return undefined
   const { places, rest } = opened
@@ -77,6 +79,7 @@ export async function joinBlob(last: Uint8Array, options: JoinOptions): Promise<
   let sizeBytes = rest.length
   let missing: Height | undefined
   for (const { id, ...place } of places) {
+    if (pace.isDue()) await pace.pause()
     const piece = await ports.messageAt(place)
     if (piece === undefined && place.height < ports.firstHeight()) {
       // Keep going: another piece may still prove the blob invalid.

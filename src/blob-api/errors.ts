@@ -21,6 +21,7 @@ export const overSizeLimit = 'blob: over size limit'
 export const timedOut = 'timed out waiting for tx to be included in a block'
 export const noBlobs = 'state: no blobs provided'
 export const nodeFailed = "internal error; see the node's log"
+export const tooManyRequests = 'too many concurrent requests; retry shortly'
 export const inTheFuture = 'given height is from the future'
 
 /** For blocks that are not final yet. */

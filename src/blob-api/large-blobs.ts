@@ -1,6 +1,7 @@
 // Reads large blobs in the legacy format, in which a message lists the ids of the pieces and has no data of its own.
 // New blobs use the format in cut-blobs.ts; existing ones stay readable.
 import type { Height, MessageId } from '../types/index.ts'
+import type { Pace } from '../util/steps.ts'
 import { belowTail } from './errors.ts'
 import type { BlobPorts } from './ports.ts'
 
@@ -39,6 +40,7 @@ export interface ListOptions {
   readonly height: Height
   /** Shared by the namespace's lists in that block, in order; initially `joinedBytesMax`. */
   readonly budget: { leftBytes: number }
+  readonly pace?: Pace
 }
 
 /** Reassembles the blob whose pieces a message lists; undefined if the list is invalid or exceeds a limit.
@@ -62,7 +64,7 @@ export async function joinListed(list: Uint8Array, options: ListOptions): Promis
       budget.leftBytes -= blockCostBytes
       if (budget.leftBytes < 0) return undefined
       blockHeight = place.height
-      view = await ports.block(blockHeight)
+      view = await ports.block(blockHeight, options.pace)
       if (view === undefined) throw belowTail(blockHeight, ports.firstHeight())
     }
     const piece = view?.kind === 'final' ? view.messages[place.index]?.message : undefined

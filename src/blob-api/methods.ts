@@ -1,6 +1,8 @@
 // Implements the blob API's methods on a node. Parameters are positional.
 
 import { setTimeout as pause } from 'node:timers/promises'
+import type { Lane } from '../api/budget/read-budget.ts'
+import { mapInSteps, type Pace, paced, unpaced } from '../util/steps.ts'
 import { maxNamespaces, requireRights, whileAllowed } from './access.ts'
 import type { Call, CallHandler } from './calls.ts'
 import { type Blob, BlobChain } from './chain.ts'
@@ -13,6 +15,7 @@ import { BlobSubmissions } from './submitting.ts'
 import { isSubscription, Subscriptions } from './subscriptions.ts'
 
 type Method = (call: Call) => unknown
+type ReadMethod = (params: readonly unknown[], pace: Pace) => unknown
 
 const maxHeaders = 500
 const readinessPollMs = 100
@@ -33,12 +36,15 @@ export class Methods implements CallHandler {
       tipHeight: () => ports.tipHeight(),
       firstHeight: () => ports.firstHeight(),
       onFinalBlock: (listener) => ports.onFinalBlock(listener),
-      header: (height) => this.#header(height),
-      blobs: async (height, namespace) => ({
-        chainId: ports.status().chainId,
-        time: timeOf(await this.#chain.block(height)),
-        blobs: blobsJson(await this.#chain.blobs(height, [namespace])),
-      }),
+      header: async (height, call) => this.#header(height, await this.#turnFrom(height, call)),
+      blobs: async (height, namespace, call) => {
+        const pace = await this.#turnFrom(height, call)
+        return {
+          chainId: ports.status().chainId,
+          time: timeOf(await this.#chain.block(height, pace)),
+          blobs: await blobsJson(await this.#chain.blobs(height, [namespace], pace), pace),
+        }
+      },
     })
   }
 
@@ -74,52 +80,79 @@ export class Methods implements CallHandler {
   }
 
   #table(): Record<string, Method> {
-    const chain = this.#chain
-    const head = () => this.#header(this.#ports.tipHeight())
-    const find = async ([height, namespace, commitment]: readonly unknown[]) =>
-      chain.blob(heightOf(height), namespaceOf(namespace, 'namespace'), bytesOf(commitment, 'commitment'))
+    const reads = Object.entries(this.#singleReads()).map(([name, read]): [string, Method] => [
+      name,
+      async (call) => read(call.params, await turnOf(call, 'single')),
+    ])
     return {
+      ...Object.fromEntries(reads),
       'blob.Submit': (call) => this.#submissions.submit(call.params[0], call),
-      'blob.Get': async ({ params }) => blobJson(await find(params)),
-      'blob.GetAll': async ({ params: [height, namespaces] }) => {
-        const wanted = listOf(namespaces ?? [], 'namespaces', maxNamespaces).map((each, at) =>
-          namespaceOf(each, `namespace ${at}`),
-        )
-        return blobsJson(await chain.blobs(heightOf(height), wanted))
-      },
-      'blob.GetProof': async ({ params }) => {
-        const { id, index } = await find(params)
-        const proof = await this.#ports.finalityProof(id, { withTrie: false, height: heightOf(params[0]) })
-        if (proof === undefined) throw new RpcError(blobNotFound)
-        const nodes = [Buffer.from(proof).toString('base64')]
-        return [{ start: index, end: index + 1, nodes, is_max_namespace_ignored: false }]
-      },
-      'blob.Included': async ({ params: [height, namespace, , commitment] }) => {
-        const blobs = await chain.blobs(heightOf(height), [namespaceOf(namespace, 'namespace')])
-        const wanted = bytesOf(commitment, 'commitment')
-        return blobs.some((blob) => Buffer.compare(blob.commitment, wanted) === 0)
-      },
       'blob.GetCommitmentProof': () => {
         throw new RpcError(noSampling)
       },
-      'header.GetByHeight': ({ params: [height] }) => this.#header(heightOf(height)),
-      'header.GetByHash': ({ params: [hash] }) => {
+      'header.GetRangeByHeight': (call) => this.#range(call),
+      'header.WaitForHeight': async (call) => {
+        const wanted = heightOf(call.params[0])
+        await this.#subscriptions.untilFinal(wanted, call.signal)
+        return this.#header(wanted, await turnOf(call, 'single'))
+      },
+      'header.SyncWait': ({ signal }) => this.#untilReady(signal),
+    }
+  }
+
+  /** The methods that read about one block. */
+  #singleReads(): Record<string, ReadMethod> {
+    const chain = this.#chain
+    const head: ReadMethod = (_, pace) => this.#header(this.#ports.tipHeight(), pace)
+    const find = ([height, namespace, commitment]: readonly unknown[], pace: Pace) =>
+      chain.blob(
+        heightOf(height),
+        namespaceOf(namespace, 'namespace'),
+        bytesOf(commitment, 'commitment'),
+        pace,
+      )
+    return {
+      'blob.Get': async (params, pace) => blobJson(await find(params, pace)),
+      'blob.GetAll': async ([height, namespaces], pace) => {
+        const wanted = listOf(namespaces ?? [], 'namespaces', maxNamespaces).map((each, at) =>
+          namespaceOf(each, `namespace ${at}`),
+        )
+        return blobsJson(await chain.blobs(heightOf(height), wanted, pace), pace)
+      },
+      'blob.GetProof': async (params, pace) => {
+        const { id, index } = await find(params, pace)
+        const proof = await this.#ports.finalityProof(
+          id,
+          { withTrie: false, height: heightOf(params[0]) },
+          pace,
+        )
+        if (proof === undefined) throw new RpcError(blobNotFound)
+        const nodes = [
+          Buffer.from(typeof proof === 'string' ? proof : JSON.stringify(proof)).toString('base64'),
+        ]
+        return [{ start: index, end: index + 1, nodes, is_max_namespace_ignored: false }]
+      },
+      'blob.Included': async ([height, namespace, , commitment], pace) => {
+        const blobs = await chain.blobs(heightOf(height), [namespaceOf(namespace, 'namespace')], pace)
+        const wanted = bytesOf(commitment, 'commitment')
+        return blobs.some((blob) => Buffer.compare(blob.commitment, wanted) === 0)
+      },
+      'header.GetByHeight': ([height], pace) => this.#header(heightOf(height), pace),
+      'header.GetByHash': ([hash], pace) => {
         const height = this.#ports.heightOfBlock(hashOf(hash))
         if (height === undefined) throw new RpcError(headerNotFound)
-        return this.#header(height)
-      },
-      'header.GetRangeByHeight': ({ params: [from, to] }) => this.#range(from, heightOf(to, 'to')),
-      'header.WaitForHeight': async ({ params: [height], signal }) => {
-        const wanted = heightOf(height)
-        await this.#subscriptions.untilFinal(wanted, signal)
-        return this.#header(wanted)
+        return this.#header(height, pace)
       },
       'header.LocalHead': head,
       'header.NetworkHead': head,
-      'header.Tail': () => this.#header(this.#ports.firstHeight()),
-      'header.SyncState': () => this.#syncState(),
-      'header.SyncWait': ({ signal }) => this.#untilReady(signal),
+      'header.Tail': (_, pace) => this.#header(this.#ports.firstHeight(), pace),
+      'header.SyncState': (_, pace) => this.#syncState(pace),
     }
+  }
+
+  /** Waits for the turn of a range or a subscription. */
+  #turnFrom(height: number, call: Call): Promise<Pace> {
+    return turnOf(call, call.reading?.laneFrom(height, this.#ports.tipHeight()) ?? 'backlog')
   }
 
   /** Polls, because on an idle chain a node becomes ready without a new block. */
@@ -132,19 +165,20 @@ export class Methods implements CallHandler {
     return null
   }
 
-  async #header(height: number): Promise<unknown> {
-    const block = await this.#chain.block(height)
+  async #header(height: number, pace: Pace): Promise<unknown> {
+    const block = await this.#chain.block(height, pace)
     // Genesis has no header of its own, so use the validators of block 1.
     const known = await this.#ports.validatorSet(Math.max(1, height))
+    if (pace.isDue()) await pace.pause()
     const { chainId } = this.#ports.status()
     return headerJson(block, { chainId, validators: known?.set.validators ?? [] })
   }
 
   /** Reports a single sync from the first block: DISEQ nodes fetch whole blocks in order and keep no sync history. */
-  async #syncState(): Promise<unknown> {
+  async #syncState(pace: Pace): Promise<unknown> {
     const { finalHeight, startedAt } = this.#ports.status()
     const from = Math.min(this.#ports.firstHeight(), finalHeight)
-    const [first, last] = await Promise.all([this.#chain.block(from), this.#chain.block(finalHeight)])
+    const [first, last] = [await this.#chain.block(from, pace), await this.#chain.block(finalHeight, pace)]
     return {
       id: 1,
       height: finalHeight,
@@ -159,18 +193,29 @@ export class Methods implements CallHandler {
   }
 
   /** Headers after the given one, up to but excluding `to`. */
-  async #range(from: unknown, to: number): Promise<unknown[]> {
+  async #range(call: Call): Promise<unknown[]> {
+    const [from, to] = [call.params[0], heightOf(call.params[1], 'to')]
     const first =
       heightOf(fieldsOf(fieldsOf(from, 'from').header, 'from.header').height, 'from.header.height') + 1
     if (to - first > maxHeaders) throw wrongParams(`to: at most ${maxHeaders} headers at a time`)
+    const pace = await this.#turnFrom(first, call)
     const headers: unknown[] = []
-    for (let height = first; height < to; height += 1) headers.push(await this.#header(height))
+    for (let height = first; height < to; height += 1) headers.push(await this.#header(height, pace))
     return headers
   }
 }
 
-function blobsJson(blobs: readonly Blob[]): unknown {
-  return blobs.length === 0 ? null : blobs.map(blobJson)
+async function turnOf({ reading }: Call, lane: Lane): Promise<Pace> {
+  return (await reading?.begin(lane)) ?? unpaced
+}
+
+async function blobsJson(blobs: readonly Blob[], pace: Pace): Promise<unknown> {
+  return blobs.length === 0
+    ? null
+    : paced(
+        mapInSteps(blobs, blobJson, ({ data }) => data.length),
+        pace,
+      )
 }
 
 function blobJson({ namespace, data, commitment, index }: Blob): unknown {

@@ -1,7 +1,10 @@
 // JSON-RPC 2.0: parses requests, dispatches them and serializes the responses.
+import { ReadRefused } from '../api/budget/read-budget.ts'
+import { jsonPieces } from '../api/pieces.ts'
 import { weighJson } from '../codec/index.ts'
+import { CallBudget, type Reads } from './call-budget.ts'
 import type { Call, CallHandler } from './calls.ts'
-import { nodeFailed, overSizeLimit, rpcCodes, RpcError, wrongParams } from './errors.ts'
+import { nodeFailed, overSizeLimit, rpcCodes, RpcError, tooManyRequests, wrongParams } from './errors.ts'
 import { LargeRequest } from './large-request.ts'
 
 const parameterNames: Readonly<Record<string, readonly string[]>> = {
@@ -91,20 +94,30 @@ function fieldsOf(value: unknown): Readonly<Record<string, unknown>> {
   return typeof value === 'object' && value !== null ? (value as Readonly<Record<string, unknown>>) : {}
 }
 
-/** Responds to a request or batch; undefined if no response is required. Never rejects. */
+/** What the calls of a request or batch share. */
+type Context = Omit<Call, 'method' | 'params' | 'reading'> & { readonly reads: Reads }
+
+/** Responds to a request or batch, in parts to be sent in a row; undefined if no response is required. Never rejects. */
 export async function respondToAll(
   methods: CallHandler,
   value: unknown,
-  context: Omit<Call, 'method' | 'params'>,
+  context: Context,
   onFailure: OnFailure,
-): Promise<string | undefined> {
-  if (!Array.isArray(value)) return respond(methods, value, context, onFailure)
+): Promise<readonly (string | Buffer)[] | undefined> {
+  if (!Array.isArray(value)) {
+    const response = await respond(methods, value, context, onFailure)
+    return response === undefined ? undefined : [response]
+  }
   if (!isBatch(value))
-    return errorText(
-      noId,
-      new RpcError(`a batch must contain 1 to ${maxBatchedRequests} requests`, rpcCodes.request),
-    )
-  return listText(await Promise.all(value.map((each) => respond(methods, each, context, onFailure))))
+    return [
+      errorText(
+        noId,
+        new RpcError(`a batch must contain 1 to ${maxBatchedRequests} requests`, rpcCodes.request),
+      ),
+    ]
+  const responses = await Promise.all(value.map((each) => respond(methods, each, context, onFailure)))
+  const due = responses.filter((response) => response !== undefined)
+  return due.length === 0 ? undefined : [...due.flatMap((each, at) => [at === 0 ? '[' : ',', each]), ']']
 }
 
 /** The error response to a request, or to each request in a batch; undefined if no response is required. */
@@ -132,28 +145,47 @@ function listText(responses: readonly (string | undefined)[]): string | undefine
 async function respond(
   methods: CallHandler,
   value: unknown,
-  context: Omit<Call, 'method' | 'params'>,
+  { reads, ...context }: Context,
   onFailure: OnFailure,
-): Promise<string | undefined> {
+): Promise<string | Buffer | undefined> {
+  const reading = new CallBudget(reads)
   let request: RpcRequest | undefined
   try {
     request = requestOf(value)
-    const result = await methods.answer({ ...request, ...context })
-    return resultText(request.id, result)
+    const result = await methods.answer({ ...request, ...context, reading })
+    return request.id === undefined
+      ? undefined
+      : (await reading.finish(resultPieces(request.id, result))).bytes
   } catch (error) {
-    if (!(error instanceof RpcError)) onFailure(error, request?.method ?? '')
+    if (isFailure(error)) onFailure(error, request?.method ?? '')
     return refusalOfOne(value, error)
+  } finally {
+    reading.end()
   }
 }
 
+/** Whether an error is the node's own, rather than an answer to the client. */
+export function isFailure(error: unknown): boolean {
+  return !(error instanceof RpcError || error instanceof ReadRefused)
+}
+
+function* resultPieces(id: RequestId, result: unknown): Generator<string, void> {
+  yield `{"jsonrpc":"2.0","id":${id},"result":`
+  yield* jsonPieces(result)
+  yield '}'
+}
+
 export function resultText(id: RequestId | undefined, result: unknown): string | undefined {
-  return id && `{"jsonrpc":"2.0","id":${id},"result":${JSON.stringify(result)}}`
+  return id && [...resultPieces(id, result)].join('')
 }
 
 export function errorText(id: RequestId, error: unknown): string
 export function errorText(id: RequestId | undefined, error: unknown): string | undefined
 export function errorText(id: RequestId | undefined, error: unknown): string | undefined {
-  const known = error instanceof RpcError ? error : new RpcError(nodeFailed)
+  const known =
+    error instanceof RpcError
+      ? error
+      : new RpcError(error instanceof ReadRefused ? tooManyRequests : nodeFailed)
   const { code, message } = known
   return id && `{"jsonrpc":"2.0","id":${id},"error":${JSON.stringify({ code, message })}}`
 }

@@ -4,10 +4,13 @@ import type { IncomingMessage, Server, ServerResponse } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { type WebSocket, WebSocketServer } from 'ws'
 import { Accounts, type Caller } from '../accounts/index.ts'
+import { clientOf } from '../api/budget/client.ts'
+import { type Connection, ReadBudget } from '../api/budget/read-budget.ts'
 import { keepAliveTimeoutMs } from '../api/idle-time.ts'
 import { closeWhenDenied } from '../api/waiting.ts'
+import type { Reads } from './call-budget.ts'
 import type { CallHandler } from './calls.ts'
-import { noSampling, overSizeLimit, RpcError, rpcCodes } from './errors.ts'
+import { noSampling, overSizeLimit, RpcError, rpcCodes, tooManyRequests } from './errors.ts'
 import { LargeRequest } from './large-request.ts'
 import { errorText, noId, type OnFailure, parseRequests, respondToAll } from './rpc.ts'
 import { ClientSocket } from './socket.ts'
@@ -28,6 +31,8 @@ export interface BlobServerOptions {
   readonly corsOrigins: readonly string[]
   readonly onFailure: OnFailure
   readonly accounts?: Accounts | undefined
+  /** Shared by all servers of a node. Absent: the server has its own. */
+  readonly readBudget?: ReadBudget
 }
 
 interface Client {
@@ -37,6 +42,8 @@ interface Client {
 
 const maxCallsPerConnection = 100
 const stallTimeoutMs = 30_000
+/** An HTTP client that reads nothing of its response for this long is disconnected. */
+const unreadTimeoutMs = 120_000
 const pingIntervalMs = 30_000
 /** Maximum WebSocket frame size, as a multiple of the request limit, so that oversized requests get an error
  *  response. */
@@ -54,6 +61,7 @@ export class BlobServer {
   readonly #options: BlobServerOptions
   readonly #methods: CallHandler
   readonly #accounts: Accounts
+  readonly #budget: ReadBudget
   readonly #server: Server
   readonly #sockets: WebSocketServer
   readonly #closing = new AbortController()
@@ -64,6 +72,7 @@ export class BlobServer {
     this.#options = options
     this.#methods = methods
     this.#accounts = options.accounts ?? new Accounts()
+    this.#budget = options.readBudget ?? new ReadBudget()
     this.#server = createServer(
       { requestTimeout: requestTimeoutMs, keepAliveTimeout: keepAliveTimeoutMs },
       (request, response) => void this.#answer(request, response),
@@ -82,7 +91,7 @@ export class BlobServer {
         'close',
         client.caller.whenDenied(['chain'], () => socket.destroy()),
       )
-      this.#sockets.handleUpgrade(request, socket, head, (upgraded) => this.#accept(upgraded, client))
+      this.#sockets.handleUpgrade(request, socket, head, (upgraded) => this.#accept(upgraded, client, socket))
     })
   }
 
@@ -130,10 +139,15 @@ export class BlobServer {
     return { address: caller.key ?? socket.remoteAddress ?? '', caller }
   }
 
-  #accept(socket: WebSocket, client: Client): void {
+  #readsOf({ caller, address }: Client, connection: Connection): Reads {
+    return { budget: this.#budget, reader: this.#budget.open(clientOf(caller, address), connection) }
+  }
+
+  #accept(socket: WebSocket, client: Client, connection: Connection): void {
     new ClientSocket(socket, {
       methods: this.#methods,
       client,
+      openReads: () => this.#readsOf(client, connection),
       maxBodyBytes: this.#options.maxBodyBytes,
       maxCalls: maxCallsPerConnection,
       stallTimeoutMs,
@@ -175,20 +189,24 @@ export class BlobServer {
     }
     closeWhenDenied(response, client.caller, ['chain'])
     const gone = new AbortController()
-    response.once('close', () => gone.abort())
+    const reads = this.#readsOf(client, request.socket)
+    response.once('close', () => {
+      gone.abort()
+      reads.reader.close()
+    })
     try {
       const body = await this.#readBody(request)
       if ('refusal' in body) return void send(200, errorText(body.id, body.refusal))
       const signal = AbortSignal.any([gone.signal, this.#closing.signal])
-      const context = { ...client, signal, turns: new Turns() }
+      const context = { ...client, signal, turns: new Turns(), reads }
       const { onFailure } = this.#options
       const parsed = parseRequests(body.bytes)
       if ('response' in parsed) return void send(200, parsed.response)
-      const text = await respondToAll(this.#methods, parsed.value, context, onFailure)
+      const parts = await respondToAll(this.#methods, parsed.value, context, onFailure)
       // A connection that became idle after shutdown began would delay it.
       if (this.#closing.signal.aborted) response.setHeader('connection', 'close')
-      if (text === undefined) response.writeHead(204).end()
-      else send(200, text)
+      if (parts === undefined) response.writeHead(204).end()
+      else sendParts(response, parts)
     } catch (error) {
       if (!response.writableEnded && !response.destroyed)
         send(error instanceof RpcError ? 400 : 500, errorText(noId, error))
@@ -212,7 +230,7 @@ export class BlobServer {
           sizeBytes > smallBodyBytes &&
           this.#bodyBytes + part.length > maxBodiesInFlight * maxBodyBytes
         )
-          refusal ??= new RpcError('too many concurrent requests; retry shortly')
+          refusal ??= new RpcError(tooManyRequests)
         if (refusal === undefined) {
           keptBytes += part.length
           this.#bodyBytes += part.length
@@ -227,6 +245,13 @@ export class BlobServer {
       this.#bodyBytes -= keptBytes
     }
   }
+}
+
+function sendParts(response: ServerResponse, parts: readonly (string | Buffer)[]): void {
+  response.setTimeout(unreadTimeoutMs)
+  response.writeHead(200, { 'content-type': 'application/json' }).cork()
+  for (const part of parts) response.write(part)
+  response.end()
 }
 
 function refusalOf(

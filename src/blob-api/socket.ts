@@ -3,12 +3,15 @@
 // the request id ends it. Rust clients call `Unsubscribe` with the channel instead. Each value is produced only after
 // the previous one was sent (backpressure), so a slow client costs no memory.
 import type { RawData, WebSocket } from 'ws'
+import { jsonPieces } from '../api/pieces.ts'
 import type { Submitter } from '../api/ports.ts'
+import { CallBudget, type Reads } from './call-budget.ts'
 import type { CallHandler } from './calls.ts'
 import { RpcError, rpcCodes } from './errors.ts'
 import {
   errorText,
   idText,
+  isFailure,
   type OnFailure,
   overSizeText,
   parseRequests,
@@ -24,6 +27,8 @@ import { Turns } from './turns.ts'
 export interface SocketOptions {
   readonly methods: CallHandler
   readonly client: Submitter
+  /** Returns a share of the read budget for one request or batch. */
+  readonly openReads: () => Reads
   /** Maximum request size. */
   readonly maxBodyBytes: number
   /** Maximum concurrent calls and subscriptions per connection. */
@@ -90,24 +95,27 @@ export class ClientSocket {
     const key = id === undefined || this.#running.has(id) ? Symbol('call') : id
     this.#running.set(key, running)
     const call = { ...client, signal: running.signal, turns: this.#turns }
+    const reads = this.#options.openReads()
+    const reading = new CallBudget(reads)
     try {
-      const values = request && methods.channel({ ...request, ...call })
+      const values = request && methods.channel({ ...request, ...call, reading })
       if (request === undefined || values === undefined)
-        await this.#send(await respondToAll(methods, value, call, onFailure))
+        await this.#send(joined(await respondToAll(methods, value, { ...call, reads }, onFailure)))
       // Without an id, the client could neither learn the channel number nor cancel.
-      else if (id !== undefined) await this.#stream(request, values, running)
+      else if (id !== undefined) await this.#stream(request, values, { running, reading })
     } catch (error) {
-      if (!(error instanceof RpcError)) onFailure(error, request?.method ?? '')
+      if (isFailure(error)) onFailure(error, request?.method ?? '')
       await this.#send(errorText(id, error))
     } finally {
       this.#running.delete(key)
+      reads.reader.close()
     }
   }
 
   async #stream(
     { id, method }: RpcRequest,
     values: AsyncIterable<unknown>,
-    running: AbortController,
+    { running, reading }: { readonly running: AbortController; readonly reading: CallBudget },
   ): Promise<void> {
     const channel = ++this.#channelCount
     this.#channels.set(channel, running)
@@ -115,29 +123,38 @@ export class ClientSocket {
     try {
       for await (const value of values) {
         if (running.signal.aborted) break
-        await this.#notify('xrpc.ch.val', [channel, value])
+        const { bytes, release } = await reading.finish(notification('xrpc.ch.val', [channel, value]))
+        await this.#send(bytes)
+        release()
       }
     } catch (error) {
       // An RpcError here means that the subscription reached a pruned blob.
-      if (!(error instanceof RpcError)) this.#options.onFailure(error, method)
+      if (isFailure(error)) this.#options.onFailure(error, method)
     }
+    reading.end()
     this.#channels.delete(channel)
-    await this.#notify('xrpc.ch.close', [channel])
-  }
-
-  #notify(method: string, params: readonly unknown[]): Promise<void> {
-    return this.#send(JSON.stringify({ jsonrpc: '2.0', method, params }))
+    await this.#send([...notification('xrpc.ch.close', [channel])].join(''))
   }
 
   /** Resolves when the OS has accepted the text or the connection is closed. @param text undefined sends nothing. */
-  #send(text: string | undefined): Promise<void> {
+  #send(text: string | Buffer | undefined): Promise<void> {
     if (text === undefined) return Promise.resolve()
     const stalled = setTimeout(() => this.#socket.terminate(), this.#options.stallTimeoutMs)
     return new Promise((resolve) => {
-      this.#socket.send(text, () => {
+      this.#socket.send(text, { binary: false }, () => {
         clearTimeout(stalled)
         resolve()
       })
     })
   }
+}
+
+function notification(method: string, params: readonly unknown[]): Iterable<string> {
+  return jsonPieces({ jsonrpc: '2.0', method, params })
+}
+
+/** A response is one frame. */
+function joined(parts: readonly (string | Buffer)[] | undefined): string | Buffer | undefined {
+  if (parts === undefined || parts.length === 1) return parts?.[0]
+  return Buffer.concat(parts.map((part) => (typeof part === 'string' ? Buffer.from(part) : part)))
 }

@@ -8,12 +8,12 @@ import type { BlobPorts } from './ports.ts'
 
 interface Source extends Pick<BlobPorts, 'tipHeight' | 'firstHeight'> {
   onFinalBlock(listener: () => void): () => void
-  header(height: Height, signal: AbortSignal): Promise<unknown>
+  header(height: Height, call: Call): Promise<unknown>
   /** A block's chain and time, and its blobs as `blob.GetAll` returns them. */
   blobs(
     height: Height,
     namespace: Uint8Array,
-    signal: AbortSignal,
+    call: Call,
   ): Promise<{ readonly chainId: string; readonly time: string; readonly blobs: unknown }>
 }
 
@@ -29,16 +29,20 @@ export class Subscriptions {
   }
 
   /** Returns undefined for other methods. @throws RpcError for invalid parameters. */
-  channel({ method, params: [namespace, from], signal }: Call): AsyncIterable<unknown> | undefined {
+  channel(call: Call): AsyncIterable<unknown> | undefined {
+    const {
+      method,
+      params: [namespace, from],
+    } = call
     if (!isSubscription(method)) return undefined
-    if (method === 'header.Subscribe') return this.#headers(signal)
+    if (method === 'header.Subscribe') return this.#headers(call)
     const start = this.#startOf(from)
     if (method === 'blob.SubscribeFromStartHeight') {
       if (start === undefined) throw wrongParams('startHeight: expected a positive height')
       const tip = this.#source.tipHeight()
       if (start > tip + 1) throw fromTheFuture(tip, start)
     }
-    return this.#blobs(namespaceOf(namespace, 'namespace'), start, signal)
+    return this.#blobs(namespaceOf(namespace, 'namespace'), start, call)
   }
 
   /** Resolves when the block is final, or `signal` aborts. */
@@ -54,20 +58,16 @@ export class Subscriptions {
     return start === 0 ? undefined : start
   }
 
-  async *#blobs(
-    namespace: Uint8Array,
-    start: Height | undefined,
-    signal: AbortSignal,
-  ): AsyncGenerator<unknown> {
-    for await (const height of this.#heights(signal, start)) {
-      const { chainId, time, blobs } = await this.#source.blobs(height, namespace, signal)
+  async *#blobs(namespace: Uint8Array, start: Height | undefined, call: Call): AsyncGenerator<unknown> {
+    for await (const height of this.#heights(call.signal, start)) {
+      const { chainId, time, blobs } = await this.#source.blobs(height, namespace, call)
       // Celestia nodes capitalize these names, and non-Go clients are case-sensitive.
       yield { Blobs: blobs, Height: height, Header: { chain_id: chainId, height, time } }
     }
   }
 
-  async *#headers(signal: AbortSignal): AsyncGenerator<unknown> {
-    for await (const height of this.#heights(signal)) yield await this.#source.header(height, signal)
+  async *#headers(call: Call): AsyncGenerator<unknown> {
+    for await (const height of this.#heights(call.signal)) yield await this.#source.header(height, call)
   }
 
   /** Yields each final height in order, from `start` or the next block. Nothing is queued: a slow reader simply gets

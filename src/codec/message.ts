@@ -8,12 +8,13 @@ import type {
   PoolCommitment,
   PoolCommitmentEntry,
   ProtocolLimits,
+  SequencedMessage,
   SetPlan,
   ValidatorIndex,
 } from '../types/index.ts'
 import { bytesToHex } from '../util/hex.ts'
 import { commitmentEntryBytes, maxNamespaceBytes, minMessageBytes } from './limits.ts'
-import { type ByteReader, type Decoded, DecodeError, decodeAll } from './reader.ts'
+import { ByteReader, type Decoded, DecodeError, decodeAll } from './reader.ts'
 import { ByteWriter } from './writer.ts'
 
 /** SHA-256. The caller passes the fastest one of its platform. */
@@ -107,10 +108,8 @@ export function decodeBatch(
     const messages = reader.list(
       { count, maxCount: limits.maxBatchMessages, itemBytes: minMessageBytes },
       () => {
-        const start = reader.offset
-        const message = readMessage(reader, limits)
-        const own = message.lastHeight === undefined ? reader.since(start) : encodeMessage(message)
-        messageIds.push(hashHex(own) as MessageId)
+        const { id, message } = readWithId(reader, limits, hashHex)
+        messageIds.push(id)
         return message
       },
     )
@@ -120,6 +119,23 @@ export function decodeBatch(
     const id = signed.id ?? (hashHex(bytes) as BatchId)
     return { id, author, messages, messageIds, bytes, signature }
   })
+}
+
+/** Decodes the messages of a batch one at a time. Its bytes must be known to be valid, as by their hash. */
+export function* messagesOfBatch(
+  bytes: Uint8Array,
+  { limits, sha256Hex }: { limits: ProtocolLimits; sha256Hex: Sha256Hex },
+): Generator<SequencedMessage, void> {
+  const reader = new ByteReader(bytes)
+  reader.raw(32)
+  for (let left = reader.u32(); left > 0; left -= 1) yield readWithId(reader, limits, sha256Hex)
+}
+
+function readWithId(reader: ByteReader, limits: ProtocolLimits, hashHex: Sha256Hex): SequencedMessage {
+  const start = reader.offset
+  const message = readMessage(reader, limits)
+  const own = message.lastHeight === undefined ? reader.since(start) : encodeMessage(message)
+  return { id: hashHex(own) as MessageId, message }
 }
 
 /** Whether a set's validators may list a batch: it is within the set's limits, and uses eras only if the set has them.
@@ -180,16 +196,23 @@ function writeMessage(writer: ByteWriter, message: Message, lastHeight: Height |
     (expiresAt === undefined ? 0 : flagExpiresAt) |
     (lastHeight === undefined ? 0 : flagLastHeight)
   writer.u8(flags).u32(timestamp)
-  if (namespace !== undefined) {
-    if (namespace.length === 0 || !namespace.isWellFormed())
-      throw new RangeError('namespace is not 1 to 64 bytes of UTF-8')
-    if (new TextEncoder().encode(namespace).length > maxNamespaceBytes)
-      throw new RangeError('namespace is over 64 bytes')
-    writer.text(namespace)
-  }
+  if (namespace !== undefined) writer.raw(namespaceField(namespace))
   if (expiresAt !== undefined) writer.u64(expiresAt)
   if (lastHeight !== undefined) writer.u64(lastHeight)
   writer.bytes(data)
+}
+
+/** Consecutive messages mostly share their namespace, and encoding it takes longer than the rest of a message. */
+let lastField: { readonly namespace: string; readonly bytes: Uint8Array } | undefined
+
+function namespaceField(namespace: string): Uint8Array {
+  if (lastField?.namespace === namespace) return lastField.bytes
+  if (namespace.length === 0 || !namespace.isWellFormed())
+    throw new RangeError('namespace is not 1 to 64 bytes of UTF-8')
+  const text = new TextEncoder().encode(namespace)
+  if (text.length > maxNamespaceBytes) throw new RangeError('namespace is over 64 bytes')
+  lastField = { namespace, bytes: Uint8Array.of(text.length, ...text) }
+  return lastField.bytes
 }
 
 function readMessage(reader: ByteReader, limits: ProtocolLimits): Message {
@@ -197,22 +220,18 @@ function readMessage(reader: ByteReader, limits: ProtocolLimits): Message {
   const flags = reader.u8()
   if (flags > (flagNamespace | flagExpiresAt | flagLastHeight)) throw new DecodeError('unknown message flags')
   const timestamp = reader.u32()
-  // Fast path for most messages: the object spreads below cost as much as the rest of decoding.
-  if (flags === 0)
-    return withinLimit(reader, start, limits, { data: reader.bytes(limits.maxMessageBytes), timestamp })
-  const namespace = (flags & flagNamespace) === 0 ? {} : { namespace: reader.text(1, maxNamespaceBytes) }
-  const expiresAt = (flags & flagExpiresAt) === 0 ? {} : { expiresAt: reader.u64() }
-  const lastHeight = (flags & flagLastHeight) === 0 ? {} : { lastHeight: reader.u64() }
+  const namespace = (flags & flagNamespace) === 0 ? undefined : reader.text(1, maxNamespaceBytes)
+  const expiresAt = (flags & flagExpiresAt) === 0 ? undefined : reader.u64()
+  const lastHeight = (flags & flagLastHeight) === 0 ? undefined : reader.u64()
   const data = reader.bytes(limits.maxMessageBytes)
-  const message = { ...namespace, data, timestamp, ...expiresAt, ...lastHeight }
+  // Object spreads would cost as much as the rest of decoding.
+  const message: { -readonly [Field in keyof Message]: Message[Field] } =
+    namespace === undefined ? { data, timestamp } : { namespace, data, timestamp }
+  if (expiresAt !== undefined) message.expiresAt = expiresAt
+  if (lastHeight !== undefined) message.lastHeight = lastHeight
   // A reserved message's validity must not depend on its batch.
   if ('lastHeight' in message && isReserved(message))
     throw new DecodeError('a reserved message with an expiry height')
-  return withinLimit(reader, start, limits, message)
-}
-
-/** Checks the size of the message that was read starting at `start`. */
-function withinLimit(reader: ByteReader, start: number, limits: ProtocolLimits, message: Message): Message {
   if (reader.offset - start > limits.maxMessageBytes) throw new DecodeError('message too large')
   return message
 }

@@ -6,6 +6,7 @@ import {
   type ApiPorts,
   type ApiServer,
   createServer,
+  type ReadBudget,
   type ReplyTime,
   readPage,
 } from '../api/index.ts'
@@ -19,6 +20,7 @@ interface ServerOptions {
   readonly config: NodeConfig
   readonly ports: ApiPorts
   readonly accounts: Accounts
+  readonly readBudget: ReadBudget
   readonly log: Log
   /** Each API server is appended here when created. */
   readonly servers: ApiServer[]
@@ -77,13 +79,14 @@ export async function openServers(options: ServerOptions): Promise<ServerAddress
     maxBodyBytes: Math.max(maxBodyBytes, blobRequestBytes),
     corsOrigins,
     accounts: options.accounts,
+    readBudget: options.readBudget,
     maxConnections: shares().small,
     onFailure: (error, method) => log.error({ error, method }, 'a blob API call failed'),
   })
   return { httpAddress, internalHttpAddress, blobApiAddress: await listen(blobApi, blobs, 'small') }
 }
 
-function apiOptionsOf({ config, accounts, log, onReply }: ServerOptions): Partial<ApiOptions> {
+function apiOptionsOf({ config, accounts, readBudget, log, onReply }: ServerOptions): Partial<ApiOptions> {
   const { rateLimitPerSecond, rateLimitBurst } = config
   const page = readPage(pageFolder())
   return {
@@ -91,6 +94,7 @@ function apiOptionsOf({ config, accounts, log, onReply }: ServerOptions): Partia
     ...(page === undefined ? {} : { page }),
     onReply,
     accounts,
+    readBudget,
     maxBodyBytes: config.maxBodyBytes,
     corsOrigins: config.corsOrigins,
     trustProxy: config.trustedProxies,

@@ -1,21 +1,16 @@
-// Builds proofs from stored blocks that the caller supplies. Pure. Not part of `diseq/verify`.
+// Builds proofs from stored blocks that the caller supplies. Pure; work that grows with a block is done in steps.
+// Not part of `diseq/verify`.
 import {
   bytesToHex,
   encodeCertificate,
   encodeHeader,
   encodeMessage,
+  hexToBytes,
   type Sha256,
   toBase64,
 } from '../codec/index.ts'
-import { merklePath, merkleRangePath } from '../sequencing/merkle.ts'
-import {
-  compareNamespaces,
-  encodeNamespaceLeaf,
-  type NamespaceLeaf,
-  namespaceRoot,
-  namespaceTree,
-  sequencePath,
-} from '../sequencing/roots.ts'
+import { MerkleTree } from '../sequencing/merkle-tree.ts'
+import { compareNamespaces, encodeNamespaceLeaf, type NamespaceLeaf } from '../sequencing/roots.ts'
 import { blockDigest, foldDigest, spanLengths, spanNamespace } from '../sequencing/spans.ts'
 import type { AbsenceProof, MerkleProof } from '../trie/verify.ts'
 import type {
@@ -23,17 +18,19 @@ import type {
   Hash,
   Header,
   Height,
-  Message,
+  MessageId,
   SequencedMessage,
   SetLink,
   TimeMs,
 } from '../types/index.ts'
+import { endsStep, mapInSteps, type Steps } from '../util/steps.ts'
 import {
   type FinalHeaderJson,
   type FinalityProofJson,
   type HeaderChainJson,
   type JumpJson,
   type NamespaceAbsentJson,
+  type NamespaceLeafJson,
   type NamespaceMessageJson,
   type NamespacePresentJson,
   type NamespaceProofJson,
@@ -58,7 +55,7 @@ export function finalHeaderJson({ header, finalization }: FinalHeader): FinalHea
 
 /** Proves the position of message `index` in the block with these messages.
  *  @throws RangeError if there is no such message. */
-export function makeFinalityProof({
+export function* makeFinalityProof({
   block,
   messages,
   index,
@@ -70,14 +67,11 @@ export function makeFinalityProof({
   readonly index: number
   readonly trie?: TrieProofJson
   readonly sha256: Sha256
-}): FinalityProofJson {
-  const path = sequencePath(
-    messages.map(({ id }) => id),
-    index,
-    sha256,
-  )
+}): Steps<FinalityProofJson> {
   const sequenced = messages[index]
   if (sequenced === undefined) throw new RangeError(`no message ${index}`)
+  const tree = yield* MerkleTree.of(messages, ({ id }) => hexToBytes(id), sha256)
+  const path = tree.path(index).map(bytesToHex)
   const message = toBase64(encodeMessage(sequenced.message))
   const proof = { type: proofTypes.finality, ...finalHeaderJson(block), message, index, path }
   return trie === undefined ? proof : { ...proof, trie }
@@ -104,76 +98,113 @@ export function makeTrieRangeProof(...parts: Parameters<typeof makeTrieProof>): 
 /** One block of a namespace proof. */
 export type NamespaceBlockJson = NamespacePresentJson | NamespaceAbsentJson
 
-/** Builds one block's part of a namespace proof from the block's messages, which may be omitted if none has a
- *  namespace, and the leaves of the spans that it closes. */
-export function namespaceBlock({
-  namespace,
-  messages,
-  spanLeaves,
-  sha256,
-}: {
-  readonly namespace: string
-  readonly messages: readonly SequencedMessage[]
-  readonly spanLeaves?: readonly NamespaceLeaf[]
-  readonly sha256: Sha256
-}): NamespaceBlockJson {
-  const { leaves } = namespaceTree(messages, sha256, spanLeaves)
-  const position = positionOf(leaves, namespace)
-  const leaf = leaves[position]
-  if (leaf?.namespace !== namespace) return absentFrom(leaves, position, sha256)
-  const shown = leaf.pairs.map(({ index }) => {
-    const sequenced = messages[index]
-    if (sequenced === undefined) throw new RangeError(`no message ${index}`)
-    return messageJson({ index, message: sequenced.message })
-  })
-  return { position, messages: shown, path: pathTo(leaves, position, sha256) }
+/** The leaves of a block's namespaces tree, or the rows of a span's table. */
+export interface LeafTable {
+  /** Sorted by namespace. */
+  readonly leaves: readonly (NamespaceLeafJson & { readonly root: Hash })[]
+  readonly tree: MerkleTree
+}
+
+type IndexedMessage = SequencedMessage & { readonly index: number }
+
+/** The namespaces tree of a block.
+ *  @param spanLeaves those of the spans that it closes. */
+export function* blockTable(
+  messages: readonly SequencedMessage[],
+  spanLeaves: readonly NamespaceLeaf[],
+  sha256: Sha256,
+): Steps<LeafTable> {
+  const pairsOf = new Map<string, { index: number; id: MessageId }[]>()
+  let next = 0
+  for (const { id, message } of messages) {
+    const [index, { namespace }] = [next++, message]
+    if (namespace !== undefined && pairsOf.get(namespace)?.push({ index, id }) === undefined)
+      pairsOf.set(namespace, [{ index, id }])
+    if (endsStep(index)) yield
+  }
+  const leaves = spanLeaves.map(leafOfRow)
+  for (const [namespace, pairs] of pairsOf) {
+    leaves.push({ namespace, count: pairs.length, root: yield* rootOfPairs(pairs, sha256) })
+    yield
+  }
+  leaves.sort((a, b) => compareNamespaces(a.namespace, b.namespace))
+  return { leaves, tree: yield* MerkleTree.of(leaves, encodeNamespaceLeaf, sha256) }
+}
+
+export function* spanTable(rows: readonly NamespaceLeaf[], sha256: Sha256): Steps<LeafTable> {
+  const leaves = yield* mapInSteps(rows, leafOfRow)
+  return { leaves, tree: yield* MerkleTree.of(leaves, encodeNamespaceLeaf, sha256) }
+}
+
+export function hasLeaf({ leaves }: LeafTable, namespace: string): boolean {
+  return leaves[positionOf(leaves, namespace)]?.namespace === namespace
+}
+
+/** Builds one block's part of a namespace proof. The block's messages are needed only if the table has the namespace. */
+export function* namespaceBlock(
+  namespace: string,
+  table: LeafTable,
+  messages: readonly SequencedMessage[],
+): Steps<NamespaceBlockJson> {
+  const position = positionOf(table.leaves, namespace)
+  if (!hasLeaf(table, namespace)) return absentFrom(table, position)
+  const own: IndexedMessage[] = []
+  let next = 0
+  for (const { id, message } of messages) {
+    if (message.namespace === namespace) own.push({ index: next, id, message })
+    if (endsStep(next++)) yield
+  }
+  return { position, messages: yield* messagesJson(own), path: pathTo(table, position) }
 }
 
 /** All messages of a namespace in one block. */
 export interface SpanEntry {
   readonly height: Height
   readonly time: TimeMs
-  readonly messages: readonly (SequencedMessage & { readonly index: number })[]
+  readonly messages: readonly IndexedMessage[]
 }
 
 /** Builds a jump over a span; undefined if `entries` are not exactly the namespace's messages in it.
- *  @param leaves those of the block that closes the span. */
-export function makeJump({
+ *  @param closing the table of the block that closes the span. */
+export function* makeJump({
   namespace,
   level,
-  table: { rows, root },
-  leaves,
+  table,
+  closing,
   entries,
   sha256,
 }: {
   readonly namespace: string
   readonly level: number
-  readonly table: { readonly rows: readonly NamespaceLeaf[]; readonly root: Hash }
-  readonly leaves: readonly NamespaceLeaf[]
+  readonly table: LeafTable
+  readonly closing: LeafTable
   readonly entries: readonly SpanEntry[]
   readonly sha256: Sha256
-}): JumpJson | undefined {
-  const at = positionOf(leaves, spanNamespace(level))
-  const summary = { level, size: rows.length, root, position: at, path: pathTo(leaves, at, sha256) }
-  const position = positionOf(rows, namespace)
-  const row = rows[position]
-  if (row?.namespace !== namespace) return { summary, ...absentFrom(rows, position, sha256) }
-  const nested = entries.length === 0 ? undefined : nest(entries, level, sha256)
+}): Steps<JumpJson | undefined> {
+  const at = positionOf(closing.leaves, spanNamespace(level))
+  const root = bytesToHex(table.tree.root)
+  const summary = { level, size: table.leaves.length, root, position: at, path: pathTo(closing, at) }
+  const position = positionOf(table.leaves, namespace)
+  const row = table.leaves[position]
+  if (row?.namespace !== namespace) return { summary, ...absentFrom(table, position) }
+  const nested = entries.length === 0 ? undefined : yield* nest(entries, level, sha256)
   if (nested?.digest !== row.root) return undefined
-  return { summary, position, path: pathTo(rows, position, sha256), entries: nested.json }
+  return { summary, position, path: pathTo(table, position), entries: nested.json }
+}
+
+interface Nested {
+  readonly json: SpanEntriesJson
+  readonly digest: Hash
 }
 
 /** Groups entries by the parts of a span, and computes their digest. */
-function nest(
-  entries: readonly SpanEntry[],
-  level: number,
-  sha256: Sha256,
-): { readonly json: SpanEntriesJson; readonly digest: Hash } {
+function* nest(entries: readonly SpanEntry[], level: number, sha256: Sha256): Steps<Nested> {
   const [only] = entries
   if (entries.length === 1 && only !== undefined) {
     const { height, time, messages } = only
-    const leaf = { count: messages.length, root: namespaceRoot(messages, sha256) }
-    const json = { height, time, messages: messages.map(messageJson) }
+    const leaf = { count: messages.length, root: yield* rootOfPairs(messages, sha256) }
+    const json = { height, time, messages: yield* messagesJson(messages) }
+    yield
     return { json, digest: blockDigest({ height, time, ...leaf }, sha256) }
   }
   const partLength = spanLengths[level - 2] ?? 1
@@ -182,8 +213,9 @@ function nest(
     const part = Math.floor(entry.height / partLength)
     if (groups.get(part)?.push(entry) === undefined) groups.set(part, [entry])
   }
-  if (groups.size === 1) return nest(entries, level - 1, sha256)
-  const parts = [...groups.values()].map((group) => nest(group, level - 1, sha256))
+  if (groups.size === 1) return yield* nest(entries, level - 1, sha256)
+  const parts: Nested[] = []
+  for (const group of groups.values()) parts.push(yield* nest(group, level - 1, sha256))
   const digest = parts.map((part) => part.digest).reduce((folded, part) => foldDigest(folded, part, sha256))
   return { json: parts.map(({ json }) => json), digest }
 }
@@ -222,34 +254,48 @@ export function receiptJson(body: ReceiptBody, node: string, signature: Uint8Arr
 }
 
 /** The index that a namespace's leaf has or would have. */
-function positionOf(leaves: readonly NamespaceLeaf[], namespace: string): number {
-  const position = leaves.findIndex((leaf) => compareNamespaces(leaf.namespace, namespace) >= 0)
-  return position === -1 ? leaves.length : position
+function positionOf(leaves: LeafTable['leaves'], namespace: string): number {
+  let [low, high] = [0, leaves.length]
+  while (low < high) {
+    const middle = (low + high) >>> 1
+    if (compareNamespaces(leaves[middle]?.namespace ?? '', namespace) < 0) low = middle + 1
+    else high = middle
+  }
+  return low
 }
 
-function pathTo(leaves: readonly NamespaceLeaf[], position: number, sha256: Sha256): string[] {
-  return merklePath(leaves.map(leafBytes), position, sha256).map(bytesToHex)
+function pathTo({ tree }: LeafTable, position: number): string[] {
+  return tree.path(position).map(bytesToHex)
 }
 
-function messageJson({ index, message }: { index: number; message: Message }): NamespaceMessageJson {
-  return { index, message: toBase64(encodeMessage(message)) }
+function messagesJson(messages: readonly IndexedMessage[]): Steps<NamespaceMessageJson[]> {
+  return mapInSteps(
+    messages,
+    ({ index, message }) => ({ index, message: toBase64(encodeMessage(message)) }),
+    ({ message }) => message.data.length,
+  )
 }
 
-function absentFrom(leaves: readonly NamespaceLeaf[], position: number, sha256: Sha256): NamespaceAbsentJson {
+function absentFrom({ leaves, tree }: LeafTable, position: number): NamespaceAbsentJson {
   const first = Math.max(0, position - 1)
   const neighbours = leaves.slice(first, position + 1)
-  const range = { index: first, count: neighbours.length }
-  const path =
-    neighbours.length === 0 ? [] : merkleRangePath(leaves.map(leafBytes), range, sha256).map(bytesToHex)
-  return {
-    position,
-    neighbours: neighbours.map(({ namespace, pairs, root }) => ({ namespace, count: pairs.length, root })),
-    path,
-  }
+  const path = neighbours.length === 0 ? [] : tree.path(first, neighbours.length).map(bytesToHex)
+  return { position, neighbours, path }
 }
 
-function leafBytes(leaf: NamespaceLeaf): Uint8Array {
-  return encodeNamespaceLeaf({ ...leaf, count: leaf.pairs.length })
+function leafOfRow({ namespace, pairs, root }: NamespaceLeaf): LeafTable['leaves'][number] {
+  return { namespace, count: pairs.length, root }
+}
+
+/** `namespaceRoot`, in steps. */
+function* rootOfPairs(pairs: NamespaceLeaf['pairs'], sha256: Sha256): Steps<Hash> {
+  const leaf = new Uint8Array(36)
+  const bytesOf = ({ index, id }: NamespaceLeaf['pairs'][number]): Uint8Array => {
+    for (let at = 0; at < 4; at += 1) leaf[at] = index >>> (24 - 8 * at)
+    leaf.set(hexToBytes(id), 4)
+    return leaf
+  }
+  return bytesToHex((yield* MerkleTree.of(pairs, bytesOf, sha256)).root) as Hash
 }
 
 function headerText(header: Header): string {

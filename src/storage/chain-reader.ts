@@ -1,6 +1,7 @@
 // Read access to the stored chain, for block sync, proofs, the API and `diseq check`.
 import {
   type Decoded,
+  bytesToHex,
   decodeBatch,
   decodeBatchMessage,
   decodeBlock,
@@ -10,6 +11,7 @@ import {
   decodingLimits,
   encodeHeaderWithIds,
   type FrameContext,
+  messagesOfBatch,
   setOfGenesis,
 } from '../codec/index.ts'
 import { sha256, sha256Hex } from '../crypto/native/index.ts'
@@ -24,11 +26,13 @@ import type {
   Header,
   Height,
   Message,
+  PublicKey,
   SequencedMessage,
   SetLink,
   ValidatorIndex,
   ValidatorSet,
 } from '../types/index.ts'
+import { endsStep, type Pace, paced, type Steps, unpaced } from '../util/steps.ts'
 import {
   batchCountOf,
   headerBytesOf,
@@ -61,6 +65,7 @@ import {
   decodeTip,
   type MessagePosition,
   type MessageSpan,
+  type SkippedMessage,
   spanAt,
   type Tip,
 } from './records.ts'
@@ -70,6 +75,19 @@ import { readServedSets, readSetLinks, readTiedSets, type StoredSet } from './se
 export interface CertifiedBlock {
   readonly block: () => Block
   readonly finalization: () => Finalization
+}
+
+/** A final block as clients see it: without its skipped messages. */
+export interface BlockContent {
+  readonly block: Block
+  readonly finalization: Finalization
+  readonly messages: readonly SequencedMessage[]
+  /** In block order. A batch's messages are consecutive in `messages`. */
+  readonly batches: readonly {
+    readonly id: BatchId
+    readonly author: PublicKey
+    readonly messageCount: number
+  }[]
 }
 
 export class ChainReader {
@@ -101,17 +119,70 @@ export class ChainReader {
     if (bytes === undefined) return undefined
     const final = expect(`block ${height}`, decodeFinalBlock(bytes, this.context))
     // Damaged bytes may still decode, but never to the same ids.
-    const includedAt = await this.batchHeights(final.batches.map(({ id }) => id))
-    if (
-      this.heightOfBlock(final.block.id) !== height ||
-      includedAt.some((batchHeight) => isNotOf(batchHeight, height))
-    )
-      throw corrupted(`block ${height}`, 'it does not match its stored hash')
-    const skipped = decodeSkipped(this.store.get(heightKey('skipped', height)) ?? new Uint8Array())
+    await this.#requireIds(height, final.block.id, final.batches)
     const count = final.batches.reduce((sum, { messages }) => sum + messages.length, 0)
-    if (count - skipped.length !== final.block.header.messageCount)
-      throw corrupted(`block ${height}`, 'its list of skipped messages is missing')
+    const skipped = this.#skippedAt(height)
+    requireCount(final.block.header, count - skipped.length)
     return { ...final, skipped }
+  }
+
+  /** Like `readFinal`, in steps: a full block takes tens of milliseconds to decode. */
+  readContent(height: Height, pace: Pace): Promise<BlockContent | undefined> {
+    return this.#kept(height, async () => {
+      if (pace.isDue()) await pace.pause()
+      const head = this.store.get(heightKey('blockHead', height))
+      if (head === undefined) return undefined
+      const certified = this.#openHead(height, head)
+      const [block, finalization] = [certified.block(), certified.finalization()]
+      const stored: { id: BatchId; bytes: Uint8Array }[] = []
+      for (let position = 0; position < batchCountOf(head); position += 1) {
+        if (pace.isDue()) await pace.pause()
+        const bytes = this.#batchAt(height, position)
+        stored.push({ id: sha256Hex(bytes) as string as BatchId, bytes })
+      }
+      await this.#requireIds(height, block.id, stored)
+      const content = await paced(this.#decode(stored, this.#skippedAt(height)), pace)
+      requireCount(block.header, content.messages.length)
+      return { block, finalization, ...content }
+    })
+  }
+
+  *#decode(
+    stored: readonly { readonly id: BatchId; readonly bytes: Uint8Array }[],
+    skipped: readonly SkippedMessage[],
+  ): Steps<Pick<BlockContent, 'messages' | 'batches'>> {
+    const messages: SequencedMessage[] = []
+    const batches: BlockContent['batches'][number][] = []
+    let nextSkipped = 0
+    for (const [position, { id, bytes }] of stored.entries()) {
+      const countBefore = messages.length
+      let at = 0
+      for (const sequenced of messagesOfBatch(bytes, { limits: this.context.limits, sha256Hex })) {
+        const skip = skipped[nextSkipped]
+        if (skip?.batch === position && skip.message === at) nextSkipped += 1
+        else messages.push(sequenced)
+        if (endsStep(at++) || sequenced.message.data.length > 4_096) yield
+      }
+      const author = bytesToHex(bytes.subarray(0, 32)) as PublicKey
+      batches.push({ id, author, messageCount: messages.length - countBefore })
+      yield
+    }
+    return { messages, batches }
+  }
+
+  /** @throws StorageError `corrupted` unless the indexes have this block and these batches at the height. */
+  async #requireIds(
+    height: Height,
+    id: BlockId,
+    batches: readonly { readonly id: BatchId }[],
+  ): Promise<void> {
+    const includedAt = await this.batchHeights(batches.map((batch) => batch.id))
+    if (this.heightOfBlock(id) !== height || includedAt.some((batchHeight) => isNotOf(batchHeight, height)))
+      throw corrupted(`block ${height}`, 'it does not match its stored hash')
+  }
+
+  #skippedAt(height: Height): SkippedMessage[] {
+    return decodeSkipped(this.store.get(heightKey('skipped', height)) ?? new Uint8Array())
   }
 
   /** The bytes of `encodeFinalBlock`, as block sync sends them. The recipient verifies them. */
@@ -334,7 +405,7 @@ export class ChainReader {
   checkedMessagesAt(
     height: Height,
     indexes: readonly number[],
-    maxBytes = Number.POSITIVE_INFINITY,
+    { maxBytes = Number.POSITIVE_INFINITY, pace = unpaced }: { maxBytes?: number; pace?: Pace } = {},
   ): Promise<{ readonly messages: Message[]; readonly readBytes: number } | undefined> {
     return this.#kept(height, async () => {
       const spans = this.store.get(heightKey('spans', height)) ?? new Uint8Array()
@@ -342,10 +413,12 @@ export class ChainReader {
       let readBytes = spans.length
       let batch: { position: number; bytes: Uint8Array } | undefined
       for (const index of indexes) {
+        if (messages.length % 32 === 0 && pace.isDue()) await pace.pause()
         const span = spanAt(spans, index)
         if (span === undefined) break
         if (batch?.position !== span.position) {
           if (batch !== undefined && readBytes > maxBytes) break
+          if (pace.isDue()) await pace.pause()
           batch = { position: span.position, bytes: this.#batchAt(height, span.position) }
           readBytes += batch.bytes.length
           const [stored] = await this.batchHeights([sha256Hex(batch.bytes) as string as BatchId])
@@ -430,6 +503,10 @@ export class ChainReader {
       throw corrupted(`block ${height}`, 'one of its batches does not match its stored hash')
     })
   }
+}
+
+function requireCount({ height, messageCount }: Header, count: number): void {
+  if (count !== messageCount) throw corrupted(`block ${height}`, 'its list of skipped messages is missing')
 }
 
 function headerWithId(bytes: Uint8Array): { readonly id: BlockId; readonly header: Header } {

@@ -1,7 +1,7 @@
 // Persistent storage: the chain database and the signing record, a separate log for double-sign protection.
 export { type AuditOptions, auditStore } from './audit.ts'
 export { messagesOf, type SequencedBlock, type StoredBlock } from './block-records.ts'
-export { ChainReader, unlessUnreadable } from './chain-reader.ts'
+export { type BlockContent, ChainReader, unlessUnreadable } from './chain-reader.ts'
 export {
   ChainStore,
   type ChainStoreOptions,

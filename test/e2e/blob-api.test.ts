@@ -1,21 +1,23 @@
 // The blob API's address as clients of a Celestia node use it, before a fake node.
 import assert from 'node:assert/strict'
-import { once } from 'node:events'
+import { EventEmitter, once } from 'node:events'
 import { request } from 'node:http'
 import { type TestContext, test } from 'node:test'
 import { WebSocket } from 'ws'
-import { createServer } from '../../src/api/index.ts'
+import { createServer, ReadBudget } from '../../src/api/index.ts'
 import { BlobServer, Methods } from '../../src/blob-api/index.ts'
 import { FakeNode } from '../support/api-node.ts'
 import { BlobClient, blobNamespace, blobOf, FrameSocket, requestOf } from '../support/blob-client.ts'
+import { waitFor } from '../support/wait.ts'
 
 const rollup = blobNamespace('rollup')
 
-async function aServer(test: TestContext, { maxBodyBytes = 10_000 } = {}) {
+async function aServer(test: TestContext, { maxBodyBytes = 10_000, readBudget = new ReadBudget() } = {}) {
   const node = new FakeNode()
   const options = { maxBodyBytes, maxConnections: 10, corsOrigins: ['https://page.example'] }
   const server = new BlobServer(new Methods(node), {
     ...options,
+    readBudget,
     onFailure: (error) => assert.fail(String(error)),
   })
   const { host, port } = await server.listen({ host: '127.0.0.1', port: 0 })
@@ -268,4 +270,19 @@ test('calls beyond the limit of a connection are refused under their ids, if the
   socket.send(`[${notification},${requestOf('header.LocalHead', [], 101)}]`)
   const error = { code: -32_600, message: 'at most 100 concurrent calls are allowed per connection' }
   assert.deepEqual(await socket.next(), [{ jsonrpc: '2.0', id: 101, error }])
+})
+
+test('reads wait for the budget, and a batch stops reading once its results take half of the memory', async (t) => {
+  const readBudget = new ReadBudget({ turnsPerLane: 1, memoryBytes: 10_000 })
+  const { node, address } = await aServer(t, { readBudget })
+  node.finalise()
+  const turn = await readBudget.open('other', new EventEmitter()).begin('single')
+  const calls = Array.from({ length: 20 }, (_, id) => requestOf('header.GetByHeight', [1], id))
+  const reply = fetch(address, { method: 'POST', body: `[${calls.join()}]` })
+  await waitFor('the calls wait', () => readBudget.figures().waiting.single === 20)
+  turn.end()
+  const answers = (await (await reply).json()) as { result?: object; error?: { message: string } }[]
+  assert.ok(answers[0]?.result !== undefined)
+  assert.match(answers[19]?.error?.message ?? '', /too many concurrent requests/)
+  await waitFor('the memory is released', () => readBudget.figures().unsentBytes === 0)
 })

@@ -20,6 +20,7 @@ import { keyOf } from '../../src/trie/index.ts'
 import type { Height, SequencedMessage, SetLink } from '../../src/types/index.ts'
 import { scripted } from '../simulation/scripted.ts'
 import { there } from './proven-chain.ts'
+import { atOnce } from '../../src/util/steps.ts'
 
 export const namespace = 'log'
 
@@ -131,13 +132,16 @@ function heightOf({ header }: SetLink): Height {
 export function proofsOf({ blocks, links, trieProof }: Material, from: Height, count: number) {
   const range = blocks.slice(from - 1, from - 1 + count)
   const [headers, block] = [range.map(({ header }) => header), range.at(-1)]
-  const contents = range.map(({ messages }) => make.namespaceBlock({ namespace, messages, sha256 }))
+  const contents = range.map(({ messages }) =>
+    atOnce(make.namespaceBlock(namespace, atOnce(make.blockTable(messages, [], sha256)), messages)),
+  )
   const later = links.filter((link) => heightOf(link) >= from)
   return {
     headers: block && make.makeHeaderChain(headers, block.finalization),
     namespace: block && make.makeNamespaceProof(namespace, headers, block.finalization, contents),
     finality:
-      block?.messages[0] && make.makeFinalityProof({ block, messages: block.messages, index: 0, sha256 }),
+      block?.messages[0] &&
+      atOnce(make.makeFinalityProof({ block, messages: block.messages, index: 0, sha256 })),
     sets: later.length === 0 ? undefined : make.makeSetChain(later),
     trie: trieProof,
   }

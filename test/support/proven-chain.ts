@@ -69,6 +69,7 @@ export async function withLaggingState(chain: ProvenChain, lag: number): Promise
     readHeaders: { value: async (from: number, count: number) => headers.slice(from - 1, from - 1 + count) },
     readFinalization: { value: (height: number) => headers[height - 1]?.finalization },
     messagePositions: { value: (ids: MessageId[]) => store.messagePositions(ids) },
+    readContent: { value: store.readContent.bind(store) },
     readMessages: { value: (height: number) => store.readMessages(height) },
     dataOf: { value: store.dataOf },
   })

@@ -26,7 +26,7 @@ const replicaOrder = rowsOf('files').map(([names]) => codesIn(names).map((name) 
 const openModules = new Set(['util', 'home', 'membership', 'check', 'node'])
 /** Entries of a module besides its index.ts: parts for browsers, threads and verifiers, which do not need the rest. */
 const entries: Readonly<Record<string, RegExp>> = {
-  api: /^(idle-time|node-views|waiting)\.ts$/,
+  api: /^(budget\/(client|read-budget)|idle-time|node-views|pieces|waiting)\.ts$/,
   client:
     /^(credentials|durations|errors|exchange|failover|fetch-proof|http|known-sets|latest|node-health|paths|replies|sender-verdict|senders)\.ts$/,
   light: /^(cursor|heights)\.ts$/,
@@ -34,7 +34,7 @@ const entries: Readonly<Record<string, RegExp>> = {
   consensus: /^synchronous\/later-heights\.ts$/,
   crypto: /^((native|portable)\/(index|hash|hex)|portable\/ethereum|domain)\.ts$/,
   trie: /^(verify|stored-trie)\.ts$/,
-  sequencing: /^(eras|evidence|header|history|merkle|order|roots|spans)\.ts$/,
+  sequencing: /^(eras|evidence|header|history|merkle|merkle-tree|order|roots|spans)\.ts$/,
   proofs: /^(anchor|attach-sets|make|refusal-messages)\.ts$/,
   network: /^(inbound|frames\/verify|peers\/address|requests\/endpoints)\.ts$/,
   storage: /^(pages\/page-reader|errors|whole-file)\.ts$/,

@@ -10,6 +10,8 @@ import {
   maxRangeBlocks,
   type SignedList,
 } from '../../codec/index.ts'
+import { inTurn } from '../budget/read-budget.ts'
+import { laneOf, readerOf, takeTurn } from '../budget/requests.ts'
 import type { ApiContext } from '../context.ts'
 import { ApiError } from '../errors.ts'
 import type { Attested, NotAttested } from '../ports.ts'
@@ -141,7 +143,12 @@ function addRange(scope: FastifyInstance, { ports }: ApiContext): void {
       requireNamespace(namespace)
       if (to < from) throw new ApiError('invalid-parameter', 'A range cannot end before it starts.')
       requireKept(ports, from)
-      const found = requireAnswer(await ports.rangeAttestations({ namespace, from, to }), from)
+      const lane = laneOf(reply, { from, count: to - from + 1, tip: ports.tipHeight() })
+      // Waiting for the validators takes no turn.
+      const answer = await ports.rangeAttestations({ namespace, from, to }, (read) =>
+        inTurn(readerOf(reply).begin(lane), read),
+      )
+      const found = requireAnswer(answer, from)
       const range = base64Of(encodeRange(found.range))
       return sendJson(reply, JSON.stringify({ ...found.range, range, ...attestedJson(found) }))
     },
@@ -183,6 +190,7 @@ function addLists(scope: FastifyInstance, { ports }: ApiContext): void {
     async ({ query }, reply) => {
       const after = heightOf(query.after ?? '0')
       const { newest, cards, lists } = requireAnswer(await ports.attesters(), after)
+      await takeTurn(reply, 'single')
       const later = lists.filter(({ height }) => height > after)
       const last = later[changesMax - 1]?.height ?? Number.POSITIVE_INFINITY
       const changes = later.filter(({ height }) => height <= last).map(listJson)

@@ -1,9 +1,11 @@
 // `/v1/blocks`: one final block or a page of them. Final blocks are immutable, so they can be cached forever.
 import type { FastifyInstance } from 'fastify'
 import type { BlockId } from '../../types/index.ts'
-import { blockText, idOfBlock, orderText } from '../block-json.ts'
+import { blockPieces, idOfBlock, orderPieces } from '../block-json.ts'
+import { laneOf, takeTurn } from '../budget/requests.ts'
 import type { ApiContext } from '../context.ts'
 import { ApiError } from '../errors.ts'
+import { bytesOf } from '../pieces.ts'
 import { requireKept, sinceKept } from './pruned.ts'
 import { patterns } from '../schemas/patterns.ts'
 import { json, noContent, problems } from '../schemas/routes.ts'
@@ -41,6 +43,7 @@ function addBlock(scope: FastifyInstance, { ports }: ApiContext): void {
     },
   }
   scope.get<{ Params: { height: string } }>('/v1/blocks/:height', { schema }, async (request, reply) => {
+    const pace = await takeTurn(reply, 'single')
     const { height: wanted } = request.params
     const isLatest = wanted === 'latest'
     const isId = wanted.length === 64
@@ -50,7 +53,7 @@ function addBlock(scope: FastifyInstance, { ports }: ApiContext): void {
         ? ports.tipHeight()
         : heightOf(wanted)
     if (named !== undefined) requireKept(ports, named)
-    const block = named === undefined ? undefined : await ports.block(named)
+    const block = named === undefined ? undefined : await ports.block(named, pace)
     if (block === undefined)
       throw new ApiError(
         'not-found',
@@ -59,7 +62,11 @@ function addBlock(scope: FastifyInstance, { ports }: ApiContext): void {
           : `Block ${wanted} is not final yet.`,
       )
     const cacheControl = isLatest ? revalidate : immutable
-    return sendTagged(request, reply, { tag: idOfBlock(block), cacheControl, text: () => blockText(block) })
+    return sendTagged(request, reply, {
+      tag: idOfBlock(block),
+      cacheControl,
+      text: () => bytesOf(blockPieces(block), pace),
+    })
   })
 }
 
@@ -94,18 +101,20 @@ function addPage(scope: FastifyInstance, { ports }: ApiContext): void {
       const latest = Math.max(0, tip - limit + 1)
       const fallback = ports.firstHeight() === 1 ? latest : Math.max(latest, ports.firstHeight())
       const from = numberOf(request.query.from, { fallback, max: Number.MAX_SAFE_INTEGER })
+      const pace = await takeTurn(reply, laneOf(reply, { from, count: limit, tip }))
       requireKept(ports, from)
-      const texts: string[] = []
-      let length = 0
-      for (let height = from; height <= tip && texts.length < limit && length < maxPageLength; height += 1) {
-        const block = await ports.block(height)
+      const end = Math.min(tip + 1, from + limit)
+      const pieces: (string | Buffer)[] = ['{"blocks":[']
+      let next = from
+      for (let leftBytes = maxPageLength * pace.pageShare; next < end && leftBytes > 0; next += 1) {
+        const block = await ports.block(next, pace)
         if (block === undefined) break
-        const text = blockText(block)
-        length += text.length
-        texts.push(text)
+        const bytes = await bytesOf(blockPieces(block), pace)
+        leftBytes -= bytes.length
+        pieces.push(next === from ? '' : ',', bytes)
       }
-      const next = from + texts.length
-      return sendJson(reply, `{"blocks":[${texts.join(',')}],"next":${next <= tip ? next : null}}`)
+      pieces.push(`],"next":${next <= tip ? next : null}}`)
+      return sendJson(reply, await bytesOf(pieces, pace))
     },
   )
 }
@@ -132,11 +141,16 @@ function addOrder(scope: FastifyInstance, { ports }: ApiContext): void {
     { schema },
     async (request, reply) => {
       const height = heightOf(request.params.height)
+      const pace = await takeTurn(reply, 'single')
       requireKept(ports, height)
-      const order = await ports.blockOrder(height)
+      const order = await ports.blockOrder(height, pace)
       if (order === undefined) throw new ApiError('not-found', `Block ${height} is not final yet.`)
       const { id } = order.block
-      return sendTagged(request, reply, { tag: id, cacheControl: immutable, text: () => orderText(order) })
+      return sendTagged(request, reply, {
+        tag: id,
+        cacheControl: immutable,
+        text: () => bytesOf(orderPieces(order), pace),
+      })
     },
   )
 }

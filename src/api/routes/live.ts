@@ -1,7 +1,9 @@
 // `/v1/live` and `/v1/heights`: current and recent consensus activity, as seen by this node.
 import type { FastifyInstance } from 'fastify'
+import { takeTurn } from '../budget/requests.ts'
 import type { ApiContext } from '../context.ts'
 import { ApiError } from '../errors.ts'
+import { jsonBytes } from '../pieces.ts'
 import type { ApiPorts } from '../ports.ts'
 import { json, problems } from '../schemas/routes.ts'
 import { listOf, objectOf, ref } from '../schemas/shared.ts'
@@ -46,7 +48,7 @@ function addLive(scope: FastifyInstance, { live }: ApiContext): void {
       throw new ApiError('busy', sentence, { retryAfterSeconds: 5 })
     }
     const raw = openStream(reply)
-    if (raw !== undefined) raw.once('close', live.add(sinkOf(raw)))
+    if (raw !== undefined) raw.once('close', live.add(sinkOf(reply)))
   })
 }
 
@@ -74,7 +76,9 @@ function addHeights(scope: FastifyInstance, { ports }: ApiContext): void {
       const count = numberOf(request.query.limit, { fallback: 100, max: maxHeights })
       const fallback = ports.tipHeight() - count + 1
       const from = Math.max(1, numberOf(request.query.from, { fallback, max: Number.MAX_SAFE_INTEGER }))
-      return sendJson(reply, JSON.stringify({ heights: await ports.heightSummaries({ from, count }) }))
+      const pace = await takeTurn(reply, 'single')
+      const heights = await ports.heightSummaries({ from, count }, pace)
+      return sendJson(reply, await jsonBytes({ heights }, pace))
     },
   )
 }

@@ -1,9 +1,12 @@
 // Reads a namespace like a log, and lists namespaces. These routes carry no proofs: the client trusts the node.
-import type { FastifyInstance } from 'fastify'
+import type { FastifyInstance, FastifyReply } from 'fastify'
 import { maxNamespaceBytes } from '../../codec/index.ts'
+import type { Lane } from '../budget/read-budget.ts'
+import { laneOf, takeTurn } from '../budget/requests.ts'
 import type { ApiContext } from '../context.ts'
 import { ApiError } from '../errors.ts'
 import { messageToJson } from '../message-input.ts'
+import { jsonBytes, onDemand } from '../pieces.ts'
 import type { ApiPorts, LogQuery, MessagePosition } from '../ports.ts'
 import { patterns } from '../schemas/patterns.ts'
 import { json, problems } from '../schemas/routes.ts'
@@ -17,6 +20,8 @@ const limits = { fallback: 100, max: 1_000 }
 const limit = numberText(
   `Page size: ${limits.fallback} by default, at most ${limits.max}. A page may be shorter.`,
 )
+/** A page of up to this many messages does not queue behind readers that catch up. */
+const shortPageMax = 10
 const lastIndex = 0xffff_ffff
 const covered = {
   firstHeight: { ...integer, description: 'The oldest block that this node retains.' },
@@ -88,16 +93,26 @@ function addLog(scope: FastifyInstance, { ports }: ApiContext): void {
       path,
       { schema: { ...common, ...schema }, config: { shows: 'namespaces' } },
       async ({ params, query }, reply) => {
-        const found = await ports.readLog(await queryOf(ports, { ...query, ...params }))
+        const wanted = await queryOf(ports, { ...query, ...params })
+        const pace = await takeTurn(reply, laneOfLog(reply, wanted, ports.tipHeight()))
+        // Genesis has no messages.
+        requireKept(ports, Math.max(1, Math.min(wanted.low.height, wanted.high.height)))
+        const found = await ports.readLog(wanted, pace)
         if (found === undefined) throw notIndexed(ports)
         const { next, isEnd, height } = found
-        const messages = found.messages.map(({ message, ...location }) => ({
-          ...location,
+        const messages = onDemand(found.messages, ({ height, index, id, time, message }) => ({
+          height,
+          index,
+          id,
+          time,
           ...messageToJson(message),
         }))
         const position = next === undefined ? null : `${next.height}/${next.index}`
         const firstHeight = ports.firstHeight()
-        return sendJson(reply, JSON.stringify({ messages, next: position, isEnd, firstHeight, height }))
+        return sendJson(
+          reply,
+          await jsonBytes({ messages, next: position, isEnd, firstHeight, height }, pace),
+        )
       },
     )
 }
@@ -117,9 +132,12 @@ async function queryOf(ports: ApiPorts, parameters: LogParameters): Promise<LogQ
   const sinceHeight = since === undefined ? undefined : await ports.heightAt(timeOf(since))
   let low = positionOf(lowest ?? String(sinceHeight ?? ports.firstHeight()), 0)
   if (sinceHeight !== undefined && sinceHeight > low.height) low = { height: sinceHeight, index: 0 }
-  // Genesis has no messages.
-  requireKept(ports, Math.max(1, Math.min(low.height, high.height)))
   return { namespace, low, high, isReverse, limit: Math.max(1, numberOf(parameters.limit, limits)) }
+}
+
+function laneOfLog(reply: FastifyReply, { low, high, isReverse, limit }: LogQuery, tip: number): Lane {
+  const count = limit <= shortPageMax ? 1 : high.height - low.height + 1
+  return laneOf(reply, { from: isReverse ? high.height : low.height, count, tip })
 }
 
 function positionOf(position: string, defaultIndex: number): MessagePosition {
@@ -161,13 +179,14 @@ function addList(scope: FastifyInstance, { ports }: ApiContext): void {
   type Route = { Querystring: { prefix?: string; after?: string; limit?: string } }
   scope.get<Route>('/v1/namespaces', { schema, config: { shows: 'prefix' } }, async (request, reply) => {
     const { prefix = '', after = '' } = request.query
+    const pace = await takeTurn(reply, 'single')
     const found = await ports.namespaces({
       prefix,
       after,
       limit: Math.max(1, numberOf(request.query.limit, limits)),
     })
     if (found === undefined) throw notIndexed(ports)
-    return sendJson(reply, JSON.stringify({ ...found, firstHeight: ports.firstHeight() }))
+    return sendJson(reply, await jsonBytes({ ...found, firstHeight: ports.firstHeight() }, pace))
   })
 }
 

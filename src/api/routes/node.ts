@@ -2,11 +2,13 @@
 import type { FastifyContextConfig, FastifyInstance, FastifyRequest } from 'fastify'
 import { bytesToHex, encodeEvidence } from '../../codec/index.ts'
 import type { SignedPayload } from '../../types/index.ts'
+import { takeTurn } from '../budget/requests.ts'
 import type { ApiContext } from '../context.ts'
 import { messageToJson } from '../message-input.ts'
 import { json, noContent, problems } from '../schemas/routes.ts'
 import { integer, listOf, nullable, objectOf, ref, type Schema, timeMs, u32 } from '../schemas/shared.ts'
 import { numberOf, numberText, plainProblems, revalidate, sendJson, sendTagged } from './replies.ts'
+import { jsonBytes, onDemand } from '../pieces.ts'
 
 const defaultPoolLimit = 100
 const maxPoolLimit = 1_000
@@ -47,6 +49,7 @@ function addStatus(scope: FastifyInstance, { ports }: ApiContext): void {
   })
   addView(scope, {
     path: '/v1/evidence',
+    size: 'large',
     operationId: 'getEvidence',
     summary: 'List evidence of double-signing',
     schema: objectOf({ evidence: listOf(ref('Evidence')) }),
@@ -95,17 +98,18 @@ function addPool(scope: FastifyInstance, { ports }: ApiContext): void {
       ),
     },
   }
-  scope.get<{ Querystring: { limit?: string } }>('/v1/pool', { schema }, (request, reply) => {
+  scope.get<{ Querystring: { limit?: string } }>('/v1/pool', { schema }, async (request, reply) => {
+    const pace = await takeTurn(reply, 'single')
     const limit = numberOf(request.query.limit, { fallback: defaultPoolLimit, max: maxPoolLimit })
     const { messages, ...totals } = ports.pool({ limit })
-    const shown: object[] = []
     let dataBytes = 0
-    for (const { message, ...rest } of messages) {
-      if (dataBytes >= maxPoolDataBytes) break
+    const last = messages.findIndex(({ message }) => {
       dataBytes += message.data.length
-      shown.push({ ...rest, ...messageToJson(message) })
-    }
-    return sendJson(reply, JSON.stringify({ ...totals, messages: shown }))
+      return dataBytes >= maxPoolDataBytes
+    })
+    const listed = last === -1 ? messages : messages.slice(0, last + 1)
+    const shown = onDemand(listed, ({ message, ...rest }) => ({ ...rest, ...messageToJson(message) }))
+    return sendJson(reply, await jsonBytes({ ...totals, messages: shown }, pace))
   })
 }
 
@@ -118,6 +122,7 @@ function addCommitments(scope: FastifyInstance, { ports }: ApiContext): void {
   })
   addView(scope, {
     path: '/v1/commitments',
+    size: 'large',
     operationId: 'getCommitments',
     summary: 'List the pool commitments and votes of the current height',
     schema: objectOf({
@@ -194,19 +199,23 @@ function addView(
     readonly summary: string
     readonly schema: Schema
     readonly config?: FastifyContextConfig
+    /** `large`: it can have thousands of entries, so it is read within the budget. */
+    readonly size?: 'small' | 'large'
     readonly read: (request: FastifyRequest) => object
   },
 ): void {
-  const { operationId, summary, config = {} } = view
+  const { operationId, summary, config = {}, size = 'small' } = view
   const schema = {
     operationId,
     summary,
     tags,
     response: { ...plainProblems, 200: json(summary, view.schema) },
   }
-  scope.get(view.path, { schema, config }, (request, reply) =>
-    sendJson(reply, JSON.stringify(view.read(request))),
-  )
+  scope.get(view.path, { schema, config }, async (request, reply) => {
+    if (size === 'small') return sendJson(reply, JSON.stringify(view.read(request)))
+    const pace = await takeTurn(reply, 'single')
+    return sendJson(reply, await jsonBytes(view.read(request), pace))
+  })
 }
 
 function payloadToJson({ kind, bytes, signature }: SignedPayload): object {

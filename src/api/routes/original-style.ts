@@ -3,6 +3,8 @@
 import { Readable } from 'node:stream'
 import type { FastifyInstance, FastifyReply, FastifyRequest, RouteShorthandOptions } from 'fastify'
 import { compressedBody, isCompressed, jsonType, unsupportedMediaType } from '../body-type.ts'
+import { inTurn, type Reader } from '../budget/read-budget.ts'
+import { readerOf } from '../budget/requests.ts'
 import { varyWith } from '../compression.ts'
 import { type ApiContext, readWholeBody } from '../context.ts'
 import { ApiError, type ProblemCode } from '../errors.ts'
@@ -46,7 +48,7 @@ export function originalRoute(about: {
   }
 }
 
-export function sendText(reply: FastifyReply, text: string): FastifyReply {
+export function sendText(reply: FastifyReply, text: string | Buffer): FastifyReply {
   return reply.header('content-type', plainText).send(text)
 }
 
@@ -72,14 +74,23 @@ export function listReply<T>(
   return reply
     .header('content-type', isJson ? 'application/json; charset=utf-8' : plainText)
     .header('vary', varyWith(reply, 'accept'))
-    .send(Readable.from(pieces, { objectMode: false }))
+    .send(Readable.from(inTurns(pieces, readerOf(reply)), { objectMode: false }))
+}
+
+/** Formats each piece in a turn of its own, so that a slow client keeps none. */
+async function* inTurns(pieces: Iterator<string, void>, reader: Reader): AsyncGenerator<string, void> {
+  for (;;) {
+    const next = await inTurn(reader.begin('single', 'stream'), async () => pieces.next())
+    if (next.done === true) return
+    yield next.value
+  }
 }
 
 function* piecesOf<T>(
   items: readonly T[],
   format: (item: T) => string,
   separator: string,
-): Generator<string> {
+): Generator<string, void> {
   let piece = '['
   for (const [index, item] of items.entries()) {
     piece += index === 0 ? format(item) : separator + format(item)

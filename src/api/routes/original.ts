@@ -2,10 +2,12 @@
 // request, crashed or responded incorrectly, we return a one-sentence error. All responses are text/plain, even JSON.
 // `/commit` and `/propose` are in `signed.ts`.
 import type { FastifyInstance } from 'fastify'
+import { endTurn, readerOf, takeTurn } from '../budget/requests.ts'
 import type { ApiContext } from '../context.ts'
 import { ApiError, errorOfRefusal } from '../errors.ts'
 import { requireKept } from './pruned.ts'
 import { debugMessage, jsonBlock, jsonMessage, jsonStateRoot } from '../original-text.ts'
+import { bytesOf } from '../pieces.ts'
 import { bodyProblems, plain } from '../schemas/routes.ts'
 import { listOf } from '../schemas/shared.ts'
 import { readJsonBody, readJsonBytes, schemaOfShape } from '../strict-json.ts'
@@ -61,9 +63,11 @@ function addMerkleProof(scope: FastifyInstance, context: ApiContext): void {
   })
   scope.post('/merkle_proof', route, async (request, reply) => {
     const key = keyOfBits(readOrRefuse(readJsonBytes(request.body as Uint8Array, keyBits), notAKey))
+    await takeTurn(reply, 'single')
     const proof = await ports.merkleProof(key)
     if (proof !== undefined) return sendText(reply, proof)
 
+    endTurn(request)
     const wait = { response: reply.raw, timeoutMs }
     const isThere = await waits.run(wait, (signal) => ports.waitForKey(key, signal))
     if (isThere === undefined) {
@@ -71,6 +75,7 @@ function addMerkleProof(scope: FastifyInstance, context: ApiContext): void {
         retryAfterSeconds: 1,
       })
     }
+    if (isThere) await takeTurn(reply, 'single')
     const proofAfterWait = isThere ? await ports.merkleProof(key) : undefined
     if (proofAfterWait !== undefined) return sendText(reply, proofAfterWait)
     throw new ApiError('not-found', 'No final message has this key, and no pending one became final in time.')
@@ -102,11 +107,12 @@ function addBlock(scope: FastifyInstance, { ports }: ApiContext): void {
         `The height ${JSON.stringify(text)} is not an integer from 0 to ${maxU32}.`,
       )
     }
+    const pace = await takeTurn(reply, 'single')
     requireKept(ports, height)
-    const block = await ports.block(height)
+    const block = await ports.block(height, pace)
     if (block === undefined) return sendText(reply, '[Warning] Requested Block that does not exist')
     const votingKeys = ports.validators().validators.map(({ votingKey }) => votingKey)
-    return sendText(reply, jsonBlock(block, votingKeys))
+    return sendText(reply, await bytesOf(jsonBlock(block, votingKeys), pace))
   })
 }
 
@@ -115,9 +121,13 @@ function addLists(scope: FastifyInstance, { ports }: ApiContext): void {
     summary: 'List pending messages',
     response: { 200: plain("In Rust's debug format, or as JSON.", { pattern: '^\\[', also: jsonMessages }) },
   })
-  scope.get('/get/pool', pool, (request, reply) => {
-    const messages = ports.pool({}).messages.map(({ message }) => message)
-    return listReply(request, reply, { items: messages, asText: debugMessage, asJson: jsonMessage })
+  scope.get('/get/pool', pool, async (request, reply) => {
+    await takeTurn(reply, 'single')
+    const { messages, sizeBytes } = ports.pool({})
+    const items = messages.map(({ message }) => message)
+    // The list keeps its messages in memory after they have left the pool.
+    readerOf(reply).hold({ length: sizeBytes })
+    return listReply(request, reply, { items, asText: debugMessage, asJson: jsonMessage })
   })
   const commitments = originalRoute({
     summary: 'List the pool commitments and votes of the current height',
@@ -128,7 +138,8 @@ function addLists(scope: FastifyInstance, { ports }: ApiContext): void {
       }),
     },
   })
-  scope.get('/get/commitments', commitments, (request, reply) => {
+  scope.get('/get/commitments', commitments, async (request, reply) => {
+    await takeTurn(reply, 'single')
     const votingKeys = ports.validators().validators.map(({ votingKey }) => votingKey)
     const items = commitmentsOfHeight.list(ports.commitments(), votingKeys)
     return listReply(request, reply, { items, ...commitmentsOfHeight.forms })

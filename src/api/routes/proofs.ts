@@ -1,14 +1,17 @@
 // Proof routes: message finality, namespace completeness, trie keys and headers. docs/proofs.md specifies the formats,
 // and `diseq/verify` verifies them with only the genesis file.
-import { createHash } from 'node:crypto'
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify'
 import { decodeMessage, hexToBytes, maxNamespaceBytes } from '../../codec/index.ts'
 import { linksUpTo, newestHeaderOf, withLinks } from '../../proofs/attach-sets.ts'
 import { protocolOfSpans, spanLengths, spanNamespace } from '../../sequencing/spans.ts'
 import type { MessageId, ProtocolLimits } from '../../types/index.ts'
+import type { Pace } from '../../util/steps.ts'
 import { requireMessageRight } from '../access.ts'
+import { laneOf, takeTurn } from '../budget/requests.ts'
 import type { ApiContext } from '../context.ts'
 import { ApiError } from '../errors.ts'
+import { bytesOf, digestOf, jsonPieces } from '../pieces.ts'
+import type { Proof } from '../ports.ts'
 import { requireKept, sinceKept } from './pruned.ts'
 import { patterns } from '../schemas/patterns.ts'
 import { json, noContent, problems } from '../schemas/routes.ts'
@@ -98,25 +101,27 @@ function addFinality(scope: FastifyInstance, { ports }: ApiContext): void {
     '/v1/messages/:id/proof',
     { schema, config: { shows: 'chain' } },
     async (request, reply) => {
+      const pace = await takeTurn(reply, 'single')
       const { trie, height } = request.query
       const at = height === undefined ? {} : { height: heightOf(height) }
       if (at.height !== undefined) requireKept(ports, at.height)
       const options = { withTrie: trie === 'true', ...at }
       const id = request.params.id as MessageId
-      const text = await withSets(ports, request, await ports.finalityProof(id, options))
-      if (text !== undefined && !request.caller.allows('all'))
-        requireMessageRight(request, namespaceOfProof(text, ports.limits()))
+      const proof = await ports.finalityProof(id, options, pace)
+      if (proof !== undefined && !request.caller.allows('all'))
+        requireMessageRight(request, namespaceOfProof(proof, ports.limits()))
+      const text = await textOf(ports, request, proof, pace)
       const [status] = text === undefined && height === undefined ? await ports.messageStates([id]) : []
       if (status?.state === 'final') requireKept(ports, status.height)
       const where = height === undefined ? sinceKept(ports) : ` in block ${height}`
       const absent = `No final message with this id was found on this node${where}.`
-      return options.withTrie ? sendProof(reply, text, absent) : sendFixedProof(request, reply, text, absent)
+      return options.withTrie ? sendProof(reply, text, absent) : sendFixedProof(reply, text, absent, pace)
     },
   )
 }
 
-function namespaceOfProof(finalityProof: string, limits: ProtocolLimits): string | undefined {
-  const bytes = Buffer.from((JSON.parse(finalityProof) as { message: string }).message, 'base64')
+function namespaceOfProof(finalityProof: string | object, limits: ProtocolLimits): string | undefined {
+  const bytes = Buffer.from((jsonOf(finalityProof) as { message: string }).message, 'base64')
   const decoded = decodeMessage(bytes, { ...limits, maxMessageBytes: bytes.length })
   return decoded.ok ? decoded.value.namespace : undefined
 }
@@ -174,14 +179,11 @@ function addNamespaceBlock(scope: FastifyInstance, { ports }: ApiContext): void 
       { schema, config: { shows: 'namespaces' } },
       async (request, reply) => {
         const { height } = request.params
+        const pace = await takeTurn(reply, 'single')
         const namespace = await provableNamespace(ports, request, heightOf(height))
-        const text = await ports.namespaceProof(namespace, { from: heightOf(height), count: 1 })
-        return sendFixedProof(
-          request,
-          reply,
-          await withSets(ports, request, text),
-          `Block ${height} is not final yet.`,
-        )
+        const proof = await ports.namespaceProof(namespace, { from: heightOf(height), count: 1 }, pace)
+        const text = await textOf(ports, request, proof, pace)
+        return sendFixedProof(reply, text, `Block ${height} is not final yet.`, pace)
       },
     )
   }
@@ -216,8 +218,9 @@ function addNamespaceRange(scope: FastifyInstance, { ports, blockWaits }: ApiCon
       const namespace = await provableNamespace(ports, request, from)
       const { waitMs, maxBytes } = pagingOf(request.query)
       await blockWaits.hold(reply.raw, { from, to: from + count - 1, namespace, waitMs })
-      const text = await ports.namespaceProof(namespace, { from, count: Math.max(1, count), maxBytes })
-      return sendProof(reply, await withSets(ports, request, text), `Block ${from} is not final yet.`)
+      const pace = await turnForRange(ports, reply, { from, count })
+      const proof = await ports.namespaceProof(namespace, { from, count: Math.max(1, count), maxBytes }, pace)
+      return sendProof(reply, await textOf(ports, request, proof, pace), `Block ${from} is not final yet.`)
     })
   }
 }
@@ -253,8 +256,9 @@ function addSpans(scope: FastifyInstance, { ports, blockWaits }: ApiContext): vo
       const namespace = await provableNamespace(ports, request, from)
       const { waitMs, maxBytes } = pagingOf(query)
       await blockWaits.hold(reply.raw, { from, to, namespace, waitMs })
-      const text = await ports.spanProof(namespace, { from, to, maxBytes })
-      return sendProof(reply, await withSets(ports, request, text), `Block ${from} is not final yet.`)
+      const pace = await turnForRange(ports, reply, { from, count: to - from + 1 })
+      const proof = await ports.spanProof(namespace, { from, to, maxBytes }, pace)
+      return sendProof(reply, await textOf(ports, request, proof, pace), `Block ${from} is not final yet.`)
     },
   )
 }
@@ -282,6 +286,7 @@ function addTrie(scope: FastifyInstance, { ports }: ApiContext): void {
     async (request, reply) => {
       const { height } = request.query
       const key = hexToBytes(request.params.key)
+      const pace = await takeTurn(reply, 'single')
       const proof = await ports.trieProof(key, height === undefined ? undefined : heightOf(height))
       if (proof === 'too-old') throw stateNotKept()
       if (proof === 'too-large')
@@ -289,9 +294,9 @@ function addTrie(scope: FastifyInstance, { ports }: ApiContext): void {
           'proof-too-large',
           'The key is absent, but the chain is too long for one proof of that; request a range of heights with /v1/trie/{key}/range-proof?from=HEIGHT, or "diseq proof --key KEY --from HEIGHT".',
         )
-      const text = await withSets(ports, request, proof)
+      const text = await textOf(ports, request, proof, pace)
       if (height === undefined) return sendProof(reply, text, 'There are no final blocks yet.')
-      return sendFixedProof(request, reply, text, `Block ${height} is not final yet.`)
+      return sendFixedProof(reply, text, `Block ${height} is not final yet.`, pace)
     },
   )
 }
@@ -327,11 +332,12 @@ function addTrieRange(scope: FastifyInstance, { ports }: ApiContext): void {
       )
       if (to !== undefined && to < from)
         throw new ApiError('invalid-parameter', 'to must not be less than from.')
+      const pace = await takeTurn(reply, 'single')
       const proof = await ports.trieRangeProof(hexToBytes(request.params.key), { from, to, height })
       if (proof === 'too-old') throw stateNotKept()
       return sendProof(
         reply,
-        await withSets(ports, request, proof),
+        await textOf(ports, request, proof, pace),
         `There is no final block ${Math.max(from, height ?? 0)} yet, or from is above height.`,
       )
     },
@@ -367,24 +373,48 @@ function addHeaders(scope: FastifyInstance, { ports, blockWaits }: ApiContext): 
     async (request, reply) => {
       const count = numberOf(request.query.limit, { fallback: 100, max: maxHeaders })
       const from = heightOf(request.query.from)
-      requireKept(ports, from)
       await blockWaits.hold(reply.raw, { from, to: from, waitMs: pagingOf(request.query).waitMs })
-      const text = await ports.headers({ from, count: Math.max(1, count) })
-      return sendProof(reply, await withSets(ports, request, text), `Block ${from} is not final yet.`)
+      const pace = await turnForRange(ports, reply, { from, count })
+      const proof = await ports.headers({ from, count: Math.max(1, count) }, pace)
+      return sendProof(reply, await textOf(ports, request, proof, pace), `Block ${from} is not final yet.`)
     },
   )
 }
 
-/** Adds the proofs of validator set changes only on request, because 0.1.0 verifiers reject unknown fields. */
-async function withSets(
+/** @throws ApiError `pruned`, also if the first block was pruned while the request waited. */
+async function turnForRange(
+  ports: ApiContext['ports'],
+  reply: FastifyReply,
+  range: { readonly from: number; readonly count: number },
+): Promise<Pace> {
+  const pace = await takeTurn(reply, laneOf(reply, { ...range, tip: ports.tipHeight() }))
+  requireKept(ports, range.from)
+  return pace
+}
+
+/** Serializes a proof. Adds the proofs of validator set changes only on request, because 0.1.0 verifiers reject unknown
+ *  fields. */
+async function textOf(
   ports: ApiContext['ports'],
   { query }: FastifyRequest,
-  text: string | undefined,
-): Promise<string | undefined> {
-  if (text === undefined || (query as { sets?: string }).sets !== 'true') return text
-  const proof: unknown = JSON.parse(text)
-  const read = async (after: number): Promise<unknown> => JSON.parse((await ports.setChain(after)) ?? 'null')
-  return JSON.stringify(withLinks(proof, await linksUpTo(newestHeaderOf(proof)?.height ?? 0, read)))
+  proof: Proof,
+  pace: Pace,
+): Promise<Buffer | undefined> {
+  if (proof === undefined) return undefined
+  if ((query as { sets?: string }).sets !== 'true')
+    return bytesOf(typeof proof === 'string' ? [proof] : jsonPieces(proof), pace)
+  const value = jsonOf(proof)
+  const read = async (after: number): Promise<unknown> => {
+    const chain = await ports.setChain(after)
+    await pace.pause()
+    return JSON.parse(chain ?? 'null')
+  }
+  const links = await linksUpTo(newestHeaderOf(value)?.height ?? 0, read)
+  return bytesOf(jsonPieces(withLinks(value, links)), pace)
+}
+
+function jsonOf(proof: string | object): unknown {
+  return typeof proof === 'string' ? JSON.parse(proof) : proof
 }
 
 function proofReply(name: string, description: string): Record<number, Schema> {
@@ -401,18 +431,18 @@ function fixedProofReply(name: string, description: string): Record<number, Sche
 }
 
 /** Sends a cacheable proof. The proven fact never changes, though another node may prove it with different votes. */
-function sendFixedProof(
-  request: FastifyRequest,
+async function sendFixedProof(
   reply: FastifyReply,
-  text: string | undefined,
+  text: Buffer | undefined,
   absent: string,
-): FastifyReply {
+  pace: Pace,
+): Promise<FastifyReply> {
   if (text === undefined) throw new ApiError('not-found', absent)
-  const tag = createHash('sha256').update(text).digest('hex')
-  return sendTagged(request, reply, { tag, cacheControl: immutable, text: () => text })
+  const tag = await digestOf(text, pace)
+  return sendTagged(reply.request, reply, { tag, cacheControl: immutable, text: async () => text })
 }
 
-function sendProof(reply: FastifyReply, text: string | undefined, absent: string): FastifyReply {
+function sendProof(reply: FastifyReply, text: Buffer | undefined, absent: string): FastifyReply {
   if (text === undefined) throw new ApiError('not-found', absent)
   return sendJson(reply, text)
 }

@@ -9,21 +9,25 @@ import { problems } from '../schemas/routes.ts'
 const jsonType = 'application/json; charset=utf-8'
 
 /** `text`: already serialized JSON. */
-export function sendJson(reply: FastifyReply, text: string): FastifyReply {
+export function sendJson(reply: FastifyReply, text: string | Buffer): FastifyReply {
   return reply.header('content-type', jsonType).send(text)
 }
 
 /** Like `sendJson`, with an ETag: responds with 304 if the client's copy is current. The tag is weak, because nodes may
  *  hold different quorums of votes for the same block. */
-export function sendTagged(
+export async function sendTagged(
   request: FastifyRequest,
   reply: FastifyReply,
-  content: { readonly tag: string; readonly cacheControl: string; readonly text: () => string },
-): FastifyReply {
+  content: {
+    readonly tag: string
+    readonly cacheControl: string
+    readonly text: () => string | Promise<Buffer>
+  },
+): Promise<FastifyReply> {
   const etag = `W/"${content.tag}"`
   reply.header('etag', etag).header('cache-control', content.cacheControl)
   if (isTagKnown(request.headers['if-none-match'], etag)) return reply.code(304).send()
-  return sendJson(reply, content.text())
+  return sendJson(reply, await content.text())
 }
 
 /** For responses that never change. */

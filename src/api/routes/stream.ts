@@ -3,6 +3,7 @@
 import type { ServerResponse } from 'node:http'
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify'
 import { maxNamespaceBytes } from '../../codec/index.ts'
+import { readerOf } from '../budget/requests.ts'
 import type { ApiContext } from '../context.ts'
 import { ApiError } from '../errors.ts'
 import { requireKept } from './pruned.ts'
@@ -92,7 +93,7 @@ export function registerStream(scope: FastifyInstance, context: ApiContext): voi
     const raw = openStream(reply)
     // The client may have disconnected during the search for `since`.
     if (raw === undefined || raw.destroyed) return reply
-    const sink = sinkOf(raw)
+    const sink = sinkOf(reply)
     const forget = [readers.add(sink, { from: start, to, since: sinceMs ?? 0, namespaces })]
     if (request.query.pending === 'true') forget.push(pending.add(sink, namespaces))
     raw.once('close', () => {
@@ -158,9 +159,11 @@ export function openStream(reply: FastifyReply): ServerResponse | undefined {
   return raw
 }
 
-export function sinkOf(raw: ServerResponse): StreamSink {
+export function sinkOf(reply: FastifyReply): StreamSink {
+  const { raw } = reply
   raw.on('error', () => raw.destroy())
   return {
+    reads: readerOf(reply),
     write: (bytes, flushed) => void raw.write(bytes, () => flushed()),
     end: (bytes) => void raw.end(bytes),
     destroy: () => void raw.destroy(),

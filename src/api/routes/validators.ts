@@ -1,6 +1,7 @@
 // Routes for the validator set at any height, and for proofs of its changes.
 import type { FastifyInstance } from 'fastify'
 import { rulesOf } from '../../codec/index.ts'
+import { takeTurn } from '../budget/requests.ts'
 import type { ApiContext } from '../context.ts'
 import { ApiError } from '../errors.ts'
 import type { ApiPorts, ValidatorActivity } from '../ports.ts'
@@ -128,6 +129,7 @@ function addSetChain(scope: FastifyInstance, { ports }: ApiContext): void {
     { schema, config: { shows: 'chain' } },
     async (request, reply) => {
       const after = heightOf(request.query.after)
+      await takeTurn(reply, 'single')
       const text = await ports.setChain(after)
       if (text === undefined)
         throw new ApiError('not-found', `The validator set has not changed since block ${after}.`)

@@ -1,8 +1,11 @@
 // Encodes final blocks as Server-Sent Events. Each event is encoded once and shared, so a thousand readers cost a
 // thousand writes but only one encoding.
-import type { Height } from '../../types/index.ts'
-import { blockText, idOfBlock } from '../block-json.ts'
+import type { Height, SequencedMessage } from '../../types/index.ts'
+import { SharedCache } from '../../util/shared-cache.ts'
+import type { Pace } from '../../util/steps.ts'
+import { blockPieces, idOfBlock } from '../block-json.ts'
 import { messageToJson } from '../message-input.ts'
+import { bytesOf, jsonPieces, onDemand } from '../pieces.ts'
 import type { BlockView } from '../ports.ts'
 
 /** Undefined selects whole blocks. */
@@ -19,72 +22,43 @@ export interface StreamEvent {
 
 /** Cache size for events that several readers need at about the same time. */
 const cachedBytesMax = 32 * 1024 * 1024
-const cachedEventsMax = 4_096
-/** Maximum concurrent block reads, so that readers of old blocks do not delay consensus. */
-const readsAtOnceMax = 4
+/** Charged for each event in addition to its bytes. A small buffer keeps a whole slab of Node's pool in memory. */
+const eventOverheadBytes = 8 * 1024
+
+type ReadBlock = (height: Height, pace: Pace) => Promise<BlockView | undefined>
 
 /** Event cache by height and namespaces, filled on demand. */
 export class StreamEvents {
-  readonly #readBlock: (height: Height) => Promise<BlockView | undefined>
-  readonly #events = new Map<string, StreamEvent>()
-  readonly #blocks = new Map<Height, Promise<BlockView | undefined>>()
-  readonly #waiting: (() => void)[] = []
-  #reading = 0
-  #cachedBytes = 0
+  readonly #readBlock: ReadBlock
+  readonly #events = new SharedCache<string, StreamEvent>(
+    cachedBytesMax,
+    ({ bytes }) => bytes.length + eventOverheadBytes,
+  )
 
-  constructor(readBlock: (height: Height) => Promise<BlockView | undefined>) {
+  constructor(readBlock: ReadBlock) {
     this.#readBlock = readBlock
   }
 
   /** Returns the event if it is cached. */
   known(height: Height, namespaces: Namespaces): StreamEvent | undefined {
-    return this.#events.get(keyOf(height, namespaces))
+    return this.#events.known(keyOf(height, namespaces))
   }
 
   /** Undefined if there is no such final block. */
-  async of(height: Height, namespaces: Namespaces): Promise<StreamEvent | undefined> {
-    const known = this.known(height, namespaces)
-    if (known !== undefined) return known
-    const view = await this.#block(height)
-    if (view === undefined) return undefined
-    // Another reader may have cached it in the meantime.
-    return (
-      this.known(height, namespaces) ??
-      this.#keep(keyOf(height, namespaces), eventOf(view, height, namespaces))
-    )
-  }
-
-  #keep(key: string, event: StreamEvent): StreamEvent {
-    this.#events.set(key, event)
-    this.#cachedBytes += event.bytes.length
-    for (const [oldest, { bytes }] of this.#events) {
-      if (this.#cachedBytes <= cachedBytesMax && this.#events.size <= cachedEventsMax) break
-      this.#events.delete(oldest)
-      this.#cachedBytes -= bytes.length
-    }
-    return event
-  }
-
-  /** Concurrent requests for a block share one read. */
-  #block(height: Height): Promise<BlockView | undefined> {
-    const underWay = this.#blocks.get(height)
-    if (underWay !== undefined) return underWay
-    const read = this.#read(height).finally(() => this.#blocks.delete(height))
-    this.#blocks.set(height, read)
-    return read
-  }
-
-  async #read(height: Height): Promise<BlockView | undefined> {
-    if (this.#reading >= readsAtOnceMax) await new Promise<void>((resolve) => this.#waiting.push(resolve))
-    else this.#reading += 1
-    try {
-      return await this.#readBlock(height)
-    } finally {
-      // Hand the slot to the next waiter, or free it.
-      const next = this.#waiting.shift()
-      if (next === undefined) this.#reading -= 1
-      else next()
-    }
+  of(height: Height, namespaces: Namespaces, pace: Pace): Promise<StreamEvent | undefined> {
+    return this.#events.of(keyOf(height, namespaces), async () => {
+      const view = await this.#readBlock(height, pace)
+      if (view === undefined) return undefined
+      if (pace.isDue()) await pace.pause()
+      const time = view.kind === 'genesis' ? 0 : view.block.header.time
+      const json = namespaces === undefined ? blockPieces(view) : namespacesPieces(view, height, namespaces)
+      if (json === undefined) return { bytes: Buffer.from(`id: ${height}\n\n`), isQuiet: true, time }
+      return {
+        bytes: await bytesOf(eventPieces('block', json, `id: ${height}\n`), pace),
+        isQuiet: false,
+        time,
+      }
+    })
   }
 }
 
@@ -93,40 +67,38 @@ function keyOf(height: Height, namespaces: Namespaces): string {
   return namespaces === undefined ? String(height) : `${height} ${JSON.stringify(namespaces)}`
 }
 
-function eventOf(view: BlockView, height: Height, namespaces: Namespaces): StreamEvent {
-  const time = view.kind === 'genesis' ? 0 : view.block.header.time
-  const text = namespaces === undefined ? blockText(view) : namespacesText(view, height, namespaces)
-  if (text === undefined) return { bytes: Buffer.from(`id: ${height}\n\n`), isQuiet: true, time }
-  return { bytes: encode(height, 'block', text), isQuiet: false, time }
-}
-
 /** Characters that some languages treat as line terminators. JSON already escapes the others. */
 const foreignLineEnds = ['\u0085', '\u2028', '\u2029']
 
-function encode(height: Height, event: string, json: string): Buffer {
-  return encodeEvent(event, json, `id: ${height}\n`)
-}
-
 /** Keeps the JSON on one `data` line, whatever the client treats as a line terminator. */
-export function encodeEvent(event: string, json: string, id = ''): Buffer {
-  let line = json
-  // A regular expression would take longer than serializing the block.
-  for (const end of foreignLineEnds)
-    line = line.replaceAll(end, `\\u${end.charCodeAt(0).toString(16).padStart(4, '0')}`)
-  return Buffer.from(`${id}event: ${event}\ndata: ${line}\n\n`)
+export function* eventPieces(event: string, json: Iterable<string>, id = ''): Generator<string, void> {
+  yield `${id}event: ${event}\ndata: `
+  for (let piece of json) {
+    // A regular expression would take longer than serializing the block.
+    for (const end of foreignLineEnds)
+      if (piece.includes(end))
+        piece = piece.replaceAll(end, `\\u${end.charCodeAt(0).toString(16).padStart(4, '0')}`)
+    yield piece
+  }
+  yield '\n\n'
 }
 
 /** Serializes a block's messages in these namespaces, with their indexes; undefined if there are none. */
-function namespacesText(view: BlockView, height: Height, namespaces: readonly string[]): string | undefined {
+function namespacesPieces(
+  view: BlockView,
+  height: Height,
+  namespaces: readonly string[],
+): Iterable<string> | undefined {
   if (view.kind === 'genesis') return undefined
-  const messages = view.messages.flatMap(({ id, message }, index) =>
-    message.namespace !== undefined && namespaces.includes(message.namespace)
-      ? [{ index, id, ...messageToJson(message) }]
-      : [],
-  )
-  if (messages.length === 0) return undefined
+  const wanted = new Set<string | undefined>(namespaces)
+  const own: (SequencedMessage & { readonly index: number })[] = []
+  view.messages.forEach(({ id, message }, index) => {
+    if (wanted.has(message.namespace)) own.push({ index, id, message })
+  })
+  if (own.length === 0) return undefined
+  const messages = onDemand(own, ({ index, id, message }) => ({ index, id, ...messageToJson(message) }))
   const { header } = view.block
   const [namespace] = namespaces
   const about = namespaces.length === 1 ? { namespace } : { namespaces }
-  return JSON.stringify({ height, id: idOfBlock(view), time: header.time, ...about, messages })
+  return jsonPieces({ height, id: idOfBlock(view), time: header.time, ...about, messages })
 }

@@ -2,10 +2,14 @@
 // events at its own pace. Nothing is queued beyond its connection's buffer; later events are read from disk when it is
 // ready, so a slow reader costs bounded memory and misses nothing. A stalled reader is notified and disconnected.
 import type { Height } from '../../types/index.ts'
+import type { Pace } from '../../util/steps.ts'
+import { inTurn, type Lane, type Reader as Reads } from '../budget/read-budget.ts'
 import type { Namespaces, StreamEvent, StreamEvents } from './events.ts'
 
 /** A reader's connection. */
 export interface StreamSink {
+  /** Its share of the read budget. */
+  readonly reads: Reads
   /** `flushed`: called when the bytes have left this process, or the connection is gone. */
   write(bytes: Uint8Array, flushed: () => void): void
   /** Sends these last bytes and ends the connection. */
@@ -18,8 +22,6 @@ export interface StreamBounds {
   readonly maxReaders: number
   /** A reader with this many unsent bytes gets no further event. One event may exceed the bound. */
   readonly readerBufferBytes: number
-  /** Limit on buffered bytes across all connections, counting shared events once. */
-  readonly maxBufferedBytes: number
   /** A reader that reads nothing for this long is notified and disconnected. */
   readonly stallTimeoutMs: number
   /** Interval of the heartbeat for readers without new events. */
@@ -29,6 +31,7 @@ export interface StreamBounds {
 export interface StreamSource {
   readonly events: StreamEvents
   tipHeight(): Height
+  laneFrom(height: Height): Lane
   /** The first height at or after `from` whose block may contain a message in these namespaces. */
   nextHeightWith(namespaces: readonly string[], from: Height): Promise<Height>
   onFinalBlock(listener: () => void): () => void
@@ -70,11 +73,6 @@ export class StreamReaders {
   readonly #source: StreamSource
   readonly #bounds: StreamBounds
   readonly #readers = new Set<Reader>()
-  /** Readers held back by the global buffer limit. */
-  readonly #starved = new Set<Reader>()
-  /** Number of connections that hold each event. */
-  readonly #holders = new Map<StreamEvent, number>()
-  #bufferedBytes = 0
   #droppedCount = 0
   #isRoundUnderWay = false
   #isRoundWanted = false
@@ -95,8 +93,10 @@ export class StreamReaders {
     return this.#droppedCount
   }
 
+  /** Counts shared events once. */
   get bufferedBytes(): number {
-    return this.#bufferedBytes
+    const events = new Set([...this.#readers].flatMap(({ held }) => [...held]))
+    return [...events].reduce((sum, { bytes }) => sum + bytes.length, 0)
   }
 
   hasRoom(): boolean {
@@ -148,7 +148,7 @@ export class StreamReaders {
     const idLine = from === 0 ? '' : `id: ${from - 1}\n`
     sink.write(Buffer.from(`${retryLine()}${idLine}: final blocks from ${from} on\n\n`), () => undefined)
     this.#serve(reader)
-    return () => this.#forget(reader)
+    return () => this.#close(reader)
   }
 
   /** Serves new events to all readers, spread over several event loop turns. Rounds do not overlap; another follows if
@@ -181,9 +181,11 @@ export class StreamReaders {
     if (reader.isServed) return
     reader.isServed = true
     while (this.#wants(reader)) {
-      const event = this.#source.events.known(reader.next, reader.namespaces)
+      const lane = this.#source.laneFrom(reader.next)
+      // Even cached events cost a write each, so only readers at the tip get them without a turn.
+      const event = lane === 'live' ? this.#source.events.known(reader.next, reader.namespaces) : undefined
       if (event === undefined) {
-        void this.#serveFromDisk(reader)
+        void this.#serveInTurn(reader, lane)
         return
       }
       this.#give(reader, event)
@@ -193,19 +195,27 @@ export class StreamReaders {
       this.#end(reader, positionOf(reader).toString())
   }
 
-  async #serveFromDisk(reader: Reader): Promise<void> {
-    if (reader.isPositionUnreported) await this.#skipQuiet(reader)
-    const event = await this.#source.events.of(reader.next, reader.namespaces).catch(() => undefined)
+  async #serveInTurn(reader: Reader, lane: Lane): Promise<void> {
+    const turn = reader.sink.reads.begin(lane, 'stream')
+    const isGiven = await inTurn(turn, (pace) => this.#giveNext(reader, pace)).catch(() => false)
     reader.isServed = false
-    if (reader.isClosed) return
-    if (event === undefined) {
-      // A final block that cannot be read must not be skipped.
-      this.#end(reader, retryLine())
-      return
+    if (isGiven) this.#serve(reader)
+    // A final block that cannot be read must not be skipped.
+    else if (!reader.isClosed) this.#end(reader, retryLine())
+  }
+
+  /** @returns false if the reader was closed, or its next block is missing. */
+  async #giveNext(reader: Reader, pace: Pace): Promise<boolean> {
+    const { events } = this.#source
+    if (reader.isPositionUnreported) await this.#skipQuiet(reader)
+    let event = await events.of(reader.next, reader.namespaces, pace)
+    if (pace.isDue()) await pace.pause()
+    if (event === undefined || reader.isClosed) return false
+    while (event !== undefined) {
+      this.#give(reader, event)
+      event = this.#wants(reader) && !pace.isDue() ? events.known(reader.next, reader.namespaces) : undefined
     }
-    this.#give(reader, event)
-    // Yield, because a long run of blocks without events would otherwise block the event loop.
-    setImmediate(() => this.#serve(reader))
+    return true
   }
 
   /** Called after a block with no message in the reader's namespaces. If the reader is behind, skips ahead to the next
@@ -219,10 +229,7 @@ export class StreamReaders {
 
   #wants(reader: Reader): boolean {
     if (reader.isClosed || reader.next > Math.min(reader.to, this.#source.tipHeight())) return false
-    if (reader.heldBytes >= this.#bounds.readerBufferBytes) return false
-    if (this.#bufferedBytes < this.#bounds.maxBufferedBytes) return true
-    this.#starved.add(reader)
-    return false
+    return reader.heldBytes < this.#bounds.readerBufferBytes
   }
 
   #give(reader: Reader, event: StreamEvent): void {
@@ -236,36 +243,18 @@ export class StreamReaders {
     reader.isPositionUnreported = false
     reader.heldBytes += event.bytes.length
     reader.held.add(event)
-    this.#hold(event)
-    reader.sink.write(event.bytes, () => this.#onFlushed(reader, event))
+    const release = reader.sink.reads.hold(event.bytes)
+    reader.sink.write(event.bytes, () => {
+      release()
+      this.#onFlushed(reader, event)
+    })
   }
 
   #onFlushed(reader: Reader, event: StreamEvent): void {
-    // The connection is gone.
-    if (!reader.held.delete(event)) return
+    reader.held.delete(event)
     reader.heldBytes -= event.bytes.length
     reader.movedAt = this.#source.now()
-    this.#release(event)
     this.#serve(reader)
-  }
-
-  #hold(event: StreamEvent): void {
-    const holders = this.#holders.get(event) ?? 0
-    this.#holders.set(event, holders + 1)
-    if (holders === 0) this.#bufferedBytes += event.bytes.length
-  }
-
-  #release(event: StreamEvent): void {
-    const holders = this.#holders.get(event) ?? 0
-    if (holders > 1) {
-      this.#holders.set(event, holders - 1)
-      return
-    }
-    this.#holders.delete(event)
-    this.#bufferedBytes -= event.bytes.length
-    const starved = [...this.#starved]
-    this.#starved.clear()
-    for (const reader of starved) this.#serve(reader)
   }
 
   #beat(): void {
@@ -292,17 +281,9 @@ export class StreamReaders {
     setTimeout(() => reader.sink.destroy(), endGraceMs).unref()
   }
 
-  /** Drops a reader whose connection is gone, with its buffered events. */
-  #forget(reader: Reader): void {
-    this.#close(reader)
-    for (const event of reader.held) this.#release(event)
-    reader.held.clear()
-  }
-
   #close(reader: Reader): void {
     reader.isClosed = true
     this.#readers.delete(reader)
-    this.#starved.delete(reader)
   }
 }
 

@@ -50,8 +50,8 @@ export class ProxyMethods implements CallHandler {
       tipHeight: () => this.#tip,
       firstHeight: () => 0,
       onFinalBlock: (listener) => upstreams.onTip(listener),
-      header: (height, signal) => persist(signal, () => this.#header(height, signal)),
-      blobs: async (height, namespace, signal) => {
+      header: (height, { signal }) => persist(signal, () => this.#header(height, signal)),
+      blobs: async (height, namespace, { signal }) => {
         const params = [height, [Buffer.from(namespace).toString('base64')]]
         const { header, result } = await persist(signal, () =>
           this.#read(height, { method: 'blob.GetAll', params, signal }),

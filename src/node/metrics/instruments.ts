@@ -251,6 +251,17 @@ function machineInstruments({ gauge, counter, histogram }: Make) {
     requestTime: histogram('diseq_http_request_seconds', 'HTTP request duration, excluding streams', [
       'route',
     ]),
+    readsWaiting: gauge('diseq_reads_waiting', 'Reads that wait for their turn in the read budget', ['lane']),
+    readsTime: counter(
+      'diseq_reads_seconds_total',
+      'CPU time spent on reads, including an estimate for compression',
+    ),
+    readsUnsent: gauge('diseq_reads_unsent_bytes', 'Memory of replies that clients have not received yet'),
+    readsRefused: counter('diseq_reads_refused_total', 'Reads refused because the read budget was exhausted'),
+    readsDisconnected: counter(
+      'diseq_reads_disconnected_total',
+      'Slow readers disconnected because others needed their memory',
+    ),
     streamReaders: gauge('diseq_http_stream_readers', 'Connected stream clients'),
     streamBuffered: gauge('diseq_http_stream_buffered_bytes', 'Bytes of events buffered for stream clients'),
     streamDropped: counter(

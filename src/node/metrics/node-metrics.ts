@@ -4,7 +4,13 @@ import { readdir, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import { type Counter, collectDefaultMetrics, Registry } from 'prom-client'
 import type { Accounts } from '../../accounts/index.ts'
-import { type ReplyTime, type SigningView, type WarningView, warningCodes } from '../../api/index.ts'
+import {
+  type ReadFigures,
+  type ReplyTime,
+  type SigningView,
+  type WarningView,
+  warningCodes,
+} from '../../api/index.ts'
 import type { SetRules } from '../../codec/index.ts'
 import type { CoreState, Input, Output } from '../../consensus/index.ts'
 import type { Network } from '../../network/index.ts'
@@ -39,6 +45,7 @@ interface MetricsSources {
   /** Undefined unless the fault model is synchronous. */
   readonly synchrony: Pick<NodeSynchrony, 'view' | 'delays'> | undefined
   readonly streamFigures: () => { readers: number; dropped: number; bufferedBytes: number }
+  readonly readFigures: () => ReadFigures
 }
 
 /** Minimum interval between measurements of the database size. */
@@ -197,6 +204,7 @@ export class NodeMetrics {
     set.streamReaders.set(streams.readers)
     set.streamBuffered.set(streams.bufferedBytes)
     setTotal(set.streamDropped, streams.dropped)
+    this.#pollReads(sources.readFigures())
     const { freeBytes, daysLeft } = sources.disk.forecast
     set.repairs.reset()
     for (const [kind, count] of sources.store.repairs.counts) set.repairs.inc({ kind }, count)
@@ -219,6 +227,15 @@ export class NodeMetrics {
       const worstMs = synchrony.delays.worstMs(index)
       if (worstMs !== undefined) set.delay.set({ validator: name }, worstMs / 1000)
     }
+  }
+
+  #pollReads(reads: ReadFigures): void {
+    const set = this.#instruments
+    for (const [lane, count] of Object.entries(reads.waiting)) set.readsWaiting.set({ lane }, count)
+    set.readsUnsent.set(reads.unsentBytes)
+    setTotal(set.readsTime, reads.usedSeconds)
+    setTotal(set.readsRefused, reads.refusedCount)
+    setTotal(set.readsDisconnected, reads.disconnectedCount)
   }
 
   #pollPool({ replica, poolMaxBytes }: MetricsSources): void {

@@ -37,8 +37,8 @@ export function attestationPorts({
         block && attested({ kind: 'block', height }, { id: block.id, header: encodeHeader(block.header) })
       )
     },
-    rangeAttestations: async (blocks) => {
-      const range = await replica.attesting.ranges.of(blocks)
+    rangeAttestations: async (blocks, inTurn) => {
+      const range = await inTurn((pace) => replica.attesting.ranges.of(blocks, pace))
       return range === undefined || range === 'busy'
         ? range
         : attested({ kind: 'batch', ...range }, { range })

@@ -1,12 +1,14 @@
 // Implements the API's ports for final blocks and their messages.
-import type { ApiPorts, BlockOrderView, BlockView, MessageState, NamespacePort } from '../../api/index.ts'
+import type { ApiPorts, BlockView, MessageState, NamespacePort } from '../../api/index.ts'
 import type { Replica } from '../../replica/index.ts'
 import { oldestThatCounts } from '../../sequencing/index.ts'
-import { type ChainStore, messagesOf, type NamespaceIndex, type StoredBlock } from '../../storage/index.ts'
+import type { ChainStore, NamespaceIndex } from '../../storage/index.ts'
 import type { BlockId, Genesis, Height, MessageId } from '../../types/index.ts'
+import { type Pace, unpaced } from '../../util/steps.ts'
 import type { HeightLog } from './height-log.ts'
 import type { LostBlocks } from './lost-blocks.ts'
 import { namespacePorts } from './namespace-view.ts'
+import type { ProofMaker } from './proof-maker.ts'
 
 interface BlockOptions {
   readonly genesis: Genesis
@@ -14,6 +16,7 @@ interface BlockOptions {
   readonly store: ChainStore
   readonly namespaces: NamespaceIndex
   readonly heights: HeightLog
+  readonly proofs: Pick<ProofMaker, 'blocks'>
   readonly lost?: Pick<LostBlocks, 'height'>
 }
 type BlockPorts = Pick<
@@ -63,46 +66,24 @@ export function blockPorts(options: BlockOptions): BlockPorts {
     firstHeight: () => store.firstHeight,
     bestKnownHeight: () => replica.bestKnownHeight,
     heightOfBlock: (id) => (id === (genesis.hash as string) ? 0 : store.heightOfBlock(id)),
-    block: async (height) =>
-      latest?.block.header.height === height ? latest : await blockView(store, genesis, height),
+    block: async (height, pace = unpaced) =>
+      latest?.block.header.height === height ? latest : await blockView(options, height, pace),
     blockTime: async (height) => (await store.readHeader(height))?.header.time,
     messageAt: (position) => store.checkedMessageAt(position),
     messagePositions: (ids, height) => store.messagePositions(ids, height),
-    blockOrder: async (height) => {
-      const final = height === 0 ? undefined : await store.readFinal(height)
-      return final === undefined ? undefined : blockOrderOf(final)
-    },
-    heightSummaries: (range) => heights.summaries(store, range),
+    blockOrder: async (height, pace = unpaced) => options.proofs.blocks.content(height, pace),
+    heightSummaries: (range, pace = unpaced) => heights.summaries(store, range, pace),
   }
 }
 
 async function blockView(
-  store: ChainStore,
-  genesis: Genesis,
+  { genesis, proofs }: BlockOptions,
   height: Height,
+  pace: Pace,
 ): Promise<BlockView | undefined> {
   if (height === 0) return { kind: 'genesis', id: genesis.hash as BlockId, time: genesis.time }
-  const final = await store.readFinal(height)
-  if (final === undefined) return undefined
-  return {
-    kind: 'final',
-    block: final.block,
-    finalization: final.finalization,
-    messages: messagesOf(final),
-  }
-}
-
-function blockOrderOf({ block, batches, skipped }: StoredBlock): BlockOrderView {
-  const skippedCounts = new Map<number, number>()
-  for (const { batch } of skipped) skippedCounts.set(batch, (skippedCounts.get(batch) ?? 0) + 1)
-  return {
-    block,
-    batches: batches.map(({ id, author, messages }, at) => ({
-      id,
-      author,
-      messageCount: messages.length - (skippedCounts.get(at) ?? 0),
-    })),
-  }
+  const content = await proofs.blocks.content(height, pace)
+  return content && { kind: 'final', ...content }
 }
 
 async function messageStates(options: BlockOptions, ids: readonly MessageId[]): Promise<MessageState[]> {

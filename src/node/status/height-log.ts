@@ -1,6 +1,5 @@
 // Summaries of recent final blocks with this node's phase timings, for live views of the network. Older blocks are
 // read from the store.
-import { setImmediate as nextTurn } from 'node:timers/promises'
 import { type HeightSummary, type Phase, phases } from '../../api/ports.ts'
 import type { CoreState, Input, Output } from '../../consensus/index.ts'
 import type { FinalEvent } from '../../replica/index.ts'
@@ -8,6 +7,7 @@ import type { ChainReader } from '../../storage/index.ts'
 import type { Block, Finalization, Height } from '../../types/index.ts'
 import { BoundedMap } from '../../util/bounded-map.ts'
 import { HeightClock, type PhaseTime } from './height-clock.ts'
+import { type Pace, unpaced } from '../../util/steps.ts'
 
 type PhaseTimes = Partial<Record<Phase, number>>
 
@@ -15,8 +15,6 @@ type PhaseTimes = Partial<Record<Phase, number>>
 const heightsMax = 4_096
 /** Number of recent blocks used to estimate time to finality. */
 const timedBlocksMax = 50
-/** Blocks read per event loop turn; each has up to a few hundred kilobytes of commitments. */
-const readsPerTurn = 10
 
 export class HeightLog {
   readonly #clock = new HeightClock()
@@ -59,12 +57,12 @@ export class HeightLog {
   async summaries(
     store: Pick<ChainReader, 'firstHeight' | 'withRepair' | 'readCertified'>,
     { from, count }: { readonly from: Height; readonly count: number },
+    pace: Pace = unpaced,
   ): Promise<HeightSummary[]> {
     const found: HeightSummary[] = []
-    let reads = 0
     for (let height = Math.max(from, store.firstHeight); height < from + count; height += 1) {
       const known = this.#summaries.get(height)
-      if (known === undefined && reads++ % readsPerTurn === readsPerTurn - 1) await nextTurn()
+      if (pace.isDue()) await pace.pause()
       const summary = known ?? (await store.withRepair(height, async () => readSummary(store, height)))
       if (summary === undefined) break
       found.push({ ...summary, phases: this.#times.get(height) ?? null })

@@ -1,5 +1,4 @@
 // Serves namespaces as logs for the API: positions come from the index, messages from their blocks.
-import { setImmediate as nextTurn } from 'node:timers/promises'
 import type { LogMessage, LogQuery, NamespacePort } from '../../api/index.ts'
 import { messageIdOf } from '../../codec/index.ts'
 import { sha256 } from '../../crypto/native/index.ts'
@@ -14,6 +13,7 @@ import {
   type NamespaceIndex,
 } from '../../storage/index.ts'
 import type { Height, TimeMs } from '../../types/index.ts'
+import { type Pace, unpaced } from '../../util/steps.ts'
 
 interface Sources {
   readonly store: Pick<ChainStore, 'firstHeight' | 'readHeader' | 'checkedMessagesAt'>
@@ -24,15 +24,13 @@ interface Sources {
 /** A page ends with the message that exceeds either limit: data returned, or bytes read from disk (reading a message
  *  reads its whole batch). */
 const pageBytesMax = { data: 4 * 1024 * 1024, read: 16 * 1024 * 1024 }
-/** Reads are synchronous, so yield to consensus after this many blocks. */
-const blocksPerTurn = 100
 
 export function namespacePorts(sources: Sources): NamespacePort {
   const { index, tipHeight } = sources
   return {
     indexedHeight: () => index.height,
     heightAt: (time) => heightAt(sources, time),
-    readLog: (query) => readLog(sources, query),
+    readLog: (query, pace = unpaced) => readLog(sources, query, pace),
     namespaces: (query) =>
       index.query(async (view) =>
         view.height < tipHeight()
@@ -55,7 +53,7 @@ export function namespacePorts(sources: Sources): NamespacePort {
   }
 }
 
-async function readLog(sources: Sources, query: LogQuery): ReturnType<NamespacePort['readLog']> {
+async function readLog(sources: Sources, query: LogQuery, pace: Pace): ReturnType<NamespacePort['readLog']> {
   const { namespace, low, isReverse, limit } = query
   const tip = sources.tipHeight()
   const found = await sources.index.query(async (view) => {
@@ -69,7 +67,7 @@ async function readLog(sources: Sources, query: LogQuery): ReturnType<NamespaceP
   })
   if (found === undefined) return undefined
   const { positions, isComplete, height } = found
-  const messages = await messagesAt(sources, positions.slice(0, limit))
+  const messages = await messagesAt(sources, positions.slice(0, limit), pace)
   if (messages === undefined) return undefined
   const following = positions[messages.length]
   const beyond = low.height > height ? low : { height: height + 1, index: 0 }
@@ -78,19 +76,18 @@ async function readLog(sources: Sources, query: LogQuery): ReturnType<NamespaceP
 }
 
 /** Reads as many of these messages as fit in a page; undefined if a block was pruned in the meantime. */
-async function messagesAt({ store }: Sources, positions: readonly MessagePosition[]) {
+async function messagesAt({ store }: Sources, positions: readonly MessagePosition[], pace: Pace) {
   const messages: LogMessage[] = []
-  const left = { ...pageBytesMax }
-  let blockCount = 0
+  const left = { data: pageBytesMax.data * pace.pageShare, read: pageBytesMax.read * pace.pageShare }
   for (const [height, ofBlock] of Map.groupBy(positions, (position) => position.height)) {
-    if (++blockCount % blocksPerTurn === 0) await nextTurn()
     const indexes = ofBlock.map(({ index }) => index)
-    const read = await store.checkedMessagesAt(height, indexes, left.read)
+    const read = await store.checkedMessagesAt(height, indexes, { maxBytes: left.read, pace })
     const time = (await store.readHeader(height))?.header.time
     if (read === undefined || time === undefined) return undefined
     if (read.messages.length === 0) throw corrupted(`block ${height}`, 'an indexed message is missing')
     left.read -= read.readBytes
     for (const [at, message] of read.messages.entries()) {
+      if (pace.isDue()) await pace.pause()
       messages.push({ height, index: indexes[at] ?? 0, id: messageIdOf(message, sha256), time, message })
       left.data -= message.data.length
       if (left.data <= 0) return messages

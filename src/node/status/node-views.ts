@@ -1,7 +1,7 @@
 // Assembles the views of a running node that the API, the metrics and the operator log read.
 
 import { basename } from 'node:path'
-import type { ApiPorts, ApiServer, WarningView } from '../../api/index.ts'
+import { type ApiPorts, type ApiServer, ReadBudget, type WarningView } from '../../api/index.ts'
 import { sha256 } from '../../crypto/native/index.ts'
 import { genesisTimeProblem } from '../../home/genesis-time.ts'
 import { chargeWrites } from '../accounts/client-writes.ts'
@@ -25,6 +25,7 @@ import { releaseProblem } from './readiness.ts'
 
 interface NodeViews {
   readonly ports: ApiPorts
+  readonly readBudget: ReadBudget
   /** Starts the operator log. Returns a function that stops it. */
   readonly watch: (httpAddress: string) => () => void
 }
@@ -37,6 +38,8 @@ export function createViews(home: OpenHome, chain: OpenChain, servers: readonly 
   replica.onPooled((ids) => pendingKeys.add(ids))
   replica.onFinal((event) => heights.onFinal(event))
   replica.onFinal(({ removedBatches }) => pendingKeys.remove(removedBatches))
+  const readBudget = new ReadBudget()
+  replica.onFinal(({ height }) => readBudget.noteBlock(height))
   const startedAt = Date.now()
   presence.start()
   parts.add(() => presence.stop())
@@ -115,8 +118,9 @@ export function createViews(home: OpenHome, chain: OpenChain, servers: readonly 
     isReady: () => ports.readiness().isReady,
     ownSigning: () => ports.status().signing,
     streamFigures: () => totalOf(servers),
+    readFigures: () => readBudget.figures(),
   })
-  return { ports, watch: (httpAddress) => watchForOperator({ ...view, ports, log, httpAddress }) }
+  return { ports, readBudget, watch: (httpAddress) => watchForOperator({ ...view, ports, log, httpAddress }) }
 }
 
 function warningsOf(

@@ -8,8 +8,10 @@ import type { BlockId, Finalization, Header, Height, Message } from '../../types
 export type ProofStore = Pick<ChainReader, 'withRepair' | 'dataOf' | 'readHeaders' | 'readFinalization'>
 
 /** What a request may still read. A proof ends with the step that exceeds it. */
-export interface ReadBudget {
+export interface PageLimit {
   leftBytes: number
+  /** What its client still wants of the namespace's messages. */
+  roomBytes: number
 }
 
 /** Fixed cost of reading a message or a row of a table, expressed in bytes of data. */

@@ -12,6 +12,7 @@ import type {
 import { encodeReceiptBody, spanProofType } from '../../proofs/index.ts'
 import {
   type FinalHeader,
+  hasLeaf,
   makeFinalityProof,
   makeHeaderChain,
   makeNamespaceProof,
@@ -22,26 +23,12 @@ import {
 } from '../../proofs/make.ts'
 import { StoredSummaries, type SummaryStore } from '../../replica/index.ts'
 import type { Clock } from '../../replica/ports.ts'
-import { namespaceTree } from '../../sequencing/index.ts'
 import type { ChainStore, NamespaceIndex } from '../../storage/index.ts'
 import { keyOf, type StateTrie } from '../../trie/index.ts'
-import type {
-  Finalization,
-  Header,
-  Height,
-  MessageId,
-  PublicKey,
-  SequencedMessage,
-} from '../../types/index.ts'
-import { BoundedMap } from '../../util/bounded-map.ts'
-import {
-  finalizationAt,
-  headersAt,
-  messageBytes,
-  type ProofStore,
-  type ReadBudget,
-  shownBytesOf,
-} from './proof-data.ts'
+import type { Finalization, Header, Height, MessageId, PublicKey } from '../../types/index.ts'
+import { type Pace, paced, unpaced } from '../../util/steps.ts'
+import { BlockCache } from './block-cache.ts'
+import { finalizationAt, headersAt, type PageLimit, type ProofStore, shownBytesOf } from './proof-data.ts'
 import { SpanJumps } from './span-jumps.ts'
 import { TrieProofs } from './trie-proofs.ts'
 
@@ -55,7 +42,7 @@ export interface ReceiptSigner {
 interface ProofMakerOptions {
   readonly store: ProofStore &
     SummaryStore &
-    Pick<ChainStore, 'messagePositions' | 'checkedMessagesAt' | 'readSetLinks'>
+    Pick<ChainStore, 'messagePositions' | 'checkedMessagesAt' | 'readContent' | 'readSetLinks'>
   readonly trie: Pick<StateTrie, 'search'>
   readonly sha256: Sha256
   readonly receiptSigner: ReceiptSigner
@@ -69,28 +56,28 @@ interface BlockRange {
 }
 
 /** A proof ends with the step in which its messages exceed this size. */
-interface PageLimit {
+interface PageSize {
   readonly maxBytes?: number
 }
 
 /** Maximum headers per reply; each is about 0.6 KB of base64. */
 const maxHeadersPerReply = 1_000
-/** A namespace proof ends with the block that exceeds this read budget. Every block that has namespaces must be read in
+/** A namespace proof ends with the block that exceeds this much reading. Every block that has namespaces must be read in
  *  full and may be megabytes in size. */
 const maxReadBytes = 8 * 1024 * 1024
-/** Number of blocks whose messages are cached, because a proof request is often followed by others for the same
- *  block. */
-const keptBlocksMax = 4
+/** Headers that are decoded in one step. */
+const headersPerStep = 50
 
 export class ProofMaker {
   readonly trie: TrieProofs
+  readonly blocks: BlockCache
   readonly #options: ProofMakerOptions
   readonly #summaries: StoredSummaries
-  readonly #kept = new BoundedMap<Height, readonly SequencedMessage[]>(keptBlocksMax)
 
   constructor(options: ProofMakerOptions) {
     this.#options = options
     this.#summaries = new StoredSummaries(options.store)
+    this.blocks = new BlockCache({ ...options, summaries: this.#summaries })
     this.trie = new TrieProofs({ ...options, finalHeader: (height) => this.#header(height) })
   }
 
@@ -99,17 +86,19 @@ export class ProofMaker {
   async finality(
     id: MessageId,
     { withTrie = false, height }: { readonly withTrie?: boolean; readonly height?: Height } = {},
+    pace: Pace = unpaced,
   ): Promise<FinalityProofJson | undefined> {
     const { store, sha256 } = this.#options
     const at = height ?? (await store.messagePositions([id]))[0]?.height
     if (at === undefined) return undefined
-    const [block, messages] = await Promise.all([this.#header(at), this.#messages(at)])
+    const block = await this.#header(at)
+    const messages = (await this.blocks.content(at, pace))?.messages
     const index = messages?.findIndex((each) => each.id === id) ?? -1
     const message = messages?.[index]?.message
     if (block === undefined || messages === undefined || message === undefined) return undefined
     const proof = { block, messages, index, sha256 }
     const trie = withTrie ? await this.trie.inclusion(keyOf(message.data, sha256)) : undefined
-    return makeFinalityProof(trie === undefined ? proof : { ...proof, trie })
+    return paced(makeFinalityProof(trie === undefined ? proof : { ...proof, trie }), pace)
   }
 
   /** The first block for which there are namespace and span proofs. */
@@ -120,19 +109,18 @@ export class ProofMaker {
   /** Returns undefined if block `from` is not final or is the genesis block. */
   async namespace(
     namespace: string,
-    { maxBytes = Infinity, ...range }: BlockRange & PageLimit,
+    { maxBytes = Infinity, ...range }: BlockRange & PageSize,
+    pace: Pace = unpaced,
   ): Promise<NamespaceProofJson | undefined> {
-    const { sha256 } = this.#options
     const headers: Header[] = []
     const blocks: NamespaceBlockJson[] = []
-    const budget = { leftBytes: maxReadBytes }
-    let roomBytes = maxBytes
-    for (const header of await this.#headers(range)) {
-      const content = budget.leftBytes < 0 || roomBytes < 0 ? undefined : await this.#content(header, budget)
-      if (content === undefined) break
-      roomBytes -= shownBytesOf(content.messages, namespace)
+    const limit = { leftBytes: maxReadBytes * pace.pageShare, roomBytes: maxBytes }
+    for await (const header of this.#headers(range, pace)) {
+      const block = await this.#namespaceBlock(namespace, header, { limit, pace })
+      if (block === undefined) break
       headers.push(header)
-      blocks.push(namespaceBlock({ namespace, ...content, sha256 }))
+      blocks.push(block)
+      if (limit.leftBytes < 0 || limit.roomBytes < 0) break
     }
     const finalization = await this.#finalizationOf(headers)
     if (finalization === undefined) return undefined
@@ -142,23 +130,29 @@ export class ProofMaker {
   /** Like `namespace`, but jumps over blocks wherever it can (protocol NS8). */
   async spans(
     namespace: string,
-    { from, to, maxBytes = Infinity }: { readonly from: Height; readonly to: Height } & PageLimit,
+    { from, to, maxBytes = Infinity }: { readonly from: Height; readonly to: Height } & PageSize,
     index: Pick<NamespaceIndex, 'query'>,
+    pace: Pace = unpaced,
   ): Promise<SpanProofJson | undefined> {
     const { store, sha256 } = this.#options
-    const budget = { leftBytes: maxReadBytes }
-    const headerAt = async (height: Height) => (await this.#headers({ from: height, count: 1 }))[0]
-    const leavesOf = async (height: Height) => {
-      const header = await headerAt(height)
-      const content = header && (await this.#content(header, budget))
-      return content && namespaceTree(content.messages, sha256, content.spanLeaves).leaves
+    const limit = { leftBytes: maxReadBytes * pace.pageShare, roomBytes: maxBytes }
+    const headerAt = async (height: Height) =>
+      (await Array.fromAsync(this.#headers({ from: height, count: 1 }, pace)))[0]
+    const sources = {
+      store,
+      index,
+      summaries: this.#summaries,
+      blocks: this.blocks,
+      sha256,
+      limit,
+      pace,
+      headerAt,
     }
-    const sources = { store, index, summaries: this.#summaries, sha256, budget, leavesOf }
     const jumps = new SpanJumps(sources, namespace, Math.min(to, store.tip.height), maxBytes)
     const headers: Header[] = []
     const blocks: SpanProofJson['blocks'][number][] = []
-    let roomBytes = maxBytes
-    const isFull = () => budget.leftBytes < 0 || roomBytes < 0 || headers.length + 1 >= maxHeadersPerReply
+    const isFull = () =>
+      limit.leftBytes < 0 || limit.roomBytes < 0 || headers.length + 1 >= maxHeadersPerReply
     for (let height = from; height <= jumps.to; ) {
       const header = await headerAt(height)
       if (header === undefined) return undefined
@@ -169,10 +163,9 @@ export class ProofMaker {
         blocks.push(found.jump)
         continue
       }
-      const content = await this.#content(header, budget)
-      if (content === undefined) return undefined
-      roomBytes -= shownBytesOf(content.messages, namespace)
-      blocks.push(namespaceBlock({ namespace, ...content, sha256 }))
+      const block = await this.#namespaceBlock(namespace, header, { limit, pace })
+      if (block === undefined) return undefined
+      blocks.push(block)
       if (isFull()) break
     }
     const finalization = await this.#finalizationOf(headers)
@@ -181,8 +174,8 @@ export class ProofMaker {
   }
 
   /** Returns undefined if block `from` is not final or is the genesis block. */
-  async headers(range: BlockRange): Promise<HeaderChainJson | undefined> {
-    const headers = await this.#headers(range)
+  async headers(range: BlockRange, pace: Pace = unpaced): Promise<HeaderChainJson | undefined> {
+    const headers = await Array.fromAsync(this.#headers(range, pace))
     const finalization = await this.#finalizationOf(headers)
     return finalization === undefined ? undefined : makeHeaderChain(headers, finalization)
   }
@@ -200,16 +193,19 @@ export class ProofMaker {
   }
 
   async #header(height: Height): Promise<FinalHeader | undefined> {
-    const headers = await this.#headers({ from: height, count: 1 })
+    const headers = await Array.fromAsync(this.#headers({ from: height, count: 1 }, unpaced))
     const [header] = headers
     const finalization = await this.#finalizationOf(headers)
     return header === undefined || finalization === undefined ? undefined : { header, finalization }
   }
 
-  async #headers({ from, count }: BlockRange): Promise<Header[]> {
+  async *#headers({ from, count }: BlockRange, pace: Pace): AsyncGenerator<Header, void> {
     const { store } = this.#options
-    const available = Math.min(count, store.tip.height - from + 1, maxHeadersPerReply)
-    return from < store.firstHeight || available < 1 ? [] : headersAt(store, { from, count: available })
+    const end = Math.min(from + Math.min(count, maxHeadersPerReply), store.tip.height + 1)
+    for (let first = from; first < end && first >= store.firstHeight; first += headersPerStep) {
+      if (pace.isDue()) await pace.pause()
+      yield* await headersAt(store, { from: first, count: Math.min(headersPerStep, end - first) })
+    }
   }
 
   async #finalizationOf(headers: readonly Header[]): Promise<Finalization | undefined> {
@@ -217,21 +213,19 @@ export class ProofMaker {
     return last === undefined ? undefined : finalizationAt(this.#options.store, last.height)
   }
 
-  /** What a block's namespaces tree is made of; undefined if it was pruned. */
-  async #content({ height, namespaceCount }: Header, budget: ReadBudget) {
-    const spanLeaves = await this.#summaries.leavesAt(height)
-    const messages = namespaceCount === spanLeaves?.length ? [] : await this.#messages(height)
-    if (spanLeaves === undefined || messages === undefined) return undefined
-    for (const { message } of messages) budget.leftBytes -= messageBytes + message.data.length
-    return { messages, spanLeaves }
-  }
-
-  async #messages(height: Height): Promise<readonly SequencedMessage[] | undefined> {
-    const kept = this.#kept.get(height)
-    if (kept !== undefined) return kept
-    const messages = await this.#options.store.readMessages(height)
-    if (messages === undefined) return undefined
-    this.#kept.set(height, messages)
-    return messages
+  /** Undefined if the block was pruned. */
+  async #namespaceBlock(
+    namespace: string,
+    header: Header,
+    { limit, pace }: { readonly limit: PageLimit; readonly pace: Pace },
+  ): Promise<NamespaceBlockJson | undefined> {
+    const table = await this.blocks.blockTable(header, pace)
+    if (table === undefined) return undefined
+    limit.leftBytes -= table.readBytes
+    const messages = hasLeaf(table, namespace)
+      ? (await this.blocks.content(header.height, pace))?.messages
+      : []
+    limit.roomBytes -= shownBytesOf(messages ?? [], namespace)
+    return messages && paced(namespaceBlock(namespace, table, messages), pace)
   }
 }

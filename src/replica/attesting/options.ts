@@ -13,7 +13,7 @@ export interface AttestingOptions {
   readonly anchor: { readonly isTied: boolean }
   readonly store: Pick<
     ChainStore,
-    'firstHeight' | 'readHeader' | 'readHeaders' | 'readMessages' | 'readSets' | 'readServedSets'
+    'firstHeight' | 'readHeader' | 'readHeaders' | 'readContent' | 'readSets' | 'readServedSets'
   >
   readonly keys: Pick<Keys, 'votingKey'>
   /** Undefined if the node does not sign for contracts. */

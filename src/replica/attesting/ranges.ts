@@ -1,10 +1,17 @@
 // Computes the count and root of a namespace's messages over a range of final blocks (EA5). Anyone may request this,
 // so reads are throttled: one range at a time, with pauses in between.
-import { maxRangeBlocks, type NamespaceBlocks, type NamespaceRange } from '../../codec/index.ts'
+import {
+  bytesToHex,
+  hexToBytes,
+  maxRangeBlocks,
+  type NamespaceBlocks,
+  type NamespaceRange,
+} from '../../codec/index.ts'
 import { sha256 } from '../../crypto/native/index.ts'
 import { BoundedMap } from '../../util/bounded-map.ts'
-import { sequenceRoot } from '../../sequencing/index.ts'
-import type { MessageId } from '../../types/index.ts'
+import { type Pace, paced, unpaced } from '../../util/steps.ts'
+import { MerkleTree } from '../../sequencing/index.ts'
+import type { Hash, MessageId } from '../../types/index.ts'
 import type { AttestingOptions } from './options.ts'
 import { pause, Turns } from './timing.ts'
 
@@ -25,36 +32,40 @@ export class Ranges {
   }
 
   /** The range may end before `to`. Undefined if this node does not have block `from`. */
-  async of({ namespace, from, to }: NamespaceBlocks): Promise<NamespaceRange | 'busy' | undefined> {
+  async of(
+    { namespace, from, to }: NamespaceBlocks,
+    pace: Pace = unpaced,
+  ): Promise<NamespaceRange | 'busy' | undefined> {
     const { head, store } = this.#options
     const blocks = { namespace, from, to: Math.min(to, head.state.height, from + maxRangeBlocks - 1) }
     if (from < store.firstHeight || from > blocks.to) return undefined
     const known = () => this.#kept.touch(nameOf(blocks))
     return (
       known() ??
-      (this.#turns.isFull ? 'busy' : this.#turns.run(async () => known() ?? this.#afterRest(blocks)))
+      (this.#turns.isFull ? 'busy' : this.#turns.run(async () => known() ?? this.#afterRest(blocks, pace)))
     )
   }
 
   /** Pauses for as long as the previous read took. */
-  async #afterRest(blocks: NamespaceBlocks): Promise<NamespaceRange | undefined> {
+  async #afterRest(blocks: NamespaceBlocks, pace: Pace): Promise<NamespaceRange | undefined> {
     const { clock } = this.#options
     if (this.#restedAtMs > clock.elapsedMs()) await pause(clock, this.#restedAtMs - clock.elapsedMs())
     const startMs = clock.elapsedMs()
-    const range = await this.#read(blocks)
+    const range = await this.#read(blocks, pace)
     this.#restedAtMs = 2 * clock.elapsedMs() - startMs
     if (range !== undefined) for (const each of [blocks, range]) this.#kept.set(nameOf(each), range)
     return range
   }
 
-  async #read({ namespace, from, to }: NamespaceBlocks): Promise<NamespaceRange | undefined> {
+  async #read({ namespace, from, to }: NamespaceBlocks, pace: Pace): Promise<NamespaceRange | undefined> {
     const { store } = this.#options
     const ids: MessageId[] = []
     let last = from - 1
     let readBytes = 0
     for (const { header } of await store.readHeaders(from, to - from + 1)) {
       if (readBytes > readMaxBytes) break
-      const messages = header.namespaceCount === 0 ? [] : await store.readMessages(header.height)
+      const messages =
+        header.namespaceCount === 0 ? [] : (await store.readContent(header.height, pace))?.messages
       // Blocks may have been pruned in the meantime.
       if (header.height !== last + 1 || messages === undefined) return undefined
       for (const { id, message } of messages) {
@@ -64,7 +75,8 @@ export class Ranges {
       last = header.height
     }
     if (last < from) return undefined
-    return { namespace, from, to: last, count: ids.length, root: sequenceRoot(ids, sha256) }
+    const { root } = await paced(MerkleTree.of(ids, hexToBytes, sha256), pace)
+    return { namespace, from, to: last, count: ids.length, root: bytesToHex(root) as Hash }
   }
 }
 

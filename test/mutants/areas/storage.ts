@@ -134,7 +134,7 @@ export default [
     name: 'missing-skipped-list-trusted',
     patch: {
       file: 'storage/chain-reader.ts',
-      from: 'count - skipped.length !== final.block.header.messageCount',
+      from: 'count !== messageCount',
       to: 'count < 0',
     },
     killedBy: 'a missing record of the kind',

@@ -30,6 +30,7 @@ import type {
   ValidatorSet,
 } from '../../../src/types/index.ts'
 import { genesisOf, requestFrom, signedChange, signVote } from '../set-changes.ts'
+import { atOnce } from '../../../src/util/steps.ts'
 
 interface FinalHeader {
   readonly header: Header
@@ -136,7 +137,9 @@ export class HeaderChain {
   }
 
   message(height: Height) {
-    return makeFinalityProof({ block: this.#block(height), messages: [messageOf(height)], index: 0, sha256 })
+    return atOnce(
+      makeFinalityProof({ block: this.#block(height), messages: [messageOf(height)], index: 0, sha256 }),
+    )
   }
 
   final(height: Height) {

@@ -31,6 +31,7 @@ import { FakeNode } from '../api-node.ts'
 import type { ChainBuilderOptions } from '../chain-builder.ts'
 import { powerChange } from '../power-change.ts'
 import { type ProvenChain, provenChain, there } from '../proven-chain.ts'
+import { unpaced } from '../../../src/util/steps.ts'
 
 /** The answers of a node. A missing function stands for a release that does not know the request. */
 interface Answering {
@@ -201,7 +202,9 @@ export class AttestingWorld {
         store: builder.store,
       })
       for (const [name, port] of Object.entries(ports))
-        Object.assign(node, { [name]: (asked: never) => this.result<unknown>(port(asked)) })
+        Object.assign(node, {
+          [name]: (asked: never) => this.result<unknown>(port(asked, (read) => read(unpaced))),
+        })
       const reply = await get(pathname + search)
       return Response.json(change(pathname, reply.json()), { status: reply.statusCode })
     }

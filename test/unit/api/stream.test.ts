@@ -1,6 +1,8 @@
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import { setImmediate as nextTurn } from 'node:timers/promises'
+import { EventEmitter } from 'node:events'
+import { ReadBudget, type Reader } from '../../../src/api/budget/read-budget.ts'
 import { StreamEvents } from '../../../src/api/stream/events.ts'
 import { PendingReaders } from '../../../src/api/stream/pending.ts'
 import { type StreamBounds, StreamReaders, type StreamSink } from '../../../src/api/stream/readers.ts'
@@ -10,19 +12,24 @@ import { FakeNode } from '../../support/api-node.ts'
 const bounds: StreamBounds = {
   maxReaders: 2_000,
   readerBufferBytes: 3_000,
-  maxBufferedBytes: 1_000_000,
   stallTimeoutMs: 30_000,
   heartbeatMs: 15_000,
 }
 
 /** A connection that takes bytes at once, or only when the test says so. */
-class FakeSink implements StreamSink {
+class FakeSink extends EventEmitter implements StreamSink {
+  readonly reads: Reader
   text = ''
   isSlow = false
   isEnded = false
   isDestroyed = false
   readonly written: Uint8Array[] = []
   readonly #unflushed: (() => void)[] = []
+
+  constructor(budget: ReadBudget) {
+    super()
+    this.reads = budget.open('client', this)
+  }
 
   write(bytes: Uint8Array, flushed: () => void): void {
     this.text += Buffer.from(bytes).toString()
@@ -58,17 +65,19 @@ class FakeSink implements StreamSink {
 interface World {
   readonly node: FakeNode
   readonly readers: StreamReaders
+  readonly budget: ReadBudget
   readonly reads: number[]
   readonly clock: { nowMs: number }
   readonly follow: (from: number, options?: { namespace?: string; isSlow?: boolean }) => FakeSink
   readonly makeBlocks: (count: number, namespace?: string) => Promise<void>
 }
 
-function aWorld(test: TestContext, overrides: Partial<StreamBounds> = {}): World {
+function aWorld(test: TestContext, overrides: Partial<StreamBounds> = {}, memoryBytes = 1e9): World {
   test.mock.timers.enable({ apis: ['setInterval'] })
   const node = new FakeNode()
   const reads: number[] = []
   const clock = { nowMs: 0 }
+  const budget = new ReadBudget({ memoryBytes, now: () => clock.nowMs })
   const events = new StreamEvents((height) => {
     reads.push(height)
     return node.block(height)
@@ -76,6 +85,7 @@ function aWorld(test: TestContext, overrides: Partial<StreamBounds> = {}): World
   const source = {
     events,
     tipHeight: () => node.tipHeight(),
+    laneFrom: (height: number) => budget.laneFrom(height, node.tipHeight()),
     nextHeightWith: node.nextHeightWith,
     onFinalBlock: (listener: () => void) => node.onFinalBlock(listener),
     now: () => clock.nowMs,
@@ -86,10 +96,11 @@ function aWorld(test: TestContext, overrides: Partial<StreamBounds> = {}): World
   return {
     node,
     readers,
+    budget,
     reads,
     clock,
     follow: (from, { namespace, isSlow = false } = {}) => {
-      const sink = new FakeSink()
+      const sink = new FakeSink(budget)
       sink.isSlow = isSlow
       readers.add(sink, { from, namespaces: namespace === undefined ? undefined : [namespace].flat() })
       return sink
@@ -185,15 +196,13 @@ test('a reader that consumes nothing is notified and disconnected; a slow one is
 })
 
 test('all connections together hold a bounded number of bytes', async (test) => {
-  const { follow, makeBlocks, readers } = aWorld(test, {
-    maxBufferedBytes: 5_000,
-    readerBufferBytes: 100_000,
-  })
+  const { follow, makeBlocks, readers } = aWorld(test, { readerBufferBytes: 100_000 }, 8_000)
   await makeBlocks(40)
   const first = follow(1, { isSlow: true })
   const second = follow(20, { isSlow: true })
   await settle()
-  assert.ok(readers.bufferedBytes < 5_000 + 4_000, String(readers.bufferedBytes))
+  // Three quarters of the memory, and the event of each turn that began before it was full.
+  assert.ok(readers.bufferedBytes < 6_000 + 2 * 4_000, String(readers.bufferedBytes))
   for (let turn = 0; turn < 200; turn++) {
     first.takeAll()
     second.takeAll()
@@ -205,14 +214,17 @@ test('all connections together hold a bounded number of bytes', async (test) => 
 })
 
 test('the buffer of a closed connection is free again', async (test) => {
-  const { node, readers, makeBlocks } = aWorld(test)
-  const sink = new FakeSink()
+  const { node, readers, budget, makeBlocks } = aWorld(test)
+  const sink = new FakeSink(budget)
   sink.isSlow = true
   const gone = readers.add(sink, { from: 1, namespaces: undefined })
   await makeBlocks(5)
   await settle()
   assert.ok(readers.bufferedBytes > 0)
+  assert.equal(budget.figures().unsentBytes, readers.bufferedBytes)
   gone()
+  sink.emit('close')
+  assert.equal(budget.figures().unsentBytes, 0)
   assert.equal(readers.bufferedBytes, 0)
   assert.equal(readers.count, 0)
   sink.takeAll()
@@ -253,30 +265,34 @@ test('a stream of several namespaces has the messages of each, in the order of t
   )
 })
 
-test('streams messages as they enter the mempool, and reports to a slow reader how many it missed', () => {
+test('streams messages as they enter the mempool, and reports to a slow reader how many it missed', async () => {
   const node = new FakeNode()
   const pending = new PendingReaders((listener) => node.onPending(listener))
   const told = []
   const flushed = []
   const sink = {
+    reads: new ReadBudget({ now: () => 0 }).open('client', new EventEmitter()),
     write: (bytes, done) => {
       told.push(String(bytes))
       flushed.push(done)
     },
   }
   const end = pending.add(sink, ['a'])
-  const enter = (namespace, byte) => node.enterPool({ data: Uint8Array.of(byte), timestamp: 0, namespace })
+  const enter = (namespace, byte) => {
+    node.enterPool({ data: Uint8Array.of(byte), timestamp: 0, namespace })
+    return settle()
+  }
   for (const [namespace, byte] of [
     ['b', 1],
     ['a', 2],
     ['a', 3],
     ['a', 4],
   ])
-    enter(namespace, byte)
+    await enter(namespace, byte)
   flushed[0]()
-  enter('a', 5)
+  await enter('a', 5)
   end()
-  enter('a', 6)
+  await enter('a', 6)
   const events = told.map((text) => JSON.parse(/^event: pending\ndata: (.*)\n\n$/.exec(text)[1]))
   assert.deepEqual(
     events.map(({ messages, missedCount }) => [messages.map(({ data }) => data), missedCount]),

@@ -141,12 +141,12 @@ test('a range has the messages of its namespace alone, and is not signed without
   const reading = {
     firstHeight: 1,
     readHeaders: store.readHeaders.bind(store),
-    readMessages: store.readMessages.bind(store),
+    readContent: store.readContent.bind(store),
   }
   await world.start([0])
   // It has pruned before the question, and the other two do so while they read.
   await world.start([1], { store: { ...reading, firstHeight: 3 } as never })
-  await world.start([2], { store: { ...reading, readMessages: async () => undefined } as never })
+  await world.start([2], { store: { ...reading, readContent: async () => undefined } as never })
   await world.start([3], { store: { ...reading, readHeaders: () => store.readHeaders(3, 2) } as never })
   const root = sequenceRoot([...(await idsOf(world.chain, 2)), ...(await idsOf(world.chain, 4))], sha256)
   assert.deepEqual(await world.result(world.node(0).all(batch(2, 4))), {
@@ -160,7 +160,7 @@ test('a range ends with the block that exceeds 8 MiB, and 16 ranges wait at most
   const messages = [{ id: '00'.repeat(32), message: { namespace: 'a', data: new Uint8Array(2 ** 20 - 200) } }]
   const readHeaders = async (from: number, length: number) =>
     Array.from({ length }, (_, at) => ({ header: { height: from + at, namespaceCount: 1 } }))
-  const store = { firstHeight: 1, readHeaders, readMessages: async () => messages }
+  const store = { firstHeight: 1, readHeaders, readContent: async () => ({ messages }) }
   const ranges = new Ranges({
     store,
     head: { state: { height: 100 } },

@@ -1,0 +1,80 @@
+// Caches what reads derive from final blocks, because many clients ask for the same blocks at about the same time.
+import type { Sha256 } from '../../codec/index.ts'
+import { blockTable, type LeafTable, spanTable } from '../../proofs/make.ts'
+import type { StoredSummaries } from '../../replica/index.ts'
+import type { BlockContent, ChainStore } from '../../storage/index.ts'
+import type { Header, Height, SequencedMessage } from '../../types/index.ts'
+import { SharedCache } from '../../util/shared-cache.ts'
+import { type Pace, paced } from '../../util/steps.ts'
+import { messageBytes } from './proof-data.ts'
+
+/** A block's namespaces tree. */
+interface BlockTable extends LeafTable {
+  /** What reading the block costs, in bytes of data. */
+  readonly readBytes: number
+}
+
+interface Sources {
+  readonly store: Pick<ChainStore, 'firstHeight' | 'readContent'>
+  readonly summaries: StoredSummaries
+  readonly sha256: Sha256
+}
+
+const blocksMaxBytes = 16 * 1024 * 1024
+const tablesMaxBytes = 8 * 1024 * 1024
+/** Memory of a block or table, of a commitment's entry and of a leaf, apart from messages. */
+const fixedBytes = { whole: 4_096, entry: 150, leaf: 300 }
+
+export class BlockCache {
+  readonly #sources: Sources
+  readonly #blocks = new SharedCache<Height, BlockContent>(blocksMaxBytes, bytesOfBlock)
+  readonly #blockTables = new SharedCache<Height, BlockTable>(tablesMaxBytes, bytesOfTable)
+  readonly #spanTables = new SharedCache<string, LeafTable>(tablesMaxBytes, bytesOfTable)
+
+  constructor(sources: Sources) {
+    this.#sources = sources
+  }
+
+  /** Undefined if the block is not final yet or was pruned. */
+  async content(height: Height, pace: Pace): Promise<BlockContent | undefined> {
+    const { store } = this.#sources
+    return height < store.firstHeight
+      ? undefined
+      : this.#blocks.of(height, () => store.readContent(height, pace))
+  }
+
+  /** Undefined if the block was pruned. */
+  blockTable({ height, namespaceCount }: Header, pace: Pace): Promise<BlockTable | undefined> {
+    const { summaries, sha256 } = this.#sources
+    return this.#blockTables.of(height, async () => {
+      const spanLeaves = await summaries.leavesAt(height)
+      const messages =
+        namespaceCount === spanLeaves?.length ? [] : (await this.content(height, pace))?.messages
+      if (spanLeaves === undefined || messages === undefined) return undefined
+      const table = await paced(blockTable(messages, spanLeaves, sha256), pace)
+      return { ...table, readBytes: bytesOfMessages(messages) }
+    })
+  }
+
+  /** The table of a span that a block closes; undefined if it was pruned. */
+  spanTable(height: Height, level: number, pace: Pace): Promise<LeafTable | undefined> {
+    const { summaries, sha256 } = this.#sources
+    return this.#spanTables.of(`${height} ${level}`, async () => {
+      const stored = await summaries.tableAt(height, level)
+      return stored && paced(spanTable(stored.rows, sha256), pace)
+    })
+  }
+}
+
+function bytesOfMessages(messages: readonly SequencedMessage[]): number {
+  return messages.reduce((sum, { message }) => sum + messageBytes + message.data.length, 0)
+}
+
+function bytesOfBlock({ block, messages }: BlockContent): number {
+  const entryCount = block.commitments.reduce((sum, { entries }) => sum + entries.length + 1, 0)
+  return fixedBytes.whole + fixedBytes.entry * entryCount + bytesOfMessages(messages)
+}
+
+function bytesOfTable({ leaves }: LeafTable): number {
+  return fixedBytes.whole + fixedBytes.leaf * leaves.length
+}

@@ -1,0 +1,32 @@
+// The read budget (docs/reading.md).
+import type { Mutant } from '../index.ts'
+
+const budget = 'api/budget/read-budget.ts'
+
+export default [
+  {
+    name: 'reads-ignore-memory',
+    patch: { file: budget, from: ' && this.#hasMemory(lane)) {', to: ') {' },
+    killedBy: 'replies count as memory until they have left',
+  },
+  {
+    name: 'slow-readers-keep-memory',
+    patch: { file: budget, from: 'const slow = isShort ?', to: 'const slow = false ?' },
+    killedBy: 'slow readers keep a quarter of the memory',
+  },
+  {
+    name: 'departed-reader-stays-queued',
+    patch: { file: budget, from: 'for (const read of reader.reads) this.#remove(read)', to: '' },
+    killedBy: 'a reader that disconnects costs nothing more',
+  },
+  {
+    name: 'read-time-not-charged-to-client',
+    patch: { file: budget, from: 'queue.charge(client, costMs)', to: '' },
+    killedBy: 'a client with many waiting reads gets no more time',
+  },
+  {
+    name: 'reads-never-rest',
+    patch: { file: 'api/budget/slices.ts', from: 'this.#allowance.charge(chargedMs, this.#now())', to: '' },
+    killedBy: 'a long read runs in short slices',
+  },
+] satisfies Mutant[]
