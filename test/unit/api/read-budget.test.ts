@@ -169,7 +169,7 @@ test('a long read runs in short slices, and rests half of the time only while th
   let workedMs = 0
   let isOver = false
   const working = inTurn(occupy(), async (pace) => {
-    while (!isOver) {
+    while (!isOver && !t.signal.aborted) {
       if (pace.isDue()) await pace.pause()
       clock.nowMs += 0.125
       workedMs += 0.125
