@@ -127,7 +127,12 @@ export function* blockTable(
     leaves.push({ namespace, count: pairs.length, root: yield* rootOfPairs(pairs, sha256) })
     yield
   }
-  leaves.sort((a, b) => compareNamespaces(a.namespace, b.namespace))
+  return yield* tableOfLeaves(leaves, sha256)
+}
+
+/** The namespaces tree with these leaves, in any order. */
+export function* tableOfLeaves(given: LeafTable['leaves'], sha256: Sha256): Steps<LeafTable> {
+  const leaves = given.toSorted((a, b) => compareNamespaces(a.namespace, b.namespace))
   return { leaves, tree: yield* MerkleTree.of(leaves, encodeNamespaceLeaf, sha256) }
 }
 
@@ -283,7 +288,7 @@ function absentFrom({ leaves, tree }: LeafTable, position: number): NamespaceAbs
   return { position, neighbours, path }
 }
 
-function leafOfRow({ namespace, pairs, root }: NamespaceLeaf): LeafTable['leaves'][number] {
+export function leafOfRow({ namespace, pairs, root }: NamespaceLeaf): LeafTable['leaves'][number] {
   return { namespace, count: pairs.length, root }
 }
 

@@ -269,7 +269,16 @@ export class SimulatedProcess {
       if (final === undefined) return
       const messages = messagesOf(final)
       const messageIds = messages.map(({ id }) => id)
-      events.onFinal({ height, final, messages, messageIds, expired: [], refused: [], removedBatches: [] })
+      events.onFinal({
+        height,
+        final,
+        messages,
+        messageIds,
+        leaves: [],
+        expired: [],
+        refused: [],
+        removedBatches: [],
+      })
     }
   }
 

@@ -29,13 +29,14 @@ export class SharedCache<Key, Value> {
     const known = this.known(key)
     if (known !== undefined) return known
     const own = make()
-      .then((value) => (value === undefined ? undefined : this.#keep(key, value)))
+      .then((value) => (value === undefined ? undefined : this.keep(key, value)))
       .finally(() => this.#underWay.delete(key))
     this.#underWay.set(key, own)
     return own
   }
 
-  #keep(key: Key, value: Value): Value {
+  /** Adds a value whose key is not in the cache. */
+  keep(key: Key, value: Value): Value {
     const sizeBytes = this.#bytesOf(value)
     this.#sizeBytes += sizeBytes
     for (const [oldest, entry] of this.#entries) {

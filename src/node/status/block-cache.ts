@@ -1,7 +1,7 @@
 // Caches what reads derive from final blocks, because many clients ask for the same blocks at about the same time.
 import type { Sha256 } from '../../codec/index.ts'
-import { blockTable, type LeafTable, spanTable } from '../../proofs/make.ts'
-import type { StoredSummaries } from '../../replica/index.ts'
+import { blockTable, type LeafTable, leafOfRow, spanTable, tableOfLeaves } from '../../proofs/make.ts'
+import type { FinalEvent, StoredSummaries } from '../../replica/index.ts'
 import type { BlockContent, ChainStore } from '../../storage/index.ts'
 import type { Header, Height, SequencedMessage } from '../../types/index.ts'
 import { SharedCache } from '../../util/shared-cache.ts'
@@ -10,7 +10,7 @@ import { messageBytes } from './proof-data.ts'
 
 /** A block's namespaces tree. */
 interface BlockTable extends LeafTable {
-  /** What reading the block costs, in bytes of data. */
+  /** What making it costs, in bytes of data. */
   readonly readBytes: number
 }
 
@@ -22,6 +22,8 @@ interface Sources {
 
 const blocksMaxBytes = 16 * 1024 * 1024
 const tablesMaxBytes = 8 * 1024 * 1024
+/** A block with more namespaces would evict many others, and its proof is expensive anyway. */
+const notedLeavesMax = 1_000
 /** Memory of a block or table, of a commitment's entry and of a leaf, apart from messages. */
 const fixedBytes = { whole: 4_096, entry: 150, leaf: 300 }
 
@@ -30,9 +32,20 @@ export class BlockCache {
   readonly #blocks = new SharedCache<Height, BlockContent>(blocksMaxBytes, bytesOfBlock)
   readonly #blockTables = new SharedCache<Height, BlockTable>(tablesMaxBytes, bytesOfTable)
   readonly #spanTables = new SharedCache<string, LeafTable>(tablesMaxBytes, bytesOfTable)
+  readonly #notedLeaves = new SharedCache<Height, LeafTable['leaves']>(
+    tablesMaxBytes,
+    (leaves) => fixedBytes.leaf * (1 + leaves.length),
+  )
 
   constructor(sources: Sources) {
     this.#sources = sources
+  }
+
+  /** Keeps the leaves that the execution of a block has computed. A proof that a namespace is absent from a recent block
+   *  then reads and hashes none of its messages. */
+  noteFinal({ height, leaves }: Pick<FinalEvent, 'height' | 'leaves'>): void {
+    if (leaves.length > 0 && leaves.length <= notedLeavesMax)
+      this.#notedLeaves.keep(height, leaves.map(leafOfRow))
   }
 
   /** Undefined if the block is not final yet or was pruned. */
@@ -48,6 +61,11 @@ export class BlockCache {
     const { summaries, sha256 } = this.#sources
     return this.#blockTables.of(height, async () => {
       const spanLeaves = await summaries.leavesAt(height)
+      const noted = this.#notedLeaves.known(height)
+      if (spanLeaves !== undefined && noted !== undefined) {
+        const table = await paced(tableOfLeaves([...noted, ...spanLeaves.map(leafOfRow)], sha256), pace)
+        return { ...table, readBytes: messageBytes * noted.length }
+      }
       const messages =
         namespaceCount === spanLeaves?.length ? [] : (await this.content(height, pace))?.messages
       if (spanLeaves === undefined || messages === undefined) return undefined
@@ -66,7 +84,7 @@ export class BlockCache {
   }
 }
 
-function bytesOfMessages(messages: readonly SequencedMessage[]): number {
+export function bytesOfMessages(messages: readonly SequencedMessage[]): number {
   return messages.reduce((sum, { message }) => sum + messageBytes + message.data.length, 0)
 }
 

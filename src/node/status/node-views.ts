@@ -103,6 +103,7 @@ export function createViews(home: OpenHome, chain: OpenChain, servers: readonly 
     statusOf: (peer) => replica.statusOf(peer),
     metricsText: () => metrics.text(),
   }
+  replica.onFinal((event) => view.proofs.blocks.noteFinal(event))
   const direct = apiView(view)
   const writes = watchWrites(replica, direct, { peerId: network.peerId, parts })
   const charged = chargeWrites(direct, chain.accounts, replica.head)

@@ -27,7 +27,7 @@ import type { ChainStore, NamespaceIndex } from '../../storage/index.ts'
 import { keyOf, type StateTrie } from '../../trie/index.ts'
 import type { Finalization, Header, Height, MessageId, PublicKey } from '../../types/index.ts'
 import { type Pace, paced, unpaced } from '../../util/steps.ts'
-import { BlockCache } from './block-cache.ts'
+import { BlockCache, bytesOfMessages } from './block-cache.ts'
 import { finalizationAt, headersAt, type PageLimit, type ProofStore, shownBytesOf } from './proof-data.ts'
 import { SpanJumps } from './span-jumps.ts'
 import { TrieProofs } from './trie-proofs.ts'
@@ -221,10 +221,10 @@ export class ProofMaker {
   ): Promise<NamespaceBlockJson | undefined> {
     const table = await this.blocks.blockTable(header, pace)
     if (table === undefined) return undefined
-    limit.leftBytes -= table.readBytes
     const messages = hasLeaf(table, namespace)
       ? (await this.blocks.content(header.height, pace))?.messages
       : []
+    limit.leftBytes -= Math.max(table.readBytes, bytesOfMessages(messages ?? []))
     limit.roomBytes -= shownBytesOf(messages ?? [], namespace)
     return messages && paced(namespaceBlock(namespace, table, messages), pace)
   }

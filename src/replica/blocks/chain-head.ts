@@ -45,6 +45,7 @@ export interface FinalEvent {
   /** Messages in block order. */
   readonly messages: readonly SequencedMessage[]
   readonly messageIds: readonly MessageId[]
+  readonly leaves: Executed['leaves']
   readonly expired: readonly MessageId[]
   readonly refused: readonly { readonly id: MessageId; readonly reason: string }[]
   readonly removedBatches: readonly BatchId[]
@@ -185,7 +186,16 @@ export class ChainHead {
     this.#sets.advance(height, changed, this.#state.time)
     if (changed.eraBlocks !== current.eraBlocks) this.#mempool.redate()
     const { messages } = content
-    return { height, final, messages, messageIds, expired, refused, removedBatches: settled.removed }
+    return {
+      height,
+      final,
+      messages,
+      messageIds,
+      leaves: executed.leaves,
+      expired,
+      refused,
+      removedBatches: settled.removed,
+    }
   }
 
   async #appendToTrie({ state, content }: Executed): Promise<TrieWrites> {
