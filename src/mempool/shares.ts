@@ -36,7 +36,8 @@ export type Origin =
   | { readonly kind: 'lister'; readonly validator: ValidatorIndex }
   /** Fetched because a proposed block includes it. */
   | { readonly kind: 'block' }
-  /** Loaded from disk at startup. Never refused, because it was admitted before it was stored. */
+  /** Loaded from disk at startup, or replacing batches of this node. Never refused, because its messages were admitted
+   *  before. */
   | { readonly kind: 'restored' }
 
 export type RefusalReason = 'author-quota' | 'peer-quota' | 'full' | 'no-new-message'
@@ -176,7 +177,7 @@ export class Shares {
   /** Admits a batch and counts it against its quotas, or returns why the batch is refused. */
   admit(arrival: Arrival): Admission {
     const { from, bytes } = arrival
-    if (from.kind === 'restored') return charge(bytes, [arrival.isPinned ? this.#local : this.#shared])
+    if (from.kind === 'restored') return this.#admitRestored(arrival)
     const reserved = this.#reservedFor(arrival).find((account) => account.hasRoomFor(bytes))
     if (reserved !== undefined) return charge(bytes, [reserved])
     return this.#admitToShared(arrival)
@@ -197,6 +198,14 @@ export class Shares {
       block: useOf([this.#block]),
       shared: useOf([this.#shared]),
     }
+  }
+
+  /** A pinned batch overflows into the shared partition if it can. Otherwise each replacement of a batch that had
+   *  overflowed would free that room again, and clients could grow the pool without limit. */
+  #admitRestored(arrival: Arrival): Admission {
+    if (!arrival.isPinned) return charge(arrival.bytes, [this.#shared])
+    const admission = this.admit({ ...arrival, from: { kind: 'local' } })
+    return admission.kind === 'admitted' ? admission : charge(arrival.bytes, [this.#local])
   }
 
   /** Reserved partitions that a batch may use, most specific first. */

@@ -166,6 +166,7 @@ class Node implements RunningNode {
         () => part.start(),
         () => part.stop(),
       )
+    parts.add(() => replica.onStopping())
     parts.add(notifyFollowers({ network, replica, votingKey: role.keys.votingKey, clock: systemClock }))
     synchrony?.start()
     parts.add(() => synchrony?.stop())

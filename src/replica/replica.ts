@@ -208,6 +208,11 @@ export class Replica {
     this.attesting.lists.start()
   }
 
+  /** Publishes what clients have sent. Call after their last request, while the network still runs. */
+  onStopping(): void {
+    this.#parts.submissions.onStopping()
+  }
+
   /** Resolves when writes in progress have finished. No new work starts afterwards. */
   async stop(): Promise<void> {
     const {

@@ -132,6 +132,8 @@ export class Submissions {
     const name = ids.join()
     const underWay = this.#groups.get(name)
     if (underWay !== undefined) return (await underWay) ? accepted(ids, known) : this.#shareFull()
+    // A draft of these messages would pass for the group.
+    this.#publishDrafts()
     if (mempool.hasPinnedGroup(ids, keys.nodeKey)) return accepted(ids, known)
     // After a client's failover, another node's batch may hold the same group. Whichever batch a block includes, the
     // group stays whole.
@@ -172,6 +174,11 @@ export class Submissions {
    *  validators have them in time for the next block. */
   onVote(): void {
     this.#publishDrafts(voteMaxMs)
+  }
+
+  /** Call before the network stops. Drafted messages would otherwise wait until this node runs again. */
+  onStopping(): void {
+    this.#publishDrafts()
   }
 
   /** Expected wait for a new message; undefined if the next block or two will drain the pool. */

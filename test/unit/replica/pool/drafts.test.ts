@@ -79,10 +79,36 @@ test("a drafted message that another node's batch makes final is not published",
   assert.deepEqual(published.map(numbersIn), [[0], [2]])
 })
 
+test('small requests fill the pool of a halted chain no further than large ones', async () => {
+  const maxPoolBytes = 100_000
+  const { submissions, clock, mempool } = await aBusyNode({ maxPoolBytes })
+  let refusals = 0
+  for (let number = 1; number <= 60; number++) {
+    if ((await submissions.submit([messageOf(number)])).code === 'pool-full') refusals += 1
+    if (number % 2 === 0) await clock.pass(50)
+  }
+  assert.ok(refusals > 0)
+  assert.ok(mempool.stats().bytes < maxPoolBytes / 2, `${mempool.stats().bytes} bytes`)
+})
+
+test('a node that stops publishes its drafts', async () => {
+  const { submissions, published } = await aBusyNode()
+  await submissions.submit([messageOf(1)])
+  submissions.onStopping()
+  assert.deepEqual(published.map(numbersIn), [[0], [1]])
+})
+
+test('a draft does not count as a group, because its messages get no batch of their own', async () => {
+  const { submissions } = await aBusyNode()
+  const messages = [messageOf(1), messageOf(2)]
+  for (const request of [messages, [messageOf(3)]]) await submissions.submit(request)
+  assert.equal((await submissions.submitGroup(messages)).code, 'not-a-group')
+})
+
 test('after a power cut at any moment, every acknowledged message is restored, behind the earlier ones', async () => {
   const chain = await ChainBuilder.create()
   const step = fc.tuple(fc.constantFrom('send', 'send', 'send', 'time', 'vote', 'land', 'land'), fc.nat(2))
-  await fc.assert(
+  const run = fc.assert(
     fc.asyncProperty(fc.array(step, { maxLength: 40, size: 'max' }), async (steps) => {
       const disk = new Map()
       const writes = []
@@ -122,4 +148,5 @@ test('after a power cut at any moment, every acknowledged message is restored, b
     }),
     { numRuns: 300 },
   )
+  await assert.doesNotReject(run)
 })
