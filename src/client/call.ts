@@ -77,7 +77,11 @@ export class Call {
       return this.reject(
         new TypeError("data: it was modified while the client's buffer was full; await send first"),
       )
-    this.#content = jsonOf(content.messages)
+    try {
+      this.#content = jsonOf(content.messages)
+    } catch (error) {
+      return this.reject(error)
+    }
     return this.encode()
   }
 

@@ -2,7 +2,7 @@
 // busy. Requests are idempotent, because identical messages have the same id.
 import { type NodeAddress, parseNode, withCredentials } from './credentials.ts'
 import { requireDuration, sleep } from './durations.ts'
-import { type ClientError, isInvalid, isPruned, worstOf } from './errors.ts'
+import { type ClientError, isInvalid, isPruned, OverQuota, worstOf } from './errors.ts'
 import {
   errorOfReply,
   exchange,
@@ -133,11 +133,14 @@ async function requestUntilNotBusy(options: HttpOptions, node: string, request: 
       continue
     }
     const error = errorOfReply({ ...reply, path })
-    if (error.code === 'busy' && !isBusyForAll(reply)) request.onThrottled?.()
+    const isThrottled = error.code === 'busy' && !isBusyForAll(reply)
+    if (isThrottled) request.onThrottled?.()
     const askedMs = retryAfterMs(reply.retryAfter)
     const waitMs = Math.min(askedMs, retryAfterMaxMs)
     if (error.code === 'busy' && reply.retryAfter !== null)
       options.health.pauses.set(node, { untilMs: options.now() + waitMs, error })
+    if (isThrottled && status === 429 && askedMs > options.busyTimeoutMs)
+      throw new OverQuota('busy', error.message, { node, status })
     // A quota refills no sooner than the node says, whereas a full pool may drain at any time.
     if (error.code !== 'busy' || options.now() + (status === 429 ? askedMs : waitMs) > deadline) throw error
     await options.sleep(waitMs, signal)

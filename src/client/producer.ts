@@ -5,7 +5,7 @@
 // queue for their namespaces, until it has drained: large calls, groups, and those of a request that a node has refused
 // or throttled.
 import { type Acceptance, Call, type CallOptions, type OrderKey } from './call.ts'
-import { ClientError } from './errors.ts'
+import { ClientError, OverQuota } from './errors.ts'
 import type { HttpOptions } from './http.ts'
 import type { Outbox } from './outbox.ts'
 import type { OutgoingMessage } from './replies.ts'
@@ -165,8 +165,8 @@ export class Producer {
     }
   }
 
-  /** Bisects a refused request, so that each call gets its own result. Any other failure would also befall the calls
-   *  that have waited as long, one request after another.
+  /** Bisects a request that is refused or exceeds the quota, so that each call gets its own result. Any other failure
+   *  would also befall the calls that have waited as long, one request after another.
    *  @param startedAt the number of calls when the request started. */
   async #onFailure(
     error: unknown,
@@ -175,7 +175,10 @@ export class Producer {
   ): Promise<void> {
     if (mayBeOfOne(error, calls)) {
       const half = calls.length >> 1
-      for (const part of [calls.slice(0, half), calls.slice(half)]) await this.#sendInOrder(part, queue)
+      // The second half waits in the queue, where a failure of the first may end it.
+      queue.unshift(...calls.slice(half))
+      await this.#sendInOrder(calls.slice(0, half), queue)
+      if (queue[0] === calls[half]) await this.#sendInOrder(queue.splice(0, calls.length - half), queue)
       return
     }
     const waited = isRefusal(error) ? 0 : queue.findLastIndex(({ number }) => number < startedAt) + 1
@@ -217,5 +220,5 @@ function isRefusal(error: unknown): boolean {
 
 /** Whether one of several calls may have caused the error. */
 function mayBeOfOne(error: unknown, calls: readonly Call[]): boolean {
-  return calls.length > 1 && isRefusal(error)
+  return calls.length > 1 && (isRefusal(error) || error instanceof OverQuota)
 }

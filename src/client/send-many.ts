@@ -72,8 +72,10 @@ export async function* sendMany(
     try {
       const { done, value } = await iterator.next()
       if (done === true || stream.lastCall < Infinity) return false
-      sizeBytes = callBytes + sizeOf(listOf(value))
-      sent = client.send(listOf(value), callOptions)
+      const messages = listOf(value)
+      sizeBytes = callBytes + sizeOf(messages)
+      // A node refuses an empty request.
+      sent = messages.length === 0 ? Promise.resolve([]) : client.send(messages, callOptions)
     } catch (error) {
       sent = Promise.reject(error)
     }

@@ -27,6 +27,8 @@ function aNode({ delay = () => 1 } = {}) {
     throttled: new Set(),
     slow: new Set(),
     fault: undefined,
+    /** Messages in all. */
+    quota: Infinity,
   }
   let nowMs = 0
   const submit = (messages) => {
@@ -36,6 +38,11 @@ function aNode({ delay = () => 1 } = {}) {
     if (invalid >= 0 || messages.length === 0) return problem(422, 'invalid-namespace', `message ${invalid}`)
     if (messages.some(({ namespace }) => namespace === 'forbidden')) return problem(403, 'forbidden')
     if (messages.some(({ namespace }) => node.throttled.has(namespace))) return problem(503, 'pool-full')
+    if (node.accepted.length + messages.length > node.quota) {
+      const refusal = problem(429, 'over-quota')
+      refusal.headers.set('retry-after', '86400')
+      return refusal
+    }
     node.accepted.push(...messages)
     return Response.json({ ids: messages.map(({ timestamp }) => `${timestamp}`) }, { status: 202 })
   }
@@ -146,6 +153,32 @@ test('the client copies 32 MiB of waiting data, and notices if later data change
   assert.ok(node.accepted.every(({ data }) => data.startsWith('AAAAAAAAAAAAAAAA')))
 })
 
+test('a message that cannot be encoded fails only its own call, even if the buffer is full', async () => {
+  const { client } = aNode()
+  const calls = [message(0, 'large', 2 ** 25), message(1), message(2n), message(3)].map((each) =>
+    client.send(each),
+  )
+  assert.deepEqual(await outcomesOf(calls), ['0', '1', 'TypeError', '3'])
+})
+
+test('calls that the quota covers are accepted, although their shared request exceeds it', async () => {
+  const { node, client } = aNode()
+  node.quota = 5
+  const calls = Array.from({ length: 1_000 }, (_, number) => client.send(message(number)))
+  assert.deepEqual(await outcomesOf(calls), [...'01234', ...Array(995).fill(429)])
+  assert.ok(node.requests.length < 100, `${node.requests.length} requests`)
+})
+
+test('an empty group does not end sendMany', async () => {
+  const { client } = aNode()
+  const groups = [[message(0)], [message(1)], [], [message(2)]]
+  const results = await Array.fromAsync(client.sendMany(groups)).catch(assert.ifError)
+  assert.deepEqual(
+    results.map(({ length }) => length),
+    [1, 1, 0, 1],
+  )
+})
+
 test('whatever is refused, throttled or slow, every call settles, and each namespace keeps its order', async () => {
   const namespace = fc.constantFrom('a', 'a', 'b', 'c', 'busy', 'busy', 'forbidden', '')
   const call = fc.record({
@@ -154,7 +187,7 @@ test('whatever is refused, throttled or slow, every call settles, and each names
     pauses: fc.nat(2),
   })
   const delays = fc.array(fc.nat(4), { minLength: 1 })
-  await fc.assert(
+  const run = fc.assert(
     fc.asyncProperty(fc.array(call, { maxLength: 25, size: 'max' }), delays, async (calls, turns) => {
       let requests = 0
       const { node, client } = aNode({ delay: () => turns[requests++ % turns.length] })
@@ -186,4 +219,5 @@ test('whatever is refused, throttled or slow, every call settles, and each names
     }),
     { numRuns: 300 },
   )
+  await assert.doesNotReject(run)
 })
