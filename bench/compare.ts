@@ -1,5 +1,5 @@
 // Measures DISEQ and its peers in one run, in turns and with the same work: `npm run bench:compare -- --help`.
-// Everything is on loopback; each system starts afresh for its turn and is deleted after it. docs/performance.md
+// Everything is on one machine; each system starts afresh for its turn and is deleted after it. docs/performance.md
 // explains use and figures.
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { cpus, loadavg } from 'node:os'
@@ -19,6 +19,13 @@ import { keepToOneCore } from './compare/one-core.ts'
 import { orderOf, ratiosOf, ratioTableOf, type Turn } from './compare/ratios.ts'
 import { areWritesDelayed, rerunWithWriteDelay } from './compare/slow-disk.ts'
 import { measureSync, type SyncFigures, syncTableOf } from './compare/sync.ts'
+import {
+  isInOwnNamespace,
+  type LinkOptions,
+  rerunInOwnNamespace,
+  TcpLinks,
+  tcpSettings,
+} from './compare/tcp-links.ts'
 
 const peerNames = ['cometbft', 'nats', 'etcd'] as const
 type PeerName = (typeof peerNames)[number]
@@ -43,6 +50,8 @@ interface Options {
   readonly sync?: number
   readonly oneCore?: true
   readonly delay: number
+  readonly bandwidth?: number
+  readonly tcp?: LinkOptions['tcp']
   readonly writeDelay: number
   readonly output?: string
   readonly json?: true
@@ -58,6 +67,7 @@ async function main(args: readonly string[]): Promise<number> {
   try {
     program.parse([...args], { from: 'user' })
     const options = program.opts<Options>()
+    if (options.bandwidth !== undefined && !isInOwnNamespace()) return rerunInOwnNamespace()
     if (options.writeDelay > 0 && !areWritesDelayed()) return rerunWithWriteDelay(options.writeDelay)
     await compare(options)
     return exitCodes.done
@@ -123,9 +133,19 @@ function makeProgram(): Command {
     .option('--one-core', 'give each system, and the load generator with it, one core')
     .option(
       '--delay <ms>',
-      'one-way delay between validators, added by a TCP proxy; needs --peers cometbft',
+      'one-way delay between validators, added by a TCP proxy or the links of --bandwidth; needs --peers cometbft',
       count(0, 1_000),
       0,
+    )
+    .option(
+      '--bandwidth <mbit>',
+      'uplink of each validator in Mbit/s, with real TCP in a network namespace; needs --peers cometbft',
+      count(1, 10_000),
+    )
+    .addOption(
+      new Option('--tcp <settings>', 'with --bandwidth; cubic unless given').choices(
+        Object.keys(tcpSettings),
+      ),
     )
     .option('--write-delay <ms>', 'delay of every synced write, added by strace', count(0, 1_000), 0)
     .option('--output <dir>', 'directory for compare.json, table.md and latency.svg')
@@ -138,6 +158,10 @@ async function compare(options: Options): Promise<void> {
   workloadOf(options)
   const hasOthers = options.peers.some((name) => name !== 'cometbft')
   if (hasOthers && options.delay > 0) throw new UsageError('--delay works only with --peers cometbft')
+  const { delay, bandwidth, tcp = 'cubic' } = options
+  if (hasOthers && bandwidth !== undefined)
+    throw new UsageError('--bandwidth works only with --peers cometbft')
+  if (options.tcp !== undefined && bandwidth === undefined) throw new UsageError('--tcp needs --bandwidth')
   if (hasOthers && options.validators !== usualValidators)
     throw new UsageError('--validators works only with --peers cometbft')
   if (options.oneCore === true) keepToOneCore()
@@ -152,7 +176,8 @@ async function compare(options: Options): Promise<void> {
   const syncs: SyncFigures[] = []
   for (let round = 0; round < options.rounds; round++) {
     for (const contender of orderOf(contenders, round)) {
-      const proxy = new DelayProxy(options.delay)
+      const proxy =
+        bandwidth === undefined ? new DelayProxy(delay) : await TcpLinks.open({ delay, bandwidth, tcp })
       try {
         await takeTurn(contender, round, options, { turns, syncs, proxy })
       } catch (error) {
@@ -160,7 +185,7 @@ async function compare(options: Options): Promise<void> {
         if (contender.name === 'diseq' || !(error instanceof Error)) throw error
         console.error(`${contender.name} has no figures of round ${round + 1}: ${error.message}`)
       } finally {
-        proxy.close()
+        await proxy.close()
       }
     }
   }
@@ -187,7 +212,7 @@ async function takeTurn(
     turns,
     syncs,
     proxy,
-  }: { readonly turns: Turn[]; readonly syncs: SyncFigures[]; readonly proxy: DelayProxy },
+  }: { readonly turns: Turn[]; readonly syncs: SyncFigures[]; readonly proxy: DelayProxy | TcpLinks },
 ): Promise<void> {
   const running = await contender.start((port) => proxy.portTo(port))
   // After a signal the system leaves neither processes nor files.
