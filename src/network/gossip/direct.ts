@@ -203,7 +203,7 @@ export class DirectStreams {
       const connection = node.getConnections(toLibp2pId(peer)).find(({ status }) => status === 'open')
       if (connection === undefined) return
       const signal = AbortSignal.timeout(openTimeoutMs)
-      const stream = await connection.newStream(this.#protocol, { signal, negotiateFully: false })
+      const stream = await connection.newStream(this.#protocol, { signal })
       stream.addEventListener('close', () => {
         if (this.#streams.get(peer) === stream) this.#streams.delete(peer)
       })

@@ -5,6 +5,7 @@
 // has to wait for them.
 import type { MultiaddrConnection } from '@libp2p/interface'
 import { yamux } from '@libp2p/yamux'
+import { negotiateLazily } from './lazy-negotiation.ts'
 
 type YamuxOptions = NonNullable<Parameters<typeof yamux>[0]>
 /** Bytes, or the library's list of them (`uint8arraylist`). */
@@ -34,6 +35,7 @@ export function quietYamux(options: YamuxOptions): ReturnType<typeof yamux> {
     factory.createStreamMuxer = (connection: MultiaddrConnection) => {
       const muxer = createStreamMuxer(connection)
       holdWindowUpdates(muxer)
+      negotiateLazily(muxer)
       return muxer
     }
     return factory

@@ -41,6 +41,9 @@ export interface RequestsOptions {
   readonly log: NetworkLogger
 }
 
+/** Without a signal, libp2p starts a timer for each stream. */
+const neverAborted = new AbortController().signal
+
 export class Requests {
   readonly #options: RequestsOptions
 
@@ -88,9 +91,8 @@ export class Requests {
     const connections = this.#options.node.getConnections(toLibp2pId(peer))
     const connection = connections.find(({ status }) => status === 'open')
     if (connection === undefined) throw new NetworkError({ code: 'not-connected', peer })
-    const signal = AbortSignal.timeout(protocol.slowLinkMaxMs ?? protocol.timeoutMs)
-    // Saves a round trip where the library supports it, by sending the request together with the protocol id.
-    return connection.newStream(this.#idOf(protocol), { signal, negotiateFully: false })
+    // Does not wait for the peer (lazy-negotiation.ts), so the request takes one round trip.
+    return connection.newStream(this.#idOf(protocol), { signal: neverAborted, negotiateFully: false })
   }
 
   /** Progress is measured on the whole connection: the muxer delivers only complete frames, and other streams may be

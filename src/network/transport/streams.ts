@@ -250,14 +250,28 @@ export function isRecordTooLong(error: unknown): boolean {
 
 /** Reads the received data chunk by chunk. */
 async function* readChunks(stream: Stream): AsyncGenerator<Chunk> {
+  // Its `close` event is past, and it would look like a stream that ended without data.
+  if (stream.status === 'aborted' || stream.status === 'reset') throw new Error('the stream was reset')
   // At most one chunk, plus data that was in flight when the stream was paused.
   const waiting: Chunk[] = []
   let wake = () => {}
   let isClosed = false
   let failure: Error | undefined
+  const pauseIfWaiting = () => {
+    if (waiting.length > 0 && stream.readStatus === 'readable') stream.pause()
+  }
+  // `resume` delivers the buffered data first and reopens the sender's window afterwards, for good. So a pause during
+  // that call would stop the delivery but not the sender, and the buffer would overflow.
+  let isResuming = false
+  const resume = () => {
+    isResuming = true
+    stream.resume()
+    isResuming = false
+    pauseIfWaiting()
+  }
   const onMessage = (event: StreamMessageEvent) => {
     waiting.push(event.data)
-    if (stream.readStatus === 'readable') stream.pause()
+    if (!isResuming) pauseIfWaiting()
     wake()
   }
   const onEnd = () => wake()
@@ -281,7 +295,7 @@ async function* readChunks(stream: Stream): AsyncGenerator<Chunk> {
       const woken = new Promise<void>((resolve) => {
         wake = resolve
       })
-      if (stream.readStatus === 'paused') stream.resume()
+      if (stream.readStatus === 'paused') resume()
       await woken
     }
   } finally {

@@ -51,6 +51,11 @@ export function readinessOf(sources: ReadinessSources): Readiness {
       `behind: block ${height + 1} is final, but has not arrived for ${durationOf(stuckMs)}`,
     )
   if (behind > 0) return notReady('catching-up', `catching up: ${behind} blocks behind`)
+  if (hasQuorum && validator !== undefined && replica.synchrony?.away?.isCutOff === true)
+    return notReady(
+      'no-quorum',
+      'too few validators respond within the delay bound, so voting is paused; check their links, or create a chain with a larger --delta-ms',
+    )
   if (hasQuorum || isFollowingFew) return { isReady: true }
   const [others, included] = validator === undefined ? ['', ''] : ['other ', ' (including itself)']
   if (heard.length === 0)

@@ -70,6 +70,11 @@ export class Away {
     return this.#reason
   }
 
+  /** Whether it signs no votes and has reached no quorum for D. */
+  get isCutOff(): boolean {
+    return this.#reason !== undefined && this.#beatAt.elapsedMs - this.#reachedAtMs >= this.#options.deltaMs
+  }
+
   /** How many times it has gone offline since startup. */
   get timesAway(): number {
     return this.#timesAway

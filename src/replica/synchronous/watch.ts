@@ -64,7 +64,7 @@ export class Synchrony {
   }
 
   /** Undefined on a node that signs nothing. */
-  get away(): Pick<Away, 'reason' | 'timesAway' | 'takeLongestPause'> | undefined {
+  get away(): Pick<Away, 'reason' | 'isCutOff' | 'timesAway' | 'takeLongestPause'> | undefined {
     return this.#away
   }
 

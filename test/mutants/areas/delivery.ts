@@ -105,6 +105,33 @@ export default [
     killedBy: 'a wait for a record lasts while the connection carries',
   },
   {
+    name: 'request-awaits-confirmation',
+    patch: {
+      file: 'network/requests/requests.ts',
+      from: 'negotiateFully: false',
+      to: 'negotiateFully: true',
+    },
+    killedBy: 'a request takes one round trip',
+  },
+  {
+    name: 'resume-undoes-pause',
+    patch: {
+      file: 'network/transport/streams.ts',
+      from: 'if (!isResuming) pauseIfWaiting()',
+      to: 'pauseIfWaiting()',
+    },
+    killedBy: 'a slow reader holds the sender back',
+  },
+  {
+    name: 'cut-off-validator-ready',
+    patch: {
+      file: 'node/status/readiness.ts',
+      from: 'away?.isCutOff === true',
+      to: 'away?.isCutOff === null',
+    },
+    killedBy: 'a validator whose quorum responds later than the delay bound',
+  },
+  {
     name: 'relayed-validators-not-heard',
     patch: { file: 'node/status/readiness.ts', from: ', ...presence.relayed()]', to: ']' },
     killedBy: 'validators that are heard through peers count',

@@ -4,6 +4,7 @@ import { test } from 'node:test'
 import type { MessageStream } from '@libp2p/interface'
 import { gossipScoreOf } from '../../../../src/network/patches/gossip-score.ts'
 import { relayExceptTo } from '../../../../src/network/patches/skipped-peers.ts'
+import { negotiateLazily } from '../../../../src/network/patches/lazy-negotiation.ts'
 import { forwardAlwaysTo } from '../../../../src/network/patches/listed-peers.ts'
 import { holdWindowUpdates } from '../../../../src/network/patches/muxer.ts'
 import { readingQuietly } from '../../../../src/network/patches/packet-lengths.ts'
@@ -13,6 +14,12 @@ import type { PeerId } from '../../../../src/types/index.ts'
 
 test('the Yamux patch throws if the muxer has no send method', () => {
   assert.throws(() => holdWindowUpdates({}), /Yamux has no method send/)
+})
+
+test('lazy negotiation throws if the stream has no onData method', async () => {
+  const muxer = { createStream: async (_options: object) => ({}) }
+  negotiateLazily(muxer as never)
+  await assert.rejects(muxer.createStream({ protocol: '/a', negotiateFully: false }), /no method onData/)
 })
 
 test('the Noise patch throws if the stream has no length decoder', () => {

@@ -20,6 +20,7 @@ function readiness(
     hasRelay = relayed.length > 0,
     height = 100,
     lag = new LagWatch(() => 0),
+    isCutOff = false,
   }: {
     validator?: number
     behind?: number
@@ -29,6 +30,7 @@ function readiness(
     hasRelay?: boolean
     height?: number
     lag?: LagWatch
+    isCutOff?: boolean
   } = {},
 ) {
   const sources = {
@@ -38,6 +40,7 @@ function readiness(
       bestKnownHeight: height + behind,
       head: { state: { height } },
       claimedHeights: new Map(told.entries()),
+      synchrony: { away: { isCutOff } },
     },
     network: {
       peers: () => [
@@ -56,6 +59,11 @@ function readiness(
 test('a validator is ready if a quorum is here, itself included', () => {
   assert.equal(readiness([1, 2], { validator: 0 }), 'ready')
   assert.equal(readiness([1], { validator: 0 }), 'no-quorum')
+})
+
+test('a validator whose quorum responds later than the delay bound is not ready', () => {
+  assert.equal(readiness([1, 2, 3], { validator: 0, isCutOff: true }), 'no-quorum')
+  assert.equal(readiness([1, 2, 3], { isCutOff: true }), 'ready', 'a node without a vote only follows')
 })
 
 test('a follower is ready if it has every block that one validator knows of', () => {

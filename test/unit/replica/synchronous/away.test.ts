@@ -206,3 +206,18 @@ test('a node that is no validator asks nobody, and neither logs nor counts that 
   await run(2 * deltaMs)
   assert.deepEqual([state.askedCount, away.timesAway, logged], [0, 0, []])
 })
+
+test('a validator is cut off once it has reached no quorum for D, also if it never reached one', async () => {
+  for (const validator of [await aValidatorThatVotes(), aValidator()]) {
+    const { away, state, run } = validator
+    state.reaches = false
+    if (away.reason === 'started') away.start()
+    await run(deltaMs - beatMs)
+    assert.equal(away.isCutOff, false)
+    await run(beatMs)
+    assert.equal(away.isCutOff, true)
+    state.reaches = true
+    await run(beatMs)
+    assert.equal(away.isCutOff, false)
+  }
+})
