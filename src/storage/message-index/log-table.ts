@@ -1,7 +1,7 @@
 // The message index's memtable: an in-memory hash table of the log's entries. Typed arrays avoid garbage collection
 // overhead.
 import { randomInt } from 'node:crypto'
-import { bytesOf, countOf, type Entries, entryBytes, isSameId, viewOf } from './entries.ts'
+import { bytesOf, countOf, type Entries, entryBytes, idBytes, isSameId, viewOf } from './entries.ts'
 
 /** Secret multipliers that prevent hash flooding: an attacker cannot search for ids that collide in the table. They
  *  affect only the table's layout. */
@@ -42,6 +42,11 @@ export class LogTable {
   clear(): void {
     this.#sizeBytes = 0
     this.#slots.fill(0)
+  }
+
+  /** Reports each entry with one of the ids. Inside an async caller, this loop would be deoptimized at every call. */
+  findAll(ids: Entries, onFound: (idAt: number, entries: Entries, at: number) => void): void {
+    for (let idAt = 0; idAt < ids.byteLength; idAt += idBytes) this.find(ids, idAt, onFound)
   }
 
   /** Reports each entry with the id at `idAt`. */

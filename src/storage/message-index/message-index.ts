@@ -180,7 +180,7 @@ export class MessageIndex {
       if (height <= upTo && height > (positions[idAt / idBytes]?.height ?? -1))
         positions[idAt / idBytes] = positionAt(entries, at)
     }
-    for (let idAt = 0; idAt < wanted.byteLength; idAt += idBytes) this.#table.find(wanted, idAt, onFound)
+    this.#table.findAll(wanted, onFound)
     const candidates = this.#runs.flatMap((run) => candidatesIn(run, wanted))
     do {
       const some = candidates.splice(-readPagesMax)
