@@ -4,7 +4,9 @@
 // no added latency. Under load, a validator makes one batch per block and sends it with its vote. Fewer batches are
 // cheaper, because each costs every node signature checks and writes. A batch sent with the vote is also finalized
 // soonest, because it arrives just before the other validators list their pending batches for the next block.
+// A lone sequential writer gets the longest spacing, which leaves the machine to its acknowledgements.
 import type { BlockInterval, Clock } from '../ports.ts'
+import { SequentialWriter } from './sequential-writer.ts'
 
 export interface BatchTimerOptions {
   readonly clock: Clock
@@ -27,6 +29,7 @@ const cappedValidators = 4
 const lightBlockBatches = 2
 
 export class BatchTimer {
+  readonly writer: SequentialWriter
   readonly #options: BatchTimerOptions
   readonly #onDue: () => void
   #planned: { readonly dueMs: number; readonly cancel: () => void } | undefined
@@ -34,6 +37,7 @@ export class BatchTimer {
   #lastBatchMs = Number.NEGATIVE_INFINITY
 
   constructor(options: BatchTimerOptions, onDue: () => void) {
+    this.writer = new SequentialWriter(options.clock)
     this.#options = options
     this.#onDue = onDue
   }
@@ -41,6 +45,11 @@ export class BatchTimer {
   /** Whether a batch of this many messages is due now. */
   isDue(count: number): boolean {
     return this.#lastBatchMs + this.#spacingMs(count) <= this.#options.clock.elapsedMs()
+  }
+
+  /** Whether this many messages should be sent with a vote, although their batch is not due. */
+  joinsVote(count: number): boolean {
+    return !this.#isHeldForWriter(count)
   }
 
   /** Call when messages wait for a batch. New messages never postpone it. */
@@ -68,8 +77,13 @@ export class BatchTimer {
     this.#planned = undefined
   }
 
+  #isHeldForWriter(count: number): boolean {
+    return this.writer.isAlone && count < fewMessages
+  }
+
   #spacingMs(count: number): number {
     const { maxDelayMs, blockPace, isBlockUnderWay, validatorCount } = this.#options
+    if (this.#isHeldForWriter(count)) return Math.max(maxDelayMs, spacing.untilVote.maxMs)
     const isVoteSoon = this.#isLoaded && isBlockUnderWay() && count < fewMessages
     const { blocks, maxMs } = isVoteSoon ? spacing.untilVote : spacing.usual
     const capMs = maxMs * Math.max(1, validatorCount() / cappedValidators)

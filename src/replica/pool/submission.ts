@@ -173,7 +173,7 @@ export class Submissions {
   /** Call when this validator starts to vote for a block. Drafted messages are sent with the vote, so that the other
    *  validators have them in time for the next block. */
   onVote(): void {
-    this.#publishDrafts(voteMaxMs)
+    if (this.#timer.joinsVote(this.#drafts.count)) this.#publishDrafts(voteMaxMs)
   }
 
   /** Call before the network stops. Drafted messages would otherwise wait until this node runs again. */
@@ -249,6 +249,7 @@ export class Submissions {
     known: Set<MessageId>,
     rejected = new Set<MessageId>(),
   ): Promise<boolean> {
+    this.#timer.writer.onRequest(items[0]?.message.namespace)
     return new Promise((done) => {
       const waiter: Waiter = { known, remaining: items.length, rejected, done }
       for (const item of items) {
@@ -300,6 +301,7 @@ export class Submissions {
       if (!this.#isStopped) this.#options.onFatal(error)
     } finally {
       this.#isFlushing = false
+      if (this.#collected.length === 0) this.#timer.writer.onAcknowledged()
       this.#scheduleFlush()
     }
   }

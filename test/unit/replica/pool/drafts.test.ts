@@ -150,3 +150,27 @@ test('after a power cut at any moment, every acknowledged message is restored, b
   )
   await assert.doesNotReject(run)
 })
+
+/** Sends twelve requests whose writes take 1 ms each, votes, and returns how many messages are still drafted. */
+async function draftedAfterVote(t, { pauseMs, namespaceOf = () => 'a', isPaired = false }) {
+  const { submissions, store, clock, mempool } = await aBusyNode()
+  const saveStep = store.saveStep.bind(store)
+  t.mock.method(store, 'saveStep', (step) => clock.pass(1).then(() => saveStep(step)))
+  for (let number = 1; number <= 12; number++) {
+    const requests = [number, ...(isPaired ? [100 + number] : [])]
+    await Promise.all(requests.map((each) => submissions.submit([messageOf(each, namespaceOf(number))])))
+    await clock.pass(pauseMs)
+  }
+  submissions.onVote()
+  const drafted = mempool.drafts.size
+  await clock.pass(125)
+  assert.equal(mempool.drafts.size, 0)
+  return drafted
+}
+
+test('only the drafts of a lone sequential writer stay behind a vote, and for at most 125 ms', async (t) => {
+  assert.equal(await draftedAfterVote(t, { pauseMs: 2 }), 12)
+  assert.equal(await draftedAfterVote(t, { pauseMs: 4 }), 0)
+  assert.equal(await draftedAfterVote(t, { pauseMs: 2, isPaired: true }), 0)
+  assert.equal(await draftedAfterVote(t, { pauseMs: 2, namespaceOf: (at) => (at === 9 ? 'b' : 'a') }), 0)
+})
