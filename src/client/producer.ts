@@ -17,8 +17,8 @@ const bufferBytesMax = 32 * 1024 * 1024
 
 interface SideQueue {
   readonly calls: Call[]
-  /** Another queue may have taken some of these over. */
-  readonly keys: Set<OrderKey>
+  /** The last call with each key. Another queue may have taken some of the keys over. */
+  readonly keys: Map<OrderKey, Call>
   /** Settles after everything that the queue has been given. */
   last: Promise<unknown>
 }
@@ -100,10 +100,8 @@ export class Producer {
       const onThrottled = () => {
         if (place !== 'main') return
         if (!calls.every(({ keys }) => keys.includes(first))) throw new Throttled()
-        this.#assign(
-          calls.flatMap(({ keys }) => keys),
-          this.#openSideQueue(ended),
-        )
+        const queue = this.#openSideQueue(ended, calls)
+        for (const call of calls) this.#assign(call, queue)
         place = 'aside'
         goOn()
       }
@@ -128,29 +126,42 @@ export class Producer {
     const [only, other] = owners
     const isNew = only === undefined || other !== undefined
     const queue = isNew ? this.#openSideQueue(Promise.allSettled(owners.map(({ last }) => last))) : only
-    this.#assign(call.keys, queue)
+    this.#assign(call, queue)
     queue.calls.push(call)
     queue.last = Promise.allSettled([queue.last, call.accepted]).then(() => undefined)
   }
 
-  #assign(keys: readonly OrderKey[], queue: SideQueue): void {
-    for (const key of keys) {
-      queue.keys.add(key)
+  #assign(call: Call, queue: SideQueue): void {
+    for (const key of call.keys) {
+      queue.keys.set(key, call)
       this.#sideQueues.set(key, queue)
     }
   }
 
-  /** @param after what must end before the queue's first request. */
-  #openSideQueue(after: Promise<unknown>): SideQueue {
-    const queue: SideQueue = { calls: [], keys: new Set(), last: after }
+  /** Returns the keys that no later call needs to the main queue, so that a busy namespace does not keep others. */
+  #release(ended: readonly Call[], queue: SideQueue): void {
+    for (const call of ended)
+      for (const key of call.keys) {
+        if (queue.keys.get(key) !== call) continue
+        queue.keys.delete(key)
+        if (this.#sideQueues.get(key) === queue) this.#sideQueues.delete(key)
+      }
+  }
+
+  /** @param after what must end before the queue's first request.
+   *  @param inFlight the calls that `after` sends. */
+  #openSideQueue(after: Promise<unknown>, inFlight: readonly Call[] = []): SideQueue {
+    const queue: SideQueue = { calls: [], keys: new Map(), last: after }
     void after.then(async () => {
+      this.#release(inFlight, queue)
       while (queue.calls.length > 0) {
         const request = new Merge()
         const over = queue.calls.findIndex((call) => !request.add(call))
         queue.calls.splice(0, over < 0 ? queue.calls.length : over)
         await this.#sendInOrder(request.calls, queue.calls)
+        this.#release(request.calls, queue)
       }
-      for (const key of queue.keys) if (this.#sideQueues.get(key) === queue) this.#sideQueues.delete(key)
+      this.#release([...new Set(queue.keys.values())], queue)
     })
     return queue
   }

@@ -85,4 +85,9 @@ export default [
     patch: { file: 'client/send-many.ts', from: 'messages.length === 0 ? Promise.resolve([]) : ', to: '' },
     killedBy: 'an empty group does not end sendMany',
   },
+  {
+    name: 'side-queue-keeps-namespaces',
+    patch: { file: 'client/producer.ts', from: 'this.#release(request.calls, queue)', to: '' },
+    killedBy: 'a call with two namespaces does not tie one to the other afterwards',
+  },
 ] satisfies Mutant[]

@@ -114,6 +114,23 @@ test('a throttled namespace holds up no other, whether or not they shared a requ
   }
 })
 
+test('a call with two namespaces does not tie one to the other afterwards', async () => {
+  const { node, client } = aNode()
+  const both = client.send([message(0, 'busy'), message(1)], { isGroup: true })
+  const held = client.send(message(2, 'busy'))
+  await both
+  node.throttled.add('busy')
+  await turn()
+  const other = client.send(message(3))
+  while (node.requests.length < 10) await turn()
+  node.throttled.clear()
+  await Promise.all([held, other])
+  assert.deepEqual(
+    node.accepted.map(({ timestamp }) => timestamp),
+    [0, 1, 3, 2],
+  )
+})
+
 test('a rate limit does not split a request into many', async () => {
   const { node, client } = aNode()
   node.fault = () => {
