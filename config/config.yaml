@@ -111,7 +111,7 @@
 # --- Pace ---
 
 # Time to collect messages into the next batch after sending one. It grows with the block time, up to 125 ms
-# for every four validators. (DISEQ_BATCH_MAX_DELAY_MS)
+# for every four validators. Acknowledgements do not wait for it. (DISEQ_BATCH_MAX_DELAY_MS)
 #batchMaxDelayMs: 5
 
 # Size at which a batch is sent immediately; capped by the limit in the genesis file. (DISEQ_BATCH_MAX_BYTES)
@@ -121,22 +121,24 @@
 # 503. The first MiB is always accepted. (DISEQ_BACKLOG_MAX_MS)
 #backlogMaxMs: 4000
 
-# Maximum timeout of a height's first view, also used until view durations have been measured. The timeout
-# doubles with each further view. (DISEQ_VIEW_TIMEOUT_MS)
+# Maximum timeout of a height's first view, unless most views take over a third of it; also used until view
+# durations have been measured. The timeout doubles with each further view. (DISEQ_VIEW_TIMEOUT_MS)
 #viewTimeoutMs: 1500
 
 # Minimum timeout of a height's first view. The timeout adapts to measured view durations between this and
-# viewTimeoutMs; set both equal to fix it. Raise it if a distant validator times out when it leads.
+# viewTimeoutMs; a leader that is much slower than the others gets less. Set both equal to fix all timeouts.
 # (DISEQ_VIEW_TIMEOUT_MIN_MS)
 #viewTimeoutMinMs: 400
 
 # Maximum timeout of any view; at least viewTimeoutMs. (DISEQ_VIEW_TIMEOUT_CAP_MS)
 #viewTimeoutCapMs: 30000
 
-# Time for a notarized block to become final before the next view starts. (DISEQ_FINALIZE_TIMEOUT_MS)
+# Time for a notarized block to become final before the next view starts. Longer if most views are slow, and
+# shorter after a nullify vote. (DISEQ_FINALIZE_TIMEOUT_MS)
 #finalizeTimeoutMs: 1000
 
-# How long a leader waits for more pool commitments after it has a quorum. (DISEQ_PROPOSAL_GRACE_MS)
+# How long a leader waits for more pool commitments after it has a quorum. Up to the default, the wait is at
+# most a sixth of a usual view. (DISEQ_PROPOSAL_GRACE_MS)
 #proposalGraceMs: 20
 
 # Idle time after which validators produce an empty block. 0: no empty blocks. (DISEQ_EMPTY_BLOCK_INTERVAL_MS)

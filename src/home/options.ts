@@ -157,20 +157,22 @@ const options = {
   }),
   viewTimeoutMs: option(ms(10), 1_500, pace, {
     description:
-      "Maximum timeout of a height's first view, also used until view durations have been measured. The timeout doubles with each further view.",
+      "Maximum timeout of a height's first view, unless most views take over a third of it; also used until view durations have been measured. The timeout doubles with each further view.",
   }),
   viewTimeoutMinMs: option(ms(10), 400, pace, {
     description:
-      "Minimum timeout of a height's first view. The timeout adapts to measured view durations between this and viewTimeoutMs; set both equal to fix it. Raise it if a distant validator times out when it leads.",
+      "Minimum timeout of a height's first view. The timeout adapts to measured view durations between this and viewTimeoutMs; a leader that is much slower than the others gets less. Set both equal to fix all timeouts.",
   }),
   viewTimeoutCapMs: option(ms(10), 30_000, pace, {
     description: 'Maximum timeout of any view; at least viewTimeoutMs.',
   }),
   finalizeTimeoutMs: option(ms(10), 1_000, pace, {
-    description: 'Time for a notarized block to become final before the next view starts.',
+    description:
+      'Time for a notarized block to become final before the next view starts. Longer if most views are slow, and shorter after a nullify vote.',
   }),
   proposalGraceMs: option(integer({ min: 0, max: 10_000 }), 20, pace, {
-    description: 'How long a leader waits for more pool commitments after it has a quorum.',
+    description:
+      'How long a leader waits for more pool commitments after it has a quorum. Up to the default, the wait is at most a sixth of a usual view.',
   }),
   emptyBlockIntervalMs: option(ms(0), 0, pace, {
     description: 'Idle time after which validators produce an empty block. 0: no empty blocks.',

@@ -5,7 +5,7 @@ import type { VerifiedFrame } from '../codec/index.ts'
 import { createState, hasQuorumCommitted } from '../consensus/index.ts'
 import { sha256 } from '../crypto/native/index.ts'
 import type { StateTrie } from '../trie/index.ts'
-import type { Batch, BlockId, Height } from '../types/index.ts'
+import type { Batch, BlockId, Height, View } from '../types/index.ts'
 import { Attesting } from './attesting/attesting.ts'
 import { HeldBatches } from './blocks/held-batches.ts'
 import { BlockPace } from './blocks/block-pace.ts'
@@ -45,6 +45,7 @@ import type { ChainTrust } from './trust/chain-trust.ts'
 import { CoreTimers } from './voting/core-timers.ts'
 import { Driver } from './voting/driver.ts'
 import { InputQueue } from './voting/input-queue.ts'
+import { LeaderTurns } from './voting/leader-turns.ts'
 import { LostCommitments, waitingOf } from './voting/lost-commitments.ts'
 import { Outputs } from './voting/outputs.ts'
 import { PoolCommitments } from './voting/pool-commitments.ts'
@@ -92,10 +93,14 @@ function createCommonParts(options: ReplicaOptions, { trust, trie, state }: Load
     signingGate.maySign && sets.knowsRulesOf(height) ? sets.voterAt(height, keys.votingKey) : undefined
   const { deltaMs } = genesis
   const inputs = new InputQueue()
-  const timers = new CoreTimers({ pace: settings, clock, inputs, deltaMs })
   const mempool = openPool({ sets, settings, nextHeight: state.height + 1 })
   const batches = new HeldBatches({ mempool, store, clock })
   const head = new ChainHead({ genesis, store, sets, mempool, batches, selfAt, state, trie })
+  const core = createState(head.context().voters, deltaMs)
+  const isAdaptive = deltaMs === undefined && settings.viewTimeoutMinMs < settings.viewTimeoutMs
+  const turns = isAdaptive ? new LeaderTurns({ core, clock, debtMaxMs: settings.viewTimeoutMs }) : undefined
+  const hasNullifyVote = (view: View) => (core.views.get(view)?.nullifies.size ?? 0) > 0
+  const timers = new CoreTimers({ pace: settings, clock, inputs, deltaMs, turns, hasNullifyVote })
   const verifySigned = createSignedVerifier(genesis, schemes)
   const attesting = new Attesting({
     genesis,
@@ -124,7 +129,8 @@ function createCommonParts(options: ReplicaOptions, { trust, trie, state }: Load
     batches,
     head,
     blockPace: new BlockPace(),
-    core: createState(head.context().voters, deltaMs),
+    core,
+    turns,
     verifySigned,
   }
 }

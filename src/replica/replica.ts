@@ -27,6 +27,7 @@ import { heightFrom, loadChain, loadHeight, restorePool, signedEarlier } from '.
 import { ChainTrust } from './trust/chain-trust.ts'
 import type { ValidatorSets } from './validator-sets.ts'
 import { synchronousWindowOf } from './synchronous/window.ts'
+import type { DistrustedLeader } from './voting/leader-turns.ts'
 import type { Synchrony } from './synchronous/watch.ts'
 
 export class Replica {
@@ -136,6 +137,11 @@ export class Replica {
   /** Final height that each validator last claimed. */
   get claimedHeights(): ReadonlyMap<ValidatorIndex, Height> {
     return this.#parts.heights.claimed
+  }
+
+  /** The validators that this node gives less than the full timeout when they lead, worst first (protocol V10). */
+  get distrustedLeaders(): readonly DistrustedLeader[] {
+    return this.#parts.turns?.distrusted ?? []
   }
 
   /** Components specific to the synchronous model. */
@@ -381,6 +387,7 @@ export class Replica {
     const batchIds = event.final.batches.map(({ id }) => id)
     signing?.onFinal(event)
     blockPace.onFinal(clock.elapsedMs())
+    this.#parts.turns?.onFinal(event.final.finalization)
     fetcher.onFinal(event.height, batchIds)
     missing.onFinal(event.height)
     if (this.sets.isOutdated) this.#halt()

@@ -3,11 +3,6 @@
 // retransmission timer (RFC 6298): a smoothed mean and deviation. The timeout doubles for every view that ends without
 // a block, until a view is measured again. The timeout only decides when a validator abandons a view, so a bad estimate
 // costs time, never safety.
-//
-// The first view is deliberately not extended for blocks that are slow to execute. An extension would save slow nodes
-// with a long chain from needing a second view. But expensive blocks would then raise the timeout for every leader, and
-// a leader that looks online but never proposes would cost 12 s per turn instead of 1.5 s. A cap that is low enough to
-// prevent this would also make the extension useless.
 
 /** RFC 6298, section 2. */
 const meanGain = 1 / 8
@@ -18,7 +13,8 @@ const margin = 2
 
 export class ViewPace {
   readonly #minMs: number
-  readonly #maxMs: number
+  readonly #configuredMaxMs: number
+  readonly #neededMs: () => number
   #estimate: { readonly meanMs: number; readonly deviationMs: number } | undefined
   /** Number of views without a block since the last measured one. */
   #failures = 0
@@ -29,10 +25,20 @@ export class ViewPace {
   #due: { readonly height: number; readonly ms: number } | undefined
 
   /** @param minMs lower bound of the timeout. If it is not below `maxMs`, the timeout is always `maxMs`.
-   *  @param maxMs upper bound of the timeout, and its value until a view has been measured. */
-  constructor({ minMs, maxMs }: { minMs: number; maxMs: number }) {
+   *  @param maxMs upper bound of the timeout, and its value until a view has been measured.
+   *  @param neededMs raises the upper bound while the whole network is slow. */
+  constructor({
+    minMs,
+    maxMs,
+    neededMs = () => 0,
+  }: { minMs: number; maxMs: number; neededMs?: () => number }) {
     this.#minMs = Math.min(minMs, maxMs)
-    this.#maxMs = maxMs
+    this.#configuredMaxMs = maxMs
+    this.#neededMs = neededMs
+  }
+
+  get #maxMs(): number {
+    return Math.max(this.#configuredMaxMs, this.#neededMs())
   }
 
   /** Timeout of the next height's first view. */

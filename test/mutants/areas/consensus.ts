@@ -126,10 +126,70 @@ export default [
     name: 'timer-not-growing',
     patch: {
       file: 'replica/voting/core-timers.ts',
-      from: 'firstViewMs * 2 ** growth',
+      from: 'this.#doubled(firstViewMs, fullViews)',
       to: 'pace.viewTimeoutMs',
     },
     killedBy: 'the times of views and finalizations double',
+  },
+  {
+    name: 'skip-renews-itself',
+    patch: {
+      file: 'replica/voting/leader-turns.ts',
+      from: "turn.standing !== 'skipped' || !hasFailed",
+      to: 'true',
+    },
+    killedBy: 'a skipped turn is not held against its leader',
+  },
+  {
+    name: 'skipped-leader-never-tried',
+    patch: { file: 'replica/voting/leader-turns.ts', from: 'height % trialEvery !== 0 && ', to: '' },
+    killedBy: 'a leader that is often slow is skipped',
+  },
+  {
+    name: 'timely-turn-clears-debt',
+    patch: {
+      file: 'replica/voting/leader-turns.ts',
+      from: '(record === undefined ? 0 : this.#debtOf(record))',
+      to: '0',
+    },
+    killedBy: 'only time ends a probation',
+  },
+  {
+    name: 'probation-renews-itself',
+    patch: {
+      file: 'replica/voting/leader-turns.ts',
+      from: 'tookMs - 2 * allowedMs',
+      to: 'tookMs - allowedMs',
+    },
+    killedBy: 'only time ends a probation',
+  },
+  {
+    name: 'distrust-without-limit',
+    patch: { file: 'replica/voting/leader-turns.ts', from: 'if (power > spare) continue', to: '' },
+    killedBy: 'no more power is distrusted than may be faulty',
+  },
+  {
+    name: 'split-waits-full-time',
+    patch: {
+      file: 'replica/voting/core-timers.ts',
+      from: 'afterMs === fullMs || hasNullifyVote?.(view)',
+      to: 'afterMs === fullMs',
+    },
+    killedBy: 'a nullify vote shortens the wait',
+  },
+  {
+    name: 'grace-not-adaptive',
+    patch: { file: 'replica/voting/core-timers.ts', from: 'graceShare * usualMs', to: 'usualMs' },
+    killedBy: 'the grace period is a part of the usual turn',
+  },
+  {
+    name: 'timeout-ceiling-fixed',
+    patch: {
+      file: 'replica/voting/view-pace.ts',
+      from: 'Math.max(this.#configuredMaxMs, this.#neededMs())',
+      to: 'this.#configuredMaxMs',
+    },
+    killedBy: 'timeouts exceed their configured values',
   },
   {
     name: 'certificate-not-forwarded',

@@ -77,3 +77,45 @@ test('the core hears of the end of a timer, unless the height ended first', () =
     [false, true],
   )
 })
+
+/** Measured turns of 60 ms, with these standings for the leaders of the first views. */
+function turnsOf(standings = [], latestMs = 60) {
+  return { usualMs: 60, allowedMs: 80, latestMs, onViewTimer: ({ view }) => standings[view] ?? 'trusted' }
+}
+
+test('a distrusted leader gets less time, and its view does not double the next timeout', () => {
+  const { delayOf } = timersOf({ turns: turnsOf(['skipped', 'on-probation']) })
+  assert.deepEqual(
+    [0, 1, 2, 3].map((view) => delayOf('view', view)),
+    [0, 80, 1_000, 2_000],
+  )
+})
+
+test('a nullify vote shortens the wait for a finalization, even if it comes late', () => {
+  const waitedMs = (nullifiedAtMs) => {
+    let nowMs = 0
+    const hasNullifyVote = () => nowMs >= nullifiedAtMs
+    const { inputs, scheduled, delayOf } = timersOf({ turns: turnsOf(), hasNullifyVote })
+    delayOf('finalize')
+    while (inputs.length === 0) {
+      nowMs += scheduled.at(-1).delayMs
+      scheduled.at(-1).action()
+    }
+    return nowMs
+  }
+  assert.deepEqual([0, 100, Number.POSITIVE_INFINITY].map(waitedMs), [30, 120, 700])
+})
+
+test('the grace period is a part of the usual turn, unless the operator has raised it', () => {
+  assert.deepEqual(
+    [5, 20, 21].map((proposalGraceMs) => timersOf({ turns: turnsOf(), proposalGraceMs }).delayOf('grace')),
+    [5, 10, 21],
+  )
+})
+
+test('timeouts exceed their configured values while most turns are slow, up to the cap', () => {
+  assert.deepEqual(
+    [300, 1_000, 9_000].map((latestMs) => timersOf({ turns: turnsOf([], latestMs) }).delayOf('view')),
+    [1_000, 3_000, 5_000],
+  )
+})

@@ -1,0 +1,188 @@
+// Compares each leader's turns with the usual turn, and decides which leaders get less than the full timeout (protocol
+// V10). A fixed timeout alone would let a leader that stays just inside it slow the chain for good.
+//
+// A turn is judged by its outcome, which all honest validators see at about the same time. A late proposal, a proposal
+// to only some validators and a split vote therefore need no cases of their own. The verdicts only set timers, so a
+// wrong one costs time, never safety.
+import { type HeightContext, leaderOf } from '../../consensus/index.ts'
+import type { Height, ValidatorIndex, View } from '../../types/index.ts'
+
+/** A leader's timeout: the full one, the time that a turn is allowed to take, or none at all. */
+export type Standing = 'trusted' | 'on-probation' | 'skipped'
+
+export interface DistrustedLeader {
+  readonly validator: ValidatorIndex
+  readonly standing: Exclude<Standing, 'trusted'>
+}
+
+interface LeaderTurnsOptions {
+  readonly core: { readonly context: Pick<HeightContext, 'height' | 'leaders' | 'voters'> }
+  readonly clock: { elapsedMs(): number }
+  /** The most debt that one turn can cause. A longer turn is an outage, not its leader's doing. */
+  readonly debtMaxMs: number
+}
+
+interface Turn {
+  readonly view: View
+  readonly leader: ValidatorIndex
+  readonly standing: Standing
+  readonly sinceMs: number
+}
+
+interface LeaderRecord {
+  /** Time that each of the last turns wasted, oldest first; 0 for a timely turn. */
+  readonly wastedMs: readonly number[]
+  /** Time by which its turns overran, as of `atMs`. */
+  readonly debtMs: number
+  readonly atMs: number
+}
+
+/** Heights that define the usual turn. Faulty validators lead less than a third, so they rarely set the median. */
+const heights = { min: 4, latest: 8, max: 32 }
+/** A leader is skipped if, `among` its last turns, `more` were slow than the median leader's, since busy machines make
+ *  everybody slow at times. Framing the others does not help beyond `always`. */
+const slowTurns = { among: 8, more: 3, always: 6 }
+/** A skipped leader is tried at heights divisible by this. Validators must try it together, or the turn fails. */
+const trialEvery = 4
+/** Half-life of a debt, per validator. Larger networks forgive more slowly, because more validators can take turns. */
+const halfLifeMs = 15_000
+
+export class LeaderTurns {
+  readonly #options: LeaderTurnsOptions
+  /** Duration of the longest trusted turn of each recent height, oldest first. */
+  readonly #tookMs: number[] = []
+  /** At most one entry for each validator of the registry. */
+  readonly #records = new Map<ValidatorIndex, LeaderRecord>()
+  /** Each leader's first turn at the current height, and the turn after them. */
+  #current: { readonly height: Height; readonly turns: Turn[] } = { height: 0, turns: [] }
+
+  constructor(options: LeaderTurnsOptions) {
+    this.#options = options
+  }
+
+  /** Median duration of a turn, from the start of its timer until its block is appended; undefined at first. */
+  get usualMs(): number | undefined {
+    return this.#tookMs.length < heights.min ? undefined : quantile(this.#tookMs, 1 / 2)
+  }
+
+  /** Like `usualMs`, but follows a change within a few heights; 0 at first. */
+  get latestMs(): number {
+    return this.#tookMs.length < heights.latest ? 0 : quantile(this.#tookMs.slice(-heights.latest), 1 / 2)
+  }
+
+  /** Duration above which a turn is slow. It allows for the spread of turns, taken from the faster half, which slow
+   *  leaders cannot widen. */
+  get allowedMs(): number {
+    const { usualMs } = this
+    if (usualMs === undefined) return Number.POSITIVE_INFINITY
+    return Math.min(2 * usualMs, 1.25 * usualMs + 3 * (usualMs - quantile(this.#tookMs, 1 / 4)))
+  }
+
+  /** The other validators that do not get the full timeout, worst first. */
+  get distrusted(): DistrustedLeader[] {
+    const skipped = this.#skipped()
+    return [...new Set([...skipped, ...this.#onProbation()])]
+      .filter((validator) => validator !== this.#options.core.context.voters.self)
+      .map((validator) => ({ validator, standing: skipped.includes(validator) ? 'skipped' : 'on-probation' }))
+  }
+
+  /** Call when a view's timer is armed. Returns the standing of its leader in this view. */
+  onViewTimer({ height, view }: { readonly height: Height; readonly view: View }): Standing {
+    const { core, clock } = this.#options
+    const { leaders } = core.context
+    if (height !== core.context.height) return 'trusted'
+    if (height !== this.#current.height) this.#current = { height, turns: [] }
+    // Drops the turns from before a restart of the height.
+    const turns = this.#current.turns.filter((turn) => turn.view < view)
+    const leader = leaderOf(leaders, view)
+    // Once every leader has had a view, the fault is not a leader's, and liveness needs the growing timeouts.
+    const standing = view < leaders.length ? this.#standingOf(leader, height) : 'trusted'
+    if (turns.length <= leaders.length) turns.push({ view, leader, standing, sinceMs: clock.elapsedMs() })
+    this.#current = { height, turns }
+    return standing
+  }
+
+  /** Call when a block is appended, with the view of its finalization. Judges the height's turns. */
+  onFinal({ height, view }: { readonly height: Height; readonly view: View }): void {
+    if (height !== this.#current.height) return
+    const nowMs = this.#options.clock.elapsedMs()
+    const turns = this.#current.turns.filter((turn) => turn.view <= view)
+    const trustedMs: number[] = []
+    for (const [at, turn] of turns.entries()) {
+      const tookMs = (turns[at + 1]?.sinceMs ?? nowMs) - turn.sinceMs
+      const hasFailed = turn.view < view
+      // Failed turns count too. If timeouts are too short for the network, no other turn shows it.
+      if (turn.standing === 'trusted' || !hasFailed) trustedMs.push(tookMs)
+      // A skip is no evidence. Otherwise it would renew itself.
+      if (turn.standing !== 'skipped' || !hasFailed) this.#judge(turn.leader, { tookMs, hasFailed })
+    }
+    if (trustedMs.length > 0) this.#tookMs.push(Math.max(1, ...trustedMs))
+    if (this.#tookMs.length > heights.max) this.#tookMs.shift()
+  }
+
+  #judge(leader: ValidatorIndex, { tookMs, hasFailed }: { tookMs: number; hasFailed: boolean }): void {
+    const { usualMs, allowedMs } = this
+    if (usualMs === undefined) return
+    const { clock, debtMaxMs } = this.#options
+    const record = this.#records.get(leader)
+    const lateMs = tookMs > allowedMs ? tookMs - usualMs : 0
+    const wastedMs = Math.min(debtMaxMs, hasFailed ? Math.max(1, tookMs) : lateMs)
+    // A turn on probation ends sooner than this, so probation runs out, and the leader gets a full turn again.
+    const overrunMs = Math.min(debtMaxMs, Math.max(0, tookMs - 2 * allowedMs))
+    this.#records.set(leader, {
+      wastedMs: [...(record?.wastedMs ?? []), wastedMs].slice(-slowTurns.among),
+      debtMs: overrunMs + (record === undefined ? 0 : this.#debtOf(record)),
+      atMs: clock.elapsedMs(),
+    })
+  }
+
+  #standingOf(leader: ValidatorIndex, height: Height): Standing {
+    if (leader === this.#options.core.context.voters.self) return 'trusted'
+    if (height % trialEvery !== 0 && this.#skipped().includes(leader)) return 'skipped'
+    return this.#onProbation().includes(leader) ? 'on-probation' : 'trusted'
+  }
+
+  /** Leaders that are often slow. One timely turn ends this. */
+  #skipped(): ValidatorIndex[] {
+    const countOf = ({ wastedMs }: LeaderRecord) => wastedMs.filter((ms) => ms > 0).length
+    const usualCount = quantile([...this.#records.values()].map(countOf), 1 / 2)
+    const countMin = Math.min(usualCount + slowTurns.more, slowTurns.always)
+    return this.#worst((record) => {
+      const { wastedMs } = record
+      return wastedMs.at(-1) === 0 || countOf(record) < countMin ? 0 : wastedMs.reduce((sum, ms) => sum + ms)
+    })
+  }
+
+  /** Leaders that were very slow. Only time ends this, so timely turns cannot buy another full timeout. */
+  #onProbation(): ValidatorIndex[] {
+    const { allowedMs } = this
+    return this.#worst((record) => this.#debtOf(record) - allowedMs)
+  }
+
+  #debtOf({ debtMs, atMs }: LeaderRecord): number {
+    const { core, clock } = this.#options
+    return debtMs / 2 ** ((clock.elapsedMs() - atMs) / (halfLifeMs * core.context.leaders.length))
+  }
+
+  /** The validators with the highest positive scores, up to the power that may be faulty. If more are slow, the cause
+   *  is the network or the load. The limit also bounds the turns that a coalition gains by framing honest leaders. */
+  #worst(scoreOf: (record: LeaderRecord) => number): ValidatorIndex[] {
+    const { powers, thresholds } = this.#options.core.context.voters
+    const ranked = [...this.#records]
+      .map(([validator, record]) => ({ validator, power: powers[validator] ?? 0, score: scoreOf(record) }))
+      .filter(({ power, score }) => power > 0 && score > 0)
+      .sort((a, b) => b.score - a.score)
+    const worst: ValidatorIndex[] = []
+    let spare = thresholds.faultyMax
+    for (const { validator, power } of ranked) {
+      if (power > spare) continue
+      spare -= power
+      worst.push(validator)
+    }
+    return worst
+  }
+}
+
+function quantile(values: readonly number[], share: number): number {
+  return values.toSorted((a, b) => a - b)[Math.floor(share * (values.length - 1))] ?? 0
+}
