@@ -19,6 +19,10 @@ export interface ByzantineTools {
   readonly random: Random
   /** Numbers of the other nodes that it can send to. */
   readonly others: readonly number[]
+  /** Numbers of all Byzantine nodes, including its own. */
+  readonly coalition: readonly number[]
+  /** Whether an honest node gives it less than the full timeout as leader. */
+  isDistrusted(): boolean
   /** The validator's own replica; undefined while the node is down. */
   replica(): Replica | undefined
   nowMs(): TimeMs

@@ -35,6 +35,12 @@ export function createByzantineTools(
     healMs: scenario.healMs,
     random: Random.stream(scenario.seed, `liar ${node.number}`),
     others: links.othersOf(node),
+    coalition: scenario.byzantine.map((attacker) => attacker.node),
+    isDistrusted: () =>
+      nodes.some(
+        ({ isByzantine, replica }) =>
+          !isByzantine && replica?.distrustedLeaders.some(({ validator }) => validator === node.validator),
+      ),
     replica: () => node.replica,
     nowMs: () => node.nowMs(),
     sign: (kind, bytes) => node.signAnything(kind, bytes),

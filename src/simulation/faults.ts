@@ -148,6 +148,14 @@ export class FaultInjector {
           node.lagMs = 0
         })
         return
+      case 'slow-disk':
+      case 'slow-cpu':
+      case 'slow-link':
+        node.slowMs[fault.kind] = fault.delayMs
+        this.#endAfter(fault.forMs, () => {
+          node.slowMs[fault.kind] = 0
+        })
+        return
       case 'clock-jump':
         node.clockOffsetMs += fault.byMs
         return

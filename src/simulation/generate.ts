@@ -14,11 +14,13 @@ import {
   twinBehaviour,
   unjustifiedProposerBehaviour,
 } from './byzantine/index.ts'
+import { stallers } from './byzantine/staller.ts'
 import { type FaultGroup, faultGroups, drawFaults } from './fault-schedule.ts'
 import { FaultBudget } from './fault-budget.ts'
 import { type ByzantineValidator, type Scenario, type Submission, unpinnedFromSeed } from './scenario.ts'
 import { withCombinedScenarios } from './combined-scenarios/index.ts'
 import { drawPlannedChanges } from './planned-changes.ts'
+import { withSlowness } from './slowness/random-runs.ts'
 import { drawSynchronousRun } from './synchronous-runs.ts'
 import { Random } from './world/random.ts'
 
@@ -54,7 +56,10 @@ export function generateScenario(options: GenerateOptions): Scenario {
   const { seed, faults, lies } = options
   const plain = plainScenarioOf(options)
   const hasCombinedScenarios = (faults ?? faultGroups).includes('seams') && lies === undefined
-  const combined = hasCombinedScenarios ? withCombinedScenarios(plain, options) : plain
+  const chosen = hasCombinedScenarios ? withCombinedScenarios(plain, options) : plain
+  // A combined scenario may depend on its timing.
+  const combined =
+    chosen === plain && lies === undefined ? withSlowness(plain, faults ?? faultGroups) : chosen
   const scenario = withNewestProtocol(lies === undefined ? withForgers(combined) : combined, options)
   const isAttacked = faults?.includes('former-keys') ?? seed % longRangeEvery === longRangeEvery - 1
   const canChange =
@@ -269,6 +274,7 @@ const separateBehaviours = [
   forgerBehaviour,
   replyForgerBehaviour,
   unjustifiedProposerBehaviour,
+  ...Object.keys(stallers),
 ]
 const randomBehaviours = behaviourNames.filter((name) => !separateBehaviours.includes(name))
 

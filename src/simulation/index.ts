@@ -9,4 +9,6 @@ export { type CombinedScenarioName, withCombinedScenario } from './combined-scen
 export { type ManyViewsCase, manyViewsCases, withManyViews } from './combined-scenarios/many-views.ts'
 export { type SigningCase, signingCases, withSigningCase } from './combined-scenarios/signing-recovery.ts'
 export { type Shrunk, shrink } from './shrink.ts'
+export { type Latency, measureLatency, type Setup, type Slowness, slowdownMax } from './slowness/latency.ts'
+export { searchSlowness, severityOf, startingCases, type Trial } from './slowness/search.ts'
 export { Tally } from './tally.ts'

@@ -58,6 +58,8 @@ export class SimulatedNode implements Machine {
   knownProtocol = protocolNumber
   /** Extra delay added to everything that the node waits for. */
   lagMs = 0
+  /** The delays of slow hardware; see the faults of these names. */
+  readonly slowMs = { 'slow-disk': 0, 'slow-cpu': 0, 'slow-link': 0 }
   /** A crash armed for one of the next writes. */
   crashAtWrite: { moment: 'before' | 'after'; skip: number; losesPower: boolean } | undefined
   /** The node refuses to sign, because its record is older than its database. */
@@ -66,6 +68,7 @@ export class SimulatedNode implements Machine {
   attestingKey: Machine['attestingKey']
   readonly #options: NodeOptions
   #process: SimulatedProcess | undefined
+  #busyUntilMs = 0
 
   constructor(options: NodeOptions) {
     const { number, validator, peerId, common, random, pageRandom } = options
@@ -79,6 +82,7 @@ export class SimulatedNode implements Machine {
       random,
       pageRandom,
       lagMs: () => this.lagMs,
+      syncMs: () => this.slowMs['slow-disk'],
       onWrite: (moment: 'before' | 'after') => this.#onWrite(moment),
     }
     this.disk = new SimulatedDisk(disk)
@@ -186,6 +190,13 @@ export class SimulatedNode implements Machine {
     this.disk.crash({ losesPower })
     this.record.crash()
     this.#options.events.onCrashed()
+  }
+
+  /** Queues a received frame for a slow CPU. @returns the time until the CPU has processed it. */
+  occupyCpu(): number {
+    const { nowMs } = this.#options.common.scheduler
+    this.#busyUntilMs = Math.max(this.#busyUntilMs, nowMs) + this.slowMs['slow-cpu']
+    return this.#busyUntilMs - nowMs
   }
 
   /** Handles a frame from another node, given as bytes. @returns whether gossip may forward it. */

@@ -40,6 +40,13 @@ export type Fault =
     | { readonly kind: 'duplication'; readonly rate: number; readonly forMs: number }
     | { readonly kind: 'reordering'; readonly rate: number; readonly maxMs: number; readonly forMs: number }
     | { readonly kind: 'slow-node'; readonly node: number; readonly lagMs: number; readonly forMs: number }
+    /** Added to each synced write, to the CPU time of each received frame, or to each frame in either direction. */
+    | {
+        readonly kind: 'slow-disk' | 'slow-cpu' | 'slow-link'
+        readonly node: number
+        readonly delayMs: number
+        readonly forMs: number
+      }
     | { readonly kind: 'clock-jump'; readonly node: number; readonly byMs: number }
     | { readonly kind: 'disk-full'; readonly node: number; readonly forMs: number }
     /** A byte of the database flips, and the node detects it. Its operator deletes the database and restarts with the
@@ -104,6 +111,26 @@ export interface Submission {
 export interface ByzantineValidator {
   readonly node: number
   readonly lies: readonly BehaviourName[]
+  /** It also stalls, with exactly these parameters. */
+  readonly tactics?: Tactics
+}
+
+/** How a validator slows the chain (byzantine/staller.ts). 0 turns a tactic off. */
+export interface Tactics {
+  /** Delay of its proposal while every honest validator gives it the full timeout, and otherwise. */
+  readonly trustedDelayMs: number
+  readonly distrustedDelayMs: number
+  /** Turns in which it behaves, after each slow one. */
+  readonly timelyTurns: number
+  /** The members of the coalition take turns at being slow leaders, for this many blocks each. */
+  readonly shiftBlocks: number
+  /** As leader, it makes this many honest validators vote to nullify, and withholds its finalize vote. */
+  readonly splits: number
+  readonly commitDelayMs: number
+  /** Delay of its votes and certificates. */
+  readonly voteDelayMs: number
+  /** It delays commitments and votes only when one of this many honest validators leads, so that they look slow. */
+  readonly victims: number
 }
 
 /** A planned change of validators and limits, which the operators request from `atMs` on. */

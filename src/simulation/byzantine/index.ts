@@ -16,6 +16,7 @@ import { replayer } from './replayer.ts'
 import { selectiveSender } from './selective-sender.ts'
 import { silentLeader } from './silent-leader.ts'
 import { slowDrip } from './slow-drip.ts'
+import { stallers } from './staller.ts'
 import { falseSync } from './false-sync.ts'
 import { falseTime } from './false-time.ts'
 import { twin } from './twin.ts'
@@ -66,6 +67,7 @@ export const behaviourFactories: Readonly<Record<string, MakeBehaviour>> = {
   [forgerBehaviour]: forger,
   [replyForgerBehaviour]: replyForger,
   [unjustifiedProposerBehaviour]: unjustifiedProposer,
+  ...stallers,
 }
 
 export const behaviourNames: readonly string[] = Object.keys(behaviourFactories)

@@ -38,6 +38,8 @@ export interface DiskOptions {
   readonly pageRandom: Random
   /** Extra delay added to everything that this node waits for. */
   readonly lagMs: () => number
+  /** Extra cost of a synced write. */
+  readonly syncMs?: () => number
   /** Called when a write is about to take effect, and right after. Returns true if the node crashed there. */
   readonly onWrite: (moment: 'before' | 'after') => boolean
 }
@@ -172,8 +174,8 @@ export class SimulatedDisk {
   }
 
   #write(generation: number, write: PendingWrite): Promise<void> {
-    const { scheduler, random, lagMs, onWrite } = this.#options
-    const costMs = write.isSynced ? random.within(0.2, 2) : random.within(0, 0.1)
+    const { scheduler, random, lagMs, syncMs, onWrite } = this.#options
+    const costMs = write.isSynced ? random.within(0.2, 2) + (syncMs?.() ?? 0) : random.within(0, 0.1)
     this.#busyUntilMs = Math.max(this.#busyUntilMs, scheduler.nowMs) + costMs + lagMs()
     this.#pending.push(write)
     return new Promise((resolve, reject) => {

@@ -67,7 +67,7 @@ export class Links {
     const [thereMs] = to === undefined ? [] : conditions.drawDelays(from.number, to.number, `${name} request`)
     if (to === undefined || thereMs === undefined) return
     onCarried(from.number, to.number, body.length)
-    scheduler.after(thereMs + to.lagMs, () => {
+    scheduler.after(thereMs + to.lagMs + slowLinkMs(from, to), () => {
       const delayMs = to.behaviours.answerDelayMs()
       to.answer(name, body, from.peerId).then(
         (reply) => {
@@ -75,7 +75,8 @@ export class Links {
           const sizeBytes = reply.reduce((sum, record) => sum + record.length, 0)
           onCarried(to.number, from.number, sizeBytes)
           const [backMs] = conditions.drawDelays(to.number, from.number, `${name} reply`)
-          if (backMs !== undefined) scheduler.after(backMs + delayMs + from.lagMs, () => answer(reply))
+          if (backMs !== undefined)
+            scheduler.after(backMs + delayMs + from.lagMs + slowLinkMs(from, to), () => answer(reply))
         },
         // The responding process failed, so no response arrives.
         (error: unknown) => trace(`node ${to.number} did not respond: ${String(error)}`),
@@ -121,14 +122,18 @@ export class Links {
     const { conditions, scheduler, onCarried } = this.#options
     onCarried(from.number, to.number, bytes.length)
     const isDirect = !isForwarded && from.isValidator && to.isValidator
+    const receive = () => {
+      if (to.receive(bytes, { from: from.peerId, isDirect })) this.#forward(from, to, bytes)
+    }
     for (const delayMs of conditions.drawDelays(
       from.number,
       to.number,
       frameKindOf(bytes) ?? 'garbage',
       bytes,
     ))
-      scheduler.after(delayMs + to.lagMs, () => {
-        if (to.receive(bytes, { from: from.peerId, isDirect })) this.#forward(from, to, bytes)
+      scheduler.after(delayMs + to.lagMs + slowLinkMs(from, to), () => {
+        if (to.slowMs['slow-cpu'] === 0) receive()
+        else scheduler.after(to.occupyCpu(), receive)
       })
   }
 
@@ -138,4 +143,8 @@ export class Links {
     if (groups === undefined || !this.#isNewGossip(node, bytes)) return
     for (const to of nodes) if (to !== from && this.#areLinked(node, to)) this.#deliver(node, to, bytes, true)
   }
+}
+
+function slowLinkMs(a: SimulatedNode, b: SimulatedNode): number {
+  return a.slowMs['slow-link'] + b.slowMs['slow-link']
 }

@@ -60,12 +60,12 @@ export class SimulatedRecordFile {
   }
 
   #write(generation: number, bytes: Uint8Array, isReplacement: boolean): Promise<void> {
-    const { scheduler, random, lagMs, onWrite } = this.#options
+    const { scheduler, random, lagMs, syncMs, onWrite } = this.#options
     // Not `slice`, which for a Buffer shares its memory.
     const written = new Uint8Array(bytes)
     this.#pending = { bytes: written, isReplacement }
     return new Promise((resolve, reject) => {
-      scheduler.after(random.within(0.2, 2) + lagMs(), () => {
+      scheduler.after(random.within(0.2, 2) + lagMs() + (syncMs?.() ?? 0), () => {
         if (generation !== this.#generation) return
         if (this.isFull) {
           this.#pending = undefined

@@ -1,0 +1,43 @@
+// Adds slow hardware and stalling validators to an ordinary random run, so that the leader rule (protocol V10) meets
+// crashes, partitions and changing validators.
+import { copiedHomeBehaviour } from '../byzantine/index.ts'
+import { stallers } from '../byzantine/staller.ts'
+import type { FaultGroup } from '../fault-schedule.ts'
+import { type Fault, type Scenario, unpinnedFromSeed } from '../scenario.ts'
+import { Random } from '../world/random.ts'
+
+/** The fraction of eligible runs that get slow validators. */
+const slowShare = 0.6
+
+const slowHardware = [
+  { kind: 'slow-disk', group: 'disk', delaysMs: [10, 100, 500] },
+  { kind: 'slow-cpu', group: 'network', delaysMs: [1, 3, 10] },
+  { kind: 'slow-link', group: 'network', delaysMs: [10, 100, 400] },
+] as const
+
+export function withSlowness(scenario: Scenario, groups: readonly FaultGroup[]): Scenario {
+  const { seed, deltaMs, healMs, powers, settings } = scenario
+  const random = Random.stream(seed, 'slowness')
+  // In the synchronous model a slow validator counts as faulty, and synchronous-runs.ts budgets for that.
+  if (seed < unpinnedFromSeed || deltaMs !== undefined || !random.chance(slowShare)) return scenario
+  const slow = slowHardware
+    .filter(({ group }) => groups.includes(group) && random.chance(0.5))
+    .map(({ kind, delaysMs }): Fault => {
+      const atMs = random.between(0, Math.floor(healMs / 2))
+      const node = random.between(0, powers.length - 1)
+      return { kind, atMs, node, delayMs: random.pick(delaysMs), forMs: random.between(1, healMs - atMs) }
+    })
+  const stalling = random.pick(Object.keys(stallers))
+  return {
+    ...scenario,
+    // The rule is off while timeouts are fixed.
+    settings: {
+      ...settings,
+      viewTimeoutMinMs: Math.min(settings.viewTimeoutMinMs, settings.viewTimeoutMs / 2),
+    },
+    faults: [...scenario.faults, ...slow].sort((a, b) => a.atMs - b.atMs),
+    byzantine: scenario.byzantine.map(({ node, lies }) =>
+      lies.includes(copiedHomeBehaviour) ? { node, lies } : { node, lies: [...lies, stalling] },
+    ),
+  }
+}
