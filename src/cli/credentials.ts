@@ -1,6 +1,6 @@
 // The credentials of a command. They are taken from its URLs, options and environment before it runs, and attached by
 // the process's fetch, so that no command ever holds a secret that it could print.
-import { readFileSync } from 'node:fs'
+import { readFileSync, statSync } from 'node:fs'
 import { type Command, Option } from 'commander'
 import {
   type NodeAddress,
@@ -11,7 +11,7 @@ import {
   withoutCredentials,
 } from '../client/credentials.ts'
 import { homePaths } from '../home/home-paths.ts'
-import { plainValue, readFile, readTextFile } from '../home/text.ts'
+import { isThere, plainValue, readFile, readTextFile } from '../home/text.ts'
 import { UsageError } from './errors.ts'
 import { shellWord } from './format.ts'
 import type { Terminal } from './terminal.ts'
@@ -26,6 +26,8 @@ interface Options {
 
 /** By URL prefix. */
 const known = new Map<string, ParsedNode>()
+/** For the tokens that come from files, by URL prefix. */
+const tokenReaders = new Map<string, () => string>()
 let commandCount = 0
 /** The process's own fetch and the one below the credentials; undefined until there are any. */
 let fetches: { readonly original: typeof fetch; transport: typeof fetch } | undefined
@@ -45,10 +47,32 @@ export function takeCredentials(node: NodeAddress): string {
   return parsed.url
 }
 
-/** Uses the token that a running node with accounts has left in its home, if this user may read it. */
+/** Like `takeCredentials`, for a token from a file. @param reread gives the file's present token, or throws.
+ *  @throws UsageError */
+function takeToken(url: string, first: string, reread: () => string | undefined): void {
+  takeCredentials({ url, token: first })
+  let latest = first
+  const token = () => {
+    try {
+      latest = reread() || latest
+    } catch {
+      // The file is being replaced.
+    }
+    return latest
+  }
+  tokenReaders.set(prefixOf(url), token)
+  takeCredentials({ url, token })
+}
+
+/** Uses the token that a running node with accounts has left in its home, if this user may read it. The node makes a
+ *  new one at each start, which is sent only if the node still has the same address. */
 export function takeTokenOfHome(home: string, url: string): void {
+  const paths = homePaths(home)
+  const addressOf = () => (isThere(paths.address) ? readFileSync(paths.address, 'utf8') : undefined)
+  const read = () => readFileSync(paths.token, 'utf8')
   try {
-    takeCredentials({ url, token: readFileSync(homePaths(home).token, 'utf8') })
+    const address = addressOf()
+    takeToken(url, read(), () => (addressOf() === address ? read() : undefined))
   } catch {
     // The node will say whether it needs one.
   }
@@ -56,7 +80,9 @@ export function takeTokenOfHome(home: string, url: string): void {
 
 /** The Authorization header for a node, for requests that bypass fetch. */
 export function authorizationOf(url: string): string | undefined {
-  return known.get(prefixOf(url))?.authorization
+  const token = tokenReaders.get(prefixOf(url))?.()
+  const { authorization } = token === undefined ? (known.get(prefixOf(url)) ?? {}) : parseNode({ url, token })
+  return typeof authorization === 'string' ? authorization : undefined
 }
 
 /** Call before a command, and call the result after it. Commands that overlap in one process share credentials. */
@@ -65,6 +91,7 @@ export function keepCredentials(): () => void {
   return () => {
     if (--commandCount > 0) return
     known.clear()
+    tokenReaders.clear()
     if (fetches !== undefined) globalThis.fetch = fetches.original
     fetches = undefined
   }
@@ -114,7 +141,14 @@ export async function loadCredentials(
       throw new UsageError(`${url}: with several nodes, each token needs a line "URL TOKEN" in --token-file`)
     if (token !== '' && known.has(prefix))
       throw new UsageError(`${url}: pass either a token or a password, not both`)
-    takeCredentials({ url, token })
+    // A pipe can be read only once.
+    if (tokenFile === undefined || known.has(prefix) || !statSync(tokenFile).isFile())
+      takeCredentials({ url, token })
+    else
+      takeToken(url, token, () => {
+        const now = readTokenFile(tokenFile)
+        return now.get(prefix) ?? (receivers.size === 1 && receivers.has(prefix) ? now.get('') : undefined)
+      })
   }
   if (clientCert !== undefined) replaceFetch(await certificateFetch(clientCert, clientKey ?? clientCert))
   else if (clientKey !== undefined) throw new UsageError('--client-key requires --client-cert')

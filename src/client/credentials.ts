@@ -1,14 +1,16 @@
 // Separates a node's credentials from its URL, so that errors and logs show only the URL, and attaches them to the
 // requests for that node alone.
 import { toBase64 } from '../codec/index.ts'
+import { bearerOf, RotatingToken, type TokenSource } from './rotating-token.ts'
 
-/** A node's URL, with `user:password@` if its proxy requires that, or its URL and an account's token. */
-export type NodeAddress = string | { readonly url: string; readonly token?: string | undefined }
+/** A node's URL, with `user:password@` if its proxy requires that, or its URL and an account's token. A function is
+ *  asked for the token before each request, so that it can be rotated while the client runs. */
+export type NodeAddress = string | { readonly url: string; readonly token?: string | TokenSource | undefined }
 
 /** A node's URL without credentials, and the value of the Authorization header for it. */
 export interface ParsedNode {
   readonly url: string
-  readonly authorization: string | undefined
+  readonly authorization: string | RotatingToken | undefined
 }
 
 /** Also tolerates untrimmed lines from files, and `URL` objects.
@@ -22,13 +24,9 @@ export function parseNode(node: NodeAddress): ParsedNode {
     throw new TypeError(`${withoutCredentials(text)}: expected an address such as http://127.0.0.1:8080`)
   const url = text.replace(/^([^/]*\/+)[^/\\?#]*@/, '$1')
   const { username, password } = new URL(text)
-  const token = String(pasted ?? '').trim()
-  if (username === '' && password === '') {
-    // fetch would quote an invalid header value in its error.
-    if (/[^!-~]/.test(token)) throw new TypeError(`${url}: the token contains whitespace or non-ASCII text`)
-    return { url, authorization: token === '' ? undefined : `Bearer ${token}` }
-  }
-  if (token !== '') throw new TypeError(`${url}: pass either a token or a password, not both`)
+  const ofToken = typeof pasted === 'function' ? new RotatingToken(url, pasted) : bearerOf(url, pasted)
+  if (username === '' && password === '') return { url, authorization: ofToken }
+  if (ofToken !== undefined) throw new TypeError(`${url}: pass either a token or a password, not both`)
   // The URL parser has percent-encoded everything that is not ASCII.
   const bytes = Array.from(`${username}:${password}`.matchAll(/%([\da-f]{2})|./gi), ([text, hex]) =>
     hex === undefined ? text.charCodeAt(0) : Number.parseInt(hex, 16),
@@ -59,7 +57,13 @@ export function withCredentials(
   return (input, init) => {
     const url = prefixOf(String(input))
     const { authorization } = known.find(({ prefix }) => url.startsWith(prefix)) ?? {}
-    if (authorization === undefined) return fetch(input, init)
-    return fetch(input, { ...init, headers: { ...(init?.headers as Record<string, string>), authorization } })
+    const send = (value: string | undefined) =>
+      value === undefined
+        ? fetch(input, init)
+        : fetch(input, {
+            ...init,
+            headers: { ...(init?.headers as Record<string, string>), authorization: value },
+          })
+    return authorization instanceof RotatingToken ? authorization.request(send) : send(authorization)
   }
 }

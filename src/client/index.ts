@@ -9,6 +9,7 @@ export {
   type SendOptions,
 } from './client.ts'
 export type { NodeAddress } from './credentials.ts'
+export type { TokenSource } from './rotating-token.ts'
 export { ClientError, type ClientErrorCode, isDenied, isPruned } from './errors.ts'
 export type { Answer } from './fetch-proof.ts'
 export { type ProvenGroup, verifyGroup } from './group.ts'

@@ -107,6 +107,7 @@ export class Upstream {
 
   /** Runs a health check after each of the node's blocks, until `signal` aborts. Never rejects. */
   async watch(watcher: Watcher, signal: AbortSignal): Promise<void> {
+    let wasCut = false
     while (!signal.aborted) {
       try {
         // Another node may have taken over the address.
@@ -119,7 +120,11 @@ export class Upstream {
           if (error instanceof RpcError) throw new Error('it is stopping')
           if (error.message !== noResponseInTime) throw error
         })
+        wasCut = false
       } catch (error) {
+        // A healthy node cuts the requests of a token that has been rotated out, so the next check decides.
+        wasCut = !wasCut && this.isUp && isCut(error)
+        if (wasCut) continue
         this.isUp = false
         for (const call of this.#calls) call.abort(new Error('it failed a health check'))
         if (!signal.aborted) watcher.onDown((error as Error).message)
@@ -127,6 +132,10 @@ export class Upstream {
       }
     }
   }
+}
+
+function isCut(error: unknown): boolean {
+  return error instanceof NoResponse && error.mayHaveArrived && error.message !== noResponseInTime
 }
 
 /** Heights above 2^53 arrive as bigints. */

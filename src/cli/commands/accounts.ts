@@ -15,18 +15,28 @@ import { Failure, UsageError } from '../errors.ts'
 import { formatText, plural, table } from '../format.ts'
 import { isHome, requireHome } from '../home-folder.ts'
 import { keepOwner } from '../home-owner.ts'
+import {
+  changeEntry,
+  entriesOf,
+  type FieldChanges,
+  isAnonymous,
+  requireExactChange,
+} from './accounts/entry-edits.ts'
 
 interface Options extends CommonOptions {
   readonly home: string
   readonly accountsFile?: string
 }
 
-interface AddOptions extends Options {
-  readonly bytesPerDay: string
+interface TermsOptions extends Options {
+  readonly bytesPerDay?: string
   readonly burstBytes?: string
   readonly namespace?: readonly string[]
   readonly allNamespaces?: true
   readonly read?: string
+}
+
+interface AddOptions extends TermsOptions {
   readonly peer?: readonly string[]
 }
 
@@ -37,7 +47,8 @@ type Target =
   /** Such as the source of a Kubernetes Secret. */
   | { readonly kind: 'apart'; readonly path: string }
 
-type Change = (document: Document, file: AccountsFile) => void
+/** May return a check of the changed file, which throws to leave the file as it was. */
+type Change = (document: Document, file: AccountsFile) => ((changed: AccountsFile) => void) | undefined
 
 const waitMaxMs = 5_000
 const newFile = `anonymousClients: { bytesPerDay: 0, read: none }\nanonymousPeers: { bytesPerDay: 0 }\n`
@@ -71,6 +82,21 @@ export function addAccountsCommand(program: Command, context: Context): void {
     .option('--read <what>', 'none, own or all (default: own; all with --peer or --all-namespaces)')
     .option('--peer <id>', "a follower's peer id, instead of a token (repeatable)", append)
     .action((name: string, options: AddOptions) => add(name, options, context))
+  const sizeOr = (word: string) => (text: string) => (text.trim().toLowerCase() === word ? word : size(text))
+  command('set', "change an account's quota or rights; its clients keep running")
+    .argument('<name>', "the account's name, or anonymousClients or anonymousPeers")
+    .option('--bytes-per-day <size>', 'its quota; 0 for no writes, or "unlimited"', sizeOr('unlimited'))
+    .option('--burst-bytes <size>', 'unused quota that may accumulate, or "default"', sizeOr('default'))
+    .option('--namespace <name>', 'where it may write, in place of its present list (repeatable)', append)
+    .option('--all-namespaces', 'it may write anywhere')
+    .option('--read <what>', 'none, own or all')
+    .action((name: string, options: TermsOptions) => set(name, options, context))
+  command('rotate', 'give an account a new token, and print it; the old ones stay valid until --finish')
+    .argument('<name>', "the account's name")
+    .option('--finish', 'revoke all its tokens but the newest')
+    .action((name: string, options: Options & { readonly finish?: true }) =>
+      (options.finish ? finishRotation : rotate)(name, options, context),
+    )
   command('remove', 'remove an account, which revokes its tokens and disconnects its peers')
     .argument('<name>', "the account's name")
     .action(async (name: string, options: Options) => {
@@ -87,8 +113,8 @@ export function addAccountsCommand(program: Command, context: Context): void {
 }
 
 async function add(name: string, options: AddOptions, { terminal }: Context): Promise<void> {
-  const { bytesPerDay, burstBytes, namespace, allNamespaces, peer: peers } = options
-  if (allNamespaces && namespace) throw new UsageError('--all-namespaces cannot be combined with --namespace')
+  const { bytesPerDay, burstBytes, allNamespaces, peer: peers } = options
+  const namespaces = namespacesOf(options)
   const token = peers === undefined ? newToken() : undefined
   const target = targetOf(options, { terminal })
   const isNew = !isThere(target.path)
@@ -98,7 +124,7 @@ async function add(name: string, options: AddOptions, { terminal }: Context): Pr
     const entry = {
       bytesPerDay,
       burstBytes,
-      namespaces: allNamespaces ? undefined : (namespace ?? [`${name}/*`]),
+      namespaces: namespaces === null ? undefined : (namespaces ?? [`${name}/*`]),
       read: options.read ?? (peers || allNamespaces ? 'all' : 'own'),
       ...(token === undefined ? { peers } : { tokens: [tokenHashOf(token)] }),
     }
@@ -110,6 +136,76 @@ async function add(name: string, options: AddOptions, { terminal }: Context): Pr
   terminal.note(`Added ${name}.${token === undefined ? '' : ' Its token is shown only once:'}`)
   if (options.json) terminal.print(JSON.stringify({ name, token }))
   else if (token !== undefined) terminal.print(token)
+}
+
+/** `null` for all namespaces. */
+function namespacesOf({ namespace, allNamespaces }: TermsOptions): readonly string[] | null | undefined {
+  if (allNamespaces && namespace) throw new UsageError('--all-namespaces cannot be combined with --namespace')
+  return allNamespaces ? null : namespace
+}
+
+async function set(name: string, options: TermsOptions, context: Context): Promise<void> {
+  const { bytesPerDay, burstBytes, read } = options
+  const isUnlimited = bytesPerDay === 'unlimited'
+  const changes: FieldChanges = {
+    bytesPerDay: isUnlimited ? null : bytesPerDay,
+    burstBytes: burstBytes === 'default' || (isUnlimited && burstBytes === undefined) ? null : burstBytes,
+    namespaces: namespacesOf(options),
+    read,
+  }
+  if (Object.values(changes).every((value) => value === undefined))
+    throw new UsageError('nothing to change: pass an option such as --bytes-per-day')
+  await editEntry(name, options, context, () => changes)
+  context.terminal.print(options.json ? JSON.stringify({ changed: name }) : `Changed ${name}.`)
+}
+
+async function rotate(name: string, options: Options, context: Context): Promise<void> {
+  const token = newToken()
+  await editTokens(name, options, context, (tokens) => [...tokens, tokenHashOf(token)])
+  context.terminal.note(
+    `Once the clients of ${name} have the new token, repeat this command with --finish. It is shown only once:`,
+  )
+  context.terminal.print(options.json ? JSON.stringify({ name, token }) : token)
+}
+
+async function finishRotation(name: string, options: Options, context: Context): Promise<void> {
+  let revokedCount = 0
+  await editTokens(name, options, context, (tokens) => {
+    if (tokens.length === 0) throw new UsageError(`${name} has no token`)
+    revokedCount = tokens.length - 1
+    return tokens.slice(-1)
+  })
+  const text = `Revoked ${plural(revokedCount, 'token')} of ${name}; the newest stays valid.`
+  context.terminal.print(options.json ? JSON.stringify({ name, revokedCount }) : text)
+}
+
+/** @param tokensAfter takes and returns hashes, the newest last. */
+function editTokens(
+  name: string,
+  options: Options,
+  context: Context,
+  tokensAfter: (tokens: readonly string[]) => readonly string[],
+): Promise<void> {
+  if (isAnonymous(name)) throw new UsageError(`${name} has no tokens`)
+  return editEntry(name, options, context, ({ tokens = [] }) => ({ tokens: tokensAfter(tokens) }))
+}
+
+function editEntry(
+  name: string,
+  options: Options,
+  context: Context,
+  changesOf: (entry: AccountEntry) => FieldChanges,
+): Promise<void> {
+  const target = targetOf(options, context)
+  if (!isThere(target.path))
+    throw new UsageError(`${target.path}: not found; "diseq accounts add" creates it`)
+  return edit(target, context, (document, before) => {
+    const entry = entriesOf(before).get(name)
+    if (entry === undefined) throw new UsageError(`${target.path} has no account ${name}`)
+    const changes = changesOf(entry)
+    changeEntry(document, name, changes)
+    return (after) => requireExactChange(name, changes, { before, after })
+  })
 }
 
 function targetOf({ home, accountsFile = '' }: Options, { terminal }: Pick<Context, 'terminal'>): Target {
@@ -191,13 +287,15 @@ function tryLock(path: string): boolean {
 function apply(path: string, change: Change): void {
   const text = isThere(path) ? readTextFile(path) : newFile
   const document = accountsDocument(text)
-  change(document, readAccountsFile(text, path))
+  const check = change(document, readAccountsFile(text, path))
   const changed = document.toString({ lineWidth: 0, verifyAliasOrder: false })
+  let file: AccountsFile
   try {
-    readAccountsFile(changed, path)
+    file = readAccountsFile(changed, path)
   } catch (error) {
     throw new UsageError((error as Error).message.slice(path.length).replace(/^, line \d+: /, ''))
   }
+  check?.(file)
   rewrite(path, changed)
 }
 
@@ -222,21 +320,14 @@ function list(options: Options, { terminal }: Context): void {
     target.kind === 'apart'
       ? readAccountsFile(readTextFile(target.path), target.path)
       : (accountsOfHome(target.home, target.settings) ?? {})
-  const { anonymousClients = { read: 'all' }, anonymousPeers = {} } = file
-  const entries: Record<string, AccountEntry> = {
-    anonymousClients,
-    anonymousPeers: { ...anonymousPeers, read: 'all' },
-    ...file.accounts,
-  }
-  const rows = Object.entries(entries).map(
-    ([name, { tokens = [], peers = [], read = 'none', ...terms }]) => ({
-      name,
-      ...terms,
-      read,
-      tokenCount: tokens.length,
-      peers,
-    }),
-  )
+  const entries = entriesOf(file).set('anonymousPeers', { ...file.anonymousPeers, read: 'all' })
+  const rows = [...entries].map(([name, { tokens = [], peers = [], read = 'none', ...terms }]) => ({
+    name,
+    ...terms,
+    read,
+    tokenCount: tokens.length,
+    peers,
+  }))
   if (options.json) {
     terminal.print(JSON.stringify({ accounts: rows }))
     return

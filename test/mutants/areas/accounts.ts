@@ -151,4 +151,19 @@ export default [
     patch: { file: 'node/accounts/client-writes.ts', from: '(submission.stored ?? [])', to: '[]' },
     killedBy: 'a rejected write pays for the messages',
   },
+  {
+    name: 'new-token-tried-alone',
+    patch: { file: 'client/rotating-token.ts', from: '[() => this.#accepted, ', to: '[' },
+    killedBy: 'a client keeps going whether it or the node',
+  },
+  {
+    name: 'token-file-read-once',
+    patch: { file: 'cli/credentials.ts', from: 'latest = reread() || latest', to: 'reread()' },
+    killedBy: 'a running command rereads its token file',
+  },
+  {
+    name: 'change-spreads-by-alias',
+    patch: { file: 'cli/commands/accounts.ts', from: 'check?.(file)', to: '' },
+    killedBy: 'diseq accounts set never changes another account',
+  },
 ] satisfies readonly Mutant[]

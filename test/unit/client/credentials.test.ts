@@ -9,6 +9,7 @@ import { Client, isDenied, type NodeAddress, trustGenesis } from '../../../src/i
 import { LightClient } from '../../../src/light/index.ts'
 import { exampleGenesisText } from '../../../src/home/examples.ts'
 import { tempDir } from '../../support/scope.ts'
+import { waitFor } from '../../support/wait.ts'
 
 const token = `diseq_${'s3cret'.repeat(7)}x`
 const hello = { data: Buffer.from('hello') }
@@ -109,7 +110,59 @@ test('a client gives up once every node denies access, but not while one may com
   await assert.rejects(light('http://down', ...nodes).nextHeaders(), { code: 'unreachable' })
 })
 
-async function run(t: TestContext, args: readonly string[], env: Record<string, string> = {}) {
+/** A node that accepts one token, and a client whose function returns `side.present`. */
+function aRotation() {
+  const side = { present: (): string => 'old', valid: 'old', afterRequest: () => {} }
+  const sent: string[] = []
+  const fetch: typeof globalThis.fetch = async (_, init) => {
+    const token = new Headers(init?.headers).get('authorization')?.replace('Bearer ', '') ?? ''
+    const status = token === side.valid ? 200 : 401
+    sent.push(token)
+    side.afterRequest()
+    return Response.json({ finalHeight: 1 }, { status })
+  }
+  const client = new Client({ nodes: [{ url: 'http://good', token: async () => side.present() }], fetch })
+  /** The tokens that one call tries. */
+  const tried = () => client.status().then(() => sent.splice(0).join(' '))
+  return { side, tried, sent }
+}
+
+test('a client keeps going whether it or the node learns of a new token first', async () => {
+  const { side, tried, sent } = aRotation()
+  assert.equal(await tried(), 'old')
+  side.present = () => 'new\n'
+  assert.equal(await tried(), 'new old')
+  side.afterRequest = () => (side.valid = 'new')
+  assert.equal(await tried(), 'new old new')
+  assert.equal(await tried(), 'new')
+  side.valid = 'newer'
+  side.afterRequest = () => (side.present = () => 'newer')
+  assert.equal(await tried(), 'new newer')
+  side.valid = 'none'
+  await assert.rejects(tried(), isDenied)
+  assert.deepEqual(sent, ['newer'])
+})
+
+test('a token function that fails or returns nothing leaves the last token in use', async () => {
+  const { side, tried } = aRotation()
+  side.present = () => 's3cret s3cret'
+  await assert.rejects(tried(), {
+    message: /^http:\/\/good: cannot get its token: the token contains whitespace/,
+  })
+  side.present = () => 'old'
+  await tried()
+  for (const present of [() => '', () => assert.fail('no file'), () => 'two words']) {
+    side.present = present
+    assert.equal(await tried(), 'old')
+  }
+})
+
+async function run(
+  t: TestContext,
+  args: readonly string[],
+  env: Record<string, string> = {},
+  input?: (calls: string[]) => AsyncGenerator<Uint8Array>,
+) {
   const { calls, fetch } = fakeNodes()
   const mocked = t.mock.method(globalThis, 'fetch', fetch)
   const lines: string[] = []
@@ -118,7 +171,9 @@ async function run(t: TestContext, args: readonly string[], env: Record<string, 
     print: (line) => lines.push(line),
     note: (line) => lines.push(line),
     progress: () => undefined,
-    async *input() {},
+    async *input() {
+      yield* input?.(calls) ?? []
+    },
     untilStopped: () => ({ signal: new Promise(() => undefined), forced: new Promise(() => undefined) }),
   })
   mocked.mock.restore()
@@ -150,6 +205,21 @@ test('a command takes a token from its variable or from a file, as people write 
   assert.deepEqual([shared.code, shared.calls], [2, []])
   writeFileSync(file, `http://good a\n${token} http://n401`)
   assert.match((await run(t, [...both, '--token-file', file])).text, /tokens, line 2: expected a URL/)
+})
+
+test('a running command rereads its token file, and ignores one that is being rewritten', async (t) => {
+  const file = join(tempDir(t), 'tokens')
+  writeFileSync(file, 'one')
+  const contents = ['one', '', 'two', 'not a token', 'http://other three', 'http://good four']
+  const args = ['send', '-', '--node', 'http://good', '--token-file', file]
+  const { calls } = await run(t, args, {}, async function* (calls) {
+    for (const [at, content] of contents.entries()) {
+      writeFileSync(file, content)
+      yield Buffer.from(`line ${at}\n`)
+      await waitFor('the line is sent', () => calls.length > at)
+    }
+  })
+  assert.equal(calls.map((call) => call.split(' ').at(-1)).join(' '), 'one one two two two four')
 })
 
 test('a single token goes to the last node alone, where that option used to override the others', async (t) => {

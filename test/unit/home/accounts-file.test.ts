@@ -4,7 +4,7 @@ import { chownSync, existsSync, readFileSync, rmSync, statSync, writeFileSync } 
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { Alias } from 'yaml'
-import { Accounts } from '../../../src/accounts/index.ts'
+import { Accounts, tokenHashOf } from '../../../src/accounts/index.ts'
 import { makeDump } from '../../../src/cli/commands/debug/debug-dump.ts'
 import { readAccountsFile } from '../../../src/home/accounts-file.ts'
 import { loadConfig } from '../../../src/home/config.ts'
@@ -226,4 +226,76 @@ test('an account whose anchor others use is not removed', async (t) => {
   const { code, err } = await run('remove', 'acme')
   assert.deepEqual([code, readFileSync(path, 'utf8')], [2, text])
   assert.match(err, /alias has no anchor/)
+})
+
+test('diseq accounts set changes only the fields that it is given, and keeps the tokens last', async (t) => {
+  const { path, run } = aHome(t)
+  assert.match((await run('set', 'anonymousClients', '--read', 'all')).err, /not found/)
+  const tokens = [tokenHashOf((await run('add', 'acme')).out.trim())]
+  writeFileSync(path, readFileSync(path, 'utf8').replace('1GB', '1GB # until May'))
+  const after = async (...args: string[]) => {
+    const { code, err } = await run('set', 'acme', ...args)
+    assert.equal(code, 0, err)
+    return readAccountsFile(readFileSync(path, 'utf8'), path).accounts?.acme
+  }
+  const raised = { bytesPerDay: 5e9, burstBytes: 1e6, namespaces: ['acme/*'], read: 'own', tokens }
+  assert.deepEqual(await after('--bytes-per-day', ' 5 GB', '--burst-bytes', '1MB'), raised)
+  assert.match(readFileSync(path, 'utf8'), /5 GB # until May\n.*burstBytes: 1MB\n +tokens:\n +- \w+\n$/s)
+  assert.deepEqual(await after('--namespace', '12', '--namespace', 'b*'), {
+    ...raised,
+    namespaces: ['12', 'b*'],
+  })
+  const open = ['--bytes-per-day', 'Unlimited', '--all-namespaces', '--read', 'all']
+  assert.deepEqual(await after(...open), { read: 'all', tokens })
+
+  const text = readFileSync(path, 'utf8')
+  for (const args of [
+    ['acme'],
+    ['bolt', '--read', 'all'],
+    ['acme', '--read', 'own'],
+    ['acme', '--burst-bytes', '1MB'],
+    ['acme', '--bytes-per-day', 'much'],
+    ['anonymousPeers', '--read', 'all'],
+  ])
+    assert.deepEqual(
+      [(await run('set', ...args)).code, readFileSync(path, 'utf8')],
+      [2, text],
+      args.join(' '),
+    )
+})
+
+test('diseq accounts set never changes another account through an alias', async (t) => {
+  const { path, run } = aHome(t)
+  writeFileSync(
+    path,
+    'accounts:\n  acme: &plan { bytesPerDay: 1GB, read: all }\n  bolt: *plan\n  cleo: { <<: *plan }\n',
+  )
+  assert.match((await run('set', 'acme', '--bytes-per-day', '2GB')).err, /bolt refers to acme/)
+  assert.match(
+    (await run('set', 'cleo', '--bytes-per-day', 'unlimited')).err,
+    /takes bytesPerDay from an alias/,
+  )
+  for (const name of ['bolt', 'anonymousClients'])
+    assert.equal((await run('set', name, '--bytes-per-day', '2GB')).code, 0)
+  const [plan, raised] = [1e9, 2e9].map((bytesPerDay) => ({ bytesPerDay, read: 'all' }))
+  assert.deepEqual(readAccountsFile(readFileSync(path, 'utf8'), path), {
+    anonymousClients: raised,
+    accounts: { acme: plan, bolt: raised, cleo: plan },
+  })
+  assert.match(readFileSync(path, 'utf8'), /^anonymousClients/)
+})
+
+test('diseq accounts rotate adds a token, and --finish leaves only the newest', async (t) => {
+  const { path, run } = aHome(t)
+  writeFileSync(path, `accounts:\n  acme: { read: all, tokens: ${tokenOf('acme')} }\n  bolt: { read: all }\n`)
+  const tokensNow = () => readAccountsFile(readFileSync(path, 'utf8'), path).accounts?.acme?.tokens
+  const second = (await run('rotate', 'acme')).out.trim()
+  const { token: third } = JSON.parse((await run('rotate', 'acme', '--json')).out)
+  assert.deepEqual(tokensNow(), [tokenOf('acme'), second, third].map(tokenHashOf))
+  for (const count of [2, 0])
+    assert.match((await run('rotate', 'acme', '--finish')).out, new RegExp(`^Revoked ${count} tokens`))
+  assert.deepEqual(tokensNow(), [tokenHashOf(third)])
+  assert.doesNotMatch(readFileSync(path, 'utf8'), /diseq_/)
+  for (const args of [['cleo'], ['anonymousClients'], ['bolt', '--finish']])
+    assert.equal((await run('rotate', ...args)).code, 2, args.join(' '))
 })
