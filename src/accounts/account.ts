@@ -63,6 +63,11 @@ export class Account {
     this.#spentBytes = Math.min(this.#spentBytes, this.#burstBytes + debtBytes)
   }
 
+  /** The quota that is available now, and the most that can accumulate. */
+  get balance(): { readonly bytes: number; readonly maxBytes: number } {
+    return { bytes: this.#refill(), maxBytes: this.#burstBytes }
+  }
+
   costOf({ messages, bytes }: Write): number {
     const blockBytes = Math.max(overheadBytes.block, overheadBytes.validator * this.#options.validatorCount())
     return messages === 0 ? 0 : bytes + overheadBytes.message * messages + blockBytes

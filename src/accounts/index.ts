@@ -3,5 +3,13 @@
 export type { Account, Denial } from './account.ts'
 export { Accounts } from './accounts.ts'
 export type { Caller } from './caller.ts'
-export { type AccountEntry, type AccountsFile, covers, loopholesOf, type Need, type Terms } from './terms.ts'
+export {
+  type AccountEntry,
+  type AccountsFile,
+  billedPatterns,
+  covers,
+  loopholesOf,
+  type Need,
+  type Terms,
+} from './terms.ts'
 export { newToken, tokenHashOf, tokenPrefix } from './tokens.ts'

@@ -54,6 +54,12 @@ export function grants(terms: Terms, need: Need): boolean {
   return covers(terms, need.namespace)
 }
 
+/** The namespaces on an account's bill. One that only reads, and may read everything, gets everybody's. */
+export function billedPatterns(terms: Terms): readonly string[] {
+  const isObserver = terms.read === 'all' && !grants(terms, 'write')
+  return terms.namespaces === undefined || isObserver ? ['*'] : terms.namespaces
+}
+
 /** The ways around a file's restrictions that this node leaves open, each with its remedy. */
 export function loopholesOf(
   { anonymousClients = { read: 'all' }, anonymousPeers = {}, accounts = {} }: AccountsFile,

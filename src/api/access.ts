@@ -1,7 +1,7 @@
 // Enforces read rights, and closes requests that lose theirs (docs/run/accounts.md). A route declares what it shows, and
 // one that declares nothing requires the right to read everything.
 import type { FastifyInstance, FastifyRequest } from 'fastify'
-import type { Accounts, Caller, Need } from '../accounts/index.ts'
+import { type Accounts, billedPatterns, type Caller, type Need } from '../accounts/index.ts'
 import { linesType } from './body-type.ts'
 import { ApiError } from './errors.ts'
 import { closeWhenDenied } from './waiting.ts'
@@ -12,8 +12,9 @@ declare module 'fastify' {
      *  - `write`: only the ids and states of the messages that it submits. The node checks those against the account.
      *  - `chain`: headers and states, but no message's content unless the handler calls `requireMessageRight`.
      *  - `namespaces`: only those that its `namespace` parameters name, or everything if there are none.
-     *  - `prefix`: only the namespaces that start with its `prefix` parameter. */
-    shows?: 'public' | 'write' | 'chain' | 'namespaces' | 'prefix'
+     *  - `prefix`: only the namespaces that start with its `prefix` parameter.
+     *  - `patterns`: only the namespaces that match `patternsOf` the request. */
+    shows?: 'public' | 'write' | 'chain' | 'namespaces' | 'prefix' | 'patterns'
   }
   interface FastifyRequest {
     caller: Caller
@@ -71,14 +72,30 @@ function denied(caller: Caller, need: Need | 'message'): ApiError {
   return new ApiError(code, reason)
 }
 
-function needsOf({ routeOptions, params, query }: FastifyRequest): readonly Need[] {
-  const { shows = 'all' } = routeOptions.config
+/** The values of a parameter in a request's path and query. */
+export function parametersOf({ params, query }: FastifyRequest, name: string): string[] {
+  return [params, query].flatMap((part) => (part as Record<string, string | string[]>)[name] ?? [])
+}
+
+/** The namespaces that a request selects, or else those of its account. A final `*` matches any rest. */
+export function patternsOf(request: FastifyRequest): readonly string[] {
+  const prefixes = parametersOf(request, 'prefix').map((prefix) => `${prefix}*`)
+  const named = [...parametersOf(request, 'namespace'), ...prefixes]
+  return named.length > 0 ? named : billedPatterns(request.caller.account?.terms ?? {})
+}
+
+function needsOf(request: FastifyRequest): readonly Need[] {
+  const { shows = 'all' } = request.routeOptions.config
   if (shows === 'public') return []
+  if (shows === 'patterns') return ['chain', ...patternsOf(request).map(needOfPattern)]
   if (shows !== 'namespaces' && shows !== 'prefix') return [shows]
-  const field = shows === 'prefix' ? shows : 'namespace'
-  const named = [params, query].flatMap((part) => (part as Record<string, string | string[]>)[field] ?? [])
+  const named = parametersOf(request, shows === 'prefix' ? shows : 'namespace')
   if (shows === 'prefix') return (named.length === 0 ? [''] : named).map((prefix) => ({ prefix }))
   return named.length === 0 ? ['all'] : named.map((namespace) => ({ namespace }))
+}
+
+function needOfPattern(pattern: string): Need {
+  return pattern.endsWith('*') ? { prefix: pattern.slice(0, -1) } : { namespace: pattern }
 }
 
 function mayBeReserved({ headers }: FastifyRequest): boolean {

@@ -24,6 +24,7 @@ import { type ApiOptions, defaultApiOptions } from './options.ts'
 import type { ApiPorts } from './ports.ts'
 import { RateLimiter } from './rate-limit.ts'
 import { requestTarget } from './request-target.ts'
+import { registerAccountRoute } from './routes/account.ts'
 import { registerAttestationRoutes } from './routes/attestations.ts'
 import { registerBlockRoutes } from './routes/blocks.ts'
 import { liveText, registerLiveRoutes } from './routes/live.ts'
@@ -36,6 +37,7 @@ import { registerProofRoutes } from './routes/proofs.ts'
 import { registerDescription, registerMetrics, registerPage, registerProbes } from './routes/service.ts'
 import { registerSignedRoutes } from './routes/signed.ts'
 import { registerStream } from './routes/stream.ts'
+import { registerUsageRoute } from './routes/usage.ts'
 import { registerValidatorRoutes } from './routes/validators.ts'
 import { StreamEvents } from './stream/events.ts'
 import { LiveClients } from './stream/live.ts'
@@ -43,6 +45,7 @@ import { PendingReaders } from './stream/pending.ts'
 import { StreamReaders } from './stream/readers.ts'
 import { compileSchema } from './validator.ts'
 import { FinalityWaiters, WaitingLine, Waits } from './waiting.ts'
+import { refuseWildcards } from './wildcards.ts'
 import { withholdChain } from './withholding.ts'
 
 /** Interval at which connections are checked for header and request timeouts. */
@@ -304,8 +307,11 @@ function registerRoutes(app: FastifyInstance, context: ApiContext): void {
   add((scope) => {
     budgetReplies(scope, 'gzip')
     identify(scope, context.ports.status())
+    refuseWildcards(scope, context.ports)
     registerMessageRoutes(scope, context)
     registerNamespaceRoutes(scope, context)
+    registerUsageRoute(scope, context)
+    registerAccountRoute(scope)
     registerBlockRoutes(scope, context)
     registerProofRoutes(scope, context)
     registerAttestationRoutes(scope, context)

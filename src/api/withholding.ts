@@ -5,7 +5,7 @@ import type { FastifyInstance } from 'fastify'
 import { ApiError } from './errors.ts'
 import type { ApiPorts } from './ports.ts'
 
-const aboutTheNode = /^\/(health\/|metrics|openapi\.json|v1\/(status|config|genesis|peers|operator))/
+const aboutTheNode = /^\/(health\/|metrics|openapi\.json|v1\/(account$|status|config|genesis|peers|operator))/
 
 export function withholdChain(app: FastifyInstance, ports: Pick<ApiPorts, 'withheld' | 'lacksBlocks'>): void {
   app.addHook('onRoute', (route) => {

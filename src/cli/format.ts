@@ -31,6 +31,10 @@ export function formatBytes(sizeBytes: number): string {
   return `${value.toFixed(1)} ${units[unit]}`
 }
 
+export function formatCount(count: number): string {
+  return count.toLocaleString('en-US')
+}
+
 export function plural(count: number, noun: string): string {
   return `${count} ${noun}${count === 1 ? '' : 's'}`
 }

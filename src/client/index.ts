@@ -45,4 +45,5 @@ export {
 } from './senders.ts'
 export { NamespaceSequencer, type SequencedBatch, type SequencerOptions } from './sequencer.ts'
 export { type MessageSender, senderOfSeed, signMessage } from './signing.ts'
+export type { AccountReply, Usage, UsageOptions } from './usage.ts'
 export { VerifiedClient, type VerifiedClientOptions } from './verified.ts'

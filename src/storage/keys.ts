@@ -68,7 +68,11 @@ export const kinds = {
   refusalOrder: 0x41,
 
   // The namespace index (namespaces/records.ts). All checksummed.
-  /** The heights that the namespace index covers. */
+  /** The heights that the positions cover. Longer keys of this kind hold the totals (namespaces/totals.ts), which
+   *  release 0.3.0 therefore accepts and leaves alone:
+   *  - 1 → the heights that the totals cover
+   *  - 2 · namespace → its messages and bytes in its newest blocks
+   *  - 3 · length u8 · namespace · height u64 → the same for older blocks, up to the height in the key */
   namespaceCoverage: 0x50,
   /** namespace (UTF-8) → the positions of its newest messages. */
   namespaceHead: 0x51,

@@ -252,6 +252,11 @@ export class FakeNode implements ApiPorts {
   })
   namespaces: ApiPorts['namespaces'] = async () => ({ namespaces: [], next: null, height: 0 })
   nextHeightWith: ApiPorts['nextHeightWith'] = async (_namespaces, from) => from
+  countedHeight: ApiPorts['countedHeight'] = () => 0
+  usage: ApiPorts['usage'] = async () => ({
+    ...{ namespaces: [], total: { messages: 0, bytes: 0 }, next: null },
+    ...{ from: 1, to: 0, isPruned: false, isOpen: true },
+  })
 
   async messagePositions(ids: readonly MessageId[], height: number) {
     return ids.map((id) => {

@@ -91,7 +91,7 @@ function addLog(scope: FastifyInstance, { ports }: ApiContext): void {
   for (const [path, schema] of Object.entries(schemas))
     scope.get<{ Params: { namespace?: string }; Querystring: LogParameters }>(
       path,
-      { schema: { ...common, ...schema }, config: { shows: 'namespaces' } },
+      { schema: { ...common, ...schema }, config: { shows: 'namespaces', isUnproven: true } },
       async ({ params, query }, reply) => {
         const wanted = await queryOf(ports, { ...query, ...params })
         const pace = await takeTurn(reply, laneOfLog(reply, wanted, ports.tipHeight()))

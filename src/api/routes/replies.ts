@@ -60,10 +60,18 @@ export const sinceParam = {
 } as const
 
 /** @throws ApiError if the text is not what `sinceParam` describes. */
-export function timeOf(text: string): number {
+export function timeOf(text: string, parameter = 'since'): number {
   const time = parseTime(text)
-  if (!time.ok) throw new ApiError('invalid-parameter', `The parameter since is invalid: ${time.reason}.`)
+  if (!time.ok)
+    throw new ApiError('invalid-parameter', `The parameter ${parameter} is invalid: ${time.reason}.`)
   return time.value
+}
+
+/** A single `namespace` parameter is parsed as a string, so wrap it in an array. */
+export function listNamespaces(request: FastifyRequest, _reply: FastifyReply, done: () => void): void {
+  const query = request.query as { namespace?: unknown }
+  if (query.namespace !== undefined) query.namespace = [query.namespace].flat()
+  done()
 }
 
 /** Error responses of a route that takes no input. */

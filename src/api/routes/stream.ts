@@ -1,7 +1,7 @@
 // `/v1/stream`: final blocks as Server-Sent Events, starting at any height and continuing until the client
 // disconnects.
 import type { ServerResponse } from 'node:http'
-import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify'
+import type { FastifyInstance, FastifyReply } from 'fastify'
 import { maxNamespaceBytes } from '../../codec/index.ts'
 import { readerOf } from '../budget/requests.ts'
 import type { ApiContext } from '../context.ts'
@@ -11,7 +11,7 @@ import { patterns } from '../schemas/patterns.ts'
 import { noContent, problems } from '../schemas/routes.ts'
 import { hexHash, objectOf } from '../schemas/shared.ts'
 import type { StreamSink } from '../stream/readers.ts'
-import { heightOf, numberText, sinceParam, timeOf } from './replies.ts'
+import { heightOf, listNamespaces, numberText, sinceParam, timeOf } from './replies.ts'
 
 interface Query {
   readonly from?: string
@@ -73,7 +73,11 @@ export function registerStream(scope: FastifyInstance, context: ApiContext): voi
     },
   }
   const { readers, pending, ports } = context
-  const options = { schema, preValidation: listNamespaces, config: { shows: 'namespaces' } } as const
+  const options = {
+    schema,
+    preValidation: listNamespaces,
+    config: { shows: 'namespaces', isUnproven: true },
+  } as const
   scope.get<{ Querystring: Query }>('/v1/stream', options, async (request, reply) => {
     const { from, since, lastEventId, genesisHash } = request.query
     const namespaces = namespacesOf(request.query)
@@ -101,13 +105,6 @@ export function registerStream(scope: FastifyInstance, context: ApiContext): voi
     })
     return reply
   })
-}
-
-/** A single `namespace` parameter is parsed as a string, so wrap it in an array. */
-function listNamespaces(request: FastifyRequest, _reply: FastifyReply, done: () => void): void {
-  const query = request.query as { namespace?: unknown }
-  if (query.namespace !== undefined) query.namespace = [query.namespace].flat()
-  done()
 }
 
 /** Deduplicates and sorts, so that clients with the same namespaces share cached events. */

@@ -1,6 +1,7 @@
 // `diseq message`: shows a message and its status: pending, final or rejected.
 import type { Command } from 'commander'
-import { type BlockMessage, Client, ClientError, type MessageState } from '../../client/index.ts'
+import { type BlockMessage, Client, ClientError, isDenied, type MessageState } from '../../client/index.ts'
+import type { MessageId } from '../../types/index.ts'
 import { type CommonOptions, type Context, hashOf, newCommand } from '../command.ts'
 import { Failure } from '../errors.ts'
 import { formatData, formatNamespace, table } from '../format.ts'
@@ -54,16 +55,31 @@ async function printMessage(id: string, options: Options, { terminal }: Context)
 /** Undefined if this node has pruned the data or does not have it yet. */
 async function dataOf(
   client: Client,
-  { id, state, height, index }: MessageState,
+  { id, state, height }: MessageState,
 ): Promise<Omit<BlockMessage, 'index'> | undefined> {
-  if (state === 'pending') return (await client.pool(poolMax)).messages.find((message) => message.id === id)
-  if (height === undefined) return undefined
   try {
-    return (await client.block(height))?.messages.find((message) => message.index === index)
+    if (state === 'pending') return (await client.pool(poolMax)).messages.find((message) => message.id === id)
+    return height === undefined ? undefined : await finalMessage(client, id, height)
   } catch (error) {
-    // A node that has pruned the block still knows the message's position.
-    if (error instanceof ClientError && error.status === 410) return undefined
+    // A node that has pruned the block still knows the message's position. The pool requires the right to read everything.
+    if (error instanceof ClientError && (error.status === 410 || (state === 'pending' && isDenied(error))))
+      return undefined
     throw error
+  }
+}
+
+async function finalMessage(
+  client: Client,
+  id: MessageId,
+  height: number,
+): Promise<BlockMessage | undefined> {
+  try {
+    const found = await client.message(id, { height, withData: true })
+    return found?.data === undefined ? undefined : (found as BlockMessage)
+  } catch (error) {
+    // An older node ignores the parameters. It has no accounts either, so the whole block is readable.
+    if (!(error instanceof ClientError && error.code === 'bad-reply')) throw error
+    return (await client.block(height))?.messages.find((message) => message.id === id)
   }
 }
 

@@ -27,10 +27,11 @@ export function indexNamespaces({
   let isBuilding = false
 
   function report(): void {
-    const left = store.tip.height - Math.max(index.height, store.firstHeight - 1)
+    const height = Math.min(index.height, index.totalsHeight)
+    const left = store.tip.height - Math.max(height, store.firstHeight - 1)
     if (isBuilding ? left > 0 : left < farBehindBlocks) return
     isBuilding = !isBuilding
-    const about = { height: index.height, finalHeight: store.tip.height }
+    const about = { height, finalHeight: store.tip.height }
     log.info(about, isBuilding ? 'building the namespace index' : 'the namespace index is complete')
   }
 

@@ -1,5 +1,5 @@
 // Implements the API's ports for final blocks and their messages.
-import type { ApiPorts, BlockView, MessageState, NamespacePort } from '../../api/index.ts'
+import type { ApiPorts, BlockView, MessageState, NamespacePort, UsagePort } from '../../api/index.ts'
 import type { Replica } from '../../replica/index.ts'
 import { oldestThatCounts } from '../../sequencing/index.ts'
 import type { ChainStore, NamespaceIndex } from '../../storage/index.ts'
@@ -9,6 +9,7 @@ import type { HeightLog } from './height-log.ts'
 import type { LostBlocks } from './lost-blocks.ts'
 import { namespacePorts } from './namespace-view.ts'
 import type { ProofMaker } from './proof-maker.ts'
+import { usagePorts } from './usage-view.ts'
 
 interface BlockOptions {
   readonly genesis: Genesis
@@ -22,6 +23,7 @@ interface BlockOptions {
 type BlockPorts = Pick<
   ApiPorts,
   | keyof NamespacePort
+  | keyof UsagePort
   | 'messageStates'
   | 'onFinalBlock'
   | 'tipHeight'
@@ -47,12 +49,11 @@ export function blockPorts(options: BlockOptions): BlockPorts {
     const isSmall = messages.length <= latestMessagesMax
     latest = isSmall ? { kind: 'final', block, finalization, messages } : undefined
   })
+  const tipHeight = () => Math.max(replica.head.state.height, options.lost?.height ?? 0)
+  const indexed = { store, index: options.namespaces, tipHeight }
   return {
-    ...namespacePorts({
-      store,
-      index: options.namespaces,
-      tipHeight: () => Math.max(replica.head.state.height, options.lost?.height ?? 0),
-    }),
+    ...namespacePorts(indexed),
+    ...usagePorts(indexed),
     messageStates: (ids) => messageStates(options, ids),
     onFinalBlock: (listener) =>
       replica.onFinal(({ height, messageIds, expired, refused }) => {

@@ -15,7 +15,7 @@ import {
 import type { Height, TimeMs } from '../../types/index.ts'
 import { type Pace, unpaced } from '../../util/steps.ts'
 
-interface Sources {
+export interface Sources {
   readonly store: Pick<ChainStore, 'firstHeight' | 'readHeader' | 'checkedMessagesAt'>
   readonly index: NamespaceIndex
   readonly tipHeight: () => Height
@@ -98,7 +98,7 @@ async function messagesAt({ store }: Sources, positions: readonly MessagePositio
 }
 
 /** Binary search over the increasing block times. Includes the last pruned block, whose header is retained. */
-async function heightAt({ store, tipHeight }: Sources, time: TimeMs): Promise<Height> {
+export async function heightAt({ store, tipHeight }: Sources, time: TimeMs): Promise<Height> {
   let [low, high] = [Math.max(1, store.firstHeight - 1), tipHeight() + 1]
   while (low < high) {
     const middle = Math.floor((low + high) / 2)

@@ -1,7 +1,5 @@
-// Lock-free queries of the namespace index. Runs move from memory to the head to older segments, and a query reads in
-// the same order, so it may see a run twice but never misses one.
+// Lock-free queries of the namespace index's positions.
 import type { Height } from '../../types/index.ts'
-import type { KeyValueStore } from '../key-value.ts'
 import type { MessagePosition } from '../records.ts'
 import {
   countOf,
@@ -14,15 +12,9 @@ import {
   type Segment,
   segmentKey,
 } from './records.ts'
+import type { TableView } from './table.ts'
 
-/** The state of the index at the start of a query. */
-export interface IndexView {
-  readonly store: Pick<KeyValueStore, 'get' | 'iterate'>
-  readonly recent: ReadonlyMap<string, readonly Run[]>
-  /** The blocks that it covers. */
-  readonly firstHeight: Height
-  readonly height: Height
-}
+export type IndexView = TableView<Run>
 
 export interface NamespaceSummary {
   readonly namespace: string

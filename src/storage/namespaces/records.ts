@@ -1,12 +1,13 @@
-// Record format of the namespace index. A namespace's positions form a sequence of segments. The newest, the head, is
+// Record format of the namespace index's positions. A namespace's form a sequence of segments. The newest, the head, is
 // keyed by the name alone, so a namespace with few messages has one key. Older segments are immutable.
 import { ByteWriter, decodeAll } from '../../codec/index.ts'
 import type { Height, SequencedMessage } from '../../types/index.ts'
 import { putChecksummed, stripChecksum } from '../checksummed.ts'
 import { corrupted } from '../errors.ts'
-import type { KeyValueEntry, KeyValueStore, WriteOperation } from '../key-value.ts'
+import type { KeyValueEntry, WriteOperation } from '../key-value.ts'
 import { allOf, kinds } from '../keys.ts'
 import type { MessagePosition } from '../records.ts'
+import { type Layout, splitHead } from './table.ts'
 
 /** Consecutive messages of one block and namespace. */
 export interface Run extends MessagePosition {
@@ -23,23 +24,20 @@ export interface Segment {
   readonly runs: readonly Run[]
 }
 
-/** The blocks that the stored entries describe. */
-export interface Coverage {
-  /** Entries that end below this height have been deleted. */
-  readonly from: Height
-  readonly to: Height
-}
-
-/** Each append rewrites the head, so it is kept small. */
-const headRunsMax = 8
-const segmentRunsMax = 256
 const what = 'namespace index'
-const coverageKey = Uint8Array.of(kinds.namespaceCoverage)
 
 /** Heads and older segments. */
 export const allSegments = { gte: allOf('namespaceHead').gte, lt: allOf('namespaceSegment').lt }
-/** Deleting the coverage record forces a rebuild of the index. */
-export const deleteCoverage: WriteOperation = { type: 'del', key: coverageKey }
+
+export const positionsLayout: Layout<Run> = {
+  coverageKey: Uint8Array.of(kinds.namespaceCoverage),
+  range: allSegments,
+  headKey,
+  namespaceOf: namespaceOfKey,
+  forEachEntry: forEachRun,
+  append,
+  entriesOf: (segment) => openSegment(segment).runs,
+}
 
 /** Calls `add` with the runs of a block, in order. Messages without a namespace are not indexed. */
 export function forEachRun(
@@ -70,19 +68,22 @@ export function extended(head: Segment | undefined, runs: readonly Run[]): Segme
   return { ...head, runs: [...head.runs, ...runs.filter(({ height }) => height > last)] }
 }
 
-/** Stores a head. If it has grown too long, all runs but the last move to separate segments. */
-export function* putHead(namespace: string, head: Segment): Generator<WriteOperation, void> {
-  const { firstHeight, runs } = head
+function* append(
+  namespace: string,
+  stored: KeyValueEntry | undefined,
+  added: readonly Run[],
+): Generator<WriteOperation, void> {
+  const head = extended(stored && openSegment(stored), added)
+  if (head === undefined) return
+  const { older, kept } = splitHead(head.runs)
   let { countBefore } = head
-  const moved = runs.length > headRunsMax ? runs.length - 1 : 0
-  for (let at = 0; at < moved; at += segmentRunsMax) {
-    const piece = runs.slice(at, Math.min(at + segmentRunsMax, moved))
-    const { height, index, count } = piece.at(-1) as Run
+  for (const runs of older) {
+    const { height, index, count } = runs.at(-1) as Run
     const key = segmentKey(namespace, { height, index: index + count - 1 })
-    yield putSegment(key, { firstHeight, countBefore, runs: piece })
-    countBefore += countOf(piece)
+    yield putSegment(key, { ...head, countBefore, runs })
+    countBefore += countOf(runs)
   }
-  yield putSegment(headKey(namespace), { firstHeight, countBefore, runs: runs.slice(moved) })
+  yield putSegment(headKey(namespace), { ...head, countBefore, runs: kept })
 }
 
 function putSegment(key: Uint8Array, { firstHeight, countBefore, runs }: Segment): WriteOperation {
@@ -122,18 +123,4 @@ export function segmentKey(namespace: string, last: MessagePosition): Uint8Array
 export function namespaceOfKey(key: Uint8Array): string {
   const name = key[0] === kinds.namespaceHead ? key.subarray(1) : key.subarray(2, 2 + (key[1] ?? 0))
   return Buffer.from(name).toString()
-}
-
-export function putCoverage({ from, to }: Coverage): WriteOperation {
-  return putChecksummed(coverageKey, new ByteWriter(16).u64(from).u64(to).finish())
-}
-
-/** Undefined if there is no index. @throws StorageError `corrupted`. */
-export function readCoverage(store: Pick<KeyValueStore, 'get'>): Coverage | undefined {
-  const checksummed = store.get(coverageKey)
-  if (checksummed === undefined) return undefined
-  const bytes = stripChecksum(what, coverageKey, checksummed)
-  const decoded = decodeAll(bytes, (reader) => ({ from: reader.u64(), to: reader.u64() }))
-  if (!decoded.ok) throw corrupted(what, decoded.reason)
-  return decoded.value
 }

@@ -45,6 +45,12 @@ export const requests: readonly (readonly [line: string, type: string, body: str
   ['GET /v1/namespaces/orders/messages?from=1/2&to=3&order=desc', '', ''],
   ['GET /v1/namespace-messages?namespace=a&since=2030-01-31T12:00:00Z', '', ''],
   ['GET /v1/namespaces?prefix=a&after=ab&limit=2', '', ''],
+  [
+    'GET /v1/usage?namespace=a*&prefix=b&since=1&until=2030-01-31T12:00:00Z&from=1&to=2&after=a&limit=2',
+    '',
+    '',
+  ],
+  ['GET /v1/account', '', ''],
   ['GET /v1/span-proofs?namespace=a&from=1&to=2', '', ''],
   ['GET /v1/namespace-proofs/1?namespace=a/b', '', ''],
   [`GET /v1/trie/${id}/proof?height=1`, '', ''],

@@ -1,6 +1,7 @@
 // A fake node whose blocks and namespace index are real.
 import type { BlockView } from '../../../src/api/index.ts'
 import { namespacePorts } from '../../../src/node/status/namespace-view.ts'
+import { usagePorts } from '../../../src/node/status/usage-view.ts'
 import { messagesOf, NamespaceIndex } from '../../../src/storage/index.ts'
 import type { Message } from '../../../src/types/index.ts'
 import { FakeNode } from '../api-node.ts'
@@ -38,6 +39,7 @@ export async function anIndexedNode(
   const fake = new FakeNode()
   const status = fake.status()
   const node = Object.assign(fake, namespacePorts({ store, index, tipHeight }), {
+    ...usagePorts({ store, index, tipHeight }),
     tipHeight,
     firstHeight: () => store.firstHeight,
     status: () => ({

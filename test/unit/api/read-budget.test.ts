@@ -207,6 +207,7 @@ test('every route that reads stored data waits for the budget, and then gets 503
     ...[
       '/v1/commitments',
       '/v1/evidence',
+      '/v1/usage?namespace=a',
       '/v1/validators/sets?after=0',
       '/v1/namespaces/a/messages?limit=1',
     ],

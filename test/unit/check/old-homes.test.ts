@@ -19,6 +19,7 @@ import {
   listNamespaces,
   movePeers,
   NamespaceIndex,
+  findUsage,
   PeerFile,
 } from '../../../src/storage/index.ts'
 import { formatVersion, metaKeys } from '../../../src/storage/keys.ts'
@@ -96,6 +97,14 @@ for (const format of [5, 6, 7, 8]) {
         listNamespaces(view, { prefix: 'alpha', after: '', limit: 1 }),
       )
       assert.equal(listed?.namespaces[0]?.namespace, 'alpha')
+      const all = { patterns: ['alpha'], from: store.firstHeight, to: store.tip.height, after: '', limit: 1 }
+      const sizes: number[] = []
+      for (let height = all.from; height <= all.to; height += 1)
+        for (const { message } of (await store.readMessages(height)) ?? [])
+          if (message.namespace === 'alpha') sizes.push(message.data.length)
+      assert.deepEqual((await index.queryTotals((view) => findUsage(view, all)))?.namespaces, [
+        { namespace: 'alpha', messages: sizes.length, bytes: sizes.reduce((sum, size) => sum + size) },
+      ])
       assert.equal(decodeVersion(level.get(metaKeys.format)), formatVersion)
       // What an older format lacks is not damage.
       for (const steps of [level.scrubFiles(), level.addCopies(), level.differences(), store.scrub()])

@@ -58,7 +58,7 @@ test('the namespace index has every message, whichever write a power loss drops'
 
 test('the scrub finds a flush that the namespace index of an earlier release has lost', async () => {
   const { chain, disk, countIn } = await anIndexedChain(12)
-  const index = new NamespaceIndex(await disk.afterLosing(2, { evenIfSynced: true }), chain)
+  const index = new NamespaceIndex(await disk.afterLosing(3, { evenIfSynced: true }), chain)
   const reports: string[] = []
   index.onDamage = ({ message }) => reports.push(message)
   const scrub = () => Array.fromAsync(chain.scrub(undefined, (...block) => index.verify(...block)))

@@ -2,8 +2,15 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { checkDatabase } from '../../../src/check/check.ts'
-import { findPositions, lastPosition, listNamespaces, NamespaceIndex } from '../../../src/storage/index.ts'
+import {
+  findPositions,
+  findUsage,
+  lastPosition,
+  listNamespaces,
+  NamespaceIndex,
+} from '../../../src/storage/index.ts'
 import { allSegments, headKey } from '../../../src/storage/namespaces/records.ts'
+import { totalsHeadKey, totalsLayout } from '../../../src/storage/namespaces/totals.ts'
 import type { SequencedMessage } from '../../../src/types/index.ts'
 import { anIndexedNode, flushOften, settle } from '../../support/chains/indexed-node.ts'
 import { fc } from '../../support/fast-check.ts'
@@ -12,6 +19,8 @@ import { MemoryStore } from '../../support/memory-store.ts'
 /** In the order of their UTF-8 bytes, which for the last two is not that of JavaScript's strings. */
 const names = ['a', 'a\0', 'ab', '\uFEFFb', '\uFFFD', '😀']
 const everything = { low: { height: 0, index: 0 }, high: lastPosition, isReverse: false, limit: 100_000 }
+
+const sizeAt = ({ height, index }: { height: number; index: number }) => (7 * height + index) % 50
 
 /** As much of a chain as the index reads. */
 class Chain {
@@ -30,7 +39,10 @@ class Chain {
   }
 
   messagesAt(height: number): SequencedMessage[] {
-    return (this.blocks[height] ?? []).map((namespace) => ({ message: { namespace } }) as SequencedMessage)
+    return (this.blocks[height] ?? []).map(
+      (namespace, index) =>
+        ({ message: { namespace, data: new Uint8Array(sizeAt({ height, index })) } }) as SequencedMessage,
+    )
   }
 
   placesOf(namespace: string) {
@@ -73,6 +85,28 @@ async function assertMatches(index: NamespaceIndex, chain: Chain, cut: number): 
     after = page.next
   }
   assert.deepEqual(listed, expected)
+  await assertUsage(index, chain, cut)
+}
+
+async function assertUsage(index: NamespaceIndex, chain: Chain, cut: number): Promise<void> {
+  const from = chain.firstHeight + (cut % Math.max(1, chain.tip.height - chain.firstHeight + 1))
+  const to = Math.min(chain.tip.height, from + (cut % 23))
+  const expected = names.flatMap((namespace) => {
+    const sizes = chain
+      .placesOf(namespace)
+      .flatMap((at) => (at.height >= from && at.height <= to ? sizeAt(at) : []))
+    const bytes = sizes.reduce((sum, size) => sum + size, 0)
+    return sizes.length === 0 ? [] : { namespace, messages: sizes.length, bytes }
+  })
+  const patterns = cut % 2 === 0 ? ['*'] : ['ab', ...names.slice(3), 'a*', 'a']
+  const found = []
+  for (let after: string | null = ''; after !== null; ) {
+    const search: Parameters<typeof findUsage>[1] = { patterns, from, to, after, limit: 1 + (cut % 7) }
+    const page = (await index.queryTotals((view) => findUsage(view, search))) ?? assert.fail()
+    found.push(...page.namespaces)
+    after = page.next
+  }
+  assert.deepEqual(found, expected)
 }
 
 test('queries match the chain after any sequence of blocks, crashes and pruning, also during a flush', async () => {
@@ -139,6 +173,52 @@ test('a build that is interrupted continues where it was last flushed', async ()
   await assertMatches(second, chain, 7)
 })
 
+test('usage costs a few reads for each namespace, however many blocks the period has', async () => {
+  const { disk, chain, index } = await indexed(Array.from({ length: 5_000 }, () => ['a', 'ab', 'a']))
+  const iterate = disk.iterate.bind(disk)
+  let entryCount = 0
+  disk.iterate = async function* (range) {
+    for await (const entry of iterate(range)) {
+      entryCount += 1
+      yield entry
+    }
+  }
+  chain.reads = 0
+  const search = { patterns: ['a*'], from: 257, to: 4_256, after: '', limit: 10 }
+  const page = await index.queryTotals((view) => findUsage(view, search))
+  assert.deepEqual(
+    page?.namespaces.map(({ messages }) => messages),
+    [8_000, 4_000],
+  )
+  assert.deepEqual([entryCount, chain.reads], [6, 0])
+  for (const cut of [255, 256, 1_023, 4_998]) await assertUsage(index, chain, cut)
+})
+
+test('the totals of a database of release 0.3.0 are built while its positions are served', async () => {
+  const { disk, chain } = await indexed(Array.from({ length: 200 }, () => ['a', 'ab']))
+  const keys = (await Array.fromAsync(disk.iterate(totalsLayout.range))).map(([key]) => key)
+  await disk.write([totalsLayout.coverageKey, ...keys].map((key) => ({ type: 'del', key })))
+  const index = new NamespaceIndex(disk, chain, flushOften)
+  do {
+    const positions = await index.query((view) => findPositions(view, { ...everything, namespace: 'a' }))
+    assert.equal(positions?.length, chain.tip.height)
+    if (index.totalsHeight < 100) index.add(chain.blocks.push(['a']) - 1, chain.messagesAt(chain.tip.height))
+  } while (await index.step())
+  for (const cut of [0, 99, 190]) await assertMatches(index, chain, cut)
+})
+
+test('damaged totals give no answer, and are rebuilt', async () => {
+  const { disk, chain, index } = await indexed(Array.from({ length: 20 }, () => ['a', 'ab']))
+  const search = { patterns: ['*'], from: 2, to: 20, after: '', limit: 10 }
+  for (const [key, value] of await Array.fromAsync(disk.iterate(totalsLayout.range))) {
+    await disk.write([{ type: 'put', key, value: value.with(20, 9) }])
+    assert.equal(await index.queryTotals((view) => findUsage(view, search)), undefined)
+    await settle(index)
+    await index.flush()
+    await assertMatches(index, chain, 3)
+  }
+})
+
 test('a damaged entry gives no answer, and the index is rebuilt; so is one that is ahead of its chain', async () => {
   const { disk, chain, index, entries } = await indexed(Array.from({ length: 20 }, () => ['a', 'ab']))
   const reports: string[] = []
@@ -166,6 +246,10 @@ test('diseq check accepts the index, and finds a changed or a missing entry', as
     (await checkDatabase({ genesis: builder.genesis, stored: disk, rebuild: async () => new MemoryStore() }))
       .problems
   assert.deepEqual(await problems(), [])
+  const totals = { key: totalsHeadKey('b'), value: disk.get(totalsHeadKey('b')) ?? assert.fail() }
+  await disk.write([{ type: 'del', key: totals.key }])
+  assert.deepEqual(await problems(), ['namespace index: it does not match blocks 1 to 3'])
+  await disk.write([{ type: 'put', ...totals }])
   const key = headKey('b')
   await disk.write([{ type: 'put', key, value: (disk.get(key) ?? assert.fail()).with(3, 1) }])
   assert.deepEqual(await problems(), ['namespace head (5162): checksum mismatch'])
