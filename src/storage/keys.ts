@@ -72,7 +72,7 @@ export const kinds = {
    *  release 0.3.0 therefore accepts and leaves alone:
    *  - 1 → the heights that the totals cover
    *  - 2 · namespace → its messages and bytes in its newest blocks
-   *  - 3 · length u8 · namespace · height u64 → the same for older blocks, up to the height in the key */
+   *  - 3 · length u8 · namespace · number u32 → the same for older blocks */
   namespaceCoverage: 0x50,
   /** namespace (UTF-8) → the positions of its newest messages. */
   namespaceHead: 0x51,

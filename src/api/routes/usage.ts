@@ -33,7 +33,7 @@ const query = {
     { ...text, minLength: 1, maxLength: maxNamespaceBytes + 1 },
     {
       maxItems: patternsMax,
-      description: `A name, in which a final \`*\` matches any rest; repeat it for up to ${patternsMax}. Default: the namespaces of the caller's account, or all.`,
+      description: `A name, in which a final \`*\` matches any rest. Default: the namespaces of the caller's account, or all.`,
     },
   ),
   prefix: { ...name, description: 'The same as `namespace=PREFIX*`.' },

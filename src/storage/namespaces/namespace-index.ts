@@ -5,7 +5,7 @@
 import type { Height, SequencedMessage } from '../../types/index.ts'
 import type { ChainStore } from '../chain-store.ts'
 import { corrupted, isDamage } from '../errors.ts'
-import type { KeyValueStore, WriteOperation } from '../key-value.ts'
+import type { KeyValueStore } from '../key-value.ts'
 import { findPositions, type IndexView } from './queries.ts'
 import { positionsLayout, type Run } from './records.ts'
 import { deleteKeys, Table, type TableView } from './table.ts'
@@ -13,8 +13,9 @@ import { type Tally, totalsLayout } from './totals.ts'
 import { messagesInBlock, type TotalsView } from './usage.ts'
 
 type Chain = Pick<ChainStore, 'tip' | 'firstHeight' | 'readHeaders' | 'readMessages'>
+type AnyTable = Table<Run> | Table<Tally>
 
-/** The buffers are flushed when one has this many entries, blocks or messages. The last two bound the replay after a
+/** A table is flushed at this many entries, blocks or messages. The last two bound the replay after a
  *  crash. */
 const defaultFlushAt = { runs: 4_096, blocks: 1_024, messages: 100_000 }
 /** Maximum work per step. */
@@ -27,10 +28,11 @@ export class NamespaceIndex {
   readonly #positions: Table<Run>
   readonly #totals: Table<Tally>
   /** The more urgent one first. */
-  readonly #tables: readonly (Table<Run> | Table<Tally>)[]
+  readonly #tables: readonly AnyTable[]
   #isDamaged = false
   /** Incremented when the stored entries are discarded. */
   #generation = 0
+  readonly #onFailure = (error: unknown): undefined => this.noteDamage(error)
 
   constructor(store: KeyValueStore, chain: Chain, flushAt = defaultFlushAt) {
     this.#store = store
@@ -83,8 +85,14 @@ export class NamespaceIndex {
     if (table.stored === undefined || this.#isDamaged) return undefined
     const generation = this.#generation
     const { firstHeight } = this.#chain
-    const result = await run(table.view(firstHeight)).catch((error: unknown) => this.noteDamage(error))
-    return generation === this.#generation && firstHeight === this.#chain.firstHeight ? result : undefined
+    const isCurrent = () => generation === this.#generation && firstHeight === this.#chain.firstHeight
+    try {
+      const result = await run(table.view(firstHeight))
+      return isCurrent() ? result : undefined
+    } catch (error) {
+      // Entries that were deleted during the query look like damage.
+      return isDamage(error) && !isCurrent() ? undefined : this.noteDamage(error)
+    }
   }
 
   /** Has the index rebuilt if it lacks a block. Releases up to 0.3.0 could lose a flush in a power loss and keep later
@@ -97,9 +105,7 @@ export class NamespaceIndex {
     const covers = (view: IndexView | TotalsView) => height >= view.firstHeight && height <= view.height
     const isLacking =
       (await this.query(async (view) => covers(view) && (await findPositions(view, search)).length === 0)) ||
-      (await this.queryTotals(
-        async (view) => covers(view) && (await messagesInBlock(view, namespace, height)) === 0,
-      ))
+      (await this.queryTotals(async (view) => covers(view) && messagesInBlock(view, namespace, height) === 0))
     if (isLacking === true) this.noteDamage(corrupted('namespace index', `it lacks block ${height}`))
   }
 
@@ -109,44 +115,29 @@ export class NamespaceIndex {
     if (this.#isDamaged) await this.#reset()
     const { firstHeight, tip } = this.#chain
     const untrusted = this.#tables.find(({ stored }) => stored === undefined)
+    const full = this.#tables.find((table) => this.#isFlushDue(table))
     const behind = this.#tables.find(({ height }) => height < tip.height)
     const unpruned = this.#tables.find(({ stored }) => stored !== undefined && stored.from < firstHeight)
     if (untrusted !== undefined) await untrusted.clear(firstHeight)
-    else if (this.#isFlushDue()) await this.flush()
+    else if (full !== undefined) await full.flush().catch(this.#onFailure)
     else if (behind !== undefined) await this.#catchUp(behind)
-    else if (unpruned !== undefined)
-      await unpruned.prune(firstHeight).catch((error: unknown) => this.noteDamage(error))
+    else if (unpruned !== undefined) await unpruned.prune(firstHeight).catch(this.#onFailure)
     else return false
     return true
   }
 
-  #isFlushDue(): boolean {
+  #isFlushDue({ unflushed }: AnyTable): boolean {
     const { runs, messages, blocks } = this.#flushAt
-    return this.#tables.some(
-      ({ unflushed }) =>
-        unflushed.entries >= runs || unflushed.messages >= messages || unflushed.blocks >= blocks,
-    )
+    return unflushed.entries >= runs || unflushed.messages >= messages || unflushed.blocks >= blocks
   }
 
-  /** Writes the buffered entries atomically. */
+  /** Writes the buffered entries. */
   async flush(): Promise<void> {
-    if (this.#isDamaged) return
-    const prepared = await Promise.all(this.#tables.map((table) => table.prepareFlush()))
-    const flushes = prepared.filter((flush) => flush !== undefined)
-    if (flushes.length === 0) return
-    function* operations(): Generator<WriteOperation, void> {
-      for (const flush of flushes) yield* flush.operations
-    }
-    try {
-      await this.#store.write(operations(), { sync: true })
-    } catch (error) {
-      return this.noteDamage(error)
-    }
-    for (const flush of flushes) flush.onWritten()
+    for (const table of this.#tables) if (!this.#isDamaged) await table.flush().catch(this.#onFailure)
   }
 
   /** Reads the next blocks of one table. The other takes them too if it is as far behind. */
-  async #catchUp(behind: { readonly height: Height }): Promise<void> {
+  async #catchUp(behind: AnyTable): Promise<void> {
     const chain = this.#chain
     for (const table of this.#tables) table.skipTo(chain.firstHeight)
     const from = behind.height + 1

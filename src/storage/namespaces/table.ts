@@ -45,12 +45,6 @@ export interface TableView<Entry> {
   readonly height: Height
 }
 
-/** A flush that is ready to be written. */
-interface Flush {
-  readonly operations: Iterable<WriteOperation>
-  onWritten(): void
-}
-
 /** Stored entries that one step of a deletion examines. */
 const sweptMax = 1_000
 /** Each append rewrites the head, so it is kept small. */
@@ -114,9 +108,9 @@ export class Table<Entry extends { readonly height: Height }> {
     this.#height = Math.max(this.#height, firstHeight - 1)
   }
 
-  /** Undefined if there is nothing to write. Blocks may be added until the write is done. */
-  async prepareFlush(): Promise<Flush | undefined> {
-    if (this.#stored === undefined || this.#stored.to === this.#height) return undefined
+  /** Writes the buffered entries atomically. @throws StorageError `corrupted`. */
+  async flush(): Promise<void> {
+    if (this.#stored === undefined || this.#stored.to === this.#height) return
     const layout = this.#layout
     const coverage = { from: this.#stored.from, to: this.#height }
     const { entries, messages } = this.#unflushed
@@ -129,20 +123,19 @@ export class Table<Entry extends { readonly height: Height }> {
       }
       yield putCoverage(coverage, layout.coverageKey)
     }
-    const onWritten = (): void => {
-      const later = new Map<string, Entry[]>()
-      for (const [name, own] of this.#recent) {
-        const left = own.filter(({ height }) => height > coverage.to)
-        if (left.length > 0) later.set(name, left)
-      }
-      this.#recent = later
-      this.#unflushed = {
-        entries: this.#unflushed.entries - entries,
-        messages: this.#unflushed.messages - messages,
-      }
-      this.#stored = coverage
+    await this.#store.write(operations(), { sync: true })
+    // Blocks may have been added during the write.
+    const later = new Map<string, Entry[]>()
+    for (const [name, own] of this.#recent) {
+      const left = own.filter(({ height }) => height > coverage.to)
+      if (left.length > 0) later.set(name, left)
     }
-    return { operations: operations(), onWritten }
+    this.#recent = later
+    this.#unflushed = {
+      entries: this.#unflushed.entries - entries,
+      messages: this.#unflushed.messages - messages,
+    }
+    this.#stored = coverage
   }
 
   /** One step of deleting untrusted entries. The last one starts an empty table. */

@@ -24,6 +24,10 @@ export interface Tally extends Amount {
 export interface Totals {
   /** Height of the namespace's first message, which may have been pruned since. */
   readonly firstHeight: Height
+  /** Position among the namespace's segments, from 0. The head is the last. */
+  readonly number: number
+  /** The segment covers the blocks from this height to its last tally, so the segments leave no gaps. */
+  readonly startHeight: Height
   /** The sum of all earlier segments. */
   readonly before: Amount
   /** Ascending; at least one. */
@@ -69,10 +73,17 @@ export function sumOf(amounts: readonly Amount[], start = nothing): Amount {
   return { messages, bytes }
 }
 
+export function endHeightOf({ tallies }: Totals): Height {
+  return tallies.at(-1)?.height ?? 0
+}
+
 /** The head plus those of `added` that it does not contain yet. */
 export function extendedTotals(head: Totals | undefined, added: readonly Tally[]): Totals {
-  if (head === undefined) return { firstHeight: added[0]?.height ?? 0, before: nothing, tallies: [...added] }
-  const last = head.tallies.at(-1)?.height ?? 0
+  if (head === undefined) {
+    const firstHeight = added[0]?.height ?? 0
+    return { firstHeight, number: 0, startHeight: firstHeight, before: nothing, tallies: [...added] }
+  }
+  const last = endHeightOf(head)
   return { ...head, tallies: [...head.tallies, ...added.filter(({ height }) => height > last)] }
 }
 
@@ -81,21 +92,23 @@ function* append(
   stored: KeyValueEntry | undefined,
   added: readonly Tally[],
 ): Generator<WriteOperation, void> {
-  const head = extendedTotals(stored && openTotals(stored), added)
+  let head = extendedTotals(stored && openTotals(stored), added)
   const { older, kept } = splitHead(head.tallies)
-  let { before } = head
   for (const tallies of older) {
-    yield putTotals(totalsSegmentKey(namespace, tallies.at(-1)?.height ?? 0), { ...head, before, tallies })
-    before = sumOf(tallies, before)
+    const segment: Totals = { ...head, tallies }
+    yield putTotals(totalsSegmentKey(namespace, head.number), segment)
+    const before = sumOf(tallies, head.before)
+    head = { ...head, number: head.number + 1, startHeight: endHeightOf(segment) + 1, before }
   }
-  yield putTotals(totalsHeadKey(namespace), { ...head, before, tallies: kept })
+  yield putTotals(totalsHeadKey(namespace), { ...head, tallies: kept })
 }
 
-function putTotals(key: Uint8Array, { firstHeight, before, tallies }: Totals): WriteOperation {
-  const writer = new ByteWriter(24 + 16 * tallies.length)
-    .u64(firstHeight)
-    .u64(before.messages)
-    .u64(before.bytes)
+function putTotals(
+  key: Uint8Array,
+  { firstHeight, number, startHeight, before, tallies }: Totals,
+): WriteOperation {
+  const writer = new ByteWriter(36 + 16 * tallies.length).u64(firstHeight).u32(number).u64(startHeight)
+  writer.u64(before.messages).u64(before.bytes)
   for (const { height, messages, bytes } of tallies) writer.u64(height).u32(messages).u32(bytes)
   return putChecksummed(key, writer.finish())
 }
@@ -104,19 +117,19 @@ function putTotals(key: Uint8Array, { firstHeight, before, tallies }: Totals): W
 export function openTotals([key, checksummed]: KeyValueEntry): Totals {
   const value = stripChecksum(what, key, checksummed)
   const decoded = decodeAll(value, (reader) => {
-    const firstHeight = reader.u64()
+    const [firstHeight, number, startHeight] = [reader.u64(), reader.u32(), reader.u64()]
     const before = { messages: reader.u64(), bytes: reader.u64() }
     const tallies: Tally[] = []
     do tallies.push({ height: reader.u64(), messages: reader.u32(), bytes: reader.u32() })
     while (reader.offset < value.length)
-    return { firstHeight, before, tallies }
+    return { firstHeight, number, startHeight, before, tallies }
   })
   if (!decoded.ok) throw corrupted(what, decoded.reason)
   return decoded.value
 }
 
 function keyOf(part: number): ByteWriter {
-  return new ByteWriter(2).u8(kinds.namespaceCoverage).u8(part)
+  return new ByteWriter(64).u8(kinds.namespaceCoverage).u8(part)
 }
 
 export function totalsHeadKey(namespace: string): Buffer {
@@ -126,11 +139,10 @@ export function totalsHeadKey(namespace: string): Buffer {
   return key
 }
 
-/** @param last the height of the segment's last tally. Seeking to any height then finds the first segment that ends at
- *  or after it. */
-export function totalsSegmentKey(namespace: string, last: Height): Uint8Array {
+/** Segments are numbered so that they can be found by point reads, which are much cheaper than seeks. */
+export function totalsSegmentKey(namespace: string, number: number): Uint8Array {
   const name = Buffer.from(namespace)
-  return keyOf(parts.segment).u8(name.length).raw(name).u64(last).finish()
+  return keyOf(parts.segment).u8(name.length).raw(name).u32(number).finish()
 }
 
 /** The namespace in the key of a head or segment. */

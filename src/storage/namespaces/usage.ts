@@ -1,9 +1,11 @@
-// Queries the namespace index's totals. A namespace costs at most two seeks, however many blocks the range has.
+// Queries the namespace index's totals. A namespace costs two searches of its segments, however many blocks the range has.
 import type { Height } from '../../types/index.ts'
 import { type Pace, unpaced } from '../../util/steps.ts'
+import { corrupted } from '../errors.ts'
 import type { TableView } from './table.ts'
 import {
   type Amount,
+  endHeightOf,
   extendedTotals,
   namespaceOfTotalsKey,
   nothing,
@@ -32,9 +34,6 @@ interface NamespaceUsage extends Amount {
   readonly namespace: string
 }
 
-/** Namespaces whose seeks are in flight together. */
-const concurrency = 8
-
 /** The namespaces with messages in a range of blocks, in UTF-8 byte order. `next`: the `after` of the next page, or
  *  null. @throws StorageError `corrupted`. */
 export async function findUsage(
@@ -46,30 +45,23 @@ export async function findUsage(
   if (from > to) return { namespaces: [], next: null }
   const heads = await findHeads(view, search, pace)
   const page = heads.slice(0, limit)
-  const usageOf = async ({ namespace, stored }: Head): Promise<NamespaceUsage> => {
-    const head = extendedTotals(stored, view.recent.get(namespace) ?? [])
-    const [start, end] = await Promise.all([
-      sumBelow(view, { namespace, head, height: from }),
-      sumBelow(view, { namespace, head, height: to + 1 }),
-    ])
-    return { namespace, messages: end.messages - start.messages, bytes: end.bytes - start.bytes }
-  }
-  const found: NamespaceUsage[] = []
-  for (let at = 0; at < page.length; at += concurrency) {
+  const namespaces: NamespaceUsage[] = []
+  for (const { namespace, stored } of page) {
     if (pace.isDue()) await pace.pause()
-    found.push(...(await Promise.all(page.slice(at, at + concurrency).map(usageOf))))
+    const head = extendedTotals(stored, view.recent.get(namespace) ?? [])
+    const usage = sumWithin(view, { namespace, head }, search)
+    if (usage.messages > 0) namespaces.push({ namespace, ...usage })
   }
   const next = heads.length > limit ? (page.at(-1)?.namespace ?? null) : null
-  return { namespaces: found.filter(({ messages }) => messages > 0), next }
+  return { namespaces, next }
 }
 
 /** The number of a namespace's messages in one block. @throws StorageError `corrupted`. */
-export async function messagesInBlock(view: TotalsView, namespace: string, height: Height): Promise<number> {
+export function messagesInBlock(view: TotalsView, namespace: string, height: Height): number {
   const key = totalsHeadKey(namespace)
   const stored = view.store.get(key)
   const head = extendedTotals(stored && openTotals([key, stored]), view.recent.get(namespace) ?? [])
-  const segment = await segmentAt(view, { namespace, head, height })
-  return segment.tallies.find((tally) => tally.height === height)?.messages ?? 0
+  return sumWithin(view, { namespace, head }, { from: height, to: height }).messages
 }
 
 interface Head {
@@ -118,31 +110,44 @@ function rangesOf(patterns: readonly string[], start: Buffer): { gte: Buffer; lt
   return ranges
 }
 
-interface Lookup {
+/** A namespace, and its head with the tallies that are still in memory. */
+interface Log {
   readonly namespace: string
   readonly head: Totals
-  readonly height: Height
 }
 
-/** The sum of a namespace's tallies below a height. */
-async function sumBelow(view: TotalsView, lookup: Lookup): Promise<Amount> {
-  if (lookup.height <= lookup.head.firstHeight) return nothing
-  const { before, tallies } = await segmentAt(view, lookup)
+function sumWithin(view: TotalsView, log: Log, { from, to }: Pick<Search, 'from' | 'to'>): Amount {
+  const [start, end] = [sumBelow(view, log, from), sumBelow(view, log, to + 1)]
+  return { messages: end.messages - start.messages, bytes: end.bytes - start.bytes }
+}
+
+function sumBelow(view: TotalsView, log: Log, height: Height): Amount {
+  if (height <= log.head.firstHeight) return nothing
+  const { before, tallies } = height >= log.head.startHeight ? log.head : segmentAt(view, log, height)
   return sumOf(
-    tallies.filter(({ height }) => height < lookup.height),
+    tallies.filter((tally) => tally.height < height),
     before,
   )
 }
 
-/** The first segment that ends at or after a height, or else the head. */
-async function segmentAt({ store }: TotalsView, { namespace, head, height }: Lookup): Promise<Totals> {
-  const headHeight = head.tallies[0]?.height ?? 0
-  if (head.before.messages === 0 || height >= headHeight) return head
-  const range = {
-    gte: totalsSegmentKey(namespace, height),
-    lt: totalsSegmentKey(namespace, headHeight),
-    limit: 1,
+/** The older segment that covers a retained block. Interpolation finds it at once if the namespace writes at a steady
+ *  rate, and every third step is a bisection, for one that does not. */
+function segmentAt({ store }: TotalsView, { namespace, head }: Log, height: Height): Totals {
+  // The segment is in [low, high).
+  let low = { number: 0, startHeight: head.firstHeight }
+  let high: typeof low = head
+  for (let step = 0; low.number < high.number; step += 1) {
+    const share = step % 3 === 2 ? 0.5 : (height - low.startHeight) / (high.startHeight - low.startHeight)
+    const number = low.number + Math.floor(share * (high.number - low.number))
+    const key = totalsSegmentKey(namespace, number)
+    const stored = store.get(key)
+    const segment = stored && openTotals([key, stored])
+    // A missing segment was pruned, so it is an earlier one.
+    if (segment === undefined) low = { ...low, number: number + 1 }
+    else if (height < segment.startHeight) high = segment
+    else if (height > endHeightOf(segment))
+      low = { number: number + 1, startHeight: endHeightOf(segment) + 1 }
+    else return segment
   }
-  const [entry] = await Array.fromAsync(store.iterate(range))
-  return entry === undefined ? head : openTotals(entry)
+  throw corrupted('namespace index', `it lacks the totals of block ${height}`)
 }

@@ -5,7 +5,7 @@ export default [
   {
     name: 'namespace-flush-unsynced',
     patch: {
-      file: 'storage/namespaces/namespace-index.ts',
+      file: 'storage/namespaces/table.ts',
       from: 'operations(), { sync: true }',
       to: 'operations(), { sync: false }',
     },

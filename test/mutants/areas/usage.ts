@@ -21,7 +21,7 @@ export default [
     name: 'usage-forgot-earlier-segments',
     patch: {
       file: 'storage/namespaces/totals.ts',
-      from: 'before = sumOf(tallies, before)',
+      from: 'before = sumOf(tallies, head.before)',
       to: 'before = sumOf(tallies)',
     },
     killedBy: 'usage costs a few reads for each namespace',

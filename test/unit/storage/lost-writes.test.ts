@@ -7,6 +7,7 @@ import {
   EraBase,
   listNamespaces,
   NamespaceIndex,
+  findUsage,
   type WriteOperation,
 } from '../../../src/storage/index.ts'
 import { aMessage, ChainBuilder } from '../../support/chain-builder.ts'
@@ -58,7 +59,7 @@ test('the namespace index has every message, whichever write a power loss drops'
 
 test('the scrub finds a flush that the namespace index of an earlier release has lost', async () => {
   const { chain, disk, countIn } = await anIndexedChain(12)
-  const index = new NamespaceIndex(await disk.afterLosing(3, { evenIfSynced: true }), chain)
+  const index = new NamespaceIndex(await disk.afterLosing(4, { evenIfSynced: true }), chain)
   const reports: string[] = []
   index.onDamage = ({ message }) => reports.push(message)
   const scrub = () => Array.fromAsync(chain.scrub(undefined, (...block) => index.verify(...block)))
@@ -119,4 +120,17 @@ test('buffered writes are readable at once, and take one fsync per megabyte', as
     disk.writes.map(({ sync }) => sync),
     [true, true, true],
   )
+})
+
+test('the scrub finds a flush that the totals have lost', async () => {
+  const { chain, disk } = await anIndexedChain(12)
+  const index = new NamespaceIndex(await disk.afterLosing(5, { evenIfSynced: true }), chain)
+  const all = { patterns: ['*'], from: 1, to: 12, after: '', limit: 99 }
+  const count = async () => {
+    await settle(index)
+    return (await index.queryTotals((view) => findUsage(view, all)))?.namespaces.length
+  }
+  assert.equal(await count(), 9)
+  await Array.fromAsync(chain.scrub(undefined, (...block) => index.verify(...block)))
+  assert.equal(await count(), 12)
 })

@@ -10,7 +10,7 @@ import {
   NamespaceIndex,
 } from '../../../src/storage/index.ts'
 import { allSegments, headKey } from '../../../src/storage/namespaces/records.ts'
-import { totalsHeadKey, totalsLayout } from '../../../src/storage/namespaces/totals.ts'
+import { totalsHeadKey, totalsLayout, totalsSegmentKey } from '../../../src/storage/namespaces/totals.ts'
 import type { SequencedMessage } from '../../../src/types/index.ts'
 import { anIndexedNode, flushOften, settle } from '../../support/chains/indexed-node.ts'
 import { fc } from '../../support/fast-check.ts'
@@ -175,13 +175,11 @@ test('a build that is interrupted continues where it was last flushed', async ()
 
 test('usage costs a few reads for each namespace, however many blocks the period has', async () => {
   const { disk, chain, index } = await indexed(Array.from({ length: 5_000 }, () => ['a', 'ab', 'a']))
-  const iterate = disk.iterate.bind(disk)
-  let entryCount = 0
-  disk.iterate = async function* (range) {
-    for await (const entry of iterate(range)) {
-      entryCount += 1
-      yield entry
-    }
+  const get = disk.get.bind(disk)
+  let readCount = 0
+  disk.get = (key) => {
+    readCount += 1
+    return get(key)
   }
   chain.reads = 0
   const search = { patterns: ['a*'], from: 257, to: 4_256, after: '', limit: 10 }
@@ -190,8 +188,22 @@ test('usage costs a few reads for each namespace, however many blocks the period
     page?.namespaces.map(({ messages }) => messages),
     [8_000, 4_000],
   )
-  assert.deepEqual([entryCount, chain.reads], [6, 0])
+  assert.ok(readCount <= 8 && chain.reads === 0, `${readCount} reads`)
   for (const cut of [255, 256, 1_023, 4_998]) await assertUsage(index, chain, cut)
+})
+
+test('usage is right for a namespace that writes in bursts, also when pruning overtakes a query', async () => {
+  const isBusy = (at: number) => at < 900 || at % 400 === 0 || at > 7_000
+  const { chain, index } = await indexed(Array.from({ length: 8_000 }, (_, at) => (isBusy(at) ? ['a'] : [])))
+  index.onDamage = assert.ifError
+  for (let cut = 0; cut < 8_000; cut += 199) await assertUsage(index, chain, cut)
+  const overtaken = await index.queryTotals(async (view) => {
+    chain.firstHeight = 7_300
+    await settle(index)
+    return findUsage(view, { patterns: ['a'], from: 2, to: 8_000, after: '', limit: 1 })
+  })
+  assert.equal(overtaken, undefined)
+  for (let cut = 0; cut < 700; cut += 49) await assertUsage(index, chain, cut)
 })
 
 test('the totals of a database of release 0.3.0 are built while its positions are served', async () => {
@@ -217,6 +229,8 @@ test('damaged totals give no answer, and are rebuilt', async () => {
     await index.flush()
     await assertMatches(index, chain, 3)
   }
+  await disk.write([{ type: 'del', key: totalsSegmentKey('a', 0) }])
+  assert.equal(await index.queryTotals((view) => findUsage(view, search)), undefined, 'a lost segment')
 })
 
 test('a damaged entry gives no answer, and the index is rebuilt; so is one that is ahead of its chain', async () => {
