@@ -2,15 +2,27 @@
 // public HTTP API.
 import { render } from 'preact'
 import { useEffect, useRef, useState } from 'preact/hooks'
-import { countOf, isInput, Link, Page, Verdict } from './components/common.tsx'
+import { countOf, isInput, Link, Page, Placeholder, Verdict } from './components/common.tsx'
 import { CopyAs } from './components/copy-as.tsx'
 import { Search } from './components/search.tsx'
 import { ShortcutsDialog, showShortcuts, useShortcuts } from './components/shortcuts.tsx'
 import { ownNode } from './data/api.ts'
-import { failure, genesis, isPinBroken, live, startFeed, status, verifiedCount } from './data/feed.ts'
+import {
+  account,
+  failure,
+  genesis,
+  isConfined,
+  isPinBroken,
+  isReachable,
+  live,
+  startFeed,
+  status,
+  verifiedCount,
+} from './data/feed.ts'
 import { readCommands } from './logic/commands.ts'
 import { visibleName } from './logic/names.ts'
 import { hrefOf, parseRoute, type Route } from './logic/routes.ts'
+import { AccountView } from './views/account.tsx'
 import { BlockView } from './views/block.tsx'
 import { BlocksView } from './views/blocks.tsx'
 import { CompareView } from './views/compare.tsx'
@@ -27,11 +39,35 @@ import { SendersView } from './views/senders.tsx'
 import { ValidatorsView } from './views/validators.tsx'
 import { VerificationView } from './views/verification.tsx'
 
+/** The views that need no right beyond the account's own namespaces. */
+const confinedViews: readonly Route['view'][] = [
+  ...(['account', 'namespace', 'completeness', 'message', 'send', 'senders'] as const),
+  ...(['verification', 'unknown'] as const),
+]
+
+/** A confined account starts at its own namespaces. */
+function routeFor(route: Route): Route {
+  return isConfined.value && ['overview', 'namespaces'].includes(route.view) ? { view: 'account' } : route
+}
+
 function View({ route }: { route: Route }) {
   const key = hrefOf(route)
+  // What a view may request depends on the account, which is loaded with the status.
+  if (status.value === undefined && isReachable.value) return <Placeholder loaded={{}} />
+  if (isConfined.value && !confinedViews.includes(route.view))
+    return (
+      <Page title={titleOf(route)}>
+        <p>
+          This view requires an account that may read everything.{' '}
+          <Link to={{ view: 'account' }}>Go to your namespaces</Link>
+        </p>
+      </Page>
+    )
   switch (route.view) {
     case 'overview':
       return <OverviewView />
+    case 'account':
+      return <AccountView after={route.after} />
     case 'send':
       return <SendView />
     case 'blocks':
@@ -83,8 +119,15 @@ const tabs = [
   ['node', 'compare'],
 ] as const
 
+function shownTabs() {
+  if (isConfined.value)
+    return [['account', 'namespace', 'completeness', 'message', 'send', 'senders']] as const
+  return typeof account.value?.name === 'string' ? ([...tabs, ['account']] as const) : tabs
+}
+
 function App() {
-  const [route, setRoute] = useState(parseRoute(location.hash))
+  const [requested, setRoute] = useState(parseRoute(location.hash))
+  const route = routeFor(requested)
   const main = useRef<HTMLElement>(null)
   useEffect(() => {
     const navigate = (): void => {
@@ -139,7 +182,7 @@ function Header({ view }: { view: Route['view'] }) {
         </span>
       </a>
       <nav aria-label="Main">
-        {tabs.map((views) => (
+        {shownTabs().map((views) => (
           <a
             key={views[0]}
             href={hrefOf({ view: views[0] })}
@@ -149,8 +192,12 @@ function Header({ view }: { view: Route['view'] }) {
           </a>
         ))}
       </nav>
-      <Search />
-      <VerificationBadge />
+      {!isConfined.value && (
+        <>
+          <Search />
+          <VerificationBadge />
+        </>
+      )}
     </header>
   )
 }
@@ -175,7 +222,7 @@ function Footer() {
       <span>DISEQ Explorer {status.value?.version}</span>
       <Link to={{ view: 'verification' }}>Verification</Link>
       <Link to={{ view: 'senders' }}>Senders</Link>
-      <Link to={{ view: 'compare' }}>Compare nodes</Link>
+      {!isConfined.value && <Link to={{ view: 'compare' }}>Compare nodes</Link>}
       <a href="openapi.json">OpenAPI spec (JSON)</a>
       <button type="button" class="shortcuts" onClick={showShortcuts}>
         Keyboard shortcuts

@@ -77,9 +77,11 @@ export function registerPage(scope: FastifyInstance, { options }: ApiContext): v
       304: noContent,
     },
   }
+  // The files contain nothing of the chain, but a refusal makes the browser ask for a token.
+  const config = { shows: 'chain' } as const
   const { page } = options
   if (page === undefined) {
-    scope.get('/', { schema }, (_request, reply) =>
+    scope.get('/', { schema, config }, (_request, reply) =>
       reply
         .header('content-type', 'text/html; charset=utf-8')
         .header('content-security-policy', pagePolicy)
@@ -88,7 +90,7 @@ export function registerPage(scope: FastifyInstance, { options }: ApiContext): v
     return
   }
   for (const [path, file] of page) {
-    scope.get(path, { schema: { ...schema, hide: path !== '/' } }, (request, reply) =>
+    scope.get(path, { schema: { ...schema, hide: path !== '/' }, config }, (request, reply) =>
       sendFile(request, reply, file),
     )
   }

@@ -1,7 +1,7 @@
 // Layout components and formatters shared by all views.
 import type { ComponentChildren } from 'preact'
 import { durationOf } from '../../codec/index.ts'
-import { validators } from '../data/feed.ts'
+import { isConfined, validators } from '../data/feed.ts'
 import { shortName, visibleName } from '../logic/names.ts'
 import { hrefOf, type Route } from '../logic/routes.ts'
 import type { AsyncState } from './hooks.ts'
@@ -140,6 +140,7 @@ export function LinkButton({ to, children }: Parent & { to: Route | false }) {
 }
 
 export function BlockLink({ height }: { height: number }) {
+  if (isConfined.value) return <span>{height.toLocaleString()}</span>
   return <Link to={{ view: 'block', height }}>{height.toLocaleString()}</Link>
 }
 

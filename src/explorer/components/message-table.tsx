@@ -1,6 +1,7 @@
 import { useState } from 'preact/hooks'
 import { decodeEnvelope, isOpeningTraffic } from '../../codec/index.ts'
 import { peekSealed } from '../../sealed/scheme.ts'
+import { isConfined } from '../data/feed.ts'
 import { senders } from '../data/senders.ts'
 import { ageOf, countOf, Hash, Link, NamespaceLink, Table } from './common.tsx'
 import { useNow } from './hooks.ts'
@@ -98,7 +99,10 @@ function Row({
   return (
     <tr>
       <td class="brief">
-        <Link to={{ view: 'block', height }} title="Block and index">
+        <Link
+          to={isConfined.value ? { view: 'message', id } : { view: 'block', height }}
+          title="Block and index"
+        >
           {height.toLocaleString()}
           <span class="quiet">/{index}</span>
         </Link>

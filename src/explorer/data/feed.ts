@@ -2,7 +2,7 @@
 // file writes them.
 import { computed, signal } from '@preact/signals'
 import { sleep } from '../../client/durations.ts'
-import type { NodeStatus } from '../../client/index.ts'
+import type { AccountReply, NodeStatus } from '../../client/index.ts'
 import type { TrustedBlock } from '../../proofs/index.ts'
 import { readPreference, writePreference } from '../preferences.ts'
 import { describeRejection } from '../logic/rejection.ts'
@@ -33,6 +33,7 @@ export interface Failure {
 
 export const live = signal<LiveView | undefined>(undefined)
 export const status = signal<NodeStatus | undefined>(undefined)
+export const account = signal<AccountReply | undefined>(undefined)
 export const validators = signal<ValidatorsReply | undefined>(undefined)
 export const genesis = signal<GenesisInfo | undefined>(undefined)
 export const isReachable = signal(true)
@@ -51,12 +52,17 @@ export const isPinBroken = computed(
     pinnedGenesis.value !== genesis.value.hash,
 )
 
+/** Whether the user's account may not read everything. It then gets no live view and no blocks. */
+export const isConfined = computed(() => account.value !== undefined && account.value.read !== 'all')
+
+export const finalHeight = computed(() => (isConfined.value ? status.value : live.value)?.finalHeight ?? 0)
+
 /** The node's earliest block; older ones may have been pruned. */
 export const firstHeight = computed(() => status.value?.firstHeight ?? 1)
 
 /** Whether the node has a final block at this height. Every node has genesis. */
 export function hasBlock(height: number): boolean {
-  return height === 0 || (height >= firstHeight.value && height <= (live.value?.finalHeight ?? 0))
+  return height === 0 || (height >= firstHeight.value && height <= finalHeight.value)
 }
 
 let tip: TrustedBlock | undefined
@@ -68,15 +74,14 @@ export function startFeed(): void {
   newestSetFrom.subscribe((from) => {
     if (from > 1) void refreshStatus()
   })
-  void refreshStatus()
   setInterval(() => void refreshStatus(), statusMs)
-  void trustNode().then((isTrusted) => {
+  void Promise.all([trustNode(), refreshStatus()]).then(([isTrusted]) => {
     if (!isTrusted) return
     document.addEventListener('visibilitychange', () => {
       watch()
       void refreshStatus()
     })
-    watch()
+    isConfined.subscribe(watch)
   })
 }
 
@@ -117,7 +122,7 @@ function pinKey(chainId: string): string {
 /** Follows the node while the tab is visible. Browsers allow six connections per origin, so streams in hidden tabs would
  *  block new tabs. */
 function watch(): void {
-  if (document.hidden) {
+  if (document.hidden || isConfined.peek()) {
     source?.close()
     source = undefined
     return
@@ -166,11 +171,11 @@ async function succeeds(request: Promise<void>): Promise<boolean> {
   }
 }
 
-async function fetchPage(finalHeight: number): Promise<void> {
+async function fetchPage(latest: number): Promise<void> {
   const first = firstHeight.value
-  const isGap = tip === undefined || finalHeight - tip.height > gapMax || tip.height + 1 < first
+  const isGap = tip === undefined || latest - tip.height > gapMax || tip.height + 1 < first
   if (isGap) tip = undefined
-  const from = tip === undefined ? Math.max(first, finalHeight - firstBlocks + 1) : tip.height + 1
+  const from = tip === undefined ? Math.max(first, latest - firstBlocks + 1) : tip.height + 1
   const range = `from=${from}&limit=${pageBlocks}`
   const [proof, reply] = await Promise.all([
     getJson<unknown>(`/v1/headers?${range}`),
@@ -212,10 +217,12 @@ export function reportFailure(found: Failure): void {
 async function refreshStatus(): Promise<void> {
   if (document.hidden && status.value !== undefined) return
   try {
-    const [state, set] = await Promise.all([
+    const [state, set, own] = await Promise.all([
       getJson<NodeStatus>('/v1/status'),
       getJson<ValidatorsReply>('/v1/validators'),
+      getJson<AccountReply>('/v1/account'),
     ])
+    account.value = own
     status.value = state
     validators.value = set
     isReachable.value = true

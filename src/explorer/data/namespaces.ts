@@ -7,6 +7,7 @@ import { protocolOfSpans } from '../../sequencing/spans.ts'
 import { client, getJson } from './api.ts'
 import { verify } from './verifier.ts'
 import { loadSummaries } from './blocks.ts'
+import { account, isConfined } from './feed.ts'
 import type { NamespaceList, NamespacePage, NamespaceSummary } from './replies.ts'
 
 const rowsMax = 50
@@ -33,7 +34,10 @@ export async function listNamespaces(query: {
   )
 }
 
+/** Undefined also if the account may not list it, which takes a pattern that covers the name. */
 export async function findNamespace(name: string): Promise<NamespaceSummary | undefined> {
+  const covers = (pattern: string) => pattern.endsWith('*') && name.startsWith(pattern.slice(0, -1))
+  if (isConfined.peek() && account.peek()?.namespaces?.some(covers) !== true) return undefined
   const { namespaces } = await listNamespaces({ prefix: name, limit: '1' })
   return namespaces.find(({ namespace }) => namespace === name)
 }
@@ -59,13 +63,13 @@ interface SenderFilter {
   readonly name: string | undefined
 }
 
-/** Returns a function that loads a namespace's summary and a page of it. It reads the page again only if the summary
- *  has changed. */
+/** Returns a function that loads a namespace's summary and a page of it. It reads the page again unless the summary
+ *  shows that nothing has changed. */
 export function watchNamespace(namespace: string, options: PageOptions) {
   let last: { summary: NamespaceSummary | undefined; page: Awaited<ReturnType<typeof readPage>> } | undefined
   return async () => {
     const summary = await findNamespace(namespace)
-    if (last === undefined || JSON.stringify(summary) !== JSON.stringify(last.summary))
+    if (last?.summary === undefined || JSON.stringify(summary) !== JSON.stringify(last.summary))
       last = { summary, page: await readPage(namespace, options) }
     return last
   }
@@ -157,6 +161,8 @@ async function blocksToSpan(
 async function blocksToRequest({ from, to }: Range): Promise<number> {
   const first = from ?? Math.max(1, to - blocksMax + 1)
   const limit = from === undefined ? to - first + 1 : blocksMax
+  // The sizes of blocks require the right to read everything.
+  if (isConfined.peek()) return limit
   const heights = await loadSummaries(first, limit)
   let blocks = 0
   let messages = 0

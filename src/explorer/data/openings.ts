@@ -3,7 +3,7 @@ import { decodeAnswer, type SealedAnswer } from '../../codec/index.ts'
 import { BoundedMap } from '../../util/bounded-map.ts'
 import type { Opening, OpeningJob } from '../logic/opening.ts'
 import { nodeNow } from './clock.ts'
-import { live } from './feed.ts'
+import { finalHeight } from './feed.ts'
 import { readMessages } from './namespaces.ts'
 import { syncValidatorSets, verify } from './verifier.ts'
 
@@ -34,7 +34,7 @@ class Search {
 
   /** Reads the next page; false if there is none. */
   async advance(): Promise<boolean> {
-    if (this.isExhausted || this.#endHeight >= (live.peek()?.finalHeight ?? 0)) return false
+    if (this.isExhausted || this.#endHeight >= finalHeight.peek()) return false
     this.#reading ??= this.#read().finally(() => {
       this.#reading = undefined
     })
@@ -43,7 +43,7 @@ class Search {
   }
 
   async #read(): Promise<void> {
-    const finalHeight = live.peek()?.finalHeight ?? 0
+    const height = finalHeight.peek()
     const limit = String(Math.min(1_000, 100 + this.#count))
     const { messages, next, isEnd } = await readMessages(this.#namespace, { ...this.#query, limit })
     for (const { data } of messages) {
@@ -54,7 +54,7 @@ class Search {
     }
     this.#count += messages.length
     if (next !== null) this.#query = { from: next }
-    if (isEnd || messages.length === 0) this.#endHeight = finalHeight
+    if (isEnd || messages.length === 0) this.#endHeight = height
     if ((messages.at(-1)?.time ?? 0) >= this.#until) this.#endHeight = Infinity
   }
 }

@@ -56,6 +56,12 @@ export function readCommands(route: Route, node: string): Commands | undefined {
         diseq: cli(`message ${route.id}`),
         typescript: program(`console.log(await client.message('${route.id}'))`),
       }
+    case 'account':
+      return {
+        curl: get('/v1/usage'),
+        diseq: cli('usage'),
+        typescript: program('console.log(await client.usage())'),
+      }
     case 'namespaces':
       return {
         curl: get('/v1/namespaces'),

@@ -22,6 +22,7 @@ export type Route =
   | { readonly view: 'validators'; readonly to?: number }
   | { readonly view: 'blocks'; readonly to?: number }
   | { readonly view: 'namespaces'; readonly after?: string }
+  | { readonly view: 'account'; readonly after?: string }
   | { readonly view: 'senders' }
   | { readonly view: 'send' }
   | { readonly view: 'pool' }
@@ -78,6 +79,7 @@ export function parseRoute(hash: string): Route {
       }
     }
     case 'namespaces':
+    case 'account':
       return { view, ...optional('after', params.get('after')) }
     case 'blocks':
     case 'validators':
@@ -114,7 +116,8 @@ export function hrefOf(route: Route): string {
     case 'namespace':
       return `#/namespace/${encodeURIComponent(route.namespace)}${queryOf({ sender: route.sender, start: route.start })}`
     case 'namespaces':
-      return `#/namespaces${queryOf({ after: route.after })}`
+    case 'account':
+      return `#/${route.view}${queryOf({ after: route.after })}`
     case 'completeness':
       return `#/namespace/${encodeURIComponent(route.namespace)}${queryOf({ from: route.from, to: route.to })}`
     case 'blocks':

@@ -20,7 +20,7 @@ import { useAsync } from '../components/hooks.ts'
 import { ContentDetails } from '../components/message-content.tsx'
 import { client } from '../data/api.ts'
 import { loadOrder } from '../data/blocks.ts'
-import { live } from '../data/feed.ts'
+import { isConfined, live } from '../data/feed.ts'
 import { verify } from '../data/verifier.ts'
 import { merkleSteps } from '../logic/merkle-steps.ts'
 import { batchOfMessage } from '../logic/order.ts'
@@ -65,8 +65,9 @@ function NotFinal({ state, reason }: MessageState) {
         <li>Accepted and stored by a node</li>
         {state === 'pending' ? (
           <li class="now">
-            Pending: block {live.value?.height.toLocaleString()} has {live.value?.committed.length ?? 0} pool
-            commitments so far
+            Pending
+            {live.value &&
+              `: block ${live.value.height.toLocaleString()} has ${live.value.committed.length} pool commitments so far`}
           </li>
         ) : (
           <li class="bad">
@@ -130,12 +131,14 @@ function Final({ id, path, proven }: { id: string; path: readonly string[]; prov
 }
 
 function Timeline({ id, height, index }: { id: string; height: number; index: number }) {
-  const order = useAsync(() => loadOrder(height), [height]).value
+  const order = useAsync(async () => (isConfined.value ? undefined : loadOrder(height)), [height]).value
   const batch = order?.ok ? batchOfMessage(order.batches, index) : undefined
   return (
     <Card
       title="Timeline"
-      aside={<Link to={{ view: 'order', height, first: index }}>Why this position?</Link>}
+      aside={
+        !isConfined.value && <Link to={{ view: 'order', height, first: index }}>Why this position?</Link>
+      }
     >
       <ol class="timeline">
         <li>Accepted and stored by a node</li>

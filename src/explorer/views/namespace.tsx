@@ -14,7 +14,7 @@ import {
 } from '../components/common.tsx'
 import { useAsync, useFrozenWhileInUse } from '../components/hooks.ts'
 import { NamespaceTable } from '../components/message-table.tsx'
-import { hasBlock, live, status } from '../data/feed.ts'
+import { finalHeight, hasBlock, status } from '../data/feed.ts'
 import { loadNamespaceProof, watchNamespace } from '../data/namespaces.ts'
 import { senders } from '../data/senders.ts'
 import { visibleName } from '../logic/names.ts'
@@ -36,7 +36,7 @@ export function NamespaceView(route: NamespaceRoute) {
   const newest = page?.messages[0]
   // A span proof can afford to go on to the latest block, which shows that no newer message is hidden either.
   const isToLatest = start === undefined && (status.value?.rules ?? 1) >= protocolOfSpans
-  const to = Math.max(newest?.height ?? 0, isToLatest ? (live.value?.finalHeight ?? 0) : 0)
+  const to = Math.max(newest?.height ?? 0, isToLatest ? finalHeight.value : 0)
   const next = page?.next ?? null
   const actions = (
     <>

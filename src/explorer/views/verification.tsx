@@ -1,6 +1,14 @@
 // What the explorer has verified, and the genesis that it trusts. The user can pin the genesis hash.
 import { Card, countOf, Download, Facts, LinkButton, Page, Verdict } from '../components/common.tsx'
-import { failure, genesis, isPinBroken, pinGenesis, pinnedGenesis, verifiedCount } from '../data/feed.ts'
+import {
+  failure,
+  genesis,
+  isConfined,
+  isPinBroken,
+  pinGenesis,
+  pinnedGenesis,
+  verifiedCount,
+} from '../data/feed.ts'
 
 export function VerificationView() {
   const info = genesis.value
@@ -13,7 +21,7 @@ export function VerificationView() {
           Download the response
         </Download>
       )}
-      <LinkButton to={{ view: 'compare' }}>Compare with another node</LinkButton>
+      <LinkButton to={!isConfined.value && { view: 'compare' }}>Compare with another node</LinkButton>
     </>
   )
   return (
