@@ -7,7 +7,6 @@ import { putChecksummed, stripChecksum } from '../checksummed.ts'
 import { corrupted } from '../errors.ts'
 import type { KeyValueEntry, WriteOperation } from '../key-value.ts'
 import { kinds } from '../keys.ts'
-import { forEachRun } from './records.ts'
 import { type Layout, splitHead } from './table.ts'
 
 export interface Amount {
@@ -55,12 +54,14 @@ function forEachTally(
   add: (namespace: string, tally: Tally) => void,
 ): void {
   const tallies = new Map<string, { height: Height; messages: number; bytes: number }>()
-  forEachRun(height, messages, (namespace, { index, count }) => {
-    const tally = tallies.get(namespace) ?? { height, messages: 0, bytes: 0 }
-    if (tally.messages === 0) tallies.set(namespace, tally)
-    tally.messages += count
-    for (let at = index; at < index + count; at += 1) tally.bytes += messages[at]?.message.data.length ?? 0
-  })
+  // This runs for every final message, so it allocates only per namespace.
+  for (const { message } of messages) {
+    if (message.namespace === undefined) continue
+    const tally = tallies.get(message.namespace) ?? { height, messages: 0, bytes: 0 }
+    if (tally.messages === 0) tallies.set(message.namespace, tally)
+    tally.messages += 1
+    tally.bytes += message.data.length
+  }
   for (const [namespace, tally] of tallies) add(namespace, tally)
 }
 
