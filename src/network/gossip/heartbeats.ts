@@ -34,6 +34,8 @@ const ageMaxMs = 60_000
 /** Maximum heartbeats per validator and interval: two from each of five nodes, the validator's own and four
  *  standbys. */
 const perValidatorMax = 10
+/** An honest node's heartbeats within the age limit number at most 60, plus as many after its clock has stepped back. */
+const timesMax = 128
 /** A validator's node counts as offline after this many intervals without a heartbeat. */
 const offlineAfterIntervals = 4
 
@@ -45,8 +47,9 @@ export function heartbeatIntervalMs(validatorCount: number): number {
 
 export class Heartbeats {
   readonly #options: HeartbeatsOptions
-  /** The latest heartbeat from each validator node: its timestamp, and the local time of its arrival. */
-  readonly #newest = new Map<PeerId, { readonly time: TimeMs; readonly arrivedAt: TimeMs }>()
+  /** For each validator node, the timestamps of its accepted heartbeats that are not too old to be replayed, in order of
+   *  arrival, and the local time at which the last one arrived. */
+  readonly #newest = new Map<PeerId, { readonly times: readonly TimeMs[]; readonly arrivedAt: TimeMs }>()
   /** Local times at which each validator's recent heartbeats were accepted. */
   readonly #acceptedAt = new Map<ValidatorIndex, readonly TimeMs[]>()
   #timer: NodeJS.Timeout | undefined
@@ -108,19 +111,30 @@ export class Heartbeats {
     const validator = sets.members.get(peer)
     if (validator === undefined || Math.abs(nowMs() - time) > ageMaxMs) return TopicValidatorResult.Ignore
     const intervalMs = heartbeatIntervalMs(sets.members.size)
-    if (time < (this.#newest.get(peer)?.time ?? 0) + intervalMs / 2) return TopicValidatorResult.Ignore
+    if (!this.#isNew(peer, time, intervalMs)) return TopicValidatorResult.Ignore
     // A Byzantine validator picks its own timestamps and can delegate to any number of nodes. Forwarding all their
     // heartbeats would exhaust the rate limit that peers apply to this node's votes.
     const recent = (this.#acceptedAt.get(validator) ?? []).filter((at) => Math.abs(nowMs() - at) < intervalMs)
     if (recent.length >= perValidatorMax) return TopicValidatorResult.Ignore
     if (!verifySignature({ publicKey: nodeKey, message: this.#inputOf(decoded.value), signature }))
       return this.#reject(from, 'invalid signature')
-    this.#newest.set(peer, { time, arrivedAt: nowMs() })
+    const times = this.#newest.get(peer)?.times.filter((each) => Math.abs(nowMs() - each) <= ageMaxMs) ?? []
+    this.#newest.set(peer, { times: [...times, time].slice(-timesMax), arrivedAt: nowMs() })
     this.#acceptedAt.set(validator, [...recent, nowMs()])
     counters.add('heartbeats_in')
     // In a separate microtask, because gossipsub swallows exceptions.
     queueMicrotask(() => handler.onHeartbeat?.({ peer, validator, time, finalHeight }))
     return TopicValidatorResult.Accept
+  }
+
+  /** Timestamps must rise, but clocks may step back. So after two intervals of silence, or a step of the local clock, any
+   *  timestamp that is not a replay starts a new series. */
+  #isNew(peer: PeerId, time: TimeMs, intervalMs: number): boolean {
+    const known = this.#newest.get(peer)
+    if (known === undefined) return true
+    if (known.times.includes(time)) return false
+    const hasLapsed = Math.abs(this.#options.nowMs() - known.arrivedAt) >= 2 * intervalMs
+    return hasLapsed || time >= (known.times.at(-1) ?? 0) + intervalMs / 2
   }
 
   #inputOf(body: HeartbeatBody): Uint8Array {

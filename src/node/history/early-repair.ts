@@ -33,7 +33,11 @@ export async function withEarlyRepair<T>(
     const { verifier } = network
     const transport = createTransport(network)
     const repair = createBlockRepair({ genesis, store, transport, verifier, clock: systemClock, log })
-    for (const until = Date.now() + waitMs; Date.now() < until && !isOver; await pause(retryMs)) {
+    for (
+      const until = performance.now() + waitMs;
+      performance.now() < until && !isOver;
+      await pause(retryMs)
+    ) {
       parts.assertWanted()
       if (await repair(height)) return true
     }

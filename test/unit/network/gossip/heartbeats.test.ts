@@ -75,3 +75,20 @@ test("a validator's budget is shared by all its nodes, however many it delegates
   clock.aheadMs += heartbeatIntervalMs(members.length)
   assert.equal(acceptedOf([30_000]), 10)
 })
+
+test('heartbeats resume within two intervals after clocks step back, and replays still do not count', () => {
+  for (const [senderStepMs, ownStepMs] of [
+    [3_600_000, 3_600_000],
+    [30_001, 30_001],
+    [50_001, 0],
+  ]) {
+    const { admit, clock } = aNode({ seed: 2, aheadMs: ownStepMs })
+    assert.equal(admit(heartbeat({ aheadMs: senderStepMs })), 'accept')
+    for (const aheadMs of [4_000, 6_000]) {
+      clock.aheadMs = aheadMs
+      assert.equal(admit(heartbeat({ aheadMs })), 'accept')
+    }
+    clock.aheadMs = 20_000
+    for (const aheadMs of [senderStepMs, 4_000, 6_000]) assert.equal(admit(heartbeat({ aheadMs })), 'ignore')
+  }
+})
