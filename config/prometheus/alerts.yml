@@ -139,6 +139,15 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "Validator {{ $labels.validator }} is missing from most blocks that {{ $labels.instance }} sees"
+      - alert: DiseqValidatorSlow
+        # One alert for each measured kind of delay: proposal and vote.
+        expr: >-
+          diseq_consensus_validator_delay_seconds
+          and on (instance, validator) diseq_consensus_validator_slow == 1
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: "Validator {{ $labels.validator }} is slow: its {{ $labels.kind }} delay is {{ $value | humanizeDuration }} at {{ $labels.instance }}"
       - alert: DiseqLeadersFail
         expr: rate(diseq_consensus_timeouts_total{timer="view"}[5m]) > 0.05
         for: 5m
@@ -160,6 +169,12 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "The disk of {{ $labels.instance }} is nearly full; the node stops when a write fails"
+      - alert: DiseqDiskStalled
+        expr: diseq_storage_stalled == 1
+        for: 30s
+        labels: { severity: critical }
+        annotations:
+          summary: "The disk of {{ $labels.instance }} has stopped completing writes"
       - alert: DiseqStorageDamaged
         expr: diseq_storage_unrepaired > 0
         for: 1m

@@ -2,7 +2,7 @@
 // worker threads.
 import { once } from 'node:events'
 import { promisify } from 'node:util'
-import { createGzip, deflateRawSync, gzip, type ZlibOptions } from 'node:zlib'
+import { createGzip, deflateRawSync, gzip, gzipSync, type ZlibOptions } from 'node:zlib'
 import type { FastifyReply } from 'fastify'
 import { assert } from '../util/assert.ts'
 import { SharedCache } from '../util/shared-cache.ts'
@@ -11,6 +11,9 @@ import { bytesOf, digestOf, partsOf } from './pieces.ts'
 
 /** Smaller responses fit in one packet, so compression gains nothing. */
 const minLength = 1_400
+/** Up to this size, a response without a turn skips the thread pool. A stalled disk can block every thread, and the
+ *  status must still say so. */
+const inlineMaxLength = 16 * 1024
 const level = 3
 /** CPU time of compression, measured on base64. It cannot be measured as it runs, because it runs on another thread. */
 const costMsPerByte = 20 / 1e6
@@ -43,7 +46,7 @@ export class Compressor {
 
   /** @param turn undefined for a response that is outside the read budget. */
   async gzip(body: string | Buffer, turn: Turn | undefined): Promise<Buffer> {
-    if (turn === undefined) return gzipAtOnce(body, { level })
+    if (turn === undefined) return (body.length <= inlineMaxLength ? gzipSync : gzipAtOnce)(body, { level })
     const bytes = typeof body === 'string' ? Buffer.from(body) : body
     const compressed = await this.#cache.of(await digestOf(bytes, turn), () => gzipInTurn(bytes, turn))
     assert(compressed !== undefined, 'compression has a result')

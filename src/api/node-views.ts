@@ -125,6 +125,19 @@ export interface SynchronyView {
   readonly timesAway: number
 }
 
+/** How long a validator has lately taken, as another validator sees it. */
+export interface DelaysView {
+  /** Whether it is much slower than the other validators, or misses most of its turns. */
+  readonly isSlow: boolean
+  /** Median time from a quorum's pool commitments to its proposal. */
+  readonly proposalMs: number | null
+  /** Median time from a proposal to its vote. */
+  readonly voteMs: number | null
+  /** Its latest turns as the first leader of a height, and how many of them ended before its proposal arrived. */
+  readonly turns: number
+  readonly missedTurns: number
+}
+
 /** An incoming or outgoing validator. */
 export interface MembershipView {
   readonly state: 'joins' | 'leaves' | 'left'
@@ -174,6 +187,8 @@ export const notReadyCodes = [
   'forked',
   /** The chain uses a newer protocol than this release supports. */
   'outdated',
+  /** A write has been in progress for seconds. */
+  'disk-stalled',
 ] as const
 export type NotReadyCode = (typeof notReadyCodes)[number]
 

@@ -154,7 +154,8 @@ export class BlobSubmissions {
       }
       if (submission.code === 'too-large') throw new RpcError(overSizeLimit)
       const isFull = submission.code === 'pool-full'
-      if (!isFull && submission.code !== 'over-quota') throw new RpcError(submission.reason)
+      const mayPass = isFull || submission.code === 'over-quota' || submission.reasonCode === 'disk-stalled'
+      if (!mayPass) throw new RpcError(submission.reason)
       // The operator may raise a quota at any time.
       const waitMs = 1_000 * (isFull ? (submission.retryAfterSeconds ?? 1) : 1)
       await pause(waitMs, undefined, { signal: end }).catch(() => {

@@ -51,6 +51,9 @@ export class ClientError extends Error {
 /** A `busy` error: the quota will not cover the request within `busyTimeoutMs`, but may cover a smaller one. */
 export class OverQuota extends ClientError {}
 
+/** A node's refusal while its disk has stalled. Another node may accept the request, and so may this one later. */
+export class DiskStalled extends ClientError {}
+
 /** Whether the error means that a node has pruned the requested blocks. Another node may have them. */
 export function isPruned(error: Pick<ClientError, 'status'>): boolean {
   return error.status === 410

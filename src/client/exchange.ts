@@ -1,7 +1,7 @@
 // Sends one HTTP request to one node and classifies the response. A proxy may be in front of the node, or another
 // service may be at its address, so only responses from the node itself are authoritative.
 import { Deadline } from './deadline.ts'
-import { ClientError } from './errors.ts'
+import { ClientError, DiskStalled } from './errors.ts'
 import { pageOrigin, unreachable } from './unreachable.ts'
 
 export interface Exchange {
@@ -125,6 +125,11 @@ export function isBusyForAll({ body }: Pick<Reply, 'body'>): boolean {
   return type === `${problemPrefix}rate-limited` || type === `${problemPrefix}not-ready`
 }
 
+/** Whether a node's status or error says that its disk has stalled. */
+export function isDiskStalled({ body }: Pick<Reply, 'body'>): boolean {
+  return (body as { reasonCode?: unknown } | null | undefined)?.reasonCode === 'disk-stalled'
+}
+
 /** Maps an unsuccessful response to an error. */
 export function errorOfReply({
   status,
@@ -142,6 +147,8 @@ export function errorOfReply({
       { node, status },
     )
   }
+  if (isDiskStalled({ body }))
+    return new DiskStalled('failed', `${node} responded: ${sentence}`, { node, status })
   const { type } = (body ?? {}) as { type?: unknown }
   // Fail over instead of retrying a node that reaches no validator.
   if ((status === 503 && type !== `${problemPrefix}no-validator`) || status === 429)

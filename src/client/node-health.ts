@@ -1,10 +1,11 @@
 // What a client has learned about its nodes: which failed recently, and which are frozen. A frozen node accepts
 // connections but responds to nothing, so without a probe it looks like one that is slow, or has nothing to send.
+// A node whose disk has stalled counts as frozen too: it responds to the probe, but will have no new block.
 import { Balancers } from './balancers.ts'
 import type { LostTrials } from './downloads.ts'
-import { sleep } from './durations.ts'
+import { childOf, sleep } from './durations.ts'
 import { ClientError } from './errors.ts'
-import { exchange } from './exchange.ts'
+import { exchange, isDiskStalled } from './exchange.ts'
 
 /** The part of a client's options that failover needs. */
 export interface Nodes {
@@ -97,16 +98,25 @@ export class NodeHealth {
     const { signal } = done
     const heardAtMs = this.#heardAtMs.get(node)
     const isHeard = () => this.#heardAtMs.get(node) !== heardAtMs
+    const stalled = childOf(signal)
     const ping = async (each: string): Promise<boolean> => {
-      if (each !== node) await sleep(isSuspect ? headStartMs.suspect : headStartMs.usual, signal)
-      const { status } = await exchange({
+      if (each !== node) await sleep(isSuspect ? headStartMs.suspect : headStartMs.usual, stalled.signal)
+      const { status, body } = await exchange({
         fetch,
         node: each,
         path: '/v1/status',
         timeoutMs: probeTimeoutMs,
         signal,
-      }).catch((error: unknown) => (error instanceof ClientError ? error : { status: undefined }))
+      }).catch((error: unknown) => ({
+        status: error instanceof ClientError ? error.status : undefined,
+        body: undefined,
+      }))
+      if (isDiskStalled({ body })) {
+        if (each === node) stalled.abort()
+        throw new Error('no verdict')
+      }
       if (status !== undefined) this.heard(each, status)
+      if (stalled.signal.aborted && status === 200) return true
       if (isHeard() || status === 200) return !isHeard()
       throw new Error('no verdict')
     }

@@ -1,6 +1,6 @@
 // Waits for finality by short long-polls with retries, because proxies cut off long requests and nodes restart.
 import type { MessageId } from '../types/index.ts'
-import { ClientError } from './errors.ts'
+import { ClientError, DiskStalled } from './errors.ts'
 import { type HttpOptions, requestJson } from './http.ts'
 import type { MessageState } from './replies.ts'
 
@@ -81,7 +81,8 @@ export async function retryDuringRestart<T>(http: HttpOptions, attempt: () => Pr
       return await attempt()
     } catch (error) {
       deadline ??= http.now() + http.busyTimeoutMs
-      if (!hasAnswered || !isDown(error) || http.now() >= deadline) throw error
+      const isKnown = hasAnswered || error instanceof DiskStalled
+      if (!isKnown || !isDown(error) || http.now() >= deadline) throw error
     }
     await http.sleep(waitPollMs)
   }

@@ -2,7 +2,7 @@
 // (`NetworkHandler`). A frame is the unit that peers exchange: a batch, vote, proposal and so on.
 import type { ComponentLogger, Metrics } from '@libp2p/interface'
 import type { Accounts } from '../accounts/index.ts'
-import type { Answers, PeerStatus } from '../codec/index.ts'
+import type { Answers, Frame, PeerStatus } from '../codec/index.ts'
 import type {
   Certificate,
   Evidence,
@@ -82,6 +82,8 @@ export interface NetworkHandler {
   onPushed(frames: readonly VerifiedFrame[], from: PeerId): void
   /** Called with the status of a peer on this chain: on connect, then at a long interval. */
   onPeerStatus(peer: PeerId, status: PeerStatus): void
+  /** Called with a frame that a validator's node sent after consensus had ceased to need it. It is not verified. */
+  onLateFrame?(frame: Frame, sender: ValidatorIndex): void
   onHeartbeat?(heartbeat: HeardHeartbeat): void
   /** Returns the list that `savePeers` last stored; empty at first. */
   loadPeers(): Promise<readonly KnownPeer[]>

@@ -7,6 +7,7 @@ import type { ChainStore, PeerFile } from '../storage/index.ts'
 import type { PeerId } from '../types/index.ts'
 import type { ClockWatch } from './clock-watch.ts'
 import type { Presence } from './status/presence.ts'
+import type { ValidatorDelays } from './status/validator-delays.ts'
 
 /** Creates the handler for network events.
  *  @param options.replica returns undefined until the replica exists: the network is created before the replica and
@@ -19,8 +20,9 @@ export function createNetworkHandler(options: {
   readonly replica: () => Replica | undefined
   readonly clocks: Pick<ClockWatch, 'onCommitment' | 'onHeartbeat'>
   readonly presence: Pick<Presence, 'noteHeartbeat'>
+  readonly delays: Pick<ValidatorDelays, 'onLateFrame' | 'onHeartbeat'>
 }): NetworkHandler {
-  const { sets, store, peerFile, log, clocks, presence } = options
+  const { sets, store, peerFile, log, clocks, presence, delays } = options
   const replica = () => {
     const known = options.replica()
     if (known === undefined) throw new Error('the network called the replica before it was created')
@@ -40,6 +42,7 @@ export function createNetworkHandler(options: {
       take([frame], from)
       if (lacksBlockBefore(frame, replica().core)) replica().onAhead()
     },
+    onLateFrame: (frame, sender) => delays.onLateFrame(frame, sender),
     onAhead: () => replica().onAhead(),
     heightWindow: () => options.replica()?.heightWindow() ?? { final: store.tip.height },
     status: () => replica().answers.status(),
@@ -52,6 +55,7 @@ export function createNetworkHandler(options: {
       replica().onHeartbeat(heartbeat.peer, heartbeat.finalHeight)
       clocks.onHeartbeat(heartbeat)
       presence.noteHeartbeat(heartbeat.validator)
+      delays.onHeartbeat(heartbeat)
     },
     ...peerStorage(peerFile),
   }

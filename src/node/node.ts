@@ -19,6 +19,7 @@ import { type NodeOptions, type OpenHome, openHome } from './open-home.ts'
 import { Opener } from './opener.ts'
 import { Parts } from './parts.ts'
 import { openServers } from './servers.ts'
+import { DiskStall } from './status/disk-stall.ts'
 import { lostBlocksOf } from './status/lost-blocks.ts'
 import { createViews } from './status/node-views.ts'
 
@@ -97,6 +98,7 @@ class Node implements RunningNode {
       ...this.#options,
       config: this.#options.settings.config,
       metrics,
+      stall: new DiskStall(systemClock),
       parts: this.#parts,
       fail: (error) => this.#fail(error),
     })

@@ -24,6 +24,7 @@ import { openFileLimit, sharesOf } from './open-files.ts'
 import type { Parts } from './parts.ts'
 import { type LocalIdentity, openSigning, type Role } from './signing/own-keys.ts'
 import { reachSigner } from './signing/remote-signer.ts'
+import type { DiskStall } from './status/disk-stall.ts'
 
 export interface NodeOptions {
   readonly home: string
@@ -39,6 +40,7 @@ interface NodeContext extends NodeOptions {
   /** That of `settings`. */
   readonly config: NodeConfig
   readonly metrics: NodeMetrics
+  readonly stall: DiskStall
   readonly parts: Parts
   /** Shuts down after a fatal error, before the error can cause harm. */
   readonly fail: (error: unknown) => void
@@ -77,6 +79,7 @@ export async function openHome(node: NodeContext): Promise<OpenHome> {
     maxOpenFiles: sharesOf(fileLimit).database,
     onFailure: fail,
     onWrite: metrics.onWrite('database'),
+    onWriteStart: node.stall.tracker('the database'),
     onOpen: (close) => parts.add(close),
   })
   const genesisText = readSentFile(paths.genesis, 'genesis')
@@ -103,12 +106,16 @@ export async function openHome(node: NodeContext): Promise<OpenHome> {
 
 /** Opens the keys and the signing record, or connects to the remote signer that holds them. */
 function openRole(
-  { home, config, log, metrics, parts }: NodeContext,
+  { home, config, log, metrics, stall, parts }: NodeContext,
   { path, ...known }: Pick<OpenHome, 'localIdentity' | 'store' | 'sets'> & { readonly path: string },
 ): Promise<Role> {
   if (config.signer !== undefined) {
     return reachSigner({ ...known, address: config.signer, log, onOpen: (close) => parts.add(close) })
   }
-  const file = timedFile(new NodeRecordFile(path), metrics.onWrite('signing-record'))
+  const file = timedFile(
+    new NodeRecordFile(path),
+    metrics.onWrite('signing-record'),
+    stall.tracker('the signing record'),
+  )
   return openSigning({ ...known, home, path, file, log, onLocked: (unlock) => parts.add(unlock) })
 }

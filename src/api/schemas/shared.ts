@@ -239,8 +239,13 @@ const problem = objectOf(
       description: 'Messages of a streamed request that were accepted before the error.',
     }),
     firstHeight: { ...integer, description: "With code pruned: this node's first block." },
+    reasonCode: {
+      type: 'string',
+      enum: notReadyCodes,
+      description: 'Why the node is not ready, if that is the cause.',
+    },
   },
-  { optional: ['index', 'ids', 'firstHeight'], description: 'RFC 9457.' },
+  { optional: ['index', 'ids', 'firstHeight', 'reasonCode'], description: 'RFC 9457.' },
 )
 
 const signing = objectOf(
@@ -263,27 +268,43 @@ const signing = objectOf(
   { optional: ['obstacle', 'obstacleCode'], description: 'Whether a validator is signing, and if not, why.' },
 )
 
-const validator = objectOf({
-  index: validatorIndex,
-  name: text,
-  votingKey: hexHash,
-  vrfKey: hexHash,
-  peerId: text,
-  nodeKey: hexHash,
-  power: u32,
-  signing: ref('Signing'),
-  missedVotes: {
-    ...u32,
-    description:
-      'How many of the last `recentBlocks` final blocks at which it had voting power carry no ' +
-      'signature from it: no pool commitment, finalize vote or proposal. A finalization needs only a ' +
-      'quorum, so a missing vote alone means nothing.',
+const validator = objectOf(
+  {
+    index: validatorIndex,
+    name: text,
+    votingKey: hexHash,
+    vrfKey: hexHash,
+    peerId: text,
+    nodeKey: hexHash,
+    power: u32,
+    signing: ref('Signing'),
+    missedVotes: {
+      ...u32,
+      description:
+        'How many of the last `recentBlocks` final blocks at which it had voting power carry no ' +
+        'signature from it: no pool commitment, finalize vote or proposal. A finalization needs only a ' +
+        'quorum, so a missing vote alone means nothing.',
+    },
+    lastSignedHeight: {
+      ...nullable(integer),
+      description: 'The latest of these blocks that carries its signature.',
+    },
+    delays: objectOf(
+      {
+        isSlow: { type: 'boolean', description: 'Whether it is much slower than the other validators.' },
+        proposalMs: {
+          ...nullable(integer),
+          description: "Median time from a quorum's pool commitments to its proposal.",
+        },
+        voteMs: { ...nullable(integer), description: 'Median time from a proposal to its vote.' },
+        turns: { ...u32, description: 'How many of its latest turns as leader were measured.' },
+        missedTurns: { ...u32, description: 'How many of those ended before its proposal arrived.' },
+      },
+      { description: 'Present if this node is a validator, and has measured it in the last five minutes.' },
+    ),
   },
-  lastSignedHeight: {
-    ...nullable(integer),
-    description: 'The latest of these blocks that carries its signature.',
-  },
-})
+  { optional: ['delays'] },
+)
 
 const warning = objectOf({
   code: { type: 'string', enum: warningCodes },

@@ -1,5 +1,5 @@
 // Response types that `diseq/client` does not export, or not in full; see /openapi.json.
-import type { ProgressView } from '../../api/node-views.ts'
+import type { DelaysView, ProgressView } from '../../api/node-views.ts'
 import type * as client from '../../client/index.ts'
 import type { FaultModel } from '../../types/index.ts'
 
@@ -12,6 +12,7 @@ export interface LiveView extends Omit<ProgressView, 'phaseMs' | 'connected'> {
 
 export interface ValidatorReply extends client.ValidatorReply {
   readonly lastSignedHeight?: number | null
+  readonly delays?: DelaysView
 }
 
 export interface ValidatorsReply extends client.ValidatorsReply {

@@ -56,7 +56,16 @@ export function ValidatorsView({ to }: { to?: number }) {
       <Card title="Active set" aside={<Legend />}>
         <Table
           label="Validators"
-          columns={['Name', 'Peer id?', '>Power?', 'Status', '>Led?', 'Participation']}
+          columns={[
+            'Name',
+            'Peer id?',
+            '>Power?',
+            'Status',
+            '>Led?',
+            '>Proposal delay?',
+            '>Vote delay?',
+            'Participation',
+          ]}
         >
           {active.map((validator) => (
             <tr key={validator.index}>
@@ -74,6 +83,8 @@ export function ValidatorsView({ to }: { to?: number }) {
               <td class="extra number">
                 {heights.filter(({ leader }) => leader === validator.index).length}
               </td>
+              <td class="extra number">{delayText(validator.delays?.proposalMs)}</td>
+              <td class="extra number">{delayText(validator.delays?.voteMs)}</td>
               <td class="bars">
                 <Participation index={validator.index} heights={heights} />
               </td>
@@ -104,9 +115,30 @@ export function ValidatorsView({ to }: { to?: number }) {
   )
 }
 
-function Status({ validator: { signing }, isOnline }: { validator: ValidatorReply; isOnline: boolean }) {
+function delayText(ms: number | null = null): string {
+  return ms === null ? '–' : durationOf(ms)
+}
+
+function Status({
+  validator: { signing, delays },
+  isOnline,
+}: {
+  validator: ValidatorReply
+  isOnline: boolean
+}) {
   // Recent blocks still carry the signatures of a validator that has just gone offline.
   if (!isOnline) return <Badge tone="bad">offline</Badge>
+  if (delays?.isSlow === true)
+    return (
+      <>
+        <Badge tone="bad">slow</Badge>{' '}
+        {delays.missedTurns > 0 && (
+          <span class="quiet">
+            missed {delays.missedTurns} of its last {delays.turns} turns
+          </span>
+        )}
+      </>
+    )
   if (signing === undefined || signing.code === 'unknown') return <Badge tone="neutral">online</Badge>
   return (
     <>

@@ -15,7 +15,7 @@ import {
   StorageError,
 } from '../../storage/index.ts'
 import { exists } from '../../storage/whole-file.ts'
-import { type OnWrite, timedStore } from '../metrics/timed-storage.ts'
+import { type OnWrite, type OnWriteStart, timedStore } from '../metrics/timed-storage.ts'
 import type { LocalIdentity } from '../signing/own-keys.ts'
 import { takeJoinedDatabase } from './joined-database.ts'
 import { LogGap, openOldDatabase } from './repair.ts'
@@ -31,6 +31,7 @@ interface OpenDatabaseOptions {
   readonly maxOpenFiles: number
   /** Called after each write. */
   readonly onWrite: OnWrite
+  readonly onWriteStart?: OnWriteStart
   /** Called when the first write fails, and for anything else that must stop the node. */
   readonly onFailure: (error: StorageError) => void
   /** Registers a function that closes the resource just opened. */
@@ -66,7 +67,7 @@ export async function openDatabase(options: OpenDatabaseOptions): Promise<{
         { path: finding.path, bytes: finding.droppedBytes },
         'discarded corrupted writes at the end of the database; the blocks will be fetched from peers',
       )
-  const database = timedStore(level, onWrite)
+  const database = timedStore(level, onWrite, options.onWriteStart)
   const store = await ChainStore.open({
     store: database,
     genesis,

@@ -46,6 +46,7 @@ function nodeInstruments({ gauge, counter }: Make) {
       'validator',
     ]),
     isReady: gauge('diseq_node_ready', '1 if /health/ready reports ready'),
+    isDiskStalled: gauge('diseq_storage_stalled', '1 if a write has been in progress for three seconds'),
     isSigning: gauge('diseq_node_signing', '1 if this node is a validator that is able to sign'),
     keyUsedElsewhere: gauge(
       'diseq_node_key_used_elsewhere',
@@ -141,6 +142,16 @@ function chainInstruments({ gauge, counter, histogram }: Make) {
     missedVotes: counter(
       'diseq_consensus_missed_votes_total',
       "Locally stored finalizations without this validator's vote; some are normal, since a quorum suffices",
+      ['validator'],
+    ),
+    validatorDelay: gauge(
+      'diseq_consensus_validator_delay_seconds',
+      "Median delay of a validator's recent proposals or votes, as this validator sees it",
+      ['validator', 'kind'],
+    ),
+    validatorSlow: gauge(
+      'diseq_consensus_validator_slow',
+      '1 if a validator is much slower than the others, or misses most of its turns as leader',
       ['validator'],
     ),
     convicted: gauge('diseq_consensus_evidence_validators', 'Validators with evidence of double-signing'),

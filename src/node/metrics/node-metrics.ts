@@ -20,7 +20,9 @@ import type { Repairs } from '../../storage/index.ts'
 import type { Genesis, Height, ValidatorIndex } from '../../types/index.ts'
 import type { NodeSynchrony } from '../synchronous/warnings.ts'
 import type { Disk } from '../status/disk-forecast.ts'
+import type { DiskStall } from '../status/disk-stall.ts'
 import type { PhaseTime } from '../status/height-clock.ts'
+import type { ValidatorDelays } from '../status/validator-delays.ts'
 import { type Instruments, makeInstruments } from './instruments.ts'
 import { networkFigures } from './network-figures.ts'
 import type { OnWrite } from './timed-storage.ts'
@@ -35,6 +37,8 @@ interface MetricsSources {
   readonly store: { readonly repairs: Pick<Repairs, 'counts'> }
   readonly unrepaired: () => readonly string[]
   readonly disk: Pick<Disk, 'forecast'>
+  readonly stall: Pick<DiskStall, 'reason'>
+  readonly delays: Pick<ValidatorDelays, 'figures'>
   readonly poolMaxBytes: number
   readonly version: string
   /** Whether this node's validator is currently signing. */
@@ -93,7 +97,13 @@ export class NodeMetrics {
   /** Renders the body of `/metrics`. */
   async text(): Promise<string> {
     if (this.#sources !== undefined) await this.#poll(this.#sources)
-    return this.registry.metrics()
+    if (this.#sources?.stall.reason === undefined) return this.registry.metrics()
+    // libp2p's metric of the file system would wait for the disk.
+    const names = this.registry.getMetricsAsArray().map(({ name }) => name)
+    const texts = names
+      .filter((name) => name !== 'nodejs_fs_usage_bytes')
+      .map((name) => this.registry.getSingleMetricAsString(name))
+    return `${(await Promise.all(texts)).join('\n\n')}\n`
   }
 
   /** Call after each step of the core. */
@@ -196,6 +206,7 @@ export class NodeMetrics {
     set.view.set(core.view)
     set.convicted.set(replica.evidence.length)
     this.#checkDelays(sources)
+    this.#pollValidatorDelays(sources)
     this.#pollPool(sources)
     this.#pollPeers(sources)
     this.#pollAccounts(sources)
@@ -211,7 +222,10 @@ export class NodeMetrics {
     set.unrepaired.set(sources.unrepaired().length)
     set.freeBytes.set(freeBytes)
     set.daysLeft.set(daysLeft ?? Number.POSITIVE_INFINITY)
-    set.databaseBytes.set(await this.#databaseBytes(sources.databasePath))
+    const isStalled = sources.stall.reason !== undefined
+    set.isDiskStalled.set(isStalled ? 1 : 0)
+    // Listing the database would hang too.
+    if (!isStalled) set.databaseBytes.set(await this.#databaseBytes(sources.databasePath))
   }
 
   #checkDelays({ replica, synchrony }: MetricsSources): void {
@@ -226,6 +240,18 @@ export class NodeMetrics {
     for (const [index, name] of validatorNames(replica.sets.next).entries()) {
       const worstMs = synchrony.delays.worstMs(index)
       if (worstMs !== undefined) set.delay.set({ validator: name }, worstMs / 1000)
+    }
+  }
+
+  #pollValidatorDelays({ replica, delays }: MetricsSources): void {
+    const { validatorDelay, validatorSlow } = this.#instruments
+    const figures = delays.figures()
+    for (const gauge of [validatorDelay, validatorSlow]) gauge.reset()
+    for (const [index, validator] of validatorNames(replica.sets.next)) {
+      const { isSlow = false, proposalMs = null, voteMs = null } = figures.get(index) ?? {}
+      validatorSlow.set({ validator }, isSlow ? 1 : 0)
+      if (proposalMs !== null) validatorDelay.set({ validator, kind: 'proposal' }, proposalMs / 1000)
+      if (voteMs !== null) validatorDelay.set({ validator, kind: 'vote' }, voteMs / 1000)
     }
   }
 

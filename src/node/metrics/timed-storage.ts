@@ -1,57 +1,54 @@
 // Transparent storage wrappers that measure write latency.
-import type { KeyValueStore, PageLog, RecordFile } from '../../storage/index.ts'
+import type { KeyValueStore, RecordFile } from '../../storage/index.ts'
 
 /** Called after each write, including failed ones. */
 export type OnWrite = (write: { readonly isSynced: boolean; readonly ms: number }) => void
 
-export function timedStore(store: KeyValueStore, onWrite: OnWrite): KeyValueStore {
+/** Called before each write. The returned function is called after it, even if it fails. */
+export type OnWriteStart = () => () => void
+
+export function timedStore(store: KeyValueStore, onWrite: OnWrite, onStart?: OnWriteStart): KeyValueStore {
+  const timed = timerOf(onWrite, onStart)
+  const { pages } = store
   return {
-    pages: timedPages(store.pages, onWrite),
+    pages: {
+      get: (id) => pages.get(id),
+      from: (id) => pages.from(id),
+      append: (piece) => pages.append(piece),
+      // Only fsync is measured, because the trie's checkpoints wait for it. Nothing waits for appends.
+      sync: () => timed(() => pages.sync()),
+      release: (first) => pages.release(first),
+      cut: (range) => pages.cut(range),
+    },
     get: (key) => store.get(key),
     getMany: (keys) => store.getMany(keys),
-    write: (operations, options) =>
-      timed(
-        () => store.write(operations, options),
-        (ms) => onWrite({ isSynced: options.sync, ms }),
-      ),
+    write: (operations, options) => timed(() => store.write(operations, options), options.sync),
     iterate: (range) => store.iterate(range),
     compact: async (range) => store.compact?.(range),
     close: () => store.close(),
   }
 }
 
-/** Only fsync is measured, because the trie's checkpoints wait for it. Nothing waits for appends. */
-function timedPages(pages: PageLog, onWrite: OnWrite): PageLog {
-  return {
-    get: (id) => pages.get(id),
-    from: (id) => pages.from(id),
-    append: (piece) => pages.append(piece),
-    sync: () =>
-      timed(
-        () => pages.sync(),
-        (ms) => onWrite({ isSynced: true, ms }),
-      ),
-    release: (first) => pages.release(first),
-    cut: (range) => pages.cut(range),
-  }
-}
-
-export function timedFile(file: RecordFile, onWrite: OnWrite): RecordFile {
-  const done = (ms: number) => onWrite({ isSynced: true, ms })
+export function timedFile(file: RecordFile, onWrite: OnWrite, onStart?: OnWriteStart): RecordFile {
+  const timed = timerOf(onWrite, onStart)
   return {
     read: () => file.read(),
-    append: (bytes) => timed(() => file.append(bytes), done),
-    replace: (bytes) => timed(() => file.replace(bytes), done),
+    append: (bytes) => timed(() => file.append(bytes)),
+    replace: (bytes) => timed(() => file.replace(bytes)),
     sync: async () => file.sync?.(),
     close: async () => file.close?.(),
   }
 }
 
-async function timed(write: () => Promise<void>, done: (ms: number) => void): Promise<void> {
-  const startedAt = performance.now()
-  try {
-    await write()
-  } finally {
-    done(performance.now() - startedAt)
+function timerOf(onWrite: OnWrite, onStart: OnWriteStart | undefined) {
+  return async (write: () => Promise<void>, isSynced = true): Promise<void> => {
+    const startedAt = performance.now()
+    const onEnd = onStart?.()
+    try {
+      await write()
+    } finally {
+      onEnd?.()
+      onWrite({ isSynced, ms: performance.now() - startedAt })
+    }
   }
 }

@@ -1,6 +1,7 @@
 // The alarms in docs/run/monitoring.md that can be evaluated from a snapshot of a running node. Those that need time series
 // exist only as Prometheus rules. The remedies match that page, which a test verifies.
-import type { WarningView } from '../../api/index.ts'
+import type { DelaysView, WarningView } from '../../api/index.ts'
+import { durationOf } from '../../codec/index.ts'
 
 export interface Alarm {
   /** The name in docs/run/monitoring.md and config/prometheus/alerts.yml. */
@@ -29,6 +30,7 @@ export const remedies = {
   DiseqDelaysAboveBound: 'see "When delays exceed the bound" in docs/run/fault-models.md',
   DiseqValidatorCaught:
     'notify its operator; `/v1/evidence` has the proof. The validator moves to the end of the leader order',
+  DiseqValidatorSlow: 'ask its operator to check its disk, CPU and network',
   DiseqPeerOpen: "ask the peer's operator to set `permissioned: on`, or remove the peer from the allowlist",
   DiseqValidatorOpen: "ask the validator's operator to restore or create its accounts file",
   DiseqReloadFailed:
@@ -39,12 +41,14 @@ export const remedies = {
   DiseqPoolNearlyFull:
     'check that the chain is producing blocks. If it is, clients are sending more than it can carry; raise `poolMaxBytes`',
   DiseqDiskNearlyFull: 'free up space or move the home to a larger disk; a node stops when a write fails',
+  DiseqDiskStalled: 'check the disk and the kernel log. The node resumes by itself once the write completes',
   DiseqStorageDamaged:
     'wait, or start a peer that has the blocks. Then replace the disk: see "A damaged database" in docs/run/backup.md',
 } as const
 
 const alarmOfReadiness: Readonly<Record<string, keyof typeof remedies>> = {
   'catching-up': 'DiseqNodeBehind',
+  'disk-stalled': 'DiseqDiskStalled',
   forked: 'DiseqForked',
   outdated: 'DiseqOutdated',
 }
@@ -73,12 +77,15 @@ const alarmOfWarning: Record<WarningView['code'], keyof typeof remedies | undefi
   'former-validator-allowed': undefined,
 }
 
+type SlowValidator = DelaysView & { readonly name: string }
+
 interface AlarmFacts {
   readonly readiness: { readonly isReady: boolean; readonly code?: string; readonly reason?: string }
   readonly signing: { readonly isSigning: boolean; readonly code: string; readonly reason: string }
   readonly warnings: readonly WarningView[]
   /** Names of validators that double-signed. */
   readonly caught: readonly string[]
+  readonly slow?: readonly SlowValidator[]
   readonly pool: { readonly messageCount: number; readonly sizeBytes: number; readonly maxBytes: number }
   /** Time since the latest final block, or since startup. */
   readonly idleMs: number
@@ -99,7 +106,7 @@ export function alarmsOf(facts: AlarmFacts): readonly Alarm[] {
     if (alarms.some((alarm) => alarm.name === name && alarm.problem === problem)) return
     alarms.push({ name, problem, remedy: remedies[name] })
   }
-  if (pool.messageCount > 0 && idleMs > stalledAfterMs)
+  if (pool.messageCount > 0 && idleMs > stalledAfterMs && readiness.code !== 'disk-stalled')
     raise('DiseqChainStalled', 'messages are pending, but no block has been finalized for two minutes')
   if (!readiness.isReady)
     raise(alarmOfReadiness[readiness.code ?? ''] ?? 'DiseqNoQuorum', readiness.reason ?? '')
@@ -112,6 +119,7 @@ export function alarmsOf(facts: AlarmFacts): readonly Alarm[] {
   }
   if (caught.length > 0)
     raise('DiseqValidatorCaught', `there is evidence that ${caught.join(', ')} double-signed`)
+  for (const slow of facts.slow ?? []) raise('DiseqValidatorSlow', slownessOf(slow))
   if (pool.sizeBytes > poolShareMax * pool.maxBytes)
     raise('DiseqPoolNearlyFull', 'the pool is over 80% full; new messages will soon be rejected with 503')
   const [part, ...others] = facts.unrepaired ?? []
@@ -126,4 +134,10 @@ export function alarmsOf(facts: AlarmFacts): readonly Alarm[] {
       `at the current rate, the disk that holds the home will be full within ${Math.ceil(24 * (disk.daysLeft + 0.05))} hours (${free})`,
     )
   return alarms
+}
+
+function slownessOf({ name, proposalMs, voteMs, turns, missedTurns }: SlowValidator): string {
+  const [proposal, vote] = [proposalMs, voteMs].map((ms) => (ms === null ? 'unknown' : durationOf(ms)))
+  const missed = missedTurns === 0 ? '' : `, missed ${missedTurns} of its last ${turns} turns as leader`
+  return `${name} is slow: proposal delay ${proposal}, vote delay ${vote}${missed}`
 }

@@ -1,5 +1,5 @@
 // Gathers the inputs for the network health summary and the node's alarms.
-import type { HealthView, Readiness, SigningView, WarningView } from '../../api/index.ts'
+import type { DelaysView, HealthView, Readiness, SigningView, WarningView } from '../../api/index.ts'
 import type { Replica } from '../../replica/index.ts'
 import type { ValidatorIndex } from '../../types/index.ts'
 import { type Alarm, alarmsOf } from './alarms.ts'
@@ -24,6 +24,7 @@ export interface Findings {
   readonly readiness: Readiness
   readonly signing: SigningView
   readonly warnings: readonly WarningView[]
+  readonly slow: readonly (readonly [ValidatorIndex, DelaysView])[]
   readonly signingOf: (validator: ValidatorIndex) => SigningView
 }
 
@@ -38,7 +39,8 @@ export function healthAt(sources: HealthSources, findings: Findings): HealthView
     const offlineMs = isOwn ? undefined : presence.offlineMs(index)
     const contact = isOwn ? 'connected' : presence.contactOf(index).kind
     const isSilent = !isSigning && code !== 'unknown'
-    return { name: nameIn(replica, index), power, offlineMs, isSilent, contact }
+    const isSlow = findings.slow.some(([slow]) => slow === index)
+    return { name: nameIn(replica, index), power, offlineMs, isSilent, isSlow, contact }
   })
   const [oldest] = replica.mempool.oldest(1)
   const now = Date.now()
@@ -60,6 +62,7 @@ export function alarmsAt(sources: HealthSources, findings: Findings): readonly A
   return alarmsOf({
     ...findings,
     caught: replica.evidence.map(({ validator }) => nameIn(replica, validator)),
+    slow: findings.slow.map(([validator, delays]) => ({ ...delays, name: nameIn(replica, validator) })),
     pool: { messageCount: messages, sizeBytes: bytes, maxBytes: poolMaxBytes },
     idleMs: Date.now() - Math.max(startedAt, replica.head.state.time),
     unrepaired: sources.unrepaired(),

@@ -17,6 +17,7 @@ export interface HealthFacts {
     readonly offlineMs?: number | undefined
     /** Whether it is online but not signing. */
     readonly isSilent?: boolean
+    readonly isSlow?: boolean
     /** How this node is linked to the validator; irrelevant if it is offline. Defaults to `connected`. */
     readonly contact?: Contact['kind']
   }[]
@@ -32,6 +33,13 @@ export interface HealthFacts {
 const standsStillAfterMs = 10_000
 
 export function healthOf(facts: HealthFacts): HealthView {
+  const { state, sentence } = availabilityOf(facts)
+  const slow = facts.validators.filter(({ isSlow }) => isSlow === true)
+  if (slow.length === 0) return { state, sentence }
+  return { state, sentence: `${sentence} ${namesOf(slow)} ${slow.length === 1 ? 'is' : 'are'} slow.` }
+}
+
+function availabilityOf(facts: HealthFacts): HealthView {
   const { readiness, validators, quorum, waitingMs } = facts
   const offline = validators.filter(({ offlineMs }) => offlineMs !== undefined)
   const silent = validators.filter(({ offlineMs, isSilent }) => offlineMs === undefined && isSilent === true)

@@ -62,12 +62,14 @@ export function createViews(home: OpenHome, chain: OpenChain, servers: readonly 
     heights,
     attendance,
     presence,
+    delays: chain.delays,
     pendingKeys,
     disk,
     log,
     trie,
     namespaces: home.namespaces,
     lost,
+    stall: home.stall,
     unrepaired: () => [
       ...(lost.isRebuilding() ? ['the whole database'] : []),
       ...store.repairs.unrepaired,
@@ -109,7 +111,8 @@ export function createViews(home: OpenHome, chain: OpenChain, servers: readonly 
   const charged = chargeWrites(direct, chain.accounts, replica.head)
   const ports: ApiPorts = {
     ...direct,
-    submitMessages: async (...request) => writes.refusal ?? charged(...request),
+    submitMessages: async (...request) =>
+      writes.refusal ?? home.stall.unlessStalled(() => charged(...request)),
   }
   metrics.attach({
     accounts: chain.accounts,

@@ -109,6 +109,13 @@ export class Presence {
     return { kind: this.#reachedByOthers.has(validator) ? 'through-others' : 'unseen' }
   }
 
+  /** The final height at which the validator came online, or 0 if that is not known. Undefined if it is offline. */
+  onlineSince(validator: ValidatorIndex): Height | undefined {
+    if (this.offlineMs(validator) !== undefined) return undefined
+    const contact = this.contactOf(validator)
+    return contact.kind === 'unseen' ? 0 : (contact.since ?? 0)
+  }
+
   /** How long the validator has been offline, counted from this node's start if it was never seen. Undefined if it is
    *  online or this node cannot know. */
   offlineMs(validator: ValidatorIndex): number | undefined {

@@ -6,6 +6,7 @@ import type { Network } from '../../network/index.ts'
 import { isQuorum, powerOf } from '../../quorum/index.ts'
 import { behindMax, type Replica } from '../../replica/index.ts'
 import type { Height, ValidatorIndex } from '../../types/index.ts'
+import type { DiskStall } from './disk-stall.ts'
 import type { LagWatch } from './lag-watch.ts'
 import type { LostBlocks } from './lost-blocks.ts'
 import type { Presence } from './presence.ts'
@@ -19,6 +20,7 @@ interface ReadinessSources {
   readonly network: Pick<Network, 'peers'>
   readonly presence: Pick<Presence, 'relayed'>
   readonly lost?: Pick<LostBlocks, 'reason'>
+  readonly stall?: Pick<DiskStall, 'reason'>
   readonly lag: Pick<LagWatch, 'stuckMs'>
   readonly validator: ValidatorIndex | undefined
 }
@@ -31,6 +33,8 @@ export function readinessOf(sources: ReadinessSources): Readiness {
   if (fork !== undefined) return notReady('forked', forkedAt(fork.height))
   const outdated = releaseProblem(replica.sets)
   if (outdated !== undefined && replica.sets.isOutdated) return notReady('outdated', outdated.reason)
+  const stalled = sources.stall?.reason
+  if (stalled !== undefined) return notReady('disk-stalled', stalled)
   const lacking = sources.lost?.reason() ?? anchorProblem(replica)
   if (lacking !== undefined) return notReady('catching-up', lacking)
   const heard = heardValidators(sources)

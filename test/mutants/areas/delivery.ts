@@ -136,4 +136,24 @@ export default [
     patch: { file: 'node/status/readiness.ts', from: ', ...presence.relayed()]', to: ']' },
     killedBy: 'validators that are heard through peers count',
   },
+  {
+    name: 'heartbeats-wait-for-the-old-clock',
+    patch: { file: 'network/gossip/heartbeats.ts', from: 'hasLapsed || ', to: '' },
+    killedBy: 'heartbeats resume within two intervals after clocks step back',
+  },
+  {
+    name: 'stalled-disk-holds-writers',
+    patch: { file: 'node/status/disk-stall.ts', from: 'this.#refusers.add(resolve)', to: '' },
+    killedBy: 'a stall ends the submissions that wait',
+  },
+  {
+    name: 'stalled-node-not-left',
+    patch: { file: 'client/node-health.ts', from: 'isDiskStalled({ body })', to: 'false' },
+    killedBy: 'a reader leaves the node, although it responds',
+  },
+  {
+    name: 'late-vote-frames-a-validator',
+    patch: { file: 'node/status/validator-delays.ts', from: ' && frame.vote.validator === sender', to: '' },
+    killedBy: "an unverified vote in another validator's name is not measured",
+  },
 ] satisfies Mutant[]

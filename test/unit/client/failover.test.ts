@@ -60,6 +60,48 @@ describe('with a frozen node', { concurrency: true, timeout: 20_000 }, () => {
   })
 })
 
+describe('with a stalled disk', { concurrency: true, timeout: 20_000 }, () => {
+  const reasonCode = 'disk-stalled'
+  const problem = { type: 'urn:diseq:problem:no-validator', reasonCode, detail: 'Its disk has stalled.' }
+
+  test('a reader leaves the node, although it responds', async () => {
+    const { frozen, options } = twoNodes()
+    frozen.add('http://a')
+    const event = `id: 1\nevent: block\ndata: {"height":1,"id":"b","time":1,"messages":[]}\n\n`
+    const headers = { 'content-type': 'text/event-stream' }
+    const fetch = async (url, init) => {
+      const isStalled = String(url).startsWith('http://a')
+      if (!String(url).includes('stream')) return Response.json(isStalled ? { reasonCode } : {})
+      return isStalled ? options.fetch(url, init) : new Response(event, { headers })
+    }
+    const blocks = new Client({ ...options, fetch }).stream({
+      from: 1,
+      to: 1,
+      signal: AbortSignal.timeout(10_000),
+    })
+    assert.equal((await Array.fromAsync(blocks).catch(() => [])).length, 1)
+  })
+
+  test('even a first write waits for its only node, and then names the disk', async () => {
+    const { a, options } = twoNodes()
+    let [nowMs, wellAtMs] = [0, 10_000]
+    const aClient = () =>
+      new Client({
+        nodes: ['http://a'],
+        fetch: async (...request) =>
+          nowMs < wellAtMs ? Response.json(problem, { status: 503 }) : options.fetch(...request),
+        now: () => nowMs,
+        sleep: async (ms) => {
+          nowMs += ms
+        },
+      })
+    await assert.doesNotReject(aClient().send(aMessage('one')))
+    wellAtMs = 200_000
+    await assert.rejects(aClient().send(aMessage('two')), /disk has stalled/)
+    assert.deepEqual(textsAt(a), ['one'])
+  })
+})
+
 test('a writer outlasts a restart of its only node, but does not wait for one that it never reached', async () => {
   const { a, options } = twoNodes()
   let [nowMs, upAtMs] = [0, 1]

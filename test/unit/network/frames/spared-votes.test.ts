@@ -91,3 +91,11 @@ test('blames a peer that forges a surplus vote of another', () => {
   const { admit } = afterNotarization()
   assert.equal(admit(forged(notarize('A')), 'direct', peer), 'reject')
 })
+
+test("a validator's vote for a final height is reported as late, without being verified", () => {
+  const senders: number[] = []
+  const handler = { heightWindow: () => ({ final: 1 }), onLateFrame: (_, sender) => senders.push(sender) }
+  const { admit, verifier } = anAdmission({}, { handler })
+  for (const from of [lateNode, peer]) admit(notarize('A'), 'commitments', from)
+  assert.deepEqual([senders, verifier.verifications], [[late], 0])
+})

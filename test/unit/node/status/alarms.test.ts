@@ -39,6 +39,13 @@ test('a node that is well has no alarm, and each fault raises its own', () => {
   assert.deepEqual(namesOf({ idleMs: 120_001, pool: { ...well.pool, messageCount: 0 } }), [])
   assert.deepEqual(namesOf({ readiness: { isReady: false, code: 'catching-up' } }), ['DiseqNodeBehind'])
   assert.deepEqual(namesOf({ readiness: { isReady: false, code: 'no-quorum' } }), ['DiseqNoQuorum'])
+  const stalled = { readiness: { isReady: false, code: 'disk-stalled' }, idleMs: 120_001 }
+  assert.deepEqual(namesOf(stalled), ['DiseqDiskStalled'])
+  const slow = [{ name: 'anna', proposalMs: 1_540, voteMs: null, turns: 5, missedTurns: 4 }]
+  assert.equal(
+    alarmsOf({ ...well, slow })[0]?.problem,
+    'anna is slow: proposal delay 1.5 s, vote delay unknown, missed 4 of its last 5 turns as leader',
+  )
   const silent = (code) => namesOf({ signing: { isSigning: false, code, reason: '' } })
   assert.deepEqual(silent('record-missing'), ['DiseqNotSigning'])
   assert.deepEqual(silent('used-elsewhere'), ['DiseqKeyUsedElsewhere'])
