@@ -46,6 +46,7 @@ const entries = [
   'light/index.d.ts',
   'proofs/index.d.ts',
   'sealed/index.d.ts',
+  'testing/index.d.ts',
   'tls/index.d.ts',
 ]
 

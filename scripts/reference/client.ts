@@ -7,12 +7,13 @@ const rooms = [
   ['diseq/client', 'client', 'Submit messages and read the chain.'],
   ['diseq/light', 'light', 'Follow the chain without trusting any node.'],
   ['diseq/sealed', 'sealed', 'Seal messages until a deadline, and open them ([guide](sealed-messages.md)).'],
+  ['diseq/testing', 'testing', 'Start a temporary network for tests, in Node only ([guide](testing.md)).'],
   ['diseq/tls', 'tls', 'Present a client certificate, in Node only.'],
   ['diseq/verify', 'proofs', 'Verify proofs offline.'],
 ] as const
 
 /** The values that iterators yield. */
-const resultTypes = /^(FollowedBlock|BlockMessage|\w+Item|Cursor|Round)$/
+const resultTypes = /^(FollowedBlock|BlockMessage|\w+Item|Cursor|Round|TestNetwork)$/
 
 export function clientReference(): string {
   const sections = rooms.map(([name, folder, job]) => {

@@ -52,6 +52,21 @@ export function untilAbandoned(env: Environment): Promise<string> {
   })
 }
 
+/** Resolves when the program that runs this command exits, whether it runs it directly or through a package runner. */
+export function untilCallerExits(): Promise<void> {
+  const starters = startersOf(process.ppid, viewOf)
+  const runner = starters.at(-1)
+  const callers = runner === undefined ? [process.ppid] : [...starters, viewOf(runner)?.parent ?? runner]
+  return new Promise((resolve) => {
+    const timer = setInterval(() => {
+      // A caller outside this process's PID namespace has the id 0.
+      if (callers.every((id) => id === 0 || isAlive(id))) return
+      clearInterval(timer)
+      resolve()
+    }, pollIntervalMs).unref()
+  })
+}
+
 /** Whether the package runner that started this process exited before it could be watched, for example because `npm
  *  start` was stopped during installation. */
 export function isAbandoned(env: Environment): boolean {

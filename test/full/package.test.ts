@@ -199,6 +199,7 @@ const program = `
 import { Client, trustGenesis, verifyProof } from 'diseq'
 import type { Client as SameClient } from 'diseq/client'
 import { LightClient } from 'diseq/light'
+import { startNetwork } from 'diseq/testing'
 import { type Trust, verifyFinality } from 'diseq/verify'
 
 export async function show(trust: Trust, proof: string): Promise<void> {
@@ -210,7 +211,7 @@ export async function show(trust: Trust, proof: string): Promise<void> {
   }
   const verdict = verifyFinality({ trust, proof })
   if (verdict.ok) new Blob([verdict.message.data])
-  console.log(verifyProof, trustGenesis, LightClient)
+  console.log(verifyProof, trustGenesis, LightClient, (await startNetwork()).nodes)
 }
 `
 

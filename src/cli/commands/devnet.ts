@@ -1,6 +1,6 @@
 // `diseq devnet` (`npm start`): creates a local network if necessary, and runs it until Ctrl-C.
 import { relative } from 'node:path'
-import type { Command } from 'commander'
+import { type Command, Option } from 'commander'
 import type { BlockReply } from '../../client/index.ts'
 import { formatHostPort, loadConfig } from '../../home/config.ts'
 import { homePaths } from '../../home/home.ts'
@@ -24,9 +24,11 @@ import type { Terminal } from '../terminal.ts'
 import { untilAllAnswer, watchBlocks } from './devnet/block-watch.ts'
 import { ChildNodes } from './devnet/child-nodes.ts'
 import { blobPortsOf, requireFreePorts } from './devnet/free-ports.ts'
+import { runTemporary } from './devnet/run-temporary.ts'
 
 interface DevnetFlags extends NetworkFlags {
   readonly baseBlobPort?: number
+  readonly temporary?: boolean
 }
 
 export function addDevnetCommand(program: Command, context: Context): void {
@@ -37,9 +39,17 @@ export function addDevnetCommand(program: Command, context: Context): void {
     "the first node's blob API port (default: 26658, or another if that is in use)",
     integerOption({ min: 1, max: 65_535 }),
   )
+  command.addOption(
+    new Option(
+      '--temporary',
+      'for tests: run one validator, or --validators, on free ports; print one line of JSON when ready; delete everything at the end',
+    ).conflicts(['output', 'baseHttpPort', 'baseP2pPort', 'baseBlobPort']),
+  )
   addNetworkFlags(command)
   addConfigFlags(command, sharedKeys)
-  command.action((flags: DevnetFlags) => runDevnet(flags, context))
+  command.action((flags: DevnetFlags) =>
+    flags.temporary === true ? runTemporary(flags, context.terminal) : runDevnet(flags, context),
+  )
 }
 
 async function runDevnet(flags: DevnetFlags, { terminal }: Context): Promise<void> {

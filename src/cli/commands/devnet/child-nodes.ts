@@ -57,7 +57,17 @@ export class ChildNodes {
   }
 
   start(nodes: readonly TestnetNode[], env: Readonly<Record<string, string | undefined>>): void {
-    this.#children = nodes.map((node) => this.#spawn(node, env))
+    this.#children.push(...nodes.map((node) => this.#spawn(node, env)))
+  }
+
+  processIdOf(node: TestnetNode): number | undefined {
+    return this.#childOf(node)?.process.pid
+  }
+
+  /** Resolves once the node has exited, which is reported like an unexpected exit. */
+  async stopNode(node: TestnetNode): Promise<void> {
+    const child = this.#childOf(node)
+    if (child !== undefined) await Promise.all([stopProcess(child.process, stopTimeoutMs), child.ended])
   }
 
   /** Resolves once all nodes have exited, with those that had to be killed. */
@@ -73,6 +83,10 @@ export class ChildNodes {
   kill(): void {
     this.#isStopping = true
     for (const { process } of this.#children) process.kill('SIGKILL')
+  }
+
+  #childOf(node: TestnetNode): Child | undefined {
+    return this.#children.find((child) => child.node === node)
   }
 
   #spawn(node: TestnetNode, env: Readonly<Record<string, string | undefined>>): Child {
