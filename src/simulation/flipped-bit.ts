@@ -1,5 +1,5 @@
 // Simulates bit rot: flips one bit of a stored block while its node runs, then reads the block. The result must be
-// unchanged.
+// unchanged, as far as pruning has not removed it meanwhile.
 import { allOf, type ChainStore, heightOfKey } from '../storage/index.ts'
 import type { Height } from '../types/index.ts'
 import type { Report } from './checks/context.ts'
@@ -20,16 +20,19 @@ export async function flipAndRead(
   const height = heightOfKey(key)
   const before = await read(store, height)
   disk.flipBit(key, random)
-  if ((await read(store, height)) === before) return
+  const after = await read(store, height)
+  const isPruned = height < store.firstHeight
+  if (after.every((answer, at) => answer === before[at] || (answer === undefined && isPruned))) return
   violate(
     'reading',
     `node ${number} serves different messages for block ${height} after a bit flipped in its entry "${kind}"`,
   )
 }
 
-async function read(store: ChainStore, height: Height): Promise<string> {
-  const messages = (await store.readMessages(height)) ?? []
-  const single = []
-  for (const index of messages.keys()) single.push(await store.checkedMessageAt({ height, index }))
-  return JSON.stringify([messages.map(({ id }) => id), single])
+/** The JSON of the block's ids, and then of each message on its own; undefined for what the store does not have. */
+async function read(store: ChainStore, height: Height): Promise<(string | undefined)[]> {
+  const messages = await store.readMessages(height)
+  const answers: unknown[] = [messages?.map(({ id }) => id)]
+  for (const index of messages?.keys() ?? []) answers.push(await store.checkedMessageAt({ height, index }))
+  return answers.map((answer) => JSON.stringify(answer))
 }
