@@ -51,9 +51,16 @@ export class TestRun {
     })
   }
 
-  /** Runs two lanes side by side: `networks`, whose tests wait on a real clock, and CPU-bound jobs, one at a time. When
+  /** Runs two lanes side by side: `networks`, whose tests wait on a real clock, and CPU-bound jobs. When
    *  the networks are done, their slots take CPU-bound jobs too. `onResult` is called with each job and its result. */
-  async runLanes({ networks = [], cpu = [], networksAtOnce, isCpuInBackground = false, onResult }) {
+  async runLanes({
+    networks = [],
+    cpu = [],
+    networksAtOnce,
+    cpuAtOnce = 1,
+    isCpuInBackground = false,
+    onResult,
+  }) {
     this.#plannedCount += networks.length + cpu.length
     const [networkQueue, cpuQueue] = [[...networks], [...cpu]]
     let busySlots = networksAtOnce
@@ -68,7 +75,8 @@ export class TestRun {
       busySlots -= 1
       await drain(cpuQueue, isCpuInBackground)
     })
-    await Promise.all([...slots, drain(cpuQueue, isCpuInBackground)])
+    const cpuSlots = Array.from({ length: cpuAtOnce }, () => drain(cpuQueue, isCpuInBackground))
+    await Promise.all([...slots, ...cpuSlots])
   }
 
   /** Runs one job while nothing else runs. Returns whether it passed. */
@@ -99,7 +107,7 @@ export class TestRun {
     return failures.length === 0 ? 0 : 1
   }
 
-  async #run({ name, args, file }, { isBackground }) {
+  async #run({ name, args, file, env }, { isBackground }) {
     const startedAt = performance.now()
     this.#startedCount += 1
     const summaryFile = join(this.scratch, `summary-${this.#startedCount}.json`)
@@ -112,7 +120,7 @@ export class TestRun {
       file,
     ]
     const { problem, output, cpuSeconds } = await this.#spawn(name, args ?? testArgs, {
-      summaryFile,
+      env: { ...env, TEST_SUMMARY_FILE: summaryFile },
       isBackground,
     })
     const result = existsSync(summaryFile)
@@ -131,14 +139,14 @@ export class TestRun {
     if (hasFailed) process.stdout.write(output)
     console.log(`${rowOf({ outcome, wallSeconds, cpuSeconds })}${name}`)
     this.#showProgress()
-    return result
+    return { ...result, cpuSeconds }
   }
 
-  #spawn(name, args, { summaryFile, isBackground }) {
+  #spawn(name, args, { env, isBackground }) {
     const child = spawn(currentNode(), args, {
       cwd: root,
       stdio: ['ignore', 'pipe', 'pipe'],
-      env: { ...this.#env, TEST_SUMMARY_FILE: summaryFile },
+      env: { ...this.#env, ...env },
       timeout: 2 * this.#timeoutMs,
     })
     if (isBackground && child.pid !== undefined)

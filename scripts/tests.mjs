@@ -1,10 +1,13 @@
-// The tiers of tests. A test file's folder decides when it runs; CONTRIBUTING.md describes the folders.
+// The tiers of tests. A test file's folder and CPU time decide when it runs; CONTRIBUTING.md describes the folders.
 import { randomInt } from 'node:crypto'
 import { readdirSync } from 'node:fs'
+import { availableParallelism } from 'node:os'
 import { join, posix, sep } from 'node:path'
+import { parseArgs } from 'node:util'
 import { root, toolPath } from './paths.mjs'
 import { inGroups } from './test-groups.mjs'
 import { TestRun } from './test-jobs.mjs'
+import { cpuSecondsOf, recordTimes } from './test-times.mjs'
 import { variesWithRun } from './test-variation.mjs'
 
 const minuteMs = 60_000
@@ -13,14 +16,18 @@ const tsc = toolPath('typescript', 'bin', 'tsc')
 
 export const buildJob = { name: 'build', args: [join(root, 'scripts', 'build.mjs')] }
 const checks = [
-  { name: 'format', args: [biome, 'format'] },
-  { name: 'lint', args: [biome, 'lint', '--error-on-warnings'] },
-  { name: 'types', args: [tsc, '--noEmit', '-p', 'tsconfig.json'] },
-  { name: 'explorer types', args: [tsc, '--noEmit', '-p', 'src/explorer/tsconfig.json'] },
+  { name: 'check/format', args: [biome, 'format'] },
+  { name: 'check/lint', args: [biome, 'lint', '--error-on-warnings'] },
+  { name: 'check/types', args: [tsc, '--noEmit', '-p', 'tsconfig.json'] },
+  { name: 'check/explorer-types', args: [tsc, '--noEmit', '-p', 'src/explorer/tsconfig.json'] },
 ]
 
-const quickFolders = ['unit', 'protocol', 'simulation', 'e2e']
-const fullFolders = ['mutants', 'full']
+const gateFolders = ['mutants', 'full', 'e2e', 'simulation', 'protocol', 'unit']
+/** The one real network of `npm test`. */
+const quickNetwork = 'test/e2e/original-client.test.ts'
+const quickUnitSeconds = 1
+/** The mutants run as this many jobs. */
+const mutantParts = 8
 /** These take minutes each. They start first, so that no core is idle at the end of a run. */
 const longJobs = /^test\/(mutants\/|(full|soak)\/(procedures\/|manual\.)|soak\/(damage|hostile|simulation\/))/
 /** This one runs 300 peers on one thread, which needs a core to itself. It runs last, alone. */
@@ -28,26 +35,58 @@ const exclusiveJobs = /^test\/soak\/many-followers\./
 /** By the name of the npm script. */
 const tiers = {
   unit: { folders: ['unit', 'protocol'], isQuick: true },
-  test: { folders: quickFolders, isQuick: true, checks },
-  'test:full': { folders: fullFolders },
-  'test:long': { folders: [...quickFolders, ...fullFolders, 'soak'], isLong: true },
+  test: { folders: gateFolders, has: isQuickFile, isQuick: true },
+  'test:full': { folders: gateFolders, has: (file) => !isQuickFile(file), checks },
+  'test:long': { folders: [...gateFolders, 'soak'], isLong: true },
 }
-/** Tests in these folders start no real network. */
-const cpuBound = /^test\/(unit|protocol|simulation|mutants|(full|soak)\/(cpu|ethereum|simulation))\//
+/** These jobs start no real network. */
+const cpuBound = /^(check|test\/(unit|protocol|simulation|mutants|(full|soak)\/(cpu|ethereum|simulation)))\//
 
-/** Runs the tests of an npm script; if `prefixes` are given, only files whose path starts with one. Returns the exit code. */
-export async function runTests(script, prefixes) {
-  const { folders, checks = [], isQuick = false, isLong = false } = tiers[script]
-  const files = filesIn(folders)
-  const wanted = prefixes.map((prefix) => posix.normalize(prefix))
-  const unknown = wanted.find((prefix) => !files.some((file) => file.startsWith(prefix)))
+function isQuickFile(file) {
+  if (file.startsWith('test/unit/')) return cpuSecondsOf(file) < quickUnitSeconds
+  return file.startsWith('test/protocol/') || file === quickNetwork
+}
+
+/** The test files of an npm script, by their paths from the root. */
+export function filesOf(script) {
+  const { folders, has = () => true } = tiers[script]
+  return filesIn(folders).filter(has)
+}
+
+/** The jobs of shard `i/n`. They are dealt out in turn, so that each shard gets its share of the long ones. */
+export function shardOf(jobs, shard) {
+  const [, index, count] = /^([1-9]\d*)\/([1-9]\d*)$/.exec(shard)?.map(Number) ?? []
+  if (!(index <= count)) throw new RangeError(`--shard: expected a value such as 2/4, got ${shard}`)
+  return jobs.filter((_, at) => at % count === index - 1)
+}
+
+function jobsOf(file) {
+  if (file !== 'test/mutants/mutants.test.ts') return [{ name: file, file }]
+  return Array.from({ length: mutantParts }, (_, at) => {
+    const part = `${at + 1}/${mutantParts}`
+    return { name: `${file}, part ${part}`, file, env: { MUTANT_SHARD: part } }
+  })
+}
+
+/** Runs the tests of an npm script, and returns the exit code.
+ *  @param args path prefixes that select files, `--shard i/n`, and `--record`, which measures each file alone. */
+export async function runTests(script, args) {
+  const { checks = [], isQuick = false, isLong = false } = tiers[script]
+  const options = { shard: { type: 'string', default: '1/1' }, record: { type: 'boolean' } }
+  const { values, positionals } = parseArgs({ args, options, allowPositionals: true })
+  const names = [...checks.map(({ name }) => name), ...filesOf(script)]
+  const wanted = positionals.map((prefix) => posix.normalize(prefix))
+  const unknown = wanted.find((prefix) => !names.some((name) => name.startsWith(prefix)))
   if (unknown !== undefined) {
     console.error(`"npm run ${script}" has no test file whose path starts with ${unknown}.`)
     return 2
   }
   const isInTier = (file) => !isLong || file.startsWith('test/soak/') || variesWithRun(file)
   const isWanted = (file) => wanted.some((each) => file.startsWith(each))
-  const chosen = files.filter(wanted.length === 0 ? isInTier : isWanted)
+  const jobs = names
+    .filter(wanted.length === 0 ? isInTier : isWanted)
+    .flatMap((name) => checks.find((check) => check.name === name) ?? jobsOf(name))
+  const chosen = shardOf(jobs, values.shard)
 
   // Without the variable, test/support/seed.ts uses a fixed seed.
   const seed = process.env.TEST_SEED ?? (isLong ? String(randomInt(2 ** 31)) : undefined)
@@ -59,20 +98,22 @@ export async function runTests(script, prefixes) {
   // Nodes start from dist/.
   if (script !== 'unit' && !(await run.runAlone(buildJob))) return run.finish()
 
-  const jobOf = (file) => ({ name: file, file })
-  const isUnit = (file) => file.startsWith('test/unit/')
+  const isExclusive = ({ name }) => exclusiveJobs.test(name)
+  const isCpuBound = ({ name }) => cpuBound.test(name)
+  const isGrouped = ({ name }) => name.startsWith('test/unit/') && !values.record
+  const grouped = chosen.filter(isGrouped).map(({ file }) => file)
+  const measured = new Map()
   await run.runLanes({
-    networks: chosen.filter((file) => !cpuBound.test(file) && !exclusiveJobs.test(file)).map(jobOf),
-    cpu: [
-      ...(wanted.length === 0 ? checks : []),
-      ...chosen.filter((file) => cpuBound.test(file) && !isUnit(file)).map(jobOf),
-      ...inGroups(chosen.filter(isUnit), run.scratch),
-    ],
-    // A network spends about half of its time waiting.
-    networksAtOnce: 2,
+    networks: chosen.filter((job) => !isCpuBound(job) && !isExclusive(job)),
+    cpu: [...chosen.filter((job) => isCpuBound(job) && !isGrouped(job)), ...inGroups(grouped, run.scratch)],
+    // A network spends about half of its time waiting. It takes several cores when it has them.
+    networksAtOnce: Math.max(2, Math.floor(availableParallelism() / 2)),
+    cpuAtOnce: Math.max(1, Math.floor(availableParallelism() / 2)),
     isCpuInBackground: !isQuick,
+    onResult: ({ name }, { cpuSeconds }) => measured.set(name, cpuSeconds),
   })
-  for (const file of chosen.filter((each) => exclusiveJobs.test(each))) await run.runAlone(jobOf(file))
+  for (const job of chosen.filter(isExclusive)) await run.runAlone(job)
+  if (values.record) recordTimes(measured)
   return run.finish({
     afterFailure: seed === undefined ? undefined : `To repeat the run, set TEST_SEED=${seed}`,
   })

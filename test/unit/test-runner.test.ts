@@ -4,6 +4,7 @@ import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { variesWithRun } from '../../scripts/test-variation.mjs'
+import { filesOf, shardOf } from '../../scripts/tests.mjs'
 import { tempDir } from '../support/scope.ts'
 import { runProgram } from '../support/spawn.ts'
 
@@ -72,4 +73,17 @@ test('a soak run repeats a test of the gate only if the seed or the extent reach
     files.map((file) => variesWithRun(`test/${file}.test.ts`)),
     [true, true, true, false, false],
   )
+})
+
+test('npm test and test:full together run each file of the gate once', () => {
+  const gate = filesOf('test:long').filter((file) => !file.startsWith('test/soak/'))
+  assert.deepEqual([...filesOf('test'), ...filesOf('test:full')].sort(), gate.sort())
+})
+
+test('shards share out all jobs, and an impossible shard is refused', () => {
+  assert.deepEqual(
+    ['1/2', '2/2'].map((shard) => shardOf([1, 2, 3], shard)),
+    [[1, 3], [2]],
+  )
+  for (const shard of ['0/2', '3/2', '2']) assert.throws(() => shardOf([], shard), /--shard/)
 })
