@@ -110,6 +110,12 @@ checks.not_a_server_error.expected-statuses = ["2xx", "4xx", "503"]
 include-path = "/v1/attestations"
 parameters = { "query.namespace" = "found", "query.from" = "1" }
 
+# The same, and no schema can say which dates exist.
+[[operations]]
+include-path = "/v1/usage"
+parameters = { "query.since" = "0" }
+checks.positive_data_acceptance.expected-statuses = ["2xx", "400"]
+
 # It follows links of its own making, such as from block 0 to proofs, which begin with block 1.
 [phases.stateful]
 checks.positive_data_acceptance.enabled = false
