@@ -1,7 +1,7 @@
 // Searches for the slow validators that cost a simulated network most, compared with the same validators offline:
 // `node bench/slow-validators.ts [--validators 4,10] [--network lan,city,regions] [--load light,busy] [--seed 1]
-// [--steps 20] [--blocks 150]`. Prints every trial and the worst one, and exits with 1 if that misses the target.
-// Times are the simulation's, so the load of the machine changes nothing.
+// [--steps 20] [--warm-up 50] [--blocks 150]`. Prints every trial and the worst one, and exits with 1 if that misses
+// the target. Times are the simulation's, so the load of the machine changes nothing.
 import { parseArgs } from 'node:util'
 import { defaultConfig } from '../src/home/config.ts'
 import { type Setup, searchSlowness, severityOf, type Trial } from '../src/simulation/index.ts'
@@ -14,6 +14,7 @@ const { values } = parseArgs({
     load: text('light,busy'),
     seed: text('1'),
     steps: text('20'),
+    'warm-up': text('50'),
     blocks: text('150'),
   },
 })
@@ -39,7 +40,12 @@ async function search(setup: Setup): Promise<void> {
   if (severityOf(worst) > 1) process.exitCode = 1
 }
 
-const common = { settings: defaultConfig(), seed: Number(values.seed), blocks: Number(values.blocks) }
+const common = {
+  settings: defaultConfig(),
+  seed: Number(values.seed),
+  warmUpBlocks: Number(values['warm-up']),
+  blocks: Number(values.blocks),
+}
 for (const validators of values.validators.split(',').map(Number))
   for (const network of values.network.split(',') as Setup['network'][])
     for (const load of values.load.split(',') as Setup['load'][])

@@ -52,6 +52,10 @@ export class CoreTimers {
   /** The views of this height that got less than the full timeout. Their failure says nothing about the network, so it
    *  doubles no timeout. */
   readonly #shortened = new Set<View>()
+  /** How much sooner than the full timeout the height's last finalize timer expired. Validators of release 0.3.0, and
+   *  those that have measured nothing yet, are that far behind. Giving up before they arrive would split the votes of
+   *  the next view too. */
+  #earlyMs = 0
   #cancelWake: () => void = () => undefined
 
   constructor(options: CoreTimersOptions) {
@@ -107,7 +111,7 @@ export class CoreTimers {
     }
     const fullViews = this.#fullViewsBefore(view)
     const firstViewMs = this.#viewPace.onViewTimer({ height, view: fullViews, nowMs: clock.elapsedMs() })
-    return this.#doubled(firstViewMs, fullViews)
+    return this.#doubled(firstViewMs, fullViews) + this.#earlyMs
   }
 
   /** V10: a validator that has voted to nullify a view cannot finalize it, so the finalization may never come. The next
@@ -119,10 +123,11 @@ export class CoreTimers {
     if (!this.#shortened.has(view))
       this.#viewPace.onNotarized({ height, view: fullViews, nowMs: clock.elapsedMs() })
     const fullMs = this.#doubled(Math.max(pace.finalizeTimeoutMs, this.#slowNetworkMs), fullViews)
-    const check = (afterMs: number, waitedMs: number) =>
+    const check = (afterMs: number, waitedMs: number): void =>
       this.#after(afterMs - waitedMs, () => {
-        if (afterMs === fullMs || hasNullifyVote?.(view)) inputs.add({ kind: 'timer', timer })
-        else check(Math.min(fullMs, 2 * afterMs), afterMs)
+        if (afterMs < fullMs && !hasNullifyVote?.(view)) return check(Math.min(fullMs, 2 * afterMs), afterMs)
+        this.#earlyMs = fullMs - afterMs
+        inputs.add({ kind: 'timer', timer })
       })
     const usualMs = turns?.usualMs ?? Number.POSITIVE_INFINITY
     check(Math.min(fullMs, this.#doubled(splitShare * usualMs, fullViews)), 0)
@@ -165,6 +170,7 @@ export class CoreTimers {
     for (const cancel of this.#cancels) cancel()
     this.#cancels.clear()
     this.#shortened.clear()
+    this.#earlyMs = 0
     this.#cancelWake()
   }
 }

@@ -32,9 +32,8 @@ interface Turn {
 interface LeaderRecord {
   /** Time that each of the last turns wasted, oldest first; 0 for a timely turn. */
   readonly wastedMs: readonly number[]
-  /** Time by which its turns overran, as of `atMs`. */
-  readonly debtMs: number
-  readonly atMs: number
+  /** Time by which its turns overran. */
+  debtMs: number
 }
 
 /** Heights that define the usual turn. Faulty validators lead less than a third, so they rarely set the median. */
@@ -42,10 +41,16 @@ const heights = { min: 4, latest: 8, max: 32 }
 /** A leader is skipped if, `among` its last turns, `more` were slow than the median leader's, since busy machines make
  *  everybody slow at times. Framing the others does not help beyond `always`. */
 const slowTurns = { among: 8, more: 3, always: 6 }
-/** A skipped leader is tried at heights divisible by this. Validators must try it together, or the turn fails. */
+/** One turn that wastes this many allowed turns is enough. An offline validator thus uses up the power that may be
+ *  skipped at once, which matters: when every vote is needed, one mistaken skip splits a view. */
+const outageTurns = 6
+/** A skipped leader is tried in the first view of heights divisible by this. Validators must try it together, or the
+ *  turn fails. */
 const trialEvery = 4
 /** Half-life of a debt, per validator. Larger networks forgive more slowly, because more validators can take turns. */
 const halfLifeMs = 15_000
+/** The most time that one height counts for. A quiet chain would otherwise forgive after a few blocks. */
+const forgivingMaxMs = 200
 
 export class LeaderTurns {
   readonly #options: LeaderTurnsOptions
@@ -55,6 +60,7 @@ export class LeaderTurns {
   readonly #records = new Map<ValidatorIndex, LeaderRecord>()
   /** Each leader's first turn at the current height, and the turn after them. */
   #current: { readonly height: Height; readonly turns: Turn[] } = { height: 0, turns: [] }
+  #forgivenMs = 0
 
   constructor(options: LeaderTurnsOptions) {
     this.#options = options
@@ -71,11 +77,11 @@ export class LeaderTurns {
   }
 
   /** Duration above which a turn is slow. It allows for the spread of turns, taken from the faster half, which slow
-   *  leaders cannot widen. */
+   *  leaders cannot widen, and for the loss of a validator, after which every leader waits for its grace period. */
   get allowedMs(): number {
     const { usualMs } = this
     if (usualMs === undefined) return Number.POSITIVE_INFINITY
-    return Math.min(2 * usualMs, 1.25 * usualMs + 3 * (usualMs - quantile(this.#tookMs, 1 / 4)))
+    return Math.min(2 * usualMs, 1.5 * usualMs + 2 * (usualMs - quantile(this.#tookMs, 1 / 4)))
   }
 
   /** The other validators that do not get the full timeout, worst first. */
@@ -96,7 +102,8 @@ export class LeaderTurns {
     const turns = this.#current.turns.filter((turn) => turn.view < view)
     const leader = leaderOf(leaders, view)
     // Once every leader has had a view, the fault is not a leader's, and liveness needs the growing timeouts.
-    const standing = view < leaders.length ? this.#standingOf(leader, height) : 'trusted'
+    const standing =
+      view < leaders.length ? this.#standingOf(leader, view === 0 && height % trialEvery === 0) : 'trusted'
     if (turns.length <= leaders.length) turns.push({ view, leader, standing, sinceMs: clock.elapsedMs() })
     this.#current = { height, turns }
     return standing
@@ -108,6 +115,7 @@ export class LeaderTurns {
     const nowMs = this.#options.clock.elapsedMs()
     const turns = this.#current.turns.filter((turn) => turn.view <= view)
     const trustedMs: number[] = []
+    this.#forgive(nowMs)
     for (const [at, turn] of turns.entries()) {
       const tookMs = (turns[at + 1]?.sinceMs ?? nowMs) - turn.sinceMs
       const hasFailed = turn.view < view
@@ -123,7 +131,7 @@ export class LeaderTurns {
   #judge(leader: ValidatorIndex, { tookMs, hasFailed }: { tookMs: number; hasFailed: boolean }): void {
     const { usualMs, allowedMs } = this
     if (usualMs === undefined) return
-    const { clock, debtMaxMs } = this.#options
+    const { debtMaxMs } = this.#options
     const record = this.#records.get(leader)
     const lateMs = tookMs > allowedMs ? tookMs - usualMs : 0
     const wastedMs = Math.min(debtMaxMs, hasFailed ? Math.max(1, tookMs) : lateMs)
@@ -131,37 +139,40 @@ export class LeaderTurns {
     const overrunMs = Math.min(debtMaxMs, Math.max(0, tookMs - 2 * allowedMs))
     this.#records.set(leader, {
       wastedMs: [...(record?.wastedMs ?? []), wastedMs].slice(-slowTurns.among),
-      debtMs: overrunMs + (record === undefined ? 0 : this.#debtOf(record)),
-      atMs: clock.elapsedMs(),
+      debtMs: overrunMs + (record?.debtMs ?? 0),
     })
   }
 
-  #standingOf(leader: ValidatorIndex, height: Height): Standing {
+  #standingOf(leader: ValidatorIndex, isTrial: boolean): Standing {
     if (leader === this.#options.core.context.voters.self) return 'trusted'
-    if (height % trialEvery !== 0 && this.#skipped().includes(leader)) return 'skipped'
+    if (!isTrial && this.#skipped().includes(leader)) return 'skipped'
     return this.#onProbation().includes(leader) ? 'on-probation' : 'trusted'
   }
 
-  /** Leaders that are often slow. One timely turn ends this. */
+  /** Leaders that are often slow, or seem to be offline. One timely turn ends this. */
   #skipped(): ValidatorIndex[] {
     const countOf = ({ wastedMs }: LeaderRecord) => wastedMs.filter((ms) => ms > 0).length
     const usualCount = quantile([...this.#records.values()].map(countOf), 1 / 2)
     const countMin = Math.min(usualCount + slowTurns.more, slowTurns.always)
+    const outageMs = outageTurns * this.allowedMs
     return this.#worst((record) => {
-      const { wastedMs } = record
-      return wastedMs.at(-1) === 0 || countOf(record) < countMin ? 0 : wastedMs.reduce((sum, ms) => sum + ms)
+      const lastMs = record.wastedMs.at(-1) ?? 0
+      const isSkipped = lastMs > outageMs || (lastMs > 0 && countOf(record) >= countMin)
+      return isSkipped ? record.wastedMs.reduce((sum, ms) => sum + ms) : 0
     })
   }
 
   /** Leaders that were very slow. Only time ends this, so timely turns cannot buy another full timeout. */
   #onProbation(): ValidatorIndex[] {
     const { allowedMs } = this
-    return this.#worst((record) => this.#debtOf(record) - allowedMs)
+    return this.#worst(({ debtMs }) => debtMs - allowedMs)
   }
 
-  #debtOf({ debtMs, atMs }: LeaderRecord): number {
-    const { core, clock } = this.#options
-    return debtMs / 2 ** ((clock.elapsedMs() - atMs) / (halfLifeMs * core.context.leaders.length))
+  #forgive(nowMs: number): void {
+    const sinceMs = Math.min(forgivingMaxMs, nowMs - this.#forgivenMs)
+    const factor = 2 ** (-sinceMs / (halfLifeMs * this.#options.core.context.leaders.length))
+    for (const record of this.#records.values()) record.debtMs *= factor
+    this.#forgivenMs = nowMs
   }
 
   /** The validators with the highest positive scores, up to the power that may be faulty. If more are slow, the cause

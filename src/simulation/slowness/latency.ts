@@ -22,6 +22,9 @@ export interface Setup {
   readonly network: keyof typeof networks
   /** `busy`: blocks follow each other without a pause. */
   readonly load: 'light' | 'busy'
+  /** Blocks that the validators get to notice who is slow or offline; 50 by default. A validator that is first slow
+   *  after these costs one full timeout, which dominates a short measurement. */
+  readonly warmUpBlocks?: number
   /** Approximate number of blocks that are measured. */
   readonly blocks: number
 }
@@ -41,11 +44,11 @@ export interface Latency {
 
 /** Latency with slow validators, as a multiple of that with offline ones. */
 export const slowdownMax = { p50: 1.5, p99: 3 }
-/** Blocks that the validators get to notice who is slow or offline. */
-const warmUpBlocks = 50
+const usualWarmUpBlocks = 50
 
 /** @throws Error if the run violates an invariant or has too few blocks. */
 export async function measureLatency(setup: Setup, slowness: Slowness): Promise<Latency> {
+  const { warmUpBlocks = usualWarmUpBlocks } = setup
   const faulty = faultyOf(setup).length
   const { scenario, fromMs } = scenarioOf(setup, slowness)
   const accepted = new Map<MessageId, { node: number; atMs: number }>()
@@ -114,7 +117,7 @@ function scenarioOf(setup: Setup, slowness: Slowness): { scenario: Scenario; fro
 /** Messages to the timely validators: a slow start, in which offline leaders time out, then random arrivals.
  *  Those from `fromMs` on are measured. */
 function trafficOf(setup: Setup): { submissions: Submission[]; fromMs: number; endMs: number } {
-  const { seed, validators, network, load, blocks } = setup
+  const { seed, validators, network, load, blocks, warmUpBlocks = usualWarmUpBlocks } = setup
   const { latencyMs } = networks[network]
   const random = Random.stream(seed, 'traffic')
   const submissions: Submission[] = []

@@ -19,6 +19,8 @@ for (const { validators, network } of networks) {
     validators,
     network,
     load: 'busy',
+    // Long enough for each member of a coalition to spend its one full timeout.
+    warmUpBlocks: validators === 4 ? 50 : 400,
     blocks: isLong ? 300 : 50,
   } as Setup
 

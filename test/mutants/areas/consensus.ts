@@ -142,14 +142,14 @@ export default [
   },
   {
     name: 'skipped-leader-never-tried',
-    patch: { file: 'replica/voting/leader-turns.ts', from: 'height % trialEvery !== 0 && ', to: '' },
+    patch: { file: 'replica/voting/leader-turns.ts', from: '!isTrial && ', to: '' },
     killedBy: 'a leader that is often slow is skipped',
   },
   {
     name: 'timely-turn-clears-debt',
     patch: {
       file: 'replica/voting/leader-turns.ts',
-      from: '(record === undefined ? 0 : this.#debtOf(record))',
+      from: '(record?.debtMs ?? 0)',
       to: '0',
     },
     killedBy: 'only time ends a probation',
@@ -172,10 +172,24 @@ export default [
     name: 'split-waits-full-time',
     patch: {
       file: 'replica/voting/core-timers.ts',
-      from: 'afterMs === fullMs || hasNullifyVote?.(view)',
-      to: 'afterMs === fullMs',
+      from: '&& !hasNullifyVote?.(view)',
+      to: '',
     },
     killedBy: 'a nullify vote shortens the wait',
+  },
+  {
+    name: 'early-view-ends-early',
+    patch: { file: 'replica/voting/core-timers.ts', from: ' + this.#earlyMs', to: '' },
+    killedBy: 'a view that started early',
+  },
+  {
+    name: 'quiet-chain-forgives',
+    patch: {
+      file: 'replica/voting/leader-turns.ts',
+      from: 'forgivingMaxMs = 200',
+      to: 'forgivingMaxMs = 1e9',
+    },
+    killedBy: 'an idle chain forgives nobody',
   },
   {
     name: 'grace-not-adaptive',

@@ -119,3 +119,12 @@ test('timeouts exceed their configured values while most turns are slow, up to t
     [1_000, 3_000, 5_000],
   )
 })
+
+test('a view that started early ends no sooner than for validators that waited the full finalize timeout', () => {
+  const { timers, scheduled, delayOf } = timersOf({ turns: turnsOf(), hasNullifyVote: () => true })
+  const waitedMs = delayOf('finalize')
+  scheduled[0].action()
+  assert.equal(waitedMs + delayOf('view', 1), 700 + 2_000)
+  timers.cancelAll()
+  assert.equal(delayOf('view', 1), 2_000)
+})

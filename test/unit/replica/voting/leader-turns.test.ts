@@ -38,13 +38,13 @@ test('nobody is judged until a few turns have been measured', () => {
   const { turns, lead } = network(3)
   lead(0, 390)
   assert.deepEqual(turns.distrusted, [])
-  lead(0, 390)
+  lead(0, 150)
   assert.deepEqual(turns.distrusted, [{ validator: 0, standing: 'on-probation' }])
 })
 
-test('a turn may take a quarter longer than usual, and up to twice as long where turns differ', () => {
+test('a turn may take half as long again as usual, and up to twice as long where turns differ', () => {
   const { turns, lead } = network()
-  assert.equal(turns.allowedMs, 25)
+  assert.equal(turns.allowedMs, 30)
   for (let at = 0; at < 32; at++) lead(at % 4, [5, 20, 20][at % 3])
   assert.equal(turns.allowedMs, 40)
 })
@@ -52,12 +52,12 @@ test('a turn may take a quarter longer than usual, and up to twice as long where
 test('slow turns in a third of the heights do not raise what is allowed', () => {
   const { turns, lead } = network()
   for (let at = 0; at < 99; at++) lead(at % 3 === 0 ? self : 1, at % 3 === 0 ? 390 : usualMs)
-  assert.deepEqual([turns.usualMs, turns.allowedMs, turns.latestMs], [20, 25, 20])
+  assert.deepEqual([turns.usualMs, turns.allowedMs, turns.latestMs], [20, 30, 20])
 })
 
 test('a leader that is often slow is skipped, tried at every fourth height, and back after one timely turn', () => {
   const { turns, leadOften } = network()
-  assert.deepEqual(leadOften(5, 0, 30), ['trusted', 'trusted', 'trusted', 'trusted', 'skipped'])
+  assert.deepEqual(leadOften(5, 0, 40), ['trusted', 'trusted', 'trusted', 'trusted', 'skipped'])
   assert.deepEqual(turns.distrusted, [{ validator: 0, standing: 'skipped' }])
   assert.deepEqual(leadOften(5, 0), ['skipped', 'skipped', 'trusted', 'trusted', 'trusted'])
   assert.deepEqual(turns.distrusted, [])
@@ -65,28 +65,36 @@ test('a leader that is often slow is skipped, tried at every fourth height, and 
 
 test('a skipped turn is not held against its leader', () => {
   const { turns, leadOften } = network()
-  leadOften(4, 0, 30)
+  leadOften(4, 0, 40)
   assert.deepEqual(leadOften(3, 0), ['skipped', 'skipped', 'skipped'])
   // Slightly worse than the first leader's four slow turns.
-  leadOften(3, 1, 36)
+  leadOften(3, 1, 49)
   assert.deepEqual(turns.distrusted, [{ validator: 1, standing: 'skipped' }])
 })
 
 test('only time ends a probation, whether its turns are timely or not', () => {
   for (const tookMs of [usualMs, 390]) {
     const { clock, lead } = network()
-    lead(0, 390)
+    lead(0, 190)
     const sinceMs = clock.nowMs
     const standings = []
-    while (standings.at(-1) !== 'trusted' && standings.length < 1_000) {
+    while (standings.at(-1) !== 'trusted' && standings.length < 2_000) {
       for (const leader of [1, 2]) lead(leader)
-      clock.nowMs += 1_000
+      clock.nowMs += 150
       standings.push(lead(0, tookMs))
       lead(3)
     }
     const lastedMs = clock.nowMs - sinceMs
-    assert.ok(lastedMs > 200_000 && lastedMs < 250_000, `${lastedMs} ms`)
+    assert.ok(lastedMs > 110_000 && lastedMs < 150_000, `${lastedMs} ms`)
   }
+})
+
+test('an idle chain forgives nobody', () => {
+  const { clock, lead } = network()
+  lead(0, 150)
+  clock.nowMs += 3_600_000
+  lead(1)
+  assert.equal(lead(0), 'on-probation')
 })
 
 test('no more power is distrusted than may be faulty, the worst first', () => {
@@ -94,7 +102,7 @@ test('no more power is distrusted than may be faulty, the worst first', () => {
   lead(0, 200)
   lead(1, 390)
   lead(2, 300)
-  assert.deepEqual(turns.distrusted, [{ validator: 1, standing: 'on-probation' }])
+  assert.deepEqual(turns.distrusted, [{ validator: 1, standing: 'skipped' }])
 })
 
 test('a validator never shortens its own turn, or the second turn of a leader at one height', () => {
@@ -102,7 +110,7 @@ test('a validator never shortens its own turn, or the second turn of a leader at
   assert.deepEqual(new Set(own.leadOften(6, self, 390)), new Set(['trusted']))
   assert.deepEqual(own.turns.distrusted, [])
   const { turns, core, lead } = network()
-  lead(0, 390)
+  lead(0, 150)
   const height = ++core.context.height
   assert.deepEqual(
     [0, 4].map((view) => turns.onViewTimer({ height, view })),
@@ -125,9 +133,16 @@ test('a view that starts while the finalization of the last one is under way bla
 
 test('where every leader is slow at times, it takes more slow turns to be skipped', () => {
   const { turns, lead, leadOften } = network()
-  for (const leader of [1, 2, 3]) lead(leader, 30)
-  leadOften(3, 0, 30)
+  for (const leader of [1, 2, 3]) lead(leader, 40)
+  leadOften(3, 0, 40)
   assert.deepEqual(turns.distrusted, [])
-  lead(0, 30)
+  lead(0, 40)
+  assert.deepEqual(turns.distrusted, [{ validator: 0, standing: 'skipped' }])
+})
+
+test('one turn is enough to skip a leader that seems to be offline, in place of a slow one', () => {
+  const { turns, lead, leadOften } = network()
+  leadOften(3, 1, 40)
+  lead(0, Number.POSITIVE_INFINITY)
   assert.deepEqual(turns.distrusted, [{ validator: 0, standing: 'skipped' }])
 })
