@@ -17,6 +17,17 @@ export function describeRoutes(app: FastifyInstance, version: string): void {
           'The HTTP API of a DISEQ node, a distributed message sequencer. New clients should use the ' +
           '`/v1` routes; routes tagged "original" respond in plain text, as the original DISEQ did.',
       },
+      components: {
+        securitySchemes: {
+          bearerAuth: {
+            type: 'http',
+            scheme: 'bearer',
+            description: "An account's token, on a node with accounts.",
+          },
+        },
+      },
+      // The empty requirement makes the token optional.
+      security: [{ bearerAuth: [] }, {}],
       tags: [
         { name: 'messages', description: 'Submit and look up messages' },
         { name: 'blocks', description: 'Final blocks and their order' },
@@ -26,9 +37,13 @@ export function describeRoutes(app: FastifyInstance, version: string): void {
         { name: 'original', description: 'Compatibility with clients of the original DISEQ' },
       ],
     },
+    transform: ({ schema, url, route }) => ({
+      schema: route.config?.shows === 'public' ? { ...schema, security: [] } : schema,
+      url,
+    }),
     transformObject: (document) => {
       const described = 'openapiObject' in document ? document.openapiObject : {}
-      return withoutChoices(described as object) as typeof described
+      return withOpenResponses(withoutChoices(described as object)) as typeof described
     },
     refResolver: {
       buildLocalReference: (json, _baseUri, _fragment, index) =>
@@ -47,13 +62,21 @@ interface SchemaHolder {
 interface Described {
   readonly parameters?: readonly SchemaHolder[]
   readonly requestBody?: { readonly content: Readonly<Record<string, SchemaHolder>> }
+  responses?: unknown
+}
+interface Document {
+  readonly paths?: Record<string, Record<string, Described>>
+  readonly components?: { readonly schemas?: Record<string, unknown> }
+}
+
+function operationsOf({ paths = {} }: Document): Described[] {
+  return Object.values(paths).flatMap((path) => Object.values(path))
 }
 
 /** Documents a body or parameter that accepts either one value or an array as just an array, because generated Java
  *  clients do not compile with that union. */
-function withoutChoices(document: { readonly paths?: Record<string, Record<string, Described>> }): object {
-  const operations = Object.values(document.paths ?? {}).flatMap((path) => Object.values(path))
-  const holders = operations.flatMap(({ parameters = [], requestBody }) => [
+function withoutChoices(document: Document): Document {
+  const holders = operationsOf(document).flatMap(({ parameters = [], requestBody }) => [
     ...parameters,
     ...Object.values(requestBody?.content ?? {}),
   ])
@@ -62,4 +85,27 @@ function withoutChoices(document: { readonly paths?: Record<string, Record<strin
     if (list !== undefined) holder.schema = list
   }
   return document
+}
+
+/** Allows further fields in responses, because later releases add some. Unless a schema says so explicitly, some
+ *  generated clients refuse them. Requests stay closed, as the node validates them. */
+function withOpenResponses(document: Document): Document {
+  const open = (schema: unknown): unknown =>
+    JSON.parse(JSON.stringify(schema), (_key, value) => opened(value))
+  const operations = operationsOf(document)
+  const requests = JSON.stringify(operations.map(({ requestBody }) => requestBody))
+  const schemas = document.components?.schemas ?? {}
+  for (const operation of operations) operation.responses = open(operation.responses)
+  for (const [name, schema] of Object.entries(schemas))
+    if (!requests.includes(`"#/components/schemas/${name}"`)) schemas[name] = open(schema)
+  return document
+}
+
+function opened(
+  schema: { readonly additionalProperties?: unknown; readonly properties?: { set?: object } } | null,
+): unknown {
+  if (schema?.additionalProperties !== false) return schema
+  // oapi-codegen gives an open object the method Set, so its Go field needs another name.
+  const set = schema.properties?.set && { set: { ...schema.properties.set, 'x-go-name': 'ValidatorSet' } }
+  return { ...schema, properties: { ...schema.properties, ...set }, additionalProperties: true }
 }

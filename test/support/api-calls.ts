@@ -96,7 +96,12 @@ function checkerOf(server: ApiServer): Promise<Checker> {
 
 export function checkerFor(document: OpenApiDocument): Checker {
   const ajv = new Ajv2020({ strict: false, validateFormats: false })
-  ajv.addSchema(document, 'document')
+  // The document allows the fields of later releases, but this release must describe all of its own.
+  const closed = JSON.stringify(document).replaceAll(
+    '"additionalProperties":true',
+    '"additionalProperties":false',
+  )
+  ajv.addSchema(JSON.parse(closed), 'document')
   return (request, reply) => {
     const { method = 'GET', url } = request
     const path = pathOf(document, String(url).split('?', 1)[0] ?? '')

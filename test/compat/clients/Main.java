@@ -17,6 +17,7 @@ public class Main {
   public static void main(String[] arguments) throws Exception {
     ApiClient client = new ApiClient();
     client.updateBaseUri(arguments[0]);
+    client.setRequestInterceptor(request -> request.header("Authorization", "Bearer " + arguments[1]));
     MessageInput message = new MessageInput().data("from Java".getBytes(StandardCharsets.UTF_8)).timestamp(4_000_000_000L);
     Submitted sent = new MessagesApi(client).submitMessages(List.of(message), "final", null, null);
     Block block = new BlocksApi(client).getBlock("latest");

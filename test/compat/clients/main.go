@@ -4,6 +4,7 @@ package main
 import (
 	"context"
 	"encoding/json"
+	"net/http"
 	"os"
 	"strings"
 
@@ -19,7 +20,11 @@ func must[T any](value T, err error) T {
 
 func main() {
 	ctx := context.Background()
-	client := must(api.NewClientWithResponses(os.Args[1]))
+	withToken := api.WithRequestEditorFn(func(_ context.Context, request *http.Request) error {
+		request.Header.Set("Authorization", "Bearer "+os.Args[2])
+		return nil
+	})
+	client := must(api.NewClientWithResponses(os.Args[1], withToken))
 	status := must(client.GetStatusWithResponse(ctx)).JSON200
 	wait := api.SubmitMessagesParamsWaitFinal
 	timestamp := int64(4_000_000_000)

@@ -3,7 +3,8 @@
 import createClient from 'openapi-fetch'
 import type { paths } from './api.d.ts'
 
-const client = createClient<paths>({ baseUrl: process.argv[2] ?? '' })
+const headers = { authorization: `Bearer ${process.argv[3]}` }
+const client = createClient<paths>({ baseUrl: process.argv[2] ?? '', headers })
 
 async function read<T>(reply: Promise<{ data?: T; error?: { detail: string } }>): Promise<T> {
   const { data, error } = await reply

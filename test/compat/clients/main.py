@@ -3,14 +3,14 @@ import base64
 import json
 import sys
 
-from diseq_node_client import Client
+from diseq_node_client import AuthenticatedClient
 from diseq_node_client.api.blocks import get_block
 from diseq_node_client.api.messages import submit_messages
 from diseq_node_client.api.node import get_status
 from diseq_node_client.api.proofs import get_trie_proof
 from diseq_node_client.models import MessageInput, SubmitMessagesWait
 
-client = Client(base_url=sys.argv[1], timeout=60)
+client = AuthenticatedClient(base_url=sys.argv[1], token=sys.argv[2], timeout=60)
 message = MessageInput(data=base64.b64encode(b'from Python').decode(), timestamp=4_000_000_000)
 sent = submit_messages.sync(client=client, body=[message], wait=SubmitMessagesWait.FINAL)
 block = get_block.sync('latest', client=client)

@@ -29,3 +29,22 @@ test('names the size of numbers, and leaves no choice that generated clients can
   const [first] = document.components.schemas.TrieProof.properties.proof.anyOf
   assert.ok('absent' in first.properties)
 })
+
+test('declares an optional bearer token for every route that may need one', async (t) => {
+  const { components, security, paths } = (await callsTo(t).get('/openapi.json')).json()
+  assert.equal(components.securitySchemes.bearerAuth.scheme, 'bearer')
+  assert.deepEqual(security, [{ bearerAuth: [] }, {}])
+  const exempt = Object.keys(paths).filter((path) => paths[path].get?.security?.length === 0)
+  assert.deepEqual(exempt.sort(), ['/health/live', '/health/ready', '/openapi.json'])
+})
+
+test('allows further fields in the responses of /v1, and in no request', async (t) => {
+  const document = (await callsTo(t, {}, new FakeNodeWithMetrics()).get('/openapi.json')).json()
+  for (const [at, { type, properties, additionalProperties }] of schemasIn(document)) {
+    // The original's routes never change.
+    if (at.startsWith('/paths//get/')) continue
+    if (properties === undefined || ![type].flat().includes('object')) continue
+    const isRequest = /\/requestBody\/|\/MessageInput$/.test(at)
+    assert.equal(additionalProperties === true, !isRequest, at)
+  }
+})
