@@ -31,7 +31,7 @@ from datetime import datetime, timedelta
 from decimal import Decimal
 from functools import lru_cache, partial, reduce
 from time import monotonic, sleep
-from urllib.parse import unquote_to_bytes, urlencode
+from urllib.parse import unquote_to_bytes, urlencode, urlsplit
 
 
 class Refused(Exception):
@@ -1323,6 +1323,8 @@ CATCH_UP_SECONDS, LAG_SECONDS = 10, 3
 # How long one node holds a request for the next block, how long a node keeps the first turn, and how long the search for
 # the latest block waits for nodes that are overloaded.
 HOLD_SECONDS, TURN_SECONDS, OVERLOAD_SECONDS = 2, 10, 60
+# How long a token that has stopped working may take to be replaced, in its file and on the node.
+ROTATION_SECONDS = 5
 MAX_REPLY_BYTES = 64 * 2**20
 PERMANENT = {'pruned', 'denied', 'other-chain', 'other-history'}
 
@@ -1442,6 +1444,8 @@ class Node:
         demand(not (login and token) and re.fullmatch('[!-~]*', token or ''), 'malformed', 'expected one token, or a password')
         basic = login and 'Basic ' + base64_text(unquote_to_bytes(login if ':' in login else login + ':'))
         self.url, self.authorization, self.failed_at = scheme + rest, basic or (token and 'Bearer ' + token), -math.inf
+        # Returns the token that its file has now; and whether the node accepted the last one.
+        self.reread_token, self.is_admitted = None, False
         # The rate in the last trial that it lost, and until when that counts.
         self.lost_trial = 0, -math.inf
         # Until when it has asked to be left alone, and until when it counts as too old for `maxBytes` and `waitMs`.
@@ -1472,10 +1476,28 @@ class Node:
         except (OSError, HTTPException, ValueError, zlib.error) as error:
             raise Refused('unreachable', printable(str(getattr(error, 'reason', error)))) from None
 
+    def admitted(self, exchange) -> Response:
+        """Repeats `exchange()` after a rotation. The old token stays in use until it is refused, because the file may
+        have the new one before the node does."""
+        deadline = None
+        while True:
+            used, response = self.authorization, exchange()
+            if response.status != 401 or not self.reread_token:
+                self.is_admitted = self.is_admitted or response.status < 300
+                return response
+            deadline = deadline or monotonic() + ROTATION_SECONDS * self.is_admitted
+            if token := self.reread_token():
+                self.authorization = 'Bearer ' + token
+            if self.authorization == used:
+                if monotonic() >= deadline:
+                    self.is_admitted = False
+                    return response
+                sleep(POLL_SECONDS)
+
     def request(self, path: str, query: dict, attempt=None) -> Response:
         """Repeats a request for a pruned block while another node behind the address may have it."""
         for repeats in range(17):
-            response = self.exchange(path, query, attempt)
+            response = self.admitted(partial(self.exchange, path, query, attempt))
             node_id = response.headers.get('diseq-node')
             if repeats and response.status == 200:
                 self.id, self.streak, self.has_changed = node_id, 1, True
@@ -1580,6 +1602,60 @@ class Node:
             demand(links, 'other-validators', 'it cannot prove the validator set that follows block %d' % height)
             given = follow_links(given, links, 0)
         return True
+
+
+def address_of(url: str) -> tuple:
+    """Equal for all spellings of a URL."""
+    with suppress(ValueError):
+        parts = urlsplit(url)
+        if parts.scheme in ('http', 'https') and parts.hostname:
+            return parts.scheme, parts.hostname, parts.port or (80 if parts.scheme == 'http' else 443), parts.path.rstrip('/')
+    raise Refused('malformed', 'expected a URL such as http://127.0.0.1:8080')
+
+
+def unquoted_word(text: str) -> str:
+    return text.strip().strip('"\'“”‘’')
+
+
+def read_tokens(text: str) -> dict:
+    """The tokens of a token file by address. One that is alone on its line has the key None."""
+    tokens = {}
+    for number, line in enumerate(text.split('\n'), 1):
+        words = [unquoted_word(word) for word in re.sub(r'(^|\s)#.*', '', line).split()]
+        if not words:
+            continue
+        with naming('line %d' % number):
+            is_pair = len(words) <= 2 and re.fullmatch('(?!https?://)[!-~]+', words[-1], re.I)
+            demand(is_pair, 'malformed', 'expected a URL such as http://127.0.0.1:8080, then its token')
+            address = address_of(words[0]) if len(words) == 2 else None
+            demand(tokens.setdefault(address, words[-1]) == words[-1], 'malformed', 'a second token for the same node')
+    demand(tokens, 'malformed', 'it contains no token')
+    return tokens
+
+
+def nodes_with_tokens(urls: list, token: str = '', token_file=None, make=Node) -> list:
+    """Nodes with their lines of a token file, which they reread after a rotation. `token` is for a single node."""
+    addresses = [address_of(Node(url).url) for url in urls]
+    path = token_file and os.path.abspath(token_file)
+
+    def token_of(address: tuple, tokens: dict) -> str:
+        single = tokens.get(None, unquoted_word(token))
+        # Every node that receives a token could use it at the others.
+        why = 'with several nodes, each token needs a line "URL TOKEN" in a token file'
+        demand(address in tokens or not single or len(set(addresses)) == 1, 'malformed', why)
+        return tokens.get(address, single)
+
+    def reread(address: tuple):
+        # A file that is being replaced may be missing, empty or incomplete.
+        with suppress(OSError, Refused):
+            return token_of(address, read_file(path, read_tokens))
+
+    tokens = read_file(token_file, read_tokens) if path else {}
+    nodes = [make(url, token_of(address, tokens)) for url, address in zip(urls, addresses)]
+    for node, address in zip(nodes, addresses):
+        # A pipe can be read only once.
+        node.reread_token = path and os.path.isfile(path) and partial(reread, address)
+    return nodes
 
 
 def height_of_link(link):
@@ -1914,15 +1990,15 @@ def run_follow(arguments):
     parser.add_argument('--genesis', required=True, metavar='FILE', help='the genesis file, from a trusted source')
     parser.add_argument('--namespace', required=True, metavar='NAME')
     parser.add_argument('--node', required=True, action='append', metavar='URL', help='repeat it to fail over between nodes')
+    tokens = 'lines of "URL TOKEN", reread after a rotation (DISEQ_TOKEN_FILE); or set DISEQ_TOKEN for one node'
+    parser.add_argument('--token-file', default=os.environ.get('DISEQ_TOKEN_FILE') or None, metavar='FILE', help=tokens)
     parser.add_argument('--cursor', metavar='FILE', help='resume from this file if it exists, and update it after each page')
     parser.add_argument('--senders', metavar='FILE', help='skip the messages of all other senders')
     parser.add_argument('--checkpoint', metavar='FILE', help='a block to trust ("diseq checkpoint")')
     parser.add_argument('--from', dest='first', type=int, default=1, metavar='HEIGHT', help='without a cursor: the first block')
     parser.add_argument('--to', dest='last', type=height_or_latest, default=math.inf, metavar='HEIGHT', help='stop after this block, or "latest"')
     options = parser.parse_args(arguments)
-    demand_file_names(options, 'genesis', 'cursor', 'senders', 'checkpoint')
-    token = os.environ.get('DISEQ_TOKEN', '').strip()
-    demand(not token or len(options.node) == 1, 'malformed', 'DISEQ_TOKEN is for one node, but there are several')
+    demand_file_names(options, 'genesis', 'cursor', 'senders', 'checkpoint', 'token_file')
     reported = {}
 
     def report(url, refusal):
@@ -1938,7 +2014,7 @@ def run_follow(arguments):
     trust = read_file(options.genesis, read_genesis)
     senders = options.senders and read_file(options.senders, read_senders)
     checkpoint = options.checkpoint and read_file(options.checkpoint, read_object)
-    nodes = [Node(url, token) for url in options.node]
+    nodes = nodes_with_tokens(options.node, os.environ.get('DISEQ_TOKEN', ''), options.token_file)
     with ExitStack() as stack:
         file = options.cursor and stack.enter_context(CursorFile(options.cursor))
         cursor = read_file(options.cursor, read_object) if file and os.path.lexists(options.cursor) else None
@@ -2050,7 +2126,7 @@ def open_text(path):
 def demand_file_names(options, *names):
     """An unset shell variable must not switch a check off."""
     for name in names:
-        demand(getattr(options, name) != '', 'malformed', '--%s: expected a file name' % name)
+        demand(getattr(options, name) != '', 'malformed', '--%s: expected a file name' % name.replace('_', '-'))
 
 
 def read_file(path, parse):

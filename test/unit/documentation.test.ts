@@ -133,6 +133,8 @@ test('the manual and the changelog name the version of the package', () => {
       .map(([words]) => `${path}: ${words}`),
   )
   assert.deepEqual(outdated, [])
+  const project = readFileSync(join(repository, 'python/pyproject.toml'), 'utf8')
+  assert.equal(/^version = "(.*)"$/m.exec(project)?.[1], version)
   const changelog = readFileSync(join(repository, 'CHANGELOG.md'), 'utf8')
   assert.equal(/^## (\S+) - \d{4}-\d\d-\d\d$/m.exec(changelog)?.[1], version)
 })
@@ -150,7 +152,7 @@ test('commands stand without comments, which some shells pass on as arguments', 
 
 test('a test follows every page that has commands', () => {
   const read = (name) => readFileSync(join(repository, 'test', name), 'utf8')
-  const files = ['manual', 'examples', 'bootstrap'].map((name) => `full/${name}.test.ts`)
+  const files = ['manual', 'examples', 'bootstrap', 'python-package'].map((name) => `full/${name}.test.ts`)
   const tests = [...files, 'soak/manual.test.ts', 'support/manual/procedures.ts'].map(read).join('\n')
   const followed = (path) =>
     tests.includes(`'${path}'`) || tests.includes(`'${path.split('/').join("', '")}'`)

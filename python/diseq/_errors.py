@@ -1,0 +1,88 @@
+"""The package's errors. Programs branch on the class and on `code`; the message is a sentence for people."""
+
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager
+
+from diseq_verify import Refused
+
+from ._messages import Sent
+
+
+class Error(Exception):
+    """The base class. Invalid arguments raise TypeError or ValueError instead."""
+
+    sent: Sequence[Sent] = ()
+    """After `send_many`: the messages that were accepted. Continue with the one at index `len(sent)`."""
+
+    def __init__(self, message: str, *, code: str = '', node: str | None = None, status: int | None = None) -> None:
+        super().__init__(message)
+        self.code = code
+        """The node's problem code, such as `over-quota`, or the name of the check that failed."""
+        self.node = node
+        """The node's URL, without credentials."""
+        self.status = status
+        """The HTTP status, if there was a response."""
+
+
+class UnavailableError(Error):
+    """No node gave a usable response. Messages may have been accepted all the same; sending them again is safe."""
+
+
+class BusyError(UnavailableError):
+    """The nodes are overloaded, or the account is over its quota."""
+
+    retry_after: float = 1
+    """The delay that the node asked for, in seconds."""
+
+
+class RefusedError(Error):
+    """The request is invalid, or asks for something that the nodes do not have."""
+
+
+class DeniedError(RefusedError):
+    """No node accepts the credentials (401), or the account lacks the right (403)."""
+
+
+class VerificationError(Error):
+    """A proof or cursor is invalid, or the nodes belong to another network."""
+
+
+class NotSequencedError(Error):
+    """A message can no longer become final. `code` is `expired` or `refused`."""
+
+
+class WaitTimeoutError(Error, TimeoutError):
+    """A message is not final yet. It may still become final."""
+
+
+_CLASS_OF_REASON: dict[str, type[Error]] = {
+    'unreachable': UnavailableError,
+    'behind': UnavailableError,
+    'bad-reply': UnavailableError,
+    'denied': DeniedError,
+    'pruned': RefusedError,
+}
+
+
+def sentence_of(refusal: Refused, *parts: str) -> str:
+    return ': '.join(filter(None, [*getattr(refusal, 'places', []), *parts]))
+
+
+@contextmanager
+def checking(node: str | None = None) -> Iterator[None]:
+    """Turns the verifier's refusals into the package's errors."""
+    try:
+        yield
+    except Refused as refusal:
+        reason = refusal.args[0]
+        kind = _CLASS_OF_REASON.get(reason, VerificationError)
+        raise kind(sentence_of(refusal, node or '', *refusal.args), code=reason, node=node) from None
+
+
+@contextmanager
+def reading_arguments() -> Iterator[None]:
+    """Turns the verifier's refusals into ValueError."""
+    try:
+        yield
+    except Refused as refusal:
+        raise ValueError(sentence_of(refusal, *filter(None, refusal.args[1:])) or refusal.args[0]) from None

@@ -1,0 +1,71 @@
+"""What `Client.consume` yields."""
+
+from dataclasses import dataclass, field
+from typing import Any
+
+Cursor = dict[str, Any]
+"""Plain JSON, from which a consumer in any language resumes. It is also a trust anchor: protect it like the genesis."""
+
+
+@dataclass(frozen=True)
+class Entry:
+    """The next message of the namespace."""
+
+    number: int
+    """Counts the namespace's messages from 1, without gaps."""
+    height: int
+    index: int
+    time: int
+    """The time of its block, in milliseconds since the Unix epoch."""
+    id: str
+    namespace: str
+    data: bytes
+    """As it was sent, including the envelope of a signed message."""
+    content: bytes
+    """What the sender signed; the same as `data` if `sender` is None."""
+    timestamp: int
+    expires_at: int | None
+    sender: str | None
+    """The public key, if the message is validly signed."""
+    sender_name: str | None
+    """That key's name in the list of senders."""
+    cursor: Cursor = field(repr=False)
+
+
+@dataclass(frozen=True)
+class Skipped:
+    """With a list of senders: a message that is not from a listed key."""
+
+    number: int
+    height: int
+    index: int
+    reason: str
+    cursor: Cursor = field(repr=False)
+
+
+@dataclass(frozen=True)
+class Progress:
+    """Every message up to this block has been yielded."""
+
+    height: int
+    time: int
+    cursor: Cursor = field(repr=False)
+
+
+Item = Entry | Skipped | Progress
+
+
+def item_of(item: dict[str, Any]) -> Item:
+    """Converts an item of the verifier."""
+    if item['kind'] == 'progress':
+        return Progress(item['height'], item['time'], item['cursor'])
+    if item['kind'] == 'skipped':
+        return Skipped(item['number'], item['height'], item['index'], item['reason'], item['cursor'])
+    same = ('number', 'height', 'index', 'time', 'id', 'namespace', 'data', 'timestamp', 'cursor')
+    return Entry(
+        **{name: item[name] for name in same},
+        content=item.get('content', item['data']),
+        expires_at=item.get('expiresAt'),
+        sender=item.get('sender'),
+        sender_name=item.get('senderName'),
+    )

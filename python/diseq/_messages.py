@@ -1,0 +1,120 @@
+"""Messages, their encodings, and their division into requests."""
+
+import base64
+import hashlib
+import struct
+from collections.abc import Iterable, Iterator
+from dataclasses import dataclass
+from functools import cached_property
+
+MAX_REQUEST_MESSAGES = 10_000
+# nginx rejects more than 1 MiB by default.
+MAX_REQUEST_BYTES = 1_000_000
+
+
+@dataclass(frozen=True)
+class Message:
+    """Messages with equal fields are one message: it has one id and one position, however often it is sent."""
+
+    data: bytes
+    namespace: str | None = None
+    timestamp: int = 0
+    """A 32-bit nonce that distinguishes equal data. It is not a time."""
+    expires_at: int | None = None
+    """The last block height that may include the message."""
+
+    def __post_init__(self) -> None:
+        if not isinstance(self.data, bytes | bytearray | memoryview):
+            raise TypeError(f'data: expected bytes, got {type(self.data).__name__}; text needs .encode()')
+        # The caller may reuse its buffer.
+        object.__setattr__(self, 'data', bytes(self.data))
+        if self.namespace is not None:
+            require_namespace(self.namespace)
+        _require_integer('timestamp', self.timestamp, bits=32)
+        if self.expires_at is not None:
+            _require_integer('expires_at', self.expires_at, bits=53)
+
+    @cached_property
+    def id(self) -> str:
+        """64 hex digits."""
+        return hashlib.sha256(encode(self)).hexdigest()
+
+
+@dataclass(frozen=True)
+class Sent:
+    """A message that is on a node's disk."""
+
+    id: str
+    is_duplicate: bool = False
+    """The node already had it. Always false if the client had to repeat the request, because it cannot tell then."""
+
+
+@dataclass(frozen=True, order=True)
+class Position:
+    """Where a message is final. Positions compare in the order of the chain."""
+
+    height: int
+    index: int
+    id: str
+
+
+def require_namespace(namespace: object) -> None:
+    if not isinstance(namespace, str):
+        raise TypeError(f'namespace: expected str, got {type(namespace).__name__}')
+    if not 1 <= len(namespace.encode()) <= 64:
+        raise ValueError(f'namespace: expected 1 to 64 bytes of UTF-8, got {len(namespace.encode())}')
+
+
+def _require_integer(name: str, value: object, *, bits: int) -> None:
+    if not isinstance(value, int) or isinstance(value, bool):
+        raise TypeError(f'{name}: expected int, got {type(value).__name__}')
+    if not 0 <= value < 2**bits:
+        raise ValueError(f'{name}: expected an integer from 0 to 2**{bits} - 1, got {value}')
+
+
+def require_message(message: object) -> Message:
+    if not isinstance(message, Message):
+        raise TypeError(f'expected a diseq.Message, got {type(message).__name__}')
+    return message
+
+
+def encode(message: Message) -> bytes:
+    """The bytes that the id and a signature cover (docs/proofs.md)."""
+    flags, optional = 0, b''
+    if message.namespace is not None:
+        name = message.namespace.encode()
+        flags, optional = 1, bytes([len(name)]) + name
+    if message.expires_at is not None:
+        flags, optional = flags | 2, optional + struct.pack('>Q', message.expires_at)
+    return struct.pack('>BI', flags, message.timestamp) + optional + struct.pack('>I', len(message.data)) + message.data
+
+
+def to_json(message: Message) -> dict[str, object]:
+    fields = {'namespace': message.namespace, 'timestamp': message.timestamp or None, 'expiresAt': message.expires_at}
+    given = {name: value for name, value in fields.items() if value is not None}
+    return {'data': base64.b64encode(message.data).decode(), **given}
+
+
+def size_of(message: Message) -> int:
+    """About its size in a request, and no less."""
+    name = message.namespace or ''
+    return len(message.data) * 4 // 3 + len(name) * (2 if name.isprintable() and name.isascii() else 12) + 84
+
+
+def in_requests(messages: Iterable[Message]) -> Iterator[list[Message]]:
+    """Consecutive lists that each fit one request. If the source raises, the messages before that come first."""
+    request: list[Message] = []
+    size = 0
+    try:
+        for message in map(require_message, messages):
+            if request and (len(request) == MAX_REQUEST_MESSAGES or size + size_of(message) > MAX_REQUEST_BYTES):
+                yield request
+                request, size = [], 0
+            request.append(message)
+            size += size_of(message)
+    except Exception:
+        if request:
+            yield request
+        raise
+    if request:
+        yield request

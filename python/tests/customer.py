@@ -1,0 +1,70 @@
+"""A customer's service, which test/full/python-package.test.ts disturbs until it closes standard input."""
+
+import os
+import sys
+import traceback
+from concurrent.futures import Future, ThreadPoolExecutor
+from itertools import count
+from threading import Event
+from unittest import TestCase
+
+import diseq
+
+check = TestCase()
+genesis, token_file, *nodes = sys.argv[1:]
+client = diseq.Client(nodes, trust=diseq.Trust(genesis), token_file=token_file)
+sender, is_done = diseq.Sender(), Event()
+
+
+def write(namespace: str) -> list[bytes]:
+    texts = []
+    for number in count():
+        texts.append(b'last' if is_done.wait(0.05) else b'%d' % number)
+        sent = client.send(client.sign(diseq.Message(texts[-1], namespace), sender))
+        if texts[-1] == b'last':
+            client.wait(sent)
+            break
+    return texts
+
+
+def read(namespace: str) -> list[bytes]:
+    texts = []
+    for item in client.consume(namespace):
+        if isinstance(item, diseq.Entry):
+            check.assertEqual(item.sender, sender.public_key)
+            texts.append(item.content)
+            print(namespace, item.number, flush=True)
+            if item.content == b'last':
+                break
+    return texts
+
+
+def exit_if_failed(future: Future[list[bytes]]) -> None:
+    if error := future.exception():
+        traceback.print_exception(error)
+        os._exit(1)
+
+
+with ThreadPoolExecutor(4) as pool:
+    namespaces = ['acme/a', 'acme/ü &?']
+    writers, readers = ([pool.submit(job, each) for each in namespaces] for job in (write, read))
+    for future in writers + readers:
+        future.add_done_callback(exit_if_failed)
+    sys.stdin.read()
+    is_done.set()
+    check.assertEqual([each.result() for each in writers], [each.result() for each in readers])
+
+messages = [diseq.Message(b'%d' % at, 'bolt/a' if at == 3 else 'acme/b') for at in range(5)]
+with check.assertRaisesRegex(diseq.DeniedError, 'may not write to namespace "bolt/a"') as caught:
+    client.send_many(messages)
+check.assertEqual([each.id for each in caught.exception.sent], [each.id for each in messages[:3]])
+with check.assertRaises(diseq.DeniedError):
+    client.get('/v1/namespace-messages', {'namespace': 'bolt/a'})
+with check.assertRaises(diseq.RefusedError):
+    client.proof(messages[4])
+
+first, second = client.wait_many(client.send_group(diseq.Message(b'', 'acme/b', at) for at in range(2)))
+check.assertEqual((second.height, second.index), (first.height, first.index + 1))
+client.proof(first)
+with check.assertRaisesRegex(diseq.VerificationError, 'instead'):
+    client.proof(diseq.Position(first.height, second.index, first.id))

@@ -1,0 +1,119 @@
+"""Responses that a proxy, another service or a faulty node may give."""
+
+import json
+import tempfile
+import threading
+import unittest
+from collections.abc import Callable
+from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from pathlib import Path
+
+from test_offline import VECTORS
+
+import diseq
+from diseq import Client, Message, Trust
+
+Response = tuple[int, dict[str, str], object]
+MESSAGE = Message(b'a')
+
+
+class Http(unittest.TestCase):
+    def serve(self, respond: Callable[[BaseHTTPRequestHandler], Response]) -> str:
+        """The server closes each connection without reading the request's body, unless `respond` does."""
+
+        class Handler(BaseHTTPRequestHandler):
+            def do_GET(self) -> None:
+                status, headers, body = respond(self)
+                self.send_response_only(status)
+                for name, value in headers.items():
+                    self.send_header(name, value)
+                self.end_headers()
+                self.wfile.write(body if isinstance(body, bytes) else json.dumps(body).encode())
+
+            def do_POST(self) -> None:
+                if int(self.headers['content-length']) < 1_000_000:
+                    self.body = json.loads(self.rfile.read(int(self.headers['content-length'])))
+                self.do_GET()
+
+        server = ThreadingHTTPServer(('127.0.0.1', 0), Handler)
+        threading.Thread(target=server.serve_forever, args=[0.01]).start()
+        self.addCleanup(server.server_close)
+        self.addCleanup(server.shutdown)
+        return f'http://127.0.0.1:{server.server_port}'
+
+    def test_a_response_that_is_not_from_a_node_is_named(self) -> None:
+        cases: dict[str, Response] = {
+            'does not respond like a DISEQ node': (200, {}, b'<html>'),
+            'acknowledged other messages': (200, {}, {'ids': ['0' * 64]}),
+            'has no route /v1/status': (404, {}, b'<html>'),
+            'redirects to https://node.example.org: use': (301, {'location': 'https://node.example.org'}, b''),
+            'responded: HTTP 502': (502, {}, b'<html>'),
+        }
+        for sentence, response in cases.items():
+            url = self.serve(lambda _, response=response: response).replace('//', '//anna:secret@')
+            with self.subTest(sentence), self.assertRaisesRegex(diseq.UnavailableError, sentence) as caught:
+                Client(url).send(MESSAGE)
+            self.assertNotIn('secret', str(caught.exception))
+
+    def test_a_refusal_is_read_although_the_upload_was_cut_off(self) -> None:
+        url = self.serve(lambda request: (413 if request.command == 'POST' else 200, {}, {}))
+        with self.assertRaisesRegex(diseq.RefusedError, 'HTTP 413'):
+            Client(url, busy_timeout=0).send(Message(bytes(20_000_000)))
+
+    def test_a_node_of_another_network_gets_no_message(self) -> None:
+        methods: list[str] = []
+        url = self.serve(lambda request: methods.append(request.command) or (200, {'diseq-genesis-hash': 'ab'}, {}))
+        with self.assertRaisesRegex(diseq.VerificationError, 'belongs to another network'):
+            Client(url, trust=Trust(VECTORS['genesis'])).send(MESSAGE)
+        self.assertEqual(methods, ['GET'])
+
+    def test_an_expiry_needs_a_proven_height(self) -> None:
+        url = self.serve(lambda _: (200, {}, {'finalHeight': 10**9, 'to': 10**9}))
+        self.assertRaises(diseq.VerificationError, Client(url, trust=Trust(VECTORS['genesis'])).expiry)
+
+    def test_a_wait_raises_for_a_message_that_cannot_become_final(self) -> None:
+        url = self.serve(lambda _: (200, {}, {'messages': [{'id': MESSAGE.id, 'state': 'expired'}]}))
+        with self.assertRaisesRegex(diseq.NotSequencedError, 'is expired'):
+            Client(url).wait(MESSAGE.id.upper())
+
+    def test_only_an_import_outlasts_a_quota_beyond_the_busy_timeout(self) -> None:
+        over_quota = 429, {'retry-after': '1'}, {'type': 'urn:diseq:problem:over-quota'}
+        writes = iter([over_quota, over_quota, over_quota, (202, {}, {'ids': [MESSAGE.id]})])
+        url = self.serve(lambda request: next(writes) if request.command == 'POST' else (200, {}, {}))
+        client = Client(url, busy_timeout=0)
+        with self.assertRaises(diseq.BusyError) as caught:
+            client.send(MESSAGE)
+        self.assertEqual((caught.exception.code, caught.exception.retry_after), ('over-quota', 1))
+        self.assertRaises(diseq.BusyError, client.send_many, [MESSAGE], quota_timeout=0.5)
+        self.assertEqual(client.send_many([MESSAGE]), [diseq.Sent(MESSAGE.id)])
+
+    def test_a_rotation_works_whether_the_file_or_the_node_is_first(self) -> None:
+        folder = tempfile.TemporaryDirectory()
+        self.addCleanup(folder.cleanup)
+        path, valid, seen = Path(folder.name, 'tokens'), ['first'], []
+        # What happens after each refusal.
+        steps: list[Callable[[], object]] = []
+
+        def respond(request: BaseHTTPRequestHandler) -> Response:
+            seen.append(request.headers['authorization'].removeprefix('Bearer '))
+            if seen[-1] == valid[-1]:
+                return 200, {}, {}
+            if steps:
+                steps.pop(0)()
+            return 401, {}, {}
+
+        url = self.serve(respond)
+        path.write_text(f'# Acme\r\n{url.upper()}/ "first"\r\nhttp://127.0.0.1:1 other\r\n', 'utf-16')
+        client = Client(url, token_file=path)
+        path.write_text('second')
+        client.get('/v1/status')
+        valid.append('second')
+        client.get('/v1/status')
+        valid.append('third')
+        steps += [path.unlink, lambda: path.write_text(''), lambda: path.write_text('third')]
+        client.get('/v1/status')
+        self.assertEqual(seen, ['first', 'first', 'second', 'second', 'second', 'second', 'third'])
+
+        path.write_text('wrong')
+        self.assertRaises(diseq.DeniedError, Client(url, token_file=path).get, '/v1/status')
+        self.assertEqual(seen[7:], ['wrong'])

@@ -1,0 +1,124 @@
+"""Messages, keys, proofs and arguments, without a network."""
+
+import base64
+import json
+import pickle
+import tempfile
+import unittest
+from collections.abc import Iterator
+from pathlib import Path
+
+from cryptography.hazmat.primitives.asymmetric import ec
+from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
+from cryptography.hazmat.primitives.serialization import Encoding, NoEncryption, PrivateFormat
+
+import diseq
+from diseq import Client, Message, Sender, Trust
+from diseq._messages import MAX_REQUEST_BYTES, encode, in_requests, to_json
+
+VECTORS = json.loads((Path(__file__).parents[2] / 'test/vectors/signed-messages.json').read_bytes())
+SEED = bytes([7] * 32)
+KEY = Ed25519PrivateKey.from_private_bytes(SEED)
+URLS = ['http://127.0.0.1:1', 'http://127.0.0.1:2']
+
+
+class Offline(unittest.TestCase):
+    def file(self, content: bytes) -> Path:
+        folder = tempfile.TemporaryDirectory()
+        self.addCleanup(folder.cleanup)
+        path = Path(folder.name, 'a file')
+        path.write_bytes(content)
+        return path
+
+    def test_signing_gives_the_bytes_of_the_vectors(self) -> None:
+        for vector, namespace in zip(VECTORS['vectors'], ['orders', None], strict=False):
+            signed = Sender(KEY).sign(Message(b'sell 500 at 120', namespace, 5, 10_000), Trust(VECTORS['genesis']))
+            self.assertEqual(encode(signed).hex(), vector['message'])
+            self.assertEqual(Sender(KEY).public_key, vector['result']['sender'])
+
+    def test_a_key_loads_from_every_format(self) -> None:
+        pem = KEY.private_bytes(Encoding.PEM, PrivateFormat.PKCS8, NoEncryption())
+        jwk = {'kty': 'OKP', 'crv': 'Ed25519', 'd': base64.urlsafe_b64encode(SEED).decode().rstrip('=')}
+        for content in [
+            pem,
+            pem.decode().replace('\n', '\r\n').encode('utf-16'),
+            KEY.private_bytes(Encoding.DER, PrivateFormat.PKCS8, NoEncryption()),
+            KEY.private_bytes(Encoding.PEM, PrivateFormat.OpenSSH, NoEncryption()),
+            json.dumps(jwk).encode(),
+        ]:
+            self.assertEqual(Sender.load(self.file(content)).public_key, Sender(KEY).public_key)
+        other = ec.generate_private_key(ec.SECP256R1()).private_bytes(Encoding.PEM, PrivateFormat.PKCS8, NoEncryption())
+        for content in [b'', b'[]', b'{}', b'\xff\x00\x01', other]:
+            with self.assertRaisesRegex(ValueError, 'a file: expected an unencrypted Ed25519 secret key'):
+                Sender.load(self.file(content))
+
+    def test_a_genesis_is_a_path_or_text_or_parsed(self) -> None:
+        text = json.dumps(VECTORS['genesis'], indent=2)
+        path = self.file(text.encode('utf-16'))
+        sources = [VECTORS['genesis'], text, text.encode('utf-8-sig'), path, str(path)]
+        self.assertEqual(len({Trust(each).genesis_hash for each in sources}), 1)
+
+    def test_an_invalid_proof_names_its_check(self) -> None:
+        with self.assertRaises(diseq.VerificationError) as caught:
+            Trust(VECTORS['genesis']).verify({'type': 'other'})
+        # Process pools pickle errors.
+        self.assertEqual(pickle.loads(pickle.dumps(caught.exception)).code, 'other-type')
+
+    def test_a_message_copies_its_buffer(self) -> None:
+        buffer = bytearray(b'a')
+        message = Message(buffer)
+        buffer[0] = 0
+        self.assertEqual(message, Message(b'a'))
+
+    def test_requests_stay_within_both_limits(self) -> None:
+        self.assertEqual([len(each) for each in in_requests([Message(b'')] * 10_001)], [10_000, 1])
+        for namespace in ['"' * 64, '\0' * 64, 'é' * 32, '😀' * 16]:
+            request = next(in_requests([Message(b'a', namespace, 2**32 - 1, 2**53 - 1)] * 10_000))
+            body = json.dumps([to_json(each) for each in request], separators=(',', ':'))
+            self.assertLessEqual(len(body), MAX_REQUEST_BYTES)
+
+    def test_the_messages_before_an_error_of_the_source_are_sent(self) -> None:
+        def source() -> Iterator[Message]:
+            yield Message(b'a')
+            raise KeyError
+
+        requests = in_requests(source())
+        self.assertEqual(next(requests), [Message(b'a')])
+        self.assertRaises(KeyError, next, requests)
+
+    def test_invalid_arguments_get_one_sentence_without_secrets(self) -> None:
+        trust = Trust(VECTORS['genesis'])
+        client = Client(URLS, trust=trust)
+        cases = {
+            r'data: expected bytes, got str; text needs \.encode': lambda: Message('a'),
+            'namespace: expected 1 to 64 bytes of UTF-8, got 0': lambda: Message(b'', ''),
+            'namespace: expected 1 to 64 bytes of UTF-8, got 66': lambda: Message(b'', 'é' * 33),
+            'timestamp: expected an integer from 0 to 2': lambda: Message(b'', timestamp=2**32),
+            'timestamp: expected int, got float': lambda: Message(b'', timestamp=1.5),
+            'expires_at: a signed message needs a height': lambda: Sender().sign(Message(b''), trust),
+            'expected an Ed25519PrivateKey, got str': lambda: Sender('secret'),
+            'not a valid genesis file': lambda: Trust({}),
+            'checkpoint: field "type" is missing': lambda: Trust(VECTORS['genesis'], {}),
+            'nodes: expected at least one URL': lambda: Client([]),
+            'node: expected a URL such as': lambda: Client('anna:secret@localhost:8080'),
+            '^expected a URL such as': lambda: Client('http://anna:secret@localhost:port'),
+            'each token needs a line "URL TOKEN"': lambda: Client(URLS, token='secret'),
+            'with several nodes': lambda: Client(URLS, token_file=self.file(b'secret')),
+            'expected one token, or a password': lambda: Client(URLS[0], token='secret\nx'),
+            'a file: it contains no token': lambda: Client(URLS, token_file=self.file(b'# none\n')),
+            'line 2: expected a URL': lambda: Client(URLS, token_file=self.file(b'\nsecret http://a')),
+            'a second token for the same node': lambda: Client(URLS[0], token_file=self.file(b'secret\nsecret2')),
+            'pass only one of': lambda: Client(URLS[0], token='secret', token_file='a'),
+            'trust: expected diseq.Trust': lambda: Client(URLS, trust='genesis.json'),
+            'consume needs the genesis file': lambda: Client(URLS).consume('a'),
+            "cursor: expected an item's cursor, got str": lambda: client.consume('a', cursor='{}'),
+            'first and last: expected block heights': lambda: client.consume('a', last='last'),
+            'expected a diseq.Message, got bytes': lambda: client.send(b'a'),
+            'expected a message id of 64 hex digits': lambda: client.wait('ab'),
+            'path: expected a route that starts with /v1/': lambda: client.get('status'),
+        }
+        for sentence, call in cases.items():
+            with self.subTest(sentence):
+                with self.assertRaisesRegex((TypeError, ValueError), sentence) as caught:
+                    call()
+                self.assertNotIn('secret', str(caught.exception))

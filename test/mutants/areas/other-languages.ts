@@ -1,0 +1,31 @@
+// Mutants of the Python client, and of the description from which other languages generate theirs.
+import type { Mutant } from '../index.ts'
+
+const outbox = '../python/diseq/_outbox.py'
+
+export default [
+  {
+    name: 'python-failover-resends-nothing',
+    patch: {
+      file: outbox,
+      from: 'if self._holder != (node, node.failures):',
+      to: 'if self._holder is None:',
+    },
+    killedBy: 'a node that failed gets everything again when the client returns to it',
+  },
+  {
+    name: 'python-ignores-load-balancer',
+    patch: { file: outbox, from: 'affinity.node_id = reply.node_id', to: 'pass' },
+    killedBy: 'another node behind a load balancer gets a message only when the earlier ones are final',
+  },
+  {
+    name: 'description-requires-no-token',
+    patch: { file: 'api/description.ts', from: 'security: [{ bearerAuth: [] }, {}],', to: '' },
+    killedBy: 'declares an optional bearer token for every route that may need one',
+  },
+  {
+    name: 'description-closes-responses',
+    patch: { file: 'api/description.ts', from: 'schemas[name] = open(schema)', to: 'schemas[name] = schema' },
+    killedBy: 'allows further fields in the responses of /v1, and in no request',
+  },
+] satisfies readonly Mutant[]
