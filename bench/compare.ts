@@ -14,8 +14,10 @@ import type { Contender, Form, Found, RunningContender } from './compare/contend
 import { DelayProxy } from './compare/delay-proxy.ts'
 import { diseqContender } from './compare/diseq.ts'
 import { findEtcd } from './compare/etcd.ts'
+import type { Fault } from './compare/fault.ts'
 import { findNats } from './compare/nats.ts'
 import { keepToOneCore } from './compare/one-core.ts'
+import { outputOf } from './compare/peer-processes.ts'
 import { orderOf, ratiosOf, ratioTableOf, type Turn } from './compare/ratios.ts'
 import { areWritesDelayed, rerunWithWriteDelay } from './compare/slow-disk.ts'
 import { measureSync, type SyncFigures, syncTableOf } from './compare/sync.ts'
@@ -53,6 +55,8 @@ interface Options {
   readonly bandwidth?: number
   readonly tcp?: LinkOptions['tcp']
   readonly writeDelay: number
+  readonly slowValidator?: number
+  readonly deadValidator?: true
   readonly output?: string
   readonly json?: true
 }
@@ -148,6 +152,12 @@ function makeProgram(): Command {
       ),
     )
     .option('--write-delay <ms>', 'delay of every synced write, added by strace', count(0, 1_000), 0)
+    .addOption(
+      new Option('--slow-validator <ms>', "delay of one validator's synced writes; needs --peers cometbft")
+        .argParser(count(1, 2_000))
+        .conflicts(['deadValidator', 'writeDelay']),
+    )
+    .option('--dead-validator', 'kill one validator before the load starts; needs --peers cometbft')
     .option('--output <dir>', 'directory for compare.json, table.md and latency.svg')
     .option('--json', 'print results as JSON')
     .exitOverride()
@@ -164,6 +174,7 @@ async function compare(options: Options): Promise<void> {
   if (options.tcp !== undefined && bandwidth === undefined) throw new UsageError('--tcp needs --bandwidth')
   if (hasOthers && options.validators !== usualValidators)
     throw new UsageError('--validators works only with --peers cometbft')
+  checkFault(options, { hasOthers })
   if (options.oneCore === true) keepToOneCore()
   const found = options.peers.map((name) => findPeer(name, options))
   for (const peer of found) if ('absent' in peer) console.error(`Left out: ${peer.absent}.`)
@@ -192,6 +203,21 @@ async function compare(options: Options): Promise<void> {
   report(options, { contenders, found, turns, syncs })
 }
 
+function faultOf({ slowValidator, deadValidator }: Options): Fault | undefined {
+  if (deadValidator === true) return { kind: 'dead' }
+  return slowValidator === undefined ? undefined : { kind: 'slow', writeDelayMs: slowValidator }
+}
+
+function checkFault(options: Options, { hasOthers }: { readonly hasOthers: boolean }): void {
+  const fault = faultOf(options)
+  if (fault === undefined) return
+  const flag = `--${fault.kind}-validator`
+  if (hasOthers) throw new UsageError(`${flag} works only with --peers cometbft`)
+  if (options.validators < usualValidators) throw new UsageError(`${flag} needs at least four validators`)
+  if (fault.kind === 'slow' && outputOf('strace', ['-V']) === undefined)
+    throw new Failure(`${flag} needs the program "strace" (on Linux)`)
+}
+
 function findPeer(name: PeerName, options: Options): Found {
   switch (name) {
     case 'cometbft':
@@ -214,7 +240,7 @@ async function takeTurn(
     proxy,
   }: { readonly turns: Turn[]; readonly syncs: SyncFigures[]; readonly proxy: DelayProxy | TcpLinks },
 ): Promise<void> {
-  const running = await contender.start((port) => proxy.portTo(port))
+  const running = await contender.start((port) => proxy.portTo(port), faultOf(options))
   // After a signal the system leaves neither processes nor files.
   const release = stoppedBySignals(running)
   try {

@@ -5,6 +5,7 @@ import { freePorts } from '../../src/cli/commands/bench/bench-network.ts'
 import { Failure } from '../../src/cli/errors.ts'
 import { CometbftTarget } from './cometbft-target.ts'
 import type { Found, JoiningNode, PortTo, RunningContender, Syncing } from './contender.ts'
+import { applyFault, type Fault, launcherOf } from './fault.ts'
 import { jsonFrom, outputOf, PeerProcesses } from './peer-processes.ts'
 import { changeToml, type TomlChanges } from './toml.ts'
 
@@ -20,7 +21,7 @@ export function findCometbft(program: string, validators: number): Found {
     contender: {
       name: 'cometbft',
       description: `CometBFT ${version}, kvstore in its process, ${validators} validators, tuned (no commit time-out, no empty blocks, no recheck, no index, transactions gossiped to three peers, p2p rates raised, packets sent within 10 ms, gossip sleep ${gossipSleepMs(validators)} ms)`,
-      start: (portTo) => startNetwork(program, validators, portTo),
+      start: (portTo, fault) => startNetwork(program, validators, { portTo, fault }),
     },
   }
 }
@@ -75,24 +76,27 @@ export function cometbftChanges(node: {
   }
 }
 
-async function startNetwork(program: string, validators: number, portTo: PortTo): Promise<RunningContender> {
+async function startNetwork(
+  program: string,
+  validators: number,
+  { portTo, fault }: { readonly portTo: PortTo; readonly fault: Fault | undefined },
+): Promise<RunningContender> {
   const processes = new PeerProcesses('cometbft')
   try {
     const basePort = await freePorts(2 * validators)
     const { homes, peers } = await makeHomes(program, processes.folder, { validators, basePort, portTo })
-    for (const [index, home] of homes.entries())
-      processes.start(`node${index}`, program, ['start', '--home', home])
+    for (const [index, home] of homes.entries()) {
+      const [command = program, ...args] = [...launcherOf(fault, index), program, 'start', '--home', home]
+      processes.start(`node${index}`, command, args)
+    }
     const nodes = homes.map((_, index) => `http://${host}:${basePort + index}`)
     await processes.untilReady(async () =>
       (await Promise.all(nodes.map((node) => isReady(node, validators)))).every(Boolean),
     )
-    const target = new CometbftTarget({
-      nodes,
-      reader: nodes.at(-1) ?? '',
-      processes: processes.measured,
-    })
+    const healthy = applyFault(fault, { nodes, processes: processes.measured })
+    const target = new CometbftTarget({ ...healthy, reader: nodes.at(-1) ?? '' })
     const syncing: Syncing = {
-      chain: () => chainOf(nodes[0] ?? ''),
+      chain: () => chainOf(healthy.nodes[0] ?? ''),
       join: () => startJoining({ program, processes, peers, genesis: genesisOf(homes[0] ?? '') }),
     }
     return { target, syncing, stop: () => processes.stop() }

@@ -1,5 +1,6 @@
 // A compared system. It starts afresh for its turn and leaves nothing behind.
 import type { Target } from '../../src/bench/index.ts'
+import type { Fault } from './fault.ts'
 
 export type Form = 'single' | 'array'
 
@@ -10,8 +11,8 @@ export interface Contender {
   readonly name: string
   /** Human-readable version and settings. */
   readonly description: string
-  /** Starts a new network on free ports of this machine. */
-  start(portTo: PortTo): Promise<RunningContender>
+  /** Starts a new network on free ports of this machine. Only systems with validators support a fault. */
+  start(portTo: PortTo, fault?: Fault): Promise<RunningContender>
 }
 
 export interface RunningContender {

@@ -5,6 +5,7 @@ import { DiseqTarget } from '../../src/bench/index.ts'
 import { BenchNetwork } from '../../src/cli/commands/bench/bench-network.ts'
 import { Failure } from '../../src/cli/errors.ts'
 import type { Contender, Form, JoiningNode } from './contender.ts'
+import { applyFault, launcherOf } from './fault.ts'
 import { jsonFrom } from './peer-processes.ts'
 
 /** The built program, as users install it. From its sources a node starts a second later. */
@@ -14,7 +15,7 @@ export function diseqContender({ form, validators }: { form: Form; validators: n
   return {
     name: 'diseq',
     description: `${validators} validators, byzantine mode, defaults of a local network; messages by HTTP, final blocks from the stream of the last node`,
-    start: async (portTo) => {
+    start: async (portTo, fault) => {
       if (!existsSync(main)) throw new Failure('DISEQ is not built: run "npm run build" before')
       const network = await BenchNetwork.start({
         validators,
@@ -22,8 +23,12 @@ export function diseqContender({ form, validators }: { form: Form; validators: n
         env: process.env,
         main,
         portTo,
+        launcherOf: (index) => launcherOf(fault, index),
       })
-      const { addresses: nodes, processes } = network
+      const { nodes, processes } = applyFault(fault, {
+        nodes: network.addresses,
+        processes: network.processes,
+      })
       const target = new DiseqTarget({ nodes, reader: nodes.at(-1) ?? '', form, processes })
       const syncing = { chain: () => chainOf(nodes[0] ?? ''), join: () => startJoining(network) }
       return { target, syncing, stop: () => network.stop() }

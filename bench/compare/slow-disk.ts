@@ -1,4 +1,4 @@
-// Delays every synced write of this process and all that it starts, as a network volume does.
+// Delays every synced write of a process and all that it starts, as a network volume does.
 import { spawnSync } from 'node:child_process'
 import { Failure } from '../../src/cli/errors.ts'
 
@@ -9,11 +9,16 @@ export function areWritesDelayed(): boolean {
   return process.env[marker] !== undefined
 }
 
-/** Runs this program again under `strace`, which stops it for no other system call. @returns its exit code. */
-export function rerunWithWriteDelay(delayMs: number): number {
+/** Flags with which `strace` delays each sync, and stops its program for no other system call. */
+export function writeDelayFlags(delayMs: number): string[] {
   const calls = 'fsync,fdatasync'
   const inject = ['-e', `trace=${calls}`, '-e', `inject=${calls}:delay_exit=${1_000 * delayMs}`]
-  const args = ['-f', '-qq', '-o', '/dev/null', '--seccomp-bpf', ...inject, ...process.argv]
+  return ['-f', '-qq', '-o', '/dev/null', '--seccomp-bpf', ...inject]
+}
+
+/** Runs this program again under `strace`. @returns its exit code. */
+export function rerunWithWriteDelay(delayMs: number): number {
+  const args = [...writeDelayFlags(delayMs), ...process.argv]
   const { status, error } = spawnSync('strace', args, {
     stdio: 'inherit',
     env: { ...process.env, [marker]: 'yes' },
