@@ -106,12 +106,14 @@ export class ValidatorDelays {
     const figures = new Map<ValidatorIndex, DelaysView>()
     for (const validator of new Set([...turns.keys(), ...votes.keys()])) {
       const own = turns.get(validator) ?? []
+      const missed = own.filter(({ isMissed }) => isMissed)
       figures.set(validator, {
         isSlow: slow.has(validator),
-        proposalMs: delayOf(own),
+        // A few timely proposals say nothing about a leader that misses most of its turns.
+        proposalMs: delayOf(2 * missed.length > own.length ? missed : own),
         voteMs: delayOf(votes.get(validator) ?? []),
         turns: own.length,
-        missedTurns: own.filter(({ isMissed }) => isMissed).length,
+        missedTurns: missed.length,
       })
     }
     return figures

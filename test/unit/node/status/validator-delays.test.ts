@@ -85,12 +85,13 @@ test('a leader that misses its turns is slow, and a proposal after the timeout i
     [never, null],
   ]) {
     const { run, delays } = aChain()
+    run(8)
     run(12, { proposalMs: [5, ms, 5, 5] })
     assert.deepEqual(delays.figures().get(1), {
       isSlow: true,
       proposalMs,
       voteMs: 9,
-      turns: 3,
+      turns: 5,
       missedTurns: 3,
     })
   }
