@@ -283,11 +283,20 @@ export type Replied<Name extends RequestName> = Rows[Name] extends { readonly is
   ? AsyncIterable<ReplyOf<Name>>
   : Promise<ReplyOf<Name>>
 
+/** Lets the requester observe and cancel a request. */
+export interface RequestWatch {
+  /** Resets the request's stream, so that the peer stops sending. */
+  readonly signal: AbortSignal
+  /** Called as bytes of the reply arrive, even if they complete no record. */
+  onBytes(sizeBytes: number): void
+}
+
 /** Sends a request to a peer. The implementation enforces timeouts and size limits, and rejects on failure. */
 export type Ask<Names extends RequestName = RequestName> = <Name extends Names>(
   peer: PeerId,
   name: Name,
   request: RequestOf<Name>,
+  watch?: RequestWatch,
 ) => Replied<Name>
 
 /** Like `Ask`, but with one function per request kind, which takes only the request and returns the reply. */

@@ -94,6 +94,7 @@ export function createTransport(network: Network): Transport {
         .map(({ peer, validator }) => ({ peerId: peer, validator: validator ?? null }))
     },
     ask: network.ask,
+    roundTripMs: (peer) => network.roundTripMs(peer),
     reportPeer: (peer, reason) => network.reportPeer(peer, reason),
   }
 }

@@ -48,6 +48,8 @@ export interface Transport<Names extends RequestName = RequestName> {
   /** Sends a request to a peer. Frames in the reply are verified, and the peer is penalized for invalid ones;
    *  everything else is only decoded. */
   readonly ask: Ask<Names>
+  /** The last measured round trip to a peer, if there is one. */
+  roundTripMs?(peer: PeerId): number | undefined
   /** Reports a peer that sent something invalid. */
   reportPeer(peer: PeerId, reason: string): void
 }

@@ -375,6 +375,7 @@ export class SimulatedProcess {
     return createWire({
       rules,
       carry: events.carry,
+      elapsedMs: () => this.#options.common.scheduler.nowMs,
       penalize: (peer, reason) => peerScores.penalize(peer, reason),
       peers: () =>
         events

@@ -148,3 +148,20 @@ test('a peer that answers with blocks nobody asked for is an error, and blamed',
   )
   assert.equal(asker.network.peers()[0]?.invalidCount, before + 1)
 })
+
+test('a requester sees the bytes of a reply, and cancelling it is no failure of the peer', async () => {
+  const { asker, other, peer } = pair()
+  const batch = chain.batch({ text: 'watched', sizeBytes: 250 * 1024 })
+  other.handler.batchesReply = [encodeFrame({ kind: 'batch', batch })]
+  const ask = (onBytes: (sizeBytes: number, abort: AbortController) => void) => {
+    const abort = new AbortController()
+    const watch = { signal: abort.signal, onBytes: (sizeBytes: number) => onBytes(sizeBytes, abort) }
+    return asker.network.ask(peer, 'batches', { wanted: [batch.id], pushed: [] }, watch)
+  }
+  const failedBefore = asker.network.counters().requests_failed_batches
+  await assert.rejects(ask((_, abort) => abort.abort()))
+  assert.equal(asker.network.counters().requests_failed_batches, failedBefore)
+  let seenBytes = 0
+  assert.equal((await ask((sizeBytes) => (seenBytes += sizeBytes))).length, 1)
+  assert.ok(Math.abs(seenBytes - batch.bytes.length) < 200, `${seenBytes} bytes`)
+})

@@ -11,6 +11,7 @@ import type {
   RequestKinds,
   RequestName,
   RequestOf,
+  RequestWatch,
   VerifiedFrame,
 } from '../../codec/index.ts'
 import type { PeerId } from '../../types/index.ts'
@@ -22,7 +23,12 @@ type AskedProtocol = RequestProtocol & { readonly name: RequestName }
 
 export interface Carrier {
   /** Sends a request to a connected peer and yields the records of its reply as they arrive. */
-  ask(protocol: AskedProtocol, peer: PeerId, request: Uint8Array): AsyncIterable<Uint8Array>
+  ask(
+    protocol: AskedProtocol,
+    peer: PeerId,
+    request: Uint8Array,
+    watch?: RequestWatch,
+  ): AsyncIterable<Uint8Array>
   /** Penalizes the peer for an invalid reply, and returns the error for the caller. */
   badReply(protocol: AskedProtocol, peer: PeerId, reason: string): Error
 }
@@ -62,13 +68,14 @@ export function createRequester(carrier: Carrier, { kinds, verifyEach }: AskingR
     peer: PeerId,
     name: Name,
     request: RequestOf<Name>,
+    watch: RequestWatch | undefined,
   ): AsyncGenerator<ReplyOf<Name>> {
     const kind: RequestKind<RequestOf<Name>, AnswerOf<Name>, ReplyOf<Name>> = kinds[name]
     const protocol = { ...kind, name }
     const verify = (frames: readonly Uint8Array[]) =>
       verifyEach({ frames, kinds: kind.frames ?? [], from: peer, isAskedFor: true })
     let index = 0
-    for await (const record of carrier.ask(protocol, peer, kind.encode(request))) {
+    for await (const record of carrier.ask(protocol, peer, kind.encode(request), watch)) {
       const reply = kind.read(record, verify, request)
       if (!reply.ok) throw carrier.badReply(protocol, peer, reply.reason)
       const isAskedFor = kind.isAskedFor?.(reply.value, request, index) ?? index === 0
@@ -77,8 +84,8 @@ export function createRequester(carrier: Carrier, { kinds, verifyEach }: AskingR
       yield reply.value
     }
   }
-  return (peer, name, request) => {
-    const replies = repliesOf(peer, name, request)
+  return (peer, name, request, watch) => {
+    const replies = repliesOf(peer, name, request, watch)
     return (kinds[name].isAskedFor === undefined ? only(replies, peer) : replies) as Replied<typeof name>
   }
 }

@@ -1,7 +1,7 @@
 // Request/response transport (protocol §4): one stream per request, with one request record and any number of reply
 // records. This file handles streams, limits and timeouts; endpoints.ts and protocols.ts define the content.
 import type { Connection, Stream } from '@libp2p/interface'
-import type { RequestLimits } from '../../codec/index.ts'
+import type { RequestLimits, RequestWatch } from '../../codec/index.ts'
 import type { PeerId } from '../../types/index.ts'
 import type { Counters } from '../counters.ts'
 import { messageOf, NetworkError } from '../errors.ts'
@@ -19,6 +19,7 @@ import {
   sendRecord,
   untilSent,
 } from '../transport/streams.ts'
+import { reportProgress } from './reply-progress.ts'
 import type { RequestSlots } from './slots.ts'
 
 export interface RequestProtocol extends RequestLimits {
@@ -64,25 +65,40 @@ export class Requests {
 
   /** Sends a request to a connected peer and yields the reply's records as they arrive. Breaking out of the loop aborts
    *  the stream. @throws NetworkError */
-  async *ask(protocol: RequestProtocol, peer: PeerId, request: Uint8Array): AsyncGenerator<Uint8Array> {
+  async *ask(
+    protocol: RequestProtocol,
+    peer: PeerId,
+    request: Uint8Array,
+    watch?: RequestWatch,
+  ): AsyncGenerator<Uint8Array> {
     const { requestMaxBytes, recordMaxBytes, timeoutMs, name } = protocol
     if (request.length > requestMaxBytes)
       throw new NetworkError({ code: 'too-large', sizeBytes: request.length, maxBytes: requestMaxBytes })
     this.#options.counters.add(`requests_out_${name}`)
     let stream: Stream | undefined
     let isDone = false
+    const cancel = () => stream?.abort(new Error('request cancelled'))
+    // Frames are fetched from peers that also gossip, which would hide a missing reply just when time matters.
+    const connectionBytes =
+      'frames' in protocol ? undefined : () => this.#options.activity.receivedBytes(peer)
+    const progress = watch && reportProgress(watch, connectionBytes)
+    const onBytes = (sizeBytes: number) => progress?.onBytes(sizeBytes)
+    watch?.signal.addEventListener('abort', cancel)
     try {
       stream = await this.#open(protocol, peer)
+      watch?.signal.throwIfAborted()
       sendRecord(stream, request)
       const deadline = this.#deadlineOf(protocol, peer, request.length)
       await untilSent(stream, deadline)
-      yield* readRecords(stream, { maxBytes: recordMaxBytes, deadline })
+      yield* readRecords(stream, { maxBytes: recordMaxBytes, deadline, onBytes })
       await stream.close({ signal: AbortSignal.timeout(timeoutMs) })
       isDone = true
     } catch (error) {
-      this.#options.counters.add(`requests_failed_${name}`)
+      if (watch?.signal.aborted !== true) this.#options.counters.add(`requests_failed_${name}`)
       throw this.#failureOf(error, protocol, peer)
     } finally {
+      progress?.stop()
+      watch?.signal.removeEventListener('abort', cancel)
       if (!isDone) stream?.abort(new Error('request ended'))
     }
   }

@@ -26,15 +26,19 @@ interface WireOptions {
   readonly broadcast: (frame: Frame) => void
   /** Delivers a request to a peer and returns its response. Never responds if either is lost. */
   readonly carry: (request: CarriedRequest) => void
+  readonly elapsedMs: () => number
   readonly after: (delayMs: number, action: () => void) => void
   readonly penalize: (peer: PeerId, reason: string) => void
 }
 
 export function createWire(options: WireOptions): Transport {
-  const { isAlive, peers, broadcast, carry, after, rules, penalize } = options
+  const { isAlive, peers, broadcast, carry, after, elapsedMs, rules, penalize } = options
+  const roundTrips = new Map<PeerId, number>()
   const request = (peer: PeerId, name: RequestName, body: Uint8Array): Promise<readonly Uint8Array[]> =>
     new Promise((resolve, reject) => {
+      const askedMs = elapsedMs()
       const answer = (records: readonly Uint8Array[]) => {
+        if (name === 'status') roundTrips.set(peer, elapsedMs() - askedMs)
         if (isAlive()) resolve(records)
       }
       carry({ peer, name, body, answer })
@@ -58,6 +62,7 @@ export function createWire(options: WireOptions): Transport {
     },
     peers,
     ask: createRequester(carrier, rules),
+    roundTripMs: (peer) => roundTrips.get(peer),
     reportPeer: penalize,
   }
 }
