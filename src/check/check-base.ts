@@ -31,12 +31,8 @@ export async function rebuildBase({
     transport: withDisk(new ChainReader(stored, network.genesis), { onFault: onProblem }),
     verifier: network.verifier,
     bestHeight: () => start - 1,
-    clock: {
-      schedule: (_, action) => {
-        action()
-        return quiet
-      },
-    },
+    // The one round over the one source never waits.
+    clock: { schedule: () => quiet },
     log: { debug: quiet, info: quiet, warn: quiet, error: rethrow },
     roundsMax: 1,
     partMessages,

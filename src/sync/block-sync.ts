@@ -1,14 +1,20 @@
-// Block sync: fetches final blocks from peers and applies them in order (protocol §4). It downloads from several peers
-// in parallel and verifies every block before storing it, so a Byzantine peer can waste a request but never corrupt the
-// chain. Block sync runs alongside consensus and resumes from the tip, this node's last final block.
+// Block sync: fetches final blocks from peers and applies them in order (protocol §4). It downloads several ranges in
+// parallel, each by the rule of race.ts, and verifies every block before storing it, so a Byzantine peer can waste a
+// request but never corrupt the chain. Block sync runs alongside consensus and resumes from the tip, this node's last
+// final block.
 import type { Block, Height, PeerId } from '../types/index.ts'
 import type { ReceivedBlock, SyncPorts } from './ports.ts'
+import { lateFactor, Race } from './race.ts'
+import { Sources } from './sources.ts'
+import type { Transfer } from './transfer.ts'
 
-/** Maximum blocks in a range: the consecutive blocks requested from one peer at a time. */
-const rangeBlocks = 32
-/** Maximum number of parallel range downloads, each from a different peer. */
+/** A range is the consecutive blocks of one request. Ranges of small blocks are longer, up to what peers accept, so that
+ *  a distant peer sends enough per round trip. */
+const rangeBlocks = { min: 32, max: 256 }
+const rangeBytes = 4 * 1024 * 1024
+/** Maximum number of ranges that are downloaded or wait to be applied. */
 const rangesAhead = 3
-/** Limit on blocks waiting to be applied, in bytes as estimated by `sizeOf`. Above the limit, backpressure applies: the
+/** Limit on blocks waiting to be applied, in bytes as estimated by `sizeOfBlock`. Above the limit, backpressure applies: the
  *  earliest unfinished download is read only as fast as blocks are applied, and all other downloads are cut off and
  *  requested again. Each download in progress may exceed the limit by one block. */
 export const waitingMaxBytes = 32 * 1024 * 1024
@@ -23,116 +29,82 @@ const aheadMax = 4
 const penaltyMs = 2_000
 /** Backoff for a peer that sent an invalid block. */
 const penaltyMaxMs = 10 * penaltyMs
-/** Download timeout. The blocks received so far are used, and another peer gets the rest of the range. */
-const rangeMaxMs = 30_000
-/** Stall timeout: after waiting this long for the next blocks to apply, the node requests them from another idle peer
- *  that has delivered before. Anyone can create peer ids, so without a stall timeout each new peer could hold up the
- *  sync for a full download timeout. The stall timeout doubles with each change of peer, because the next peer may be
- *  just as slow and both downloads share this node's link. */
-const stallTimeoutMinMs = 2_000
-const stallTimeoutMaxMs = 300_000
-/** After a stall this long, any idle peer is tried, even one that has never delivered, because the current peer can
- *  keep a request open by trickling data. A full block takes 35 s at 500 kbit/s. */
-const anyPeerAfterMs = 60_000
-/** 200 kbit/s. If a block takes long but arrives at least this fast, the delay is blamed on the link, not the peer. */
-const slowLinkBytesPerMs = 25
 
-interface Source {
-  readonly peer: PeerId
+interface Claim {
   finalHeight: Height
-  isBusy: boolean
   notBeforeMs: number
-  /** The peer has delivered blocks, and none of them was rejected. */
-  isProven: boolean
 }
 
 interface WaitingBlock {
   readonly received: ReceivedBlock
-  /** The previous block, if it came in the same range. */
+  readonly peer: PeerId
+  /** The previous block, if it came in the same reply. */
   readonly previous: Block | undefined
   /** Resolves when pre-verification has finished; undefined until it starts. */
   verified: Promise<void> | undefined
 }
 
-/** Consecutive blocks requested from one peer. A block leaves the range when it is applied. */
+/** Consecutive blocks. A block leaves the range when it is applied. */
 interface Range {
-  /** Height of the first block that is not applied. */
-  from: Height
+  /** Height of the first block that has not arrived. */
+  next: Height
   /** Height after the last block. */
-  end: Height
+  readonly end: Height
   readonly waiting: WaitingBlock[]
-  /** The last block that arrived. */
-  last: Block | undefined
-  state: 'waiting' | 'downloading' | 'downloaded'
-  peer: PeerId | undefined
-  /** Total time that this range has stalled the sync, by being first in line while its next block was missing. */
-  heldUpMs: number
-  /** Start of the current stall, if any. */
-  heldUpSinceMs: number | undefined
-  /** How long this range may stall the sync before another peer is asked. */
-  stallTimeoutMs: number
+  readonly race: Race
 }
 
 export class BlockSync {
   readonly #ports: SyncPorts
-  readonly #sources = new Map<PeerId, Source>()
+  readonly #sources: Sources
+  readonly #claims = new Map<PeerId, Claim>()
   #ranges: Range[] = []
   #waitingBytes = 0
+  /** Moving average of the size of a block. */
+  #blockBytes: number | undefined
   /** Called when waiting blocks were applied or dropped. */
   readonly #onRoom = new Set<() => void>()
-  /** Minimum stall timeout for every range. It grows when this node's own link seems slow, because on a slow link a
-   *  second download would only compete with the first. */
-  #stallTimeoutMs = stallTimeoutMinMs
   #aheadCount = 0
   #isApplying = false
   #isStopped = false
 
   constructor(ports: SyncPorts) {
     this.#ports = ports
+    this.#sources = new Sources(ports)
   }
 
   /** The highest final height that a peer claims. */
   get bestHeight(): Height {
-    return Math.max(0, ...[...this.#sources.values()].map(({ finalHeight }) => finalHeight))
+    return Math.max(0, ...[...this.#claims.values()].map(({ finalHeight }) => finalHeight))
   }
 
   /** Call for every status message from a peer. Records the peer's final height, and starts or continues syncing. */
   onPeerHeight(peer: PeerId, finalHeight: Height): void {
-    const source = this.#sources.get(peer)
-    if (source === undefined) {
+    const claim = this.#claims.get(peer)
+    if (claim === undefined) {
       this.#dropDisconnected()
-      this.#sources.set(peer, { peer, finalHeight, isBusy: false, notBeforeMs: 0, isProven: false })
+      this.#claims.set(peer, { finalHeight, notBeforeMs: 0 })
     } else {
-      source.finalHeight = finalHeight
+      claim.finalHeight = finalHeight
     }
     this.#advance()
   }
 
   /** Number of peers with a known height. */
   get sourceCount(): number {
-    return this.#sources.size
+    return this.#claims.size
   }
 
   stop(): void {
     this.#isStopped = true
-    this.#sources.clear()
+    this.#claims.clear()
     this.#keepRanges([])
   }
 
   #advance(): void {
     if (this.#isStopped) return
     this.#planRanges()
-    this.#noteFront()
-    for (const range of this.#ranges) {
-      if (range.state !== 'waiting' || !this.#hasRoomFor(range, this.#isNextToCome(range) ? 1 : 0.5)) continue
-      const source = this.#sourceFor(range)
-      if (source === undefined) continue
-      source.isBusy = true
-      range.state = 'downloading'
-      range.peer = source.peer
-      if (range === this.#ranges[0] && !this.#isApplying) range.heldUpSinceMs = this.#ports.elapsedMs()
-      void this.#download(source, range)
-    }
+    for (const { race } of this.#ranges) race.advance()
     this.#verifyAhead()
     if (!this.#isApplying && (this.#ranges[0]?.waiting.length ?? 0) > 0) {
       // On a local failure, `applyBlock` has already told the node to stop.
@@ -140,59 +112,53 @@ export class BlockSync {
     }
   }
 
-  /** Measures how long the first range has stalled the others. If the range's peer is too slow, reassigns the remaining
-   *  blocks to a peer that has delivered before. */
-  #noteFront(): void {
-    const [front] = this.#ranges
-    if (front === undefined) return
-    const nowMs = this.#ports.elapsedMs()
-    if (front.heldUpSinceMs !== undefined) front.heldUpMs += nowMs - front.heldUpSinceMs
-    const isHeldUp = front.state === 'downloading' && front.waiting.length === 0 && !this.#isApplying
-    front.heldUpSinceMs = isHeldUp ? nowMs : undefined
-    const stallTimeoutMs = Math.max(front.stallTimeoutMs, this.#stallTimeoutMs)
-    if (!isHeldUp || front.heldUpMs < stallTimeoutMs) return
-    const other = this.#sourceFor(front)
-    if (other === undefined || !(other.isProven || front.heldUpMs >= anyPeerAfterMs)) return
-    const slow = front.peer === undefined ? undefined : this.#sources.get(front.peer)
-    if (slow !== undefined) slow.notBeforeMs = nowMs + penaltyMs
-    this.#ranges[0] = rangeOf(front.from, front.end, Math.min(2 * stallTimeoutMs, stallTimeoutMaxMs))
-  }
-
-  /** Gives the first range back to a peer that was replaced for stalling, if that peer delivers before its replacement
-   *  does. Without this rule, peers on a slow link could replace each other forever. Returns undefined if the block at
-   *  `height` is no longer needed. */
-  #reclaim(peer: PeerId, height: Height, tookMs: number): Range | undefined {
-    const [front] = this.#ranges
-    if (front?.from !== height || front.waiting.length > 0) return undefined
-    this.#stallTimeoutMs = Math.min(Math.max(stallTimeoutMinMs, 2 * tookMs), stallTimeoutMaxMs)
-    this.#ranges[0] = { ...rangeOf(front.from, front.end), state: 'downloading', peer }
-    return this.#ranges[0]
-  }
-
   /** Drops disconnected peers: anyone can create peer ids, so keeping them all could exhaust memory. */
   #dropDisconnected(): void {
     const connected = new Set(this.#ports.connectedPeers())
-    for (const peer of this.#sources.keys()) if (!connected.has(peer)) this.#sources.delete(peer)
+    for (const peer of this.#claims.keys()) if (!connected.has(peer)) this.#claims.delete(peer)
   }
 
   #planRanges(): void {
     const tip = this.#ports.tipHeight()
     if (this.#ranges.some(({ end }) => end <= tip + 1))
       this.#keepRanges(this.#ranges.filter(({ end }) => end > tip + 1))
+    const [front] = this.#ranges
+    // Consensus may have finalized some of its blocks.
+    if (front !== undefined) front.next = Math.max(front.next, tip + 1)
     let from = this.#ranges.at(-1)?.end ?? tip + 1
     const best = this.bestHeight
-    while (this.#ranges.length < rangesAhead && from <= best) {
-      const end = Math.min(from + rangeBlocks, best + 1)
-      this.#ranges.push(rangeOf(from, end))
-      from = end
+    const fitting = Math.floor(rangeBytes / (this.#blockBytes ?? rangeBytes))
+    const count = Math.min(rangeBlocks.max, Math.max(rangeBlocks.min, fitting))
+    // A range is planned only when a peer can start on it, because its length depends on the blocks seen so far.
+    while (this.#ranges.length < rangesAhead && from <= best && this.#ranges.every(isStarted)) {
+      const range = this.#rangeOf(from, Math.min(from + count, best + 1))
+      this.#ranges.push(range)
+      range.race.advance()
+      from = range.end
     }
+  }
+
+  #rangeOf(next: Height, end: Height): Range {
+    const race = new Race(this.#sources, {
+      candidates: () => this.#candidatesFor(range),
+      request: (transfer) => this.#download(range, transfer),
+      onEnded: () => this.#advance(),
+      need: () => {
+        const [front] = this.#ranges
+        if (front?.waiting.length !== 0) return 'none'
+        return range === front ? 'now' : 'later'
+      },
+    })
+    const range: Range = { next, end, waiting: [], race }
+    return range
   }
 
   /** Keeps only these ranges. The others are dropped with their waiting blocks. */
   #keepRanges(ranges: Range[]): void {
+    for (const range of this.#ranges) if (!ranges.includes(range)) range.race.end()
     this.#ranges = ranges
     const waiting = ranges.flatMap((range) => range.waiting)
-    this.#waitingBytes = waiting.reduce((sum, { received }) => sum + sizeOf(received), 0)
+    this.#waitingBytes = waiting.reduce((sum, { received }) => sum + sizeOfBlock(received), 0)
     this.#notifyOfRoom()
   }
 
@@ -201,80 +167,72 @@ export class BlockSync {
     this.#onRoom.clear()
   }
 
-  /** Selects the idle peer that has the start of the range and failed least recently. The peer need not have the whole
-   *  range. Ranges extend to the highest height that any peer claims, so requiring the whole range would make a peer
-   *  that overstates its height the only candidate. */
-  #sourceFor(range: Range): Source | undefined {
-    const nowMs = this.#ports.elapsedMs()
-    const isFront = range === this.#ranges[0]
-    return [...this.#sources.values()]
-      .filter(({ isBusy, finalHeight }) => !isBusy && finalHeight >= range.from)
-      .filter(({ notBeforeMs }) => notBeforeMs <= nowMs)
-      .sort((a, b) => {
-        const byProof = Number(b.isProven) - Number(a.isProven)
-        const byRest = a.notBeforeMs - b.notBeforeMs
-        return isFront ? byProof || byRest : byRest || byProof
-      })[0]
+  /** The peers that have the range's next block. They need not have the whole range. Ranges extend to the highest
+   *  height that any peer claims, so requiring the whole range would make a peer that overstates its height the only
+   *  candidate. */
+  #candidatesFor(range: Range): PeerId[] {
+    if (range.next >= range.end || !this.#hasRoomFor(range, this.#isNextToCome(range) ? 1 : 0.5)) return []
+    const nowMs = this.#ports.clock.elapsedMs()
+    const peers = [...this.#claims]
+      .filter(([, { finalHeight, notBeforeMs }]) => finalHeight >= range.next && notBeforeMs <= nowMs)
+      .map(([peer]) => peer)
+    if (range === this.#ranges[0]) return peers
+    // A peer that would be late anyway gets no range ahead of the first.
+    const leastBytesPerMs = (this.#sources.bestOf(peers)?.bytesPerMs ?? 0) / lateFactor.later
+    return peers.filter(
+      (peer) => (this.#sources.measureOf(peer)?.bytesPerMs ?? leastBytesPerMs) >= leastBytesPerMs,
+    )
   }
 
-  async #download(source: Source, asked: Range): Promise<void> {
-    let range = asked
-    const { from } = range
+  async #download(range: Range, transfer: Transfer): Promise<void> {
+    const { peer, signal } = transfer
+    const from = range.next
     // Request only the blocks that this peer has. Another peer gets the rest of the range.
-    const end = Math.min(range.end, source.finalHeight + 1)
-    let startedMs = this.#ports.elapsedMs()
-    let next = from
-    let isCrowded = false
+    const end = Math.min(range.end, (this.#claims.get(peer)?.finalHeight ?? from) + 1)
+    let [next, previous] = [from, undefined as Block | undefined]
     try {
-      for await (const received of this.#ports.downloadBlocks(source.peer, { from, count: end - from })) {
+      for await (const received of this.#ports.downloadBlocks(peer, { from, count: end - from }, transfer)) {
+        if (signal.aborted) return
         if (received.block.header.height !== next || next === end) {
-          this.#ports.reportPeer(source.peer, 'sent blocks that were not requested')
+          this.#ports.reportPeer(peer, 'sent blocks that were not requested')
           break
         }
-        // If the range is no longer in the list, another peer has taken it over or the tip has passed it.
-        const current = this.#ranges.includes(range)
-          ? range
-          : this.#reclaim(source.peer, next, this.#ports.elapsedMs() - startedMs)
-        if (current === undefined || next >= current.end) break
-        range = current
+        transfer.onRecord(sizeOfBlock(received))
+        // Another peer may have been faster.
+        if (next === range.next) this.#arrived(range, transfer, { received, previous })
         next += 1
-        this.#arrived(source, range, received)
-        const arrivedMs = this.#ports.elapsedMs()
-        const linkMs = Math.min(
-          (arrivedMs - startedMs) / (next - from),
-          sizeOf(received) / slowLinkBytesPerMs,
-        )
-        if (linkMs > 5 * stallTimeoutMinMs) this.#stallTimeoutMs = Math.max(this.#stallTimeoutMs, 3 * linkMs)
-        isCrowded = next < end && !(await this.#roomFor(range))
-        // Time spent on local backpressure does not count against the peer.
-        startedMs += this.#ports.elapsedMs() - arrivedMs
-        if (isCrowded || this.#ports.elapsedMs() - startedMs > rangeMaxMs) break
+        previous = received.block
+        if (next < end && !(await transfer.excusing(this.#roomFor(range)))) return
       }
     } catch (error) {
       // The blocks received so far are used, and another peer gets the rest.
-      this.#ports.onDownloadFailed?.(source.peer, error)
+      if (!signal.aborted) this.#ports.onDownloadFailed?.(peer, error)
     }
-    source.isBusy = false
-    const isCurrent = this.#ranges.includes(range)
-    if (next < end && !isCrowded && isCurrent) source.notBeforeMs = this.#ports.elapsedMs() + penaltyMs
-    if (isCurrent) this.#ended(range, next)
+    if (next < end && !signal.aborted) this.#penalize(peer, penaltyMs)
+  }
+
+  #arrived(range: Range, transfer: Transfer, block: Pick<WaitingBlock, 'received' | 'previous'>): void {
+    const sizeBytes = sizeOfBlock(block.received)
+    transfer.onProgress()
+    range.waiting.push({ ...block, peer: transfer.peer, verified: undefined })
+    range.next += 1
+    if (range.next === range.end) range.race.end(transfer)
+    this.#waitingBytes += sizeBytes
+    this.#blockBytes = 0.9 * (this.#blockBytes ?? sizeBytes) + 0.1 * sizeBytes
     this.#advance()
   }
 
-  #arrived(source: Source, range: Range, received: ReceivedBlock): void {
-    source.isProven = true
-    // The peer that replaced a stalled one delivered first, so this node's link did not cause the stall.
-    if (range.stallTimeoutMs > stallTimeoutMinMs) this.#stallTimeoutMs = stallTimeoutMinMs
-    range.waiting.push({ received, previous: range.last, verified: undefined })
-    range.last = received.block
-    this.#waitingBytes += sizeOf(received)
-    this.#advance()
+  #penalize(peer: PeerId, forMs: number): void {
+    const claim = this.#claims.get(peer)
+    if (claim !== undefined)
+      claim.notBeforeMs = Math.max(claim.notBeforeMs, this.#ports.clock.elapsedMs() + forMs)
+    this.#sources.note(peer, { bytesPerMs: 0 })
   }
 
   /** Pre-verifies waiting blocks in height order if this node is far behind. Dropped blocks are skipped. */
   #verifyAhead(): void {
     if (this.#ports.verifyAhead === undefined) return
-    if (this.bestHeight - this.#ports.tipHeight() <= rangeBlocks) return
+    if (this.bestHeight - this.#ports.tipHeight() <= rangeBlocks.min) return
     // Skip the first block: `applyBlock` is verifying it or is about to.
     for (const block of this.#ranges.flatMap(({ waiting }) => waiting).slice(1)) {
       if (this.#aheadCount >= aheadMax) return
@@ -298,7 +256,7 @@ export class BlockSync {
   }
 
   #isNextToCome(range: Range): boolean {
-    return range === this.#ranges.find(({ state }) => state !== 'downloaded')
+    return range === this.#ranges.find(({ next, end }) => next < end)
   }
 
   /** Whether the range may receive another block before the waiting ones are applied. Always true if nothing can be
@@ -308,18 +266,6 @@ export class BlockSync {
   #hasRoomFor(range: Range, part = 1): boolean {
     if (range === this.#ranges[0] && range.waiting.length === 0) return true
     return this.#waitingBytes < waitingMaxBytes * part
-  }
-
-  /** Ends the range before `next`, because no more blocks will come. */
-  #ended(range: Range, next: Height): void {
-    const at = this.#ranges.indexOf(range)
-    if (next === range.from) {
-      this.#ranges[at] = rangeOf(range.from, range.end)
-      return
-    }
-    if (next < range.end) this.#ranges.splice(at + 1, 0, rangeOf(next, range.end))
-    range.end = next
-    range.state = 'downloaded'
   }
 
   /** Applies the blocks that arrived, in order and one at a time. */
@@ -334,7 +280,7 @@ export class BlockSync {
         if (this.#isStopped) break
         const result = await this.#ports.applyBlock(next.received)
         if (typeof result === 'object') {
-          this.#refuse(front.peer, result.refused)
+          this.#refuse(next.peer, result.refused)
           continue
         }
         this.#applied(front)
@@ -352,30 +298,24 @@ export class BlockSync {
     // The range may be gone, because the tip has passed it.
     if (!this.#ranges.includes(range)) return
     const done = range.waiting.shift()
-    if (done !== undefined) this.#waitingBytes -= sizeOf(done.received)
-    range.from += 1
+    if (done !== undefined) this.#waitingBytes -= sizeOfBlock(done.received)
     this.#notifyOfRoom()
   }
 
   /** Drops all downloaded blocks and penalizes the peer. Sync restarts at the tip, from another peer. */
-  #refuse(peer: PeerId | undefined, reason: string): void {
+  #refuse(peer: PeerId, reason: string): void {
     this.#keepRanges([])
-    if (peer === undefined) return
     this.#ports.reportPeer(peer, `a block that cannot be final: ${reason}`)
-    const source = this.#sources.get(peer)
-    if (source === undefined) return
-    source.notBeforeMs = this.#ports.elapsedMs() + penaltyMaxMs
-    source.isProven = false
+    this.#penalize(peer, penaltyMaxMs)
   }
 }
 
-function rangeOf(from: Height, end: Height, stallTimeoutMs = stallTimeoutMinMs): Range {
-  const heldUp = { heldUpMs: 0, heldUpSinceMs: undefined, stallTimeoutMs }
-  return { from, end, waiting: [], last: undefined, state: 'waiting', peer: undefined, ...heldUp }
+function isStarted({ next, end, race }: Range): boolean {
+  return next >= end || race.isRunning
 }
 
 /** Approximate memory use of a block. Small messages and signatures take far more than their encoded size. */
-function sizeOf({ block, finalization, batches }: ReceivedBlock): number {
+export function sizeOfBlock({ block, finalization, batches }: ReceivedBlock): number {
   let size = finalization.signatures.length * signatureBytes
   for (const { bytes, entries } of block.commitments) size += bytes.length + entries.length * signatureBytes
   for (const { bytes, messages } of batches)

@@ -1,2 +1,5 @@
-export { BlockSync, waitingMaxBytes } from './block-sync.ts'
+export { BlockSync, sizeOfBlock, waitingMaxBytes } from './block-sync.ts'
 export type * from './ports.ts'
+export { Race } from './race.ts'
+export { Sources } from './sources.ts'
+export { Transfer } from './transfer.ts'

@@ -1,5 +1,7 @@
 // Block sync's ports: the functions that it needs from the node.
 import type { Batch, Block, Finalization, Height, PeerId } from '../types/index.ts'
+import type { SourcesOptions } from './sources.ts'
+import type { Transfer } from './transfer.ts'
 
 /** A final block as a peer sent it. */
 export interface ReceivedBlock {
@@ -8,12 +10,16 @@ export interface ReceivedBlock {
   readonly batches: readonly Batch[]
 }
 
-export interface SyncPorts {
+export interface SyncPorts extends SourcesOptions {
   /** Height of this node's last final block. */
   tipHeight(): Height
   /** Blocks of a range in ascending order, fewer if the peer has or sends fewer. Bounded in time and size. Rejects on
    *  failure. */
-  downloadBlocks(peer: PeerId, range: { from: Height; count: number }): AsyncIterable<ReceivedBlock>
+  downloadBlocks(
+    peer: PeerId,
+    range: { from: Height; count: number },
+    watch: Pick<Transfer, 'signal' | 'onBytes'>,
+  ): AsyncIterable<ReceivedBlock>
   /** Called with the error of a download that failed. */
   onDownloadFailed?(peer: PeerId, error: unknown): void
   /** Pre-verifies parts of a waiting block in the background, when this node is far behind. The block is applied
@@ -28,6 +34,4 @@ export interface SyncPorts {
   connectedPeers(): readonly PeerId[]
   /** Reports a peer that sent something no honest peer sends. */
   reportPeer(peer: PeerId, reason: string): void
-  /** Monotonic time. */
-  elapsedMs(): number
 }

@@ -1,22 +1,27 @@
 // Fetches batches that a validator listed and this node lacks (protocol K4), so that gossip loss does not become
-// message loss. Handles peer selection and retries. Fetched batches go through the same admission as gossip.
+// message loss. Decides when to ask and who may be asked; sync/race.ts chooses among those. Fetched batches go through
+// the same admission as gossip.
 import { maxRequestedBatches } from '../../codec/index.ts'
+import { Race, Sources, type Transfer } from '../../sync/index.ts'
 import type { Batch, BatchId, Genesis, Height, PeerId, ValidatorIndex } from '../../types/index.ts'
 import { logFailure } from '../failed-requests.ts'
 import type { BlockInterval, Clock, ConnectedPeer, Log, Transport } from '../ports.ts'
+import { typicalRoundTripMs } from './round-trip.ts'
 
 /** Delay before fetching: most listed batches are already in flight. Under load they take up to half a block
- *  interval. */
+ *  interval. Between distant nodes, the maximum is a round trip. */
 const gossipWaitMinMs = 30
 const gossipWaitMaxMs = 250
 /** Interval between rounds of requests. */
 const roundMs = 20
-/** Delay before retrying the same batch with the same peer. */
+/** Delay before asking a peer again for a batch that it did not send. */
 const retryMs = 500
-/** Delay before trying the next peer for a batch that a block is waiting for. */
-const urgentMs = 125
+/** In the synchronous model, the longest delay before trying the next peer for a batch that a block is waiting for. */
+const synchronousHedgeMaxMs = 125
 /** The reply is limited to a few MiB. */
 const idsPerRequest = Math.min(64, maxRequestedBatches)
+/** A reply of this size may have been cut off by that limit. A smaller one has all that the peer will send. */
+const fullReplyBytes = 1024 * 1024
 /** Limit on wanted batches. n validators list at most n · M, and a Byzantine validator's fake ids are dropped with the
  *  height. */
 const wantedMax = 60_000
@@ -30,12 +35,20 @@ interface Want {
   /** A block is waiting for the batch, so ask immediately, and ask any peer. */
   isUrgent: boolean
   notBeforeMs: number
-  readonly askedMs: Map<PeerId, number>
+  /** When each peer last failed to send it. */
+  readonly failedMs: Map<PeerId, number>
+}
+
+/** Batches that are requested together. A fetch outlives its wants, so that a batch which is listed again at the next
+ *  height is not requested twice. */
+interface Fetch {
+  readonly missing: Set<BatchId>
+  readonly race: Race
 }
 
 export interface BatchFetcherOptions {
   readonly genesis: Pick<Genesis, 'deltaMs'>
-  readonly transport: Pick<Transport<'batches'>, 'peers' | 'ask'>
+  readonly transport: Pick<Transport<'batches'>, 'peers' | 'ask' | 'roundTripMs'>
   readonly clock: Clock
   readonly log: Log
   readonly blockPace: BlockInterval
@@ -45,22 +58,20 @@ export interface BatchFetcherOptions {
 
 export class BatchFetcher {
   readonly #options: BatchFetcherOptions
-  readonly #urgentMs: number
+  readonly #sources: Sources
   readonly #wants = new Map<BatchId, Want>()
-  readonly #busy = new Set<PeerId>()
-  /** When each connected peer last failed to deliver a batch. A batch's `Want` is recreated at each height, and a short
-   *  height leaves time for only one request. Without this record, that request would always go to the same peer, which
-   *  may be Byzantine or a standby. */
-  readonly #failedMs = new Map<PeerId, number>()
-  #cancelRound: (() => void) | undefined
+  readonly #fetches = new Map<BatchId, Fetch>()
+  /** The connected peers and their distance, as of the last round. */
+  #peers: ReadonlyMap<PeerId, ConnectedPeer> = new Map()
+  #roundTripMs = 0
+  #nextRound: { readonly atMs: number; readonly cancel: () => void } | undefined
   #isStopped = false
   #settledHeight: Height = 0
 
   constructor(options: BatchFetcherOptions) {
+    const { clock, transport } = options
     this.#options = options
-    // The synchronous model moves on to the next peer sooner. Most of the peers asked may be Byzantine, and a validator
-    // that starts a height late has its commitment left out of that height's block (protocol T1).
-    this.#urgentMs = Math.min(urgentMs, (options.genesis.deltaMs ?? Number.POSITIVE_INFINITY) / 10)
+    this.#sources = new Sources({ clock, roundTripMs: (peer) => transport.roundTripMs?.(peer) })
   }
 
   get wantedCount(): number {
@@ -75,13 +86,13 @@ export class BatchFetcher {
     const nowMs = this.#options.clock.elapsedMs()
     const gossipWaitMs = Math.max(
       gossipWaitMinMs,
-      Math.min(gossipWaitMaxMs, this.#options.blockPace.intervalMs / 2),
+      Math.min(Math.max(gossipWaitMaxMs, this.#roundTripMs), this.#options.blockPace.intervalMs / 2),
     )
     let want = this.#wants.get(id)
     if (want === undefined) {
       if (this.#wants.size >= wantedMax && !isUrgent) return
       const notBeforeMs = nowMs + (isUrgent ? 0 : gossipWaitMs)
-      want = { id, height, holders: new Set(), isUrgent, notBeforeMs, askedMs: new Map() }
+      want = { id, height, holders: new Set(), isUrgent, notBeforeMs, failedMs: new Map() }
       this.#wants.set(id, want)
     }
     for (const holder of holders) want.holders.add(holder)
@@ -95,100 +106,145 @@ export class BatchFetcher {
 
   /** Call when the batch arrives by any route. */
   arrived(id: BatchId): void {
-    this.#wants.delete(id)
+    this.#settle(id)
   }
 
   /** Drops wanted batches of heights up to `height`, except those not yet requested. */
   onFinal(height: Height, arrived: Iterable<BatchId> = []): void {
-    for (const id of arrived) this.#wants.delete(id)
+    for (const id of arrived) this.#settle(id)
     this.#settledHeight = height
-    for (const want of this.#wants.values())
-      if (want.height <= height && want.askedMs.size > 0) this.#wants.delete(want.id)
+    for (const want of this.#wants.values()) {
+      const wasAsked = this.#fetches.has(want.id) || want.failedMs.size > 0
+      if (want.height <= height && wasAsked) this.#wants.delete(want.id)
+    }
   }
 
   stop(): void {
     this.#isStopped = true
-    this.#cancelRound?.()
+    this.#nextRound?.cancel()
     this.#wants.clear()
+    for (const { race } of this.#fetches.values()) race.end()
+  }
+
+  /** @param transfer the request that brought the batch, if any did. */
+  #settle(id: BatchId, transfer?: Transfer): void {
+    const fetch = this.#fetches.get(id)
+    this.#wants.delete(id)
+    this.#fetches.delete(id)
+    fetch?.missing.delete(id)
+    if (fetch?.missing.size === 0) fetch.race.end(transfer)
   }
 
   #scheduleRound(delayMs: number): void {
-    if (this.#isStopped || this.#cancelRound !== undefined || this.#wants.size === 0) return
-    this.#cancelRound = this.#options.clock.schedule(delayMs, () => {
-      this.#cancelRound = undefined
+    const { clock } = this.#options
+    const atMs = clock.elapsedMs() + delayMs
+    if (this.#isStopped || this.#wants.size === 0) return
+    if (this.#nextRound !== undefined && this.#nextRound.atMs <= atMs) return
+    this.#nextRound?.cancel()
+    const cancel = clock.schedule(delayMs, () => {
+      this.#nextRound = undefined
       this.#round()
       this.#scheduleRound(roundMs)
     })
+    this.#nextRound = { atMs, cancel }
   }
 
+  /** Reviews the fetches in progress, and starts one with each idle peer that is the best source of some batches. */
   #round(): void {
-    const nowMs = this.#options.clock.elapsedMs()
-    const peers = this.#options.transport.peers().filter(({ peerId }) => !this.#busy.has(peerId))
-    const asks = new Map<ConnectedPeer, BatchId[]>()
+    const { clock, transport } = this.#options
+    if (this.#wants.size === 0) return
+    const nowMs = clock.elapsedMs()
+    const connected = transport.peers()
+    this.#peers = new Map(connected.map((peer) => [peer.peerId, peer]))
+    this.#roundTripMs = typicalRoundTripMs(transport, connected)
+    for (const { race } of new Set(this.#fetches.values())) race.advance()
+    const idle = this.#idlePeers()
+    const groups = new Map<PeerId, BatchId[]>()
     for (const want of this.#wants.values()) {
-      if (want.notBeforeMs > nowMs) continue
-      const peer = this.#choose(want, peers, { asks, nowMs })
+      if (want.notBeforeMs > nowMs || this.#fetches.has(want.id)) continue
+      const withRoom = idle.filter(({ peerId }) => (groups.get(peerId)?.length ?? 0) < idsPerRequest)
+      const [peer] = sourcesOf([want], withRoom, nowMs)
       // Once its height has ended, a batch is dropped after this request, or if no peer has been available for a
       // while.
       const isOver = want.height <= this.#settledHeight
       if (isOver && (peer !== undefined || nowMs > want.notBeforeMs + retryMs)) this.#wants.delete(want.id)
-      if (peer === undefined) continue
-      want.askedMs.set(peer.peerId, nowMs)
-      want.notBeforeMs = nowMs + (want.isUrgent ? this.#urgentMs : retryMs)
-      asks.set(peer, [...(asks.get(peer) ?? []), want.id])
+      if (peer !== undefined) groups.set(peer, [...(groups.get(peer) ?? []), want.id])
     }
-    for (const [peer, ids] of asks) void this.#ask(peer, ids)
+    for (const [peer, ids] of groups) this.#startFetch(ids, peer)
   }
 
-  /** Prefers the least recently asked peer, then one that listed the batch, then the one that failed least recently. */
-  #choose(
-    want: Want,
-    peers: readonly ConnectedPeer[],
-    round: { asks: ReadonlyMap<ConnectedPeer, BatchId[]>; nowMs: number },
-  ): ConnectedPeer | undefined {
-    let best: { peer: ConnectedPeer; askedMs: number; isHolder: boolean; failedMs: number } | undefined
-    for (const peer of peers) {
-      const askedMs = want.askedMs.get(peer.peerId) ?? Number.NEGATIVE_INFINITY
-      const isTooSoon = round.nowMs - askedMs < retryMs
-      const isHolder = peer.validator !== null && want.holders.has(peer.validator)
-      if (isTooSoon || (!isHolder && !want.isUrgent) || (round.asks.get(peer)?.length ?? 0) >= idsPerRequest)
-        continue
-      const failedMs = this.#failedMs.get(peer.peerId) ?? Number.NEGATIVE_INFINITY
-      const isBetter =
-        best === undefined ||
-        askedMs < best.askedMs ||
-        (askedMs === best.askedMs && (isHolder === best.isHolder ? failedMs < best.failedMs : isHolder))
-      if (isBetter) best = { peer, askedMs, isHolder, failedMs }
-    }
-    return best?.peer
+  /** Fastest first. */
+  #idlePeers(): ConnectedPeer[] {
+    const idle = [...this.#peers.keys()].filter((peer) => !this.#sources.isBusy(peer))
+    return this.#sources.ranked(idle).flatMap((peer) => this.#peers.get(peer) ?? [])
   }
 
-  async #ask(peer: ConnectedPeer, wanted: BatchId[]): Promise<void> {
-    const { transport, log, onBatch } = this.#options
-    this.#busy.add(peer.peerId)
-    const asked = new Set(wanted)
+  #startFetch(ids: readonly BatchId[], first: PeerId): void {
+    const { genesis, clock } = this.#options
+    const missing = new Set(ids)
+    const wants = () => [...missing].flatMap((id) => this.#wants.get(id) ?? [])
+    let isFirst = true
+    const race: Race = new Race(this.#sources, {
+      candidates: () => (isFirst ? [first] : sourcesOf(wants(), this.#idlePeers(), clock.elapsedMs())),
+      request: (transfer) => {
+        isFirst = false
+        return this.#ask(missing, transfer)
+      },
+      onEnded: () => {
+        if (race.isRunning) return
+        race.end()
+        for (const id of missing) this.#fetches.delete(id)
+      },
+      // The synchronous model cannot wait for measurements. Most of the peers asked may be Byzantine, and a validator
+      // that starts a height late has its commitment left out of that height's block (protocol T1).
+      hedgeEveryMs: () =>
+        genesis.deltaMs !== undefined && wants().some(({ isUrgent }) => isUrgent)
+          ? Math.min(synchronousHedgeMaxMs, genesis.deltaMs / 10)
+          : undefined,
+    })
+    const fetch = { missing, race }
+    for (const id of ids) this.#fetches.set(id, fetch)
+    race.advance()
+  }
+
+  async #ask(missing: ReadonlySet<BatchId>, transfer: Transfer): Promise<void> {
+    const { transport, clock, log, onBatch } = this.#options
+    const peer = this.#peers.get(transfer.peer) ?? { peerId: transfer.peer, validator: null }
+    const asked = new Set(missing)
+    let sizeBytes = 0
     try {
-      const frames = await transport.ask(peer.peerId, 'batches', { wanted, pushed: [] })
-      // Accept the batch even if its height has ended. Otherwise it could never arrive when heights are shorter than a
+      const frames = await transport.ask(peer.peerId, 'batches', { wanted: [...asked], pushed: [] }, transfer)
+      const batches = frames.flatMap((frame) =>
+        frame.kind === 'batch' && asked.delete(frame.batch.id) ? frame.batch : [],
+      )
+      for (const { bytes } of batches) sizeBytes += bytes.length
+      if (batches.length > 0) transfer.onRecord(sizeBytes)
+      // Accept a batch even if its height has ended. Otherwise it could never arrive when heights are shorter than a
       // round trip.
-      for (const frame of frames) {
-        if (this.#isStopped || frame.kind !== 'batch' || !asked.delete(frame.batch.id)) continue
-        this.#wants.delete(frame.batch.id)
-        onBatch(frame.batch, peer)
-      }
+      const needed = batches.filter(({ id }) => missing.has(id))
+      if (needed.length > 0) transfer.onProgress()
+      for (const { id } of needed) this.#settle(id, transfer)
+      for (const batch of needed) if (!this.#isStopped) onBatch(batch, peer)
     } catch (error) {
       logFailure(log, { peer: peer.peerId, error }, 'a request for batches failed')
-    } finally {
-      this.#busy.delete(peer.peerId)
-      if (asked.size > 0) this.#noteFailure(peer)
-      this.#scheduleRound(roundMs)
     }
+    if (sizeBytes >= fullReplyBytes || transfer.signal.aborted) return
+    for (const id of asked) this.#wants.get(id)?.failedMs.set(peer.peerId, clock.elapsedMs())
   }
+}
 
-  #noteFailure({ peerId }: ConnectedPeer): void {
-    const { transport, clock } = this.#options
-    this.#failedMs.set(peerId, clock.elapsedMs())
-    const connected = new Set(transport.peers().map((peer) => peer.peerId))
-    for (const known of this.#failedMs.keys()) if (!connected.has(known)) this.#failedMs.delete(known)
-  }
+/** The peers that may be asked for some of these batches: those that listed one, or else any, if one is urgent. */
+function sourcesOf(wants: readonly Want[], peers: readonly ConnectedPeer[], nowMs: number): PeerId[] {
+  const having = (mayHave: (want: Want, validator: ValidatorIndex | null) => boolean) =>
+    peers
+      .filter(({ peerId, validator }) =>
+        wants.some(
+          (want) =>
+            mayHave(want, validator) &&
+            nowMs - (want.failedMs.get(peerId) ?? Number.NEGATIVE_INFINITY) >= retryMs,
+        ),
+      )
+      .map(({ peerId }) => peerId)
+  const holders = having(({ holders }, validator) => validator !== null && holders.has(validator))
+  return holders.length > 0 ? holders : having(({ isUrgent }) => isUrgent)
 }

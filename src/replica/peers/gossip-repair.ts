@@ -9,9 +9,11 @@ import type { BlockSync } from '../../sync/index.ts'
 import type { Block, BlockId, Height, PeerId, ValidatorIndex } from '../../types/index.ts'
 import { logFailure } from '../failed-requests.ts'
 import type { Clock, ConnectedPeer, Inputs, Log, Transport } from '../ports.ts'
+import { BlockFetcher } from './block-fetcher.ts'
 import { holdingOf, ownFrames } from './height-view.ts'
 import type { PeerAnswers } from './peer-answers.ts'
 import type { PeerHeights } from './peer-heights.ts'
+import { typicalRoundTripMs } from './round-trip.ts'
 import type { SetLinks } from './set-links.ts'
 
 export interface GossipRepairOptions {
@@ -42,23 +44,24 @@ const tickMs = 100
 /** Initial timeout without progress before asking peers, with up to five validators. It grows with their number, as
  *  the work of a height does. Backs off exponentially, up to the status interval. */
 const initialTimeoutMs = 300
+/** Between distant nodes, that timeout is this many round trips, because the missing frames may still be in flight. */
+const initialRoundTrips = 2
 /** Maximum number of non-validator peers asked at a time. */
 const otherPeersMax = 8
-/** Retry interval for fetching a block by id. */
+/** Interval at which a block is requested again if a reply did not bring it. */
 const blockRetryMs = 200
 
 export class GossipRepair {
   readonly #options: GossipRepairOptions
   readonly #asking = new Set<PeerId>()
-  readonly #blocks = new Map<
-    BlockId,
-    { readonly height: Height; readonly holders: Set<ValidatorIndex>; turn: number }
-  >()
+  readonly #blocks: BlockFetcher
   #cancel: (() => void)[] = []
   #progress = ''
   #progressMs = Number.NEGATIVE_INFINITY
   #askedMs = Number.NEGATIVE_INFINITY
   #waitMs = initialTimeoutMs
+  /** As of the last round of `status` requests. */
+  #roundTripMs = 0
   /** Minimum interval between requests for missing frames. Backs off while replies bring nothing new, because a peer
    *  can claim to know more every time. */
   #soonMs = tickMs
@@ -68,16 +71,18 @@ export class GossipRepair {
 
   constructor(options: GossipRepairOptions) {
     this.#options = options
+    this.#blocks = new BlockFetcher(options)
   }
 
   start(): void {
     this.#every(tickMs, () => this.#tick())
     this.#every(this.#options.statusIntervalMs, () => this.#askStatuses())
-    this.#every(blockRetryMs, () => this.#fetchBlocks())
+    this.#every(blockRetryMs, () => this.#blocks.retry())
   }
 
   stop(): void {
     this.#isStopped = true
+    this.#blocks.stop()
     for (const cancel of this.#cancel) cancel()
   }
 
@@ -112,15 +117,7 @@ export class GossipRepair {
 
   /** Requests a block by id until it is known or the height ends. */
   fetchBlock(blockId: BlockId, holders: Iterable<ValidatorIndex>): void {
-    const { height } = this.#options.core.context
-    const wanted = this.#blocks.get(blockId)
-    if (wanted !== undefined) {
-      for (const holder of holders) wanted.holders.add(holder)
-      return
-    }
-    this.#blocks.set(blockId, { height, holders: new Set(holders), turn: 0 })
-    this.#fetchBlocks()
-    this.#readSignedBlock(blockId)
+    if (!this.#isStopped && this.#blocks.want(blockId, holders)) this.#readSignedBlock(blockId)
   }
 
   /** The core evicts a block a few views after the one in which it was proposed, but a notarization of it can still
@@ -154,7 +151,10 @@ export class GossipRepair {
   #tick(): void {
     const { core, clock } = this.#options
     const nowMs = clock.elapsedMs()
-    const firstWaitMs = initialTimeoutMs * roundsToReach(core.context.leaders.length - 1)
+    const firstWaitMs = Math.max(
+      initialTimeoutMs * roundsToReach(core.context.leaders.length - 1),
+      Math.min(initialRoundTrips * this.#roundTripMs, this.#options.statusIntervalMs),
+    )
     const progress = progressOf(core)
     if (progress !== this.#progress) {
       this.#progress = progress
@@ -233,35 +233,13 @@ export class GossipRepair {
 
   #askStatuses(): void {
     const { transport, answers, onFatal } = this.#options
-    for (const peer of this.#inThisRound(transport.peers(), 'status').slice(0, 64)) {
+    const peers = transport.peers()
+    this.#roundTripMs = typicalRoundTripMs(transport, peers)
+    for (const peer of this.#inThisRound(peers, 'status').slice(0, 64)) {
       const reply = transport.ask(peer.peerId, 'status', answers.status())
       this.#answerOf(peer, { what: 'a peer did not report its status', reply })
         .then((status) => {
           if (status !== undefined) this.takeStatus(peer.peerId, status)
-        })
-        .catch(onFatal)
-    }
-  }
-
-  /** Requests each wanted block from one peer per tick: first from its holders, then from any peer. */
-  #fetchBlocks(): void {
-    const { core, transport, onFrame, onFatal } = this.#options
-    for (const [blockId, wanted] of this.#blocks) {
-      if (wanted.height !== core.context.height || core.blocks.has(blockId)) {
-        this.#blocks.delete(blockId)
-        continue
-      }
-      const peers = transport.peers()
-      const holders = peers.filter(({ validator }) => validator !== null && wanted.holders.has(validator))
-      const order = wanted.turn < 2 * holders.length ? holders : peers
-      const peer = order[wanted.turn % Math.max(1, order.length)]
-      wanted.turn += 1
-      if (peer === undefined) continue
-      const request = { holding: holdingOf(core), wantedBlock: blockId, pushed: [] }
-      const reply = transport.ask(peer.peerId, 'view', request)
-      this.#answerOf(peer, { what: 'a block could not be fetched', reply })
-        .then((frames) => {
-          for (const frame of frames ?? []) onFrame(frame, peer)
         })
         .catch(onFatal)
     }

@@ -26,12 +26,13 @@ export interface SetLinksOptions {
 
 /** The chain determines the sets for this many heights above its tip. */
 const knownAhead = 2
-/** Minimum interval between requests, unless the last one returned new links. */
+/** Minimum interval between requests, unless the last one returned new links. It doubles with each request that is
+ *  still open, so that a slow peer blocks no other, and a slow link carries few duplicates. */
 const pauseMs = 2_000
 
 export class SetLinks {
   readonly #options: SetLinksOptions
-  #isAsking = false
+  readonly #asking = new Set<PeerId>()
   #askedMs = Number.NEGATIVE_INFINITY
   /** The newest link. This node signs nothing at its height (S9). If the peers that finalized the block are gone, the
    *  remaining validators might not reach a quorum without this node's vote, so it sends them the finalization
@@ -49,18 +50,16 @@ export class SetLinks {
   onPeerHeight(peer: PeerId, finalHeight: Height): void {
     const { head, clock, sets, onFatal } = this.#options
     const nowMs = clock.elapsedMs()
-    const isSoon = nowMs - this.#askedMs < pauseMs
-    if (this.#isAsking || isSoon || finalHeight <= head.state.height + knownAhead) return
+    const isSoon = nowMs - this.#askedMs < pauseMs * 2 ** this.#asking.size
+    if (this.#asking.has(peer) || isSoon || finalHeight <= head.state.height + knownAhead) return
     // Later sets may use an encoding that this release cannot read.
     if (sets.newerRules !== undefined) return
-    this.#isAsking = true
+    this.#asking.add(peer)
     this.#askedMs = nowMs
     // Earlier releases do not support this request.
     askPeer(this.#options, { peer, what: 'links to validator sets' }, () => this.#ask(peer))
       .catch(onFatal)
-      .finally(() => {
-        this.#isAsking = false
-      })
+      .finally(() => this.#asking.delete(peer))
   }
 
   /** Passes a held finalization to the core if its height has begun. */

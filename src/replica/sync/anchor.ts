@@ -11,9 +11,11 @@ import type { ChainTrust } from '../trust/chain-trust.ts'
 import type { Judged } from '../trust/facts.ts'
 import type { PeerSource } from './peer-source.ts'
 
+type Asking = Pick<Transport<'headers' | 'blocks' | 'sets'>, 'ask'>
+
 export interface AnchorOptions {
   readonly trust: ChainTrust
-  readonly transport: Pick<Transport<'headers' | 'blocks' | 'sets'>, 'ask'>
+  readonly transport: Asking
   readonly source: Pick<PeerSource, 'ask'>
 }
 
@@ -55,11 +57,12 @@ export class Anchor {
       for (let found = trust.idAt(height); ; found = trust.idAt(height)) {
         if (typeof found === 'string') return found
         const { from, count } = found
-        await source.ask(`the headers from block ${from} down`, async (peer) => {
-          // An earlier peer may have sent some of them.
+        await source.ask(`the headers from block ${from} down`, async (peer, line) => {
+          // Another peer may have sent some of them, or do so meanwhile.
           const top = trust.lowest.height
-          const headers = await this.#headersFrom(peer, top, count - (from - top))
-          for (const bytes of headers ?? []) await this.#require(peer, trust.descend(bytes, height))
+          const headers = await headersFrom(line, peer, { from: top, wanted: count - (from - top) })
+          for (const bytes of headers?.slice(top - trust.lowest.height) ?? [])
+            await this.#require(line, peer, trust.descend(bytes, height))
           return headers
         })
       }
@@ -68,11 +71,15 @@ export class Anchor {
 
   /** Asks one peer for the set after a block, which is the anchor or the last result of `idAt`.
    *  @throws WrongAnswer; RequestFailed */
-  async setAfter(peer: PeerId, height: Height): Promise<ValidatorSet | undefined> {
-    const { trust, transport } = this.#options
+  async setAfter(
+    peer: PeerId,
+    height: Height,
+    transport: Asking = this.#options.transport,
+  ): Promise<ValidatorSet | undefined> {
+    const { trust } = this.#options
     const next = height + 1
     if (trust.setHashAt(next) === undefined) {
-      const [header] = (await this.#headersFrom(peer, height, 1)) ?? []
+      const [header] = (await headersFrom(transport, peer, { from: height, wanted: 1 })) ?? []
       if (header === undefined) return undefined
       unlessInvalid(trust.addHeader(height, header))
     }
@@ -90,29 +97,32 @@ export class Anchor {
 
   /** Anyone can offer another block at the checkpoint's height. If the checkpoint's own validators finalized it, the
    *  checkpoint is wrong, and waiting for other peers would not help. @throws WrongAnswer; OtherHistory */
-  async #require(peer: PeerId, judged: Judged<unknown>): Promise<void> {
-    const { trust, transport } = this.#options
+  async #require(transport: Asking, peer: PeerId, judged: Judged<unknown>): Promise<void> {
+    const { trust } = this.#options
     const { height, source } = trust.lowest
     if (judged.kind === 'invalid' && source === 'checkpoint')
       for await (const final of transport.ask(peer, 'blocks', { from: height, count: 1 }))
         if (final.block.header.height === height) trust.addFinal(final)
     unlessInvalid(judged)
   }
+}
 
-  /** As many headers as one request allows, in descending order; undefined if the peer lacks any of them. */
-  async #headersFrom(peer: PeerId, from: Height, wanted: number): Promise<Uint8Array[] | undefined> {
-    const { transport } = this.#options
-    let count = Math.min(wanted, maxRequestedHeaders)
-    let headers: Uint8Array[] = []
-    try {
-      headers = [...(await transport.ask(peer, 'headers', { from, count }))]
-    } catch (error) {
-      if (!(error instanceof RequestFailed)) throw error
-      // Release 0.2.0 does not support this request.
-      count = Math.min(wanted, maxRequestedBlocks)
-      for await (const { block } of transport.ask(peer, 'blocks', { from: from - count + 1, count }))
-        headers.unshift(block.headerBytes.slice())
-    }
-    return headers.length === count ? headers : undefined
+/** As many headers as one request allows, in descending order; undefined if the peer lacks any of them. */
+async function headersFrom(
+  transport: Asking,
+  peer: PeerId,
+  { from, wanted }: { readonly from: Height; readonly wanted: number },
+): Promise<Uint8Array[] | undefined> {
+  let count = Math.min(wanted, maxRequestedHeaders)
+  let headers: Uint8Array[] = []
+  try {
+    headers = [...(await transport.ask(peer, 'headers', { from, count }))]
+  } catch (error) {
+    if (!(error instanceof RequestFailed)) throw error
+    // Release 0.2.0 does not support this request.
+    count = Math.min(wanted, maxRequestedBlocks)
+    for await (const { block } of transport.ask(peer, 'blocks', { from: from - count + 1, count }))
+      headers.unshift(block.headerBytes.slice())
   }
+  return headers.length === count ? headers : undefined
 }

@@ -2,14 +2,11 @@
 // epoch) rather than at genesis. Everything read is verified as if it came from an untrusted peer.
 import { decodeHeaderWithIds, type RepliesTo } from '../../codec/index.ts'
 import { type ChainReader, StorageError } from '../../storage/index.ts'
-import type { PeerId } from '../../types/index.ts'
 import { RequestFailed } from '../../util/errors.ts'
 import type { EraJoinOptions } from './era-join.ts'
+import { localDisk } from './peer-source.ts'
 
 type EraTransport = EraJoinOptions['transport']
-
-/** Pseudo peer id for the local disk. */
-const disk = 'disk' as PeerId
 
 /** Returns a transport whose first peer is the database behind `reader`.
  *  @param others real peers to ask as well.
@@ -53,11 +50,14 @@ export function withDisk(
     },
   }
   return {
-    peers: () => [{ peerId: disk, validator: null }, ...(others?.peers() ?? [])],
-    ask: (peer, name, request) =>
-      peer !== disk && others !== undefined ? others.ask(peer, name, request) : onDisk[name](request),
+    peers: () => [{ peerId: localDisk, validator: null }, ...(others?.peers() ?? [])],
+    ask: (peer, name, request, watch) =>
+      peer !== localDisk && others !== undefined
+        ? others.ask(peer, name, request, watch)
+        : onDisk[name](request),
+    roundTripMs: (peer) => (peer === localDisk ? undefined : others?.roundTripMs?.(peer)),
     reportPeer: (peer, reason) => {
-      if (peer === disk) onFault(reason)
+      if (peer === localDisk) onFault(reason)
       else others?.reportPeer(peer, reason)
     },
   }

@@ -18,28 +18,30 @@ import type {
   KeptFrom,
   Message,
   PeerId,
+  SetLink,
   ValidatorSet,
 } from '../../types/index.ts'
 import { assert } from '../../util/assert.ts'
 import { mark } from '../../util/marks.ts'
 import { followLinks, requireIds, requireWhole, unlessInvalid, WrongAnswer } from '../peers/asking.ts'
-import type { Clock, Log, Transport, Verifier } from '../ports.ts'
+import type { Log, Verifier } from '../ports.ts'
 import { ChainTrust } from '../trust/chain-trust.ts'
 import { Anchor } from './anchor.ts'
+import type { Line } from './attempts.ts'
 import { fetchOlderLinks } from './older-links.ts'
 import { type OwnChain, readOwnFacts } from './own-chain.ts'
-import { PeerSource, SourceEnded, unlessEnded } from './peer-source.ts'
+import { PeerSource, type PeerSourceOptions, SourceEnded, unlessEnded } from './peer-source.ts'
 
 export interface EraJoinOptions {
   readonly genesis: Genesis
   readonly checkpoint?: Checkpoint | undefined
   /** The blocks that this node has verified so far. */
   readonly own?: OwnChain
-  readonly transport: Pick<Transport<'sets' | 'headers' | 'ids' | 'blocks'>, 'peers' | 'ask' | 'reportPeer'>
+  readonly transport: PeerSourceOptions['transport']
   readonly verifier: Pick<Verifier, 'verifyCertificateBy' | 'verifyFinalBlock'>
   /** The highest height known to be final. */
   readonly bestHeight: () => Height
-  readonly clock: Pick<Clock, 'schedule'>
+  readonly clock: PeerSourceOptions['clock']
   readonly log: Log
   /** Passed to `PeerSource`. */
   readonly roundsMax?: number
@@ -106,7 +108,7 @@ export class EraJoin {
   }
 }
 
-interface Download extends Pick<EraJoinOptions, 'transport'> {
+interface Download {
   readonly trust: ChainTrust
   readonly source: PeerSource
   readonly anchor: Anchor
@@ -118,40 +120,58 @@ interface Heights {
 }
 
 /** A set with the era plan that applies after `best`. Plans never change, so any later set has it too. */
-async function fetchPlan(
-  { trust, source, anchor, transport }: Download,
-  best: Height,
-): Promise<ValidatorSet> {
+async function fetchPlan({ trust, source, anchor }: Download, best: Height): Promise<ValidatorSet> {
   if (trust.newest === undefined) {
     const height = Math.min(best, anchor.height)
     await anchor.idAt(height)
     const what = `the validators after block ${height}`
-    const set = await unlessEnded(source.ask(what, (peer) => anchor.setAfter(peer, height)))
+    const set = await unlessEnded(source.ask(what, (peer, line) => anchor.setAfter(peer, height, line)))
     if (set === undefined)
       throw new SourceEnded(
         `the header of this node's block ${height} or the validator set after it is damaged, and no peer has it; connect to a peer that keeps all blocks, or set a later checkpoint`,
       )
     if (best <= anchor.height) return set
   }
-  // Every peer is asked, because a lagging one knows only the earlier links and a Byzantine one may withhold some.
-  if (best > anchor.height)
-    await source.askAll('links to later validator sets', async (peer) => {
-      await followLinks(trust, async (after) => (await transport.ask(peer, 'sets', after)).links)
-      return true
-    })
+  const what = 'links to later validator sets'
+  const follow = (peer: PeerId, line: Line) => fetchLinks(trust, peer, line)
+  await source.ask(what, follow)
+  // A lagging peer knows only the earlier links, and a Byzantine one may withhold some.
+  await source.askAll(what, follow)
+  // Slow peers have not been heard, and may be the only ones to know of eras.
+  const hasEra = () => (trust.newest && eraStart(trust.newest.set, best + 1) !== undefined) || undefined
+  if (hasEra() === undefined)
+    await unlessEnded(source.ask(what, (peer, line) => follow(peer, line).then(hasEra), 1))
   assert(trust.newest !== undefined, 'the set after the anchor was fetched')
   return trust.newest.set
 }
 
+/** Follows one peer's links from the newest proven set. */
+async function fetchLinks(trust: ChainTrust, peer: PeerId, line: Line): Promise<true> {
+  const chain = {
+    get linksAfter() {
+      return trust.linksAfter
+    },
+    follow: (link: SetLink) => {
+      const judged = trust.follow(link)
+      if (judged.kind === 'accepted') line.onProgress()
+      return judged
+    },
+  }
+  await followLinks(chain, async (after) => (await line.ask(peer, 'sets', after)).links)
+  return true
+}
+
 /** Afterwards the base is the lowest block that `trust` knows. */
-async function fetchBaseId({ trust, source, anchor, transport }: Download, height: Height) {
-  const ask = async (peer: PeerId) => {
-    for await (const final of transport.ask(peer, 'blocks', { from: height, count: 1 })) {
-      if (final.block.header.height !== height)
-        throw new WrongAnswer(`it is of height ${final.block.header.height}`)
-      return unlessInvalid(trust.addFinal(final))
-    }
-    return undefined
+async function fetchBaseId({ trust, source, anchor }: Download, height: Height) {
+  const ask = async (peer: PeerId, line: Line) => {
+    let final: FinalBlock | undefined
+    for await (final of line.ask(peer, 'blocks', { from: height, count: 1 })) break
+    if (final === undefined) return undefined
+    const { header } = final.block
+    if (header.height !== height) throw new WrongAnswer(`it is of height ${header.height}`)
+    // Faster peers may have withheld the links to its validators.
+    if (trust.setAt(height)?.hash !== header.validatorsHash) await fetchLinks(trust, peer, line)
+    return unlessInvalid(trust.addFinal(final))
   }
   if (height > anchor.height && (await unlessEnded(source.ask(`block ${height}`, ask))) === undefined)
     throw new SourceEnded(
@@ -161,19 +181,25 @@ async function fetchBaseId({ trust, source, anchor, transport }: Download, heigh
 }
 
 /** Fetches headers and ids, from the base down to a height. */
-async function fetchIds({ trust, source, transport }: Download, target: EraBase, to: Height): Promise<void> {
-  while (trust.lowest.height >= to)
-    await source.ask(`ids of block ${trust.lowest.height}`, async (peer) => {
-      const from = trust.lowest.height
-      const count = Math.min(maxRequestedIds, from - to + 1)
-      for await (const record of transport.ask(peer, 'ids', { from, count })) {
-        const { height } = trust.lowest
-        requireIds(record, unlessInvalid(trust.addHeader(height, record.header)))
-        await target.addIds({ height, header: record.header, ids: record })
-        trust.descend(record.header, Number.NEGATIVE_INFINITY)
-      }
-      return trust.lowest.height < from ? true : undefined
-    })
+async function fetchIds({ trust, source }: Download, target: EraBase, to: Height): Promise<void> {
+  await source.ask(`ids of blocks ${to} to ${trust.lowest.height}`, async (peer, line) => {
+    const from = trust.lowest.height
+    let next = from
+    for await (const record of line.ask(peer, 'ids', {
+      from,
+      count: Math.min(maxRequestedIds, from - to + 1),
+    })) {
+      const height = next--
+      // Another peer may have been faster.
+      if (height !== trust.lowest.height) continue
+      requireIds(record, unlessInvalid(trust.addHeader(height, record.header)))
+      await target.addIds({ height, header: record.header, ids: record })
+      trust.descend(record.header, Number.NEGATIVE_INFINITY)
+      line.onProgress()
+      if (height === to) return true
+    }
+    return undefined
+  })
 }
 
 /** Fetches the sets that tied headers name for these heights. @returns each with its first height in the range. */
@@ -181,7 +207,8 @@ async function fetchSets({ trust, source, anchor }: Download, { from, to }: Heig
   const sets: StoredSet[] = []
   for (let height = from; height <= to; height += 1) {
     const what = `the validators of block ${height}`
-    const set = trust.setAt(height) ?? (await source.ask(what, (peer) => anchor.setAfter(peer, height - 1)))
+    const set =
+      trust.setAt(height) ?? (await source.ask(what, (peer, line) => anchor.setAfter(peer, height - 1, line)))
     if (set.hash !== sets.at(-1)?.set.hash) sets.push({ from: height, set })
   }
   return sets
@@ -189,22 +216,24 @@ async function fetchSets({ trust, source, anchor }: Download, { from, to }: Heig
 
 /** Fetches the content of blocks whose headers and sets are known. @returns the last one. */
 async function fetchBlocks(download: Download, target: EraBase, { from, to }: Heights): Promise<FinalBlock> {
-  const { trust, source, transport } = download
-  for (let next = from; ; ) {
-    const last = await source.ask(`block ${next}`, async (peer) => {
-      let received: FinalBlock | undefined
-      for await (const final of transport.ask(peer, 'blocks', { from: next, count: to - next + 1 })) {
-        if (final.block.id !== target.blockIdAt(next) || unlessInvalid(trust.judgeFinal(final)) === undefined)
-          throw new WrongAnswer('it is another one')
-        requireWhole(final)
-        await target.addBlock(final, isDueAt(trust, next))
-        received = final
-        next += 1
-      }
-      return received
-    })
-    if (next > to) return last
-  }
+  const { trust, source } = download
+  let missing = from
+  return source.ask(`blocks ${from} to ${to}`, async (peer, line) => {
+    let next = missing
+    for await (const final of line.ask(peer, 'blocks', { from: next, count: to - next + 1 })) {
+      const height = next++
+      // Another peer may have been faster.
+      if (height !== missing) continue
+      if (final.block.id !== target.blockIdAt(height) || unlessInvalid(trust.judgeFinal(final)) === undefined)
+        throw new WrongAnswer('it is another one')
+      requireWhole(final)
+      await target.addBlock(final, isDueAt(trust, height))
+      missing += 1
+      line.onProgress()
+      if (height === to) return final
+    }
+    return undefined
+  })
 }
 
 /** The set two heights after the base, if it is a new one, and all validators convicted up to the base. Convictions

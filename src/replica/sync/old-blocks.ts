@@ -42,12 +42,12 @@ export function withOldBlocks(
     if (block === undefined || !isWhole(block)) return undefined
     return verifier.verifyFinalBlock(block).ok || (await isFinalByOldSets(block)) ? block : undefined
   }
-  return async function* download(peer, { from, count }) {
+  return async function* download(peer, { from, count }, watch) {
     const end = from + count
     for (let height = from; height < end; height++) {
       // The old database is closed and removed as soon as its last block is in the new database.
       if (height > old.tipHeight) {
-        if (peer !== oldBlocksSource) yield* fromPeer(peer, { from: height, count: end - height })
+        if (peer !== oldBlocksSource) yield* fromPeer(peer, { from: height, count: end - height }, watch)
         return
       }
       const block = await wholeBlockAt(height)
@@ -59,7 +59,7 @@ export function withOldBlocks(
       if (peer === oldBlocksSource) return
       mark('a repair asked a peer for a damaged block')
       let arrived = 0
-      for await (const received of fromPeer(peer, { from: height, count: 1 })) {
+      for await (const received of fromPeer(peer, { from: height, count: 1 }, watch)) {
         arrived += 1
         yield received
       }

@@ -3,16 +3,16 @@
 import { type OlderLink, unlessUnreadable } from '../../storage/index.ts'
 import type { PeerId, ValidatorSet } from '../../types/index.ts'
 import { followLinks, WrongAnswer } from '../peers/asking.ts'
-import type { Log, Transport } from '../ports.ts'
+import type { Log } from '../ports.ts'
 import type { ChainTrust } from '../trust/chain-trust.ts'
 import type { OlderLinks } from '../trust/older-links.ts'
+import type { Line } from './attempts.ts'
 import type { OwnChain } from './own-chain.ts'
 import { type PeerSource, SourceEnded, unlessEnded } from './peer-source.ts'
 
 interface OlderLinksOptions {
   readonly trust: ChainTrust
   readonly own?: Pick<OwnChain, 'readSetLinks'> | undefined
-  readonly transport: Pick<Transport<'sets'>, 'ask'>
   readonly source: Pick<PeerSource, 'ask'>
   readonly log: Log
 }
@@ -27,11 +27,11 @@ export async function fetchOlderLinks(
   options: OlderLinksOptions,
   last: ValidatorSet,
 ): Promise<readonly OlderLink[]> {
-  const { trust, own, transport, source, log } = options
+  const { trust, own, source, log } = options
   const extend = (start: OlderLinks, rounds?: number) => {
-    const ask = async (peer: PeerId) => {
+    const ask = async (peer: PeerId, line: Line) => {
       const chain = start.copy()
-      await followLinks(chain, async (after) => (await transport.ask(peer, 'sets', after)).links)
+      await followLinks(chain, async (after) => (await line.ask(peer, 'sets', after)).links)
       return chain.complete
     }
     return unlessEnded(source.ask('the links from genesis', ask, rounds))

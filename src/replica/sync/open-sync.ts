@@ -9,11 +9,11 @@ import { type OldBlocks, oldBlocksSource, withOldBlocks } from './old-blocks.ts'
 
 export interface OpenSyncOptions {
   readonly genesis: Genesis
-  readonly transport: Pick<Transport<'blocks'>, 'peers' | 'ask' | 'reportPeer'>
+  readonly transport: Pick<Transport<'blocks'>, 'peers' | 'ask' | 'reportPeer' | 'roundTripMs'>
   readonly verifier: Pick<Verifier, 'verifyFinalBlock'>
   readonly head: Pick<ChainHead, 'state'>
   readonly work: Pick<BlockWork, 'applySynced'>
-  readonly clock: Pick<Clock, 'elapsedMs'>
+  readonly clock: Pick<Clock, 'elapsedMs' | 'schedule'>
   readonly log: Log
   /** Verifies parts of a block ahead of time. If omitted, nothing is pre-verified. */
   readonly verifyAhead?: SyncPorts['verifyAhead'] | undefined
@@ -32,7 +32,8 @@ export interface OpenSyncOptions {
 export function openSync(options: OpenSyncOptions): BlockSync {
   const { genesis, transport, verifier, head, work, clock, verifyAhead } = options
   const { oldBlocks: old, forks, log, onFatal } = options
-  const fromPeer: SyncPorts['downloadBlocks'] = (peer, range) => transport.ask(peer, 'blocks', range)
+  const fromPeer: SyncPorts['downloadBlocks'] = (peer, range, watch) =>
+    transport.ask(peer, 'blocks', range, watch)
   return new BlockSync({
     tipHeight: () => head.state.height,
     downloadBlocks: old === undefined ? fromPeer : withOldBlocks({ genesis, old, verifier }, fromPeer),
@@ -57,6 +58,7 @@ export function openSync(options: OpenSyncOptions): BlockSync {
       ...(old === undefined ? [] : [oldBlocksSource]),
       ...transport.peers().map(({ peerId }) => peerId),
     ],
-    elapsedMs: () => clock.elapsedMs(),
+    clock,
+    roundTripMs: (peer) => (peer === oldBlocksSource ? undefined : transport.roundTripMs?.(peer)),
   })
 }

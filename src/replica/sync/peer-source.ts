@@ -1,9 +1,11 @@
-// Peer selection and retries for sequential downloads: tries peers in turn until one has the data. The caller verifies
-// each response and throws `WrongAnswer` to have the peer penalized.
-import { mark } from '../../util/marks.ts'
+// The downloads of state sync and repair: runs a caller's attempt against peers that sync/race.ts chooses, and retries
+// in rounds. The attempt verifies each response, and throws `WrongAnswer` to have the peer penalized.
+import { Race, Sources, Transfer } from '../../sync/index.ts'
 import type { PeerId } from '../../types/index.ts'
-import type { Clock, Log, Transport } from '../ports.ts'
+import { mark } from '../../util/marks.ts'
 import { askPeer } from '../peers/asking.ts'
+import type { Clock, Log, Transport } from '../ports.ts'
+import { type Attempt, Attempts, type ChainRequest } from './attempts.ts'
 
 /** Thrown after `stop`, or when no peer has the requested data any more. */
 export class SourceEnded extends Error {}
@@ -16,9 +18,13 @@ export function unlessEnded<T>(download: Promise<T>): Promise<T | undefined> {
   })
 }
 
+/** Pseudo peer id for the local disk. */
+export const localDisk = 'disk' as PeerId
+
 export interface PeerSourceOptions {
-  readonly transport: Pick<Transport, 'peers' | 'reportPeer'>
-  readonly clock: Pick<Clock, 'schedule'>
+  readonly transport: Pick<Transport<ChainRequest>, 'peers' | 'ask' | 'reportPeer' | 'roundTripMs'>
+  /** Without `elapsedMs`, nothing is measured or hedged, as suits a check that reads only the disk. */
+  readonly clock: Pick<Clock, 'schedule'> & Partial<Pick<Clock, 'elapsedMs'>>
   readonly log: Log
   /** Number of rounds through all peers before giving up. By then the chain has advanced, so the caller starts over. */
   readonly roundsMax?: number
@@ -27,92 +33,149 @@ export interface PeerSourceOptions {
 /** Delay between rounds. */
 const pauseMs = 1_000
 const defaultRounds = 60
-/** A peer that takes longer goes last, so that it cannot slow down every request. */
-const slowMs = 2_000
+
+const stoppedClock = { elapsedMs: () => 0, schedule: () => () => undefined }
 
 export class PeerSource {
   /** While set, no peer is asked. */
   isPaused = false
   readonly #options: PeerSourceOptions
-  /** Connected peers, in the order in which they are asked. */
-  #order: readonly PeerId[] = []
+  readonly #sources: Sources
+  /** Connected peers, in the order of preference. */
+  #known: readonly PeerId[] = []
   /** The last peer that delivered. */
   #last: PeerId | undefined
+  /** Ends a download in progress. */
+  readonly #interrupts = new Set<() => void>()
   #isStopped = false
 
   constructor(options: PeerSourceOptions) {
+    const { clock, transport } = options
     this.#options = options
+    this.#sources = new Sources({
+      clock: isTimed(clock) ? clock : stoppedClock,
+      roundTripMs: (peer) => transport.roundTripMs?.(peer),
+    })
   }
 
   stop(): void {
     this.#isStopped = true
+    for (const interrupt of this.#interrupts) interrupt()
   }
 
-  /** Tries peers in turn until one has the data.
-   *  @param ask asks one peer; returns undefined if that peer does not have the data.
+  /** Resolves to the result of the first attempt that has one. Several may be in progress, but only one runs between
+   *  two of its waits for a peer, and none runs after the result.
+   *  @param attempt returns undefined if the peer did not complete the download. That peer is asked again in this
+   *  round only if the download has advanced.
    *  @param rounds lowers `roundsMax`.
    *  @throws SourceEnded */
-  ask<T>(what: string, ask: (peer: PeerId) => Promise<T | undefined>, rounds?: number): Promise<T> {
-    return this.#inRounds(what, rounds, async () => {
-      for (const peer of this.#inOrder()) {
-        const answer = await this.#try(what, peer, ask)
-        if (answer === undefined) continue
-        if (peer !== (this.#last ?? peer)) mark('a joining node asked another peer for the rest')
-        this.#last = peer
-        return answer
-      }
-      return undefined
-    })
-  }
-
-  /** Asks every peer, because each may have only part of the data.
-   *  @throws SourceEnded if stopped, or if `ask` returns true for no peer. */
-  async askAll(what: string, ask: (peer: PeerId) => Promise<true | undefined>): Promise<void> {
-    await this.#inRounds(what, undefined, async () => {
-      let hasAnswer: true | undefined
-      for (const peer of this.#inOrder()) hasAnswer = (await this.#try(what, peer, ask)) ?? hasAnswer
-      return hasAnswer
-    })
-  }
-
-  async #inRounds<T>(
-    what: string,
-    limit: number | undefined,
-    round: () => Promise<T | undefined>,
-  ): Promise<T> {
-    const { clock } = this.#options
-    const roundsMax = Math.min(this.#options.roundsMax ?? defaultRounds, limit ?? Number.POSITIVE_INFINITY)
-    for (let rounds = 0; rounds < roundsMax; rounds += 1) {
-      const answer = this.isPaused ? undefined : await round()
-      if (answer !== undefined) return answer
-      if (this.#isStopped || rounds + 1 === roundsMax) break
+  async ask<T>(what: string, attempt: Attempt<T>, rounds = Number.POSITIVE_INFINITY): Promise<T> {
+    const { clock, roundsMax = defaultRounds } = this.#options
+    for (let left = Math.min(roundsMax, rounds); !this.#isStopped; ) {
+      const attempts = new Attempts(this.#options.transport)
+      const result = this.isPaused ? undefined : await this.#round(what, attempt, attempts)
+      if (result !== undefined) return result
+      left = attempts.progress > 0 ? Math.min(roundsMax, rounds) - 1 : left - 1
+      if (left <= 0 || this.#isStopped) break
       await new Promise<void>((resolve) => {
         clock.schedule(pauseMs, resolve)
       })
     }
-    throw new SourceEnded(`no peer has ${what}`)
+    throw new SourceEnded(this.#isStopped ? 'stopped' : `no peer has ${what}`)
   }
 
-  /** Asks one peer. Undefined if the peer does not have the data, or the request fails. */
-  async #try<T>(
-    what: string,
-    peer: PeerId,
-    ask: (peer: PeerId) => Promise<T | undefined>,
-  ): Promise<T | undefined> {
-    if (this.#isStopped) throw new SourceEnded('stopped')
-    let isSlow = false
-    const cancel = this.#options.clock.schedule(slowMs, () => {
-      isSlow = true
+  /** Asks all peers at once, for what any of them may lack or withhold. Waits only as long as a healthy peer at a typical
+   *  distance needs, or while some peer makes progress. */
+  async askAll(what: string, attempt: Attempt<unknown>): Promise<void> {
+    const sources = this.#sources
+    const peers = this.#connected()
+    const patiences = peers.map((peer) => sources.patienceMs(peer)).sort((a, b) => a - b)
+    const waitMs = 2 * (patiences[Math.floor(peers.length / 2)] ?? 0)
+    const attempts = new Attempts(this.#options.transport)
+    const transfers = peers.map((peer) => new Transfer(sources, peer))
+    const asked = transfers.map((transfer) =>
+      askPeer(this.#options, { peer: transfer.peer, what }, () => attempts.run(transfer, attempt)),
+    )
+    const { promise, resolve, reject } = Promise.withResolvers<unknown>()
+    Promise.all(asked).then(resolve, reject)
+    let cancelTimer = () => {}
+    const wait = (before: number) => {
+      const check = () => (attempts.progress > before ? wait(attempts.progress) : resolve(undefined))
+      cancelTimer = sources.clock.schedule(waitMs, check)
+    }
+    wait(0)
+    try {
+      await promise
+    } finally {
+      cancelTimer()
+      for (const transfer of transfers) transfer.cancel()
+      await attempts.settled
+    }
+  }
+
+  /** Asks peers until one completes the download, or all have failed since it last advanced. */
+  async #round<T>(what: string, attempt: Attempt<T>, attempts: Attempts): Promise<T | undefined> {
+    const { promise, resolve, reject } = Promise.withResolvers<T | undefined>()
+    /** The download's progress when each peer last failed. */
+    const failedAt = new Map<PeerId, number>()
+    const request = async (transfer: Transfer) => {
+      const { peer, signal } = transfer
+      const before = attempts.progress
+      const completing: Attempt<true> = async (_, line) => {
+        const result = await attempt(peer, line)
+        if (result === undefined) return true
+        line.onProgress()
+        race.end(transfer)
+        resolve(result)
+        return true
+      }
+      const hasReplied = await askPeer(this.#options, { peer, what }, () =>
+        attempts.run(transfer, completing),
+      )
+      if (transfer.progressMs !== undefined) this.#noteDelivery(peer)
+      // A peer that sent only duplicates has not failed.
+      const isHelpful = hasReplied === true && transfer.hasRecords && attempts.progress > before
+      if (!isHelpful && !signal.aborted) failedAt.set(peer, attempts.progress)
+    }
+    const endIfIdle = () => (race.isRunning ? undefined : resolve(undefined))
+    const race: Race = new Race(this.#sources, {
+      candidates: () => this.#connected().filter((peer) => failedAt.get(peer) !== attempts.progress),
+      request: (transfer) =>
+        request(transfer).catch((error: unknown) => {
+          race.end()
+          reject(error)
+        }),
+      onEnded: endIfIdle,
     })
-    const answer = await askPeer(this.#options, { peer, what }, () => ask(peer)).finally(cancel)
-    if (answer === undefined || isSlow) this.#order = [...this.#order.filter((other) => other !== peer), peer]
-    return answer
+    const interrupt = () => resolve(undefined)
+    this.#interrupts.add(interrupt)
+    race.advance()
+    endIfIdle()
+    try {
+      return await promise
+    } finally {
+      this.#interrupts.delete(interrupt)
+      race.end()
+      await attempts.settled
+    }
   }
 
-  /** New peers go last, because anyone can create them. */
-  #inOrder(): readonly PeerId[] {
-    const connected = new Set(this.#options.transport.peers().map(({ peerId }) => peerId))
-    this.#order = [...new Set([...this.#order.filter((peer) => connected.has(peer)), ...connected])]
-    return this.#order
+  #noteDelivery(peer: PeerId): void {
+    if (peer !== (this.#last ?? peer)) mark('a joining node asked another peer for the rest')
+    this.#last = peer
   }
+
+  /** The disk and validators first, and new peers last, because anyone can create them. */
+  #connected(): readonly PeerId[] {
+    const peers = this.#options.transport.peers()
+    const connected = new Set(peers.map(({ peerId }) => peerId))
+    const first = peers.filter(({ peerId, validator }) => validator !== null || peerId === localDisk)
+    const older = this.#known.filter((peer) => connected.has(peer))
+    this.#known = [...new Set([...first.map(({ peerId }) => peerId), ...older, ...connected])]
+    return this.#known
+  }
+}
+
+function isTimed(clock: PeerSourceOptions['clock']): clock is Pick<Clock, 'schedule' | 'elapsedMs'> {
+  return clock.elapsedMs !== undefined
 }

@@ -87,13 +87,38 @@ export default [
     killedBy: 'a follower that was cut off catches up',
   },
   {
-    name: 'slow-peers-replace-each-other',
+    name: 'late-download-not-hedged',
+    patch: { file: 'sync/race.ts', from: 'const isLate = dueMs <= nowMs &&', to: 'const isLate = false &&' },
+    killedBy: 'batch fetching is not held up by slow peers',
+  },
+  {
+    name: 'other-sources-never-tried',
+    patch: { file: 'sync/race.ts', from: 'if (trialMs > nowMs) return', to: 'if (trialMs > 0) return' },
+    killedBy: 'repair is not held up by slow peers',
+  },
+  {
+    name: 'losing-hedge-not-cancelled',
+    patch: { file: 'sync/race.ts', from: '    this.#cancelLosers()\n', to: '' },
+    killedBy: 'repair is not held up by slow peers',
+  },
+  {
+    name: 'small-blocks-in-short-ranges',
+    patch: { file: 'sync/block-sync.ts', from: 'max: 256', to: 'max: 32' },
+    killedBy: 'block sync gets 256 small blocks per request',
+  },
+  {
+    name: 'hedge-ignores-round-trip',
+    patch: { file: 'sync/sources.ts', from: 'this.#options.roundTripMs?.(peer) ?? ', to: '' },
+    killedBy: 'a small batch is requested once, however distant the peers are',
+  },
+  {
+    name: 'gossip-repair-ignores-round-trip',
     patch: {
-      file: 'sync/block-sync.ts',
-      from: 'front?.from !== height || front.waiting.length > 0',
-      to: 'true',
+      file: 'replica/peers/gossip-repair.ts',
+      from: 'initialRoundTrips = 2',
+      to: 'initialRoundTrips = 0',
     },
-    killedBy: 'a slow link gets every block',
+    killedBy: 'a node waits two round trips for progress',
   },
   {
     name: 'dripping-peer-waited-for',

@@ -103,14 +103,14 @@ export default [
     name: 'late-batch-discarded',
     patch: {
       file: 'replica/peers/batch-fetcher.ts',
-      from: '!asked.delete(frame.batch.id)',
-      to: '!asked.delete(frame.batch.id) || !this.#wants.has(frame.batch.id)',
+      from: '({ id }) => missing.has(id)',
+      to: '({ id }) => this.#wants.has(id)',
     },
     killedBy: 'a batch that was asked for is taken although its height is over',
   },
   {
     name: 'listed-batch-forgotten-unasked',
-    patch: { file: 'replica/peers/batch-fetcher.ts', from: ' && want.askedMs.size > 0', to: '' },
+    patch: { file: 'replica/peers/batch-fetcher.ts', from: ' && wasAsked', to: '' },
     killedBy: 'a batch that is listed anew is asked for',
   },
 ] satisfies Mutant[]

@@ -93,8 +93,8 @@ export default [
     name: 'sync-believed-claims',
     patch: {
       file: 'sync/block-sync.ts',
-      from: '!isBusy && finalHeight >= range.from)',
-      to: '!isBusy && finalHeight >= range.from + range.count - 1)',
+      from: 'finalHeight >= range.next &&',
+      to: 'finalHeight >= range.end - 1 &&',
     },
     killedBy: 'a peer that claims heights that nobody has',
   },

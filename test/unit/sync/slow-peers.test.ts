@@ -17,7 +17,7 @@ class World {
   /** Time, peer and start of each requested range. */
   readonly asked: { readonly atMs: number; readonly peer: string; readonly from: Height }[] = []
   readonly sync: BlockSync
-  readonly #timers: { readonly atMs: number; readonly wake: () => void }[] = []
+  readonly #timers: { readonly atMs: number; wake: () => void }[] = []
   readonly #target: Height
   readonly #timeoutMs: number
 
@@ -46,7 +46,16 @@ class World {
       },
       reportPeer: (peer) => assert.fail(`${peer} is blamed`),
       connectedPeers: () => this.connected as PeerId[],
-      elapsedMs: () => this.nowMs,
+      clock: {
+        elapsedMs: () => this.nowMs,
+        schedule: (delayMs, wake) => {
+          const timer = { atMs: this.nowMs + delayMs, wake }
+          this.#timers.push(timer)
+          return () => {
+            timer.wake = () => {}
+          }
+        },
+      },
     })
   }
 
@@ -179,10 +188,10 @@ test('a slow link gets every block, although all peers seem slow, and is seldom 
   assert.ok(world.asked.length < 30, `${world.asked.length} requests`)
 })
 
-test('a peer that drips its reply delays a new node by a minute, however long the request lasts', async () => {
+test('a peer that drips its reply delays a new node by less than a second, however long the request lasts', async () => {
   const delayMs = (peer: string) => (peer === 'byzantine' ? Number.POSITIVE_INFINITY : 5)
   const world = new World({ target: 5, delayMs, timeoutMs: 600_000 })
   world.connected = ['byzantine', 'honest']
-  await world.run(64_000)
+  await world.run(1_000)
   assert.equal(world.tip, 5)
 })

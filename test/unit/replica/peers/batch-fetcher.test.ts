@@ -7,7 +7,7 @@ import type { Batch, BatchId, PeerId } from '../../../../src/types/index.ts'
 const silent = () => undefined
 const log = { debug: silent, info: silent, warn: silent, error: silent }
 const lister = { peerId: 'lister' as PeerId, validator: 2 }
-const batch = (id: string) => ({ id }) as Batch
+const batch = (id: string) => ({ id, bytes: new Uint8Array(100) }) as Batch
 
 function aFetcher(peers: readonly (typeof lister)[] = [lister], { deltaMs, requestMs = 1_000 } = {}) {
   let passedMs = 0
@@ -72,7 +72,7 @@ for (const [who, validators] of [
 ] as const)
   test(`${who} that fail to bring a batch take turns, although a height has time for one request`, async () => {
     const peers = validators.map((validator, at) => ({ peerId: `node ${at}` as PeerId, validator }))
-    const { fetcher, requests, runDue, pass } = aFetcher(peers)
+    const { fetcher, requests, runDue, pass } = aFetcher(peers, { requestMs: 0 })
     for (let height = 7; height < 11; height += 1) {
       fetcher.want('a' as BatchId, { height, holders: validators, isUrgent: false })
       pass(50)
@@ -129,9 +129,9 @@ test('nothing is taken after the end', async () => {
   assert.deepEqual(taken, [])
 })
 
-test('a batch that a block waits for is asked of the next peer after 125 ms, or a tenth of the bound on delays', () => {
+test('a batch that a block waits for is asked of the next peer after 120 ms, or a tenth of the bound on delays', () => {
   for (const [deltaMs, waitMs] of [
-    [undefined, 125],
+    [undefined, 120],
     [250, 25],
   ]) {
     const peers = [1, 2].map((validator) => ({ peerId: `peer ${validator}`, validator }))

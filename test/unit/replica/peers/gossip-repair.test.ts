@@ -23,6 +23,7 @@ async function anExchange(
     signedBlocks?: readonly Block[]
     onPeerStatus?: () => void
     self?: number
+    roundTripMs?: (peer: PeerId) => number
     peers?: readonly (number | null)[]
   } = {},
 ) {
@@ -41,6 +42,7 @@ async function anExchange(
   const gossipRepair: GossipRepair = new GossipRepair({
     transport: {
       publish: () => {},
+      roundTripMs: options.roundTripMs,
       peers: () =>
         (options.peers ?? [1]).map((validator) => ({ peerId: `p${validator}` as PeerId, validator })),
       ask: askBy({
@@ -157,4 +159,36 @@ test('a validator that reaches no quorum directly also asks its relays for missi
   }
   assert.equal(await askedOf([1, 2, null]), 2)
   assert.equal(await askedOf([1, null, null]), 3)
+})
+
+test('a node waits two round trips for progress, and one distant peer does not lengthen that', async () => {
+  for (const [roundTrips, waitMs] of [
+    [[1, 1, 5_000], 300],
+    [[400, 400, 1], 800],
+  ] as const) {
+    const { core, seen, pass } = await anExchange({
+      peers: [1, 2, 3],
+      status: async () => ({ holding: {} }),
+      roundTripMs: (peer) => roundTrips[Number(peer.slice(1)) - 1],
+    })
+    await pass(statusIntervalMs)
+    core.heardFrom.add(1)
+    core.view += 1
+    await pass(waitMs)
+    assert.equal(seen.views, 0)
+    await pass(100)
+    assert.equal(seen.views, 3)
+  }
+})
+
+test('a block is requested from the next peer after one and a half round trips, and from each peer once', async () => {
+  const view = () => new Promise(() => {})
+  const { gossipRepair, seen, pass } = await anExchange({ peers: [1, 2], view, roundTripMs: () => 400 })
+  gossipRepair.fetchBlock('ab'.repeat(32) as BlockId, [1])
+  await pass(550)
+  assert.equal(seen.views, 1)
+  await pass(50)
+  assert.equal(seen.views, 2)
+  await pass(5_000)
+  assert.equal(seen.views, 2)
 })

@@ -41,7 +41,8 @@ async function aBeginner(bend: (links: SetLink[]) => SetLink[] = (links) => link
     peers: () => [],
     ask: askBy({
       headers: (_, { from, count }) => chain.store.readHeadersDown(from, count),
-      sets: async (_, after) => {
+      sets: async (from, after) => {
+        if (from !== peer) await new Promise(silent)
         asked.push(after)
         return { firstBlock: 1, links: bend(await chain.store.readSetLinks(after)) }
       },
@@ -65,8 +66,8 @@ async function aBeginner(bend: (links: SetLink[]) => SetLink[] = (links) => link
     log,
     onFatal: assert.ifError,
   })
-  const hear = async (finalHeight: number) => {
-    links.onPeerHeight(peer, finalHeight)
+  const hear = async (finalHeight: number, from = peer) => {
+    links.onPeerHeight(from, finalHeight)
     for (let turn = 0; turn < 50; turn++) await new Promise((resolve) => setImmediate(resolve))
   }
   const begin = async (height: number, signers = height) => {
@@ -86,6 +87,17 @@ test('a node that is behind learns of the newest validators, from one set to the
   assert.deepEqual([sets.newest.set.hash, sets.newestFrom], [chain.state.set.hash, 8])
   assert.equal(sets.provenFrom, 8)
   assert.deepEqual(asked, [1, 7])
+})
+
+test('a peer that never answers delays the links by four seconds', async () => {
+  const { sets, hear, asked, clock } = await aBeginner()
+  await hear(9, 'silent' as PeerId)
+  clock.ms += 3_999
+  await hear(9)
+  assert.deepEqual(asked, [])
+  clock.ms += 1
+  await hear(9)
+  assert.equal(sets.provenFrom, 8)
 })
 
 test('where a link keeps it from signing, it brings the others the finalization', async () => {

@@ -354,7 +354,7 @@ async function aLongChain(top: number) {
         checkpoint: checkpoint && { ...checkpoint, from: 1, set: state.set },
       }),
       transport: { ask },
-      source: { ask: (_, of) => of('peer') },
+      source: { ask: (_, of) => of('peer', { ask }) },
     })
   return { ids, counts, genesis, anchorOf, tip: { height: top, blockId: ids[top] } }
 }

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { sha256, sha256Hex, verifySignature } from '../../../../src/crypto/native/index.ts'
 import { FrameVerifier } from '../../../../src/network/frames/verify.ts'
+import { systemClock } from '../../../../src/node/clock.ts'
 import { createBlockRepair } from '../../../../src/replica/sync/block-repair.ts'
 import { ValidatorSets } from '../../../../src/replica/validator-sets.ts'
 import { blockBatchKey, heightKey } from '../../../../src/storage/keys.ts'
@@ -26,7 +27,7 @@ test('a damaged block is fetched again when it is read, from a peer that has the
     genesis: chain.genesis,
     transport: {
       peers: () =>
-        [...Array(5).fill('byzantine'), 'honest'].map((peerId) => ({
+        ['byzantine', 'honest'].map((peerId) => ({
           peerId: peerId as PeerId,
           validator: null,
         })),
@@ -38,6 +39,7 @@ test('a damaged block is fetched again when it is read, from a peer that has the
     },
     verifier: { verifyFinalBlock: () => ({ ok: true }) },
     store: chain.store,
+    clock: systemClock,
     log,
   })
 
@@ -57,7 +59,11 @@ test('a damaged block is fetched again when it is read, from a peer that has the
     assert.deepEqual(both, [whole, whole])
     assert.deepEqual(store.get(blockBatchKey(4, 0)), batch)
   }
-  assert.deepEqual([reported.length, asked.length], [15, 18], 'both readers share a request')
+  assert.deepEqual(
+    [reported.length, asked.length],
+    [1, 4],
+    'both readers share a request, and later ones start with the peer that delivered',
+  )
 
   blocks = { byzantine: other, honest: other }
   await store.write([damages[0]], { sync: true })
@@ -84,6 +90,7 @@ test('a damaged block of validators that left long ago is fetched again, and nob
     },
     verifier,
     store: chain.store,
+    clock: systemClock,
     log,
   })
   await store.write([{ type: 'del', key: blockBatchKey(2, 0) }], { sync: true })

@@ -1,0 +1,100 @@
+// Every download chooses its source by one rule. Peers are 100 ms away, and time is virtual.
+import assert from 'node:assert/strict'
+import { type TestContext, test } from 'node:test'
+import { isLong } from '../../support/extent.ts'
+import { type Manner, VirtualPeers } from '../../support/virtual-peers.ts'
+import { batchFetching, blockSync, type Download, repair, stateSync } from './downloads.ts'
+
+/** 10 Mbit/s. */
+const rate = 1_250
+const healthy: Manner = { bytesPerMs: () => rate }
+const times = (count: number, manner: Manner): Manner[] => Array(count).fill(manner)
+
+/** By the size of the whole download. */
+const slowManners: Record<string, (totalBytes: number) => Manner> = {
+  'is silent': () => ({ bytesPerMs: () => 1e-6 }),
+  trickles: () => ({ bytesPerMs: () => rate / 100 }),
+  'has a tenth of the rate': () => ({ bytesPerMs: () => rate / 10 }),
+  'starts fast and then trickles': (total) => ({
+    bytesPerMs: (sent) => (sent < total / 5 ? 2 * rate : rate / 100),
+  }),
+  'slows down near the end': (total) => ({
+    bytesPerMs: (sent) => (sent < 0.7 * total ? 2 * rate : rate / 5),
+  }),
+  'answers promptly with one item': () => ({ bytesPerMs: () => 10 * rate, itemsMax: 1 }),
+}
+
+async function run(download: Download, ...world: ConstructorParameters<typeof VirtualPeers>) {
+  const peers = new VirtualPeers(...world)
+  const tookMs = await peers.timeOf(download(peers))
+  return { tookMs, bytes: peers.carriedBytes, requests: peers.asked.length }
+}
+
+function atMost(factor: number, actual: number, base: number, what: string): void {
+  assert.ok(actual <= factor * base, `${what}: ${(actual / base).toFixed(2)} times as much`)
+}
+
+/** @param slowestLinkFactor the bound on the bytes that a link of 500 kbit/s carries. */
+async function checkAgainstSlowPeers(t: TestContext, download: Download, slowestLinkFactor = 1.35) {
+  const [alone, three] = [await run(download, [healthy]), await run(download, times(3, healthy))]
+  atMost(1.3, three.bytes, alone.bytes, 'bytes from healthy peers')
+  for (const [does, mannerOf] of Object.entries(slowManners))
+    await t.test(`one that ${does} at most doubles its time`, async () => {
+      const slow = mannerOf(alone.bytes)
+      atMost(2, (await run(download, [slow, healthy])).tookMs, alone.tookMs, 'beside one other')
+      for (const at of isLong ? [0, 1, 2, 3] : [1]) {
+        const { tookMs } = await run(download, times(3, healthy).toSpliced(at, 0, slow))
+        atMost(2, tookMs, three.tookMs, `at position ${at}`)
+      }
+    })
+  await t.test('three that are asked first cost it at most five seconds', async () => {
+    for (const [does, mannerOf] of Object.entries(slowManners)) {
+      const { tookMs } = await run(download, [...times(3, mannerOf(alone.bytes)), ...times(3, healthy)])
+      assert.ok(tookMs - three.tookMs <= 5_000, `each ${does}: ${tookMs - three.tookMs} ms more`)
+    }
+  })
+  await t.test('a link that is slow for all peers carries few duplicates', async () => {
+    for (const linkBytesPerMs of [rate / 2, rate / 20])
+      for (const count of [3, 12]) {
+        const { bytes } = await run(download, times(count, healthy), { linkBytesPerMs })
+        atMost(
+          linkBytesPerMs < 100 ? slowestLinkFactor : 1.35,
+          bytes,
+          alone.bytes,
+          `${count} peers at ${linkBytesPerMs} kB/s`,
+        )
+      }
+  })
+}
+
+test('state sync is not held up by slow peers', async (t) =>
+  checkAgainstSlowPeers(t, await stateSync({ eraBlocks: 100, messageCount: 100 })))
+
+test('block sync is not held up by slow peers', (t) =>
+  checkAgainstSlowPeers(t, blockSync({ blockCount: 600, blockBytes: 4_000 })))
+
+test('repair is not held up by slow peers', async (t) => checkAgainstSlowPeers(t, await repair(1_800_000)))
+
+// Batches show no progress before a whole frame, so the first fetch on a very slow link asks several peers.
+test('batch fetching is not held up by slow peers', (t) =>
+  checkAgainstSlowPeers(t, batchFetching({ blockCount: 6, batchCount: 32, batchBytes: 16_384 }), 1.9))
+
+test('block sync gets 256 small blocks per request, so distance does not halve its rate', async () => {
+  const download = blockSync({ blockCount: 2_112, blockBytes: 1_200, applyMs: 1 })
+  const fast = [{ bytesPerMs: () => 10 * rate }]
+  const near = await run(download, fast, { roundTripMs: 0 })
+  const far = await run(download, fast, { roundTripMs: 200 })
+  assert.deepEqual([far.requests, far.bytes], [2 + 8, 2_112 * 1_200])
+  atMost(1.5, far.tookMs, near.tookMs, 'time')
+})
+
+test('a small batch is requested once, however distant the peers are', async () => {
+  for (const roundTripMs of [1, 100, 600]) {
+    const download = batchFetching({ blockCount: 20, batchCount: 1, batchBytes: 300 })
+    const { requests, bytes } = await run(download, times(3, healthy), { roundTripMs })
+    assert.deepEqual([requests, bytes], [20, 20 * 300])
+    const { tookMs } = await run(download, [{ bytesPerMs: () => 1e-6 }, healthy], { roundTripMs })
+    const lostMs = tookMs - 20 * (roundTripMs + 300 / rate)
+    assert.equal(Math.round(lostMs), Math.max(50, 1.5 * roundTripMs), 'a silent peer is waited for once')
+  }
+})
