@@ -224,3 +224,8 @@ function readBatch(reader: ByteReader, context: FrameContext, id?: BatchId): Bat
 function wrap<T, R>(decoded: Decoded<T>, make: (value: T) => R): Decoded<R> {
   return decoded.ok ? { ok: true, value: make(decoded.value) } : decoded
 }
+
+/** Only the leader needs a pool commitment immediately. Copies for the other validators wait up to this long to share a
+ *  packet with this validator's vote. If no proposal arrives, the wait delays the start of the view for those
+ *  validators. */
+export const commitmentDelayMs = 50

@@ -39,6 +39,8 @@ export interface HeightWindow {
   readonly viewMax?: View
   /** Leader of a view of `final + 1`; absent if it is not known. */
   readonly leaderOf?: (view: View) => ValidatorIndex
+  /** Whether the first leader of `final + 1` gets less than the full timeout (protocol V10); absent if unknown. */
+  readonly isFirstLeaderDistrusted?: () => boolean
   /** Whether a vote is redundant because its certificate is already complete; absent if unknown. */
   readonly isSurplus?: (vote: Vote) => boolean
   /** Present only in the synchronous fault model, which assumes a bound on network delay. */

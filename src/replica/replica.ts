@@ -13,22 +13,22 @@ import type { Attesting } from './attesting/attesting.ts'
 import type { ChainHead, FinalEvent } from './blocks/chain-head.ts'
 import { openStateTrie } from './blocks/open-trie.ts'
 import type { ReplicaOptions } from './options.ts'
-import { type Loaded, type Parts, createParts } from './parts.ts'
+import { createParts, type Loaded, type Parts } from './parts.ts'
 import { windowOf } from './peers/height-view.ts'
 import { type Leaving, leavingOf } from './peers/leaving.ts'
-import type { Anchor } from './sync/anchor.ts'
-import { oldBlocksSource } from './sync/old-blocks.ts'
-import { type OwnChain, ownChain, readServedFacts } from './sync/own-chain.ts'
-import { unlessEnded } from './sync/peer-source.ts'
 import type { PeerAnswers } from './peers/peer-answers.ts'
 import { outdated, type Submission } from './pool/prepared.ts'
 import type { ConnectedPeer } from './ports.ts'
 import { heightFrom, loadChain, loadHeight, restorePool, signedEarlier } from './restart.ts'
+import type { Anchor } from './sync/anchor.ts'
+import { oldBlocksSource } from './sync/old-blocks.ts'
+import { type OwnChain, ownChain, readServedFacts } from './sync/own-chain.ts'
+import { unlessEnded } from './sync/peer-source.ts'
+import type { Synchrony } from './synchronous/watch.ts'
+import { synchronousWindowOf } from './synchronous/window.ts'
 import { ChainTrust } from './trust/chain-trust.ts'
 import type { ValidatorSets } from './validator-sets.ts'
-import { synchronousWindowOf } from './synchronous/window.ts'
 import type { DistrustedLeader } from './voting/leader-turns.ts'
-import type { Synchrony } from './synchronous/watch.ts'
 
 export class Replica {
   /** The state trie as of the last final block. While a new block is being written, the trie may already include it. */
@@ -176,7 +176,13 @@ export class Replica {
 
   /** The views of the current height for which the core accepts messages, and their leaders. */
   heightWindow(): HeightWindow {
-    return { ...windowOf(this.core, this.head.state.height), ...synchronousWindowOf(this.core) }
+    const isFirstLeaderDistrusted = () =>
+      this.distrustedLeaders.some(({ validator }) => validator === this.core.context.leaders[0])
+    return {
+      ...windowOf(this.core, this.head.state.height),
+      ...synchronousWindowOf(this.core),
+      isFirstLeaderDistrusted,
+    }
   }
 
   /** Values for metrics. */

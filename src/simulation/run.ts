@@ -2,38 +2,38 @@
 // are deterministic: the same scenario gives the same run, bit for bit.
 import { defaultProtocol } from '../codec/index.ts'
 import { goodSignatures } from '../network/frames/verify.ts'
-import { errorStack } from '../util/errors.ts'
-import { listenToMarks, type Mark } from '../util/marks.ts'
 import type { FinalEvent } from '../replica/index.ts'
 import type { MessageId, PeerId } from '../types/index.ts'
+import { errorStack } from '../util/errors.ts'
+import { listenToMarks, type Mark } from '../util/marks.ts'
 import { Behaviours } from './behaviours.ts'
-import { copiedHomeBehaviour, behaviourFactories, twinBehaviour } from './byzantine/index.ts'
+import { behaviourFactories, copiedHomeBehaviour, twinBehaviour } from './byzantine/index.ts'
 import { staller } from './byzantine/staller.ts'
-import { Checks } from './checks/index.ts'
-import type { Violation } from './checks/context.ts'
-import { sentMessagesOf } from './checks/requests.ts'
-import { FaultInjector } from './faults.ts'
-import { DedupProbe } from './dedup-probe.ts'
-import { OutgoingValidators } from './outgoing-validators.ts'
 import { createByzantineTools } from './byzantine-tools.ts'
+import type { Violation } from './checks/context.ts'
+import { Checks } from './checks/index.ts'
+import { sentMessagesOf } from './checks/requests.ts'
+import { DedupProbe } from './dedup-probe.ts'
+import { FaultInjector } from './faults.ts'
 import { attackWithFormerKeys } from './former-keys/index.ts'
 import { genesisOf, peerIdOfNode } from './genesis.ts'
 import { SimulatedNode } from './node.ts'
 import { ForkChoice } from './operators/fork-choice.ts'
 import { Resuming } from './operators/resuming.ts'
+import { OutgoingValidators } from './outgoing-validators.ts'
 import type { Common } from './process.ts'
 import type { RunReport } from './report.ts'
 import type { ByzantineValidator, Scenario, Submission } from './scenario.ts'
-import { identityOf, realSchemes, standbyOf, fakeSchemes } from './schemes.ts'
+import { fakeSchemes, identityOf, realSchemes, standbyOf } from './schemes.ts'
 import { SetChanges } from './set-changes.ts'
 import { Settling } from './settling.ts'
 import { SignatureLog } from './signature-log.ts'
 import { StandbySigners } from './standby-signers.ts'
 import { timelyValidatorsOf } from './synchronous-runs.ts'
 import { Links } from './world/links.ts'
+import { NetworkConditions } from './world/network-conditions.ts'
 import { Random } from './world/random.ts'
 import { Scheduler } from './world/scheduler.ts'
-import { NetworkConditions } from './world/network-conditions.ts'
 
 export interface RunOptions {
   /** Called with one line per event, for debugging a failed run. */
@@ -113,6 +113,7 @@ class Run {
     this.#links = new Links({
       nodes: this.#nodes,
       groups: scenario.links,
+      holdsCommitments: scenario.holdsCommitments === true,
       conditions,
       scheduler: this.#scheduler,
       trace,

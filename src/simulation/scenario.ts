@@ -171,6 +171,8 @@ export interface Scenario {
    *  thread. */
   readonly hasImmediateTries?: boolean
   readonly distance: Distance
+  /** As between real nodes, a pool commitment goes at once only to the leader, and to the others with the next frame. */
+  readonly holdsCommitments?: boolean
   /** Each node's initial clock skew: wall-clock time minus true time. */
   readonly clockOffsetsMs: readonly number[]
   /** Number of nodes that are not validators. */

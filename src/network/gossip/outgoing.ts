@@ -1,7 +1,7 @@
 // Routes outgoing frames: decides which go directly to validators and which by
 // gossip, and how long gossip may buffer them. Best effort: frames that do not fit in the queues are dropped and
 // counted.
-import { encodeFrame, type Frame } from '../../codec/index.ts'
+import { commitmentDelayMs, encodeFrame, type Frame } from '../../codec/index.ts'
 import type { PeerId, PoolCommitment, ValidatorIndex } from '../../types/index.ts'
 import type { Counters } from '../counters.ts'
 import type { Admission } from '../frames/admission.ts'
@@ -38,11 +38,6 @@ export type SentFrame = Exclude<Frame, { readonly kind: 'block' }>
  *  - `followers`: for the followers' topic. A follower needs a batch only once the batch's block is final, a few
  *  packets later. */
 const gossipDelayMs = { uncovered: 4, covered: 40, followers: 10 } as const
-
-/** Only the leader needs a pool commitment immediately. Copies for the other validators wait up to this long to share a
- *  packet with this validator's vote. If no proposal arrives, the wait delays the start of the view for those
- *  validators. */
-const commitmentDelayMs = 50
 
 /** With more non-validator peers than this, the node does not fall back to gossiping every frame. Without this limit,
  *  one untrusted peer that does not subscribe as a follower could make a validator gossip every vote to all its
@@ -109,10 +104,11 @@ export class Outgoing {
     else direct.send(bytes, commitmentDelayMs, (peer) => validatorOf(peer) === leader)
   }
 
-  /** The leader of view 0 at the commitment's height. Known only for the height after the last final one. */
+  /** The leader of view 0 at the commitment's height. Known only for the height after the last final one. A
+   *  distrusted leader does not count, because all validators need the commitments to start its short timer. */
   #firstLeaderOf({ height }: PoolCommitment): ValidatorIndex | undefined {
-    const { final, leaderOf } = this.#options.heightWindow()
-    return height === final + 1 ? leaderOf?.(0) : undefined
+    const { final, leaderOf, isFirstLeaderDistrusted } = this.#options.heightWindow()
+    return height === final + 1 && !isFirstLeaderDistrusted?.() ? leaderOf?.(0) : undefined
   }
 
   /** Whether direct streams reach all online validators. */

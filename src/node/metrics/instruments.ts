@@ -122,7 +122,11 @@ function chainInstruments({ gauge, counter, histogram }: Make) {
     views: counter('diseq_consensus_views_total', 'Successful and failed views of finalized blocks', [
       'outcome',
     ]),
-    timeouts: counter('diseq_consensus_timeouts_total', 'View and finalization timeouts', ['timer']),
+    timeouts: counter(
+      'diseq_consensus_timeouts_total',
+      'View and finalization timeouts; slow-leader counts the shortened views of leaders that this node distrusts',
+      ['timer'],
+    ),
     phase: histogram(
       'diseq_consensus_phase_seconds',
       'Duration of each consensus phase',

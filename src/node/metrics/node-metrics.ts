@@ -18,11 +18,11 @@ import { powerOf } from '../../quorum/index.ts'
 import type { FinalEvent, Replica } from '../../replica/index.ts'
 import type { Repairs } from '../../storage/index.ts'
 import type { Genesis, Height, ValidatorIndex } from '../../types/index.ts'
-import type { NodeSynchrony } from '../synchronous/warnings.ts'
 import type { Disk } from '../status/disk-forecast.ts'
 import type { DiskStall } from '../status/disk-stall.ts'
 import type { PhaseTime } from '../status/height-clock.ts'
 import type { ValidatorDelays } from '../status/validator-delays.ts'
+import type { NodeSynchrony } from '../synchronous/warnings.ts'
 import { type Instruments, makeInstruments } from './instruments.ts'
 import { networkFigures } from './network-figures.ts'
 import type { OnWrite } from './timed-storage.ts'
@@ -76,7 +76,7 @@ export class NodeMetrics {
       this.#instruments.missedCommitments.inc({ validator: name }, 0)
       this.#instruments.missedVotes.inc({ validator: name }, 0)
     }
-    for (const timer of ['view', 'finalize']) this.#instruments.timeouts.inc({ timer }, 0)
+    for (const timer of ['view', 'finalize', 'slow-leader']) this.#instruments.timeouts.inc({ timer }, 0)
     for (const state of ['expired', 'refused']) this.#instruments.dropped.inc({ state }, 0)
     for (const way of ['voting', 'sync']) this.#instruments.blocks.inc({ way }, 0)
     for (const outcome of ['final', 'failed']) this.#instruments.views.inc({ outcome }, 0)
@@ -118,7 +118,11 @@ export class NodeMetrics {
       this.#instruments.slowHeights.inc()
     if (input.kind === 'timer' && (input.timer.kind === 'view' || input.timer.kind === 'finalize')) {
       const isLive = input.timer.height === core.context.height && input.timer.view >= core.view
-      if (isLive) timeouts.inc({ timer: input.timer.kind })
+      const leader = core.context.leaders[input.timer.view]
+      const isShortened =
+        input.timer.kind === 'view' &&
+        this.#sources?.replica.distrustedLeaders.some(({ validator }) => validator === leader)
+      if (isLive) timeouts.inc({ timer: isShortened ? 'slow-leader' : input.timer.kind })
     }
     for (const output of outputs) {
       if (output.kind === 'sign-vote') ownVotes.inc({ kind: output.body.kind })

@@ -4,6 +4,7 @@
 // A turn is judged by its outcome, which all honest validators see at about the same time. A late proposal, a proposal
 // to only some validators and a split vote therefore need no cases of their own. The verdicts only set timers, so a
 // wrong one costs time, never safety.
+import { commitmentDelayMs } from '../../codec/index.ts'
 import { type HeightContext, leaderOf } from '../../consensus/index.ts'
 import type { Height, ValidatorIndex, View } from '../../types/index.ts'
 
@@ -30,8 +31,8 @@ interface Turn {
 }
 
 interface LeaderRecord {
-  /** Time that each of the last turns wasted, oldest first; 0 for a timely turn. */
-  readonly wastedMs: readonly number[]
+  /** Durations of the last turns, oldest first; 0 for a timely one. A failed turn includes the one that replaces it. */
+  readonly slowMs: readonly number[]
   /** Time by which its turns overran. */
   debtMs: number
 }
@@ -41,7 +42,7 @@ const heights = { min: 4, latest: 8, max: 32 }
 /** A leader is skipped if, `among` its last turns, `more` were slow than the median leader's, since busy machines make
  *  everybody slow at times. Framing the others does not help beyond `always`. */
 const slowTurns = { among: 8, more: 3, always: 6 }
-/** One turn that wastes this many allowed turns is enough. An offline validator thus uses up the power that may be
+/** One turn that takes this many allowed turns is enough. An offline validator thus uses up the power that may be
  *  skipped at once, which matters: when every vote is needed, one mistaken skip splits a view. */
 const outageTurns = 6
 /** A skipped leader is tried in the first view of heights divisible by this. Validators must try it together, or the
@@ -60,15 +61,19 @@ export class LeaderTurns {
   readonly #records = new Map<ValidatorIndex, LeaderRecord>()
   /** Each leader's first turn at the current height, and the turn after them. */
   #current: { readonly height: Height; readonly turns: Turn[] } = { height: 0, turns: [] }
-  #forgivenMs = 0
+  #lastFinalMs = 0
+  /** This validator's latest pool commitment. */
+  #committed = { height: 0, atMs: 0 }
 
   constructor(options: LeaderTurnsOptions) {
     this.#options = options
   }
 
-  /** Median duration of a turn, from the start of its timer until its block is appended; undefined at first. */
+  /** Median duration of a turn, from its start until its block is appended; undefined at first. */
   get usualMs(): number | undefined {
-    return this.#tookMs.length < heights.min ? undefined : quantile(this.#tookMs, 1 / 2)
+    if (this.#tookMs.length < heights.min) return undefined
+    // If nearly all of the latest turns were slower, the load or the network has changed.
+    return Math.max(quantile(this.#tookMs, 1 / 2), quantile(this.#tookMs.slice(-heights.latest), 1 / 4))
   }
 
   /** Like `usualMs`, but follows a change within a few heights; 0 at first. */
@@ -92,9 +97,14 @@ export class LeaderTurns {
       .map((validator) => ({ validator, standing: skipped.includes(validator) ? 'skipped' : 'on-probation' }))
   }
 
+  /** Call when this validator makes a pool commitment. */
+  onCommitment(height: Height): void {
+    this.#committed = { height, atMs: this.#options.clock.elapsedMs() }
+  }
+
   /** Call when a view's timer is armed. Returns the standing of its leader in this view. */
   onViewTimer({ height, view }: { readonly height: Height; readonly view: View }): Standing {
-    const { core, clock } = this.#options
+    const { core } = this.#options
     const { leaders } = core.context
     if (height !== core.context.height) return 'trusted'
     if (height !== this.#current.height) this.#current = { height, turns: [] }
@@ -104,18 +114,20 @@ export class LeaderTurns {
     // Once every leader has had a view, the fault is not a leader's, and liveness needs the growing timeouts.
     const standing =
       view < leaders.length ? this.#standingOf(leader, view === 0 && height % trialEvery === 0) : 'trusted'
-    if (turns.length <= leaders.length) turns.push({ view, leader, standing, sinceMs: clock.elapsedMs() })
+    if (turns.length <= leaders.length)
+      turns.push({ view, leader, standing, sinceMs: this.#startOf({ height, view }) })
     this.#current = { height, turns }
     return standing
   }
 
   /** Call when a block is appended, with the view of its finalization. Judges the height's turns. */
   onFinal({ height, view }: { readonly height: Height; readonly view: View }): void {
-    if (height !== this.#current.height) return
     const nowMs = this.#options.clock.elapsedMs()
+    this.#forgive(nowMs - this.#lastFinalMs)
+    this.#lastFinalMs = nowMs
+    if (height !== this.#current.height) return
     const turns = this.#current.turns.filter((turn) => turn.view <= view)
     const trustedMs: number[] = []
-    this.#forgive(nowMs)
     for (const [at, turn] of turns.entries()) {
       const tookMs = (turns[at + 1]?.sinceMs ?? nowMs) - turn.sinceMs
       const hasFailed = turn.view < view
@@ -128,17 +140,24 @@ export class LeaderTurns {
     if (this.#tookMs.length > heights.max) this.#tookMs.shift()
   }
 
+  /** The others' commitments, which start the first view's timer, may be held back until the leader has proposed. So
+   *  that turn counts from this validator's own commitment, unless it came too early to be the leader's concern. */
+  #startOf({ height, view }: { readonly height: Height; readonly view: View }): number {
+    const nowMs = this.#options.clock.elapsedMs()
+    if (view > 0 || this.#committed.height < height) return nowMs
+    return Math.max(this.#committed.atMs, this.#lastFinalMs, nowMs - commitmentDelayMs)
+  }
+
   #judge(leader: ValidatorIndex, { tookMs, hasFailed }: { tookMs: number; hasFailed: boolean }): void {
     const { usualMs, allowedMs } = this
     if (usualMs === undefined) return
     const { debtMaxMs } = this.#options
     const record = this.#records.get(leader)
-    const lateMs = tookMs > allowedMs ? tookMs - usualMs : 0
-    const wastedMs = Math.min(debtMaxMs, hasFailed ? Math.max(1, tookMs) : lateMs)
+    const costMs = hasFailed ? tookMs + usualMs : tookMs
     // A turn on probation ends sooner than this, so probation runs out, and the leader gets a full turn again.
     const overrunMs = Math.min(debtMaxMs, Math.max(0, tookMs - 2 * allowedMs))
     this.#records.set(leader, {
-      wastedMs: [...(record?.wastedMs ?? []), wastedMs].slice(-slowTurns.among),
+      slowMs: [...(record?.slowMs ?? []), costMs > allowedMs ? costMs : 0].slice(-slowTurns.among),
       debtMs: overrunMs + (record?.debtMs ?? 0),
     })
   }
@@ -151,14 +170,15 @@ export class LeaderTurns {
 
   /** Leaders that are often slow, or seem to be offline. One timely turn ends this. */
   #skipped(): ValidatorIndex[] {
-    const countOf = ({ wastedMs }: LeaderRecord) => wastedMs.filter((ms) => ms > 0).length
-    const usualCount = quantile([...this.#records.values()].map(countOf), 1 / 2)
-    const countMin = Math.min(usualCount + slowTurns.more, slowTurns.always)
-    const outageMs = outageTurns * this.allowedMs
+    const { allowedMs } = this
+    // A turn stops counting as slow once the usual turn has caught up with it.
+    const slowOf = ({ slowMs }: LeaderRecord) => slowMs.filter((ms) => ms > allowedMs)
+    const counts = [...this.#records.values()].map((record) => slowOf(record).length)
+    const countMin = Math.min(quantile(counts, 1 / 2) + slowTurns.more, slowTurns.always)
     return this.#worst((record) => {
-      const lastMs = record.wastedMs.at(-1) ?? 0
-      const isSkipped = lastMs > outageMs || (lastMs > 0 && countOf(record) >= countMin)
-      return isSkipped ? record.wastedMs.reduce((sum, ms) => sum + ms) : 0
+      const [slow, lastMs = 0] = [slowOf(record), record.slowMs.at(-1)]
+      const isSkipped = lastMs > outageTurns * allowedMs || (lastMs > allowedMs && slow.length >= countMin)
+      return isSkipped ? slow.reduce((sum, ms) => sum + ms) : 0
     })
   }
 
@@ -168,11 +188,10 @@ export class LeaderTurns {
     return this.#worst(({ debtMs }) => debtMs - allowedMs)
   }
 
-  #forgive(nowMs: number): void {
-    const sinceMs = Math.min(forgivingMaxMs, nowMs - this.#forgivenMs)
+  #forgive(heightMs: number): void {
+    const sinceMs = Math.min(forgivingMaxMs, heightMs)
     const factor = 2 ** (-sinceMs / (halfLifeMs * this.#options.core.context.leaders.length))
     for (const record of this.#records.values()) record.debtMs *= factor
-    this.#forgivenMs = nowMs
   }
 
   /** The validators with the highest positive scores, up to the power that may be faulty. If more are slow, the cause

@@ -3,25 +3,27 @@
 // (signed lists of pending batches), and core-timers.ts sets timers.
 import { heightOf } from '../../codec/index.ts'
 import type { Output } from '../../consensus/index.ts'
-import { InvariantBroken } from '../../util/assert.ts'
 import type { ChainStore, HeightFrame } from '../../storage/index.ts'
 import type { Block, BlockId, Statement, ValidatorIndex } from '../../types/index.ts'
+import { InvariantBroken } from '../../util/assert.ts'
 import type { BlockWork } from '../blocks/block-work.ts'
 import type { ChainHead } from '../blocks/chain-head.ts'
 import type { HeldBatches } from '../blocks/held-batches.ts'
 import { isUnsigned } from '../blocks/unsigned.ts'
 import { type Transport, trustedFrame } from '../ports.ts'
+import type { Unsigned } from '../signing/own-statements.ts'
+import type { AnySigning } from '../signing/signing.ts'
 import type { CoreTimers } from './core-timers.ts'
 import type { InputQueue } from './input-queue.ts'
-import type { Unsigned } from '../signing/own-statements.ts'
+import type { LeaderTurns } from './leader-turns.ts'
 import type { PoolCommitments } from './pool-commitments.ts'
-import type { AnySigning } from '../signing/signing.ts'
 import type { UnbackedCommitments } from './unbacked-commitments.ts'
 import type { VrfProofs } from './vrf-proofs.ts'
 
 export interface OutputsOptions {
   readonly inputs: InputQueue
   readonly timers: Pick<CoreTimers, 'arm'>
+  readonly turns?: Pick<LeaderTurns, 'onCommitment'> | undefined
   readonly batches: Pick<HeldBatches, 'keep' | 'save'>
   readonly commitments: PoolCommitments
   readonly unbacked: Pick<UnbackedCommitments, 'onUnbuildable' | 'isReplacement'>
@@ -83,7 +85,9 @@ export class Outputs {
           break
         case 'make-commitment': {
           const commitment = commitments.make(output)
-          if (commitment !== undefined) unsigned.push({ kind: 'pool-commitment', commitment })
+          if (commitment === undefined) break
+          unsigned.push({ kind: 'pool-commitment', commitment })
+          this.#options.turns?.onCommitment(commitment.height)
           break
         }
         default:

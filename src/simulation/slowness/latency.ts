@@ -98,6 +98,7 @@ function scenarioOf(setup: Setup, slowness: Slowness): { scenario: Scenario; fro
     limits: defaultLimits,
     hasRealCrypto: false,
     hasImmediateTries: true,
+    holdsCommitments: true,
     distance: networks[network].distance,
     clockOffsetsMs: [],
     observers: 0,

@@ -30,6 +30,7 @@ export function withSlowness(scenario: Scenario, groups: readonly FaultGroup[]):
   const stalling = random.pick(Object.keys(stallers))
   return {
     ...scenario,
+    holdsCommitments: true,
     // The rule is off while timeouts are fixed.
     settings: {
       ...settings,

@@ -1,12 +1,12 @@
 // The links between a run's nodes. They carry frames, requests and responses as bytes, subject to the simulated
 // latency and loss and to Byzantine tampering at either end. Nodes have no other way to communicate.
-import { encodeFrame, type Frame, frameKindOf } from '../../codec/index.ts'
+import { commitmentDelayMs, encodeFrame, type Frame, frameKindOf } from '../../codec/index.ts'
 import { sha256Hex } from '../../crypto/native/index.ts'
 import type { ConnectedPeer } from '../../replica/ports.ts'
 import type { PeerId } from '../../types/index.ts'
 import type { SimulatedNode } from '../node.ts'
-import type { Scheduler } from './scheduler.ts'
 import type { NetworkConditions } from './network-conditions.ts'
+import type { Scheduler } from './scheduler.ts'
 import type { CarriedRequest } from './wire.ts'
 
 interface LinksOptions {
@@ -14,6 +14,7 @@ interface LinksOptions {
   readonly nodes: readonly SimulatedNode[]
   /** Fully connected groups of nodes; undefined for a full mesh. */
   readonly groups: readonly (readonly number[])[] | undefined
+  readonly holdsCommitments: boolean
   readonly conditions: NetworkConditions
   readonly scheduler: Scheduler
   readonly trace: (text: string) => void
@@ -28,6 +29,8 @@ export class Links {
   readonly #options: LinksOptions
   /** When each process first gossiped each frame. */
   readonly #gossiped = new WeakMap<object, Map<string, number>>()
+  /** Each node's pool commitments that wait for its next frame. */
+  readonly #held = new Map<SimulatedNode, (() => void)[]>()
 
   constructor(options: LinksOptions) {
     this.#options = options
@@ -38,10 +41,13 @@ export class Links {
     const bytes = from.isByzantine ? undefined : encodeFrame(frame)
     const isRepeated =
       bytes !== undefined && this.#options.groups !== undefined && !this.#isNewGossip(from, bytes)
+    const leader = this.#onlyAwaitedBy(from, frame)
+    this.#release(from)
     for (const to of this.#options.nodes) {
       if (!this.#areLinked(from, to) || (isRepeated && !(from.isValidator && to.isValidator))) continue
       if (bytes !== undefined) {
-        this.#deliver(from, to, bytes)
+        if (leader === undefined || leader === to.validator) this.#deliver(from, to, bytes)
+        else this.#hold(from, () => this.#deliver(from, to, bytes))
         continue
       }
       for (const each of from.behaviours.framesFor(to.number, frame))
@@ -99,6 +105,27 @@ export class Links {
   /** The numbers of all nodes that it can ever connect to. */
   othersOf(node: SimulatedNode): number[] {
     return this.#options.nodes.filter((other) => this.#areLinked(node, other)).map(({ number }) => number)
+  }
+
+  /** The leader, if the frame is a commitment that the others get later, as in network/gossip/outgoing.ts. */
+  #onlyAwaitedBy({ replica }: SimulatedNode, frame: Frame): number | undefined {
+    if (!this.#options.holdsCommitments || frame.kind !== 'pool-commitment' || !replica) return undefined
+    const { final, leaderOf, isFirstLeaderDistrusted } = replica.heightWindow()
+    return frame.commitment.height === final + 1 && !isFirstLeaderDistrusted?.() ? leaderOf?.(0) : undefined
+  }
+
+  #hold(from: SimulatedNode, deliver: () => void): void {
+    const held = this.#held.get(from) ?? []
+    this.#held.set(from, held)
+    if (held.push(deliver) > 1) return
+    this.#options.scheduler.after(commitmentDelayMs, () => {
+      if (this.#held.get(from) === held) this.#release(from)
+    })
+  }
+
+  #release(from: SimulatedNode): void {
+    for (const deliver of this.#held.get(from) ?? []) deliver()
+    this.#held.delete(from)
   }
 
   #areLinked(a: SimulatedNode, b: SimulatedNode): boolean {

@@ -15,6 +15,7 @@ interface Given {
   readonly followers?: number
   readonly areFollowing?: boolean
   readonly isSynchronous?: boolean
+  readonly isDistrusted?: boolean
   readonly directBatchBytesMax?: number
 }
 
@@ -42,7 +43,11 @@ function waysOf(given: Given = {}, send = (outgoing: Outgoing) => outgoing.send(
     },
     directBatches: { countWithRoom: () => given.withRoom ?? 3, send: () => ways.push('direct batch') },
     validatorOf: (peer) => peer,
-    heightWindow: () => ({ final: 0, leaderOf: (view) => 2 + view }),
+    heightWindow: () => ({
+      final: 0,
+      leaderOf: (view) => 2 + view,
+      isFirstLeaderDistrusted: () => given.isDistrusted,
+    }),
     admission: { remember: () => undefined },
     counters: { add: () => undefined },
     otherValidators: () => 3,
@@ -94,6 +99,7 @@ test('only the first leader gets a commitment at once, if it is known and delays
   const commit = (height: number) => (outgoing: Outgoing) =>
     outgoing.send({ kind: 'pool-commitment', commitment: chain.commitment({ height }) })
   assert.deepEqual(waysOf({}, commit(1)), ['direct to 2, others within 50 ms'])
+  assert.deepEqual(waysOf({ isDistrusted: true }, commit(1)), ['direct'])
   assert.deepEqual(waysOf({}, commit(2)), ['direct'])
   assert.equal(waysOf({ isSynchronous: true }, commit(1))[0], 'direct')
 })

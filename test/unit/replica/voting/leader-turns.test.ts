@@ -68,7 +68,7 @@ test('a skipped turn is not held against its leader', () => {
   leadOften(4, 0, 40)
   assert.deepEqual(leadOften(3, 0), ['skipped', 'skipped', 'skipped'])
   // Slightly worse than the first leader's four slow turns.
-  leadOften(3, 1, 49)
+  leadOften(3, 1, 55)
   assert.deepEqual(turns.distrusted, [{ validator: 1, standing: 'skipped' }])
 })
 
@@ -145,4 +145,23 @@ test('one turn is enough to skip a leader that seems to be offline, in place of 
   leadOften(3, 1, 40)
   lead(0, Number.POSITIVE_INFINITY)
   assert.deepEqual(turns.distrusted, [{ validator: 0, standing: 'skipped' }])
+})
+
+test("the first turn counts from the validator's own commitment, up to 50 ms before the timer starts", () => {
+  const usualAfter = (earlierMs: number) => {
+    const { turns, core, clock, lead } = network(0)
+    for (let at = 0; at < 4; at++) {
+      turns.onCommitment(core.context.height + 1)
+      clock.nowMs += earlierMs
+      lead(at)
+    }
+    return turns.usualMs
+  }
+  assert.deepEqual([10, 500].map(usualAfter), [usualMs + 10, usualMs + 50])
+})
+
+test('when all turns become slower, nobody is distrusted after a few heights', () => {
+  const { turns, lead } = network()
+  for (let at = 0; at < 8; at++) lead(at % 4, 300)
+  assert.deepEqual([turns.distrusted, turns.usualMs], [[], 300])
 })
