@@ -6,6 +6,7 @@
 // wrong one costs time, never safety.
 import { commitmentDelayMs } from '../../codec/index.ts'
 import { type HeightContext, leaderOf } from '../../consensus/index.ts'
+import { powerOf } from '../../quorum/index.ts'
 import type { Height, ValidatorIndex, View } from '../../types/index.ts'
 
 /** A leader's timeout: the full one, the time that a turn is allowed to take, or none at all. */
@@ -17,7 +18,7 @@ export interface DistrustedLeader {
 }
 
 interface LeaderTurnsOptions {
-  readonly core: { readonly context: Pick<HeightContext, 'height' | 'leaders' | 'voters'> }
+  readonly core: { readonly context: Pick<HeightContext, 'height' | 'leaders' | 'voters' | 'demoted'> }
   readonly clock: { elapsedMs(): number }
   /** The most debt that one turn can cause. A longer turn is an outage, not its leader's doing. */
   readonly debtMaxMs: number
@@ -45,6 +46,8 @@ const slowTurns = { among: 8, more: 3, always: 6 }
 /** One turn that takes this many allowed turns is enough. An offline validator thus uses up the power that may be
  *  skipped at once, which matters: when every vote is needed, one mistaken skip splits a view. */
 const outageTurns = 6
+/** A validator that is demoted for this many heights counts as faulty. A merely distant one returns sooner (K3). */
+const demotedHeights = 4
 /** A skipped leader is tried in the first view of heights divisible by this. Validators must try it together, or the
  *  turn fails. */
 const trialEvery = 4
@@ -61,6 +64,8 @@ export class LeaderTurns {
   readonly #records = new Map<ValidatorIndex, LeaderRecord>()
   /** Each leader's first turn at the current height, and the turn after them. */
   #current: { readonly height: Height; readonly turns: Turn[] } = { height: 0, turns: [] }
+  /** The demoted validators of the last heights. */
+  #demoted: ReadonlySet<ValidatorIndex>[] = []
   #lastFinalMs = 0
   /** This validator's latest pool commitment. */
   #committed = { height: 0, atMs: 0 }
@@ -125,6 +130,7 @@ export class LeaderTurns {
     const nowMs = this.#options.clock.elapsedMs()
     this.#forgive(nowMs - this.#lastFinalMs)
     this.#lastFinalMs = nowMs
+    this.#demoted = [...this.#demoted, this.#options.core.context.demoted].slice(-demotedHeights)
     if (height !== this.#current.height) return
     const turns = this.#current.turns.filter((turn) => turn.view <= view)
     const trustedMs: number[] = []
@@ -194,16 +200,19 @@ export class LeaderTurns {
     for (const record of this.#records.values()) record.debtMs *= factor
   }
 
-  /** The validators with the highest positive scores, up to the power that may be faulty. If more are slow, the cause
+  /** The validators with the highest positive scores, up to the power that may still be faulty. If more are slow, the cause
    *  is the network or the load. The limit also bounds the turns that a coalition gains by framing honest leaders. */
   #worst(scoreOf: (record: LeaderRecord) => number): ValidatorIndex[] {
     const { powers, thresholds } = this.#options.core.context.voters
+    const faulty = [...(this.#demoted[0] ?? [])].filter((validator) =>
+      this.#demoted.every((set) => set.has(validator)),
+    )
     const ranked = [...this.#records]
       .map(([validator, record]) => ({ validator, power: powers[validator] ?? 0, score: scoreOf(record) }))
-      .filter(({ power, score }) => power > 0 && score > 0)
+      .filter(({ validator, power, score }) => power > 0 && score > 0 && !faulty.includes(validator))
       .sort((a, b) => b.score - a.score)
     const worst: ValidatorIndex[] = []
-    let spare = thresholds.faultyMax
+    let spare = thresholds.faultyMax - powerOf(powers, faulty)
     for (const { validator, power } of ranked) {
       if (power > spare) continue
       spare -= power

@@ -10,13 +10,19 @@ const self = 3
 function network(heights = 32) {
   const powers = [1, 1, 1, 1]
   const voters = { powers, thresholds: thresholdsOf(powers, 'byzantine'), self }
-  const core = { context: { height: 0, leaders: [0, 1, 2, 3], voters } }
+  const demoted = new Set<number>()
+  const core = { context: { height: 0, leaders: [0, 1, 2, 3], voters, demoted } }
   const clock = { nowMs: 0, elapsedMs: () => clock.nowMs }
   const turns = new LeaderTurns({ core, clock, debtMaxMs: 1_500 })
   /** One height. A turn that takes longer than its timeout fails, and the next leader is timely. */
   const lead = (leader: number, tookMs = usualMs) => {
     const height = core.context.height + 1
-    core.context = { height, leaders: powers.map((_, at) => (leader + at) % 4), voters }
+    core.context = {
+      height,
+      leaders: powers.map((_, at) => (leader + at) % 4),
+      voters,
+      demoted: new Set(demoted),
+    }
     const standing = turns.onViewTimer({ height, view: 0 })
     const timeoutMs = { trusted: 400, 'on-probation': turns.allowedMs, skipped: 0 }[standing]
     const hasFailed = tookMs > timeoutMs
@@ -31,7 +37,7 @@ function network(heights = 32) {
   const leadOften = (count: number, leader: number, tookMs = usualMs) =>
     Array.from({ length: count }, () => lead(leader, tookMs))
   for (let at = 0; at < heights; at++) lead(at % 4)
-  return { turns, clock, core, lead, leadOften }
+  return { turns, demoted, clock, core, lead, leadOften }
 }
 
 test('nobody is judged until a few turns have been measured', () => {
@@ -134,6 +140,7 @@ test('a view that starts while the finalization of the last one is under way bla
 test('where every leader is slow at times, it takes more slow turns to be skipped', () => {
   const { turns, lead, leadOften } = network()
   for (const leader of [1, 2, 3]) lead(leader, 40)
+  leadOften(2, 1)
   leadOften(3, 0, 40)
   assert.deepEqual(turns.distrusted, [])
   lead(0, 40)
@@ -164,4 +171,14 @@ test('when all turns become slower, nobody is distrusted after a few heights', (
   const { turns, lead } = network()
   for (let at = 0; at < 8; at++) lead(at % 4, 300)
   assert.deepEqual([turns.distrusted, turns.usualMs], [[], 300])
+})
+
+test('a validator that stays demoted uses up the power that may be distrusted', () => {
+  const { turns, demoted, lead, leadOften } = network()
+  lead(0, 150)
+  demoted.add(2)
+  leadOften(3, 1)
+  assert.deepEqual(turns.distrusted, [{ validator: 0, standing: 'on-probation' }])
+  lead(1)
+  assert.deepEqual(turns.distrusted, [])
 })
