@@ -37,7 +37,7 @@ export function isInOwnNamespace(): boolean {
 
 /** Runs this program again in a new network namespace. @returns its exit code. */
 export function rerunInOwnNamespace(): number {
-  if (process.platform !== 'linux') throw new Failure('--bandwidth needs Linux')
+  if (process.platform !== 'linux') throw new Failure('real TCP links need Linux')
   const flags = process.getuid?.() === 0 ? ['--net'] : ['--net', '--map-root-user']
   run('unshare', [...flags, 'true'])
   // Moves the rule for local addresses behind those that `portTo` adds.
@@ -111,7 +111,7 @@ async function startLinks(args: readonly string[]): Promise<ChildProcess> {
     run('cc', ['-O2', '-o', program, source])
     const child = spawn(program, args, { stdio: ['pipe', 'pipe', 'inherit'] })
     const { done } = await child.stdout[Symbol.asyncIterator]().next()
-    if (done === true) throw new Failure('--bandwidth needs access to /dev/net/tun')
+    if (done === true) throw new Failure('real TCP links need access to /dev/net/tun')
     return child
   } finally {
     rmSync(folder, { recursive: true })
@@ -124,6 +124,6 @@ function ip(command: string): void {
 
 function run(program: string, args: readonly string[]): void {
   const { status, error, stderr } = spawnSync(program, args, { encoding: 'utf8' })
-  if (error !== undefined) throw new Failure(`--bandwidth needs the program "${program}"`)
+  if (error !== undefined) throw new Failure(`real TCP links need the program "${program}"`)
   if (status !== 0) throw new Failure(`"${program} ${args.join(' ')}" failed: ${stderr.trim()}`)
 }

@@ -254,7 +254,8 @@ export interface PeerInfo {
   readonly isSilent: boolean
 }
 
-/** A node's connection limit. It allows two per trusted peer, because both sides may have dialled. */
+/** A node's connection limit. It allows three per trusted peer: both sides may have dialled, and validators add a
+ *  vote connection. */
 export function connectionsMax(trustedCount: number, maxPeers = defaultSettings.maxPeers): number {
-  return maxPeers + visitorsMax + 2 * trustedCount
+  return maxPeers + visitorsMax + 3 * trustedCount
 }

@@ -1,6 +1,7 @@
 // Direct streams between validators. A persistent one-way stream to each connected validator delivers frames (votes,
 // proposals, batches and so on) faster than gossip (0.3 ms versus 7.5 ms, measured). Nodes request any frames that are
-// lost here. Large batches use a separate stream, so that they cannot delay votes (head-of-line blocking).
+// lost here. Large batches use a separate stream, and the rest a separate connection where there is one
+// (vote-connections.ts), so that batches cannot delay votes (head-of-line blocking).
 import type { Connection, Stream } from '@libp2p/interface'
 import { maxGossipFrameBytes } from '../../codec/index.ts'
 import type { PeerId } from '../../types/index.ts'
@@ -19,6 +20,8 @@ export interface DirectOptions {
   readonly name: 'direct' | 'direct-batches'
   /** Whether a peer may open such a stream. By default, any peer may. */
   readonly accepts?: (peer: PeerId) => boolean
+  /** The connection for a peer's stream, if not its oldest. An open stream moves to it. */
+  readonly preferred?: (peer: PeerId) => Connection | undefined
   readonly node: Libp2pNode
   readonly admission: Admission
   readonly peerScores: PeerScores
@@ -72,6 +75,7 @@ export class DirectStreams {
   readonly #protocol: string
   /** Only connected validators have an entry, which bounds the map. */
   readonly #streams = new Map<PeerId, Stream>()
+  readonly #connections = new WeakMap<Stream, Connection>()
   readonly #opening = new Set<PeerId>()
   readonly #attempts = new Map<PeerId, Attempt>()
   /** Unsent records (encoded frames) by peer: those from this event loop turn, plus earlier ones that may be delayed.
@@ -116,16 +120,22 @@ export class DirectStreams {
     return (this.#streams.get(peer)?.writeBufferLength ?? 0) + unsentBytes + sizeBytes <= unsentMaxBytes
   }
 
-  /** Opens a stream to a connected validator if there is none, with exponential backoff after failures. Called on
-   *  connect and periodically. */
+  /** Opens a stream to a connected validator if there is none on the right connection, with exponential backoff after
+   *  failures. Called on connect and periodically. */
   ensure(peer: PeerId): void {
-    if (this.#streams.has(peer) || this.#opening.has(peer)) return
+    if (this.#isInPlace(peer) || this.#opening.has(peer)) return
     if ((this.#attempts.get(peer)?.notBefore ?? 0) > this.#options.now()) return
     this.#opening.add(peer)
     void this.#open(peer)
   }
 
-  /** Closes the stream to a peer that is no longer a validator. */
+  #isInPlace(peer: PeerId): boolean {
+    const stream = this.#streams.get(peer)
+    const preferred = this.#options.preferred?.(peer)
+    return stream !== undefined && (preferred === undefined || preferred === this.#connections.get(stream))
+  }
+
+  /** Closes the stream to a peer gracefully. */
   end(peer: PeerId): void {
     const stream = this.#streams.get(peer)
     this.forget(peer)
@@ -198,9 +208,10 @@ export class DirectStreams {
   }
 
   async #open(peer: PeerId): Promise<void> {
-    const { node, log, now } = this.#options
+    const { node, preferred, log, now } = this.#options
     try {
-      const connection = node.getConnections(toLibp2pId(peer)).find(({ status }) => status === 'open')
+      const connection =
+        preferred?.(peer) ?? node.getConnections(toLibp2pId(peer)).find(({ status }) => status === 'open')
       if (connection === undefined) return
       const signal = AbortSignal.timeout(openTimeoutMs)
       const stream = await connection.newStream(this.#protocol, { signal })
@@ -208,8 +219,9 @@ export class DirectStreams {
         if (this.#streams.get(peer) === stream) this.#streams.delete(peer)
       })
       if (stream.status !== 'open') throw new Error('closed at once')
+      this.end(peer)
       this.#streams.set(peer, stream)
-      this.#attempts.delete(peer)
+      this.#connections.set(stream, connection)
     } catch (error) {
       const failures = (this.#attempts.get(peer)?.failures ?? 0) + 1
       const waitMs = Math.min(reopenMaxMs, reopenMinMs * 2 ** (failures - 1))

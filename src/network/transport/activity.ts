@@ -11,8 +11,12 @@ interface Watched {
   /** Durations are counted in ticks, so that a pause of this process does not count against its peers. */
   silentMs: number
   blockedMs: number
+  /** It carries no heartbeats, so only the muxer's keep-alive is certain to arrive. */
+  mayIdle: boolean
 }
 
+/** Interval of the muxer's pings on every connection. */
+export const keepAliveMs = 30_000
 const tickMs = 1_000
 /** Added to the ping or heartbeat interval, to tolerate a process that stalls for a few seconds. */
 const silenceGraceMs = 15_000
@@ -47,7 +51,7 @@ export class Activity {
 
   /** Watches a connection until it closes. */
   watch(peer: PeerId, connection: WatchedConnection): void {
-    const watched: Watched = { receivedBytes: 0, silentMs: 0, blockedMs: 0 }
+    const watched: Watched = { receivedBytes: 0, silentMs: 0, blockedMs: 0, mayIdle: false }
     const connections = this.#peers.get(peer) ?? new Map<WatchedConnection, Watched>()
     this.#peers.set(peer, connections.set(connection, watched))
     connection.addEventListener('message', ({ data }) => {
@@ -62,12 +66,19 @@ export class Activity {
     })
   }
 
+  /** Tolerates a longer silence on a watched connection that carries no heartbeats. */
+  allowIdle(peer: PeerId, connection: WatchedConnection): void {
+    const watched = this.#peers.get(peer)?.get(connection)
+    if (watched !== undefined) watched.mayIdle = true
+  }
+
   #tick(): void {
     for (const connections of this.#peers.values())
       for (const [connection, watched] of connections) {
         watched.silentMs += tickMs
         watched.blockedMs = connection.writableNeedsDrain ? watched.blockedMs + tickMs : 0
-        if (watched.silentMs > this.#silentMaxMs()) connection.abort(new Error('the peer is silent'))
+        const silentMaxMs = watched.mayIdle ? keepAliveMs + silenceGraceMs : this.#silentMaxMs()
+        if (watched.silentMs > silentMaxMs) connection.abort(new Error('the peer is silent'))
         else if (watched.blockedMs > blockedMaxMs) connection.abort(new Error('the peer does not read'))
       }
   }

@@ -3,7 +3,7 @@ import { noise } from '@chainsafe/libp2p-noise'
 import { generateKeyPairFromSeed } from '@libp2p/crypto/keys'
 import { type GossipSub, type GossipsubOpts, gossipsub } from '@libp2p/gossipsub'
 import { type Identify, identify } from '@libp2p/identify'
-import type { Connection, ConnectionGater, Libp2p } from '@libp2p/interface'
+import type { Connection, ConnectionGater, Libp2p, MultiaddrConnection } from '@libp2p/interface'
 import { peerIdFromPrivateKey } from '@libp2p/peer-id'
 import { type Ping, ping } from '@libp2p/ping'
 import { createLibp2p } from 'libp2p'
@@ -13,6 +13,7 @@ import { dialsMax } from '../peers/address-book.ts'
 import { pendingHandshakesMax } from '../peers/handshakes.ts'
 import type { Guards, Libp2pMetrics } from '../ports.ts'
 import { withStreams } from '../patches/encrypter.ts'
+import { keepAliveMs } from './activity.ts'
 import { Listening } from './listening.ts'
 import { quietYamux } from '../patches/muxer.ts'
 import { decryptingJoined, noiseCrypto } from '../patches/noise-crypto.ts'
@@ -64,6 +65,7 @@ const pingTimeoutMaxMs = 20_000
 const inboundPerHostPerSecond = 50
 
 const muxer = quietYamux({
+  keepAliveInterval: keepAliveMs,
   maxInboundStreams: 256,
   maxOutboundStreams: 256,
   streamOptions: {
@@ -80,6 +82,13 @@ export function remoteHostOf(connection: Connection): string {
   if (maConn?.socket === undefined) throw new Error('the connection has no maConn.socket: see libp2p.ts')
   // A closed socket has no address.
   return maConn.socket.remoteAddress ?? connection.remoteAddr.getComponents()[0]?.value ?? ''
+}
+
+/** The TCP connection below a libp2p connection. @throws if this version of the library hides it elsewhere. */
+export function transportOf(connection: Connection): MultiaddrConnection {
+  const { maConn } = connection as { maConn?: MultiaddrConnection }
+  if (maConn === undefined) throw new Error('the connection has no maConn: see libp2p.ts')
+  return maConn
 }
 
 /** Creates a node that neither listens nor dials until `start()`. @throws if the seed is not 32 bytes or an address is

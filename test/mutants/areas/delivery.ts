@@ -148,6 +148,24 @@ export default [
     killedBy: 'a slow reader holds the sender back',
   },
   {
+    name: 'votes-stay-behind-batches',
+    patch: {
+      file: 'network/gossip/direct.ts',
+      from: 'this.#isInPlace(peer) ||',
+      to: 'this.#streams.has(peer) ||',
+    },
+    killedBy: 'a vote passes 2 MiB of batches',
+  },
+  {
+    name: 'vote-connection-outlives-first',
+    patch: {
+      file: 'network/peers/vote-connections.ts',
+      from: 'indexOf(connection) > 0',
+      to: 'includes(connection)',
+    },
+    killedBy: 'a vote connection is refused or closed if it is the oldest',
+  },
+  {
     name: 'cut-off-validator-ready',
     patch: {
       file: 'node/status/readiness.ts',

@@ -8,7 +8,7 @@ import { negotiateLazily } from '../../../../src/network/patches/lazy-negotiatio
 import { forwardAlwaysTo } from '../../../../src/network/patches/listed-peers.ts'
 import { holdWindowUpdates } from '../../../../src/network/patches/muxer.ts'
 import { readingQuietly } from '../../../../src/network/patches/packet-lengths.ts'
-import { remoteHostOf } from '../../../../src/network/transport/libp2p.ts'
+import { remoteHostOf, transportOf } from '../../../../src/network/transport/libp2p.ts'
 import { setReading } from '../../../../src/network/transport/metering.ts'
 import type { PeerId } from '../../../../src/types/index.ts'
 
@@ -33,6 +33,7 @@ test('pausing a connection and reading its IP address throw if the TCP members a
     assert.throws(() => setReading(connection as never, false), /no readStatus or no method onData/)
   for (const connection of [{}, { maConn: {} }])
     assert.throws(() => remoteHostOf(connection as never), /no maConn.socket/)
+  assert.throws(() => transportOf({} as never), /no maConn/)
 })
 
 test('the gossipsub patches throw if their methods are missing', () => {

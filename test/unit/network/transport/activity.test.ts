@@ -48,6 +48,15 @@ test('in a large network, a validator that sends only heartbeats stays connected
   assert.deepEqual([connection.failure, activity.isSilent(peer)], ['', false])
 })
 
+test('a connection without heartbeats lasts from one keep-alive to the next, and ends after 45 s', (t) => {
+  const { activity, connection, pass } = aConnection(t)
+  activity.allowIdle(peer, connection)
+  pass(45)
+  assert.equal(connection.failure, '')
+  pass(1)
+  assert.equal(connection.failure, 'the peer is silent')
+})
+
 test('a peer that reads slowly stays connected, and one that reads nothing does not', (t) => {
   const { connection, pass } = aConnection(t)
   connection.writableNeedsDrain = true
