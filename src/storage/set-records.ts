@@ -11,7 +11,7 @@ import {
 import { sha256 } from '../crypto/native/index.ts'
 import type { Height, SetLink, ValidatorSet } from '../types/index.ts'
 import { headPiecesOf } from './block-records.ts'
-import type { CheckedStore } from './checked-store.ts'
+import { type CheckedStore, checked } from './checked-store.ts'
 import { corrupted } from './errors.ts'
 import type { KeyValueStore, WriteOperation } from './key-value.ts'
 import { allOf, heightKey, heightOfKey, metaKeys } from './keys.ts'
@@ -68,9 +68,9 @@ function digestOf(sets: readonly StoredSet[], upTo: Height): Uint8Array {
 }
 
 /** All stored sets, including those that rest on older links alone. @throws StorageError `corrupted`. */
-export async function readServedSets(store: Pick<KeyValueStore, 'iterate'>): Promise<StoredSet[]> {
+export async function readServedSets(store: KeyValueStore): Promise<StoredSet[]> {
   const sets: StoredSet[] = []
-  for await (const [key, bytes] of store.iterate(allOf('validatorSet'))) {
+  for await (const [key, bytes] of checked(store).iterate(allOf('validatorSet'))) {
     const from = heightOfKey(key)
     const decoded = decodeAnySet(bytes, sha256)
     if (!decoded.ok) throw corrupted(`validator set of height ${from}`, decoded.reason)

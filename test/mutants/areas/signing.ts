@@ -289,4 +289,9 @@ export default [
     },
     killedBy: 'a node does not talk to a server whose key is of another type',
   },
+  {
+    name: 'sets-read-with-their-checksums',
+    patch: { file: 'storage/set-records.ts', from: 'checked(store).iterate', to: 'store.iterate' },
+    killedBy: 'a command that opens the bare database',
+  },
 ] satisfies Mutant[]
