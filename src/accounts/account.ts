@@ -1,4 +1,5 @@
 // One account's terms, quota and usage.
+import { dayMs, Quota } from './quota.ts'
 import type { Terms } from './terms.ts'
 
 /** Why a request or batch is refused. */
@@ -9,22 +10,41 @@ export interface Denial {
   readonly reason: string
 }
 
-/** A request or a batch. */
-interface Write {
+/** A request, a call of the blob API, or a batch. */
+export interface Write {
   readonly messages: number
   readonly bytes: number
 }
+
+/** The quota that one operation holds, however many steps it takes. */
+export interface Admission {
+  readonly kind: 'admitted'
+  /** Call for each step's messages that the node has stored. @param height of the last final block. */
+  charge(write: Write, height: number): void
+  /** Returns to the balance what has not been charged. Call once. */
+  end(): void
+}
+
+/** `reason` is a clause for the client. */
+export type QuotaRefusal = { readonly kind: 'refused'; readonly reason: string } & (
+  | { readonly code: 'over-quota'; readonly retryAfterSeconds: number }
+  /** Waiting does not help. */
+  | { readonly code: 'exceeds-quota' }
+)
 
 export interface AccountOptions {
   /** Monotonic clock, in milliseconds. */
   readonly now: () => number
   readonly validatorCount: () => number
+  /** Called when a limited account is charged. */
+  readonly onCharge?: () => void
 }
 
 /** Disk space beyond the data: a message's index and trie entries, and the block that one write can cause, which holds
  *  a commitment and a vote of each validator. */
 const overheadBytes = { message: 300, block: 3_000, validator: 750 }
-const dayMs = 86_400_000
+/** A message is in the block that is being made when it arrives, or in the next. */
+const blocksAheadMax = 2
 const defaultBurstMs = { named: 3_600_000, anonymous: 30_000 }
 
 export class Account {
@@ -32,17 +52,16 @@ export class Account {
   readonly isAnonymous: boolean
   /** Since the node started. `bytes` are as charged. */
   readonly usage = { bytes: 0, messages: 0, refusals: { unauthorized: 0, forbidden: 0, 'over-quota': 0 } }
+  readonly quota: Quota
   readonly #options: AccountOptions
   #terms: Terms = {}
-  #bytesPerMs = Infinity
-  #burstBytes = Infinity
-  /** Charges that the quota has not refilled yet. */
-  #spentBytes = 0
-  #refilledMs = 0
+  /** The last block that its clients' writes have paid for. */
+  #paidHeight = 0
 
   constructor(name: string, isAnonymous: boolean, options: AccountOptions) {
     this.name = name
     this.isAnonymous = isAnonymous
+    this.quota = new Quota(options.now)
     this.#options = options
   }
 
@@ -50,60 +69,91 @@ export class Account {
     return this.#terms
   }
 
-  /** What was spent stays spent, but a lower quota does not turn it into a debt. */
   set terms(terms: Terms) {
-    const debtBytes = Math.max(0, -this.#refill())
     const { bytesPerDay = Infinity, burstBytes } = terms
+    const burstMs = defaultBurstMs[this.isAnonymous ? 'anonymous' : 'named']
     this.#terms = terms
-    this.#bytesPerMs = bytesPerDay / dayMs
-    // A closed account keeps its balance for the day when it is opened again.
-    if (bytesPerDay === 0) return
-    this.#burstBytes =
-      burstBytes ?? this.#bytesPerMs * defaultBurstMs[this.isAnonymous ? 'anonymous' : 'named']
-    this.#spentBytes = Math.min(this.#spentBytes, this.#burstBytes + debtBytes)
+    this.quota.limits = { bytesPerDay, burstBytes: burstBytes ?? (bytesPerDay / dayMs) * burstMs }
   }
 
   /** The quota that is available now, and the most that can accumulate. */
   get balance(): { readonly bytes: number; readonly maxBytes: number } {
-    return { bytes: this.#refill(), maxBytes: this.#burstBytes }
+    return { bytes: this.quota.balanceBytes(), maxBytes: this.quota.limits.burstBytes }
   }
 
+  /** With the block that the write may cause. */
   costOf({ messages, bytes }: Write): number {
-    const blockBytes = Math.max(overheadBytes.block, overheadBytes.validator * this.#options.validatorCount())
-    return messages === 0 ? 0 : bytes + overheadBytes.message * messages + blockBytes
+    return messages === 0 ? 0 : bytes + overheadBytes.message * messages + this.#blockBytes
   }
 
-  /** Time until the quota allows a write; 0 if it does now. A write larger than the burst needs a full balance. */
-  waitMs(costBytes: number): number {
-    if (costBytes === 0) return 0
-    if (this.#terms.bytesPerDay === 0) return Infinity
-    return Math.max(0, Math.min(costBytes, this.#burstBytes) - this.#refill()) / this.#bytesPerMs
+  /** Whether `admit` would succeed now. */
+  admits(write: Write): boolean {
+    return !this.#isTooLarge(write) && this.quota.waitMs(this.costOf(write)) === 0
   }
 
-  /** Holds quota for a write whose outcome is not known yet. Returns the function that releases it. */
-  reserve(costBytes: number): () => void {
-    this.#spend(costBytes)
-    return () => this.#spend(-costBytes)
+  /** Admits a client's operation whole, or refuses it free of charge. */
+  admit(write: Write): Admission | QuotaRefusal {
+    const costBytes = this.costOf(write)
+    const waitMs = this.#isTooLarge(write) ? undefined : this.quota.request(costBytes)
+    if (waitMs !== 0) return this.#refusal(costBytes, waitMs)
+    this.quota.spend(costBytes)
+    let chargedBytes = 0
+    return {
+      kind: 'admitted',
+      charge: (stored, height) => {
+        if (stored.messages === 0) return
+        const bytes = this.costOf(stored) - (this.#payForBlock(height) ? 0 : this.#blockBytes)
+        chargedBytes += bytes
+        this.#count(stored.messages, bytes)
+      },
+      end: () => this.quota.spend(chargedBytes - costBytes),
+    }
   }
 
+  /** Charges a peer's batch. */
   charge(write: Write): void {
-    this.#spend(this.costOf(write))
-    this.usage.bytes += this.costOf(write)
-    this.usage.messages += write.messages
+    this.quota.spend(this.costOf(write))
+    this.#count(write.messages, this.costOf(write))
   }
 
-  #spend(bytes: number): void {
-    this.#refill()
-    this.#spentBytes += bytes
+  get #blockBytes(): number {
+    return Math.max(overheadBytes.block, overheadBytes.validator * this.#options.validatorCount())
   }
 
-  /** Returns the balance, which is negative after a write that was larger than the burst. */
-  #refill(): number {
-    const nowMs = this.#options.now()
-    const earnedBytes =
-      this.#bytesPerMs === Infinity ? Infinity : this.#bytesPerMs * (nowMs - this.#refilledMs)
-    this.#spentBytes = Math.max(0, this.#spentBytes - earnedBytes)
-    this.#refilledMs = nowMs
-    return this.#burstBytes - this.#spentBytes
+  /** The most that a write may cost, which bounds the debt by a day's quota. */
+  get #writeMaxBytes(): number {
+    const { bytesPerDay, burstBytes } = this.quota.limits
+    return burstBytes + bytesPerDay
+  }
+
+  /** A single message cannot be split, so it is admitted whatever debt it leaves. */
+  #isTooLarge(write: Write): boolean {
+    return write.messages > 1 && this.costOf(write) > this.#writeMaxBytes
+  }
+
+  /** Returns false if earlier writes have paid for every block that this one can be in. */
+  #payForBlock(height: number): boolean {
+    if (this.#paidHeight >= height + blocksAheadMax) return false
+    this.#paidHeight = Math.max(this.#paidHeight, height) + 1
+    return true
+  }
+
+  #count(messages: number, bytes: number): void {
+    this.usage.bytes += bytes
+    this.usage.messages += messages
+    if (this.#terms.bytesPerDay !== undefined) this.#options.onCharge?.()
+  }
+
+  /** @param waitMs undefined if the write is too large. */
+  #refusal(costBytes: number, waitMs: number | undefined): QuotaRefusal {
+    this.usage.refusals['over-quota'] += 1
+    const quota = `the quota of ${this.isAnonymous ? 'clients without a token' : `account ${this.name}`}`
+    if (waitMs === undefined) {
+      const reason = `this write costs ${costBytes} bytes, but ${quota} allows at most ${Math.floor(this.#writeMaxBytes)} at once`
+      return { kind: 'refused', code: 'exceeds-quota', reason }
+    }
+    const retryAfterSeconds = Math.ceil(Math.min(waitMs / 1000, 2 ** 31))
+    const reason = `${quota} is used up; it allows this write in ${retryAfterSeconds} s`
+    return { kind: 'refused', code: 'over-quota', reason, retryAfterSeconds }
   }
 }

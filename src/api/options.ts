@@ -35,7 +35,7 @@ export interface ApiOptions {
   /** Maximum lines per `application/x-ndjson` request. Their ids stay in memory until the request ends. */
   readonly maxStreamedMessages: number
   readonly maxStreamedBytes: number
-  /** Total time that an NDJSON request may wait for mempool capacity once some of its lines were accepted. */
+  /** Total time that an NDJSON request may wait for mempool capacity or quota once some of its lines were accepted. */
   readonly streamedWaitMaxMs: number
   /** Memory budget for all request bodies. Requests beyond it are asked to retry. */
   readonly maxBodyBytesInFlight: number

@@ -61,7 +61,7 @@ class MessageStream {
   #group: Message[] = []
   #groupBytes = 0
   #groupSinceMs = 0
-  /** Remaining time that the request may wait for pool capacity. */
+  /** Remaining time that the request may wait for pool capacity or quota. */
   #waitLeftMs: number
 
   constructor(context: ApiContext, request: FastifyRequest, response: ServerResponse) {
@@ -119,15 +119,12 @@ class MessageStream {
     for (const id of submission.ids) this.ids.push(id)
   }
 
-  /** Submits a group. If the pool is full and earlier lines were already accepted, waits for capacity instead of
-   *  failing. Waiting requests retry one at a time, because a failed attempt costs as much as a successful one. */
+  /** Submits a group. If earlier lines were already accepted, waits for pool capacity or quota instead of failing.
+   *  Requests that wait for the pool retry one at a time, because a failed attempt costs as much as a successful one. */
   async #submit(group: readonly Message[]): Promise<Submission> {
-    const { waits, roomLine, budget, options } = this.#context
-    const submission = await this.#offer(group)
-    const mayWait = this.ids.length > 0 && this.#waitLeftMs > 0 && !this.#response.destroyed
-    // Waiting lines hold memory that other requests may need.
-    const isMemoryFree = budget.usedBytes <= options.maxBodyBytesInFlight / 2
-    if (!isFull(submission) || !mayWait || !isMemoryFree) return submission
+    const { waits, roomLine, options } = this.#context
+    const submission = await this.#offerWithinQuota(group)
+    if (!isFull(submission) || !this.#mayWait(0)) return submission
     const sinceMs = options.now()
     const wait = { response: this.#response, timeoutMs: this.#waitLeftMs }
     const waited = await waits.run(wait, (signal) =>
@@ -135,6 +132,28 @@ class MessageStream {
     )
     this.#waitLeftMs -= options.now() - sinceMs
     return waited ?? submission
+  }
+
+  #mayWait(waitMs: number): boolean {
+    const { budget, options } = this.#context
+    // Waiting lines hold memory that other requests may need.
+    const isMemoryFree = budget.usedBytes <= options.maxBodyBytesInFlight / 2
+    return this.ids.length > 0 && this.#waitLeftMs > waitMs && !this.#response.destroyed && isMemoryFree
+  }
+
+  async #offerWithinQuota(group: readonly Message[]): Promise<Submission> {
+    for (;;) {
+      const submission = await this.#offer(group)
+      if (submission.kind !== 'refused' || submission.code !== 'over-quota') return submission
+      const waitMs = 1_000 * (submission.retryAfterSeconds ?? 1)
+      if (!this.#mayWait(waitMs)) return submission
+      const wait = { response: this.#response, timeoutMs: this.#waitLeftMs }
+      this.#waitLeftMs -= waitMs
+      const hasWaited = await this.#context.waits.run(wait, (signal) =>
+        sleep(waitMs, true, { signal }).catch(() => false),
+      )
+      if (hasWaited !== true) return submission
+    }
   }
 
   async #offerUntilRoom(group: readonly Message[], signal: AbortSignal): Promise<Submission> {

@@ -2,8 +2,16 @@
 
 import type { Height } from '../types/index.ts'
 
-/** The standard JSON-RPC codes, and 1 for application errors, of which clients show only the text. */
-export const rpcCodes = { parse: -32700, request: -32600, method: -32601, params: -32602, failed: 1 } as const
+/** The standard JSON-RPC codes, and 1 for application errors, of which clients show only the text. Only a call that has
+ *  declined to wait for its quota gets `overQuota`. */
+export const rpcCodes = {
+  parse: -32700,
+  request: -32600,
+  method: -32601,
+  params: -32602,
+  failed: 1,
+  overQuota: 429,
+} as const
 
 export class RpcError extends Error {
   override readonly name = 'RpcError'

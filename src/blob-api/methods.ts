@@ -86,7 +86,7 @@ export class Methods implements CallHandler {
     ])
     return {
       ...Object.fromEntries(reads),
-      'blob.Submit': (call) => this.#submissions.submit(call.params[0], call),
+      'blob.Submit': (call) => this.#submissions.submit(call.params[0], call, call.params[1]),
       'blob.GetCommitmentProof': () => {
         throw new RpcError(noSampling)
       },

@@ -3,7 +3,7 @@
 import type { IncomingMessage, Server, ServerResponse } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { type WebSocket, WebSocketServer } from 'ws'
-import { Accounts, type Caller } from '../accounts/index.ts'
+import { Accounts, type Caller, tokenPrefix } from '../accounts/index.ts'
 import { clientOf } from '../api/budget/client.ts'
 import { type Connection, ReadBudget } from '../api/budget/read-budget.ts'
 import { keepAliveTimeoutMs } from '../api/idle-time.ts'
@@ -134,9 +134,9 @@ export class BlobServer {
     this.#methods.stop?.()
   }
 
-  #clientOf({ headers, socket }: IncomingMessage): Client {
-    const caller = this.#accounts.callerOf(headers.authorization)
-    return { address: caller.key ?? socket.remoteAddress ?? '', caller }
+  #clientOf(request: IncomingMessage): Client {
+    const caller = this.#accounts.callerOf(authorizationOf(request))
+    return { address: caller.key ?? request.socket.remoteAddress ?? '', caller }
   }
 
   #readsOf({ caller, address }: Client, connection: Connection): Reads {
@@ -254,15 +254,18 @@ function sendParts(response: ServerResponse, parts: readonly (string | Buffer)[]
   response.end()
 }
 
-function refusalOf(
-  { headers }: IncomingMessage,
-  caller: Caller,
-): { status: number; reason: string } | undefined {
+/** Celestia's RPC server also takes the token from `?token=`, since a browser's WebSocket cannot send headers. */
+function authorizationOf({ url = '', headers }: IncomingMessage): string | undefined {
+  const token = new URLSearchParams(/\?.*/.exec(url)?.[0]).get('token')?.trim()
+  return token?.startsWith(tokenPrefix) ? `Bearer ${token}` : headers.authorization
+}
+
+function refusalOf(request: IncomingMessage, caller: Caller): { status: number; reason: string } | undefined {
   // A browser attaches a Basic login unasked, and this API needs no preflight.
   if (
     caller.key !== undefined &&
-    headers.origin !== undefined &&
-    !/^bearer /i.test(headers.authorization ?? '')
+    request.headers.origin !== undefined &&
+    !/^bearer /i.test(authorizationOf(request) ?? '')
   )
     return { status: 403, reason: 'A web page must send its token as a bearer token.' }
   if (caller.allows('chain')) return undefined

@@ -2,10 +2,11 @@
 // its height. Each message gets a unique timestamp, so identical blobs are not deduplicated.
 import { randomInt } from 'node:crypto'
 import { setTimeout as pause } from 'node:timers/promises'
-import type { Account } from '../accounts/index.ts'
+import type { Admission } from '../accounts/index.ts'
 import type { Submitter } from '../api/ports.ts'
 import { FinalityWaiters } from '../api/waiting.ts'
 import type { Height, Message } from '../types/index.ts'
+import { BlobAdmissions, type Operation, type Patience } from './admitting.ts'
 import { commitmentOf } from './commitment.ts'
 import { cutBlob, lastMessageOf, lastNamespaceOf, type PiecePosition } from './cut-blobs.ts'
 import { noBlobs, overSizeLimit, RpcError, timedOut, wrongParams } from './errors.ts'
@@ -17,6 +18,8 @@ import type { Turn, Turns } from './turns.ts'
 
 /** Below the clients' default timeout of one minute. */
 const submitTimeoutMs = 50_000
+/** A large blob that was admitted later than this might not have the time for all its steps. */
+const largeAdmissionMs = 40_000
 /** Maximum number of messages awaited by all calls combined. */
 const maxWaitedMessages = 100_000
 const u32Range = 2 ** 32
@@ -43,8 +46,7 @@ interface Wait extends Submitter {
 export class BlobSubmissions {
   readonly #ports: BlobPorts
   readonly #waiters: FinalityWaiters
-  /** The cost of each account's calls in progress. */
-  readonly #heldBytes = new Map<Account, number>()
+  readonly #admissions = new BlobAdmissions()
   #timestamp = randomInt(u32Range)
 
   constructor(ports: BlobPorts) {
@@ -62,10 +64,11 @@ export class BlobSubmissions {
 
   /** Returns the height of the block that includes the blobs. Retries until the timeout while the pool is full or
    *  the quota is used up.
-   *  @param blobs as sent by the client. */
+   *  @param blobs as sent by the client. @param options likewise. */
   async submit(
     blobs: unknown,
     { address, caller, signal, turns }: Submitter & { readonly signal: AbortSignal; readonly turns?: Turns },
+    options?: unknown,
   ): Promise<number> {
     const items = listOf(blobs ?? [], 'blobs', Number.POSITIVE_INFINITY)
     if (items.length === 0) throw new RpcError(noBlobs)
@@ -73,12 +76,15 @@ export class BlobSubmissions {
     if (items.length > maxBatchMessages)
       throw new RpcError(`${overSizeLimit}: a call may have at most ${maxBatchMessages} blobs`)
     const wholes = items.map((item, at) => this.#blobOf(item, `blob ${at}`))
-    const wait = { address, caller, end: AbortSignal.any([signal, AbortSignal.timeout(submitTimeoutMs)]) }
+    const end = AbortSignal.any([signal, AbortSignal.timeout(submitTimeoutMs)])
     const cuts = wholes.map((whole) => this.#cut(whole))
     const hasLarge = cuts.some(({ pieces }) => pieces.length > 0)
-    const release = this.#hold(caller?.account, wholes)
     const turn = turns?.take(new Set(wholes.map(({ namespace }) => namespace)), hasLarge)
+    let admission: Admission | undefined
     try {
+      const patience = patienceOf(options, { end, hasLarge, turn })
+      admission = caller && (await this.#admissions.admit(caller, operationOf(cuts), patience))
+      const wait = { address, caller, admission, end }
       const parts: Part[] = []
       for (const cut of cuts) parts.push(await this.#fitting(cut, wait))
       // This wait is bounded: earlier calls time out before this one does.
@@ -87,20 +93,8 @@ export class BlobSubmissions {
       return await this.#sendGroup(parts, { ...wait, turn })
     } finally {
       turn?.end()
-      release()
+      admission?.end()
     }
-  }
-
-  /** Bounds the memory of calls that wait for their quota. Returns the function that ends the call. @throws RpcError */
-  #hold(account: Account | undefined, blobs: readonly Part[]): () => void {
-    if (account === undefined) return () => {}
-    const held = () => this.#heldBytes.get(account) ?? 0
-    if (held() > maxBlobBytes && account.waitMs(held()) > 0)
-      throw new RpcError(`${timedOut} (too many blobs are waiting for the quota of ${account.name})`)
-    const bytes = blobs.reduce((sum, { data }) => sum + data.length, 0)
-    const cost = account.costOf({ messages: blobs.length, bytes })
-    this.#heldBytes.set(account, held() + cost)
-    return () => this.#heldBytes.set(account, held() - cost)
   }
 
   async #sendGroup(parts: readonly Part[], wait: Wait): Promise<number> {
@@ -136,12 +130,12 @@ export class BlobSubmissions {
   /** Submits the messages and returns their positions once all are final. */
   async #send(
     parts: readonly Part[],
-    { address, caller, end, turn, isGroup = false }: Wait & { readonly isGroup?: boolean },
+    { address, caller, admission, end, turn, isGroup = false }: Wait & { readonly isGroup?: boolean },
   ): Promise<PiecePosition[]> {
     const messages = parts.map(({ namespace, data }) => this.#timed(namespace, data))
     if (!this.#waiters.hasRoomFor(messages.length)) throw new RpcError(timedOut)
     for (;;) {
-      const submission = await this.#ports.submitMessages(messages, { address, caller, isGroup })
+      const submission = await this.#ports.submitMessages(messages, { address, caller, admission, isGroup })
       if (submission.kind === 'accepted') {
         turn?.onAccepted()
         const { ids } = submission
@@ -154,9 +148,7 @@ export class BlobSubmissions {
       }
       if (submission.code === 'too-large') throw new RpcError(overSizeLimit)
       const isFull = submission.code === 'pool-full'
-      const mayPass = isFull || submission.code === 'over-quota' || submission.reasonCode === 'disk-stalled'
-      if (!mayPass) throw new RpcError(submission.reason)
-      // The operator may raise a quota at any time.
+      if (!isFull && submission.reasonCode !== 'disk-stalled') throw new RpcError(submission.reason)
       const waitMs = 1_000 * (isFull ? (submission.retryAfterSeconds ?? 1) : 1)
       await pause(waitMs, undefined, { signal: end }).catch(() => {
         throw new RpcError(isFull ? timedOut : `${timedOut} (${submission.reason})`)
@@ -184,4 +176,33 @@ export class BlobSubmissions {
     this.#timestamp = (this.#timestamp + 1) % u32Range
     return { namespace, data, timestamp: this.#timestamp }
   }
+}
+
+function operationOf(cuts: readonly Cut[]): Operation {
+  const namespaces = cuts.flatMap(({ blob: { namespace }, pieces }) =>
+    pieces.length === 0 ? namespace : [pieceNamespaceOf(namespace), lastNamespaceOf(namespace)],
+  )
+  return {
+    namespaces: new Set(namespaces),
+    messages: cuts.reduce((sum, { pieces }) => sum + pieces.length + 1, 0),
+    bytes: cuts.reduce(
+      (sum, { blob, pieces }) => sum + blob.data.length + (pieces.length + 1) * blob.namespace.length,
+      0,
+    ),
+  }
+}
+
+/** The blob proxy declines to wait, because another node may have quota. */
+function patienceOf(
+  options: unknown,
+  {
+    end,
+    hasLarge,
+    turn,
+  }: { readonly end: AbortSignal; readonly hasLarge: boolean; readonly turn: Turn | undefined },
+): Patience {
+  if ((options as { wait_for_quota?: unknown } | null | undefined)?.wait_for_quota === false)
+    return { kind: 'none' }
+  const ends = hasLarge ? [end, AbortSignal.timeout(largeAdmissionMs)] : [end]
+  return { kind: 'until', end: AbortSignal.any(ends), isDue: turn?.isDue }
 }

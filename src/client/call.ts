@@ -1,4 +1,5 @@
 // One call of `Client.send`, as it waits for a request.
+import type { ClientError } from './errors.ts'
 import type { MessageState, OutgoingMessage } from './replies.ts'
 import { checkMessage } from './replies.ts'
 import { jsonOf } from './submission.ts'
@@ -17,6 +18,8 @@ export interface CallOptions {
   /** How long to wait for finality; undefined if the caller does not. */
   readonly waitTimeoutMs: number | undefined
   readonly stream: Stream | undefined
+  /** As in `SendOptions`. */
+  readonly onOverQuota?: ((error: ClientError) => void) | undefined
 }
 
 /** A node has the call's messages. Their states follow, after finality if that is awaited. */

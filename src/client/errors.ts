@@ -49,7 +49,15 @@ export class ClientError extends Error {
 }
 
 /** A `busy` error: the quota will not cover the request within `busyTimeoutMs`, but may cover a smaller one. */
-export class OverQuota extends ClientError {}
+export class OverQuota extends ClientError {
+  /** When to try again. */
+  readonly waitMs: number
+
+  constructor({ message, node }: ClientError, waitMs: number) {
+    super('busy', message, { node, status: 429 })
+    this.waitMs = waitMs
+  }
+}
 
 /** A node's refusal while its disk has stalled. Another node may accept the request, and so may this one later. */
 export class DiskStalled extends ClientError {}

@@ -130,6 +130,10 @@ export function isDiskStalled({ body }: Pick<Reply, 'body'>): boolean {
   return (body as { reasonCode?: unknown } | null | undefined)?.reasonCode === 'disk-stalled'
 }
 
+export function isOverQuota({ body }: Pick<Reply, 'body'>): boolean {
+  return (body as { type?: unknown } | null | undefined)?.type === `${problemPrefix}over-quota`
+}
+
 /** Maps an unsuccessful response to an error. */
 export function errorOfReply({
   status,

@@ -8,6 +8,7 @@ import {
   exchange,
   isBusyForAll,
   isNotThere,
+  isOverQuota,
   type ReceivedReply,
   type Reply,
 } from './exchange.ts'
@@ -139,10 +140,10 @@ async function requestUntilNotBusy(options: HttpOptions, node: string, request: 
     const waitMs = Math.min(askedMs, retryAfterMaxMs)
     if (error.code === 'busy' && reply.retryAfter !== null)
       options.health.pauses.set(node, { untilMs: options.now() + waitMs, error })
-    if (isThrottled && status === 429 && askedMs > options.busyTimeoutMs)
-      throw new OverQuota('busy', error.message, { node, status })
+    if (isThrottled && status === 429 && askedMs > options.busyTimeoutMs) throw new OverQuota(error, waitMs)
     // A quota refills no sooner than the node says, whereas a full pool may drain at any time.
-    if (error.code !== 'busy' || options.now() + (status === 429 ? askedMs : waitMs) > deadline) throw error
+    if (error.code !== 'busy' || options.now() + (status === 429 ? askedMs : waitMs) > deadline)
+      throw isOverQuota(reply) ? new OverQuota(error, waitMs) : error
     await options.sleep(waitMs, signal)
   }
 }

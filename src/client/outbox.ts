@@ -5,7 +5,7 @@
 // same sequence, so it does not matter whose batches reach a block first.
 import type { MessageId } from '../types/index.ts'
 import { Affinity } from './affinity.ts'
-import { ClientError, isInvalid } from './errors.ts'
+import { ClientError, isInvalid, OverQuota } from './errors.ts'
 import type { Reply } from './exchange.ts'
 import { at, unlessFrozen } from './failover.ts'
 import type { ClientOptions, HttpOptions } from './http.ts'
@@ -42,6 +42,14 @@ interface Sent<T> {
   readonly onSettled: () => void
 }
 
+/** What the failed requests of one submission have shown. */
+interface Failures {
+  /** Whether one may have delivered the messages. */
+  mayExist: boolean
+  /** Of the node whose quota refills first. */
+  overQuota?: OverQuota | undefined
+}
+
 export class Outbox {
   readonly isSpread: boolean
   readonly #http: HttpOptions
@@ -71,10 +79,7 @@ export class Outbox {
     namespaces: readonly (string | undefined)[],
     read: Reader<T>,
   ): Promise<Sent<T>> {
-    const copies = { mayExist: false }
-    const { answer, reply, lanes } = await retryDuringRestart(this.#http, () =>
-      this.#submit(submission, read, copies),
-    )
+    const { answer, reply, lanes } = await this.#submitWithQuota(submission, read)
     const { node, genesisHash } = reply
     if (this.#lanes.length === 1) return { answer, node, resendHook: undefined, onSettled: () => undefined }
     const holders = lanes.map((lane) => lane.node)
@@ -101,9 +106,25 @@ export class Outbox {
     }
   }
 
-  /** Sends a submission to `fanout` nodes, failing over to further nodes until one acknowledges it.
-   *  @param copies whether a failed request may have delivered the messages. */
-  async #submit<T>(submission: Submission, read: Reader<T>, copies: { mayExist: boolean }) {
+  /** With `onOverQuota`, a submission that no node accepts waits for any node that only lacks quota. */
+  async #submitWithQuota<T>(submission: Submission, read: Reader<T>) {
+    const copies: Failures = { mayExist: false }
+    for (;;) {
+      try {
+        return await retryDuringRestart(this.#http, () => this.#submit(submission, read, copies))
+      } catch (error) {
+        const { overQuota } = copies
+        const mayPass = error instanceof ClientError && !isInvalid(error)
+        if (!mayPass || overQuota === undefined || submission.onOverQuota === undefined) throw error
+        copies.overQuota = undefined
+        submission.onOverQuota(overQuota)
+        await this.#http.sleep(overQuota.waitMs)
+      }
+    }
+  }
+
+  /** Sends a submission to `fanout` nodes, failing over to further nodes until one acknowledges it. */
+  async #submit<T>(submission: Submission, read: Reader<T>, copies: Failures) {
     const http = this.#http
     const end = this.#log.end
     const tried = new Set<string>()
@@ -129,7 +150,7 @@ export class Outbox {
         } catch (error) {
           if (!isInvalid(failure)) failure = error
           if (!(error instanceof ClientError) || isInvalid(error)) break
-          copies.mayExist ||= mayHaveArrived(error)
+          noteFailure(copies, error)
           this.#demote(lane)
         } finally {
           running.delete(lane)
@@ -233,6 +254,12 @@ export class Outbox {
     if (this.isSpread || !this.#lanes.includes(lane)) return
     this.#lanes = [...this.#lanes.filter((other) => other !== lane), laneOf(lane.node, this.#http.now())]
   }
+}
+
+function noteFailure(failures: Failures, error: ClientError): void {
+  failures.mayExist ||= mayHaveArrived(error)
+  if (error instanceof OverQuota && error.waitMs <= (failures.overQuota?.waitMs ?? Infinity))
+    failures.overQuota = error
 }
 
 function laneOf(node: string, failedAtMs: number): Lane {

@@ -1,6 +1,7 @@
 // The options of `Client.send`, and `sendMany`: a stream of such calls, read ahead through a bounded window.
 import { type CallOptions, Stream, sizeOf } from './call.ts'
 import { requireDuration } from './durations.ts'
+import type { ClientError } from './errors.ts'
 import type { MessageState, OutgoingMessage } from './replies.ts'
 import { listOf, mergedBytesMax } from './submission.ts'
 
@@ -14,6 +15,9 @@ export interface SendOptions {
   readonly isGroup?: boolean
   /** Called when a node has acknowledged the messages, before waiting for finality. */
   readonly onAccepted?: () => void
+  /** Wait for an account's quota however long it takes, as `sendMany` does unless the client sets `busyTimeoutMs`.
+   *  Called before each pause beyond that timeout; throw to give up. */
+  readonly onOverQuota?: (error: ClientError) => void
   /** The HTTP API's name for `isFinalAwaited`. */
   readonly wait?: boolean | 'final'
   /** The HTTP API's name for `isGroup`. */
@@ -31,6 +35,7 @@ export function callOptionsOf(options: SendOptions & { readonly [streamKey]?: St
     waitTimeoutMs: (isFinalAwaited ?? (wait === true || wait === 'final')) === true ? timeoutMs : undefined,
     isGroup: (isGroup ?? group) === true,
     stream: options[streamKey],
+    onOverQuota: options.onOverQuota,
   }
 }
 
@@ -61,7 +66,16 @@ export async function* sendMany(
   const spread = isAwaited ? windowPerNode.spreadAwaited : windowPerNode.spread
   const underWayMax = client.nodeCount * (isSpread ? spread : windowPerNode.ordered)
   const stream = new Stream()
-  const callOptions = isSpread ? options : { ...options, [streamKey]: stream }
+  const onOverQuota = (error: ClientError) => {
+    // Nobody reads the results any more.
+    if (stream.lastCall < 0) throw error
+    options.onOverQuota?.(error)
+  }
+  const callOptions = {
+    ...options,
+    ...(options.onOverQuota && { onOverQuota }),
+    ...(!isSpread && { [streamKey]: stream }),
+  }
   const underWay: { readonly sent: Promise<States>; readonly sizeBytes: number }[] = []
   let roomBytes = isSpread ? 0 : windowBytes
   const iterator = Symbol.asyncIterator in groups ? groups[Symbol.asyncIterator]() : groups[Symbol.iterator]()

@@ -39,7 +39,8 @@ export async function sendCalls(
     const { ids, duplicates = [] } = bodyOf<{ ids: MessageId[]; duplicates?: number[] }>(reply, 'ids')
     return { ids, duplicates: duplicatesOf(ids, isRepeated ? [] : duplicates) }
   }
-  const submission = { json, isGroup: first.options.isGroup, onThrottled }
+  const onOverQuota = calls.find(({ options }) => options.onOverQuota)?.options.onOverQuota
+  const submission = { json, isGroup: first.options.isGroup, onThrottled, onOverQuota }
   const { answer, node, resendHook, onSettled } = await outbox.send(submission, namespaces, read)
   let end = 0
   const parts = calls.map((call): Part => {

@@ -20,6 +20,8 @@ export interface Submission {
   readonly withReceipt?: boolean
   /** As in `Request`. */
   readonly onThrottled?: (() => void) | undefined
+  /** As in `SendOptions`. */
+  readonly onOverQuota?: ((error: ClientError) => void) | undefined
 }
 
 /** A submission that a node has acknowledged. */

@@ -26,6 +26,9 @@ const blockReads = ['blob.Get', 'blob.GetAll', 'blob.GetProof', 'blob.Included']
 /** Below the clients' default timeout of one minute, and above the 50 s that a node waits for submitted blobs. */
 const callTimeoutMs = 55_000
 const retryMs = 100
+/** While no node has quota, a submission is offered at growing intervals, because each offer uploads it again. The last
+ *  leaves it the time to become final. */
+const quotaRetry = { firstMs: 250, maxMs: 4_000, reserveMs: 10_000 } as const
 /** How long the other nodes get to report an older tail. */
 const tailTimeoutMs = 1_000
 const keptHeadersMax = 256
@@ -162,9 +165,24 @@ export class ProxyMethods implements CallHandler {
     const turn = call.turns?.take(new Set(namespaces), true)
     try {
       await turn?.isDue
-      return await this.#forward(call, untilMs)
+      return await this.#submitWithQuota(call, untilMs)
     } finally {
       turn?.end()
+    }
+  }
+
+  /** Waits here rather than at a node, so that the first node with quota gets the blobs. */
+  async #submitWithQuota({ method, params, signal }: Request, untilMs: number): Promise<unknown> {
+    const request = { method, params: [params[0], { wait_for_quota: false }, ...params.slice(2)], signal }
+    for (let waitMs: number = quotaRetry.firstMs; ; waitMs = Math.min(2 * waitMs, quotaRetry.maxMs)) {
+      try {
+        return await this.#forward(request, untilMs)
+      } catch (error) {
+        if (!isOverQuota(error)) throw error
+        const hasTime = performance.now() + waitMs + quotaRetry.reserveMs < untilMs
+        if (!hasTime || !(await pause(waitMs, true, { signal }).catch(() => false)))
+          throw new RpcError(error.message)
+      }
     }
   }
 
@@ -181,9 +199,9 @@ export class ProxyMethods implements CallHandler {
           if (!isFailure(error) || isFinal(error)) throw error
           const isInDoubt =
             error instanceof NoResponse ? error.mayHaveArrived : inDoubtErrors.includes(error.message)
-          if (isInDoubt) this.#upstreams.demote(node)
+          if (isInDoubt || isOverQuota(error)) this.#upstreams.demote(node)
           if (isInDoubt && isSubmit) throw new RpcError(timedOut)
-          if (error instanceof RpcError) refusal = error
+          if (error instanceof RpcError && !isOverQuota(refusal)) refusal = error
         }
       }
       if (refusal !== undefined) throw refusal
@@ -201,8 +219,13 @@ function isFailure(error: unknown): error is RpcError | NoResponse {
   return error instanceof RpcError || error instanceof NoResponse
 }
 
+function isOverQuota(error: unknown): error is RpcError & { readonly code: typeof rpcCodes.overQuota } {
+  return error instanceof RpcError && error.code === rpcCodes.overQuota
+}
+
 /** Whether every node would return this error: the call is invalid, or the block has no such blob. */
 function isFinal(error: unknown): boolean {
+  if (isOverQuota(error)) return false
   return error instanceof RpcError && (error.code !== rpcCodes.failed || error.message === blobNotFound)
 }
 

@@ -1,5 +1,6 @@
 // `diseq blob-proxy`: serves the blob API to a rollup, with failover between several nodes.
 import { type Command, InvalidArgumentError, Option } from 'commander'
+import { tokenPrefix } from '../../accounts/index.ts'
 import { BlobServer, blobRequestBytes, ProxyMethods, Upstreams } from '../../blob-api/index.ts'
 import { formatHostPort, type HostPort, type NodeConfig } from '../../home/config.ts'
 import { plainValue } from '../../home/text.ts'
@@ -70,5 +71,14 @@ function addUpstreams(text: string, before: readonly string[] | undefined): read
   const isAddress = (url: string) => /^https?:\/\/[^/]/i.test(url) && URL.canParse(url)
   if (urls.length === 0 || !urls.every(isAddress))
     throw new InvalidArgumentError('Expected a URL such as http://127.0.0.1:26658.')
-  return [...(before ?? []), ...urls.map(takeCredentials)]
+  return [...(before ?? []), ...urls.map(takeUpstreamCredentials)]
+}
+
+/** A rollup's URL may have its token in `?token=`, which must not reach the log. */
+function takeUpstreamCredentials(text: string): string {
+  const url = new URL(text)
+  const token = url.searchParams.get('token')
+  if (!token?.startsWith(tokenPrefix)) return takeCredentials(text)
+  url.searchParams.delete('token')
+  return takeCredentials({ url: url.href, token })
 }

@@ -1,7 +1,7 @@
 // `diseq send`: submits messages from the arguments, or one from each line of standard input.
 import { randomInt } from 'node:crypto'
 import type { Command } from 'commander'
-import type { MessageState, OutgoingMessage } from '../../client/index.ts'
+import type { ClientError, MessageState, OutgoingMessage } from '../../client/index.ts'
 import {
   type CommonOptions,
   type Context,
@@ -131,6 +131,7 @@ async function send(data: readonly string[], options: Options, context: Context)
       : (await import('./send/signing.ts')).signedGroups(unsigned, { ...options, nodes, sign }))
   const isFinalAwaited = options.wait === true
   const waitTimeoutMs = 1_000 * options.waitTimeout
+  const onOverQuota = quotaPolicyOf(data, terminal)
   const duplicates = new Named()
   const open = new Named()
   let count = 0
@@ -139,7 +140,11 @@ async function send(data: readonly string[], options: Options, context: Context)
   if (data[0] === '-') terminal.endTornLine?.()
   const endWatch = data[0] === '-' ? noteInterruption(position, terminal) : () => undefined
   try {
-    for await (const states of client.sendUntilRejected(groups, { isFinalAwaited, waitTimeoutMs })) {
+    for await (const states of client.sendUntilRejected(groups, {
+      isFinalAwaited,
+      waitTimeoutMs,
+      onOverQuota,
+    })) {
       position.noteAccepted(states.length)
       for (const state of states) {
         const { placement, problem } = (state.state === 'final' && (await sealing?.check(state))) || {}
@@ -181,6 +186,16 @@ async function send(data: readonly string[], options: Options, context: Context)
       `diseq: ${why}: ${open}; accepted and still pending. Check with "diseq proof ID", or raise --wait-timeout`,
     )
     context.exitCode = exitCodes.failed
+  }
+}
+
+/** An import from standard input slows down to its quota, and says so once. Messages from arguments fail. */
+function quotaPolicyOf(data: readonly string[], terminal: Terminal): (error: ClientError) => void {
+  let isTold = false
+  return (error) => {
+    if (data[0] !== '-') throw error
+    if (!isTold) terminal.note(`${formatText(error.message)} Continuing as the quota refills.`)
+    isTold = true
   }
 }
 

@@ -30,7 +30,7 @@ export class BatchQuotas {
 
   queueOf(payer: Account): BatchQueue {
     // The queue of a closed account drains, and its batches are then refused.
-    const allows = (cost: number) => payer.terms.bytesPerDay === 0 || payer.waitMs(cost) === 0
+    const allows = (cost: number) => payer.terms.bytesPerDay === 0 || payer.quota.request(cost) === 0
     const queue =
       this.#queues.get(payer) ??
       new BatchQueue(new FairBudget<Party>({ ...turns, allows }, this.#clock), (batch) =>

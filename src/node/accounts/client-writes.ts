@@ -1,6 +1,6 @@
 // Charges clients' messages to their accounts. Every route that submits passes through here.
-import type { Account, Accounts } from '../../accounts/index.ts'
-import type { ApiPorts, Submission, SubmitRefusal } from '../../api/index.ts'
+import type { Accounts, Write } from '../../accounts/index.ts'
+import type { ApiPorts, Submission } from '../../api/index.ts'
 import { messageIdOf } from '../../codec/index.ts'
 import { sha256 } from '../../crypto/native/index.ts'
 import type { Replica } from '../../replica/index.ts'
@@ -22,20 +22,19 @@ export function chargeWrites(ports: Ports, accounts: Accounts, head: Head): Port
     )
     if (index >= 0) return { kind: 'refused', index, ...caller.deny({ writeTo: messages[index]?.namespace }) }
     if (account === undefined) return ports.submitMessages(messages, context)
-    let cost = account.costOf(writeOf(messages))
-    if (account.waitMs(cost) > 0) cost = account.costOf(writeOf(await newAmong(messages, ports, head)))
-    const waitMs = account.waitMs(cost)
-    if (waitMs > 0) return overQuota(account, waitMs)
-    const release = account.reserve(cost)
-    let submission: Submission
+    const all = writeOf(messages)
+    const admission =
+      context.admission ??
+      account.admit(account.admits(all) ? all : writeOf(await newAmong(messages, ports, head)))
+    if (admission.kind === 'refused') return admission
+    const { height } = head.state
     try {
-      submission = await ports.submitMessages(messages, context)
+      const submission = await ports.submitMessages(messages, context)
+      admission.charge(writeOf(storedAmong(messages, submission)), height)
+      return submission
     } finally {
-      // In the same turn as the charge, so that no other request finds the quota unused.
-      release()
+      if (admission !== context.admission) admission.end()
     }
-    account.charge(writeOf(storedAmong(messages, submission)))
-    return submission
   }
 }
 
@@ -45,7 +44,7 @@ function storedAmong(messages: readonly Message[], submission: Submission): read
   return messages.filter((_, at) => !duplicates.has(at))
 }
 
-function writeOf(messages: readonly Message[]) {
+function writeOf(messages: readonly Message[]): Write {
   const charged = messages.filter((message) => !isReserved(message))
   const bytes = charged.reduce(
     (sum, { data, namespace = '' }) => sum + data.length + Buffer.byteLength(namespace),
@@ -64,12 +63,4 @@ async function newAmong(messages: readonly Message[], ports: Ports, head: Head):
     const found = states[at]
     return found?.state === 'final' ? found.height < oldest : found?.state !== 'pending'
   })
-}
-
-function overQuota(account: Account, waitMs: number): SubmitRefusal {
-  account.usage.refusals['over-quota'] += 1
-  const retryAfterSeconds = Math.ceil(Math.min(waitMs / 1000, 2 ** 31))
-  const whose = account.isAnonymous ? 'clients without a token' : `account ${account.name}`
-  const reason = `the quota of ${whose} is used up; it allows this write in ${retryAfterSeconds} s`
-  return { kind: 'refused', code: 'over-quota', reason, retryAfterSeconds }
 }

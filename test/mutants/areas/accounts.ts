@@ -116,9 +116,9 @@ export default [
   {
     name: 'concurrent-writes-share-quota',
     patch: {
-      file: 'node/accounts/client-writes.ts',
-      from: 'account.reserve(cost)',
-      to: 'account.reserve(0)',
+      file: 'accounts/account.ts',
+      from: 'this.quota.spend(costBytes)\n    let chargedBytes = 0',
+      to: 'let chargedBytes = costBytes',
     },
     killedBy: 'a quota allows its burst',
   },
@@ -165,5 +165,34 @@ export default [
     name: 'change-spreads-by-alias',
     patch: { file: 'cli/commands/accounts.ts', from: 'check?.(file)', to: '' },
     killedBy: 'diseq accounts set never changes another account',
+  },
+  {
+    name: 'debt-unbounded',
+    patch: { file: 'accounts/account.ts', from: 'return burstBytes + bytesPerDay', to: 'return Infinity' },
+    killedBy: 'a write leaves a debt of at most',
+  },
+  {
+    name: 'every-write-pays-for-a-block',
+    patch: {
+      file: 'accounts/account.ts',
+      from: 'const blocksAheadMax = 2',
+      to: 'const blocksAheadMax = Infinity',
+    },
+    killedBy: 'an account pays for no more blocks',
+  },
+  {
+    name: 'small-writes-spend-savings',
+    patch: { file: 'accounts/quota.ts', from: 'sum + claim.savedBytes', to: 'sum' },
+    killedBy: 'neither small nor large writes starve',
+  },
+  {
+    name: 'restart-forgives-debt',
+    patch: { file: 'node/accounts/balance-file.ts', from: 'Math.max(0, nowMs - time)', to: 'Infinity' },
+    killedBy: 'a restart keeps a debt',
+  },
+  {
+    name: 'import-gives-up-at-quota',
+    patch: { file: 'client/client.ts', from: '{ onOverQuota: () => undefined }', to: '{}' },
+    killedBy: 'sendMany waits for a quota that refills later',
   },
 ] satisfies readonly Mutant[]

@@ -55,12 +55,16 @@ function aNode(terms: AccountEntry) {
   return { accounts, clock, head, pool, caller, replace, send }
 }
 
+const messagesFrom = (first: number, count: number) =>
+  Array.from({ length: count }, (_, at) => aMessage(first + at))
+
 const small = { bytesPerDay: 100 * daySeconds, burstBytes: 8_000 }
 
 test('a quota allows its burst, says when it allows more, and refills evenly', async () => {
-  const { send, clock, caller } = aNode(small)
+  const { send, clock, head, caller } = aNode(small)
   const results = await Promise.all([1, 2, 3].map((at) => send(aMessage(at))))
   assert.deepEqual(results, ['accepted', 'accepted', 'over-quota 40'])
+  head.state.height += 2
   clock.ms += 39_000
   assert.equal(await send(aMessage(3)), 'over-quota 1')
   clock.ms += 1_000
@@ -119,6 +123,66 @@ test('a higher quota applies at once, and a lower one leaves no debt', async () 
   assert.equal(await send(aMessage(50)), 'over-quota 40')
   replace({ ...small, burstBytes: 12_000 })
   assert.equal(await send(aMessage(50)), 'accepted')
+})
+
+test('an account pays for no more blocks than its writes can be in', async () => {
+  const { send, head, caller } = aNode({})
+  const blocksPaid = () =>
+    ((caller.account?.usage.bytes ?? 0) - 1_000 * (caller.account?.usage.messages ?? 0)) / 3_000
+  for (const message of messagesFrom(0, 200)) await send(message)
+  assert.equal(blocksPaid(), 2)
+  head.state.height += 1
+  for (const message of messagesFrom(200, 10)) await send(message)
+  assert.equal(blocksPaid(), 3)
+  head.state.height += 100
+  await send(aMessage(300))
+  assert.equal(blocksPaid(), 4)
+})
+
+test("a write leaves a debt of at most a day's quota, unless it is a single message", async () => {
+  const { send, clock, caller, replace } = aNode({ bytesPerDay: 100_000, burstBytes: 4_000 })
+  assert.equal(await send(...messagesFrom(0, 102)), 'exceeds-quota')
+  assert.equal(await send(...messagesFrom(0, 101)), 'accepted')
+  assert.equal(caller.account?.balance.bytes, -100_000)
+  assert.equal(await send(...messagesFrom(0, 102)), `over-quota ${1.04 * daySeconds}`, 'only one is new')
+  replace({ bytesPerDay: 1_000, burstBytes: 4_000 })
+  assert.equal(caller.account?.balance.bytes, -1_000, 'a lower quota does not prolong the debt')
+  clock.ms += 6_000 * daySeconds
+  assert.equal(await send({ ...aMessage(0), data: new Uint8Array(50_000) }), 'accepted')
+})
+
+test('neither small nor large writes starve the others, however often they retry', async () => {
+  for (const sizes of [
+    [1, 5],
+    [1, 40],
+    [1, 3, 40],
+  ]) {
+    const { send, clock, head } = aNode({ bytesPerDay: 1_000 * daySeconds, burstBytes: 20_000 })
+    const writers = sizes.map((count) => ({ count, atMs: 0, acceptedCount: 0 }))
+    let made = 0
+    for (; clock.ms < 600_000; clock.ms += 1_000, head.state.height += 2)
+      for (const writer of writers.filter(({ atMs }) => atMs <= clock.ms)) {
+        const [result, seconds = 1] = (await send(...messagesFrom(made, writer.count))).split(' ')
+        made += writer.count
+        if (result === 'accepted') writer.acceptedCount += 1
+        // The smallest polls, and the others do as they are told.
+        if (writer.count > 1) writer.atMs = clock.ms + 1_000 * Number(seconds)
+      }
+    for (const { count, acceptedCount } of writers)
+      assert.ok(acceptedCount >= 3, `of ${sizes}, ${acceptedCount} writes of ${count} were accepted`)
+  }
+})
+
+test('a refused write takes nothing from the balance, and its savings return if it does not', async () => {
+  const { send, clock, head } = aNode({ bytesPerDay: 1_000 * daySeconds, burstBytes: 20_000 })
+  assert.equal(await send(...messagesFrom(0, 9)), 'accepted')
+  assert.equal(await send(...messagesFrom(100, 17)), 'over-quota 12')
+  assert.equal(await send(...messagesFrom(200, 5)), 'accepted')
+  head.state.height += 2
+  clock.ms += 12_000
+  assert.equal(await send(...messagesFrom(300, 5)), 'over-quota 4', 'half of the refill is saved')
+  clock.ms += 10_001
+  assert.equal(await send(...messagesFrom(400, 16)), 'accepted')
 })
 
 test('an account writes only to its namespaces, even if the message is a duplicate', async () => {

@@ -11,11 +11,11 @@ test("only a blob's worth of calls wait for an account's quota, and other accoun
   const accounts = new Accounts()
   accounts.replace({
     ...closed,
-    accounts: { acme: { ...tokensOf('acme'), bytesPerDay: 1_000 }, bolt: tokensOf('bolt') },
+    accounts: { acme: { ...tokensOf('acme'), bytesPerDay: 1e7 }, bolt: tokensOf('bolt') },
   })
-  accounts.callerOf(bearerOf('acme').authorization).account?.charge({ messages: 1, bytes: 0 })
+  accounts.callerOf(bearerOf('acme').authorization).account?.charge({ messages: 1, bytes: 1e6 })
   const node = new FakeNode()
-  node.refusal = { kind: 'refused', code: 'over-quota', reason: 'used up' }
+  node.refusal = { kind: 'refused', code: 'not-ready', reason: 'admitted' }
   const submissions = new BlobSubmissions(node)
   const blob = blobOf(blobNamespace('acme'), 'x'.repeat(5_000_000))
   /** How three concurrent calls end once their client gives up. */
@@ -29,6 +29,6 @@ test("only a blob's worth of calls wait for an account's quota, and other accoun
     )
   }
   const bounded = ['used up', 'used up', 'too many']
-  assert.deepEqual(await Promise.all([endsOf('acme'), endsOf('bolt')]), [bounded, Array(3).fill('used up')])
+  assert.deepEqual(await Promise.all([endsOf('acme'), endsOf('bolt')]), [bounded, Array(3).fill('admitted')])
   assert.deepEqual(await endsOf('acme'), bounded)
 })

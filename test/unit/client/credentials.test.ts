@@ -131,7 +131,7 @@ test('a client keeps going whether it or the node learns of a new token first', 
   const { side, tried, sent } = aRotation()
   assert.equal(await tried(), 'old')
   side.present = () => 'new\n'
-  assert.equal(await tried(), 'new old')
+  assert.equal(await tried().catch(String), 'new old')
   side.afterRequest = () => (side.valid = 'new')
   assert.equal(await tried(), 'new old new')
   assert.equal(await tried(), 'new')
