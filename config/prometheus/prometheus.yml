@@ -9,6 +9,9 @@ rule_files:
 scrape_configs:
   - job_name: diseq
     metrics_path: /metrics
+    # Nodes with accounts need a token. Create the file beside this one, and uncomment the last line:
+    #   diseq accounts add prometheus --bytes-per-day 0 --read all > diseq.token
+    #authorization: { credentials_file: diseq.token }
     static_configs:
       - targets:
           - node0:8080

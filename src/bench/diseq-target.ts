@@ -1,6 +1,8 @@
 // The benchmark target for DISEQ, using only the public API: submits messages over HTTP and reads final blocks from
 // one node's stream.
 import { get, type IncomingMessage } from 'node:http'
+import { text as textOf } from 'node:stream/consumers'
+import { errorOfReply } from '../client/exchange.ts'
 import { HttpPool } from './http-connection.ts'
 import type { FinalMessages, Form, MeasuredProcess, SubmitResult, Target } from './target.ts'
 
@@ -14,6 +16,7 @@ export class DiseqTarget implements Target {
   readonly name = 'diseq'
   readonly endpointCount: number
   readonly processes: readonly MeasuredProcess[]
+  readonly #nodes: readonly string[]
   readonly #pools: readonly HttpPool[]
   readonly #reader: string
   readonly #readerHeaders: Record<string, string>
@@ -32,6 +35,7 @@ export class DiseqTarget implements Target {
     this.#pools = options.nodes.map((node) => new HttpPool(node, options.authorizationOf?.(node)))
     const authorization = options.authorizationOf?.(options.reader)
     this.#readerHeaders = authorization === undefined ? {} : { authorization }
+    this.#nodes = options.nodes
     this.#reader = options.reader
     this.#form = options.form
     this.endpointCount = options.nodes.length
@@ -47,7 +51,7 @@ export class DiseqTarget implements Target {
     if (reply.status === 202) return { kind: 'accepted' }
     if (reply.status === 503 || reply.status === 429)
       return { kind: 'refused', retryAfterMs: 1000 * (reply.retryAfterSeconds ?? 1) }
-    throw new Error(`responded with ${reply.status}: ${reply.body.toString('utf8', 0, 300)}`)
+    throw refusalOf(this.#nodes[endpoint] ?? '', '/v1/messages', reply.status, reply.body.toString())
   }
 
   follow(onFinal: (block: FinalMessages) => void, onLost: (error: Error) => void): Promise<() => void> {
@@ -61,7 +65,9 @@ export class DiseqTarget implements Target {
         { agent: false, headers: this.#readerHeaders },
         (reply) => {
           if (reply.statusCode !== 200) {
-            reject(new Error(`the stream of ${this.#reader} responded with ${reply.statusCode}`))
+            const refuse = (text: string) =>
+              reject(refusalOf(this.#reader, '/v1/stream', reply.statusCode ?? 0, text))
+            textOf(reply).then(refuse, () => refuse(''))
             return
           }
           request.setTimeout(0)
@@ -105,6 +111,17 @@ export class DiseqTarget implements Target {
     if (pool === undefined) throw new RangeError(`unknown entry point ${endpoint}`)
     return pool
   }
+}
+
+/** The error with the node's own sentence, such as the right that an account lacks. */
+function refusalOf(node: string, path: string, status: number, text: string): Error {
+  let body: unknown
+  try {
+    body = JSON.parse(text)
+  } catch {
+    // A proxy's page, of which the status says enough.
+  }
+  return errorOfReply({ node, path, status, statusText: '', body })
 }
 
 function readEvents(reply: IncomingMessage, onFinal: (block: FinalMessages) => void): void {

@@ -6,7 +6,7 @@ import { cpSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { fileURLToPath } from 'node:url'
-import { setAccounts } from '../support/accounts.ts'
+import { setAccounts, tokenOf, tokensOf } from '../support/accounts.ts'
 import { freePorts } from '../support/free-ports.ts'
 import { aLocalNetwork, type LocalNetwork } from '../support/local-network.ts'
 import { dashboardQueries } from '../support/programs/dashboards.ts'
@@ -23,8 +23,10 @@ test('the rules load and are evaluated, every query of the dashboards has data, 
   timeout: 240_000,
 }, async (context) => {
   const network = await aLocalNetwork(context)
-  const anonymousClients = { bytesPerDay: 1e12, read: 'all' } as const
-  await setAccounts(network.testnet.nodes[0]?.home ?? '', { anonymousClients })
+  await setAccounts(network.testnet.nodes[0]?.home ?? '', {
+    anonymousClients: { bytesPerDay: 1e12 },
+    accounts: { prometheus: { ...tokensOf('prometheus'), bytesPerDay: 0, read: 'all' } },
+  })
   const query = await aPrometheus(context, network)
   const stopSending = keepSending(network)
   defer(context, stopSending)
@@ -69,7 +71,7 @@ test('promtool finds nothing wrong with the rules and the scrape config', { skip
   }
 })
 
-/** Runs Prometheus with the shipped config, except for the nodes' addresses and the interval. Returns a function that
+/** Runs Prometheus with the shipped config, except for the nodes' addresses, a token and the interval. Returns a function that
  *  queries its API. */
 async function aPrometheus(
   context: TestContext,
@@ -80,7 +82,8 @@ async function aPrometheus(
   let text = readFileSync(join(home, 'prometheus.yml'), 'utf8').replace(/: 5s/g, ': 1s')
   for (const [index, address] of addresses.entries())
     text = text.replace(`node${index}:8080`, address.replace('http://', ''))
-  writeFileSync(join(home, 'prometheus.yml'), text)
+  writeFileSync(join(home, 'prometheus.yml'), text.replace('#authorization', 'authorization'))
+  writeFileSync(join(home, 'diseq.token'), `${tokenOf('prometheus')}\n`)
   const port = await freePorts(1)
   const args = [`--config.file=${home}/prometheus.yml`, `--storage.tsdb.path=${home}/tsdb`]
   spawn(context, 'prometheus', [...args, `--web.listen-address=127.0.0.1:${port}`])
