@@ -24,7 +24,7 @@ import {
 } from './accounts/entry-edits.ts'
 
 interface Options extends CommonOptions {
-  readonly home: string
+  readonly home?: string
   readonly accountsFile?: string
 }
 
@@ -57,7 +57,7 @@ export function addAccountsCommand(program: Command, context: Context): void {
   const accounts = program.command('accounts').description('manage who may read and write through a node')
   const command = (name: string, text: string) =>
     newCommand(accounts, name, text)
-      .addOption(homeOption())
+      .addOption(homeOption().makeOptionMandatory(false))
       .addOption(
         new Option(
           '--accounts-file <file>',
@@ -210,8 +210,9 @@ function editEntry(
 
 function targetOf({ home, accountsFile = '' }: Options, { terminal }: Pick<Context, 'terminal'>): Target {
   const given = withHomeFolder(plainValue(accountsFile))
-  if (given === '') requireHome(home)
-  else if (!isHome(home)) return { kind: 'apart', path: given }
+  if (given !== '' && (home === undefined || !isHome(home))) return { kind: 'apart', path: given }
+  if (home === undefined) throw new UsageError('no accounts file is named: pass --home or --accounts-file')
+  requireHome(home)
   // Not this shell's variables: a node runs with those of its service, and records its accounts file in guards.yaml.
   const settings = loadSettings({ home, env: {} })
   const path = accountsPathOf(home, settings.config)

@@ -77,6 +77,11 @@ export default [
     killedBy: 'aliases and merges are resolved once each',
   },
   {
+    name: 'accounts-file-needs-home',
+    patch: { file: 'cli/commands/accounts.ts', from: '.makeOptionMandatory(false)', to: '' },
+    killedBy: 'an accounts file is edited without a home',
+  },
+  {
     name: 'password-kept-in-url',
     patch: {
       file: 'client/credentials.ts',

@@ -188,6 +188,18 @@ test('diseq accounts adds, lists and removes, and what it writes grants no more 
   assert.match((await run('add', 'acme')).err, /accounts\.yaml: no such file/)
 })
 
+test('an accounts file is edited without a home', async (t) => {
+  const path = join(tempDir(t), 'customers.yaml')
+  for (const args of ['add acme', 'set acme --read all', 'rotate acme', 'add bolt', 'remove bolt']) {
+    const { code, err } = await diseq(['accounts', ...args.split(' '), '--accounts-file', path])
+    assert.equal(code, 0, err)
+  }
+  assert.match((await diseq(['accounts', 'list', '--accounts-file', path])).out, /^acme .* all +2 tokens$/m)
+  const { code, err } = await diseq(['accounts', 'list'])
+  assert.equal(code, 2)
+  assert.match(err, /pass --home or --accounts-file/)
+})
+
 test('the commands follow an accounts file outside the home', async (t) => {
   const { home, path, run } = aHome(t)
   const outside = join(tempDir(t), 'customers.yaml')
