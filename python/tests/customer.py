@@ -33,7 +33,8 @@ def read(namespace: str) -> list[bytes]:
         if isinstance(item, diseq.Entry):
             check.assertEqual(item.sender, sender.public_key)
             texts.append(item.content)
-            print(namespace, item.number, flush=True)
+            # One write, or the two readers' lines would interleave.
+            os.write(1, f'{namespace} {item.number}\n'.encode())
             if item.content == b'last':
                 break
     return texts
