@@ -1,0 +1,30 @@
+// For LD_PRELOAD. While the file SLOW_SYNCS holds "MS TEXT", each sync of a path that contains TEXT takes MS longer.
+// Removing the file ends the delay at once.
+#define _GNU_SOURCE
+#include <dlfcn.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+static void delay(int fd) {
+  const char *order = getenv("SLOW_SYNCS");
+  FILE *file = fopen(order, "r");
+  if (file == NULL) return;
+  char text[256], link[64], path[4096] = {0};
+  int ms, count = fscanf(file, "%d %255s", &ms, text);
+  fclose(file);
+  snprintf(link, sizeof link, "/proc/self/fd/%d", fd);
+  if (count != 2 || readlink(link, path, sizeof path - 1) < 0 || strstr(path, text) == NULL) return;
+  for (; ms > 0 && access(order, F_OK) == 0; ms -= 20) usleep(20000);
+}
+
+int fsync(int fd) {
+  delay(fd);
+  return ((int (*)(int))dlsym(RTLD_NEXT, "fsync"))(fd);
+}
+
+int fdatasync(int fd) {
+  delay(fd);
+  return ((int (*)(int))dlsym(RTLD_NEXT, "fdatasync"))(fd);
+}
