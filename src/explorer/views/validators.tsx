@@ -134,7 +134,7 @@ function Status({
         <Badge tone="bad">slow</Badge>{' '}
         {delays.missedTurns > 0 && (
           <span class="quiet">
-            missed {delays.missedTurns} of its last {delays.turns} turns
+            missed turns: {delays.missedTurns} of {delays.turns}
           </span>
         )}
       </>

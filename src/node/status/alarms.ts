@@ -138,6 +138,6 @@ export function alarmsOf(facts: AlarmFacts): readonly Alarm[] {
 
 function slownessOf({ name, proposalMs, voteMs, turns, missedTurns }: SlowValidator): string {
   const [proposal, vote] = [proposalMs, voteMs].map((ms) => (ms === null ? 'unknown' : durationOf(ms)))
-  const missed = missedTurns === 0 ? '' : `, missed ${missedTurns} of its last ${turns} turns as leader`
+  const missed = missedTurns === 0 ? '' : `, missed turns ${missedTurns} of ${turns}`
   return `${name} is slow: proposal delay ${proposal}, vote delay ${vote}${missed}`
 }

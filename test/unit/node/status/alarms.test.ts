@@ -44,7 +44,7 @@ test('a node that is well has no alarm, and each fault raises its own', () => {
   const slow = [{ name: 'anna', proposalMs: 1_540, voteMs: null, turns: 5, missedTurns: 4 }]
   assert.equal(
     alarmsOf({ ...well, slow })[0]?.problem,
-    'anna is slow: proposal delay 1.5 s, vote delay unknown, missed 4 of its last 5 turns as leader',
+    'anna is slow: proposal delay 1.5 s, vote delay unknown, missed turns 4 of 5',
   )
   const silent = (code) => namesOf({ signing: { isSigning: false, code, reason: '' } })
   assert.deepEqual(silent('record-missing'), ['DiseqNotSigning'])
