@@ -5,8 +5,8 @@ import { sha256Hex } from '../../crypto/native/index.ts'
 import type { ConnectedPeer } from '../../replica/ports.ts'
 import type { PeerId } from '../../types/index.ts'
 import type { SimulatedNode } from '../node.ts'
-import type { NetworkConditions } from './network-conditions.ts'
 import type { Scheduler } from './scheduler.ts'
+import type { NetworkConditions } from './network-conditions.ts'
 import type { CarriedRequest } from './wire.ts'
 
 interface LinksOptions {
