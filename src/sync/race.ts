@@ -111,7 +111,9 @@ export class Race {
     this.#remove(transfer)
     if (transfer.progressMs === undefined && transfer.hasRecords)
       this.#charge(transfer.receivedBytes, this.#leader)
-    if (!transfer.hasRecords) this.#sources.note(transfer.peer, { bytesPerMs: 0 })
+    // Records that advanced nothing were duplicates if another request is running, and otherwise wrong.
+    const hasFailed = !transfer.hasRecords || (transfer.progressMs === undefined && !this.isRunning)
+    if (hasFailed) this.#sources.note(transfer.peer, { bytesPerMs: 0 })
     if (transfer.progressMs !== undefined) {
       this.#hedgesWithoutProgress = 0
       // The rest goes to the fastest peer, unless that one is already sending it.

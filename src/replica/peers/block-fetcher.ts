@@ -8,7 +8,7 @@ import { logFailure } from '../failed-requests.ts'
 import type { Clock, ConnectedPeer, Log, Transport } from '../ports.ts'
 import { holdingOf } from './height-view.ts'
 
-export interface BlockFetcherOptions {
+interface BlockFetcherOptions {
   readonly transport: Pick<Transport<'view'>, 'peers' | 'ask' | 'roundTripMs'>
   readonly clock: Clock
   readonly log: Log

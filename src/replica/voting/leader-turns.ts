@@ -10,7 +10,7 @@ import { powerOf } from '../../quorum/index.ts'
 import type { Height, ValidatorIndex, View } from '../../types/index.ts'
 
 /** A leader's timeout: the full one, the time that a turn is allowed to take, or none at all. */
-export type Standing = 'trusted' | 'on-probation' | 'skipped'
+type Standing = 'trusted' | 'on-probation' | 'skipped'
 
 export interface DistrustedLeader {
   readonly validator: ValidatorIndex
