@@ -71,9 +71,9 @@ checks.positive_data_acceptance.enabled = false
 include-path = "/v1/messages"
 checks.positive_data_acceptance.expected-statuses = ["2xx", "409", "422"]
 
-# Longer waits for unknown messages outlast the program's patience.
+# Longer waits for unknown messages and future blocks outlast the program's patience.
 [[operations]]
-include-path = "/v1/messages/states"
+include-path-regex = "^/v1/(messages/states|headers)$"
 parameters = { "query.waitMs" = "50" }
 
 [[operations]]
@@ -87,16 +87,16 @@ checks.positive_data_acceptance.expected-statuses = ["2xx", "400", "404"]
 
 [[operations]]
 include-path = "/v1/span-proofs"
-parameters = { "query.namespace" = "found" }
+parameters = { "query.namespace" = "found", "query.waitMs" = "50" }
 checks.positive_data_acceptance.expected-statuses = ["2xx", "400", "404"]
 
 [[operations]]
 include-path-regex = "^/v1/namespaces/.*/blocks"
-parameters = { "path.namespace" = "found", "path.height" = "${height}" }
+parameters = { "path.namespace" = "found", "path.height" = "${height}", "query.waitMs" = "50" }
 
 [[operations]]
 include-path-regex = "^/v1/namespace-proofs"
-parameters = { "query.namespace" = "found", "path.height" = "${height}" }
+parameters = { "query.namespace" = "found", "path.height" = "${height}", "query.waitMs" = "50" }
 
 # No schema can say which dates exist.
 [[operations]]
