@@ -119,6 +119,8 @@ test('figures of the README are those of the page about performance', () => {
   )
   assert.match(performance, new RegExp(`final/s \\| \\*\\*${perSecond}\\*\\*`))
   assert.match(performance, new RegExp(`20/s \\| p50 / p99 ms \\| \\*\\*${medianMs} /`))
+  const [, programRate, programMs] = /([\d,]+) messages\/s; median (\d+) ms/.exec(readme)
+  for (const figure of [programRate, `${programMs} ms`]) assert.ok(performance.includes(`**${figure}**`))
   const scale = readFileSync(join(repository, 'docs/scale.md'), 'utf8')
   const [, fourMs, hundredMs] = /(\d+) ms with 4 validators, (\d+) ms with 100/.exec(readme)
   assert.match(scale, new RegExp(`^\\| 4 \\| 0 \\| \\d+ \\| ${fourMs} ms`, 'm'))
