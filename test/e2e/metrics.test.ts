@@ -32,6 +32,9 @@ const atRest = [
   // The node looks at its disk once a minute.
   'diseq_storage_free_bytes',
   'diseq_storage_days_left',
+  // test/full/disk/slow-disk.test.ts makes these change.
+  'diseq_consensus_validator_slow',
+  'diseq_storage_stalled',
   // A node catches up with a few blocks between two scrapes.
   'diseq_sync_blocks_behind',
 ]
