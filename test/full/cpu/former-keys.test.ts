@@ -36,7 +36,7 @@ function seeds(...fixed: number[]): number[] {
 }
 
 test('former validators fool no node whose anchor is after their time', async () => {
-  for (const seed of seeds(15, 17, 4, 3, 6, 10)) {
+  for (const seed of seeds(15, 17, 4, 3, 14, 6, 10)) {
     const { violation } = await run(longRangeAttack(seed))
     assert.equal(violation, undefined, `seed ${seed}: ${violation?.text}`)
   }

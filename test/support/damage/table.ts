@@ -198,7 +198,7 @@ export class Table {
     return { ...(await nodesIn(scope, folder, template.chain)), questions: [...template.questions] }
   }
 
-  async run(scope: TestScope, cell: Cell): Promise<Outcome> {
+  async run(scope: TestScope, cell: Cell & { readonly outcome?: Outcome }): Promise<Outcome> {
     const { damaged, peers, all, badDisk, questions } = await this.copy(
       scope,
       files[cell.file].chain,
@@ -233,6 +233,7 @@ export class Table {
       const { isReady } = await damaged.json<{ isReady: boolean }>('/v1/status')
       if (isReady) await finalize('after the damage', damaged, all)
       assert(!isReady || failed.length < questions.length / 2, `${failed.length} requests failed`)
+      assert.equal(cell.outcome ?? 'error', 'error', damaged.tail(20))
       return 'error'
     }
     const hasRepaired = /corrupted|pages are missing/.test(log)
