@@ -88,14 +88,12 @@ const leaf =
     bytes.lastIndexOf(leafKey(text)) + offset
 const latest: Place = (bytes, round) => bytes.indexOf(latestTexts(round)[1]?.slice(700, 720) ?? '')
 const large = (height: number) => first(textOf(`large ${height}`, 100_000).slice(50_000, 50_020))
-/** In the record of a namespace's newest positions. LevelDB's suffix of its key starts with 1, and only two copies
- *  follow: that of its totals, and its own. */
+/** In the record of a namespace's newest positions. LevelDB's suffix of its key starts with 1, and only its copy follows. */
 const head =
   (offset: number): Place =>
   (bytes) => {
     const key = `${textOf('namespace 1', 12)}\x01`
-    const before = (end: number) => bytes.lastIndexOf(key, end - 1)
-    return bytes.includes(key) ? before(before(bytes.lastIndexOf(key))) + offset : -1
+    return bytes.includes(key) ? bytes.lastIndexOf(key, bytes.lastIndexOf(key) - 1) + offset : -1
   }
 /** An id, and its position. */
 const entry = { key: at(20_500), value: at(20_535) }
