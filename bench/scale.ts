@@ -1,5 +1,5 @@
 // Measures larger networks, what leaders gain by withholding blocks, and their influence through the choice of quorums,
-// and writes the figures, tables and plots of docs/scale.md. Run: node bench/scale.ts. With numbers of validators as
+// and writes the figures, tables and plots of docs/internals/scale.md. Run: node bench/scale.ts. With numbers of validators as
 // arguments it measures only those networks and keeps the other figures. Time is virtual, so a busy machine does not
 // affect the figures.
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
@@ -22,9 +22,9 @@ interface Setting {
   readonly isIdle: boolean
 }
 
-const folder = new URL('../docs/scale/', import.meta.url)
+const folder = new URL('../docs/internals/scale/', import.meta.url)
 const figuresFile = new URL('figures.json', folder)
-const page = new URL('../docs/scale.md', import.meta.url)
+const page = new URL('../docs/internals/scale.md', import.meta.url)
 
 const sizes = [
   { validators: 4, loadMs: 30_000, seeds: [1, 2, 3, 4, 5, 6, 7, 8] },

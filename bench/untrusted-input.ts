@@ -1,5 +1,5 @@
 // Measures how long an untrusted peer or client can block a node's main thread: the CPU time of one plausible input of
-// maximum size at each public entry point. Prints a Markdown table for docs/reliability.md. Run:
+// maximum size at each public entry point. Prints a Markdown table for docs/internals/reliability.md. Run:
 // `node bench/untrusted-input.ts`.
 import { createServer } from '../src/api/index.ts'
 import { Methods } from '../src/blob-api/methods.ts'

@@ -13,8 +13,8 @@
 # (DISEQ_INTERNAL_HTTP)
 #internalHttp: off
 
-# Listen address of the Celestia-compatible blob API (docs/rollups.md). It is not rate limited, so restrict it
-# to the rollup's machines or use accounts. off: disabled. (DISEQ_BLOB_API)
+# Listen address of the Celestia-compatible blob API (docs/guides/rollups.md). It is not rate limited, so
+# restrict it to the rollup's machines or use accounts. off: disabled. (DISEQ_BLOB_API)
 #blobApi: off
 
 # Addresses to listen on for peers. A machine without IPv6 skips the IPv6 address. (DISEQ_P2P)
@@ -102,7 +102,7 @@
 #untrustedCpuPercent: 10
 
 # Reverse proxies (addresses or CIDR ranges) whose X-Forwarded-For header identifies the client for rate
-# limiting; see docs/behind-a-proxy.md. (DISEQ_TRUSTED_PROXIES)
+# limiting; see docs/run/behind-a-proxy.md. (DISEQ_TRUSTED_PROXIES)
 #trustedProxies: []
 
 # Origins that may call the API from a browser (CORS); * for all. (DISEQ_CORS_ORIGINS)
@@ -151,11 +151,11 @@
 #signer: off
 
 # Whether this validator signs attestations for Ethereum contracts: final blocks on request, and every
-# validator set change (docs/ethereum.md). (DISEQ_ATTEST)
+# validator set change (docs/guides/ethereum.md). (DISEQ_ATTEST)
 #attest: off
 
 # Whether this validator releases its key shares of sealed messages after their deadline
-# (docs/sealed-messages.md). With off, it counts as a failed validator for them. (DISEQ_ANSWER_SEALED)
+# (docs/guides/sealed-messages.md). With off, it counts as a failed validator for them. (DISEQ_ANSWER_SEALED)
 #answerSealed: on
 
 # --- Resource usage ---

@@ -1,5 +1,5 @@
 // Runs what `diseq attest` printed in a new local EVM: one transaction for each line of the files, in their order. A call goes
-// to the contract that has its function. docs/ethereum.md has the commands that write the files.
+// to the contract that has its function. docs/guides/ethereum.md has the commands that write the files.
 //
 // npx node examples/contract.mjs contract.txt call.txt
 import { readFileSync } from 'node:fs'

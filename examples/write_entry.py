@@ -1,4 +1,4 @@
-"""Signs an entry and posts it to your own node (docs/signed-messages.md has the format). Needs `pip install cryptography`.
+"""Signs an entry and posts it to your own node (docs/guides/signed-messages.md has the format). Needs `pip install cryptography`.
 
 Takes credentials as `diseq` does: USER:PASSWORD@ in the URL, DISEQ_TOKEN, or DISEQ_CLIENT_CERT and DISEQ_CLIENT_KEY.
 """

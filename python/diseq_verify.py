@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Verifies DISEQ's proofs, by the rules of docs/proofs.md. Needs only Python 3.9 or later.
+"""Verifies DISEQ's proofs, by the rules of docs/reference/proofs.md. Needs only Python 3.9 or later.
 
     diseq-verify GENESIS PROOF       prints what the proof proves, as JSON
     diseq-verify GENESIS SETS PROOF  the same from a checkpoint, or with the set chain for a bare proof

@@ -11,14 +11,14 @@ writeFileSync(join(root, 'config', 'genesis.json'), exampleGenesisText())
 
 const { commandReference, configurationReference } = await import('./reference/program.ts')
 
-writeFileSync(join(root, 'docs', 'cli.md'), await commandReference())
-writeFileSync(join(root, 'docs', 'configuration.md'), configurationReference())
+writeFileSync(join(root, 'docs', 'reference', 'cli.md'), await commandReference())
+writeFileSync(join(root, 'docs', 'reference', 'configuration.md'), configurationReference())
 
 const { clientReference } = await import('./reference/client.ts')
 const { httpReference } = await import('./reference/http.ts')
 const { metricsReference } = await import('./reference/metrics.ts')
 const { openApiDocument } = await import('./reference/openapi.ts')
 
-writeFileSync(join(root, 'docs', 'client.md'), clientReference())
-writeFileSync(join(root, 'docs', 'http.md'), httpReference(await openApiDocument()))
-writeFileSync(join(root, 'docs', 'run', 'metrics.md'), metricsReference())
+writeFileSync(join(root, 'docs', 'reference', 'client.md'), clientReference())
+writeFileSync(join(root, 'docs', 'reference', 'http.md'), httpReference(await openApiDocument()))
+writeFileSync(join(root, 'docs', 'reference', 'metrics.md'), metricsReference())

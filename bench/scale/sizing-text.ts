@@ -1,4 +1,4 @@
-// The section of docs/scale.md about what a node needs.
+// The section of docs/internals/scale.md about what a node needs.
 import { cost, entryBytes, needsOf, proposalBytes, runs, wideAreaLoad } from './sizing.ts'
 import { table } from './table.ts'
 
@@ -26,7 +26,7 @@ ${table(
 
 Most of the work runs on one thread, so where the table says more than one core, expect fewer and larger blocks instead. Validators that are close together likewise make blocks as fast as their CPUs allow. A proposal carries every validator's list of batches, so a leader's upload grows with the cube of the number of validators: with 100, it takes most of a second at 1 Gbit/s.
 
-In the model, a node uses ${cost.idleCores} cores when idle, ${cost.frameMs} ms for each frame that it receives, and ${1_000 * cost.messageMs} µs for each message. Frames are batches, and a commitment and two votes per validator and block. The node receives ${cost.frameBytes} bytes per frame, ${cost.messageBytes} per message, and twice ${entryBytes} per batch and validator. The constants are fitted to these runs on the machine of [Performance](performance.md):
+In the model, a node uses ${cost.idleCores} cores when idle, ${cost.frameMs} ms for each frame that it receives, and ${1_000 * cost.messageMs} µs for each message. Frames are batches, and a commitment and two votes per validator and block. The node receives ${cost.frameBytes} bytes per frame, ${cost.messageBytes} per message, and twice ${entryBytes} per batch and validator. The constants are fitted to these runs on the machine of [Performance](../performance.md):
 
 ${table(
   [

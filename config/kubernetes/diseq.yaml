@@ -1,4 +1,4 @@
-# A network of four validators; docs/install.md explains the settings. Replace the image with your build of the Dockerfile.
+# A network of four validators; docs/run/install.md explains the settings. Replace the image with your build of the Dockerfile.
 # Each pod creates its keys on its own volume, and then waits for the genesis file:
 #   kubectl apply -f diseq.yaml
 #   for n in 0 1 2 3; do kubectl exec diseq-$n -c init -- diseq keys --name diseq-$n > diseq-$n.json; done

@@ -1,4 +1,4 @@
-"""Send, sign, wait for, consume and verify the messages of a DISEQ network. docs/python.md is the guide."""
+"""Send, sign, wait for, consume and verify the messages of a DISEQ network. docs/guides/python.md is the guide."""
 
 from ._client import Client
 from ._errors import (

@@ -79,7 +79,7 @@ def require_message(message: object) -> Message:
 
 
 def encode(message: Message) -> bytes:
-    """The bytes that the id and a signature cover (docs/proofs.md)."""
+    """The bytes that the id and a signature cover (docs/reference/proofs.md)."""
     flags, optional = 0, b''
     if message.namespace is not None:
         name = message.namespace.encode()

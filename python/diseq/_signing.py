@@ -1,4 +1,4 @@
-"""Signed messages (docs/signed-messages.md)."""
+"""Signed messages (docs/guides/signed-messages.md)."""
 
 import json
 import os

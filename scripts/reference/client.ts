@@ -1,4 +1,4 @@
-// Makes docs/client.md from the comments of the package's exports.
+// Makes docs/reference/client.md from the comments of the package's exports.
 import { fileURLToPath } from 'node:url'
 import { type Declaration, declarationsOf, exportsOf, type Member } from './declarations.ts'
 import { cell, notice } from './text.ts'
@@ -6,8 +6,16 @@ import { cell, notice } from './text.ts'
 const rooms = [
   ['diseq/client', 'client', 'Submit messages and read the chain.'],
   ['diseq/light', 'light', 'Follow the chain without trusting any node.'],
-  ['diseq/sealed', 'sealed', 'Seal messages until a deadline, and open them ([guide](sealed-messages.md)).'],
-  ['diseq/testing', 'testing', 'Start a temporary network for tests, in Node only ([guide](testing.md)).'],
+  [
+    'diseq/sealed',
+    'sealed',
+    'Seal messages until a deadline, and open them ([guide](../guides/sealed-messages.md)).',
+  ],
+  [
+    'diseq/testing',
+    'testing',
+    'Start a temporary network for tests, in Node only ([guide](../guides/testing.md)).',
+  ],
   ['diseq/tls', 'tls', 'Present a client certificate, in Node only.'],
   ['diseq/verify', 'proofs', 'Verify proofs offline.'],
 ] as const
@@ -34,7 +42,7 @@ export function clientReference(): string {
       ...results.map(resultText),
     ].join('\n\n')
   })
-  return `${notice}\n\n# Client API reference\n\nThe package runs in Node and in browsers, and includes its types. \`import … from 'diseq'\` exports \`diseq/client\`, \`diseq/verify\` and \`consume\`.\nThe [client guide](client-guide.md) shows how to use them.\n\n${sections.join('\n\n')}\n`
+  return `${notice}\n\n# Client API reference\n\nThe package runs in Node and in browsers, and includes its types. \`import … from 'diseq'\` exports \`diseq/client\`, \`diseq/verify\` and \`consume\`.\nThe [client guide](../guides/client-guide.md) shows how to use them.\n\n${sections.join('\n\n')}\n`
 }
 
 function classText({ name, comment, members }: Declaration): string {

@@ -1,4 +1,4 @@
-// Makes docs/http.md from the OpenAPI document of a node.
+// Makes docs/reference/http.md from the OpenAPI document of a node.
 import { formOfPattern } from '../../src/api/schemas/patterns.ts'
 import { capital, cell, notice, sentence } from './text.ts'
 
@@ -47,7 +47,7 @@ const everywhere = [
 const titles: Readonly<Record<string, string>> = { original: 'For clients of the original DISEQ' }
 const intros: Readonly<Record<string, string>> = {
   original:
-    'The original DISEQ is an earlier implementation in Rust ([differences](protocol.md#differences-from-the-original)). These routes keep its clients working.',
+    'The original DISEQ is an earlier implementation in Rust ([differences](../protocol.md#differences-from-the-original)). These routes keep its clients working.',
 }
 
 export function httpReference({ tags, paths, components }: Description): string {

@@ -1,4 +1,4 @@
-// Makes docs/run/metrics.md from the node's own list of metrics.
+// Makes docs/reference/metrics.md from the node's own list of metrics.
 import { Registry } from 'prom-client'
 import { makeInstruments } from '../../src/node/metrics/instruments.ts'
 import { cell, notice } from './text.ts'
@@ -32,7 +32,7 @@ export function metricsReference(): string {
   })
   const missing = metrics.length - grouped.reduce((total, { rows }) => total + rows.length, 0)
   if (missing > 0) throw new Error(`${missing} metrics belong to no group of the page`)
-  return `${notice}\n\n# Metrics reference\n\nA node serves these metrics at \`/metrics\`, along with process and libp2p metrics. \`config/prometheus\` and \`config/grafana\` contain alerts\nand dashboards that use them (see [Monitoring](monitoring.md)). Names that end in \`_total\` are counters. Names that end in \`_seconds\` are\nhistograms, except for ages and timestamps.\n\n${grouped.map(({ text }) => text).join('\n')}`
+  return `${notice}\n\n# Metrics reference\n\nA node serves these metrics at \`/metrics\`, along with process and libp2p metrics. \`config/prometheus\` and \`config/grafana\` contain alerts\nand dashboards that use them (see [Monitoring](../run/monitoring.md)). Names that end in \`_total\` are counters. Names that end in \`_seconds\` are\nhistograms, except for ages and timestamps.\n\n${grouped.map(({ text }) => text).join('\n')}`
 }
 
 interface Metric {

@@ -1,4 +1,4 @@
-// Makes docs/cli.md and docs/configuration.md from the program and the table of options.
+// Makes docs/reference/cli.md and docs/reference/configuration.md from the program and the table of options.
 import type { Command, Option } from 'commander'
 import { stringify } from 'yaml'
 import { environmentNameOf, flagNameOf, optionKeys, optionOf } from '../../src/home/config.ts'
@@ -7,7 +7,7 @@ import { exitCodes } from '../../src/cli/errors.ts'
 import { makeProgram } from '../../src/cli/program.ts'
 import { capital, cell, notice } from './text.ts'
 
-/** docs/cli.md */
+/** docs/reference/cli.md */
 export async function commandReference(): Promise<string> {
   const silent = () => undefined
   const terminal = {
@@ -22,7 +22,7 @@ export async function commandReference(): Promise<string> {
   }
   const program = await makeProgram({ terminal, exitCode: exitCodes.done })
   const sections = program.commands.flatMap((command) => sectionsOf(command, 'diseq'))
-  return `${notice}\n\n# CLI reference\n\nCommands print results to standard output and everything else to standard error. An error is one line that says what went wrong, where,\nand what to do. Every command accepts two options that the tables below omit: \`--json\` prints machine-readable results, and\n\`--log-level debug\` adds stack traces to errors. Commands that call nodes also accept \`--token-file\`, \`--client-cert\` and \`--client-key\`: see\n[Credentials](client-guide.md#credentials).\n\n| exit code | meaning |\n| --- | --- |\n| 0 | success |\n| 1 | failure |\n| 2 | usage error |\n\nFiles and standard input may be UTF-8, UTF-16 or UTF-32, with or without a byte-order mark, and with any line endings. Hex is\ncase-insensitive and may start with \`0x\`. Text in another encoding is rejected with its line number. \`send --file\` sends raw bytes.\n\n\`source <(diseq completion bash)\` enables shell completion; \`zsh\` and \`fish\` are supported too.\n\n${sections.join('\n')}`
+  return `${notice}\n\n# CLI reference\n\nCommands print results to standard output and everything else to standard error. An error is one line that says what went wrong, where,\nand what to do. Every command accepts two options that the tables below omit: \`--json\` prints machine-readable results, and\n\`--log-level debug\` adds stack traces to errors. Commands that call nodes also accept \`--token-file\`, \`--client-cert\` and \`--client-key\`: see\n[Credentials](../guides/client-guide.md#credentials).\n\n| exit code | meaning |\n| --- | --- |\n| 0 | success |\n| 1 | failure |\n| 2 | usage error |\n\nFiles and standard input may be UTF-8, UTF-16 or UTF-32, with or without a byte-order mark, and with any line endings. Hex is\ncase-insensitive and may start with \`0x\`. Text in another encoding is rejected with its line number. \`send --file\` sends raw bytes.\n\n\`source <(diseq completion bash)\` enables shell completion; \`zsh\` and \`fish\` are supported too.\n\n${sections.join('\n')}`
 }
 
 /** Options of every command, which the page explains once. */
@@ -72,7 +72,7 @@ function descriptionOf(option: Option): string {
   return notes.length === 0 ? description : `${description} (${notes.join('; ')})`
 }
 
-/** docs/configuration.md */
+/** docs/reference/configuration.md */
 export function configurationReference(): string {
   let group = ''
   const parts = optionKeys.map((key) => {
@@ -85,5 +85,5 @@ export function configurationReference(): string {
     const form = type.isList === true ? `list of ${type.form}` : type.form
     return `${heading}| ${names} | ${cell(`\`${form}\``)} | \`${shown.replaceAll('\n', ' ')}\` | ${cell(description)} |\n`
   })
-  return `${notice}\n\n# Configuration reference\n\nA node reads its options from \`config.yaml\` in its home, then from environment variables, then from the flags of \`diseq start\`. Later\nsources take precedence, and an unknown or invalid option is an error. In a single string, separate list items with commas or whitespace.\n[config/config.yaml](../config/config.yaml) lists all options with their defaults. Limits that determine the validity of messages and\nblocks are in the genesis file, because all nodes must agree on them.\n${parts.join('')}`
+  return `${notice}\n\n# Configuration reference\n\nA node reads its options from \`config.yaml\` in its home, then from environment variables, then from the flags of \`diseq start\`. Later\nsources take precedence, and an unknown or invalid option is an error. In a single string, separate list items with commas or whitespace.\n[config/config.yaml](../../config/config.yaml) lists all options with their defaults. Limits that determine the validity of messages and\nblocks are in the genesis file, because all nodes must agree on them.\n${parts.join('')}`
 }

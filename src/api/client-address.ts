@@ -69,7 +69,7 @@ export class ClientAddresses {
     const remedy = isTrusted
       ? 'configure the proxy to send X-Forwarded-For'
       : `set trustedProxies to [${peer}] and configure the proxy to send X-Forwarded-For`
-    return `requests are arriving through a reverse proxy at ${peer}, and the rate limit ${effect}: ${remedy} (docs/behind-a-proxy.md)`
+    return `requests are arriving through a reverse proxy at ${peer}, and the rate limit ${effect}: ${remedy} (docs/run/behind-a-proxy.md)`
   }
 
   #isProxy(address: string): boolean {

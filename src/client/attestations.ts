@@ -1,4 +1,4 @@
-// Response types for the attestations that Ethereum contracts verify (docs/ethereum.md). Addresses and signatures are
+// Response types for the attestations that Ethereum contracts verify (docs/guides/ethereum.md). Addresses and signatures are
 // in hex, without `0x`.
 import type { BlockId } from '../types/index.ts'
 

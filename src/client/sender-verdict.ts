@@ -1,4 +1,4 @@
-// Verifies the sender of a signed message (docs/signed-messages.md). The verdict depends only on the message and its
+// Verifies the sender of a signed message (docs/guides/signed-messages.md). The verdict depends only on the message and its
 // height, so readers are stateless and agree wherever they start.
 import { verifyMany, verifySignature } from '#crypto'
 import { decodeEnvelope, encodeSenderStatement } from '../codec/index.ts'

@@ -1,4 +1,4 @@
-// A reader's list of senders: whose signed messages count, and at which heights (docs/signed-messages.md). The parser
+// A reader's list of senders: whose signed messages count, and at which heights (docs/guides/signed-messages.md). The parser
 // tolerates what email and spreadsheets add, and refuses a line whenever ignoring a part of it could trust too much.
 // python/diseq_verify.py has the same rules, and test/vectors/senders.json tests both.
 import { type Decoded, decodeText } from '../codec/index.ts'

@@ -1,4 +1,4 @@
-// Signs messages (docs/signed-messages.md).
+// Signs messages (docs/guides/signed-messages.md).
 import { createSigner } from '#crypto'
 import { encodeEnvelope, encodeSenderStatement, isHexOf } from '../codec/index.ts'
 import { signingInput } from '../crypto/domain.ts'

@@ -1,4 +1,4 @@
-// Wire format of the `attest` and `attesters` requests (docs/attesting.md), which nodes use to collect signatures for
+// Wire format of the `attest` and `attesters` requests (docs/reference/attesting.md), which nodes use to collect signatures for
 // Ethereum contracts and to exchange their stored attester lists.
 import type { Height, ValidatorIndex } from '../types/index.ts'
 import { bytesToHex } from '../util/hex.ts'

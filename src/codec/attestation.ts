@@ -1,4 +1,4 @@
-// Encodings that Ethereum contracts read (docs/ethereum.md): the attester list and a namespace range.
+// Encodings that Ethereum contracts read (docs/guides/ethereum.md): the attester list and a namespace range.
 // attest-requests.ts has the requests that collect signatures over them.
 import type { Hash, Height, ValidatorIndex } from '../types/index.ts'
 import { bytesToHex } from '../util/hex.ts'

@@ -1,4 +1,4 @@
-// Encodes the three `data` formats of sealed messages (docs/sealed-messages.md). They are opaque to consensus.
+// Encodes the three `data` formats of sealed messages (docs/guides/sealed-messages.md). They are opaque to consensus.
 import type { BlockId, Message, MessageId, PublicKey, TimeMs, ValidatorIndex } from '../types/index.ts'
 import { highestLimits } from './genesis.ts'
 import { decodeMessage, encodeMessage } from './message.ts'

@@ -1,4 +1,4 @@
-// The envelope of a signed message (docs/signed-messages.md): a `data` format that is opaque to nodes.
+// The envelope of a signed message (docs/guides/signed-messages.md): a `data` format that is opaque to nodes.
 import type { Message, PublicKey } from '../types/index.ts'
 import { bytesToHex } from '../util/hex.ts'
 import { encodeMessage, type Sha256 } from './message.ts'

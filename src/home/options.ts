@@ -52,7 +52,7 @@ const options = {
   }),
   blobApi: option(hostPortOrOff, undefined, listening, {
     description:
-      "Listen address of the Celestia-compatible blob API (docs/rollups.md). It is not rate limited, so restrict it to the rollup's machines or use accounts. off: disabled.",
+      "Listen address of the Celestia-compatible blob API (docs/guides/rollups.md). It is not rate limited, so restrict it to the rollup's machines or use accounts. off: disabled.",
     isPerNode: true,
   }),
   p2p: option(listenAddresses, ['/ip4/0.0.0.0/tcp/9080', '/ip6/::/tcp/9080'], listening, {
@@ -139,7 +139,7 @@ const options = {
   }),
   trustedProxies: option(proxies, [], limits, {
     description:
-      'Reverse proxies (addresses or CIDR ranges) whose X-Forwarded-For header identifies the client for rate limiting; see docs/behind-a-proxy.md.',
+      'Reverse proxies (addresses or CIDR ranges) whose X-Forwarded-For header identifies the client for rate limiting; see docs/run/behind-a-proxy.md.',
   }),
   corsOrigins: option(origins, [], limits, {
     description: 'Origins that may call the API from a browser (CORS); * for all.',
@@ -184,11 +184,11 @@ const options = {
   }),
   attest: option(oneOf(['off', 'on']), 'off', signing, {
     description:
-      'Whether this validator signs attestations for Ethereum contracts: final blocks on request, and every validator set change (docs/ethereum.md).',
+      'Whether this validator signs attestations for Ethereum contracts: final blocks on request, and every validator set change (docs/guides/ethereum.md).',
   }),
   answerSealed: option(oneOf(['off', 'on']), 'on', signing, {
     description:
-      'Whether this validator releases its key shares of sealed messages after their deadline (docs/sealed-messages.md). With off, it counts as a failed validator for them.',
+      'Whether this validator releases its key shares of sealed messages after their deadline (docs/guides/sealed-messages.md). With off, it counts as a failed validator for them.',
   }),
   history: option(oneOf(['all', 'eras']), 'all', machine, {
     description:

@@ -1,4 +1,4 @@
-// Persists the data for attesting blocks to Ethereum (docs/attesting.md): the validators' bindings to their Ethereum
+// Persists the data for attesting blocks to Ethereum (docs/reference/attesting.md): the validators' bindings to their Ethereum
 // addresses, and the signed lists of attesters. The file is outside the database, because repairing damage and
 // state sync both replace the database. Peers have the same data, so a missing or damaged file is not fatal.
 // But a list that every node has lost cannot be signed again, so a file that was not read is never overwritten.

@@ -1,4 +1,4 @@
-// The JSON formats of proofs, as nodes write them and verifiers read them. docs/proofs.md specifies them for other
+// The JSON formats of proofs, as nodes write them and verifiers read them. docs/reference/proofs.md specifies them for other
 // languages. Fixed-length values (hashes, keys, signatures) are lower-case hex; all other bytes are base64.
 import type { AbsenceProof, MerkleProof } from '../trie/verify.ts'
 

@@ -1,6 +1,6 @@
 // Error codes for proof verification. Callers branch on the code; the detail is human-readable.
 
-/** Why a verifier refused a proof. docs/proofs.md describes each code. */
+/** Why a verifier refused a proof. docs/reference/proofs.md describes each code. */
 export type Refusal =
   /** The input is not structured as a proof. */
   | 'malformed'

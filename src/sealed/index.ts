@@ -1,4 +1,4 @@
-// `diseq/sealed`: messages that stay encrypted until a deadline, and auctions made of them (docs/sealed-messages.md).
+// `diseq/sealed`: messages that stay encrypted until a deadline, and auctions made of them (docs/guides/sealed-messages.md).
 export type { Announcement } from './announcement.ts'
 export type { Bid, Round, SkippedMessage } from './auctions.ts'
 export {

@@ -28,7 +28,7 @@ export interface ValidatorSet extends SetPlan {
   readonly hash: Hash
 }
 
-/** A final block that an operator trusts out of band, with the validator set that follows it (docs/proofs.md,
+/** A final block that an operator trusts out of band, with the validator set that follows it (docs/reference/proofs.md,
  *  "Checkpoints"). */
 export interface Checkpoint {
   readonly height: Height

@@ -1,5 +1,5 @@
 // An unmodified ev-node reads through `diseq blob-proxy` while every node behind the proxy restarts. It needs ev-node's
-// `testapp` on the PATH (docs/rollups.md).
+// `testapp` on the PATH (docs/guides/rollups.md).
 import assert from 'node:assert/strict'
 import { spawnSync } from 'node:child_process'
 import { createHash } from 'node:crypto'

@@ -1,4 +1,4 @@
-// The `cast` commands of docs/ethereum.md, with Foundry's binaries from npm, against anvil and a real node.
+// The `cast` commands of docs/guides/ethereum.md, with Foundry's binaries from npm, against anvil and a real node.
 import assert from 'node:assert/strict'
 import { copyFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -19,7 +19,7 @@ import { waitFor } from '../support/wait.ts'
 
 const platform = `${process.platform}-${process.arch === 'x64' ? 'amd64' : process.arch}`
 const packages = ['anvil', 'cast'].map((name) => `@foundry-rs/${name}-${platform}`)
-const blocks = stepsOf('docs/ethereum.md', 'On a real chain').flatMap((step) =>
+const blocks = stepsOf('docs/guides/ethereum.md', 'On a real chain').flatMap((step) =>
   step.kind === 'commands' ? [step.text] : [],
 )
 

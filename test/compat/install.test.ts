@@ -1,4 +1,4 @@
-// Tests docs/install.md: the command from a packed file and from a git URL, and the unit of systemd. Needs git and the
+// Tests docs/run/install.md: the command from a packed file and from a git URL, and the unit of systemd. Needs git and the
 // package registry, and systemd-analyze only for the check of the unit.
 import assert from 'node:assert/strict'
 import { spawn, spawnSync } from 'node:child_process'
@@ -60,7 +60,7 @@ test('npm 12 follows the page, and runs the commands of the README', { skip, tim
   const env = { PATH: pathWith('npm@12.2.3'), npm_config_prefix: prefix }
   const type = (text: string) => run('bash', ['-ec', text], { cwd: clone, env }).stdout
   assert.match(type('npm --version'), /^12\./)
-  const [step] = stepsOf('docs/install.md', 'The command')
+  const [step] = stepsOf('docs/run/install.md', 'The command')
   assert(step?.kind === 'commands')
   type(step.text)
   assert.match(type(`${prefix}/bin/diseq testnet --output net`), /^Created 4 nodes/)

@@ -34,7 +34,7 @@ export const compatTests = {
   },
   containers: { inputs: [...image, ...monitoring], apt: [...engine, 'prometheus'], conda: [compose] },
   'ev-node': { inputs: ['src/blob-api', 'src/cli/commands/blob-proxy.ts'] },
-  foundry: { inputs: ['docs/ethereum.md', 'contracts', 'src/ethereum', 'src/cli/commands/attest*'] },
+  foundry: { inputs: ['docs/guides/ethereum.md', 'contracts', 'src/ethereum', 'src/cli/commands/attest*'] },
   'generated-clients': {
     inputs: ['test/compat/clients/[Mm]ain.*'],
     usesOpenApi: true,
@@ -45,8 +45,11 @@ export const compatTests = {
     apt: [...engine, 'iproute2', 'nftables', 'faketime'],
     conda: [compose],
   },
-  install: { inputs: [...packaging, 'config/npm', 'config/systemd', 'docs/install.md'], clonesHead: true },
-  prometheus: { inputs: [...monitoring, 'docs/run/metrics.md'], apt: ['prometheus'] },
+  install: {
+    inputs: [...packaging, 'config/npm', 'config/systemd', 'docs/run/install.md'],
+    clonesHead: true,
+  },
+  prometheus: { inputs: [...monitoring, 'docs/reference/metrics.md'], apt: ['prometheus'] },
   schemathesis: {
     inputs: ['src/api/routes', 'src/api/schemas'],
     usesOpenApi: true,

@@ -1,4 +1,4 @@
-// A verifier in another language, written from docs/proofs.md alone, gives the same answers as ours.
+// A verifier in another language, written from docs/reference/proofs.md alone, gives the same answers as ours.
 import assert from 'node:assert/strict'
 import { spawnSync } from 'node:child_process'
 import { writeFileSync } from 'node:fs'

@@ -17,35 +17,35 @@ test('the tutorial does what it says', async (t) => {
 test('programs of the manual send, follow and verify, and the simulator runs', async (t) => {
   const manual = await Manual.open(t, { people: ['reader'] })
   await manual.machine('reader').type('npm start', { shown: [], place: 'before' })
-  await manual.follow('docs/client-guide.md')
-  await manual.follow('docs/signed-messages.md')
-  await manual.follow('docs/reading.md')
-  await manual.follow('docs/sealed-messages.md')
-  await manual.follow('docs/reliability.md')
-  await manual.follow('docs/auction.md')
+  await manual.follow('docs/guides/client-guide.md')
+  await manual.follow('docs/guides/signed-messages.md')
+  await manual.follow('docs/guides/reading.md')
+  await manual.follow('docs/guides/sealed-messages.md')
+  await manual.follow('docs/internals/reliability.md')
+  await manual.follow('docs/guides/auction.md')
 })
 
 test('two companies keep an audit log, and an auditor checks it', {
   skip: lacksPython('cryptography'),
 }, async (t) => {
   const manual = await Manual.open(t, { people: ['reader'] })
-  await manual.follow('docs/audit-log.md')
+  await manual.follow('docs/guides/audit-log.md')
 })
 
 test('two customers share a network, one exceeds its quota and one is revoked', async (t) => {
   const manual = await Manual.open(t, { people: ['reader'] })
-  await manual.follow('docs/customers.md')
+  await manual.follow('docs/run/customers.md')
 })
 
 test('the page for rollups does what it says, but for the commands of the rollup', async (t) => {
   const manual = await Manual.open(t, { people: ['reader'] })
-  await manual.follow('docs/rollups.md')
-  await manual.follow('docs/blob-api.md')
+  await manual.follow('docs/guides/rollups.md')
+  await manual.follow('docs/reference/blob-api.md')
 })
 
 test('a contract on Ethereum accepts a message', async (t) => {
   const manual = await Manual.open(t, { people: ['reader'] })
-  await manual.follow('docs/ethereum.md')
+  await manual.follow('docs/guides/ethereum.md')
 })
 
 test('four operators begin a network, one joins, one leaves, and eras begin', async (t) => {
@@ -64,6 +64,6 @@ test('a permissioned network admits a listed follower and refuses an outsider', 
 
 test('a server runs a node as a service', async (t) => {
   const manual = await Manual.open(t, { people: ['server'] })
-  await manual.follow('docs/install.md')
+  await manual.follow('docs/run/install.md')
   await manual.machine('server').type('diseq send --wait hello', { shown: [], place: 'afterwards' })
 })

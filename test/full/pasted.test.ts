@@ -16,7 +16,7 @@ const shells = {
   bash: ['--norc'],
   zsh: ['-f', '-i', '--no-monitor', '--no-zle', '--no-prompt-sp', '--no-prompt-cr'],
 }
-// docs/ethereum.md has the reader set WALLET.
+// docs/guides/ethereum.md has the reader set WALLET.
 const prelude = `PATH=/nowhere
 WALLET=(--account relayer)
 note() { local line; printf -v line '<%s>' "$@"; printf '%s\\n' "$line" >> "$HOME/calls"; }

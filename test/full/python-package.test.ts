@@ -23,7 +23,7 @@ test('the Python package', { skip: lacksPythonClient() || lacksRegistry() }, asy
 
   await t.test('does what its guide says', async () => {
     await reader.type('npm start', { shown: [], place: 'before' })
-    await manual.follow('docs/python.md')
+    await manual.follow('docs/guides/python.md')
   })
   await reader.close()
 

@@ -7,7 +7,7 @@
     vectors.py --senders FILE     test/vectors/signed-messages.json
     vectors.py --lists FILE       test/vectors/senders.json
     vectors.py --sealed FILE      test/vectors/sealed-messages.json, with a second implementation of docs/protocol.md, section 9
-    vectors.py --ethereum FILE    test/vectors/ethereum.json, with a second implementation of docs/ethereum.md
+    vectors.py --ethereum FILE    test/vectors/ethereum.json, with a second implementation of docs/guides/ethereum.md
 """
 import hashlib
 import hmac

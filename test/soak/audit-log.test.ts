@@ -1,4 +1,4 @@
-// The audit log of docs/audit-log.md through the life of a permissioned network: a remote signer, eras and pruning, a
+// The audit log of docs/guides/audit-log.md through the life of a permissioned network: a remote signer, eras and pruning, a
 // change of validators, and a crash of all nodes.
 import assert from 'node:assert/strict'
 import { execFile } from 'node:child_process'

@@ -1,4 +1,4 @@
-// The table in docs/reliability.md, cell by cell, and crashes while a trie closes and while runs merge.
+// The table in docs/internals/reliability.md, cell by cell, and crashes while a trie closes and while runs merge.
 // A soak run takes the quarter of the cells that its seed selects. For all: node --test test/soak/damage.test.ts
 // To run a part: node --test --test-name-pattern='index run' test/soak/damage.test.ts
 import assert from 'node:assert/strict'

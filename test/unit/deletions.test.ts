@@ -1,4 +1,4 @@
-// Holds the table "What may be deleted or overwritten" of docs/architecture.md to the source.
+// Holds the table "What may be deleted or overwritten" of docs/internals/architecture.md to the source.
 import assert from 'node:assert/strict'
 import { globSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -24,7 +24,7 @@ test('every call that deletes or overwrites stored data has a row in the docs, w
     const count = destructive.flatMap((pattern) => code.match(pattern) ?? []).length
     return count === 0 ? [] : `${file} (${count})`
   })
-  const text = readFileSync(join(root, 'docs/architecture.md'), 'utf8')
+  const text = readFileSync(join(root, 'docs/internals/architecture.md'), 'utf8')
   const table = text.split('### What may be deleted or overwritten')[1] ?? ''
   const listed = [...table.matchAll(/`([\w/-]+\.ts)` \((\d+)\)/g)].map(
     ([, file, count]) => `${file} (${count})`,

@@ -7,25 +7,13 @@ import { fileURLToPath } from 'node:url'
 import { callsTo } from '../support/api-calls.ts'
 
 const repository = fileURLToPath(new URL('../..', import.meta.url))
-const folders = [
-  '.',
-  'docs',
-  'docs/run',
-  'bootstrap',
-  'examples',
-  'spec',
-  'src/api',
-  'src/network',
-  'src/trie',
-]
-const pages = folders.flatMap((folder) =>
-  readdirSync(join(repository, folder))
+const pagesIn = (folder) =>
+  readdirSync(join(repository, folder), { recursive: folder !== '.' })
     .filter((name) => name.endsWith('.md'))
-    .map((name) => {
-      const path = join(folder, name)
-      return { path, text: readFileSync(join(repository, path), 'utf8') }
-    }),
-)
+    .map((name) => join(folder, name))
+const pages = ['.', 'docs', 'bootstrap', 'examples', 'spec', 'src']
+  .flatMap(pagesIn)
+  .map((path) => ({ path, text: readFileSync(join(repository, path), 'utf8') }))
 
 const withoutCode = (text) => text.replace(/^```[\s\S]*?^```/gm, '')
 
@@ -88,7 +76,7 @@ test('messages that the troubleshooting page explains are those of the program',
       .filter((entry) => entry.isFile() && /\.(ts|mjs)$/.test(entry.name))
       .map((entry) => readFileSync(join(entry.parentPath, entry.name), 'utf8'))
   const program = [...read('src'), ...read('scripts')].join('\n')
-  const page = readFileSync(join(repository, 'docs/troubleshooting.md'), 'utf8')
+  const page = readFileSync(join(repository, 'docs/run/troubleshooting.md'), 'utf8')
   const words = [...page.matchAll(/^\| `([^`]+)`/gm)].map(([, text]) => text)
   const unknown = words.filter(
     (text) => !text.startsWith('npm ') && !text.split(/ ?… ?/).every((part) => program.includes(part)),
@@ -121,7 +109,7 @@ test('figures of the README are those of the page about performance', () => {
   assert.match(performance, new RegExp(`20/s \\| p50 / p99 ms \\| \\*\\*${medianMs} /`))
   const [, programRate, programMs] = /([\d,]+) messages\/s; median (\d+) ms/.exec(readme)
   for (const figure of [programRate, `${programMs} ms`]) assert.ok(performance.includes(`**${figure}**`))
-  const scale = readFileSync(join(repository, 'docs/scale.md'), 'utf8')
+  const scale = readFileSync(join(repository, 'docs/internals/scale.md'), 'utf8')
   const [, fourMs, hundredMs] = /(\d+) ms with 4 validators, (\d+) ms with 100/.exec(readme)
   assert.match(scale, new RegExp(`^\\| 4 \\| 0 \\| \\d+ \\| ${fourMs} ms`, 'm'))
   assert.match(scale, new RegExp(`^\\| 100 \\| 0 \\| \\d+ \\| ${hundredMs} ms`, 'm'))

@@ -8,24 +8,24 @@ import { metricsReference } from '../../scripts/reference/metrics.ts'
 import { commandReference, configurationReference } from '../../scripts/reference/program.ts'
 import { callsTo } from '../support/api-calls.ts'
 
-const page = (name) => readFileSync(new URL(`../../docs/${name}`, import.meta.url), 'utf8')
+const page = (name) => readFileSync(new URL(`../../docs/reference/${name}`, import.meta.url), 'utf8')
 
-test('docs/cli.md is that of the commands', async () => {
+test('docs/reference/cli.md is that of the commands', async () => {
   assert.equal(page('cli.md'), await commandReference())
 })
 
-test('docs/configuration.md is that of the options', () => {
+test('docs/reference/configuration.md is that of the options', () => {
   assert.equal(page('configuration.md'), configurationReference())
 })
 
-test('docs/http.md is that of the routes', async (t) => {
+test('docs/reference/http.md is that of the routes', async (t) => {
   assert.equal(page('http.md'), httpReference((await callsTo(t).get('/openapi.json')).json()))
 })
 
-test('docs/client.md is that of the exports', () => {
+test('docs/reference/client.md is that of the exports', () => {
   assert.equal(page('client.md'), clientReference())
 })
 
-test('docs/run/metrics.md is that of the metrics', () => {
-  assert.equal(page('run/metrics.md'), metricsReference())
+test('docs/reference/metrics.md is that of the metrics', () => {
+  assert.equal(page('metrics.md'), metricsReference())
 })

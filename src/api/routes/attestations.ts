@@ -1,4 +1,4 @@
-// Attestation routes for Ethereum contracts (docs/ethereum.md): validators' signatures over a block, over a
+// Attestation routes for Ethereum contracts (docs/guides/ethereum.md): validators' signatures over a block, over a
 // namespace's block range, and over the attester lists.
 import type { FastifyInstance } from 'fastify'
 import {

@@ -1,4 +1,4 @@
-// Proof routes: message finality, namespace completeness, trie keys and headers. docs/proofs.md specifies the formats,
+// Proof routes: message finality, namespace completeness, trie keys and headers. docs/reference/proofs.md specifies the formats,
 // and `diseq/verify` verifies them with only the genesis file.
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify'
 import { decodeMessage, hexToBytes, maxNamespaceBytes } from '../../codec/index.ts'

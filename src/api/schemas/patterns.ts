@@ -9,7 +9,7 @@ export const patterns = {
   heightOrId: '^(latest|0|[1-9][0-9]{0,19}|[0-9a-f]{64})$',
 } as const
 
-/** Each pattern in words, for error messages and docs/http.md. */
+/** Each pattern in words, for error messages and docs/reference/http.md. */
 export const formOfPattern = new Map<string, string>([
   [patterns.hash, '64 lowercase hex digits'],
   [patterns.number, 'a non-negative integer'],

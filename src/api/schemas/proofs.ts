@@ -1,4 +1,4 @@
-// Proof schemas for the OpenAPI document. docs/proofs.md explains their meaning and verification.
+// Proof schemas for the OpenAPI document. docs/reference/proofs.md explains their meaning and verification.
 import { hexHash, hexSignature, integer, listOf, objectOf, ref, type Schema, timeMs, u32 } from './shared.ts'
 
 const base64 = { type: 'string', contentEncoding: 'base64' } as const

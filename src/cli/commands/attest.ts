@@ -1,4 +1,4 @@
-// `diseq attest`: prints transaction data for the light client and inbox contracts on Ethereum (docs/ethereum.md).
+// `diseq attest`: prints transaction data for the light client and inbox contracts on Ethereum (docs/guides/ethereum.md).
 import { type Command, InvalidArgumentError } from 'commander'
 import { Client } from '../../client/index.ts'
 import {

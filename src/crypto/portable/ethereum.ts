@@ -1,4 +1,4 @@
-// secp256k1 signatures that Ethereum contracts can verify (docs/ethereum.md). A validator's key is derived from its
+// secp256k1 signatures that Ethereum contracts can verify (docs/guides/ethereum.md). A validator's key is derived from its
 // voting seed, so operators have no extra key to manage. index.ts does not re-export this file, to keep `diseq/verify`
 // small.
 import { secp256k1 } from '@noble/curves/secp256k1.js'

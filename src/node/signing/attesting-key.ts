@@ -1,4 +1,4 @@
-// The key with which a validator signs attestations for Ethereum contracts (docs/ethereum.md). It is derived from the
+// The key with which a validator signs attestations for Ethereum contracts (docs/guides/ethereum.md). It is derived from the
 // voting seed and never leaves the process that holds the seed.
 import { createSigner, signingInput } from '../../crypto/native/index.ts'
 import { createEthereumSigner, statementHash } from '../../crypto/portable/ethereum.ts'

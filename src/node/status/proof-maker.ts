@@ -1,4 +1,4 @@
-// Builds proofs for third parties from the stored chain (docs/proofs.md). `proofs` defines the formats; this file
+// Builds proofs for third parties from the stored chain (docs/reference/proofs.md). `proofs` defines the formats; this file
 // loads the data and limits how much one request can read.
 import type { Sha256 } from '../../codec/index.ts'
 import type {

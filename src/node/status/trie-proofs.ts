@@ -1,4 +1,4 @@
-// Builds size-bounded inclusion and absence proofs for keys in the state (docs/proofs.md).
+// Builds size-bounded inclusion and absence proofs for keys in the state (docs/reference/proofs.md).
 import { bytesToHex, type Sha256 } from '../../codec/index.ts'
 import type { TrieProofJson, TrieRangeProofJson } from '../../proofs/index.ts'
 import { type FinalHeader, makeTrieProof, makeTrieRangeProof } from '../../proofs/make.ts'

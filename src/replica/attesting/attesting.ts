@@ -1,4 +1,4 @@
-// Attestations for Ethereum contracts (docs/attesting.md). A node signs only what it has verified itself, and collects
+// Attestations for Ethereum contracts (docs/reference/attesting.md). A node signs only what it has verified itself, and collects
 // the validators' signatures on behalf of its clients and peers.
 import {
   type Attestation,

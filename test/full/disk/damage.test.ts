@@ -1,4 +1,4 @@
-// A sample of the table in docs/reliability.md. test/soak/damage.test.ts runs all of it.
+// A sample of the table in docs/internals/reliability.md. test/soak/damage.test.ts runs all of it.
 import assert from 'node:assert/strict'
 import { after, test } from 'node:test'
 import { crashes, survivesCrash } from '../../support/damage/crashes.ts'

@@ -85,7 +85,7 @@ test("a client keeps its order behind the documentation's balancer, and behind o
   skip: withoutNginx,
 }, async (t) => {
   const network = await aLocalNetwork(t, { validators: 2 })
-  const guide = readFileSync(new URL('../../../docs/behind-a-proxy.md', import.meta.url), 'utf8')
+  const guide = readFileSync(new URL('../../../docs/run/behind-a-proxy.md', import.meta.url), 'utf8')
   const [first, second] = network.addresses.map((address) => new URL(address).host)
   const sticky = (/upstream diseq {\n {2}hash[^}]*}/.exec(guide)?.[0] ?? '')
     .replace('10.0.0.1:8080', first)

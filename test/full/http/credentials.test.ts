@@ -37,7 +37,7 @@ interface Way {
 
 /** Serves a node's port through the manual's file, with the directives of one of its methods. */
 async function aProxy(t: TestContext, address: string, method: string, folder: string): Promise<string> {
-  const manual = readFileSync(pathOf('docs/behind-a-proxy.md'), 'utf8')
+  const manual = readFileSync(pathOf('docs/run/behind-a-proxy.md'), 'utf8')
   const directives =
     new RegExp(`^\\| ${method} \\| \`(.*)\` \\|$`, 'm').exec(manual)?.[1] ?? assert.fail(method)
   const port = await freePorts(1)

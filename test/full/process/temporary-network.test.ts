@@ -34,7 +34,8 @@ function aProgram(t: TestScope, source: string) {
 }
 
 test("the manual's test passes, and leaves nothing behind", async (t) => {
-  const [, source = ''] = /```js.*\n([^`]*)```/.exec(readFileSync(`${root}/docs/testing.md`, 'utf8')) ?? []
+  const [, source = ''] =
+    /```js.*\n([^`]*)```/.exec(readFileSync(`${root}/docs/guides/testing.md`, 'utf8')) ?? []
   const { child, left } = aProgram(t, source)
   assert.equal(await child.ended, 0, child.out + child.err)
   assert.deepEqual(left(), [])

@@ -1,4 +1,4 @@
-// Attester lists: each mutant removes one rule of docs/attesting.md.
+// Attester lists: each mutant removes one rule of docs/reference/attesting.md.
 import type { Mutant } from '../index.ts'
 
 export default [

@@ -1,4 +1,4 @@
-// The read budget (docs/reading.md).
+// The read budget (docs/guides/reading.md).
 import type { Mutant } from '../index.ts'
 
 const budget = 'api/budget/read-budget.ts'

@@ -1,4 +1,4 @@
-// A chain with namespace summaries, and its prover, written from docs/proofs.md. It shares no tree, digest or span with
+// A chain with namespace summaries, and its prover, written from docs/reference/proofs.md. It shares no tree, digest or span with
 // src/, so it checks the verifiers independently. Its validators sign whatever the options describe.
 import { hash } from 'node:crypto'
 import {

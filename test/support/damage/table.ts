@@ -1,4 +1,4 @@
-// The table of docs/reliability.md: damages one file of a real node, and finds out what the node does. Whatever that is,
+// The table of docs/internals/reliability.md: damages one file of a real node, and finds out what the node does. Whatever that is,
 // no answer may be wrong.
 import assert from 'node:assert/strict'
 import {
@@ -293,9 +293,9 @@ async function settle(
   return outcome === 'intact'
 }
 
-/** The cells of the table in docs/reliability.md, with the outcome that it states. */
+/** The cells of the table in docs/internals/reliability.md, with the outcome that it states. */
 export function documentedCells(): (Cell & { readonly outcome: Outcome })[] {
-  const text = readFileSync(new URL('../../../docs/reliability.md', import.meta.url), 'utf8')
+  const text = readFileSync(new URL('../../../docs/internals/reliability.md', import.meta.url), 'utf8')
   const rows = text.split('\n').map((line) => line.split(/ ?\| ?/).slice(1, -1))
   return ([1, 4] as const).flatMap((validators, table) =>
     (Object.keys(files) as Cell['file'][]).flatMap((file) => {

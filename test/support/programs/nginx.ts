@@ -8,9 +8,9 @@ import { type Child, spawn } from '../spawn.ts'
 /** The reason to skip a test; false where nginx is installed. */
 export const withoutNginx = spawnSync('nginx', ['-v']).status === 0 ? false : 'nginx is missing'
 
-/** The nginx file of a page in docs/. */
+/** The nginx file of a page in docs/run/. */
 export function nginxFileOf(page: string): string {
-  const text = readFileSync(new URL(`../../../docs/${page}.md`, import.meta.url), 'utf8')
+  const text = readFileSync(new URL(`../../../docs/run/${page}.md`, import.meta.url), 'utf8')
   return /```nginx\n([\s\S]*?)```/.exec(text)?.[1] ?? ''
 }
 

@@ -32,7 +32,7 @@ export function makeEthereumVectors(): object {
     }
   })
   return {
-    about: 'Written by test/support/vectors/ethereum-vectors.ts; docs/ethereum.md has the formats.',
+    about: 'Written by test/support/vectors/ethereum-vectors.ts; docs/guides/ethereum.md has the formats.',
     genesisHash,
     validators: signers.map(({ seed, voter, signer }) => {
       const input = signingInput({ kind: 'ethereum-address', genesisHash, bytes: signer.address })

@@ -78,7 +78,8 @@ export async function makeForestVectors(): Promise<ProofVectors> {
   await builder.addBlock({ messages: [] })
   add(true, 'a conviction changes set 0, because it has eras', await maker.sets(0))
   return {
-    about: 'Written by test/support/vectors/forest-vectors.ts; docs/proofs.md says what a verifier checks.',
+    about:
+      'Written by test/support/vectors/forest-vectors.ts; docs/reference/proofs.md says what a verifier checks.',
     genesis: JSON.parse(genesisText),
     genesisHash: trust.genesis.hash,
     vectors,

@@ -1,5 +1,5 @@
 // Genesis files that verifiers in other languages have to accept, with their hash, or to refuse, one for each rule of
-// docs/proofs.md. `node test/support/vectors/genesis-vectors.ts` writes test/vectors/genesis.json.
+// docs/reference/proofs.md. `node test/support/vectors/genesis-vectors.ts` writes test/vectors/genesis.json.
 import assert from 'node:assert/strict'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'

@@ -274,7 +274,8 @@ export async function makeProofVectors(): Promise<ProofVectors> {
   refuse('nothing', null)
   refuse('a list', [plain])
   return {
-    about: 'Written by test/support/vectors/proof-vectors.ts; docs/proofs.md says what a verifier checks.',
+    about:
+      'Written by test/support/vectors/proof-vectors.ts; docs/reference/proofs.md says what a verifier checks.',
     genesis: JSON.parse(chain.genesisText),
     genesisHash: trust.genesis.hash,
     vectors,

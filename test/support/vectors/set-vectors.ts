@@ -198,7 +198,8 @@ export function makeSetVectors(): SetVectors {
     carrying({ ...chain.message(2), ...rival }, coupBy([0, 1, 2, 3])),
   )
   return {
-    about: 'Written by test/support/vectors/set-vectors.ts; docs/proofs.md says what a verifier checks.',
+    about:
+      'Written by test/support/vectors/set-vectors.ts; docs/reference/proofs.md says what a verifier checks.',
     genesis: chain.genesisJson,
     genesisHash: chain.genesis.hash,
     sets,

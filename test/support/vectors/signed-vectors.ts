@@ -1,4 +1,4 @@
-// Makes test/vectors/signed-messages.json from docs/signed-messages.md, without the client's signer or verifier.
+// Makes test/vectors/signed-messages.json from docs/guides/signed-messages.md, without the client's signer or verifier.
 // Run: node test/support/vectors/signed-vectors.ts > test/vectors/signed-messages.json
 import { createHash } from 'node:crypto'
 import { ed25519 } from '@noble/curves/ed25519.js'

@@ -125,7 +125,8 @@ export function makeSpanVectors() {
   )
   signed('a jump back in time', 'time-goes-back', changing(272, { time: 13_800 }))
   return {
-    about: 'Written by test/support/vectors/span-vectors.ts; docs/proofs.md says what a verifier checks.',
+    about:
+      'Written by test/support/vectors/span-vectors.ts; docs/reference/proofs.md says what a verifier checks.',
     genesis: JSON.parse(real.genesisText),
     genesisHash: real.genesis.hash,
     sets: { type: 'diseq/1/set-chain', links: real.links() },

@@ -77,7 +77,7 @@ export async function makeSynchronousVectors(): Promise<ProofVectors> {
   })
   return {
     about:
-      'Written by test/support/vectors/synchronous-vectors.ts; docs/proofs.md says what a verifier checks.',
+      'Written by test/support/vectors/synchronous-vectors.ts; docs/reference/proofs.md says what a verifier checks.',
     genesis: JSON.parse(chain.genesisText),
     genesisHash: trust.genesis.hash,
     vectors,

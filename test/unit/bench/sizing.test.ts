@@ -14,5 +14,7 @@ test('the model of what a node needs is within a quarter of every recorded run',
 })
 
 test('the page about scale shows the current model', () => {
-  assert.ok(readFileSync(new URL('../../../docs/scale.md', import.meta.url), 'utf8').includes(sizingText()))
+  assert.ok(
+    readFileSync(new URL('../../../docs/internals/scale.md', import.meta.url), 'utf8').includes(sizingText()),
+  )
 })

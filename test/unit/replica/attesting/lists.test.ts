@@ -1,4 +1,4 @@
-// One test for each rule without which a contract could not follow the validators (docs/attesting.md).
+// One test for each rule without which a contract could not follow the validators (docs/reference/attesting.md).
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { AddressBinding, SignedList } from '../../../../src/codec/index.ts'
