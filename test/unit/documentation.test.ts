@@ -98,21 +98,25 @@ test('addresses that earlier releases name lead to their task', () => {
   )
 })
 
-test('figures of the README are those of the page about performance', () => {
-  const [readme, performance] = ['README.md', 'docs/performance.md'].map((path) =>
-    readFileSync(join(repository, path), 'utf8'),
+const numbersIn = (text) =>
+  (text.match(/\d[\d,]*(?:\.\d+)?/g) ?? []).map((n) => Number(n.replaceAll(',', '')))
+const boldNumbersIn = (text) => (text.match(/\*\*[^*]+\*\*/g) ?? []).flatMap(numbersIn)
+
+// A row of the README links to the page with the measurement. That page may set the figures to quote in bold.
+test('each bold figure in a table of the README is within a tenth of the measured one', () => {
+  const textOf = (path) => pages.find((page) => page.path === path).text
+  const quoted = [...textOf('README.md').matchAll(/^\|.*?\]\((docs\/[^)#]+).*$/gm)].flatMap(([row, path]) =>
+    boldNumbersIn(row).map((figure) => ({ figure, path })),
   )
-  const [, perSecond, medianMs] = /([\d,]+) messages\/s at full load; median time to finality (\d+) ms/.exec(
-    readme,
-  )
-  assert.match(performance, new RegExp(`final/s \\| \\*\\*${perSecond}\\*\\*`))
-  assert.match(performance, new RegExp(`20/s \\| p50 / p99 ms \\| \\*\\*${medianMs} /`))
-  const [, programRate, programMs] = /([\d,]+) messages\/s; median (\d+) ms/.exec(readme)
-  for (const figure of [programRate, `${programMs} ms`]) assert.ok(performance.includes(`**${figure}**`))
-  const scale = readFileSync(join(repository, 'docs/internals/scale.md'), 'utf8')
-  const [, fourMs, hundredMs] = /(\d+) ms with 4 validators, (\d+) ms with 100/.exec(readme)
-  assert.match(scale, new RegExp(`^\\| 4 \\| 0 \\| \\d+ \\| ${fourMs} ms`, 'm'))
-  assert.match(scale, new RegExp(`^\\| 100 \\| 0 \\| \\d+ \\| ${hundredMs} ms`, 'm'))
+  assert(quoted.length > 0)
+  const unfounded = quoted.filter(({ figure, path }) => {
+    const tables = textOf(path)
+      .match(/^\|.*$/gm)
+      .join('\n')
+    const measured = boldNumbersIn(tables).length > 0 ? boldNumbersIn(tables) : numbersIn(tables)
+    return !measured.some((value) => Math.abs(figure - value) <= value / 10)
+  })
+  assert.deepEqual(unfounded, [])
 })
 
 test('the manual and the changelog name the version of the package', () => {

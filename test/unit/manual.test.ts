@@ -32,12 +32,21 @@ test('lines of the page stand in its order, with any others between them', () =>
   assert.deepEqual(missingLines(['c', 'a'], 'a\nb\nc'), ['a'])
 })
 
-test('a page is a list of steps: commands with their output, files and Ctrl-C', () => {
-  const steps = stepsOf('docs/tutorial.md')
-  assert.deepEqual(
-    steps.slice(0, 1).map(({ kind, who, place }) => ({ kind, who, place })),
-    [{ kind: 'commands', who: [], place: 'docs/tutorial.md:12' }],
-  )
-  assert.equal(steps.filter(({ kind }) => kind === 'ctrl-c').length, 1)
-  assert(stepsOf('docs/tutorial.md', '2. Send messages').length < steps.length)
+const sample = 'test/support/manual/sample.md'
+
+test('a page is a list of steps: commands with their output, files and stop markers', () => {
+  assert.deepEqual(stepsOf(sample), [
+    { kind: 'commands', place: `${sample}:5`, who: [], text: 'npm start\n', output: ['Running'] },
+    { kind: 'commands', place: `${sample}:16`, who: ['anna', 'ben'], text: 'diseq start\n', output: [] },
+    { kind: 'ctrl-c', place: `${sample}:20`, who: ['anna', 'ben'] },
+    { kind: 'file', place: `${sample}:24`, who: [], name: 'hello.mjs', text: "console.log('hello')\n" },
+    { kind: 'ctrl-c', place: `${sample}:34`, who: [] },
+  ])
+})
+
+test('a heading selects its steps and those of its subsections', () => {
+  const steps = stepsOf(sample)
+  assert.deepEqual(stepsOf(sample, ''), steps.slice(0, 1))
+  assert.deepEqual(stepsOf(sample, 'Two operators'), steps.slice(1, 4))
+  assert.throws(() => stepsOf(sample, 'Three operators'), /no heading/)
 })

@@ -1,9 +1,11 @@
 // Reads a page of the manual as the steps of a person who follows it: commands, files and Ctrl-C.
 //
-// ```sh anna ben    commands that Anna types; Ben types the same with his own name. Without names: the reader.
-// ```text           lines that the commands before it print, in this order
-// ```ts name.ts     a file that the reader writes
-// Press Ctrl-C      ends the program that runs in the reader's terminal; "Anna presses Ctrl-C" in hers, "she presses" in that of whoever acted last
+// ```sh anna ben      commands that Anna types; Ben types the same with his own name. Without names: the reader.
+// ```text             lines that the commands before it print, in this order
+// ```ts name.ts       a file that the reader writes
+// <!-- stop anna -->  Ctrl-C for the program that Anna started last. Without names: the reader.
+//
+// The prose between them is never read, so it can say the same in any words.
 import { readFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 
@@ -24,23 +26,20 @@ export function stepsOf(page: string, part?: string): Step[] {
   const steps: Step[] = []
   const whole = readFileSync(`${root}/${page}`, 'utf8')
   const parts = (part === undefined ? whole : partOf(whole, part)).matchAll(
-    /^( *)```(\w*) ?(.*)\n([\s\S]*?)^\1```$|(?:\b(\w+) presses|\bPress) Ctrl-C/gm,
+    /^( *)```(\w*) ?(.*)\n([\s\S]*?)^\1```$|<!-- stop((?: [\w-]+)*) -->/gm,
   )
   let line = 1
   let from = 0
   for (const part of parts) {
-    const [match, indent = '', language = '', words = '', text = '', presses] = part
+    const [, indent = '', language = '', words = '', text = '', stopping] = part
     line += countLines(part.input.slice(from, part.index))
     from = part.index
     const place = `${page}:${line}`
-    const who = words.split(' ').filter((word) => word !== '')
+    const who = (stopping ?? words).split(' ').filter((word) => word !== '')
     const own = text.replaceAll(new RegExp(`^${indent}`, 'gm'), '')
     const last = steps.at(-1)
-    if (!match.includes('```')) {
-      // "She" is whoever acted last.
-      const name = presses?.toLowerCase()
-      const person = name === 'she' || name === 'he' ? (last?.who ?? []) : name === undefined ? [] : [name]
-      steps.push({ kind: 'ctrl-c', place, who: person })
+    if (stopping !== undefined) {
+      steps.push({ kind: 'ctrl-c', place, who })
     } else if (language === 'sh') {
       steps.push({ kind: 'commands', place, who, text: own, output: [] })
     } else if (language === 'text' && last?.kind === 'commands') {
