@@ -166,15 +166,8 @@ function makeProgram(): Command {
 
 async function compare(options: Options): Promise<void> {
   workloadOf(options)
-  const hasOthers = options.peers.some((name) => name !== 'cometbft')
-  if (hasOthers && options.delay > 0) throw new UsageError('--delay works only with --peers cometbft')
+  checkOptions(options)
   const { delay, bandwidth, tcp = 'cubic' } = options
-  if (hasOthers && bandwidth !== undefined)
-    throw new UsageError('--bandwidth works only with --peers cometbft')
-  if (options.tcp !== undefined && bandwidth === undefined) throw new UsageError('--tcp needs --bandwidth')
-  if (hasOthers && options.validators !== usualValidators)
-    throw new UsageError('--validators works only with --peers cometbft')
-  checkFault(options, { hasOthers })
   if (options.oneCore === true) keepToOneCore()
   const found = options.peers.map((name) => findPeer(name, options))
   for (const peer of found) if ('absent' in peer) console.error(`Left out: ${peer.absent}.`)
@@ -201,6 +194,18 @@ async function compare(options: Options): Promise<void> {
     }
   }
   report(options, { contenders, found, turns, syncs })
+}
+
+function checkOptions(options: Options): void {
+  const hasOthers = options.peers.some((name) => name !== 'cometbft')
+  if (hasOthers && options.delay > 0) throw new UsageError('--delay works only with --peers cometbft')
+  if (hasOthers && options.bandwidth !== undefined)
+    throw new UsageError('--bandwidth works only with --peers cometbft')
+  if (options.tcp !== undefined && options.bandwidth === undefined)
+    throw new UsageError('--tcp needs --bandwidth')
+  if (hasOthers && options.validators !== usualValidators)
+    throw new UsageError('--validators works only with --peers cometbft')
+  checkFault(options, { hasOthers })
 }
 
 function faultOf({ slowValidator, deadValidator }: Options): Fault | undefined {

@@ -133,19 +133,30 @@ async function requestUntilNotBusy(options: HttpOptions, node: string, request: 
       olderPath = undefined
       continue
     }
-    const error = errorOfReply({ ...reply, path })
-    const isThrottled = error.code === 'busy' && !isBusyForAll(reply)
-    if (isThrottled) request.onThrottled?.()
-    const askedMs = retryAfterMs(reply.retryAfter)
-    const waitMs = Math.min(askedMs, retryAfterMaxMs)
-    if (error.code === 'busy' && reply.retryAfter !== null)
-      options.health.pauses.set(node, { untilMs: options.now() + waitMs, error })
-    if (isThrottled && status === 429 && askedMs > options.busyTimeoutMs) throw new OverQuota(error, waitMs)
-    // A quota refills no sooner than the node says, whereas a full pool may drain at any time.
-    if (error.code !== 'busy' || options.now() + (status === 429 ? askedMs : waitMs) > deadline)
-      throw isOverQuota(reply) ? new OverQuota(error, waitMs) : error
-    await options.sleep(waitMs, signal)
+    await options.sleep(noteRefusal(options, node, reply, { ...request, path, deadline }), signal)
   }
+}
+
+/** Returns how long to wait for a busy node, in ms. @throws the reply's error, unless a retry by the deadline may succeed. */
+function noteRefusal(
+  options: HttpOptions,
+  node: string,
+  reply: ReceivedReply,
+  { path, onThrottled, deadline }: Request & { readonly deadline: number },
+): number {
+  const error = errorOfReply({ ...reply, path })
+  const { status } = reply
+  const isThrottled = error.code === 'busy' && !isBusyForAll(reply)
+  if (isThrottled) onThrottled?.()
+  const askedMs = retryAfterMs(reply.retryAfter)
+  const waitMs = Math.min(askedMs, retryAfterMaxMs)
+  if (error.code === 'busy' && reply.retryAfter !== null)
+    options.health.pauses.set(node, { untilMs: options.now() + waitMs, error })
+  if (isThrottled && status === 429 && askedMs > options.busyTimeoutMs) throw new OverQuota(error, waitMs)
+  // A quota refills no sooner than the node says, whereas a full pool may drain at any time.
+  if (error.code !== 'busy' || options.now() + (status === 429 ? askedMs : waitMs) > deadline)
+    throw isOverQuota(reply) ? new OverQuota(error, waitMs) : error
+  return waitMs
 }
 
 /** One exchange, repeated if another node behind the same address may have what this one lacks. */

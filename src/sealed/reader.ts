@@ -122,21 +122,33 @@ export async function findAnnouncement(
         })
       stuckAt = light.tip
     }
-    for (const { height, messages } of blocks) {
-      let first: Announcement | undefined
-      for (const each of messages) {
-        const found = announcementOf(light.trust, { seller, message: each.message, height })
-        const opensAt = peekSealed(each.message)?.opensAt
-        if (opensAt !== undefined) onSkip?.({ ...each, height, opensAt, reason: 'before-announcement' })
-        else if (found?.ok === false)
-          onSkip?.({ ...each, height, reason: 'bad-announcement', detail: found.reason })
-        else if (found !== undefined && first !== undefined)
-          onSkip?.({ ...each, height, reason: 'not-sealed' })
-        else first ??= found?.value
-      }
+    for (const block of blocks) {
+      const first = firstAnnouncementIn(block, { trust: light.trust, seller, onSkip })
       if (first !== undefined) return first
     }
   }
+}
+
+/** The block's first valid announcement. Reports the block's other announcements and its sealed messages as skipped. */
+function firstAnnouncementIn(
+  { height, messages }: SpanBlock,
+  {
+    trust,
+    seller,
+    onSkip,
+  }: { readonly trust: Trust; readonly seller: string; readonly onSkip: AuctionOptions['onSkip'] },
+): Announcement | undefined {
+  let first: Announcement | undefined
+  for (const each of messages) {
+    const found = announcementOf(trust, { seller, message: each.message, height })
+    const opensAt = peekSealed(each.message)?.opensAt
+    if (opensAt !== undefined) onSkip?.({ ...each, height, opensAt, reason: 'before-announcement' })
+    else if (found?.ok === false)
+      onSkip?.({ ...each, height, reason: 'bad-announcement', detail: found.reason })
+    else if (found !== undefined && first !== undefined) onSkip?.({ ...each, height, reason: 'not-sealed' })
+    else first ??= found?.value
+  }
+  return first
 }
 
 /** Yields each round that has bids, in order, until `signal` aborts. It reads every block once. A round has the same bids for every

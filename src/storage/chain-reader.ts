@@ -418,17 +418,22 @@ export class ChainReader {
         if (span === undefined) break
         if (batch?.position !== span.position) {
           if (batch !== undefined && readBytes > maxBytes) break
-          if (pace.isDue()) await pace.pause()
-          batch = { position: span.position, bytes: this.#batchAt(height, span.position) }
+          batch = { position: span.position, bytes: await this.#checkedBatchAt(height, span.position, pace) }
           readBytes += batch.bytes.length
-          const [stored] = await this.batchHeights([sha256Hex(batch.bytes) as string as BatchId])
-          if (isNotOf(stored, height))
-            throw corrupted(`block ${height}`, 'one of its batches does not match its stored hash')
         }
         messages.push(this.#messageIn(batch.bytes, span))
       }
       return { messages, readBytes }
     })
+  }
+
+  async #checkedBatchAt(height: Height, position: number, pace: Pace): Promise<Uint8Array> {
+    if (pace.isDue()) await pace.pause()
+    const bytes = this.#batchAt(height, position)
+    const [stored] = await this.batchHeights([sha256Hex(bytes) as string as BatchId])
+    if (isNotOf(stored, height))
+      throw corrupted(`block ${height}`, 'one of its batches does not match its stored hash')
+    return bytes
   }
 
   #batchAt(height: Height, position: number): Uint8Array {

@@ -16,7 +16,7 @@ import {
 } from '../errors.ts'
 import { heightOf } from '../params.ts'
 import { isSubscription, Subscriptions } from '../subscriptions.ts'
-import { type Header, NoResponse } from './upstream.ts'
+import { type Header, NoResponse, type Upstream } from './upstream.ts'
 import type { ProxyLog, Upstreams } from './upstreams.ts'
 
 type Request = Pick<Call, 'method' | 'params' | 'signal'>
@@ -196,11 +196,7 @@ export class ProxyMethods implements CallHandler {
         try {
           return await node.call(method, params, signal, untilMs - performance.now())
         } catch (error) {
-          if (!isFailure(error) || isFinal(error)) throw error
-          const isInDoubt =
-            error instanceof NoResponse ? error.mayHaveArrived : inDoubtErrors.includes(error.message)
-          if (isInDoubt || isOverQuota(error)) this.#upstreams.demote(node)
-          if (isInDoubt && isSubmit) throw new RpcError(timedOut)
+          this.#noteFailure(node, error, { isSubmit })
           if (error instanceof RpcError && !isOverQuota(refusal)) refusal = error
         }
       }
@@ -208,6 +204,15 @@ export class ProxyMethods implements CallHandler {
       await pause(retryMs)
     }
     throw new RpcError(isSubmit ? `${timedOut} (${noneUp})` : noneUp)
+  }
+
+  /** Demotes a node that is in doubt or over its quota. @throws unless the call may go to the next node. */
+  #noteFailure(node: Upstream, error: unknown, { isSubmit }: { readonly isSubmit: boolean }): void {
+    if (!isFailure(error) || isFinal(error)) throw error
+    const isInDoubt =
+      error instanceof NoResponse ? error.mayHaveArrived : inDoubtErrors.includes(error.message)
+    if (isInDoubt || isOverQuota(error)) this.#upstreams.demote(node)
+    if (isInDoubt && isSubmit) throw new RpcError(timedOut)
   }
 }
 

@@ -150,9 +150,10 @@ async function printMessages(session: Session, namespace: string): Promise<void>
   })) {
     if (item.kind === 'skipped') filter.skip(item.reason)
     else if (left <= 0) break
-    const isShown = item.kind === 'message' ? item.time >= session.since : session.items
-    if (isShown) terminal.print(itemLine(item, trust, session))
-    if (isShown && item.kind === 'message') left -= 1
+    if (isShown(item, session)) {
+      terminal.print(itemLine(item, trust, session))
+      if (item.kind === 'message') left -= 1
+    }
     last = item.cursor
     await file.advance(hasCursor ? last : last.checkpoint)
     // A checkpoint can only name a whole block, so read on while the rest of this one is skipped.
@@ -161,6 +162,10 @@ async function printMessages(session: Session, namespace: string): Promise<void>
   if (last?.number === 1) session.onEmpty()
   if (last !== undefined && !hasCursor && session.checkpoint !== undefined)
     await saveLastBlock(session, reader, last)
+}
+
+function isShown(item: Item, { since, items }: Session): boolean {
+  return item.kind === 'message' ? item.time >= since : items
 }
 
 /** Long enough for one proof, and short enough for a command that has been told to stop. */
