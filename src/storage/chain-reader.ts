@@ -1,20 +1,13 @@
 // Read access to the stored chain, for block sync, proofs, the API and `diseq check`.
 import {
-  type Decoded,
   bytesToHex,
   decodeBatch,
   decodeBatchMessage,
-  decodeBlock,
-  decodeCertificate,
   decodeFinalBlock,
-  decodeHeader,
-  decodingLimits,
-  encodeHeaderWithIds,
-  type FrameContext,
   messagesOfBatch,
   setOfGenesis,
 } from '../codec/index.ts'
-import { sha256, sha256Hex } from '../crypto/native/index.ts'
+import { sha256Hex } from '../crypto/native/index.ts'
 import type { LeafReference, TriePageSource } from '../trie/ports.ts'
 import type {
   Batch,
@@ -33,24 +26,16 @@ import type {
   ValidatorSet,
 } from '../types/index.ts'
 import { endsStep, type Pace, paced, type Steps, unpaced } from '../util/steps.ts'
-import {
-  batchCountOf,
-  headerBytesOf,
-  headPiecesOf,
-  messagesOf,
-  openStoredBatch,
-  type StoredBlock,
-} from './block-records.ts'
-import { type CheckedStore, checked } from './checked-store.ts'
+import { batchCountOf, messagesOf, openStoredBatch, type StoredBlock } from './block-records.ts'
 import { stripChecksum } from './checksummed.ts'
-import { corrupted, isDamage, StorageError, unlessDamaged } from './errors.ts'
+import { corrupted, expect, isDamage, unlessDamaged } from './errors.ts'
+import { HeaderReader } from './header-reader.ts'
 import { describeKey } from './key-names.ts'
 import type { KeyValueStore } from './key-value.ts'
 import {
   allOf,
   batchPositionKey,
   blockBatchKey,
-  blockHeightKey,
   heightKey,
   metaKeys,
   poolBatchKey,
@@ -62,20 +47,12 @@ import {
   decodeNumber,
   decodePoolBatch,
   decodeSkipped,
-  decodeTip,
   type MessagePosition,
   type MessageSpan,
   type SkippedMessage,
   spanAt,
-  type Tip,
 } from './records.ts'
 import { readServedSets, readSetLinks, readTiedSets, type StoredSet } from './set-records.ts'
-
-/** A stored block and its finalization, each decoded lazily. */
-export interface CertifiedBlock {
-  readonly block: () => Block
-  readonly finalization: () => Finalization
-}
 
 /** A final block as clients see it: without its skipped messages. */
 export interface BlockContent {
@@ -90,19 +67,16 @@ export interface BlockContent {
   }[]
 }
 
-export class ChainReader {
+export class ChainReader extends HeaderReader {
   /** The stored pages of the Merkle Patricia trie (src/trie/ports.ts). */
   readonly triePages: TriePageSource
   /** The initial validator set, which precedes those of `readSets`. */
   readonly genesisSet: ValidatorSet
-  protected readonly store: CheckedStore
-  protected readonly context: FrameContext
   /** Height of the first complete block: 1, unless the node used state sync or prunes old blocks. */
   firstHeight: Height
 
   constructor(store: KeyValueStore, genesis: Genesis, firstHeight = readFirstHeight(store)) {
-    this.store = checked(store)
-    this.context = { ...decodingLimits(genesis), sha256, sha256Hex }
+    super(store, genesis)
     this.triePages = store.pages
     this.genesisSet = setOfGenesis(genesis)
     this.firstHeight = firstHeight
@@ -132,7 +106,7 @@ export class ChainReader {
       if (pace.isDue()) await pace.pause()
       const head = this.store.get(heightKey('blockHead', height))
       if (head === undefined) return undefined
-      const certified = this.#openHead(height, head)
+      const certified = this.openHead(height, head)
       const [block, finalization] = [certified.block(), certified.finalization()]
       const stored: { id: BatchId; bytes: Uint8Array }[] = []
       for (let position = 0; position < batchCountOf(head); position += 1) {
@@ -239,7 +213,7 @@ export class ChainReader {
   async #readOutline(height: Height) {
     const head = this.store.get(heightKey('blockHead', height))
     if (head === undefined) return undefined
-    const block = this.#openHead(height, head).block()
+    const block = this.openHead(height, head).block()
     const keys = Array.from({ length: batchCountOf(head) }, (_, position) => blockBatchKey(height, position))
     const batchIds = (await this.store.getMany(keys)).map((stored) => {
       if (stored === undefined) throw corrupted(`block ${height}`, 'one of its batches is missing')
@@ -249,118 +223,6 @@ export class ChainReader {
     if (includedAt.some((batchHeight) => isNotOf(batchHeight, height)))
       throw corrupted(`block ${height}`, 'one of its batches does not match its stored hash')
     return { block, batchIds }
-  }
-
-  /** A block's finalization (height ≥ 1), without reading its batches; undefined if there is none yet. */
-  readFinalization(height: Height): Finalization | undefined {
-    return this.readCertified(height)?.finalization()
-  }
-
-  /** A block (height ≥ 1) and its finalization, without reading its batches. */
-  readCertified(height: Height): CertifiedBlock | undefined {
-    const head = this.store.get(heightKey('blockHead', height))
-    return head === undefined ? undefined : this.#openHead(height, head)
-  }
-
-  #openHead(height: Height, head: Uint8Array): CertifiedBlock {
-    const pieces = headPiecesOf(height, head)
-    return {
-      block: () => expect(`block ${height}`, decodeBlock(pieces.block, this.context)),
-      finalization: () => finalizationOf(height, pieces.finalization),
-    }
-  }
-
-  async readHeader(height: Height): Promise<{ readonly id: BlockId; readonly header: Header } | undefined> {
-    const [stored] = await this.#headersFrom(height, 1)
-    const bytes = stored ?? this.#headerInBlock(height)
-    return bytes && headerWithId(bytes)
-  }
-
-  /** Up to `count` headers, starting at `from`. */
-  async readHeaders(
-    from: Height,
-    count: number,
-  ): Promise<{ readonly id: BlockId; readonly header: Header }[]> {
-    return (await this.#headersFrom(from, count)).flatMap((bytes) => (bytes ? headerWithId(bytes) : []))
-  }
-
-  /** A block's header and ids, encoded for an `ids` response; undefined if not stored. */
-  readHeaderWithIds(height: Height): Uint8Array | undefined {
-    const [header, ids] = [this.#headerAt(height), this.store.get(heightKey('blockIds', height))]
-    return header === undefined || ids === undefined ? undefined : encodeHeaderWithIds(header, ids)
-  }
-
-  /** Id of the final block at a height ≥ 1; undefined if there is none yet. */
-  blockIdAt(height: Height): BlockId | undefined {
-    const header = this.#headerAt(height)
-    return header === undefined ? undefined : (sha256Hex(header) as BlockId)
-  }
-
-  /** The id of the block at a height, by whichever of its records is left: its header, its child's header, or the
-   *  tip. Undefined if none is. Blocks from before checksums may have a damaged header, so the index decides if the
-   *  records differ. */
-  recordedIdAt(height: Height): BlockId | undefined {
-    const parentOf = (bytes?: Uint8Array) => bytes && expect('header', decodeHeader(bytes)).previousBlockId
-    const idOf = (bytes?: Uint8Array) => bytes && (sha256Hex(bytes) as BlockId)
-    const linked = ifReadable(() => parentOf(this.#headerAt(height + 1)))
-    const own = ifReadable(() => this.blockIdAt(height))
-    if (own !== undefined && own === linked) return own
-    const tip = ifReadable(() => this.readTip())
-    const ids = [
-      tip?.height === height ? tip.blockId : undefined,
-      linked,
-      own,
-      ifReadable(() => parentOf(this.#headerInBlock(height + 1))),
-      ifReadable(() => idOf(this.#headerInBlock(height))),
-    ].filter((id) => id !== undefined)
-    return ids.find((id) => ifReadable(() => this.heightOfBlock(id)) === height) ?? ids[0]
-  }
-
-  /** The stored last block; undefined if there is none. */
-  protected readTip(): Tip | undefined {
-    const stored = this.store.get(metaKeys.tip)
-    return stored && decodeTip(stored)
-  }
-
-  /** Up to `count` encoded headers, descending from `from`. Stops at the first that is not stored. */
-  async readHeadersDown(from: Height, count: number): Promise<Uint8Array[]> {
-    const first = Math.max(1, from - count + 1)
-    const stored = await this.#headersFrom(first, from - first + 1)
-    return stored
-      .slice(stored.lastIndexOf(undefined) + 1)
-      .flatMap((bytes) => bytes ?? [])
-      .reverse()
-  }
-
-  async #headersFrom(from: Height, count: number): Promise<(Uint8Array | undefined)[]> {
-    const heights = Array.from({ length: count }, (_, offset) => from + offset)
-    try {
-      return await this.store.getMany(heights.map((height) => heightKey('header', height)))
-    } catch {
-      return heights.map((height) => this.#headerAt(height))
-    }
-  }
-
-  /** If the header entry is damaged, falls back to the copy in the block. */
-  #headerAt(height: Height): Uint8Array | undefined {
-    try {
-      return this.store.get(heightKey('header', height))
-    } catch (error) {
-      const copy = this.#headerInBlock(height)
-      if (copy === undefined) throw error
-      return copy
-    }
-  }
-
-  #headerInBlock(height: Height): Uint8Array | undefined {
-    const head = this.store.get(heightKey('blockHead', height))
-    return head && headerBytesOf(headPiecesOf(height, head).block)
-  }
-
-  /** Height of a final block; undefined if it is not in the chain. Excludes genesis. */
-  heightOfBlock(id: BlockId): Height | undefined {
-    const bytes = this.store.get(blockHeightKey(id))
-    return bytes === undefined ? undefined : decodeNumber(bytes, 'height of a block')
   }
 
   /** Height of each batch's block; undefined for a batch that is not in the chain. */
@@ -514,46 +376,9 @@ function requireCount({ height, messageCount }: Header, count: number): void {
   if (count !== messageCount) throw corrupted(`block ${height}`, 'its list of skipped messages is missing')
 }
 
-function headerWithId(bytes: Uint8Array): { readonly id: BlockId; readonly header: Header } {
-  return { id: sha256Hex(bytes) as BlockId, header: expect('header', decodeHeader(bytes)) }
-}
-
 /** Whether the batch index shows that a batch does not belong to the block at `height`. A `batchHeight` above `height`
  *  proves nothing: in a chain with eras, a later block may include the same batch again once the batch's
  *  messages have expired. */
 function isNotOf(batchHeight: Height | undefined, height: Height): boolean {
   return batchHeight === undefined || batchHeight < height
-}
-
-/** Undefined if the data is damaged or the database is closed. An I/O error is thrown: the data may be intact. */
-function ifReadable<T>(read: () => T): T | undefined {
-  try {
-    return read()
-  } catch (error) {
-    if (isGone(error)) return undefined
-    throw error
-  }
-}
-
-/** Like `ifReadable`, for an asynchronous read. */
-export function unlessUnreadable<T>(read: () => Promise<T>): Promise<T | undefined> {
-  return read().catch((error: unknown) => {
-    if (isGone(error)) return undefined
-    throw error
-  })
-}
-
-function isGone(error: unknown): boolean {
-  return error instanceof StorageError && (error.code === 'corrupted' || error.code === 'closed')
-}
-
-function finalizationOf(height: Height, bytes: Uint8Array): Finalization {
-  const certificate = expect(`finalization of block ${height}`, decodeCertificate(bytes))
-  if (certificate.kind === 'finalization') return certificate
-  throw corrupted(`block ${height}`, 'not a valid finalization')
-}
-
-function expect<T>(what: string, decoded: Decoded<T>): T {
-  if (!decoded.ok) throw corrupted(what, decoded.reason)
-  return decoded.value
 }

@@ -1,4 +1,5 @@
 // Storage errors. Callers branch on `code`; the message is for humans.
+import type { Decoded } from '../codec/index.ts'
 import { errorMessage } from '../util/errors.ts'
 
 export type StorageCode =
@@ -80,6 +81,12 @@ export function corrupted(what: string, reason: string): StorageError {
   return new StorageError('corrupted', `the database contains a corrupted ${what}: ${reason}`)
 }
 
+/** The value of a stored record. @throws StorageError `corrupted` if it did not decode. */
+export function expect<T>(what: string, decoded: Decoded<T>): T {
+  if (!decoded.ok) throw corrupted(what, decoded.reason)
+  return decoded.value
+}
+
 const ioCodes: readonly unknown[] = ['EIO', 'EMFILE', 'ENFILE', 'ENOMEM', 'ENOTCONN', 'ETIMEDOUT', 'ESTALE']
 /** EBADMSG, ESTALE and EUCLEAN on Linux, for which Node has no names. */
 const ioNumbers: readonly unknown[] = [-74, -116, -117]
@@ -112,4 +119,26 @@ export function unlessDamaged<T, Other = undefined>(read: () => T, otherwise?: (
     if (isDamage(error)) return otherwise?.() as Other
     throw error
   }
+}
+
+/** Undefined if the data is damaged or the database is closed. An I/O error is thrown: the data may be intact. */
+export function ifReadable<T>(read: () => T): T | undefined {
+  try {
+    return read()
+  } catch (error) {
+    if (isGone(error)) return undefined
+    throw error
+  }
+}
+
+/** Like `ifReadable`, for an asynchronous read. */
+export function unlessUnreadable<T>(read: () => Promise<T>): Promise<T | undefined> {
+  return read().catch((error: unknown) => {
+    if (isGone(error)) return undefined
+    throw error
+  })
+}
+
+function isGone(error: unknown): boolean {
+  return error instanceof StorageError && (error.code === 'corrupted' || error.code === 'closed')
 }

@@ -1,7 +1,7 @@
 // Persistent storage: the chain database and the signing record, a separate log for double-sign protection.
 export { type AuditOptions, auditStore } from './audit.ts'
 export { messagesOf, type SequencedBlock, type StoredBlock } from './block-records.ts'
-export { type BlockContent, ChainReader, unlessUnreadable } from './chain-reader.ts'
+export { type BlockContent, ChainReader } from './chain-reader.ts'
 export {
   ChainStore,
   type ChainStoreOptions,
@@ -20,6 +20,7 @@ export {
   type StorageCode,
   StorageError,
   unlessDamaged,
+  unlessUnreadable,
 } from './errors.ts'
 export { type Fork, ForkFile } from './fork-file.ts'
 export { checkFormat, checkGenesis } from './format.ts'

@@ -6,10 +6,18 @@ import { join } from 'node:path'
 import { decodeFinalBlock, decodeHeader, type FinalBlock } from '../codec/index.ts'
 import type { BlockId, Evidence, Genesis, Height } from '../types/index.ts'
 import { errorCode, errorMessage } from '../util/errors.ts'
-import { ChainReader, unlessUnreadable } from './chain-reader.ts'
+import { ChainReader } from './chain-reader.ts'
 import { type ChainStore, type PoolBatch, readSigningNumber } from './chain-store.ts'
 import { stripChecksum } from './checksummed.ts'
-import { isDamage, isIoError, likelyCause, ReadFailure, StorageError, unlessDamaged } from './errors.ts'
+import {
+  isDamage,
+  isIoError,
+  likelyCause,
+  ReadFailure,
+  StorageError,
+  unlessDamaged,
+  unlessUnreadable,
+} from './errors.ts'
 import { EvidenceLog } from './evidence-log.ts'
 import { openFrame } from './frames.ts'
 import type { KeyValueStore } from './key-value.ts'

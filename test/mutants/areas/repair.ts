@@ -90,7 +90,7 @@ export default [
   {
     name: 'io-error-taken-for-damage',
     patch: {
-      file: 'storage/chain-reader.ts',
+      file: 'storage/errors.ts',
       from: "(error.code === 'corrupted' || error.code === 'closed')",
       to: 'true',
     },
