@@ -151,9 +151,9 @@ export class FaultInjector {
       case 'slow-disk':
       case 'slow-cpu':
       case 'slow-link':
-        node.slowMs[fault.kind] = fault.delayMs
+        node.hardware.slowMs[fault.kind] = fault.delayMs
         this.#endAfter(fault.forMs, () => {
-          node.slowMs[fault.kind] = 0
+          node.hardware.slowMs[fault.kind] = 0
         })
         return
       case 'clock-jump':

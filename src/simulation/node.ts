@@ -14,6 +14,7 @@ import { nodeOfPeerId } from './genesis.ts'
 import { type Common, type Machine, type ProcessEvents, SimulatedProcess } from './process.ts'
 import type { Identity } from './schemes.ts'
 import { SimulatedDisk } from './world/disk.ts'
+import { Hardware } from './world/hardware.ts'
 import type { Random } from './world/random.ts'
 import { SimulatedRecordFile } from './world/record-disk.ts'
 import type { SimulatedSigner } from './world/shared-signer.ts'
@@ -46,6 +47,7 @@ export class SimulatedNode implements Machine {
   /** The index that its keys have, or would have, in the validator registry. */
   readonly validator: ValidatorIndex
   readonly peerId: PeerId
+  readonly hardware: Hardware
   readonly disk: SimulatedDisk
   readonly record: SimulatedRecordFile
   readonly history: SimulatedHistory
@@ -58,8 +60,6 @@ export class SimulatedNode implements Machine {
   knownProtocol = protocolNumber
   /** Extra delay added to everything that the node waits for. */
   lagMs = 0
-  /** The delays of slow hardware; see the faults of these names. */
-  readonly slowMs = { 'slow-disk': 0, 'slow-cpu': 0, 'slow-link': 0 }
   /** A crash armed for one of the next writes. */
   crashAtWrite: { moment: 'before' | 'after'; skip: number; losesPower: boolean } | undefined
   /** The node refuses to sign, because its record is older than its database. */
@@ -68,7 +68,6 @@ export class SimulatedNode implements Machine {
   attestingKey: Machine['attestingKey']
   readonly #options: NodeOptions
   #process: SimulatedProcess | undefined
-  #busyUntilMs = 0
 
   constructor(options: NodeOptions) {
     const { number, validator, peerId, common, random, pageRandom } = options
@@ -77,12 +76,13 @@ export class SimulatedNode implements Machine {
     this.peerId = peerId
     this.#options = options
     this.signer = options.signer
+    this.hardware = new Hardware(common.scheduler, common.hardware)
     const disk = {
       scheduler: common.scheduler,
       random,
       pageRandom,
       lagMs: () => this.lagMs,
-      syncMs: () => this.slowMs['slow-disk'],
+      hardware: this.hardware,
       onWrite: (moment: 'before' | 'after') => this.#onWrite(moment),
     }
     this.disk = new SimulatedDisk(disk)
@@ -189,14 +189,8 @@ export class SimulatedNode implements Machine {
     this.crashAtWrite = undefined
     this.disk.crash({ losesPower })
     this.record.crash()
+    this.hardware.crash()
     this.#options.events.onCrashed()
-  }
-
-  /** Queues a received frame for a slow CPU. @returns the time until the CPU has processed it. */
-  occupyCpu(): number {
-    const { nowMs } = this.#options.common.scheduler
-    this.#busyUntilMs = Math.max(this.#busyUntilMs, nowMs) + this.slowMs['slow-cpu']
-    return this.#busyUntilMs - nowMs
   }
 
   /** Handles a frame from another node, given as bytes. @returns whether gossip may forward it. */

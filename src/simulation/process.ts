@@ -21,6 +21,7 @@ import type { SimulatedHistory } from './history.ts'
 import type { Identity, SimulatedSchemes } from './schemes.ts'
 import { createVerifier } from './verifier.ts'
 import type { SimulatedDisk } from './world/disk.ts'
+import type { HardwareSpec } from './world/hardware.ts'
 import { Inbound, type InboundOptions } from './world/inbound.ts'
 import { LateTrie } from './world/late-trie.ts'
 import type { Random } from './world/random.ts'
@@ -40,6 +41,7 @@ export interface Common {
   readonly settings: ReplicaSettings
   readonly schemes: SimulatedSchemes
   readonly scheduler: Scheduler
+  readonly hardware?: HardwareSpec | undefined
   readonly hasImmediateTries: boolean
   /** Standby nodes, each with its validator. */
   readonly delegations: readonly { readonly peer: PeerId; readonly validator: ValidatorIndex }[]

@@ -30,7 +30,7 @@ import { Settling } from './settling.ts'
 import { SignatureLog } from './signature-log.ts'
 import { StandbySigners } from './standby-signers.ts'
 import { timelyValidatorsOf } from './synchronous-runs.ts'
-import { Links } from './world/links.ts'
+import { type CarriedKind, Links } from './world/links.ts'
 import { Random } from './world/random.ts'
 import { Scheduler } from './world/scheduler.ts'
 import { NetworkConditions } from './world/network-conditions.ts'
@@ -39,10 +39,10 @@ export interface RunOptions {
   /** Called with one line per event, for debugging a failed run. */
   readonly trace?: (line: string) => void
   /** Called as things happen, for measurements. */
-  readonly onAccepted?: (node: number, atMs: number, ids: readonly MessageId[]) => void
+  readonly onAccepted?: (node: number, atMs: number, ids: readonly MessageId[], submittedMs: number) => void
   readonly onFinal?: (node: number, atMs: number, event: FinalEvent) => void
   /** Called when a node sends bytes to another: a frame, a request or a response. */
-  readonly onCarried?: (from: number, to: number, sizeBytes: number) => void
+  readonly onCarried?: (from: number, to: number, sizeBytes: number, kind: CarriedKind) => void
   readonly accountsOf?: Common['accountsOf']
 }
 
@@ -104,6 +104,7 @@ class Run {
       delegations,
       accountsOf: options.accountsOf,
       good: goodSignatures(),
+      hardware: scenario.hardware,
       hasImmediateTries: scenario.hasImmediateTries === true,
       scheduler: this.#scheduler,
     }
@@ -114,10 +115,11 @@ class Run {
       nodes: this.#nodes,
       groups: scenario.links,
       holdsCommitments: scenario.holdsCommitments === true,
+      omitsCertificates: scenario.omitsCertificates === true && scenario.faultModel !== 'synchronous',
       conditions,
       scheduler: this.#scheduler,
       trace,
-      onCarried: (from, to, sizeBytes) => options.onCarried?.(from, to, sizeBytes),
+      onCarried: (...carried) => options.onCarried?.(...carried),
     })
     this.#checks = new Checks(
       {
@@ -392,6 +394,7 @@ class Run {
       messages: sentMessagesOf(messages),
       withinBlocks,
     })
+    const submittedMs = this.#scheduler.nowMs
     let submission: Awaited<ReturnType<SimulatedNode['submit']>>
     try {
       submission = await node.submit(messages, { isGroup })
@@ -404,7 +407,7 @@ class Run {
       return
     }
     if (node.isByzantine || this.#faults.isTainted(node)) return
-    this.#options.onAccepted?.(number, this.#scheduler.nowMs, submission.ids)
+    this.#options.onAccepted?.(number, this.#scheduler.nowMs, submission.ids, submittedMs)
     onAccepted()
   }
 

@@ -1,6 +1,7 @@
 // A scenario describes a run as plain data, derived from a seed, so that it can be printed, shrunk and replayed.
 import type { ReplicaSettings } from '../replica/index.ts'
 import type { FaultModel, Genesis, Message, ProtocolLimits, VoteKind } from '../types/index.ts'
+import type { HardwareSpec } from './world/hardware.ts'
 import type { Distance } from './world/network-conditions.ts'
 
 /** Tests name lower seeds for what happens in their runs, so whatever would change a run applies only from here on. */
@@ -40,7 +41,7 @@ export type Fault =
     | { readonly kind: 'duplication'; readonly rate: number; readonly forMs: number }
     | { readonly kind: 'reordering'; readonly rate: number; readonly maxMs: number; readonly forMs: number }
     | { readonly kind: 'slow-node'; readonly node: number; readonly lagMs: number; readonly forMs: number }
-    /** Added to each synced write, to the CPU time of each received frame, or to each frame in either direction. */
+    /** Added to each fsync, to the CPU time of each received frame, or to each frame in either direction. */
     | {
         readonly kind: 'slow-disk' | 'slow-cpu' | 'slow-link'
         readonly node: number
@@ -173,6 +174,11 @@ export interface Scenario {
   readonly distance: Distance
   /** As between real nodes, a pool commitment goes at once only to the leader, and to the others with the next frame. */
   readonly holdsCommitments?: boolean
+  /** As between real validators that are all linked, each builds view 0's certificates from the votes, and none is
+   *  sent. The synchronous model always sends them. */
+  readonly omitsCertificates?: boolean
+  /** Every machine's write cost and bandwidth. */
+  readonly hardware?: HardwareSpec
   /** Each node's initial clock skew: wall-clock time minus true time. */
   readonly clockOffsetsMs: readonly number[]
   /** Number of nodes that are not validators. */

@@ -3,6 +3,7 @@ import { signingInput } from '../crypto/native/index.ts'
 import type { Common } from './process.ts'
 import type { Scenario } from './scenario.ts'
 import { identityOf } from './schemes.ts'
+import { Hardware } from './world/hardware.ts'
 import { Random } from './world/random.ts'
 import { SimulatedSigner } from './world/shared-signer.ts'
 
@@ -35,6 +36,7 @@ export class StandbySigners {
       genesis,
       identity,
       scheduler,
+      hardware: new Hardware(scheduler, common.hardware),
       random: Random.stream(seed, `signer ${validator}`),
       sign: (kind, bytes) => sign(signingInput({ kind, genesisHash: genesis.hash, bytes })),
     })

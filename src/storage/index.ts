@@ -71,3 +71,4 @@ export {
   subjectOf,
 } from './signing/double-sign-protection.ts'
 export { readPieces, type StoredPieces, storedHeight } from './stored-block.ts'
+export { syncsOf } from './values/value-files.ts'

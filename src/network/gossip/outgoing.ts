@@ -119,7 +119,7 @@ export class Outgoing {
 
 /** Whether validators are waiting for the frame. They do not wait for view 0's notarization or finalization: every
  *  validator receives the votes, builds both certificates itself, and gossips them to other nodes. */
-function isUrgent(frame: Frame): boolean {
+export function isUrgent(frame: Frame): boolean {
   return (
     frame.kind !== 'certificate' || frame.certificate.view > 0 || frame.certificate.kind === 'nullification'
   )

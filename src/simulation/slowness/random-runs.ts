@@ -1,5 +1,5 @@
-// Adds slow hardware and stalling validators to an ordinary random run, so that the leader rule (protocol V10) meets
-// crashes, partitions and changing validators.
+// Adds bandwidth, write costs, slow hardware and stalling validators to an ordinary random run, so that queues and the
+// leader rule (protocol V10) meet crashes, partitions and changing validators.
 import { copiedHomeBehaviour } from '../byzantine/index.ts'
 import { stallers } from '../byzantine/staller.ts'
 import type { FaultGroup } from '../fault-schedule.ts'
@@ -9,6 +9,11 @@ import { Random } from '../world/random.ts'
 /** The fraction of eligible runs that get slow validators. */
 const slowShare = 0.6
 
+/** The fraction that get a bandwidth, and independently the fraction that get a write cost. */
+const limitedShare = 0.5
+const uplinksMegabits = [2, 10, 100]
+const syncsMs = [1, 5, 20]
+
 const slowHardware = [
   { kind: 'slow-disk', group: 'disk', delaysMs: [10, 100, 500] },
   { kind: 'slow-cpu', group: 'network', delaysMs: [1, 3, 10] },
@@ -16,10 +21,26 @@ const slowHardware = [
 ] as const
 
 export function withSlowness(scenario: Scenario, groups: readonly FaultGroup[]): Scenario {
-  const { seed, deltaMs, healMs, powers, settings } = scenario
-  const random = Random.stream(seed, 'slowness')
   // In the synchronous model a slow validator counts as faulty, and synchronous-runs.ts budgets for that.
-  if (seed < unpinnedFromSeed || deltaMs !== undefined || !random.chance(slowShare)) return scenario
+  if (scenario.seed < unpinnedFromSeed || scenario.deltaMs !== undefined) return scenario
+  return withSlowValidators(withHardware(scenario, groups), groups)
+}
+
+function withHardware(scenario: Scenario, groups: readonly FaultGroup[]): Scenario {
+  const random = Random.stream(scenario.seed, 'hardware')
+  const hasUplink = random.chance(limitedShare) && groups.includes('network')
+  const hasWriteCost = random.chance(limitedShare) && groups.includes('disk')
+  const hardware = {
+    ...(hasUplink ? { uplinkMegabits: random.pick(uplinksMegabits) } : {}),
+    ...(hasWriteCost ? { syncMs: random.pick(syncsMs) } : {}),
+  }
+  return hasUplink || hasWriteCost ? { ...scenario, hardware, omitsCertificates: hasUplink } : scenario
+}
+
+function withSlowValidators(scenario: Scenario, groups: readonly FaultGroup[]): Scenario {
+  const { seed, healMs, powers, settings } = scenario
+  const random = Random.stream(seed, 'slowness')
+  if (!random.chance(slowShare)) return scenario
   const slow = slowHardware
     .filter(({ group }) => groups.includes(group) && random.chance(0.5))
     .map(({ kind, delaysMs }): Fault => {

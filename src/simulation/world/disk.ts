@@ -3,7 +3,8 @@
 // synced write. It may drop any unsynced one and keep later ones, even synced ones, because LevelDB starts a new log
 // without syncing the old one.
 import type { KeyRange, KeyValueEntry, KeyValueStore, WriteOperation } from '../../storage/index.ts'
-import { StorageError } from '../../storage/index.ts'
+import { StorageError, syncsOf } from '../../storage/index.ts'
+import { Hardware } from './hardware.ts'
 import { type PageImage, SimulatedPages } from './page-disk.ts'
 import type { Random } from './random.ts'
 import type { Scheduler } from './scheduler.ts'
@@ -38,8 +39,8 @@ export interface DiskOptions {
   readonly pageRandom: Random
   /** Extra delay added to everything that this node waits for. */
   readonly lagMs: () => number
-  /** Extra cost of a synced write. */
-  readonly syncMs?: () => number
+  /** Decides how long a synced write takes. */
+  readonly hardware?: Hardware
   /** Called when a write is about to take effect, and right after. Returns true if the node crashed there. */
   readonly onWrite: (moment: 'before' | 'after') => boolean
 }
@@ -174,8 +175,10 @@ export class SimulatedDisk {
   }
 
   #write(generation: number, write: PendingWrite): Promise<void> {
-    const { scheduler, random, lagMs, syncMs, onWrite } = this.#options
-    const costMs = write.isSynced ? random.within(0.2, 2) + (syncMs?.() ?? 0) : random.within(0, 0.1)
+    const { scheduler, random, lagMs, hardware = new Hardware(scheduler), onWrite } = this.#options
+    const costMs = write.isSynced
+      ? hardware.writeMs(syncsOf(write.operations), random)
+      : random.within(0, 0.1)
     this.#busyUntilMs = Math.max(this.#busyUntilMs, scheduler.nowMs) + costMs + lagMs()
     this.#pending.push(write)
     return new Promise((resolve, reject) => {

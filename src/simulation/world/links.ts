@@ -1,7 +1,14 @@
 // The links between a run's nodes. They carry frames, requests and responses as bytes, subject to the simulated
-// latency and loss and to Byzantine tampering at either end. Nodes have no other way to communicate.
-import { commitmentDelayMs, encodeFrame, type Frame, frameKindOf } from '../../codec/index.ts'
+// bandwidth, latency and loss and to Byzantine tampering at either end. Nodes have no other way to communicate.
+import {
+  commitmentDelayMs,
+  encodeFrame,
+  type Frame,
+  frameKindOf,
+  type RequestName,
+} from '../../codec/index.ts'
 import { sha256Hex } from '../../crypto/native/index.ts'
+import { defaultSettings, isUrgent } from '../../network/inbound.ts'
 import type { ConnectedPeer } from '../../replica/ports.ts'
 import type { PeerId } from '../../types/index.ts'
 import type { SimulatedNode } from '../node.ts'
@@ -9,17 +16,29 @@ import type { Scheduler } from './scheduler.ts'
 import type { NetworkConditions } from './network-conditions.ts'
 import type { CarriedRequest } from './wire.ts'
 
+export type CarriedKind = Frame['kind'] | 'garbage' | `${RequestName} ${'request' | 'reply'}`
+
+interface Transmission {
+  readonly kind: CarriedKind
+  readonly sizeBytes: number
+  /** Validators have a second connection for their direct frames, except large batches (vote-connections.ts). */
+  readonly connection: 'main' | 'votes'
+  /** The latency of each copy that arrives. */
+  readonly delaysMs: readonly number[]
+}
+
 interface LinksOptions {
   /** All nodes, including those added later. */
   readonly nodes: readonly SimulatedNode[]
   /** Fully connected groups of nodes; undefined for a full mesh. */
   readonly groups: readonly (readonly number[])[] | undefined
   readonly holdsCommitments: boolean
+  readonly omitsCertificates: boolean
   readonly conditions: NetworkConditions
   readonly scheduler: Scheduler
   readonly trace: (text: string) => void
   /** Called when a node sends bytes to another. */
-  readonly onCarried: (from: number, to: number, sizeBytes: number) => void
+  readonly onCarried: (from: number, to: number, sizeBytes: number, kind: CarriedKind) => void
 }
 
 /** The TTL of gossipsub's seen cache, during which it neither publishes nor forwards a message again. */
@@ -42,9 +61,12 @@ export class Links {
     const isRepeated =
       bytes !== undefined && this.#options.groups !== undefined && !this.#isNewGossip(from, bytes)
     const leader = this.#onlyAwaitedBy(from, frame)
-    this.#release(from)
+    const isOmitted =
+      this.#options.omitsCertificates && this.#options.groups === undefined && !isUrgent(frame)
+    if (!isOmitted) this.#release(from)
     for (const to of this.#options.nodes) {
-      if (!this.#areLinked(from, to) || (isRepeated && !(from.isValidator && to.isValidator))) continue
+      if (!this.#areLinked(from, to) || (from.isValidator && to.isValidator ? isOmitted : isRepeated))
+        continue
       if (bytes !== undefined) {
         if (leader === undefined || leader === to.validator) this.#deliver(from, to, bytes)
         else this.#hold(from, () => this.#deliver(from, to, bytes))
@@ -63,31 +85,34 @@ export class Links {
 
   /** Delivers a request and its response. If either is lost, no response arrives. */
   carry(from: SimulatedNode, { peer, name, body, answer }: CarriedRequest): void {
-    const { nodes, conditions, scheduler, onCarried, trace } = this.#options
+    const { nodes, conditions, trace } = this.#options
     if (!from.behaviours.asks(name)) return
     // For a validator with a twin, each peer reaches one of the two.
     const candidates = nodes.filter(
       (node) => node.peerId === peer && node.isUp && this.#areLinked(from, node),
     )
     const to = candidates[from.number % Math.max(1, candidates.length)]
-    const [thereMs] = to === undefined ? [] : conditions.drawDelays(from.number, to.number, `${name} request`)
-    if (to === undefined || thereMs === undefined) return
-    onCarried(from.number, to.number, body.length)
-    scheduler.after(thereMs + to.lagMs + slowLinkMs(from, to), () => {
+    if (to === undefined) return
+    const respond = () => {
       const delayMs = to.behaviours.answerDelayMs()
       to.answer(name, body, from.peerId).then(
         (reply) => {
           if (reply === undefined) return
           const sizeBytes = reply.reduce((sum, record) => sum + record.length, 0)
-          onCarried(to.number, from.number, sizeBytes)
-          const [backMs] = conditions.drawDelays(to.number, from.number, `${name} reply`)
-          if (backMs !== undefined)
-            scheduler.after(backMs + delayMs + from.lagMs + slowLinkMs(from, to), () => answer(reply))
+          const kind = `${name} reply` as const
+          const delaysMs = conditions
+            .drawDelays(to.number, from.number, kind)
+            .slice(0, 1)
+            .map((ms) => ms + delayMs)
+          this.#transmit(to, from, { kind, sizeBytes, connection: 'main', delaysMs }, () => answer(reply))
         },
         // The responding process failed, so no response arrives.
         (error: unknown) => trace(`node ${to.number} did not respond: ${String(error)}`),
       )
-    })
+    }
+    const kind = `${name} request` as const
+    const delaysMs = conditions.drawDelays(from.number, to.number, kind).slice(0, 1)
+    this.#transmit(from, to, { kind, sizeBytes: body.length, connection: 'main', delaysMs }, respond)
   }
 
   /** Peers to which a node is connected. */
@@ -146,22 +171,26 @@ export class Links {
 
   /** @param isForwarded the sender is relaying another node's frame. Validators send their own over direct streams. */
   #deliver(from: SimulatedNode, to: SimulatedNode, bytes: Uint8Array, isForwarded = false): void {
-    const { conditions, scheduler, onCarried } = this.#options
-    onCarried(from.number, to.number, bytes.length)
     const isDirect = !isForwarded && from.isValidator && to.isValidator
     const receive = () => {
       if (to.receive(bytes, { from: from.peerId, isDirect })) this.#forward(from, to, bytes)
     }
-    for (const delayMs of conditions.drawDelays(
-      from.number,
-      to.number,
-      frameKindOf(bytes) ?? 'garbage',
-      bytes,
-    ))
-      scheduler.after(delayMs + to.lagMs + slowLinkMs(from, to), () => {
-        if (to.slowMs['slow-cpu'] === 0) receive()
-        else scheduler.after(to.occupyCpu(), receive)
-      })
+    const [kind, sizeBytes] = [frameKindOf(bytes) ?? 'garbage', bytes.length] as const
+    const isLargeBatch = kind === 'batch' && sizeBytes > defaultSettings.directBatchBytesMax
+    const connection = isDirect && !isLargeBatch ? 'votes' : 'main'
+    const delaysMs = this.#options.conditions.drawDelays(from.number, to.number, kind, bytes)
+    this.#transmit(from, to, { kind, sizeBytes, connection, delaysMs }, () => to.hardware.process(receive))
+  }
+
+  /** All bytes take this path: through the sender's uplink, and then over the distance. */
+  #transmit(from: SimulatedNode, to: SimulatedNode, transmission: Transmission, onArrived: () => void): void {
+    const { scheduler, onCarried } = this.#options
+    const { kind, sizeBytes, connection, delaysMs } = transmission
+    onCarried(from.number, to.number, sizeBytes, kind)
+    // There is no connection to a node that is down, so it takes no bandwidth.
+    from.hardware.send(`${connection} to ${to.number}`, to.isUp ? sizeBytes : 0, () => {
+      for (const delayMs of delaysMs) scheduler.after(delayMs + to.lagMs + slowLinkMs(from, to), onArrived)
+    })
   }
 
   /** In a full mesh nothing is relayed: each frame gets one chance, and requests repair the losses. */
@@ -173,5 +202,5 @@ export class Links {
 }
 
 function slowLinkMs(a: SimulatedNode, b: SimulatedNode): number {
-  return a.slowMs['slow-link'] + b.slowMs['slow-link']
+  return a.hardware.slowMs['slow-link'] + b.hardware.slowMs['slow-link']
 }

@@ -2,6 +2,7 @@
 // leaves a prefix of it (a torn write).
 import { type RecordFile, StorageError } from '../../storage/index.ts'
 import type { DiskOptions } from './disk.ts'
+import { Hardware } from './hardware.ts'
 
 export class SimulatedRecordFile {
   isFull = false
@@ -60,12 +61,12 @@ export class SimulatedRecordFile {
   }
 
   #write(generation: number, bytes: Uint8Array, isReplacement: boolean): Promise<void> {
-    const { scheduler, random, lagMs, syncMs, onWrite } = this.#options
+    const { scheduler, random, lagMs, hardware = new Hardware(scheduler), onWrite } = this.#options
     // Not `slice`, which for a Buffer shares its memory.
     const written = new Uint8Array(bytes)
     this.#pending = { bytes: written, isReplacement }
     return new Promise((resolve, reject) => {
-      scheduler.after(random.within(0.2, 2) + lagMs() + (syncMs?.() ?? 0), () => {
+      scheduler.after(hardware.writeMs(1, random) + lagMs(), () => {
         if (generation !== this.#generation) return
         if (this.isFull) {
           this.#pending = undefined

@@ -4,6 +4,7 @@ import { SignerService, Failover } from '../../signer/index.ts'
 import { SigningRecord } from '../../storage/index.ts'
 import type { Genesis, SignedKind } from '../../types/index.ts'
 import type { Identity } from '../schemes.ts'
+import type { Hardware } from './hardware.ts'
 import type { Random } from './random.ts'
 import { SimulatedRecordFile } from './record-disk.ts'
 import type { Scheduler } from './scheduler.ts'
@@ -13,6 +14,7 @@ interface SimulatedSignerOptions {
   readonly genesis: Genesis
   readonly identity: Identity
   readonly scheduler: Scheduler
+  readonly hardware: Hardware
   readonly random: Random
   readonly sign: (kind: SignedKind, bytes: Uint8Array) => Uint8Array
 }
@@ -24,9 +26,9 @@ export class SimulatedSigner {
   #service: SignerService | undefined
 
   constructor(options: SimulatedSignerOptions) {
-    const { scheduler, random } = options
+    const { scheduler, hardware, random } = options
     this.#options = options
-    const disk = { scheduler, random, pageRandom: random, lagMs: () => 0, onWrite: () => false }
+    const disk = { scheduler, hardware, random, pageRandom: random, lagMs: () => 0, onWrite: () => false }
     this.record = new SimulatedRecordFile(disk)
     void this.#openRecord().then((record) => this.#serve(record))
   }

@@ -61,6 +61,23 @@ interface OpenFile {
   appended: Promise<void>
 }
 
+/** The values of a write that go to files, by lane. */
+function appendsOf(operations: readonly WriteOperation[]): [Lane, Put[]][] {
+  const large = new Map<Lane, Put[]>()
+  for (const operation of operations) {
+    const lane = laneOf(operation.key)
+    if (lane === undefined || operation.type === 'del' || operation.value.length < valueBytesMin) continue
+    if (!large.has(lane)) large.set(lane, [])
+    large.get(lane)?.push(operation)
+  }
+  return [...large].filter(([, puts]) => sizeOf(puts) >= appendBytesMin)
+}
+
+/** The fsyncs in a row that a synced write waits for: its files' in parallel, if it has any, and then the database's. */
+export function syncsOf(operations: readonly WriteOperation[]): number {
+  return appendsOf(operations).length === 0 ? 1 : 2
+}
+
 export class ValueFiles {
   /** What is wrong with a file that a key refers to, by path. */
   readonly faults = new Map<string, string>()
@@ -121,17 +138,11 @@ export class ValueFiles {
     readonly appended?: Promise<unknown>
     readonly hasNewFile?: boolean
   } {
-    const large = new Map<Lane, Put[]>()
-    for (const operation of operations) {
-      const lane = laneOf(operation.key)
-      if (lane === undefined) continue
-      if (operation.type === 'del') this.#unswept.add(lane)
-      else if (operation.value.length >= valueBytesMin) {
-        if (!large.has(lane)) large.set(lane, [])
-        large.get(lane)?.push(operation)
-      }
+    for (const { type, key } of operations) {
+      const lane = type === 'del' ? laneOf(key) : undefined
+      if (lane !== undefined) this.#unswept.add(lane)
     }
-    const lanes = [...large].filter(([, puts]) => sizeOf(puts) >= appendBytesMin)
+    const lanes = appendsOf(operations)
     if (lanes.length === 0) return { operations }
 
     const { size: fileCount } = this.#lanes

@@ -8,6 +8,15 @@ export default [
     killedBy: 'writes a checkpoint only after its pages are durable',
   },
   {
+    name: 'signature-synced-twice',
+    patch: {
+      file: 'storage/signing/signing-record.ts',
+      from: 'this.#options.file.append(lines)',
+      to: 'this.#options.file.append(lines).then(() => this.#options.file.append(new Uint8Array()))',
+    },
+    killedBy: 'a message on an idle chain takes 5 hops',
+  },
+  {
     name: 'cleaned-page-lost',
     patch: {
       file: 'trie/stored-trie.ts',
