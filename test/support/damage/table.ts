@@ -297,9 +297,11 @@ async function settle(
 export function documentedCells(): (Cell & { readonly outcome: Outcome })[] {
   const text = readFileSync(new URL('../../../docs/internals/reliability.md', import.meta.url), 'utf8')
   const rows = text.split('\n').map((line) => line.split(/ ?\| ?/).slice(1, -1))
-  return ([1, 4] as const).flatMap((validators, table) =>
+  return ([1, 4] as const).flatMap((validators) =>
     (Object.keys(files) as Cell['file'][]).flatMap((file) => {
-      const row = rows.filter(([name]) => name === file)[1 - table] ?? assert.fail(`no row for ${file}`)
+      // The second table, for one validator, has only the rows that differ.
+      const found = rows.filter(([name]) => name === file)
+      const row = found.at(validators === 1 ? -1 : 0) ?? assert.fail(`no row for ${file}`)
       return damages.flatMap((damage, column) => {
         const [startup, running = startup] = row[column + 1]?.split(' / ') ?? []
         const outcomes = { startup, running } as Record<Cell['moment'], Outcome | '–'>
