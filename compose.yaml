@@ -1,13 +1,15 @@
 # A network of four validators and a bootstrap peer, each in its own container and volume. HTTP is on 127.0.0.1:8080
 # to 8083, as with `npm start`.
 #   docker compose up                         # run it; Ctrl-C stops it, and the next start resumes the chain
+#   docker compose up --build                 # the same, after the sources have changed
 #   docker compose --profile monitoring up    # also run Prometheus on 9090, Grafana on 3000
 #   docker compose down --volumes             # delete it, keys and chain included
 name: diseq
 
 x-node: &node
+  # The service "setup" builds this image. Parallel builds of one tag can fail, and no registry has it.
   image: diseq
-  build: .
+  pull_policy: never
   restart: unless-stopped
   environment:
     # No rate limit, as for local clients: all requests arrive through the engine's gateway and would share one address.
@@ -41,6 +43,7 @@ services:
   setup:
     image: diseq
     build: .
+    pull_policy: never
     restart: "no"
     user: root
     network_mode: none

@@ -7,6 +7,8 @@ services:
   bootstrap:
     image: diseq
     build: ..
+    # No registry has this image.
+    pull_policy: never
     restart: unless-stopped
     environment:
       # A restored or added node of a closed network starts closed, or does not start (docs/run/guards.md).

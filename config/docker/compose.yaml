@@ -5,7 +5,9 @@ name: diseq-node
 
 services:
   node:
+    # Build it first, with "docker build -t diseq ."; no registry has it.
     image: diseq
+    pull_policy: never
     restart: unless-stopped
     environment:
       # A restored or added node of a closed network starts closed, or does not start (docs/run/guards.md).

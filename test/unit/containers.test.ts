@@ -8,6 +8,9 @@ const textOf = (path: string): string => readFileSync(new URL(`../../${path}`, i
 
 interface Service {
   readonly image: string
+  readonly build?: string
+  readonly pull_policy?: string
+  readonly depends_on?: object
   readonly environment?: Readonly<Record<string, string>>
   readonly ports?: readonly string[]
   readonly volumes: readonly string[]
@@ -51,6 +54,17 @@ test('every deployment keeps the guards of its network', () => {
       if (image === 'diseq' && name !== 'setup') assert.equal(environment?.DISEQ_KEEP_GUARDS, 'on', name)
   }
   assert.match(textOf('config/systemd/diseq.service'), /^Environment=DISEQ_KEEP_GUARDS=on$/m)
+})
+
+test('one service builds the image for all the others, and no file pulls it', () => {
+  const building = Object.keys(services).filter((name) => services[name]?.build !== undefined)
+  assert.deepEqual(building, ['setup'])
+  for (const name of [...nodes, 'bootstrap']) assert.ok('setup' in (services[name]?.depends_on ?? {}), name)
+  for (const path of ['compose.yaml', 'config/docker/compose.yaml', 'bootstrap/compose.yaml']) {
+    const file: { services: Record<string, Service> } = parse(textOf(path), { merge: true })
+    for (const [name, { image, pull_policy }] of Object.entries(file.services))
+      if (image === 'diseq') assert.equal(pull_policy, 'never', `${path}: ${name}`)
+  }
 })
 
 test('no port is open to the world', () => {
