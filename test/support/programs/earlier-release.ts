@@ -8,7 +8,7 @@ import { tempDir } from '../scope.ts'
 
 const root = fileURLToPath(new URL('../../..', import.meta.url))
 
-export const lastRelease = '287a416e8b7d7648bf02ac75b292bec5f67324b3'
+export const lastRelease = '4c3071f777ddbbc4f62529d673de202635778720'
 /** The releases from which a network can upgrade to this checkout one node at a time, by version. */
 const upgradableReleases = { '0.2.0': '123d01bf3617a2380bfb58c3ea5699fcf636bf53', '0.3.0': lastRelease }
 
@@ -42,6 +42,11 @@ export function unpackRelease(commit: string): string {
   if (hasDependenciesOf(release)) symlinkSync(join(root, 'node_modules'), join(release, 'node_modules'))
   else execFileSync('npm', ['ci', '--ignore-scripts'], { cwd: release, stdio: 'inherit' })
   return release
+}
+
+/** The text of a file in the release that a commit was. */
+export function textInRelease(commit: string, path: string): string {
+  return execFileSync('git', ['show', `${commit}:${path}`], { cwd: root, encoding: 'utf8' })
 }
 
 /** Whether this checkout has installed every package that a release imports, in the same version. */
