@@ -48,7 +48,7 @@ export class ReadFailure extends StorageError {
   }
 }
 
-const failingDisk = 'check the disk, and see "A disk that cannot be read" in docs/run/backup.md'
+const failingDisk = 'check the disk, and see "A disk that cannot be read" in docs/run/repair.md'
 const tooManyFiles =
   'too many open files and connections; raise the limit (ulimit -n, or LimitNOFILE in systemd)'
 

@@ -43,7 +43,7 @@ export const remedies = {
   DiseqDiskNearlyFull: 'free up space or move the home to a larger disk; a node stops when a write fails',
   DiseqDiskStalled: 'check the disk and the kernel log. The node resumes by itself once the write completes',
   DiseqStorageDamaged:
-    'wait, or start a peer that has the blocks. Then replace the disk: see "A damaged database" in docs/run/backup.md',
+    'wait, or start a peer that has the blocks. Then replace the disk: see "A damaged database" in docs/run/repair.md',
 } as const
 
 const alarmOfReadiness: Readonly<Record<string, keyof typeof remedies>> = {

@@ -42,7 +42,7 @@ const procedures: Record<string, (life: Life) => Promise<void>> = {
 
   'a database is checked, put aside and repaired': async ({ manual, clients, unlucky }) => {
     const machine = manual.machine(unlucky)
-    await manual.follow(backup, 'A damaged database', { words: { dan: unlucky } })
+    await manual.follow('docs/run/repair.md', 'A damaged database', { words: { dan: unlucky } })
     await clients.untilStatus(machine, () => !existsSync(join(machine.folder, 'home/database.damaged')))
   },
 
