@@ -35,7 +35,8 @@ test('a new node is measured on the chain as it is when no more blocks come', as
   )
   assert.ok(firstSeconds > 0 && firstSeconds < seconds, `${firstSeconds} s of ${seconds} s`)
   assert.equal(messagesPerSecond, 500 / seconds)
-  assert.ok(figures.residentMaxBytes > 2 ** 20)
+  // Memory is read from /proc.
+  assert.equal(figures.residentMaxBytes > 2 ** 20, process.platform === 'linux')
 })
 
 test('a node that does not get the whole chain in its time has no figure, and what it has is told', async () => {

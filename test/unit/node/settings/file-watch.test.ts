@@ -62,7 +62,7 @@ test('it follows the symlink that Kubernetes swaps in a Secret', (t) => {
 })
 
 test('a file without links is stale, and is reloaded only if it is edited', {
-  skip: process.platform !== 'linux',
+  skip: process.platform !== 'linux' && 'only Linux has /proc',
 }, (t) => {
   const source = join(tempDir(t), 'file')
   writeFileSync(source, 'old')
