@@ -1,4 +1,4 @@
-// A rollup whose whole state is one number. It trusts no node: a light client proves that it has every message of its
+// A rollup whose whole state is one number. It trusts no node: `consume` proves that it has every message of its
 // namespace, in order and with nothing added. So every replica has the same number after the same block.
 //
 // npx node examples/counter-rollup.ts --genesis .diseq/node0/genesis.json --node http://127.0.0.1:8080
@@ -7,7 +7,7 @@
 // Identical messages are deduplicated: without --unique the second "add 5" would add nothing.
 import { readFileSync } from 'node:fs'
 import { parseArgs } from 'node:util'
-import { LightClient, trustGenesis } from 'diseq/light'
+import { consume, trustGenesis } from 'diseq'
 
 const { values } = parseArgs({
   options: {
@@ -36,15 +36,19 @@ function apply(state: State, transaction: Uint8Array): State {
 
 const trust = trustGenesis(readFileSync(values.genesis, 'utf8'))
 if (!trust.ok) throw new Error(`${values.genesis}: ${trust.reason}`)
-const light = new LightClient({ trust: trust.value, nodes: values.node, pollMs: 200 })
-const until = values.until === undefined ? Number.POSITIVE_INFINITY : Number(values.until)
+const items = consume({
+  trust: trust.value,
+  nodes: values.node,
+  namespace: values.namespace,
+  to: values.until === undefined ? undefined : Number(values.until),
+})
 
 let state: State = { counter: 0, applied: 0 }
 let height = 0
-for await (const { header, messages } of light.followNamespace(values.namespace)) {
-  for (const { message } of messages) state = apply(state, message.data)
-  height = header.height
-  if (messages.length > 0) console.log(`block ${header.height}: counter ${state.counter}`)
-  if (height >= until) break
+for await (const item of items) {
+  height = item.height
+  if (item.kind !== 'message') continue
+  state = apply(state, item.data)
+  console.log(`block ${height}: counter ${state.counter}`)
 }
 console.log(JSON.stringify({ height, ...state }))

@@ -1,4 +1,5 @@
 // Makes docs/reference/client.md from the comments of the package's exports.
+import { readFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import { type Declaration, declarationsOf, exportsOf, type Member } from './declarations.ts'
 import { cell, notice } from './text.ts'
@@ -24,6 +25,10 @@ const rooms = [
 const resultTypes = /^(FollowedBlock|BlockMessage|\w+Item|Cursor|Round|TestNetwork)$/
 
 export function clientReference(): string {
+  // Removes the padding that the formatter adds to the table.
+  const choice = readFileSync(new URL('which-method.md', import.meta.url), 'utf8')
+    .replace(/ {2,}/g, ' ')
+    .replace(/-{4,}/g, '---')
   const sections = rooms.map(([name, folder, job]) => {
     const all = exportsOf(sourceOf(`${folder}/index.ts`))
     const found = [...all.values()]
@@ -42,24 +47,24 @@ export function clientReference(): string {
       ...results.map(resultText),
     ].join('\n\n')
   })
-  return `${notice}\n\n# Client API reference\n\nThe package runs in Node and in browsers, and includes its types. \`import … from 'diseq'\` exports \`diseq/client\`, \`diseq/verify\` and \`consume\`.\nThe [client guide](../guides/client-guide.md) shows how to use them.\n\n${sections.join('\n\n')}\n`
+  return `${notice}\n\n# Client API reference\n\nThe package runs in Node and in browsers, and includes its types. \`import … from 'diseq'\` exports \`diseq/client\`, \`diseq/verify\` and \`consume\`.\nThe [client guide](../guides/client-guide.md) shows how to use them.\n\n${choice}\n${sections.join('\n\n')}\n`
 }
 
 function classText({ name, comment, members }: Declaration): string {
   const intro = comment === '' ? '' : `${comment}\n\n`
-  return `### ${name}\n\n${intro}${table([`\`new ${name}(options)\``, ''], members)}`
+  return `### ${name}\n\n${intro}${table([`\`new ${name}(options)\``, 'description'], members)}`
 }
 
 function optionsText({ name, base, members }: Declaration): string {
   if (base.startsWith('Partial<'))
-    return `### ${name}\n\n${table(['option', ''], [...members, ...httpOptions()])}`
+    return `### ${name}\n\n${table(['option', 'description'], [...members, ...httpOptions()])}`
   const others = base === '' ? '' : `All of \`${base}\`, plus:\n\n`
-  return `### ${name}\n\n${others}${table(['option', ''], members)}`
+  return `### ${name}\n\n${others}${table(['option', 'description'], members)}`
 }
 
 function resultText({ name, comment, base, members }: Declaration): string {
   const intro = [comment, base && `All of \`${base}\`, plus:`].filter(Boolean)
-  return [`### ${name}`, ...intro, table(['field', ''], members)].join('\n\n')
+  return [`### ${name}`, ...intro, table(['field', 'description'], members)].join('\n\n')
 }
 
 /** Options that `ClientOptions` makes optional. */

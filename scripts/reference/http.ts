@@ -63,7 +63,7 @@ export function httpReference({ tags, paths, components }: Description): string 
     return `## ${titles[name] ?? capital(name)}\n\n${intro}\n\n${routes.map(routeText).join('\n')}`
   })
   const objects = Object.entries(components.schemas).map(([name, schema]) => objectText(name, schema))
-  return `${notice}\n\n# HTTP API\n\nEvery node serves these routes at its HTTP address, \`http://127.0.0.1:8080\` by default. \`/openapi.json\` describes them for client\ngenerators. For Node and browsers, use the [client library](client.md).\n\nRequests and responses are JSON. Bytes are base64, hashes and keys are hex, and times are milliseconds since the Unix epoch. Path\nparameters are required; query parameters are optional unless marked. An error is a [\`Problem\`](#problem), with a stable \`code\` and a\nhuman-readable \`detail\`. Any route can return 400 \`bad-url\` or \`invalid-parameter\`, 429 \`rate-limited\`, 500 \`internal\` and 503 \`busy\`,\nand on a node with accounts 401 \`unauthorized\` and 403 \`forbidden\`.\nRoutes that take a body can also return 400 \`invalid-json\`, 408 \`request-timeout\`, 413 \`body-too-large\`, 415 \`unsupported-media-type\` and\n422 \`invalid-body\`.\n\n${groups.join('\n')}\n## Objects\n\nFields marked with \`?\` are optional.\n\n${objects.join('\n')}`
+  return `${notice}\n\n# HTTP API\n\nEvery node serves these routes at its HTTP address, \`http://127.0.0.1:8080\` by default. \`/openapi.json\` describes them for client\ngenerators. For Node and browsers, use the [client library](client.md).\n\nRequests and responses are JSON. Bytes are base64, hashes and keys are hex, and times are milliseconds since the Unix epoch. Path\nparameters are required; query parameters are optional unless marked. Fields marked with \`?\` are optional.\nAn error is a [\`Problem\`](#problem), with a stable \`code\` and a\nhuman-readable \`detail\`. Any route can return 400 \`bad-url\` or \`invalid-parameter\`, 429 \`rate-limited\`, 500 \`internal\` and 503 \`busy\`,\nand on a node with accounts 401 \`unauthorized\` and 403 \`forbidden\`.\nRoutes that take a body can also return 400 \`invalid-json\`, 408 \`request-timeout\`, 413 \`body-too-large\`, 415 \`unsupported-media-type\` and\n422 \`invalid-body\`.\n\n${groups.join('\n')}\n## Objects\n\n${objects.join('\n')}`
 }
 
 function routeText({ route, operation }: { route: string; operation: Operation }): string {
@@ -110,7 +110,7 @@ function contentText(content: Content = {}): string {
 
 function objectText(name: string, { description, properties = {}, required = [] }: Schema): string {
   const fields = Object.entries(properties).map(([field, schema]) => ({
-    name: `\`${field}${required.includes(field) ? '' : '?'}\``,
+    name: fieldName(field, required),
     type: typeOf(schema),
     // Ranges matter only in what clients send.
     meaning: `${name.endsWith('Input') ? valuesOf(schema) : ''} ${schema.description ?? ''}`.trim(),
@@ -127,9 +127,13 @@ function objectText(name: string, { description, properties = {}, required = [] 
   return `### ${name}\n\n${parts.filter((part) => part !== '').join('\n')}`
 }
 
-/** The type in few words. Objects without a name show their fields. */
+function fieldName(field: string, required: readonly string[]): string {
+  return `\`${field}${required.includes(field) ? '' : '?'}\``
+}
+
+/** The type in few words. Objects without a name show their fields, each with its type. */
 function typeOf(schema: Schema): string {
-  const { $ref, type, enum: values, items, maxItems, anyOf, properties, format } = schema
+  const { $ref, type, enum: values, items, maxItems, anyOf, properties, required = [], format } = schema
   if ($ref !== undefined) {
     const name = $ref.split('/').at(-1) ?? ''
     return `[${name}](#${name.toLowerCase()})`
@@ -138,7 +142,12 @@ function typeOf(schema: Schema): string {
   if (anyOf !== undefined) return anyOf.map(typeOf).join(' or ')
   if (items !== undefined)
     return `list of ${maxItems === undefined ? '' : `up to ${maxItems} `}${typeOf(items)}`
-  if (properties !== undefined) return `{ ${Object.keys(properties).join(', ')} }`
+  if (properties !== undefined) {
+    const fields = Object.entries(properties).map(
+      ([field, each]) => `${fieldName(field, required)}: ${typeOf(each)}`,
+    )
+    return `{ ${fields.join('; ')} }`
+  }
   const names = [type ?? 'any value']
     .flat()
     .map((name) => (format === 'byte' ? name.replace('string', 'base64') : name))

@@ -16,6 +16,7 @@ import { type At, firstAnswer } from './failover.ts'
 import { NodeHealth, type Nodes } from './node-health.ts'
 
 export interface RequestOptions {
+  /** Makes the HTTP requests. Replace the global `fetch` to add a client certificate or a proxy. */
   readonly fetch: typeof globalThis.fetch
   /** How long a node may be silent, before or within its response. An upload gets more time by its size. Must be
    *  positive. */
@@ -24,6 +25,7 @@ export interface RequestOptions {
   readonly busyTimeoutMs: number
   /** Resolves after `ms` milliseconds, or immediately when `signal` aborts. */
   readonly sleep: (ms: number, signal?: AbortSignal) => Promise<void>
+  /** A monotonic clock in milliseconds, by default `performance.now`. Tests replace it together with `sleep`. */
   readonly now: () => number
 }
 

@@ -15,6 +15,7 @@ export interface ReadOptions {
   readonly since?: Date | number | undefined
   /** The last block to read. The read fails if no node has it. */
   readonly to?: number | undefined
+  /** Oldest first (the default), or newest first. */
   readonly order?: 'asc' | 'desc' | undefined
   /** Messages per request, at most 1,000. */
   readonly limit?: number | undefined

@@ -20,7 +20,9 @@ import { listOf } from './submission.ts'
 import { VerifiedClient } from './verified.ts'
 
 export interface SequencerOptions extends ClientOptions {
+  /** The result of `trustGenesis` for the network's genesis file. */
   readonly trust: Trust
+  /** The namespace of the rollup's transactions. */
   readonly namespace: string
 }
 

@@ -20,7 +20,7 @@ export function toBase64(bytes: Uint8Array): string {
   return btoa(binary)
 }
 
-/** @throws DOMException for text that is not base64. */
+/** Decodes standard base64. @throws DOMException for text that is not base64. */
 export function fromBase64(text: string): Uint8Array<ArrayBuffer> {
   return decode(text)
 }

@@ -16,6 +16,7 @@ import type { FollowerOptions } from './page-fetcher.ts'
 import { type Page, pagesAfter } from './pages.ts'
 
 export interface ConsumeOptions extends FollowerOptions {
+  /** The namespace to read. */
   readonly namespace: string
   /** Resumes after the item that had this cursor, given as text or parsed. */
   readonly cursor?: Cursor | string | null | undefined
@@ -34,38 +35,61 @@ export interface ConsumeOptions extends FollowerOptions {
 
 /** A message of the namespace. It has `sender` and `content` if it is validly signed, and `senderName` with a list. */
 export interface MessageItem {
+  /** Tells the kinds of item apart. */
   readonly kind: 'message'
   /** Counts all messages of the namespace since block `from`, including skipped ones. The first is 1. */
   readonly number: number
+  /** The height of the message's block. */
   readonly height: number
+  /** The message's index in that block. */
   readonly index: number
+  /** The block's time, in milliseconds since the Unix epoch. */
   readonly time: number
+  /** The hash of the message. */
   readonly id: MessageId
+  /** The namespace that is being consumed. */
   readonly namespace: string
+  /** The sender's 32-bit nonce, 0 by default. It is not a time. */
   readonly timestamp: number
+  /** The last block height that could include the message, if the sender set one. */
   readonly expiresAt?: number
+  /** The bytes that were sent, including the envelope of a signed message. */
   readonly data: Uint8Array
+  /** The public key that signed the message, in hex. */
   readonly sender?: PublicKey
+  /** That key's name in `senders`. */
   readonly senderName?: string
+  /** What the sender signed: `data` without the envelope. */
   readonly content?: Uint8Array
+  /** Resumes after this item. Store it in the same transaction as the item's effects. */
   readonly cursor: Cursor
 }
 
 /** A message that is not from a listed sender. */
 export interface SkippedItem {
+  /** Tells the kinds of item apart. */
   readonly kind: 'skipped'
+  /** The message's number, counted as in `MessageItem`. */
   readonly number: number
+  /** The height of the message's block. */
   readonly height: number
+  /** The message's index in that block. */
   readonly index: number
+  /** `not-signed`, `bad-expiry`, `bad-signature`, `unlisted` or `outside-validity`. */
   readonly reason: SkipReason
+  /** Resumes after this item. */
   readonly cursor: Cursor
 }
 
 /** Every message up to this block has been yielded. Store its cursor too, or a quiet namespace falls behind pruning. */
 export interface ProgressItem {
+  /** Tells the kinds of item apart. */
   readonly kind: 'progress'
+  /** The last block that has been read in full. */
   readonly height: number
+  /** That block's time, in milliseconds since the Unix epoch. */
   readonly time: number
+  /** Resumes after that block. */
   readonly cursor: Cursor
 }
 

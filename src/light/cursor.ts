@@ -14,7 +14,9 @@ import { type Anchor, anchorOf } from './heights.ts'
 const cursorType = 'diseq/1/cursor'
 
 export interface Cursor {
+  /** Identifies the format. */
   readonly type: 'diseq/1/cursor'
+  /** The only namespace for which the cursor is valid. */
   readonly namespace: string
   /** The block at which numbering began. */
   readonly from: number

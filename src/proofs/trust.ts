@@ -49,7 +49,9 @@ export interface TrustedBlock {
 
 /** Replacements for the library's cryptography, which is native under Node. They must give identical results. */
 export interface TrustOptions {
+  /** Replaces the built-in SHA-256. */
   readonly sha256?: Sha256
+  /** Replaces the built-in Ed25519 check. It must apply the protocol's strict rule (G2), or its verdicts may differ. */
   readonly verifySignature?: (signed: SignedBytes) => boolean
 }
 

@@ -25,6 +25,7 @@ export type Bid = Outcome & {
 
 /** All bids with one deadline, in chain order. */
 export interface Round {
+  /** The deadline, in milliseconds since the Unix epoch. */
   readonly opensAt: number
   /** A `Bid` has `id`, `height`, `index` and `verdict` (`opened`, `invalid` or `pending`); `content` if it is opened, and
    *  `sender` if it is validly signed. */

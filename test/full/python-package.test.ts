@@ -21,11 +21,15 @@ test('the Python package', { skip: lacksPythonClient() || lacksRegistry() }, asy
   const reader = manual.machine('reader')
   const tool = (name: string) => join(reader.folder, '.venv/bin', name)
 
-  await t.test('does what its guide says', async () => {
-    await reader.type('npm start', { shown: [], place: 'before' })
+  await t.test('does what the README and its guide say', async () => {
+    await manual.follow('README.md')
     await manual.follow('docs/guides/python.md')
   })
   await reader.close()
+
+  await t.test('passes the test in the guide to testing', () =>
+    manual.follow('docs/guides/testing.md', 'From Python and other languages'),
+  )
 
   await t.test('serves a customer while its token is rotated and a node stops', (t) => serveCustomer(t, tool))
 

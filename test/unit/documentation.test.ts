@@ -42,6 +42,13 @@ test('every link between pages leads to a file, and to a heading if it names one
   assert.deepEqual(broken, [])
 })
 
+test('the index lists every page', () => {
+  const { text } = pages.find(({ path }) => path === 'docs/README.md')
+  const listed = [...text.matchAll(/\]\(([^)#]+)/g)].map(([, to]) => join('docs', to))
+  const unlisted = pagesIn('docs').filter((path) => path !== 'docs/README.md' && !listed.includes(path))
+  assert.deepEqual(unlisted, [])
+})
+
 test('every file that a page names is there', () => {
   const missing = pages.flatMap(({ path, text }) =>
     [...text.matchAll(/(?<![\w./-])(?:src|test|docs|bench|config|scripts|examples|bootstrap)\/[\w./-]*\w/g)]

@@ -26,6 +26,14 @@ test('docs/reference/client.md is that of the exports', () => {
   assert.equal(page('client.md'), clientReference())
 })
 
+test('every export, member and option in docs/reference/client.md has a description', () => {
+  assert.deepEqual(page('client.md').match(/^\| `.*` \| +\|$/gm), null)
+})
+
+test('every field of an object in docs/reference/http.md has a type', () => {
+  assert.deepEqual(page('http.md').match(/\{ `?\w+\??`?(,| \}).*/g), null)
+})
+
 test('docs/reference/metrics.md is that of the metrics', () => {
   assert.equal(page('metrics.md'), metricsReference())
 })

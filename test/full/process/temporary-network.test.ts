@@ -35,7 +35,7 @@ function aProgram(t: TestScope, source: string) {
 
 test("the manual's test passes, and leaves nothing behind", async (t) => {
   const [, source = ''] =
-    /```js.*\n([^`]*)```/.exec(readFileSync(`${root}/docs/guides/testing.md`, 'utf8')) ?? []
+    /```ts.*\n([^`]*)```/.exec(readFileSync(`${root}/docs/guides/testing.md`, 'utf8')) ?? []
   const { child, left } = aProgram(t, source)
   assert.equal(await child.ended, 0, child.out + child.err)
   assert.deepEqual(left(), [])

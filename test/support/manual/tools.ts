@@ -13,7 +13,7 @@ export function installTools(folder: string, preload?: URL): string {
   const scripts = {
     node: `exec '${process.execPath}' "$@"`,
     // The nodes of one network on this machine get their ports by flags, and others by variables.
-    diseq: `if [ "$1" = devnet ]; then
+    diseq: `if [ "$1" = devnet ] && [ "$2" != --temporary ]; then
   unset DISEQ_HTTP DISEQ_P2P
   set -- "$@" --base-http-port "$MANUAL_PORT" --base-p2p-port $((MANUAL_PORT + 4))
 fi
