@@ -216,6 +216,8 @@ export interface NetworkSettings {
   /** Largest batch that shares the direct stream with votes. A larger batch uses a separate direct stream, or only
    *  gossip. */
   readonly directBatchBytesMax: number
+  /** Size of a proposal's pool commitments above which they are sent by reference (references/). */
+  readonly referenceThresholdBytes: number
 }
 
 export const defaultSettings: NetworkSettings = {
@@ -234,6 +236,7 @@ export const defaultSettings: NetworkSettings = {
   untrustedMessagesPerSecond: 400,
   untrustedCpuPercent: 10,
   directBatchBytesMax: 4 * 1024,
+  referenceThresholdBytes: 8 * 1024,
 }
 
 /** A connected peer, for operators. */

@@ -51,6 +51,7 @@ const requestLimits = { maxMessageBytes: 4_096, maxBatchBytes: 8_192 }
 /** The fraction of runs with validator set changes. */
 const changesShare = 0.5
 const newestProtocolShare = 0.8
+const referencesShare = 0.5
 
 export function generateScenario(options: GenerateOptions): Scenario {
   const { seed, faults, lies } = options
@@ -60,7 +61,8 @@ export function generateScenario(options: GenerateOptions): Scenario {
   // A combined scenario may depend on its timing.
   const combined =
     chosen === plain && lies === undefined ? withSlowness(plain, faults ?? faultGroups) : chosen
-  const scenario = withNewestProtocol(lies === undefined ? withForgers(combined) : combined, options)
+  const forged = lies === undefined ? withForgers(combined) : combined
+  const scenario = withReferences(withNewestProtocol(forged, options), chosen === plain)
   const isAttacked = faults?.includes('former-keys') ?? seed % longRangeEvery === longRangeEvery - 1
   const canChange =
     takesRequests(scenario.faultModel) && scenario.limits.maxMessageBytes >= requestLimits.maxMessageBytes
@@ -79,6 +81,14 @@ function withForgers(scenario: Scenario): Scenario {
     return { node, lies: [forgerBehaviour, ...lies, ...louder] }
   })
   return { ...scenario, byzantine }
+}
+
+/** Small networks send proposals by reference only if the threshold is 0. */
+function withReferences(scenario: Scenario, mayChangeTiming: boolean): Scenario {
+  const { seed } = scenario
+  if (seed < unpinnedFromSeed) return { ...scenario, referenceThresholdBytes: Number.MAX_SAFE_INTEGER }
+  const isForced = mayChangeTiming && Random.stream(seed, 'references').chance(referencesShare)
+  return isForced ? { ...scenario, referenceThresholdBytes: 0 } : scenario
 }
 
 /** Replaces the default protocol with the newest. A chain that starts with the default and has change requests mostly

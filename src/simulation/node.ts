@@ -3,6 +3,7 @@
 import { protocolNumber } from '../codec/index.ts'
 import type { RequestName } from '../codec/index.ts'
 import { type SigningKind, signingInput } from '../crypto/native/index.ts'
+import type { References } from '../network/inbound.ts'
 import type { AnySigning, Replica, Submission } from '../replica/index.ts'
 import { type ChainStore, readSigningNumber, SigningRecord, StorageError } from '../storage/index.ts'
 import { TrieError } from '../trie/index.ts'
@@ -128,6 +129,11 @@ export class SimulatedNode implements Machine {
 
   get store(): ChainStore | undefined {
     return this.#process?.store
+  }
+
+  /** Undefined while the node is down or starting, and in the synchronous model. */
+  get references(): References | undefined {
+    return this.#process?.inbound?.references
   }
 
   nowMs(): number {

@@ -3,6 +3,7 @@
 import { decodingLimits, type Frame, type VerifiedFrame } from '../codec/index.ts'
 import { signingInput } from '../crypto/native/index.ts'
 import type { FrameVerifier, goodSignatures } from '../network/frames/verify.ts'
+import type { ReferenceLinks } from '../network/inbound.ts'
 import type { AnySigning, FinalEvent } from '../replica/index.ts'
 import {
   internalError,
@@ -43,6 +44,7 @@ export interface Common {
   readonly scheduler: Scheduler
   readonly hardware?: HardwareSpec | undefined
   readonly hasImmediateTries: boolean
+  readonly referenceThresholdBytes?: number | undefined
   /** Standby nodes, each with its validator. */
   readonly delegations: readonly { readonly peer: PeerId; readonly validator: ValidatorIndex }[]
   /** The accounts that a node applies to its peers' batches; called at each of its starts. */
@@ -54,6 +56,8 @@ export interface ProcessEvents {
   /** Called with a frame to broadcast. */
   readonly onBroadcast: (frame: Frame) => void
   readonly peers: () => readonly ConnectedPeer[]
+  /** Absent if the node has no direct streams. */
+  readonly referenceLinks?: () => Omit<ReferenceLinks, 'roundTripMs'>
   readonly carry: (request: CarriedRequest) => void
   readonly onSeen: (frame: Frame) => void
   readonly onStep: NonNullable<ReplicaOptions['observe']>
@@ -71,6 +75,7 @@ export interface ProcessEvents {
 
 /** The parts of a node that survive a process restart. */
 export interface Machine {
+  readonly peerId: PeerId
   readonly disk: SimulatedDisk
   readonly record: SimulatedRecordFile
   readonly history: SimulatedHistory
@@ -189,6 +194,13 @@ export class SimulatedProcess {
     this.#signing = signing
     const inbound = this.#inboundOf({ sets, verifier, store, log })
     const transport = this.#wire(sets, inbound)
+    if (events.referenceLinks !== undefined && genesis.deltaMs === undefined) {
+      const links = {
+        ...events.referenceLinks(),
+        roundTripMs: (peer: PeerId) => transport.roundTripMs?.(peer),
+      }
+      inbound.startReferences({ self: machine.peerId, links, thresholdBytes: common.referenceThresholdBytes })
+    }
     const clock = {
       nowMs: () => machine.nowMs(),
       elapsedMs: () => common.scheduler.nowMs,

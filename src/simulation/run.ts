@@ -103,6 +103,7 @@ class Run {
       schemes: log.schemes,
       delegations,
       accountsOf: options.accountsOf,
+      referenceThresholdBytes: scenario.referenceThresholdBytes,
       good: goodSignatures(),
       hardware: scenario.hardware,
       hasImmediateTries: scenario.hasImmediateTries === true,
@@ -289,6 +290,7 @@ class Run {
           this.#links.broadcast(node, frame)
         },
         peers: () => this.#links.peersOf(node),
+        referenceLinks: () => this.#links.referenceLinksOf(node),
         carry: (request) => this.#links.carry(node, request),
         onSeen: (frame) => this.#checks.onFrame(frame, node),
         onStep: (input, outputs, core) => this.#checks.onStep(node, { input, outputs, core }),

@@ -179,6 +179,8 @@ export interface Scenario {
   readonly omitsCertificates?: boolean
   /** Every machine's write cost and bandwidth. */
   readonly hardware?: HardwareSpec
+  /** Overrides the size above which proposals are sent by reference. */
+  readonly referenceThresholdBytes?: number
   /** Each node's initial clock skew: wall-clock time minus true time. */
   readonly clockOffsetsMs: readonly number[]
   /** Number of nodes that are not validators. */

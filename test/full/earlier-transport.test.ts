@@ -49,6 +49,12 @@ async function exchange(t: TestContext, Listener: typeof Network, Dialler: typeo
     from.network.publish({ kind: 'batch', batch: batchOf(0) })
     from.network.publish({ kind: 'vote', vote })
     await waitFor('the batch and the vote arrive', () => to.handler.frames.length === 2)
+    // Large enough to go by reference between two new validators.
+    const commitments = [chain.commitment({ validator: from.index, entryCount: 300 })]
+    const proposal = chain.proposal({ block: chain.block({ leader: from.index, commitments }) })
+    from.network.publish({ kind: 'pool-commitment', commitment: commitments[0] })
+    from.network.publish({ kind: 'proposal', proposal })
+    await waitFor('the proposal arrives', () => to.handler.frames.length === 4)
     // More than a new stream's window.
     const pushed = [1, 2, 3].map((at) => encodeFrame({ kind: 'batch', batch: batchOf(at) }))
     await from.network.ask(to.network.peerId, 'batches', { wanted: [], pushed })

@@ -15,7 +15,8 @@ export interface Arrival {
   readonly kinds?: readonly FrameKind[]
   /** Verify the frame even if this node does not need it. */
   readonly mustVerify?: boolean
-  /** True for a batch that waited in the rate limiter's queue (batch-budget.ts) and has now been released. */
+  /** The frame has been charged to its sender: a batch that waited in the rate limiter's queue (batch-budget.ts), or a
+   *  proposal that was rebuilt from a reference. */
   readonly isPaid?: boolean
   /** The account whose quota released the batch, if it waited for one (batch-quotas.ts). */
   readonly allowedBy?: Account

@@ -7,7 +7,6 @@ import { maxGossipFrameBytes } from '../../codec/index.ts'
 import type { PeerId } from '../../types/index.ts'
 import type { Counters } from '../counters.ts'
 import { messageOf } from '../errors.ts'
-import type { Admission } from '../frames/admission.ts'
 import type { PeerScores } from '../peers/peer-scores.ts'
 import type { NetworkLogger } from '../ports.ts'
 import type { Libp2pNode } from '../transport/libp2p.ts'
@@ -17,13 +16,13 @@ import { isRecordTooLong, onRecords, sendRecords } from '../transport/streams.ts
 export interface DirectOptions {
   readonly chainId: string
   /** Name in the protocol id. */
-  readonly name: 'direct' | 'direct-batches'
+  readonly name: 'direct' | 'direct-batches' | 'references'
   /** Whether a peer may open such a stream. By default, any peer may. */
   readonly accepts?: (peer: PeerId) => boolean
   /** The connection for a peer's stream, if not its oldest. An open stream moves to it. */
   readonly preferred?: (peer: PeerId) => Connection | undefined
   readonly node: Libp2pNode
-  readonly admission: Admission
+  readonly onRecord: (bytes: Uint8Array, from: PeerId) => void
   readonly peerScores: PeerScores
   readonly counters: Counters
   readonly log: NetworkLogger
@@ -47,25 +46,25 @@ interface Attempt {
 /** What the peer manager needs to keep streams in sync with connections. */
 export type DirectLinks = Pick<DirectStreams, 'ensure' | 'end' | 'forget'>
 
-/** Manages the main stream and the batch stream to a peer as one. Only a validator opens the batch stream. */
-export function bothStreams(
+/** Manages the streams to a peer as one. Only a validator opens those besides the main stream. */
+export function allStreams(
   direct: DirectLinks,
-  batches: DirectLinks,
+  others: readonly DirectLinks[],
   isValidator: () => boolean,
 ): DirectLinks {
   return {
     ensure: (peer) => {
       direct.ensure(peer)
-      if (isValidator()) batches.ensure(peer)
-      else batches.end(peer)
+      for (const other of others) {
+        if (isValidator()) other.ensure(peer)
+        else other.end(peer)
+      }
     },
     end: (peer) => {
-      direct.end(peer)
-      batches.end(peer)
+      for (const each of [direct, ...others]) each.end(peer)
     },
     forget: (peer) => {
-      direct.forget(peer)
-      batches.forget(peer)
+      for (const each of [direct, ...others]) each.forget(peer)
     },
   }
 }
@@ -103,6 +102,11 @@ export class DirectStreams {
 
   isOpen(peer: PeerId): boolean {
     return this.#streams.has(peer)
+  }
+
+  /** The validators with an open stream. */
+  get peers(): PeerId[] {
+    return [...this.#streams.keys()]
   }
 
   /** Number of validators with an open stream. */
@@ -152,20 +156,24 @@ export class DirectStreams {
    *  @param withinMs how long the frame may wait to share a packet with the next one.
    *  @param isAwaitedBy selects the peers that get the frame without delay. */
   send(bytes: Uint8Array, withinMs = 0, isAwaitedBy?: (peer: PeerId) => boolean): void {
+    for (const peer of this.#streams.keys()) this.sendTo(peer, bytes, isAwaitedBy?.(peer) ? 0 : withinMs)
+  }
+
+  /** Like `send`, for one peer. */
+  sendTo(peer: PeerId, bytes: Uint8Array, withinMs = 0): void {
     const { counters } = this.#options
-    for (const peer of this.#streams.keys()) {
-      if (!this.#hasRoom(peer, bytes.length)) {
-        counters.add('dropped_direct_slow_peer')
-        continue
-      }
-      const unsent = this.#unsent.get(peer)
-      if (unsent === undefined) this.#unsent.set(peer, [bytes])
-      else unsent.push(bytes)
-      counters.add('direct_out')
-      counters.add('direct_bytes_out', bytes.length)
-      if (withinMs === 0 || isAwaitedBy?.(peer) === true) this.#flushSoon(peer)
-      else this.#flushWithin(withinMs)
+    if (!this.#streams.has(peer)) return
+    if (!this.#hasRoom(peer, bytes.length)) {
+      counters.add('dropped_direct_slow_peer')
+      return
     }
+    const unsent = this.#unsent.get(peer)
+    if (unsent === undefined) this.#unsent.set(peer, [bytes])
+    else unsent.push(bytes)
+    counters.add('direct_out')
+    counters.add('direct_bytes_out', bytes.length)
+    if (withinMs === 0) this.#flushSoon(peer)
+    else this.#flushWithin(withinMs)
   }
 
   /** Sends all buffered frames. Call before closing the connections. */
@@ -233,7 +241,7 @@ export class DirectStreams {
   }
 
   #receive(stream: Stream, connection: Connection): void {
-    const { admission, peerScores, counters, log } = this.#options
+    const { onRecord, peerScores, counters, log } = this.#options
     const from = connection.remotePeer.toString() as PeerId
     if (this.#options.accepts?.(from) === false) {
       stream.abort(new Error('not a validator'))
@@ -241,7 +249,7 @@ export class DirectStreams {
     }
     onRecords(stream, {
       maxBytes: maxGossipFrameBytes,
-      onRecord: (bytes) => admission.admit({ channel: 'direct', bytes, from }),
+      onRecord: (bytes) => onRecord(bytes, from),
       onEnd: (failure) => {
         if (isRecordTooLong(failure)) {
           counters.add('rejected_too-large')

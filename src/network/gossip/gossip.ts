@@ -8,6 +8,7 @@ import type { Counters } from '../counters.ts'
 import type { Admission, Verdict } from '../frames/admission.ts'
 import { bundleBytesMax, bundleFramesMax, encodeBundle } from '../frames/bundles.ts'
 import { type GossipChannel, gossipChannels, perTopic, rulesOfTopic, topicOf } from '../frames/topics.ts'
+import type { PublishesWithOptions } from '../patches/mesh-publishing.ts'
 
 export interface GossipOptions {
   readonly chainId: string
@@ -43,6 +44,7 @@ const results: Record<Verdict, TopicValidatorResult> = {
 export class Gossip {
   readonly #options: GossipOptions
   readonly #queues = perTopic(() => ({ frames: [] as Uint8Array[], sizeBytes: 0 }))
+  readonly #unflooded = new WeakSet<Uint8Array>()
   #isPumping = false
   #isStopped = false
   #isFollower = false
@@ -109,6 +111,13 @@ export class Gossip {
     else this.#pumpWithin(withinMs)
   }
 
+  /** Like `publish`, but among the validators with a direct stream only those in the mesh get the frame, to relay it
+   *  (mesh-publishing.ts). */
+  publishSparingly(channel: GossipChannel, bytes: Uint8Array, withinMs: number): void {
+    this.#unflooded.add(bytes)
+    this.publish(channel, bytes, withinMs)
+  }
+
   #pumpWithin(withinMs: number): void {
     const dueMs = performance.now() + withinMs
     if (this.#isStopped || dueMs >= this.#pumpDueMs) return
@@ -158,8 +167,13 @@ export class Gossip {
 
   async #publish(channel: GossipChannel, bytes: Uint8Array): Promise<void> {
     const { pubsub, chainId, counters } = this.#options
+    const floodPublish = !this.#unflooded.has(bytes)
     try {
-      const { recipients } = await pubsub.publish(topicOf(chainId, channel), bytes)
+      const { recipients } = await (pubsub as PublishesWithOptions).publish(
+        topicOf(chainId, channel),
+        bytes,
+        { floodPublish },
+      )
       counters.add('gossip_out')
       counters.add('gossip_bytes_out', bytes.length * recipients.length)
     } catch {

@@ -2,11 +2,12 @@
 // gossip, and how long gossip may buffer them. Best effort: frames that do not fit in the queues are dropped and
 // counted.
 import { commitmentDelayMs, encodeFrame, type Frame } from '../../codec/index.ts'
-import type { PeerId, PoolCommitment, ValidatorIndex } from '../../types/index.ts'
+import type { PeerId, PoolCommitment, Proposal, ValidatorIndex } from '../../types/index.ts'
 import type { Counters } from '../counters.ts'
 import type { Admission } from '../frames/admission.ts'
 import { channelOf } from '../frames/topics.ts'
 import type { HeightWindow } from '../ports.ts'
+import type { References } from '../references/references.ts'
 import type { DirectStreams } from './direct.ts'
 import type { Gossip } from './gossip.ts'
 
@@ -14,6 +15,11 @@ export interface OutgoingOptions {
   readonly gossip: Gossip
   readonly direct: DirectStreams
   readonly directBatches: DirectStreams
+  readonly directReferences: DirectStreams
+  /** Undefined in the synchronous model. */
+  readonly references: References | undefined
+  /** Whether direct streams reach a quorum. */
+  readonly reachesQuorum: () => boolean
   readonly admission: Admission
   readonly counters: Counters
   /** Number of other validators that need this node's frames: all but those known to be offline. */
@@ -62,7 +68,9 @@ export class Outgoing {
     // A large batch goes either directly or by gossip, never both: the second copy would cost more than it saves.
     const isCovered = this.#isCovered && (!isLarge || this.#canSendLarge(bytes, followers))
     if (isLarge && isCovered) directBatches.send(bytes)
-    if (!isLarge && (isSynchronous || isUrgent(frame))) this.#sendDirectly(frame, bytes, withinMs)
+    const isReferred = frame.kind === 'proposal' && this.#sendByReference(frame.proposal, bytes)
+    if (!isLarge && !isReferred && (isSynchronous || isUrgent(frame)))
+      this.#sendDirectly(frame, bytes, withinMs)
     // Every validator has a direct copy or builds the certificate itself. Requesting a lost frame is faster than
     // waiting for gossip (protocol §4). Followers get batches, and each block once it is final.
     if (isCovered && !isSynchronous && !this.#needFullGossip(followers)) {
@@ -70,7 +78,10 @@ export class Outgoing {
         gossip.publish('followers', bytes, gossipDelayMs.followers)
       return
     }
-    gossip.publish(channelOf[frame.kind], bytes, gossipDelayMs[isCovered ? 'covered' : 'uncovered'])
+    const [channel, delayMs] = [channelOf[frame.kind], gossipDelayMs[isCovered ? 'covered' : 'uncovered']]
+    // One validator behind relays must not make the leader send the full proposal to all the others.
+    if (isReferred && this.#options.reachesQuorum()) gossip.publishSparingly(channel, bytes, delayMs)
+    else gossip.publish(channel, bytes, delayMs)
   }
 
   /** Sends frames to followers in one message, unless they already get all frames by gossip. Never throws. */
@@ -96,10 +107,22 @@ export class Outgoing {
     return directBatches.countWithRoom(length) >= otherValidators()
   }
 
+  /** Sends a proposal by reference to the validators that take one, and in full to the others.
+   *  @returns false, having sent nothing, if none takes one. */
+  #sendByReference(proposal: Proposal, bytes: Uint8Array): boolean {
+    const { references, direct, directReferences } = this.#options
+    const records = references?.recordsOf(proposal)
+    if (records === undefined || records.size === 0) return false
+    for (const [peer, record] of records) directReferences.sendTo(peer, record)
+    for (const peer of direct.peers) if (!records.has(peer)) direct.sendTo(peer, bytes)
+    return true
+  }
+
   #sendDirectly(frame: SentFrame, bytes: Uint8Array, withinMs: number): void {
-    const { direct, validatorOf, isSynchronous } = this.#options
-    const leader =
-      frame.kind === 'pool-commitment' && !isSynchronous ? this.#firstLeaderOf(frame.commitment) : undefined
+    const { direct, validatorOf, references, isSynchronous } = this.#options
+    const mayWait =
+      frame.kind === 'pool-commitment' && !isSynchronous && !references?.isLarge(frame.commitment)
+    const leader = mayWait ? this.#firstLeaderOf(frame.commitment) : undefined
     if (leader === undefined) direct.send(bytes, withinMs)
     else direct.send(bytes, commitmentDelayMs, (peer) => validatorOf(peer) === leader)
   }

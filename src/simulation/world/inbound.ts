@@ -19,6 +19,8 @@ import {
   type NetworkHandler,
   PeerScores,
   type PeerScoresOptions,
+  type ReferenceLinks,
+  References,
   RequestSlots,
 } from '../../network/inbound.ts'
 import type { NetworkOptions } from '../../network/ports.ts'
@@ -62,6 +64,7 @@ export class Inbound {
   readonly #options: InboundOptions
   readonly #admission: Admission
   readonly #slots: RequestSlots
+  #references: References | undefined
 
   constructor(options: InboundOptions) {
     const { genesis, sets, verifier, handler, now, onSeen, onBlamed } = options
@@ -93,6 +96,21 @@ export class Inbound {
         return frames
       },
     }
+  }
+
+  get references(): References | undefined {
+    return this.#references
+  }
+
+  startReferences(given: { self: PeerId; links: ReferenceLinks; thresholdBytes: number | undefined }): void {
+    const { sets, verifier, handler, after } = this.#options
+    this.#references = new References({
+      ...{ ...given, sets, after, heightWindow: handler.heightWindow, context: verifier.context },
+      thresholdBytes: given.thresholdBytes ?? defaultSettings.referenceThresholdBytes,
+      admission: this.#admission,
+      peerScores: this.peerScores,
+      counters: new Counters(),
+    })
   }
 
   /** Call with every frame that the process publishes. */

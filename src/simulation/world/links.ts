@@ -8,7 +8,7 @@ import {
   type RequestName,
 } from '../../codec/index.ts'
 import { sha256Hex } from '../../crypto/native/index.ts'
-import { defaultSettings, isUrgent } from '../../network/inbound.ts'
+import { defaultSettings, isUrgent, type ReferenceLinks } from '../../network/inbound.ts'
 import type { ConnectedPeer } from '../../replica/ports.ts'
 import type { PeerId } from '../../types/index.ts'
 import type { SimulatedNode } from '../node.ts'
@@ -16,7 +16,12 @@ import type { Scheduler } from './scheduler.ts'
 import type { NetworkConditions } from './network-conditions.ts'
 import type { CarriedRequest } from './wire.ts'
 
-export type CarriedKind = Frame['kind'] | 'garbage' | `${RequestName} ${'request' | 'reply'}`
+/** A reference counts as a `proposal`, and the other records of its stream as `reference repair`. */
+export type CarriedKind =
+  | Frame['kind']
+  | 'garbage'
+  | 'reference repair'
+  | `${RequestName} ${'request' | 'reply'}`
 
 interface Transmission {
   readonly kind: CarriedKind
@@ -64,17 +69,32 @@ export class Links {
     const isOmitted =
       this.#options.omitsCertificates && this.#options.groups === undefined && !isUrgent(frame)
     if (!isOmitted) this.#release(from)
+    const references = bytes === undefined ? undefined : referencesOf(from, frame)
     for (const to of this.#options.nodes) {
       if (!this.#areLinked(from, to) || (from.isValidator && to.isValidator ? isOmitted : isRepeated))
         continue
-      if (bytes !== undefined) {
-        if (leader === undefined || leader === to.validator) this.#deliver(from, to, bytes)
-        else this.#hold(from, () => this.#deliver(from, to, bytes))
-        continue
-      }
-      for (const each of from.behaviours.framesFor(to.number, frame))
-        this.#deliver(from, to, encodeFrame(each))
+      if (bytes === undefined) this.#deliverTampered(from, to, frame)
+      else if (leader !== undefined && leader !== to.validator)
+        this.#hold(from, () => this.#deliver(from, to, bytes))
+      else this.#deliverOwn(from, to, bytes, references)
     }
+  }
+
+  /** A node's `references` streams. There are none outside a full mesh, where gossip needs full proposals. */
+  referenceLinksOf(from: SimulatedNode): Omit<ReferenceLinks, 'roundTripMs'> {
+    const { nodes, groups } = this.#options
+    const isMember = (node: SimulatedNode, peer: PeerId) => node.replica?.sets.members.has(peer) === true
+    const peers = () => {
+      if (groups !== undefined) return []
+      const accepting = new Set(nodes.filter((to) => isMember(to, from.peerId)).map(({ peerId }) => peerId))
+      const connected = this.peersOf(from).map(({ peerId }) => peerId)
+      return connected.filter((peer) => accepting.has(peer) && isMember(from, peer))
+    }
+    const send = (peer: PeerId, record: Uint8Array) => {
+      for (const to of nodes)
+        if (to.peerId === peer) this.#deliverRecord(from, to, record, 'reference repair')
+    }
+    return { peers, send }
   }
 
   /** Gossips arbitrary bytes, not necessarily a valid frame, to one node. */
@@ -133,8 +153,9 @@ export class Links {
   }
 
   /** The leader, if the frame is a commitment that the others get later, as in network/gossip/outgoing.ts. */
-  #onlyAwaitedBy({ replica }: SimulatedNode, frame: Frame): number | undefined {
+  #onlyAwaitedBy({ replica, references }: SimulatedNode, frame: Frame): number | undefined {
     if (!this.#options.holdsCommitments || frame.kind !== 'pool-commitment' || !replica) return undefined
+    if (references?.isLarge(frame.commitment)) return undefined
     const { final, leaderOf, isFirstLeaderDistrusted } = replica.heightWindow()
     return frame.commitment.height === final + 1 && !isFirstLeaderDistrusted?.() ? leaderOf?.(0) : undefined
   }
@@ -169,6 +190,25 @@ export class Links {
     return true
   }
 
+  #deliverTampered(from: SimulatedNode, to: SimulatedNode, frame: Frame): void {
+    for (const each of from.behaviours.framesFor(to.number, frame))
+      this.#deliverOwn(from, to, encodeFrame(each), referencesOf(from, each))
+  }
+
+  /** Sends a frame, or the reference that replaces it for this peer. */
+  #deliverOwn(from: SimulatedNode, to: SimulatedNode, bytes: Uint8Array, references: ReferencesByPeer): void {
+    const reference = references?.get(to.peerId)
+    if (reference === undefined) this.#deliver(from, to, bytes)
+    else this.#deliverRecord(from, to, reference, 'proposal')
+  }
+
+  #deliverRecord(from: SimulatedNode, to: SimulatedNode, record: Uint8Array, kind: CarriedKind): void {
+    const delaysMs = this.#options.conditions.drawDelays(from.number, to.number, kind)
+    this.#transmit(from, to, { kind, sizeBytes: record.length, connection: 'votes', delaysMs }, () =>
+      to.hardware.process(() => to.references?.receive(record, from.peerId)),
+    )
+  }
+
   /** @param isForwarded the sender is relaying another node's frame. Validators send their own over direct streams. */
   #deliver(from: SimulatedNode, to: SimulatedNode, bytes: Uint8Array, isForwarded = false): void {
     const isDirect = !isForwarded && from.isValidator && to.isValidator
@@ -199,6 +239,12 @@ export class Links {
     if (groups === undefined || !this.#isNewGossip(node, bytes)) return
     for (const to of nodes) if (to !== from && this.#areLinked(node, to)) this.#deliver(node, to, bytes, true)
   }
+}
+
+type ReferencesByPeer = ReadonlyMap<PeerId, Uint8Array> | undefined
+
+function referencesOf(from: SimulatedNode, frame: Frame): ReferencesByPeer {
+  return frame.kind === 'proposal' ? from.references?.recordsOf(frame.proposal) : undefined
 }
 
 function slowLinkMs(a: SimulatedNode, b: SimulatedNode): number {

@@ -17,6 +17,8 @@ interface Given {
   readonly isSynchronous?: boolean
   readonly isDistrusted?: boolean
   readonly directBatchBytesMax?: number
+  /** The validators that take a proposal by reference. */
+  readonly referred?: readonly number[]
 }
 
 /** Sends frames and tells which ways they took. */
@@ -32,16 +34,25 @@ function waysOf(given: Given = {}, send = (outgoing: Outgoing) => outgoing.send(
   const outgoing = new Outgoing({
     gossip: {
       publish: (channel, _bytes, withinMs) => ways.push(`${channel} within ${withinMs} ms`),
+      publishSparingly: (channel) => ways.push(`${channel} to the mesh`),
       areFollowing: (peers) => areFollowing || peers.length === 0,
     },
     direct: {
       openCount: open,
+      peers: [1, 2, 3].slice(0, open),
+      sendTo: (peer) => ways.push(`direct to ${peer}`),
       send: (_bytes, withinMs, isAwaitedBy) =>
         ways.push(
           isAwaitedBy ? `direct to ${[1, 2, 3].filter(isAwaitedBy)}, others within ${withinMs} ms` : 'direct',
         ),
     },
     directBatches: { countWithRoom: () => given.withRoom ?? 3, send: () => ways.push('direct batch') },
+    directReferences: { sendTo: (peer) => ways.push(`reference to ${peer}`) },
+    references: given.referred && {
+      isLarge: () => true,
+      recordsOf: () => new Map(given.referred?.map((peer) => [peer, new Uint8Array()])),
+    },
+    reachesQuorum: () => open >= 2,
     validatorOf: (peer) => peer,
     heightWindow: () => ({
       final: 0,
@@ -125,4 +136,22 @@ test('a large batch goes by gossip alone if any peer depends on gossip', () => {
 test('where delays are bounded, gossip backs up every copy', () => {
   assert.deepEqual(waysOf({ isSynchronous: true, followers: 1 }), ['direct', 'messages within 40 ms'])
   assert.deepEqual(waysOf({ isSynchronous: true, followers: 1 }, tell), [])
+})
+
+test('a proposal by reference goes in full only to validators that take none, and to relays', () => {
+  const propose = (outgoing: Outgoing) => outgoing.send({ kind: 'proposal', proposal: chain.proposal() })
+  assert.deepEqual(waysOf({ referred: [] }, propose), ['direct'])
+  assert.deepEqual(waysOf({ referred: [1, 2] }, propose), ['reference to 1', 'reference to 2', 'direct to 3'])
+  assert.deepEqual(waysOf({ referred: [1], open: 2 }, propose), [
+    'reference to 1',
+    'direct to 2',
+    'proposals to the mesh',
+  ])
+  assert.deepEqual(waysOf({ referred: [1], open: 1 }, propose), ['reference to 1', 'proposals within 4 ms'])
+})
+
+test('a commitment that a proposal may leave out goes to all validators at once', () => {
+  const commit = (outgoing: Outgoing) =>
+    outgoing.send({ kind: 'pool-commitment', commitment: chain.commitment() })
+  assert.deepEqual(waysOf({ referred: [] }, commit), ['direct'])
 })

@@ -6,6 +6,7 @@ import { gossipScoreOf } from '../../../../src/network/patches/gossip-score.ts'
 import { relayExceptTo } from '../../../../src/network/patches/skipped-peers.ts'
 import { negotiateLazily } from '../../../../src/network/patches/lazy-negotiation.ts'
 import { forwardAlwaysTo } from '../../../../src/network/patches/listed-peers.ts'
+import { publishAlwaysTo } from '../../../../src/network/patches/mesh-publishing.ts'
 import { holdWindowUpdates } from '../../../../src/network/patches/muxer.ts'
 import { readingQuietly } from '../../../../src/network/patches/packet-lengths.ts'
 import { remoteHostOf, transportOf } from '../../../../src/network/transport/libp2p.ts'
@@ -39,5 +40,6 @@ test('pausing a connection and reading its IP address throw if the TCP members a
 test('the gossipsub patches throw if their methods are missing', () => {
   assert.throws(() => forwardAlwaysTo({ topics: new Map() }, new Set()), /selectPeersToForward/)
   assert.throws(() => relayExceptTo({ topics: new Map() }, { topic: 'a', optOut: 'b' }), /doEmitGossip/)
+  assert.throws(() => publishAlwaysTo({}, () => true), /selectPeersToPublish/)
   assert.throws(() => gossipScoreOf({}, 'peer' as PeerId), /getScore/)
 })

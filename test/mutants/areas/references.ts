@@ -1,0 +1,116 @@
+// Bugs in proposals by reference.
+import type { Mutant } from '../index.ts'
+
+export default [
+  {
+    name: 'references-for-small-proposals',
+    patch: {
+      file: 'network/references/references.ts',
+      from: 'validatorCount > thresholdBytes',
+      to: 'validatorCount > 0',
+    },
+    killedBy: 'with up to 8 KiB of commitments is sent in full',
+  },
+  {
+    name: 'references-to-late-authors',
+    patch: { file: 'network/references/references.ts', from: ' && prompt.has(commitment.validator)', to: '' },
+    killedBy: 'an older release gets no reference',
+  },
+  {
+    name: 'references-ignore-attach-records',
+    patch: {
+      file: 'network/references/references.ts',
+      from: '(until?.get(validator) ?? 0) < height',
+      to: 'true',
+    },
+    killedBy: 'after two of them all leaders attach it',
+  },
+  {
+    name: 'references-leader-forgets-held-up-quorum',
+    patch: { file: 'network/references/references.ts', from: 'this.#turn + attachedTurns', to: '-1' },
+    killedBy: 'a validator that held up its quorum',
+  },
+  {
+    name: 'references-answered-without-limit',
+    patch: {
+      file: 'network/references/references.ts',
+      from: ' && !proposed.sentTo.get(validator)?.has(sender)',
+      to: '',
+    },
+    killedBy: 'gets each commitment once, however often',
+  },
+  {
+    name: 'references-displaced-by-replay',
+    patch: {
+      file: 'network/references/references.ts',
+      from: '(height - last.height || view - last.view) <= 0',
+      to: 'false',
+    },
+    killedBy: 'earlier proposal does not stop it from answering',
+  },
+  {
+    name: 'references-from-any-validator',
+    patch: {
+      file: 'network/references/references.ts',
+      from: 'if (record.proposal.leader === sender) ',
+      to: '',
+    },
+    killedBy: 'keeps one reference of each leader',
+  },
+  {
+    name: 'references-requested-at-once',
+    patch: { file: 'network/references/rebuilding.ts', from: 'roundTrips: 1 / 2', to: 'roundTrips: 0' },
+    killedBy: 'still in flight completes the proposal',
+  },
+  {
+    name: 'references-take-any-version',
+    patch: {
+      file: 'network/references/rebuilding.ts',
+      from: ' || wanted !== this.#known.fingerprintOf(commitment, proposal.blockId)',
+      to: '',
+    },
+    killedBy: 'holds another version from an equivocating validator',
+  },
+  {
+    name: 'references-requested-from-leader-alone',
+    patch: { file: 'network/references/rebuilding.ts', from: 'othersPerRetry = 2', to: 'othersPerRetry = 0' },
+    killedBy: 'if the leader dies after its reference',
+  },
+  {
+    name: 'references-blame-before-admission',
+    patch: {
+      file: 'network/references/rebuilding.ts',
+      from: "!== 'accept') return",
+      to: "=== 'ignore') return",
+    },
+    killedBy: 'a leader cannot frame a validator by naming',
+  },
+  {
+    name: 'references-grow-without-bound',
+    patch: {
+      file: 'network/references/rebuilding.ts',
+      from: 'pending.sizeBytes > maxGossipFrameBytes',
+      to: 'false',
+    },
+    killedBy: 'whose commitments exceed the size of a frame',
+  },
+  {
+    name: 'references-periods-never-grow',
+    patch: { file: 'network/references/late-authors.ts', from: '2 * last.heights', to: 'last.heights' },
+    killedBy: 'causes ever fewer requests',
+  },
+  {
+    name: 'references-wait-for-held-commitments',
+    patch: { file: 'network/gossip/outgoing.ts', from: ' && !references?.isLarge(frame.commitment)', to: '' },
+    killedBy: 'may leave out goes to all validators at once',
+  },
+  {
+    name: 'references-flooded-in-full',
+    patch: {
+      file: 'network/gossip/outgoing.ts',
+      from: 'isReferred && this.#options.reachesQuorum()',
+      to: 'false',
+    },
+    killedBy: 'goes in full only to validators that take none',
+  },
+] satisfies Mutant[]
