@@ -9,6 +9,7 @@ import { fillChain, plotOf, runStage, tableOf } from '../src/bench/index.ts'
 import { integerOption } from '../src/cli/command.ts'
 import { loadOf, ratesOf, workloadOf } from '../src/cli/commands/bench.ts'
 import { exitCodes, explain, Failure, UsageError } from '../src/cli/errors.ts'
+import { runBackground } from './compare/background.ts'
 import { findCometbft } from './compare/cometbft.ts'
 import type { Contender, Form, Found, RunningContender } from './compare/contender.ts'
 import { DelayProxy } from './compare/delay-proxy.ts'
@@ -44,6 +45,7 @@ interface Options {
   readonly group: number
   readonly size: number
   readonly data?: string
+  readonly background?: number
   readonly warmUp: number
   readonly duration: number
   readonly inFlight: number
@@ -114,6 +116,11 @@ function makeProgram(): Command {
     .option('--group <n>', 'messages per request, except with --form single', count(2, 10_000), 100)
     .option('--size <bytes>', 'size of each message', count(8, 65_536), 200)
     .option('--data <file>', 'file of messages to send instead of random ones, in hex, one per line')
+    .addOption(
+      new Option('--background <MB/s>', 'also send 64 KiB messages at this rate, unmeasured')
+        .argParser(count(1, 100))
+        .conflicts('data'),
+    )
     .option('--warm-up <seconds>', 'warm-up time before measuring', count(0, 3_600), 10)
     .option('--duration <seconds>', 'duration of each stage', count(1, 3_600), 20)
     .option('--in-flight <n>', 'maximum concurrent requests', count(1, 4_096), 64)
@@ -255,12 +262,14 @@ async function takeTurn(
       console.error(
         `Round ${round + 1}, ${contender.name}: ${rate} messages/s (load average ${loadAverage.toFixed(2)}) …`,
       )
-      const figures = await runStage(running.target, workloadOf(options), {
-        ...loadOf(options, rate),
-        drainMs,
-        onProgress: (line) => console.error(line),
-      })
-      turns.push({ round, figures, loadAverage })
+      const stage = { ...loadOf(options, rate), drainMs, onProgress: (line: string) => console.error(line) }
+      const [figures] = await Promise.all([
+        runStage(running.target, workloadOf(options), stage),
+        options.background && runBackground(running.target, options.background, stage),
+      ])
+      // A stage shares a block's bytes equally among its messages, which is wrong if their sizes differ this much.
+      const bytes = options.background ? { finalBytesPerSecond: figures.finalPerSecond * options.size } : {}
+      turns.push({ round, figures: { ...figures, ...bytes }, loadAverage })
     }
     const { syncing } = running
     if (options.sync === undefined || syncing === undefined) return
