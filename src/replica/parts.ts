@@ -17,6 +17,7 @@ import { AwaitedBlocks } from './signing/awaited-blocks.ts'
 import { BatchFetcher } from './peers/batch-fetcher.ts'
 import { Anchor } from './sync/anchor.ts'
 import { createBlockRepair } from './sync/block-repair.ts'
+import { typicalRoundTripMs } from './peers/round-trip.ts'
 import { GossipRepair } from './peers/gossip-repair.ts'
 import { Handover } from './peers/handover.ts'
 import { MissingBatches } from './peers/missing-batches.ts'
@@ -42,6 +43,7 @@ import { nativeSchemes, createSignedVerifier } from './signature-schemes.ts'
 import { runAtOnce } from './synchronous/loop.ts'
 import { Synchrony } from './synchronous/watch.ts'
 import type { ChainTrust } from './trust/chain-trust.ts'
+import { CommitmentTiming } from './voting/commitment-timing.ts'
 import { CoreTimers } from './voting/core-timers.ts'
 import { Driver } from './voting/driver.ts'
 import { InputQueue } from './voting/input-queue.ts'
@@ -336,7 +338,10 @@ function createVotingParts(
           ...waitingOf(core, transport),
         })
   const unbacked = new UnbackedCommitments({ core, inputs, batches, lost, clock, log })
+  const roundTripMs = () => typicalRoundTripMs(transport, transport.peers())
+  const timing = synchrony === undefined ? new CommitmentTiming({ core, clock, roundTripMs }) : undefined
   const commitments = new PoolCommitments({
+    timing,
     core,
     sets,
     head,
@@ -352,6 +357,7 @@ function createVotingParts(
     inputs,
     timers,
     turns: parts.turns,
+    timing,
     store,
     head,
     signing,

@@ -2,15 +2,15 @@
 // CPU time is zero, and all links are equally long, so one more hop or write on the path exceeds a bound.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import type { Scenario, Submission } from '../../src/simulation/index.ts'
-import { passes, sent, traffic } from './scripted.ts'
+import type { Submission } from '../../src/simulation/index.ts'
+import { passes, type Script, sent, traffic } from './scripted.ts'
 
 const [hopMs, writeMs] = [100, 5]
 /** Some reads take up to 1 ms. */
 const readsMs = 3
 const peers = 3
 
-async function measure(submissions: readonly Submission[], hardware: Scenario['hardware'] = {}) {
+async function measure(submissions: readonly Submission[], { hardware, ...script }: Script = {}) {
   const submitted = new Map<string, { node: number; atMs: number }>()
   const latenciesMs: number[] = []
   const blocksMs: number[] = []
@@ -18,6 +18,7 @@ async function measure(submissions: readonly Submission[], hardware: Scenario['h
   await passes(
     {
       submissions,
+      ...script,
       healMs: submissions.at(-1)?.atMs ?? 0,
       distance: { kind: 'uniform', minMs: hopMs, maxMs: hopMs },
       hardware: { syncMs: writeMs, ...hardware },
@@ -75,8 +76,35 @@ test('a message on an idle chain takes 5 hops and 9 writes, and one frame of eac
   assert.ok(bytes / count < 11_000, `${bytes / count} bytes per message`)
 })
 
-test('a busy chain makes a block every 3 hops and 7 writes, and a message takes about 6.5 hops', async (t) => {
-  const { latenciesMs, intervalsMs } = await measure(later(traffic(160, 47, [0, 1, 2, 3])))
+test('a leader of four lists its batches last, so a message on a busy chain takes 6 hops at most', async (t) => {
+  const { latenciesMs, intervalsMs } = await measure(later(traffic(240, 23, [0, 1, 2, 3])))
+  const meanMs = sum(latenciesMs) / latenciesMs.length
+  t.diagnostic(`a block every ${median(intervalsMs)} ms, final after ${meanMs} ms`)
+  assertWithin(median(intervalsMs), { hops: 3, writes: 9 })
+  // 5.5 hops, and one more for the messages that the leader itself accepted.
+  assertWithin(meanMs, { hops: 6, writes: 16.5 })
+})
+
+test('a leader with a slow disk does not sign twice in a row', async () => {
+  const syncMs = 40
+  const { intervalsMs } = await measure(later(traffic(80, 47, [0, 1, 2, 3])), { hardware: { syncMs } })
+  assert.ok(median(intervalsMs) <= 3 * hopMs + 7 * syncMs + readsMs, `${median(intervalsMs)} ms`)
+})
+
+test('a leader with batches for a whole block does not sign twice in a row', async () => {
+  const submissions = later(traffic(80, 10, [0, 1, 2, 3])).map((submission, timestamp) => ({
+    ...submission,
+    messages: [{ timestamp, data: new Uint8Array(800) }],
+  }))
+  const limits = { maxMessageBytes: 1_024, maxBatchBytes: 2_048, maxBlockBytes: 4_096 }
+  const { intervalsMs } = await measure(submissions, { limits })
+  assertWithin(median(intervalsMs), { hops: 3, writes: 7 })
+})
+
+test('seven validators make a block every 3 hops and 7 writes, and a message takes about 6.5 hops', async (t) => {
+  const { latenciesMs, intervalsMs } = await measure(later(traffic(100, 47, [0, 1, 2, 3])), {
+    powers: Array(7).fill(1),
+  })
   const meanMs = sum(latenciesMs) / latenciesMs.length
   t.diagnostic(`a block every ${median(intervalsMs)} ms, final after ${meanMs} ms`)
   assertWithin(median(intervalsMs), { hops: 3, writes: 7 })
@@ -104,7 +132,7 @@ test('a message in a large batch reaches each validator once, with at most a ten
 test('a large batch waits for the uplink, which sends a copy to each validator', async (t) => {
   const uplinkMegabits = 10
   const sendingMs = (8 * peers * bulkCount * bulkBytes) / (1_000 * uplinkMegabits)
-  const { latenciesMs, bytes } = await measure([bulk], { uplinkMegabits })
+  const { latenciesMs, bytes } = await measure([bulk], { hardware: { uplinkMegabits } })
   t.diagnostic(`${bytes / peers / bulkCount} bytes, ${median(latenciesMs)} ms`)
   assert.ok(median(latenciesMs) > 5 * hopMs + sendingMs, `${median(latenciesMs)} ms`)
 })

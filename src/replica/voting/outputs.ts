@@ -5,12 +5,13 @@ import { heightOf } from '../../codec/index.ts'
 import type { Output } from '../../consensus/index.ts'
 import { InvariantBroken } from '../../util/assert.ts'
 import type { ChainStore, HeightFrame } from '../../storage/index.ts'
-import type { Block, BlockId, Statement, ValidatorIndex } from '../../types/index.ts'
+import type { Block, BlockId, Statement, ValidatorIndex, Vote } from '../../types/index.ts'
 import type { BlockWork } from '../blocks/block-work.ts'
 import type { ChainHead } from '../blocks/chain-head.ts'
 import type { HeldBatches } from '../blocks/held-batches.ts'
 import { isUnsigned } from '../blocks/unsigned.ts'
 import { type Transport, trustedFrame } from '../ports.ts'
+import type { CommitmentTiming } from './commitment-timing.ts'
 import type { CoreTimers } from './core-timers.ts'
 import type { InputQueue } from './input-queue.ts'
 import type { LeaderTurns } from './leader-turns.ts'
@@ -24,6 +25,7 @@ export interface OutputsOptions {
   readonly inputs: InputQueue
   readonly timers: Pick<CoreTimers, 'arm'>
   readonly turns?: Pick<LeaderTurns, 'onCommitment'> | undefined
+  readonly timing?: Pick<CommitmentTiming, 'isWorthwhile' | 'startSigning'> | undefined
   readonly batches: Pick<HeldBatches, 'keep' | 'save'>
   readonly commitments: PoolCommitments
   readonly unbacked: Pick<UnbackedCommitments, 'onUnbuildable' | 'isReplacement'>
@@ -78,7 +80,7 @@ export class Outputs {
           break
         case 'sign-vote':
           unsigned.push({ kind: 'vote', body: output.body })
-          if (output.body.kind === 'notarize') submissions.onVote()
+          if (this.#takesDrafts(output.body)) submissions.onVote()
           break
         case 'sign-proposal':
           unsigned.push({ kind: 'proposal', proposal: output.proposal })
@@ -97,6 +99,11 @@ export class Outputs {
     this.#frames = this.#frames.filter((frame) => heightOf(frame) > head.state.height)
     await this.#sign(unsigned)
     for (const output of later) this.#performLater(output)
+  }
+
+  /** Whether batches that are sent with this vote are just in time for the next block. */
+  #takesDrafts({ kind }: Pick<Vote, 'kind'>): boolean {
+    return kind === 'notarize' || (kind === 'finalize' && this.#options.timing?.isWorthwhile === true)
   }
 
   #performLater(output: Output): void {
@@ -131,14 +138,19 @@ export class Outputs {
   /** D1, the write-ahead rule: persist the data that the signatures depend on, then sign through the signing record
    *  (double-sign protection), then send the frames. Only then are the signed statements fed back to the core. */
   async #sign(unsigned: readonly Unsigned[]): Promise<void> {
-    const { signing, batches, allowed, onFatal } = this.#options
+    const { signing, batches, allowed, timing, onFatal } = this.#options
     if (unsigned.length === 0 || signing === undefined) return
+    const onSigned = timing?.startSigning()
     await batches.save(this.#frames.splice(0))
     const signed = signing.signAll(allowed?.(unsigned) ?? unsigned)
+    const send = (statements: readonly Statement[]): void => {
+      onSigned?.()
+      this.#send(statements, signing)
+    }
     // Do not wait for a remote signer, which may be offline. The node keeps following the chain, and the core accepts
     // this validator's votes whenever they arrive.
-    if (signing.answersLater === true) signed.then((late) => this.#send(late, signing)).catch(onFatal)
-    else this.#send(await signed, signing)
+    if (signing.answersLater === true) signed.then(send).catch(onFatal)
+    else send(await signed)
   }
 
   #send(signed: readonly Statement[], signing: AnySigning): void {

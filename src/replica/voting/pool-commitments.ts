@@ -10,12 +10,13 @@ import type { CoreState } from '../../consensus/index.ts'
 import type { Mempool } from '../../mempool/index.ts'
 import { assert } from '../../util/assert.ts'
 import { certainBatches, listBatches } from '../../sequencing/index.ts'
-import type { BatchId, BlockId, Height, PoolCommitment } from '../../types/index.ts'
+import type { Batch, BatchId, BlockId, Height, PoolCommitment, ProtocolLimits } from '../../types/index.ts'
 import type { HeldBatches } from '../blocks/held-batches.ts'
 import type { BlockWork } from '../blocks/block-work.ts'
 import type { ChainHead } from '../blocks/chain-head.ts'
 import type { Clock } from '../ports.ts'
 import type { ValidatorSets } from '../validator-sets.ts'
+import type { CommitmentTiming } from './commitment-timing.ts'
 import type { LostCommitments } from './lost-commitments.ts'
 
 export interface PoolCommitmentsOptions {
@@ -30,6 +31,8 @@ export interface PoolCommitmentsOptions {
   readonly heights: { readonly knownFinal: Height }
   readonly work: Pick<BlockWork, 'executed'>
   readonly lost: Pick<LostCommitments, 'has'> | undefined
+  /** Undefined in the synchronous model, whose timing is fixed. */
+  readonly timing?: Pick<CommitmentTiming, 'isLast'> | undefined
 }
 
 export class PoolCommitments {
@@ -74,6 +77,7 @@ export class PoolCommitments {
     const pool = [...(isEarly ? [] : mempool.inOrder())].filter(
       ({ batch, isWithheld }) => !isWithheld && (rules === sets.newest || isListable(rules.set, batch)),
     )
+    if (assuming !== undefined && this.#waitsForFinal(assuming, pool, rules.limits)) return undefined
     const previous = (assuming && core.blocks.get(assuming)?.block) ?? head.state.lastBlock
     const listing = listBatches({
       pool,
@@ -88,6 +92,14 @@ export class PoolCommitments {
     for (const { batch } of listing.batches) batches.keep(batch, height)
     this.#lastHeight = height
     return { height, time: listing.time, entries: listing.entries }
+  }
+
+  /** K3: a distant leader signs last, unless it has enough batches for a block already. */
+  #waitsForFinal(assuming: BlockId, pool: readonly { batch: Batch }[], limits: ProtocolLimits): boolean {
+    const { work, timing } = this.#options
+    const beacon = work.executed(assuming)?.beacon
+    if (beacon === undefined || timing?.isLast(beacon) !== true) return false
+    return pool.reduce((sum, { batch }) => sum + batch.bytes.length, 0) < limits.maxBlockBytes
   }
 
   #certainAt(height: Height): ReadonlySet<BatchId> {

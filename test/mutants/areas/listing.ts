@@ -221,4 +221,32 @@ export default [
     },
     killedBy: 'a lone message makes one block, and no empty one follows',
   },
+  {
+    name: 'leader-never-lists-last',
+    patch: {
+      file: 'replica/voting/commitment-timing.ts',
+      from: '[0] === nextVoters.self',
+      to: '[0] === -1',
+    },
+    killedBy: 'a leader of four lists its batches last',
+  },
+  {
+    name: 'slow-leader-lists-last',
+    patch: {
+      file: 'replica/voting/commitment-timing.ts',
+      from: 'signaturesPerRoundTrip * this.#signingMs',
+      to: '0',
+    },
+    killedBy: 'a leader with a slow disk does not sign twice in a row',
+  },
+  {
+    name: 'backlogged-leader-lists-last',
+    patch: { file: 'replica/voting/pool-commitments.ts', from: '< limits.maxBlockBytes', to: '< Infinity' },
+    killedBy: 'a leader with batches for a whole block does not sign twice in a row',
+  },
+  {
+    name: 'drafts-miss-the-finalize-vote',
+    patch: { file: 'replica/voting/outputs.ts', from: "(kind === 'finalize' &&", to: '(false &&' },
+    killedBy: 'a leader of four lists its batches last',
+  },
 ] satisfies Mutant[]
