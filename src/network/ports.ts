@@ -41,6 +41,8 @@ export interface HeightWindow {
   readonly leaderOf?: (view: View) => ValidatorIndex
   /** Whether the first leader of `final + 1` gets less than the full timeout (protocol V10); absent if unknown. */
   readonly isFirstLeaderDistrusted?: () => boolean
+  /** The usual duration of a leader's turn (protocol V10); absent or undefined if unknown. */
+  readonly usualTurnMs?: () => number | undefined
   /** Whether a vote is redundant because its certificate is already complete; absent if unknown. */
   readonly isSurplus?: (vote: Vote) => boolean
   /** Present only in the synchronous fault model, which assumes a bound on network delay. */

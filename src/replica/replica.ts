@@ -182,6 +182,7 @@ export class Replica {
       ...windowOf(this.core, this.head.state.height),
       ...synchronousWindowOf(this.core),
       isFirstLeaderDistrusted,
+      usualTurnMs: () => this.#parts.turns?.usualMs,
     }
   }
 

@@ -1,6 +1,8 @@
 // Proposals by reference among real replicas, compared with full proposals in the same scenario.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import type { MakeBehaviour } from '../../src/simulation/behaviour.ts'
+import { behaviourFactories } from '../../src/simulation/byzantine/index.ts'
 import { passes, type Script, traffic } from './scripted.ts'
 
 const hopMs = 50
@@ -68,4 +70,28 @@ test('a validator that equivocates on commitments spoils no view', async () => {
   })
   assert.ok(repairs > 0 && repairs < 2 * heights, `${repairs} records in ${heights} blocks`)
   assert.equal(laterViews, 0)
+})
+
+/** Its commitments reach validator 3 late, and it never votes, so that every block needs that validator. */
+const straggler: MakeBehaviour = ({ after, sendFrame }) => ({
+  onSend(frame, to) {
+    if (frame.kind === 'vote' || frame.kind === 'certificate') return []
+    if (frame.kind !== 'pool-commitment' || to !== 3) return [frame]
+    after(9, () => sendFrame(to, frame))
+    return []
+  },
+})
+
+test('a validator gains little by sending its commitments just before a voter would request them', async (t) => {
+  Object.assign(behaviourFactories, { straggler })
+  const script: Script = {
+    submissions: traffic(120, 3, [1, 2, 3]).map((each) => ({ ...each, atMs: 1_000 + each.atMs })),
+    distance: { kind: 'uniform', minMs: 0.4, maxMs: 0.4 },
+    hardware: { syncMs: 0.5 },
+    settings: { viewTimeoutMinMs: 200 },
+    byzantine: [{ node: 0, lies: ['straggler'] }],
+  }
+  const [full, named] = [await measure(never, script), await measure(0, script)]
+  t.diagnostic(`${named.heights} instead of ${full.heights} blocks`)
+  assert.ok(named.heights > 0.8 * full.heights, `${named.heights} instead of ${full.heights} blocks`)
 })

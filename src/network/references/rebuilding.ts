@@ -8,8 +8,9 @@ import { LateAuthors } from './late-authors.ts'
 import type { ReferencesOptions } from './ports.ts'
 import { encodeRecord, type ProposalWithBlock, type Reference } from './records.ts'
 
-/** A missing commitment is usually in flight, so it is requested only after this share of the median round trip. */
-const patience = { roundTrips: 1 / 2, minMs: 10 }
+/** A missing commitment is usually in flight, so it is requested only after a share of the median round trip. A faulty
+ *  author can impose that wait on every height without being noticed, so it is capped at a share of the usual turn. */
+const patience = { roundTrips: 1 / 2, minMs: 10, turnsMax: 1 / 8 }
 /** The first interval between requests. It doubles. */
 const retry = { roundTrips: 2, minMs: 50 }
 /** Until a round trip has been measured. */
@@ -65,7 +66,7 @@ export class Rebuilding {
     const mayBeInFlight = [...missing.keys()].some(
       (each) => !held.some(({ validator }) => validator === each),
     )
-    const waitMs = mayBeInFlight ? Math.max(patience.minMs, patience.roundTrips * this.#roundTripMs()) : 0
+    const waitMs = mayBeInFlight ? this.#patienceMs() : 0
     this.#requestAfter(waitMs, { leader: proposal.leader, serial, round: 0, ageMs: 0 })
   }
 
@@ -139,6 +140,12 @@ export class Rebuilding {
     const record = encodeRecord({ kind: 'request', blockId: proposal.blockId, validators })
     for (const peer of [from, ...asked]) links.send(peer, record)
     counters.add('references_requests_out')
+  }
+
+  #patienceMs(): number {
+    const turnMs = this.#options.heightWindow().usualTurnMs?.() ?? Number.POSITIVE_INFINITY
+    const inFlightMs = Math.max(patience.minMs, patience.roundTrips * this.#roundTripMs())
+    return Math.min(inFlightMs, patience.turnsMax * turnMs)
   }
 
   /** The median, which a minority cannot stretch. */

@@ -39,8 +39,8 @@ export class References {
   readonly #proposed = new Map<ValidatorIndex, Proposed>()
   /** By voter and author: the height up to which the voter wants the author's commitments in full. */
   readonly #attachedFor = new Map<ValidatorIndex, Map<ValidatorIndex, Height>>()
-  /** By author: the turn up to which its commitments are attached for all voters. */
-  readonly #attachedForAll = new Map<ValidatorIndex, number>()
+  /** By author and voter: the last turn that is affected by a request with which the two could hold up a quorum. */
+  readonly #heldUp = new Map<ValidatorIndex, Map<ValidatorIndex, number>>()
   #turn = 0
 
   constructor(options: ReferencesOptions) {
@@ -68,17 +68,23 @@ export class References {
     const prompt = new Set([self, ...peers].map((peer) => sets.members.get(peer)))
     const named = block.commitments
       .filter((commitment) => this.isLarge(commitment) && prompt.has(commitment.validator))
-      .filter(({ validator }) => (this.#attachedForAll.get(validator) ?? -1) < this.#turn)
       .map((commitment) => [commitment.validator, this.#known.fingerprintOf(commitment, block.id)] as const)
     for (const peer of peers) {
-      const until = this.#attachedFor.get(sets.members.get(peer) ?? -1)
-      const fingerprints = new Map(named.filter(([validator]) => (until?.get(validator) ?? 0) < height))
+      const voter = sets.members.get(peer) ?? -1
+      const fingerprints = new Map(named.filter(([author]) => !this.#attaches(author, voter, height)))
       if (fingerprints.size === 0) continue
       const commitments = block.commitments.filter(({ validator }) => !fingerprints.has(validator))
       const rest = { ...proposal, block: { ...block, commitments } }
       records.set(peer, encodeRecord({ kind: 'reference', proposal: rest, fingerprints }))
     }
     return records
+  }
+
+  #attaches(author: ValidatorIndex, voter: ValidatorIndex, height: Height): boolean {
+    if (height <= (this.#attachedFor.get(voter)?.get(author) ?? 0)) return true
+    // A single voter may be the faulty one, so its word costs only its own copy.
+    const voters = this.#heldUp.get(author)
+    return voters !== undefined && (voters.size > 1 || voters.has(voter))
   }
 
   /** Handles a record from a peer's stream. Never throws. */
@@ -99,7 +105,9 @@ export class References {
   #handle(record: ReferenceRecord, from: PeerId, sender: ValidatorIndex): void {
     switch (record.kind) {
       case 'reference':
-        if (record.proposal.leader === sender) this.#rebuilding.start(record, from)
+        // With another leader's block, the sender could make this node request what it holds from that leader.
+        if (record.proposal.leader === sender && record.proposal.block.header.leader === sender)
+          this.#rebuilding.start(record, from)
         return
       case 'request':
         this.#answer(record, from, sender)
@@ -121,18 +129,22 @@ export class References {
     from: PeerId,
     sender: ValidatorIndex,
   ): void {
-    const { links, sets } = this.#options
+    const { links, sets, self } = this.#options
     const { powers, thresholds } = sets.newest
     const proposed = [...this.#proposed.values()].find(({ block }) => block.id === blockId)
     if (proposed === undefined) return
     const commitments = proposed.block.commitments.filter(
       ({ validator }) => validators.includes(validator) && !proposed.sentTo.get(validator)?.has(sender),
     )
+    // Another leader could have provoked the requests for its block.
+    const isOwn = proposed.block.header.leader === sets.members.get(self)
     for (const { validator } of commitments) {
       const sentTo = (proposed.sentTo.get(validator) ?? new Set<ValidatorIndex>()).add(sender)
       proposed.sentTo.set(validator, sentTo)
-      if (exceedsFaulty(thresholds, powerOf(powers, [validator, ...sentTo])))
-        this.#attachedForAll.set(validator, this.#turn + attachedTurns)
+      if (!isOwn || !exceedsFaulty(thresholds, powerOf(powers, [validator, ...sentTo]))) continue
+      const voters = this.#heldUp.get(validator) ?? new Map<ValidatorIndex, number>()
+      for (const voter of sentTo) voters.set(voter, this.#turn + attachedTurns)
+      this.#heldUp.set(validator, voters)
     }
     if (commitments.length > 0) links.send(from, encodeRecord({ kind: 'reply', blockId, commitments }))
   }
@@ -156,6 +168,12 @@ export class References {
     const last = this.#proposed.get(leader)
     if (last !== undefined && (height - last.height || view - last.view) <= 0) return
     this.#proposed.set(leader, { height, view, block, sentTo: new Map() })
-    if (leader === sets.members.get(self)) this.#turn += 1
+    if (leader === sets.members.get(self)) this.#beginTurn()
+  }
+
+  #beginTurn(): void {
+    this.#turn += 1
+    for (const voters of this.#heldUp.values())
+      for (const [voter, lastTurn] of voters) if (lastTurn < this.#turn) voters.delete(voter)
   }
 }

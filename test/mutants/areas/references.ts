@@ -20,15 +20,34 @@ export default [
     name: 'references-ignore-attach-records',
     patch: {
       file: 'network/references/references.ts',
-      from: '(until?.get(validator) ?? 0) < height',
-      to: 'true',
+      from: 'height <= (this.#attachedFor.get(voter)?.get(author) ?? 0)',
+      to: 'false',
     },
     killedBy: 'after two of them all leaders attach it',
   },
   {
     name: 'references-leader-forgets-held-up-quorum',
-    patch: { file: 'network/references/references.ts', from: 'this.#turn + attachedTurns', to: '-1' },
-    killedBy: 'a validator that held up its quorum',
+    patch: { file: 'network/references/references.ts', from: 'voters.size > 1', to: 'false' },
+    killedBy: 'holds up a leader only twice',
+  },
+  {
+    name: 'references-attached-for-all-on-one-request',
+    patch: { file: 'network/references/references.ts', from: 'voters.size > 1', to: 'voters.size > 0' },
+    killedBy: 'gets full proposals only for itself',
+  },
+  {
+    name: 'references-attached-after-foreign-requests',
+    patch: { file: 'network/references/references.ts', from: '!isOwn || ', to: '' },
+    killedBy: 'do not make a validator attach commitments',
+  },
+  {
+    name: 'references-to-foreign-blocks',
+    patch: {
+      file: 'network/references/references.ts',
+      from: ' && record.proposal.block.header.leader === sender',
+      to: '',
+    },
+    killedBy: 'cannot make voters request an honest leader',
   },
   {
     name: 'references-answered-without-limit',
@@ -52,8 +71,8 @@ export default [
     name: 'references-from-any-validator',
     patch: {
       file: 'network/references/references.ts',
-      from: 'if (record.proposal.leader === sender) ',
-      to: '',
+      from: 'record.proposal.leader === sender && record.proposal.block.header.leader === sender',
+      to: 'true',
     },
     killedBy: 'keeps one reference of each leader',
   },
@@ -61,6 +80,11 @@ export default [
     name: 'references-requested-at-once',
     patch: { file: 'network/references/rebuilding.ts', from: 'roundTrips: 1 / 2', to: 'roundTrips: 0' },
     killedBy: 'still in flight completes the proposal',
+  },
+  {
+    name: 'references-awaited-longer-than-a-turn',
+    patch: { file: 'replica/replica.ts', from: 'this.#parts.turns?.usualMs', to: 'undefined' },
+    killedBy: 'just before a voter would request them',
   },
   {
     name: 'references-take-any-version',

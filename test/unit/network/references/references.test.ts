@@ -181,20 +181,62 @@ test('another voter supplies the commitment if the leader dies after its referen
   assert.ok(net.has(1, proposal))
 })
 
-test('a leader attaches for everybody the commitments of a validator that held up its quorum', async () => {
-  const net = aNetwork()
-  for (const [height, victim] of [
-    [1, 1],
-    [1_000, 2],
-  ]) {
+test('a validator that withholds its commitment from each voter in turn holds up a leader only twice', async () => {
+  // Its power and that of any voter exceed f.
+  const net = aNetwork({ count: 6, running: [0, 1, 2, 3, 4] })
+  for (const [turn, victim] of [1, 1, 2, 3, 4, 1].entries()) {
     const proposal = net.propose(
       0,
-      net.commit(height, (voter, author) => voter === victim && author === 3),
+      net.commit(1 + 1_000 * turn, (voter, author) => voter === victim && author === 5),
     )
     await net.pass(5 * hopMs)
     assert.ok(net.has(victim, proposal))
   }
-  assert.equal(net.sentOf('request').length, 1)
+  assert.deepEqual(
+    net.sentOf('request').map(({ from }) => from),
+    [1, 2],
+  )
+})
+
+/** The voters that get a commitment in full with the next proposal of validator 0. */
+function servedInFull(net: ReturnType<typeof aNetwork>, height: number): number[] {
+  const commitments = net.commit(height)
+  const before = net.sent.length
+  net.propose(0, commitments)
+  const named = net.sent.slice(before).filter(({ sizeBytes }) => sizeBytes < 2_000)
+  return [1, 2, 3].filter((voter) => !named.some(({ to }) => to === voter))
+}
+
+test('a validator that requests every commitment gets full proposals only for itself', async () => {
+  const net = aNetwork()
+  const { blockId } = net.propose(0, net.commit(1))
+  net.send(3, 0, encodeRecord({ kind: 'request', blockId, validators: [0, 1, 2, 3] }))
+  await net.pass(2 * hopMs)
+  const turns = Array.from({ length: 17 }, (_, turn) => servedInFull(net, 2 + turn))
+  assert.deepEqual(turns, [...Array(16).fill([3]), []])
+})
+
+test("a leader cannot make voters request an honest leader's block", async () => {
+  const net = aNetwork()
+  const honest = net.propose(0, net.commit(1))
+  assert.ok(honest.block)
+  await net.pass(hopMs)
+  const proposal = { ...honest, leader: 3, view: 1, block: { ...honest.block, commitments: [] } }
+  const fingerprints = new Map([0, 1, 2].map((validator) => [validator, '00'.repeat(6)]))
+  for (const voter of [1, 2]) net.send(3, voter, encodeRecord({ kind: 'reference', proposal, fingerprints }))
+  await net.pass(10 * hopMs)
+  assert.deepEqual(net.sentOf('request'), [])
+})
+
+test("requests for another leader's block do not make a validator attach commitments", async () => {
+  const net = aNetwork()
+  const { blockId } = net.propose(3, net.commit(1))
+  await net.pass(hopMs)
+  for (const voter of [1, 2])
+    net.send(voter, 0, encodeRecord({ kind: 'request', blockId, validators: [0, 1, 2] }))
+  await net.pass(2 * hopMs)
+  assert.equal(net.sentOf('reply').length, 2)
+  assert.deepEqual(servedInFull(net, 2), [])
 })
 
 test('a validator that withholds a commitment at every height causes ever fewer requests', () => {
