@@ -339,7 +339,10 @@ function createVotingParts(
         })
   const unbacked = new UnbackedCommitments({ core, inputs, batches, lost, clock, log })
   const roundTripMs = () => typicalRoundTripMs(transport, transport.peers())
-  const timing = synchrony === undefined ? new CommitmentTiming({ core, clock, roundTripMs }) : undefined
+  // The core runs on while a remote signer works, so that signer gets only the grace period.
+  const patienceMs = signing?.answersLater ? options.settings.proposalGraceMs : Number.POSITIVE_INFINITY
+  const timing =
+    synchrony === undefined ? new CommitmentTiming({ core, clock, roundTripMs, patienceMs }) : undefined
   const commitments = new PoolCommitments({
     timing,
     core,

@@ -91,6 +91,27 @@ test('a leader with a slow disk does not sign twice in a row', async () => {
   assert.ok(median(intervalsMs) <= 3 * hopMs + 7 * syncMs + readsMs, `${median(intervalsMs)} ms`)
 })
 
+test('a leader whose remote signer is slower than the grace period still attaches its own commitment', async () => {
+  const submissions = later(traffic(60, 80, [0, 1, 2, 3]))
+  const counts = new Set<number>()
+  await passes(
+    {
+      submissions,
+      healMs: submissions.at(-1)?.atMs,
+      signers: [0, 1, 2, 3],
+      distance: { kind: 'uniform', minMs: hopMs, maxMs: hopMs },
+      hardware: { syncMs: 20 },
+      settings: { viewTimeoutMs: 1_500, finalizeTimeoutMs: 1_000 },
+    },
+    {
+      onFinal(_node, _atMs, { final: { block } }) {
+        counts.add(block.commitments.filter(({ validator }) => validator === block.header.leader).length)
+      },
+    },
+  )
+  assert.deepEqual([...counts], [1])
+})
+
 test('a leader with batches for a whole block does not sign twice in a row', async () => {
   const submissions = later(traffic(80, 10, [0, 1, 2, 3])).map((submission, timestamp) => ({
     ...submission,

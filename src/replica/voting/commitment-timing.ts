@@ -12,6 +12,8 @@ export interface CommitmentTimingOptions {
   readonly clock: Pick<Clock, 'elapsedMs'>
   /** The typical round trip to the other validators; 0 if it is unknown. */
   readonly roundTripMs: () => number
+  /** How long a leader waits for its own commitment before it proposes without it. */
+  readonly patienceMs: number
 }
 
 /** A message gains three quarters of a one-way delay on average, and loses one and a half signatures: one on its own
@@ -41,10 +43,11 @@ export class CommitmentTiming {
   }
 
   #judge(): boolean {
-    const { core, roundTripMs } = this.#options
+    const { core, roundTripMs, patienceMs } = this.#options
     const { powers, thresholds } = core.context.nextVoters
     const [first = 0, second = 0] = powers.toSorted((a, b) => b - a)
-    if (this.#signingMs === undefined || !exceedsFaulty(thresholds, first + second)) return false
+    if (this.#signingMs === undefined || this.#signingMs >= patienceMs) return false
+    if (!exceedsFaulty(thresholds, first + second)) return false
     return roundTripMs() > Math.max(roundTripMinMs, signaturesPerRoundTrip * this.#signingMs)
   }
 

@@ -240,6 +240,11 @@ export default [
     killedBy: 'a leader with a slow disk does not sign twice in a row',
   },
   {
+    name: 'leader-outruns-its-remote-signer',
+    patch: { file: 'replica/voting/commitment-timing.ts', from: ' || this.#signingMs >= patienceMs', to: '' },
+    killedBy: 'slower than the grace period still attaches its own commitment',
+  },
+  {
     name: 'backlogged-leader-lists-last',
     patch: { file: 'replica/voting/pool-commitments.ts', from: '< limits.maxBlockBytes', to: '< Infinity' },
     killedBy: 'a leader with batches for a whole block does not sign twice in a row',
