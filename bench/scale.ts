@@ -1,88 +1,110 @@
-// Measures larger networks, what leaders gain by withholding blocks, and their influence through the choice of quorums,
-// and writes the figures, tables and plots of docs/internals/scale.md. Run: node bench/scale.ts. With numbers of validators as
-// arguments it measures only those networks and keeps the other figures. Time is virtual, so a busy machine does not
-// affect the figures.
+// Measures larger networks, what leaders gain by withholding blocks, and their influence through the choice of quorums.
+// Writes docs/internals/scale.md with its figures and plots, and the sizing table of docs/run/install.md. Time is
+// virtual, so a busy machine does not affect the figures.
+//
+//   node bench/scale.ts            measures everything
+//   node bench/scale.ts 4 10       measures the networks of these sizes again, and keeps the other figures
+//   node bench/scale.ts --resume   measures only what an interrupted run has left out
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { parseArgs } from 'node:util'
 import { type BiasPoint, leaderBias } from './scale/leader-bias.ts'
-import { measureNetwork, type NetworkFigures } from './scale/networks.ts'
+import { hardware, measureNetwork, type Network, type NetworkFigures } from './scale/networks.ts'
 import { plotOf } from './scale/plot.ts'
 import { type ChoicePoint, quorumChoice } from './scale/quorum-choice.ts'
-import { sizingText } from './scale/sizing-text.ts'
+import { sizingMethod, withSizingTable } from './scale/sizing-text.ts'
 import { table } from './scale/table.ts'
 
-interface Figures {
-  readonly networks: readonly NetworkFigures[]
-  readonly settings: readonly (NetworkFigures & Setting)[]
-  readonly bias: readonly BiasPoint[]
-  readonly choice: readonly ChoicePoint[]
-}
+type Row = Network & NetworkFigures
 
-interface Setting {
-  readonly isEurope: boolean
-  readonly isIdle: boolean
+interface Figures {
+  readonly networks: Row[]
+  bias?: readonly BiasPoint[]
+  choice?: readonly ChoicePoint[]
 }
 
 const folder = new URL('../docs/internals/scale/', import.meta.url)
 const figuresFile = new URL('figures.json', folder)
 const page = new URL('../docs/internals/scale.md', import.meta.url)
+const installPage = new URL('../docs/run/install.md', import.meta.url)
 
-const sizes = [
-  { validators: 4, loadMs: 30_000, seeds: [1, 2, 3, 4, 5, 6, 7, 8] },
-  { validators: 10, loadMs: 30_000, seeds: [1, 2, 3, 4] },
-  { validators: 21, loadMs: 30_000, seeds: [1, 2] },
-  { validators: 50, loadMs: 20_000, seeds: [1] },
-  { validators: 100, loadMs: 10_000, seeds: [1] },
+const usual = { down: 0, regions: 'worldwide', rate: 10 } as const
+const sizes: readonly Network[] = [
+  { ...usual, validators: 4, loadMs: 30_000, placements: 8 },
+  { ...usual, validators: 10, loadMs: 20_000, placements: 4 },
+  { ...usual, validators: 21, loadMs: 15_000, placements: 2 },
+  { ...usual, validators: 50, loadMs: 10_000, placements: 1 },
+  { ...usual, validators: 100, loadMs: 8_000, placements: 1 },
 ]
-/** With validators down the first sixteen blocks take longer, because many of their first leaders are absent. */
-const warmUpMs = { allUp: 50_000, someDown: 120_000 }
 const downShares = [0, 0.1, 0.3]
+const withDown = (size: Network, share: number): Network => ({
+  ...size,
+  down: Math.floor(size.validators * share),
+})
+const larger = sizes
+  .flatMap((size) => downShares.map((share) => withDown(size, share)))
+  .filter((network, at, all) => all.findIndex((other) => isSame(network, other)) === at)
+const otherSettings = sizes.slice(0, 2).flatMap((size): Network[] => [
+  { ...size, regions: 'Europe', loadMs: 5_000 },
+  { ...size, regions: 'Europe', rate: 'idle', loadMs: 45_000 },
+  { ...size, rate: 'idle', loadMs: 45_000 },
+])
+/** About two batches per validator and block, as in the sizing model. */
+const busy: readonly Network[] = [
+  { ...usual, validators: 16, rate: 64, loadMs: 10_000, placements: 1 },
+  { ...usual, validators: 32, rate: 128, loadMs: 5_000, placements: 1 },
+  { ...usual, validators: 100, rate: 400, loadMs: 2_000, placements: 1 },
+]
 const biasValidators = 30
 const choiceValidators = [4, 10, 21, 50, 100]
 const gapsMs = [0, 5, 10, 20, 50, 100, 200, 400]
 
-const chosen = process.argv.slice(2).map(Number)
-const known: Partial<Figures> = existsSync(figuresFile)
-  ? (JSON.parse(readFileSync(figuresFile, 'utf8')) as Partial<Figures>)
-  : {}
-const isChosen = (validators: number) => chosen.length === 0 || chosen.includes(validators)
-const networks = (known.networks ?? []).filter(({ validators }) => !isChosen(validators))
-for (const size of sizes.filter(({ validators }) => isChosen(validators))) {
-  for (const share of downShares) {
-    const down = Math.floor(size.validators * share)
-    if (networks.some((each) => each.validators === size.validators && each.down === down)) continue
-    networks.push(
-      await measureNetwork({ ...size, down, warmUpMs: down === 0 ? warmUpMs.allUp : warmUpMs.someDown }),
-    )
-    console.error(JSON.stringify(networks.at(-1)))
-    // The largest networks take long, so each result is saved at once.
-    save({ ...known, networks })
-  }
+const planned = [...larger, ...otherSettings, ...busy].sort((a, b) => a.validators - b.validators)
+const figures = keptFigures()
+save()
+figures.bias ??= biasCurve()
+figures.choice ??= choiceCurves()
+for (const network of planned) {
+  if (figures.networks.some((row) => isSame(row, network))) continue
+  figures.networks.push({ ...network, ...(await measureNetwork(network)) })
+  console.error(JSON.stringify(figures.networks.at(-1)))
+  // The largest networks take long, so each result is saved at once.
+  save()
 }
-networks.sort((a, b) => a.validators - b.validators || a.down - b.down)
-const kept = chosen.length > 0 ? known : {}
-const settings = kept.settings ?? (await otherSettings())
-const bias = kept.bias ?? biasCurve()
-const choice = kept.choice ?? choiceCurves()
-save({ networks, settings, bias, choice })
+save()
+const { bias, choice } = figures
 writeFileSync(new URL('latency.svg', folder), latencyPlot())
 writeFileSync(new URL('leader-bias.svg', folder), biasPlot())
 writeFileSync(new URL('quorum-choice.svg', folder), choicePlot())
 writeFileSync(page, text())
+writeFileSync(installPage, withSizingTable(readFileSync(installPage, 'utf8')))
 
-function save(figures: Partial<Figures>): void {
+/** The saved figures that the arguments do not ask to measure again. */
+function keptFigures(): Figures {
+  const { values, positionals } = parseArgs({
+    options: { resume: { type: 'boolean' } },
+    allowPositionals: true,
+  })
+  const again = positionals.map(Number)
+  if ((again.length === 0 && values.resume !== true) || !existsSync(figuresFile)) return { networks: [] }
+  const saved = JSON.parse(readFileSync(figuresFile, 'utf8')) as Figures
+  const isKept = (row: Row) => !again.includes(row.validators) && planned.some((each) => isSame(row, each))
+  return { ...saved, networks: saved.networks.filter(isKept) }
+}
+
+function save(): void {
   mkdirSync(folder, { recursive: true })
   writeFileSync(figuresFile, `${JSON.stringify(figures, null, 1)}\n`)
 }
 
-async function otherSettings(): Promise<Figures['settings']> {
-  const rows: (NetworkFigures & Setting)[] = []
-  for (const size of sizes.slice(0, 2))
-    for (const isEurope of [true, false])
-      for (const isIdle of isEurope ? [false, true] : [true]) {
-        const load = { ...size, ...(isIdle ? { loadMs: 90_000 } : {}), down: 0, warmUpMs: warmUpMs.allUp }
-        rows.push({ ...(await measureNetwork({ ...load, isEurope, isIdle })), isEurope, isIdle })
-      }
-  return rows
+function isSame(a: Network, b: Network): boolean {
+  const fields = ['validators', 'down', 'regions', 'rate', 'loadMs', 'placements'] as const
+  return fields.every((field) => a[field] === b[field])
+}
+
+function rowOf(network: Network): Row {
+  const row = figures.networks.find((each) => isSame(each, network))
+  if (row === undefined) throw new Error(`${JSON.stringify(network)} was not measured`)
+  return row
 }
 
 function biasCurve(): BiasPoint[] {
@@ -102,12 +124,7 @@ function latencyPlot(): string {
   const curveOf = (share: number, figure: 'p50Ms' | 'p99Ms') => ({
     name: `${Math.round(share * 100)} % down, ${figure === 'p50Ms' ? 'p50' : 'p99'}`,
     isDashed: figure === 'p99Ms',
-    points: sizes.flatMap(({ validators }) => {
-      const found = networks.find(
-        (each) => each.validators === validators && each.down === Math.floor(validators * share),
-      )
-      return found === undefined ? [] : [[validators, found[figure]] as const]
-    }),
+    points: sizes.map((size) => [size.validators, rowOf(withDown(size, share))[figure]] as const),
   })
   const curves = downShares.flatMap((share) => [curveOf(share, 'p50Ms'), curveOf(share, 'p99Ms')])
   return plotOf({ title: 'Time to final over twelve regions', x: 'validators', y: 'ms', curves })
@@ -141,33 +158,28 @@ function choicePlot(): string {
   })
 }
 
-/** Adds a note if the table has gaps. */
-function unmeasured(): string {
-  const missing = sizes.flatMap(({ validators }) =>
-    downShares
-      .map((share) => Math.floor(validators * share))
-      .filter((down) => !networks.some((each) => each.validators === validators && each.down === down))
-      .map((down) => `${down} of ${validators}`),
-  )
-  return missing.length === 0 ? '' : `Not measured: ${missing.join(' and ')} validators down.\n\n`
-}
-
 /** Other placements of the validators give other latencies, so more digits would mean nothing. */
 function roundedMs(ms: number): string {
   const step = ms < 200 ? 10 : 50
   return `${step * Math.round(ms / step)} ms`
 }
 
+function kilobytes(bytes: number): string {
+  return Number((bytes / 1_000).toPrecision(2)).toLocaleString('en-US')
+}
+
 function text(): string {
   return `# Scalability and leader influence
 
-\`node bench/scale.ts\` generates this page. Its first section is based on runs of real processes. The others run real replicas on the [simulated network](reliability.md), with all of the simulator's checks enabled, and in virtual time, so their figures do not depend on the machine.
+\`node bench/scale.ts\` generates this page. The networks are real replicas on the [simulated network](reliability.md#bandwidth-and-writes), in virtual time and with all checks enabled.
 
-${sizingText()}
+- Each validator has an uplink of ${hardware.uplinkMegabits} Mbit/s, and an fsync takes ${hardware.syncMs} ms. CPU time, packet headers and TCP's congestion window are left out, so a real network is slower.
+- *Time to finality* runs from the submission of a 200-byte message to a random validator until its block is final there.
+- *KB per node and block* is all that a validator receives. *KB per proposal* is the leader's upload to all others together. It drops once a proposal's commitments exceed 8 KiB, because they are then sent by reference.
 
 ## Larger networks
 
-Validators of equal power are spread over twelve regions of a large cloud provider, with measured round-trip times (\`test/data/wan-rtt-ms.csv\`). The first view of a height times out after a fixed 1.5 s, whereas a node adapts that timeout by default. Clients warm up with one message every three seconds, then send ten 200-byte messages per second, each to a random validator. Offline validators are offline from the start, and never exceed what the fault model tolerates.
+Validators of equal power are spread over twelve regions of a large cloud provider, with measured round-trip times (\`test/data/wan-rtt-ms.csv\`), and get ${usual.rate} messages/s. The first view of a height times out after a fixed 1.5 s, whereas a node adapts that timeout by default.
 
 ${table(
   [
@@ -179,39 +191,73 @@ ${table(
     'views per height, first 16',
     'later',
     'KB per node and block',
+    'KB per proposal',
   ],
-  networks.map((each) => [
-    each.validators,
-    each.down,
-    each.heights,
-    roundedMs(each.p50Ms),
-    roundedMs(each.p99Ms),
-    each.viewsFirst.toFixed(2),
-    each.viewsLater.toFixed(2),
-    (each.bytesPerNodeAndBlock / 1000).toFixed(1),
-  ]),
+  larger
+    .map(rowOf)
+    .map((each) => [
+      each.validators,
+      each.down,
+      each.heights,
+      roundedMs(each.p50Ms),
+      roundedMs(each.p99Ms),
+      each.viewsFirst.toFixed(2),
+      each.viewsLater.toFixed(2),
+      kilobytes(each.bytesPerNodeAndBlock),
+      kilobytes(each.bytesPerProposal),
+    ]),
 )}
 
 ![time to finality](scale/latency.svg)
 
-${unmeasured()}- *Time to finality* is measured from a node's acknowledgement until the block is final on that node. It covers messages sent at the full rate, after the first 16 blocks. During those first blocks, offline validators are still chosen as leaders, and each of their views has to time out. The timeout doubles with every view: with 30% offline, five offline leaders in a row delay a block by 46 s, which happens at one height in four hundred. After that, offline validators move to the end of the leader order.
-- *KB per node and block* is the traffic that a validator receives: each frame once per sender, plus requests and responses. It excludes gossip duplicates, gossip headers and libp2p framing. The simulation also ignores CPU time, which a real network of a hundred validators needs for verifying signatures.
-- In a small network, the latency to a quorum depends heavily on where the validators are placed. The rows for four validators therefore combine eight random placements, those for ten combine four, and those for twenty-one combine two. Even so, other placements move the medians by up to a fifth.
+- Offline validators are offline from the start. For the first 16 blocks, which the times exclude, they are still chosen as leaders, and each of their views has to time out. The timeout doubles with every view: with 30% offline, five offline leaders in a row delay a block by 46 s, which happens at one height in four hundred.
+- The rows for 4, 10 and 21 validators combine eight, four and two random placements. Other placements move the medians by up to a fifth.
+
+## Load on every validator
+
+A pool commitment lists every pending batch, so traffic grows with the number of batches. Here each validator gets four messages per second.
+
+${table(
+  [
+    'validators',
+    'messages/s',
+    'heights',
+    'time to finality p50',
+    'p99',
+    'KB per node and block',
+    'KB per proposal',
+  ],
+  busy
+    .map(rowOf)
+    .map((each) => [
+      each.validators,
+      each.rate,
+      each.heights,
+      roundedMs(each.p50Ms),
+      roundedMs(each.p99Ms),
+      kilobytes(each.bytesPerNodeAndBlock),
+      kilobytes(each.bytesPerProposal),
+    ]),
+)}
 
 ## One continent, and an idle chain
 
-The same experiment with all validators online. *Europe* is the provider's eight European regions. On an *idle* chain, messages arrive three seconds apart, so none waits for an earlier block.
+*Europe* is the provider's eight European regions. On an *idle* chain, messages arrive three seconds apart, so none waits for an earlier block.
 
 ${table(
   ['validators', 'regions', 'load', 'time to finality p50', 'p99'],
-  settings.map((each) => [
-    each.validators,
-    each.isEurope ? 'Europe' : 'worldwide',
-    each.isIdle ? 'idle' : '10/s',
-    roundedMs(each.p50Ms),
-    roundedMs(each.p99Ms),
-  ]),
+  otherSettings
+    .map(rowOf)
+    .map((each) => [
+      each.validators,
+      each.regions,
+      each.rate === 'idle' ? each.rate : `${each.rate}/s`,
+      roundedMs(each.p50Ms),
+      roundedMs(each.p99Ms),
+    ]),
 )}
+
+${sizingMethod()}
 
 ## Leader bias from withholding blocks
 

@@ -1,4 +1,5 @@
 // A model of one validator's CPU time and traffic, and the runs of real nodes that it was fitted to.
+import { defaultSettings } from '../../src/network/ports.ts'
 
 export interface Load {
   readonly validators: number
@@ -6,6 +7,8 @@ export interface Load {
   readonly messages: number
   readonly blocks: number
   readonly batches: number
+  /** Whether large proposals name their commitments instead of carrying them. The recorded runs' did not. */
+  readonly hasReferences?: boolean
 }
 
 export interface Needs {
@@ -32,8 +35,10 @@ export function needsOf(load: Load): Needs {
   const { validators, messages, blocks, batches } = load
   // Every other validator sends a commitment and two votes per block.
   const frames = 3 * (validators - 1) * blocks + batches
-  // Each commitment lists each batch, and arrives twice: by itself and in the proposal.
-  const listedBytes = 2 * blocks * proposalBytes(load)
+  // Each commitment lists each batch. It arrives by itself, and again in a proposal that is not sent by reference.
+  const isReferred =
+    load.hasReferences === true && proposalBytes(load) > defaultSettings.referenceThresholdBytes
+  const listedBytes = (isReferred ? 1 : 2) * blocks * proposalBytes(load)
   const dataBytes = (messages * cost.messageBytes * (validators - 1)) / validators
   return {
     cores: cost.idleCores + (frames * cost.frameMs + messages * cost.messageMs) / 1_000,
@@ -41,11 +46,11 @@ export function needsOf(load: Load): Needs {
   }
 }
 
-export function proposalBytes({ validators, blocks, batches }: Load): number {
+function proposalBytes({ validators, blocks, batches }: Load): number {
   return (validators * entryBytes * batches) / blocks
 }
 
 /** Validators far apart make about two blocks per second, and a busy one about two batches per block. */
 export function wideAreaLoad(validators: number, messages: number): Load {
-  return { validators, messages, blocks: 2, batches: 2 * 2 * validators }
+  return { validators, messages, blocks: 2, batches: 2 * 2 * validators, hasReferences: true }
 }

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { test } from 'node:test'
 import { needsOf, runs } from '../../../bench/scale/sizing.ts'
-import { sizingText } from '../../../bench/scale/sizing-text.ts'
+import { sizingMethod, withSizingTable } from '../../../bench/scale/sizing-text.ts'
 
 test('the model of what a node needs is within a quarter of every recorded run', () => {
   for (const run of runs)
@@ -13,8 +13,11 @@ test('the model of what a node needs is within a quarter of every recorded run',
       )
 })
 
-test('the page about scale shows the current model', () => {
-  assert.ok(
-    readFileSync(new URL('../../../docs/internals/scale.md', import.meta.url), 'utf8').includes(sizingText()),
+test('the pages about scale and installation show the current model', () => {
+  const [scale, install] = ['internals/scale.md', 'run/install.md'].map((path) =>
+    readFileSync(new URL(`../../../docs/${path}`, import.meta.url), 'utf8'),
   )
+  assert.ok(scale.includes(sizingMethod()))
+  assert.equal(withSizingTable(install), install)
+  assert.throws(() => withSizingTable('# Installation'), /lacks a region/)
 })
