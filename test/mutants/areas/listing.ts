@@ -245,6 +245,15 @@ export default [
     killedBy: 'slower than the grace period still attaches its own commitment',
   },
   {
+    name: 'busy-taken-for-distant',
+    patch: {
+      file: 'replica/voting/commitment-timing.ts',
+      from: 'roundTripMs < lowest.roundTripMs ||',
+      to: 'true ||',
+    },
+    killedBy: 'near validators that answer pings late do not count as distant',
+  },
+  {
     name: 'backlogged-leader-lists-last',
     patch: { file: 'replica/voting/pool-commitments.ts', from: '< limits.maxBlockBytes', to: '< Infinity' },
     killedBy: 'a leader with batches for a whole block does not sign twice in a row',
