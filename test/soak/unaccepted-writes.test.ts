@@ -24,7 +24,10 @@ test('a follower without an account refuses writes after a minute, and a slow on
   await setAccounts(host.home, { anonymousPeers: { bytesPerDay: 0 }, accounts })
   await Promise.all([refused, slow].map((node) => node.start().then(() => waitForReady(node.url))))
   const { text } = await post(refused)
-  for (let count = 0; count < 40; count++) await post(slow)
+  // Single messages would share a few batches, which the quota covers. Each group is a batch of its own.
+  const writer = new Client({ nodes: [slow.url] })
+  for (let count = 0; count < 40; count++)
+    await writer.send([{ data: randomBytes(8) }, { data: randomBytes(8) }], { isGroup: true })
   for (const node of [refused, slow])
     await waitFor(`${node.name} raises the alarm`, () => isAlarmed(node), { timeoutMs: 120_000 })
   assert.equal((await post(slow)).status, 202)
