@@ -2,19 +2,13 @@
 import assert from 'node:assert/strict'
 import { copyFileSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { test } from 'node:test'
+import type { TestContext } from 'node:test'
 import { fileURLToPath } from 'node:url'
 import type { Command } from 'commander'
 import { Registry } from 'prom-client'
 import { commandFile } from '../support/command.ts'
 import { TestNetwork } from '../support/processes.ts'
-import {
-  isCommitMissing,
-  lastRelease,
-  testWithReleases,
-  textInRelease,
-  unpackRelease,
-} from '../support/programs/earlier-release.ts'
+import { testWithReleases } from '../support/programs/earlier-release.ts'
 import { lacksPython, pythonVerifier } from '../support/python.ts'
 import { tempDir } from '../support/scope.ts'
 import { runProgram } from '../support/spawn.ts'
@@ -58,17 +52,15 @@ testWithReleases('every export, command, flag, option, variable and metric remai
   )
 })
 
-test("the last release's home, accounts, routes, proofs, cursors and readers work after an upgrade", {
-  skip: (isCommitMissing(lastRelease) && 'the history lacks the last release') || lacksPython(),
-}, async (t) => {
+async function upgradeNode(t: TestContext, release: string): Promise<void> {
   const cwd = tempDir(t)
   const run = async (...[program = '', ...args]: string[]) => {
     const { code, out, err } = await runProgram(t, program, args, { cwd })
     assert.equal(code, 0, `${args.join(' ')}\n${err}`)
     return out
   }
-  const earlier = join(unpackRelease(lastRelease), 'src', 'cli', 'main.ts')
-  writeFileSync(join(cwd, 'earlier.py'), textInRelease(lastRelease, 'python/diseq_verify.py'))
+  const earlier = join(release, 'src', 'cli', 'main.ts')
+  const earlierVerifier = join(release, 'python', 'diseq_verify.py')
   const network = await TestNetwork.make(t, { powers: [1] })
   const node = network.node(0)
   node.program = earlier
@@ -103,7 +95,7 @@ test("the last release's home, accounts, routes, proofs, cursors and readers wor
   const before = await send('one')
   const proof = await (await get(`/v1/messages/${before.id}/proof`)).json()
   const earlierRoutes = await routes()
-  for (const [index, reader] of readersOf(earlier, 'earlier.py').entries())
+  for (const [index, reader] of readersOf(earlier, earlierVerifier).entries())
     assert.deepEqual(await consume(reader, `${index}.cursor`, before.height), ['one'])
 
   await node.stop()
@@ -112,7 +104,7 @@ test("the last release's home, accounts, routes, proofs, cursors and readers wor
   await waitFor('the node is ready', async () => (await get('/health/ready')).ok)
 
   const after = await send('two')
-  for (const readers of [readersOf(earlier, 'earlier.py'), readersOf(commandFile, pythonVerifier)])
+  for (const readers of [readersOf(earlier, earlierVerifier), readersOf(commandFile, pythonVerifier)])
     for (const [index, reader] of readers.entries()) {
       copyFileSync(join(cwd, `${index}.cursor`), join(cwd, 'resumed.cursor'))
       assert.deepEqual(await consume(reader, 'resumed.cursor', after.height), ['two'], reader.join(' '))
@@ -127,4 +119,10 @@ test("the last release's home, accounts, routes, proofs, cursors and readers wor
   )
   assert.equal((await fetch(`${node.url}/v1/blocks/1`)).status, 401)
   assert.equal((await get('/v1/blocks/1')).status, 403)
+}
+
+// Release 0.2.0 has no accounts.
+testWithReleases('a home, accounts, routes, proofs, cursors and readers work after an upgrade', upgradeNode, {
+  from: '0.3.0',
+  skip: lacksPython(),
 })

@@ -74,4 +74,6 @@ testWithReleases(
     const { Network: Earlier } = await import(join(release, 'src', 'network', 'index.ts'))
     await Promise.all([exchange(t, Earlier, Network), exchange(t, Network, Earlier)])
   },
+  // Later releases open a vote connection.
+  { to: '0.3.0' },
 )

@@ -8,23 +8,39 @@ import { tempDir } from '../scope.ts'
 
 const root = fileURLToPath(new URL('../../..', import.meta.url))
 
-export const lastRelease = '4c3071f777ddbbc4f62529d673de202635778720'
-/** The releases from which a network can upgrade to this checkout one node at a time, by version. */
-const upgradableReleases = { '0.2.0': '123d01bf3617a2380bfb58c3ea5699fcf636bf53', '0.3.0': lastRelease }
+/** The commits of the releases from which a network can upgrade to this checkout one node at a time, oldest first. */
+export const upgradableReleases = {
+  '0.2.0': '123d01bf3617a2380bfb58c3ea5699fcf636bf53',
+  '0.3.0': '4c3071f777ddbbc4f62529d673de202635778720',
+}
+export const lastRelease = upgradableReleases['0.3.0']
+
+type Version = keyof typeof upgradableReleases
+
+interface Selection {
+  /** The oldest release to test with. */
+  readonly from?: Version
+  /** The newest release to test with. */
+  readonly to?: Version
+  readonly skip?: string | false
+}
 
 /** Whether the history lacks the commit, as in a shallow clone or without git. */
 export function isCommitMissing(commit: string): boolean {
   return spawnSync('git', ['cat-file', '-e', `${commit}^{commit}`], { cwd: root }).status !== 0
 }
 
-/** Declares a test for each upgradable release. Its body receives the folder of the unpacked release. */
+/** Declares a test for each upgradable release, or for those selected. Its body receives the folder of the unpacked release. */
 export function testWithReleases(
   name: string,
   body: (t: TestContext, release: string) => Promise<void>,
+  { from, to, skip = false }: Selection = {},
 ): void {
-  for (const [version, commit] of Object.entries(upgradableReleases)) {
-    const skip = isCommitMissing(commit) && `the history has no commit ${commit.slice(0, 7)}`
-    test(`${name} (release ${version})`, { skip }, (t) => body(t, unpackRelease(commit)))
+  const all = Object.keys(upgradableReleases) as Version[]
+  for (const version of all.slice(from && all.indexOf(from), to && all.indexOf(to) + 1)) {
+    const commit = upgradableReleases[version]
+    const lacksCommit = isCommitMissing(commit) && `the history has no commit ${commit.slice(0, 7)}`
+    test(`${name} (release ${version})`, { skip: lacksCommit || skip }, (t) => body(t, unpackRelease(commit)))
   }
 }
 
@@ -32,9 +48,7 @@ export function testWithReleases(
 export function unpackRelease(commit: string): string {
   const folder = tempDir()
   const archive = join(folder, 'release.tar')
-  execFileSync('git', ['archive', '--output', archive, commit, 'src', 'package.json', 'package-lock.json'], {
-    cwd: root,
-  })
+  execFileSync('git', ['archive', '--output', archive, commit, ':!test', ':!docs'], { cwd: root })
   const release = join(folder, 'release')
   mkdirSync(release)
   execFileSync('tar', ['-xf', archive, '-C', release])
@@ -42,11 +56,6 @@ export function unpackRelease(commit: string): string {
   if (hasDependenciesOf(release)) symlinkSync(join(root, 'node_modules'), join(release, 'node_modules'))
   else execFileSync('npm', ['ci', '--ignore-scripts'], { cwd: release, stdio: 'inherit' })
   return release
-}
-
-/** The text of a file in the release that a commit was. */
-export function textInRelease(commit: string, path: string): string {
-  return execFileSync('git', ['show', `${commit}:${path}`], { cwd: root, encoding: 'utf8' })
 }
 
 /** Whether this checkout has installed every package that a release imports, in the same version. */
