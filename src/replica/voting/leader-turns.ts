@@ -203,10 +203,10 @@ export class LeaderTurns {
   /** The validators with the highest positive scores, up to the power that may still be faulty. If more are slow, the cause
    *  is the network or the load. The limit also bounds the turns that a coalition gains by framing honest leaders. */
   #worst(scoreOf: (record: LeaderRecord) => number): ValidatorIndex[] {
-    const { powers, thresholds } = this.#options.core.context.voters
-    const faulty = [...(this.#demoted[0] ?? [])].filter((validator) =>
-      this.#demoted.every((set) => set.has(validator)),
-    )
+    const { voters, demoted } = this.#options.core.context
+    const { powers, thresholds } = voters
+    // A validator that has just returned can lead this height, so it is ranked like any other.
+    const faulty = [...demoted].filter((validator) => this.#demoted.every((set) => set.has(validator)))
     const ranked = [...this.#records]
       .map(([validator, record]) => ({ validator, power: powers[validator] ?? 0, score: scoreOf(record) }))
       .filter(({ validator, power, score }) => power > 0 && score > 0 && !faulty.includes(validator))

@@ -169,6 +169,15 @@ export default [
     killedBy: 'no more power is distrusted than may be faulty',
   },
   {
+    name: 'return-restores-trust',
+    patch: {
+      file: 'replica/voting/leader-turns.ts',
+      from: '[...demoted].filter',
+      to: '[...(this.#demoted[0] ?? demoted)].filter',
+    },
+    killedBy: 'a leader that returns from a demotion keeps its standing',
+  },
+  {
     name: 'split-waits-full-time',
     patch: {
       file: 'replica/voting/core-timers.ts',

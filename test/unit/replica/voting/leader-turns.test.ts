@@ -182,3 +182,12 @@ test('a validator that stays demoted uses up the power that may be distrusted', 
   lead(1)
   assert.deepEqual(turns.distrusted, [])
 })
+
+test('a leader that returns from a demotion keeps its standing', () => {
+  const { demoted, lead, leadOften } = network()
+  lead(0, 150)
+  demoted.add(0)
+  leadOften(4, 1)
+  demoted.delete(0)
+  assert.equal(lead(0, 390), 'on-probation')
+})
