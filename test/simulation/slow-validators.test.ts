@@ -39,6 +39,12 @@ test('a leader that proposes just in time costs little more than an offline one'
   assert.ok(slow.p99Ms <= slowdownMax.p99 * offline.p99Ms, `p99 ${slow.p99Ms}, offline ${offline.p99Ms}`)
 })
 
+test('latency is measured even if slow blocks make the warm-up outlast the planned traffic', async () => {
+  const setup = { seed: 1, settings, validators: 4, network: 'lan', load: 'busy', blocks: 10 } as const
+  const { p50Ms } = await measureLatency({ ...setup, warmUpBlocks: 250 }, startingCases(1).framer)
+  assert.ok(p50Ms > 15 && p50Ms < 30, `${p50Ms} ms`)
+})
+
 test('a leader whose link was slow leads again once it is fast', async () => {
   const blocks = await blocksOf({
     faults: [{ kind: 'slow-link', node: 0, delayMs: 60, atMs: 1_000, forMs: 5_000 }],

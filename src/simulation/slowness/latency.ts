@@ -45,23 +45,38 @@ export interface Latency {
 /** Latency with slow validators, as a multiple of that with offline ones. */
 export const slowdownMax = { p50: 1.5, p99: 3 }
 const usualWarmUpBlocks = 50
+/** The warm-up must leave this share of the time that is planned for the measurement. */
+const measuredShareMin = 0.1
 
 /** @throws Error if the run violates an invariant or has too few blocks. */
 export async function measureLatency(setup: Setup, slowness: Slowness): Promise<Latency> {
+  // The traffic is planned in advance, and timeouts can make the warm-up outlast it.
+  for (const stretch of [1, 2, 4]) {
+    const latency = await measureOnce(setup, slowness, stretch)
+    if (latency !== undefined) return latency
+  }
+  throw new Error(`seed ${setup.seed}: too few blocks before the traffic ended: ${JSON.stringify(slowness)}`)
+}
+
+/** Undefined if the warm-up ends too late.
+ *  @param stretch multiplies the time that is planned for the warm-up. */
+async function measureOnce(setup: Setup, slowness: Slowness, stretch: number): Promise<Latency | undefined> {
   const { warmUpBlocks = usualWarmUpBlocks } = setup
   const faulty = faultyOf(setup).length
-  const { scenario, fromMs } = scenarioOf(setup, slowness)
+  const { scenario, fromMs } = scenarioOf({ ...setup, warmUpBlocks: stretch * warmUpBlocks }, slowness)
   const accepted = new Map<MessageId, { node: number; atMs: number }>()
   const waitsMs: number[] = []
   const leaders: number[] = []
   const isMeasured = (atMs: number) => atMs >= fromMs && atMs < scenario.healMs && height >= warmUpBlocks
   let height = 0
+  let warmedUpMs = Number.POSITIVE_INFINITY
   const { violation } = await run(scenario, {
     onAccepted(node, atMs, ids) {
       if (isMeasured(atMs)) for (const id of ids) accepted.set(id, { node, atMs })
     },
     onFinal(node, atMs, event) {
       height = Math.max(height, event.height)
+      if (height >= warmUpBlocks) warmedUpMs = Math.min(warmedUpMs, atMs)
       if (node === faulty && isMeasured(atMs)) leaders.push(event.final.block.header.leader)
       for (const id of event.messageIds) {
         const message = accepted.get(id)
@@ -72,8 +87,8 @@ export async function measureLatency(setup: Setup, slowness: Slowness): Promise<
   if (violation !== undefined) throw new Error(`seed ${setup.seed}: ${violation.check}: ${violation.text}`)
   waitsMs.sort((a, b) => a - b)
   const [p50Ms, p99Ms] = [0.5, 0.99].map((share) => waitsMs[Math.floor(share * waitsMs.length)])
-  if (p50Ms === undefined || p99Ms === undefined)
-    throw new Error(`seed ${setup.seed}: fewer than ${warmUpBlocks} blocks before the traffic ended`)
+  const isLate = scenario.healMs - warmedUpMs < measuredShareMin * (scenario.healMs - fromMs)
+  if (isLate || p50Ms === undefined || p99Ms === undefined) return undefined
   return { p50Ms, p99Ms, ledShare: leaders.filter((leader) => leader < faulty).length / leaders.length }
 }
 
