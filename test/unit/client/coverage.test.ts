@@ -38,14 +38,18 @@ function over(...names: string[]) {
 }
 const heightsOf = async (all) => (await Array.fromAsync(all, ({ height }) => height)).join(' ')
 const read = (options, range = {}) => heightsOf(new Client(options).read('log', range)).catch(String)
+/** Keeps the client from hedging, which on a slow machine would let the second node answer before the first. */
+const stopTimers = (t) => t.mock.timers.enable({ apis: ['setTimeout'] })
 
-test('a read goes to the node that has the newest and the oldest blocks', async () => {
+test('a read goes to the node that has the newest and the oldest blocks', async (t) => {
+  stopTimers(t)
   assert.equal(await read(over('lagging', 'healthy')), '1 2 3 4 5 6')
   assert.equal(await read(over('lagging', 'healthy'), { order: 'desc', from: 6 }), '6 5 4 3 2 1')
   assert.equal(await read(over('pruned', 'healthy')), '1 2 3 4 5 6')
 })
 
-test('a read combines an archive that lags with a current node that has pruned, unless they leave a gap', async () => {
+test('a read combines an archive that lags with a current node that has pruned, unless they leave a gap', async (t) => {
+  stopTimers(t)
   for (const names of [
     ['pruned', 'lagging'],
     ['lagging', 'pruned'],
@@ -79,14 +83,16 @@ test('a halted chain, blocks that a syncing node has, and a bound far beyond the
   assert.equal(await read(over('healthy'), { from: 50 }), '')
 })
 
-test("a node of another chain, or one that denies the read, does not extend a read's range", async () => {
+test("a node of another chain, or one that denies the read, does not extend a read's range", async (t) => {
+  stopTimers(t)
   assert.equal(await read(over('healthy', 'foreign')), '1 2 3 4 5 6')
   const denying = (url, init) =>
     url.startsWith('http://healthy/v1/namespace') ? Response.json({}, { status: 403 }) : fetch(url, init)
   assert.equal(await read({ ...over('pruned', 'healthy'), fetch: denying }), '4 5 6')
 })
 
-test('a read fails if the only node that has the last blocks goes down', async () => {
+test('a read fails if the only node that has the last blocks goes down', async (t) => {
+  stopTimers(t)
   let requests = 0
   const dying = (url, init) =>
     url.startsWith('http://healthy') && requests++ > 0 ? Promise.reject(new Error('down')) : fetch(url, init)
