@@ -45,6 +45,16 @@ test('latency is measured even if slow blocks make the warm-up outlast the plann
   assert.ok(p50Ms > 15 && p50Ms < 30, `${p50Ms} ms`)
 })
 
+test('a run with far fewer blocks than planned is reported as slow', async () => {
+  const fixed = { ...settings, viewTimeoutMinMs: settings.viewTimeoutMs }
+  const setup = { seed: 1, settings: fixed, validators: 4, network: 'lan', load: 'busy' } as const
+  const { p50Ms } = await measureLatency(
+    { ...setup, warmUpBlocks: 10, blocks: 150 },
+    startingCases(1)['late-proposer'],
+  )
+  assert.ok(p50Ms > 200, `${p50Ms} ms`)
+})
+
 test('a leader whose link was slow leads again once it is fast', async () => {
   const blocks = await blocksOf({
     faults: [{ kind: 'slow-link', node: 0, delayMs: 60, atMs: 1_000, forMs: 5_000 }],
