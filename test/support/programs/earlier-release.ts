@@ -12,8 +12,9 @@ const root = fileURLToPath(new URL('../../..', import.meta.url))
 export const upgradableReleases = {
   '0.2.0': '123d01bf3617a2380bfb58c3ea5699fcf636bf53',
   '0.3.0': '4c3071f777ddbbc4f62529d673de202635778720',
+  '0.4.0': 'e7bfac14dd0582b89409285d91dd59baee755aee',
 }
-export const lastRelease = upgradableReleases['0.3.0']
+export const lastRelease = upgradableReleases['0.4.0']
 
 type Version = keyof typeof upgradableReleases
 
