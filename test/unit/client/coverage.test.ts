@@ -108,21 +108,11 @@ test('a second node that hangs delays only the first of several reads', async ()
   assert.ok(performance.now() - startedAt < 4_000)
 })
 
-test('the latest block of a consumer is one that a node proves', async () => {
-  const last = async (...names: string[]) =>
-    (
-      await Array.fromAsync(
-        consume({
-          ...over(...names),
-          namespace: 'log',
-          to: 'latest',
-          sleep: undefined,
-          signal: AbortSignal.timeout(3_000),
-        }),
-      )
-    ).at(-1)
-  assert.equal((await last('overstating', 'foreign', 'healthy')).height, 6)
-  await assert.rejects(last('overstating'), /cannot prove the final height that it reports/)
+test('the latest block of a consumer is one that a node proves', async (t) => {
+  stopTimers(t)
+  const items = (...names: string[]) => consume({ ...over(...names), namespace: 'log', to: 'latest' })
+  await assert.rejects(items('overstating').next(), /cannot prove the final height that it reports/)
+  assert.equal((await Array.fromAsync(items('overstating', 'foreign', 'healthy'))).at(-1).height, 6)
 })
 
 test('a light client does not take a pruned block that the other nodes lack for the end of the chain', async () => {
