@@ -1,26 +1,12 @@
 // Verifies a list of signatures on several cores. The caller works from the front of the list, and helper threads from
 // its end. The caller never waits for a helper, so one that is slow, has failed or cannot start changes only the speed.
 import { availableParallelism } from 'node:os'
-import { parentPort, Worker, workerData } from 'node:worker_threads'
-import type { PublicKey } from '../../types/index.ts'
+import { Worker } from 'node:worker_threads'
 import { signatureBytes } from '../portable/encoding.ts'
 import { type SignedBytes, verifySignature } from './ed25519.ts'
+import { locate } from './location.ts'
+import { type Job, states } from './verify-job.ts'
 
-/** A list of claims in shared memory. */
-interface Job {
-  /** One of `states` for each claim. */
-  readonly progress: Uint8Array
-  readonly keys: readonly PublicKey[]
-  /** Each claim's signature and message. */
-  readonly bytes: Uint8Array
-  /** Where each claim starts in `bytes`, and where the last one ends. */
-  readonly offsets: readonly number[]
-}
-
-const states = { open: 0, taken: 1, valid: 2, invalid: 3 } as const
-
-/** Passed as `workerData`, so that this file knows that it is running as a helper. */
-const role = 'diseq-verify-many'
 /** A helper takes 40 ms to start, which is the time of some 600 signatures. */
 const claimsMin = { toStart: 500, toShare: 16 } as const
 const helpersMax = 3
@@ -44,11 +30,13 @@ export function verifyMany(claims: readonly SignedBytes[]): (index: number) => b
 }
 
 function startHelpers(): void {
+  const file = locate('verify-helper')
+  if (file === undefined) return
   try {
     while (!hasFailed && helpers.length < Math.min(helpersMax, availableParallelism() - 1)) {
-      // The program's own options, such as `--import`, are not meant for this file.
-      const options = { workerData: role, execArgv: [], env: {}, resourceLimits }
-      const helper = new Worker(new URL(import.meta.url), options).on('error', giveUp)
+      // The program's own options, such as `--import`, are not meant for a helper.
+      const options = { execArgv: [], env: {}, resourceLimits }
+      const helper = new Worker(file, options).on('error', giveUp)
       helper.unref()
       helpers.push(helper)
     }
@@ -57,7 +45,7 @@ function startHelpers(): void {
   }
 }
 
-/** The system may forbid threads, or have too many. */
+/** The helper's file may be missing, and the system may forbid threads or have too many. */
 function giveUp(): void {
   hasFailed = true
   stopHelpers()
@@ -88,21 +76,3 @@ function share(claims: readonly SignedBytes[]): Uint8Array {
   idle = setTimeout(stopHelpers, idleMs).unref()
   return progress
 }
-
-function help({ progress, keys, bytes: shared, offsets }: Job): void {
-  // Native code expects memory that no other thread can change.
-  const bytes = shared.slice()
-  for (let index = keys.length - 1; index >= 0; index--) {
-    if (Atomics.compareExchange(progress, index, states.open, states.taken) !== states.open) continue
-    const claim = bytes.subarray(offsets[index], offsets[index + 1])
-    const isValid = verifySignature({
-      publicKey: keys[index] as PublicKey,
-      signature: claim.subarray(0, signatureBytes),
-      message: claim.subarray(signatureBytes),
-    })
-    Atomics.store(progress, index, isValid ? states.valid : states.invalid)
-  }
-}
-
-if (workerData === role)
-  parentPort?.on('message', (job: Job | undefined) => (job === undefined ? parentPort?.close() : help(job)))

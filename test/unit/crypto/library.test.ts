@@ -1,6 +1,9 @@
 // The library's cryptography is native under Node and portable elsewhere, with the same verdicts.
 import assert from 'node:assert/strict'
+import { execFileSync } from 'node:child_process'
+import { writeFileSync } from 'node:fs'
 import { availableParallelism } from 'node:os'
+import { join } from 'node:path'
 import { test } from 'node:test'
 import { build } from 'esbuild'
 import { senderOfSeed, signMessage } from '../../../src/client/index.ts'
@@ -9,6 +12,7 @@ import { createSigner, verifyMany, verifySignature } from '../../../src/crypto/p
 import { trustGenesis } from '../../../src/proofs/index.ts'
 import { aMessage } from '../../support/chain-builder.ts'
 import { provenChain } from '../../support/proven-chain.ts'
+import { tempDir } from '../../support/scope.ts'
 import { waitFor } from '../../support/wait.ts'
 import strict from '../../vectors/ed25519-strict.json' with { type: 'json' }
 
@@ -78,6 +82,33 @@ test('helper threads give the verdicts of the strict vectors', {
   )
   assert.equal(ownCount, 0)
 })
+
+for (const [where, outfile] of [
+  ['a bundle', 'program.mjs'],
+  ["a copy of the library without the helper's file", 'crypto/native/location.js'],
+] as const)
+  test(`in ${where}, the caller verifies every signature, and the program starts once`, async () => {
+    const contents = `
+      import { writeSync } from 'node:fs'
+      import { createSigner, verifyMany } from './library.ts'
+      writeSync(1, 'started ')
+      // A helper does not keep the process alive by itself.
+      process.on('worker', (helper) => {
+        helper.ref()
+        helper.postMessage(undefined)
+      })
+      const { publicKey, sign } = createSigner(new Uint8Array(32))
+      const claim = { publicKey, message: Uint8Array.of(1), signature: sign(Uint8Array.of(1)) }
+      const claims = [...Array(599).fill(claim), { ...claim, message: Uint8Array.of(2) }]
+      const holds = verifyMany(claims)
+      writeSync(1, String(claims.filter((_, index) => holds(index)).length))`
+    const folder = tempDir()
+    writeFileSync(join(folder, 'package.json'), '{"type":"module"}')
+    const stdin = { contents, resolveDir: `${import.meta.dirname}/../../../src/crypto/native` }
+    await build({ stdin, outfile: join(folder, outfile), platform: 'node', format: 'esm', bundle: true })
+    const options = { cwd: folder, encoding: 'utf8', timeout: 60_000 } as const
+    assert.equal(execFileSync(process.execPath, [outfile], options), 'started 599')
+  })
 
 test("a signature is checked unless the library's own signer made it for its own key", async () => {
   const [sender, other] = [1, 2].map((fill) => senderOfSeed(new Uint8Array(32).fill(fill)))
