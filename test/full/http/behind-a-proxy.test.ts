@@ -57,7 +57,14 @@ test('clients reach a node through the nginx file of the documentation', {
     const headers = { 'content-type': 'application/json' }
     const sent = await ask('/v1/messages?wait=final', { headers, body: '{"data":"YQ=="}' })
     assert.equal(sent.status, 200, sent.text)
-    assert.equal((await ask('/metrics')).status, 403)
+  })
+
+  await t.test('the closed routes are closed under every spelling that the node accepts', async () => {
+    for (const name of ['metrics', 'commit', 'propose']) {
+      const escaped = `%${name.charCodeAt(0).toString(16)}${name.slice(1)}`
+      for (const path of [name, `${name}/`, `/${name}//`, `${name}?a`, `${name}#a`, escaped])
+        assert.equal((await ask(`/${path}`)).status, 403, path)
+    }
   })
 
   await t.test('each client has its own rate, whatever address it claims', async () => {
