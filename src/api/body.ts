@@ -2,6 +2,8 @@
 // many concurrent large uploads cannot exhaust the node.
 import { isUtf8 } from 'node:buffer'
 import type { Readable } from 'node:stream'
+import { ByteCollector } from '../util/byte-collector.ts'
+import { takeBuffer } from './compact-request.ts'
 import { ApiError } from './errors.ts'
 
 /** Memory budget for all bodies that are being read or handled. */
@@ -65,20 +67,20 @@ export class BodyReader {
   read(payload: Readable, announcedBytes: number, maxBytes: number, onStart = () => {}): Promise<Buffer> {
     return new Promise((resolve, reject) => {
       if (announcedBytes > maxBytes) return reject(tooLarge(maxBytes))
-      const chunks: Buffer[] = []
+      const body = new ByteCollector()
       let received = 0
       const settle = (error?: unknown): void => {
         clearTimeout(timer)
         payload.off('data', onData).off('end', onEnd).off('error', onCut).off('close', onCut)
         if (error !== undefined) reject(error)
-        else resolve(chunks.length === 1 ? (chunks[0] as Buffer) : Buffer.concat(chunks, received))
+        else resolve(takeBuffer(body))
       }
       const onData = (chunk: Buffer): void => {
         try {
           received += chunk.length
           if (received > maxBytes) throw tooLarge(maxBytes)
           this.#hold(chunk)
-          chunks.push(chunk)
+          body.add(chunk)
         } catch (error) {
           settle(error)
         }
@@ -161,31 +163,27 @@ export class BodyReader {
 /** Yields a stream's non-blank lines, without line terminators.
  *  @throws ApiError for a line longer than `maxLineBytes`. */
 export async function* linesOf(chunks: AsyncIterable<Buffer>, maxLineBytes: number): AsyncGenerator<Buffer> {
-  let parts: Buffer[] = []
-  let sizeBytes = 0
+  const unfinished = new ByteCollector()
   const finish = (last: Buffer): Buffer => {
-    const line = parts.length === 0 ? last : Buffer.concat([...parts, last])
-    parts = []
-    sizeBytes = 0
-    return line
+    if (unfinished.length === 0) return last
+    unfinished.add(last)
+    return takeBuffer(unfinished)
   }
   for await (const chunk of chunks) {
     let start = 0
     for (;;) {
       // Skip leading whitespace here, so that millions of blank lines cost almost nothing.
-      while (sizeBytes === 0 && isBlankByte(chunk[start])) start += 1
+      while (unfinished.length === 0 && isBlankByte(chunk[start])) start += 1
       const end = chunk.indexOf(0x0a, start)
       if (end < 0) break
-      if (sizeBytes + end - start > maxLineBytes) throw lineTooLong(maxLineBytes)
+      if (unfinished.length + end - start > maxLineBytes) throw lineTooLong(maxLineBytes)
       yield finish(chunk.subarray(start, end))
       start = end + 1
     }
-    sizeBytes += chunk.length - start
-    if (sizeBytes > maxLineBytes) throw lineTooLong(maxLineBytes)
-    if (start < chunk.length) parts.push(chunk.subarray(start))
+    unfinished.add(chunk.subarray(start))
+    if (unfinished.length > maxLineBytes) throw lineTooLong(maxLineBytes)
   }
-  const last = finish(Buffer.alloc(0))
-  if (last.length > 0) yield last
+  if (unfinished.length > 0) yield takeBuffer(unfinished)
 }
 
 /** Parses JSON. Refuses invalid UTF-8, because substituting characters would change the client's data. */

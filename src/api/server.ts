@@ -14,6 +14,7 @@ import { linesType } from './body-type.ts'
 import { ReadBudget } from './budget/read-budget.ts'
 import { budgetReplies, shareBudget } from './budget/requests.ts'
 import { ClientAddresses, isLoopback } from './client-address.ts'
+import { CompactRequest } from './compact-request.ts'
 import type { ApiContext } from './context.ts'
 import { answerExpectations } from './continuing.ts'
 import { allowOrigins } from './cors.ts'
@@ -220,6 +221,7 @@ function fastifyOf(options: ApiOptions): FastifyInstance {
     return503OnClosing: false,
     routerOptions: { maxParamLength: maxHeaderBytes },
     http: {
+      IncomingMessage: CompactRequest,
       headersTimeout: options.headersTimeoutMs,
       connectionsCheckingInterval: connectionsCheckMs,
       // Node would reject a missing Host header with an empty response.

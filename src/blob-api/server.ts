@@ -6,8 +6,10 @@ import { type WebSocket, WebSocketServer } from 'ws'
 import { Accounts, type Caller, tokenPrefix } from '../accounts/index.ts'
 import { clientOf } from '../api/budget/client.ts'
 import { type Connection, ReadBudget } from '../api/budget/read-budget.ts'
+import { CompactRequest, takeBuffer } from '../api/compact-request.ts'
 import { keepAliveTimeoutMs } from '../api/idle-time.ts'
 import { closeWhenDenied } from '../api/waiting.ts'
+import { ByteCollector } from '../util/byte-collector.ts'
 import type { Reads } from './call-budget.ts'
 import type { CallHandler } from './calls.ts'
 import { noSampling, overSizeLimit, RpcError, rpcCodes, tooManyRequests } from './errors.ts'
@@ -74,7 +76,11 @@ export class BlobServer {
     this.#accounts = options.accounts ?? new Accounts()
     this.#budget = options.readBudget ?? new ReadBudget()
     this.#server = createServer(
-      { requestTimeout: requestTimeoutMs, keepAliveTimeout: keepAliveTimeoutMs },
+      {
+        IncomingMessage: CompactRequest,
+        requestTimeout: requestTimeoutMs,
+        keepAliveTimeout: keepAliveTimeoutMs,
+      },
       (request, response) => void this.#answer(request, response),
     )
     this.#server.maxConnections = options.maxConnections
@@ -217,7 +223,7 @@ export class BlobServer {
   async #readBody(request: IncomingMessage): Promise<{ bytes: Buffer } | { refusal: RpcError; id: string }> {
     const { maxBodyBytes } = this.#options
     const refused = new LargeRequest()
-    const parts: Buffer[] = []
+    const kept = new ByteCollector()
     let sizeBytes = 0
     let keptBytes = 0
     let refusal: RpcError | undefined
@@ -234,13 +240,12 @@ export class BlobServer {
         if (refusal === undefined) {
           keptBytes += part.length
           this.#bodyBytes += part.length
-          parts.push(part)
+          kept.add(part)
           continue
         }
-        for (const kept of parts.splice(0)) refused.add(kept)
-        refused.add(part)
+        refused.add(kept.take()).add(part)
       }
-      return refusal === undefined ? { bytes: Buffer.concat(parts) } : { refusal, id: refused.id ?? noId }
+      return refusal === undefined ? { bytes: takeBuffer(kept) } : { refusal, id: refused.id ?? noId }
     } finally {
       this.#bodyBytes -= keptBytes
     }

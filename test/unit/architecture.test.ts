@@ -26,7 +26,7 @@ const replicaOrder = rowsOf('files').map(([names]) => codesIn(names).map((name) 
 const openModules = new Set(['util', 'home', 'membership', 'check', 'node'])
 /** Entries of a module besides its index.ts: parts for browsers, threads and verifiers, which do not need the rest. */
 const entries: Readonly<Record<string, RegExp>> = {
-  api: /^(budget\/(client|read-budget)|idle-time|node-views|pieces|waiting)\.ts$/,
+  api: /^(budget\/(client|read-budget)|compact-request|idle-time|node-views|pieces|waiting)\.ts$/,
   client:
     /^(credentials|durations|errors|exchange|failover|fetch-proof|http|known-sets|latest|node-health|paths|replies|sender-verdict|senders)\.ts$/,
   light: /^(cursor|heights)\.ts$/,
