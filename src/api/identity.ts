@@ -6,7 +6,7 @@ import { ApiError } from './errors.ts'
 /** The end of a peer id is enough to tell the nodes of one operator apart. */
 const nodeIdLength = 12
 
-/** Adds the headers to the responses of `scope`, and refuses a request that is meant for another node. */
+/** Adds the headers to the responses of `scope`, and refuses a request that is meant for another chain or node. */
 export function identify(
   scope: FastifyInstance,
   { genesisHash, peerId }: { readonly genesisHash: string; readonly peerId: string },
@@ -17,6 +17,13 @@ export function identify(
       .header('cache-control', 'no-store')
       .header('diseq-genesis-hash', genesisHash)
       .header('diseq-node', nodeId)
+    if (String(request.headers['diseq-genesis-hash'] ?? genesisHash).toLowerCase() !== genesisHash)
+      return done(
+        new ApiError(
+          'other-chain',
+          'This node is not on the chain that the diseq-genesis-hash header names.',
+        ),
+      )
     if ((request.headers['diseq-node'] ?? nodeId) === nodeId) return done()
     done(new ApiError('other-node', 'This is not the node that the diseq-node header names.'))
   })

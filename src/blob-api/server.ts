@@ -32,6 +32,8 @@ export interface BlobServerOptions {
    *  visitor's machine. */
   readonly corsOrigins: readonly string[]
   readonly onFailure: OnFailure
+  /** A POST that names another chain in its diseq-genesis-hash header is refused (protocol C1). */
+  readonly genesisHash?: string
   readonly accounts?: Accounts | undefined
   /** Shared by all servers of a node. Absent: the server has its own. */
   readonly readBudget?: ReadBudget
@@ -187,6 +189,9 @@ export class BlobServer {
       return void response.writeHead(204, { 'access-control-allow-methods': 'POST' }).end()
     }
     if (request.method !== 'POST') return void send(200, greeting, 'text/plain; charset=utf-8')
+    const { genesisHash } = this.#options
+    if (genesisHash !== undefined && (request.headers['diseq-genesis-hash'] ?? genesisHash) !== genesisHash)
+      return void send(409, errorText(noId, new RpcError('this node belongs to another chain')))
     const client = this.#clientOf(request)
     const refusal = refusalOf(request, client.caller)
     if (refusal !== undefined) {

@@ -79,6 +79,7 @@ export async function openServers(options: ServerOptions): Promise<ServerAddress
     maxBodyBytes: Math.max(maxBodyBytes, blobRequestBytes),
     corsOrigins,
     accounts: options.accounts,
+    genesisHash: ports.status().genesisHash,
     readBudget: options.readBudget,
     maxConnections: shares().small,
     onFailure: (error, method) => log.error({ error, method }, 'a blob API call failed'),
