@@ -85,8 +85,8 @@
 # Maximum size of an HTTP request in bytes. Larger requests are rejected with 413. (DISEQ_MAX_BODY_BYTES)
 #maxBodyBytes: 10000000
 
-# Sustained HTTP requests/s per client address. Excess requests are rejected with 429. 0: unlimited. Local
-# addresses are exempt. (DISEQ_RATE_LIMIT_PER_SECOND)
+# Sustained HTTP requests/s per client address, and as many again for the proofs that consumers read. Excess
+# requests are rejected with 429. 0: unlimited. Local addresses are exempt. (DISEQ_RATE_LIMIT_PER_SECOND)
 #rateLimitPerSecond: 200
 
 # Burst size of the HTTP rate limit, per client address. (DISEQ_RATE_LIMIT_BURST)

@@ -1,6 +1,7 @@
 // Long polling for proofs: holds a request whose first block is not final yet, so that a reader gets it at once.
-import type { ServerResponse } from 'node:http'
+import type { FastifyReply } from 'fastify'
 import type { Height } from '../types/index.ts'
+import type { RateLimit } from './options.ts'
 import type { ApiPorts } from './ports.ts'
 import { Waits } from './waiting.ts'
 
@@ -14,26 +15,40 @@ interface Wanted {
 
 /** Blocks without a message of the namespace end a wait only after this time, so that a quiet namespace of a busy chain
  *  does not cost a request for every block. */
-const quietMs = 500
+const quietMinMs = 500
+/** A client with many waiting requests gets such answers less often: together they use this share of its rate limit. */
+const quietShare = 1 / 4
 
 type Source = Pick<ApiPorts, 'tipHeight' | 'onFinalBlock' | 'block'>
 
 export class BlockWaits {
   readonly #source: Source
   readonly #waits: Waits
+  readonly #quietMsPerWait: number
+  /** The number of held requests, by client. */
+  readonly #heldCounts = new Map<string, number>()
   /** The namespaces of the newest block that a request has waited for. */
   #newest: { readonly height: Height; readonly namespaces: Promise<ReadonlySet<unknown>> } | undefined
 
   /** @param maxWaiting further requests are not held. */
-  constructor(source: Source, maxWaiting: number) {
+  constructor(source: Source, maxWaiting: number, { requestsPerSecond }: RateLimit) {
     this.#source = source
     this.#waits = new Waits(maxWaiting)
+    this.#quietMsPerWait = 1_000 / (quietShare * requestsPerSecond)
   }
 
   /** Resolves when the request should be answered, whether or not its block is final by then. */
-  async hold(response: ServerResponse, wanted: Wanted): Promise<void> {
+  async hold({ raw: response, request }: FastifyReply, wanted: Wanted): Promise<void> {
     if (wanted.waitMs === 0 || this.#source.tipHeight() >= wanted.from) return
-    await this.#waits.run({ response, timeoutMs: wanted.waitMs }, (signal) => this.#wait(wanted, signal))
+    const client = request.clientAddress
+    const quietMs = Math.max(quietMinMs, this.#count(client, 1) * this.#quietMsPerWait)
+    try {
+      await this.#waits.run({ response, timeoutMs: wanted.waitMs }, (signal) =>
+        this.#wait(wanted, quietMs, signal),
+      )
+    } finally {
+      this.#count(client, -1)
+    }
   }
 
   /** Ends all waits and refuses new ones. */
@@ -41,7 +56,15 @@ export class BlockWaits {
     this.#waits.close()
   }
 
-  async #wait({ from, to, namespace }: Wanted, signal: AbortSignal): Promise<void> {
+  /** Changes the number of a client's held requests, and returns it. */
+  #count(client: string, change: number): number {
+    const count = (this.#heldCounts.get(client) ?? 0) + change
+    if (count === 0) this.#heldCounts.delete(client)
+    else this.#heldCounts.set(client, count)
+    return count
+  }
+
+  async #wait({ from, to, namespace }: Wanted, quietMs: number, signal: AbortSignal): Promise<void> {
     const { promise, resolve } = Promise.withResolvers<void>()
     let isAnyWanted = namespace === undefined
     const timer = setTimeout(() => {

@@ -18,6 +18,10 @@ import type { StreamReaders } from './stream/readers.ts'
 import type { FinalityWaiters, WaitingLine, Waits } from './waiting.ts'
 
 declare module 'fastify' {
+  interface FastifyContextConfig {
+    /** Whether consumers request this route for as long as they run. */
+    isFollowed?: true
+  }
   interface FastifyRequest {
     /** Reader of this request's body; null before a body is read. */
     bodyReader: BodyReader | null
@@ -31,8 +35,8 @@ export interface ApiContext {
   readonly options: ApiOptions
   readonly budget: BodyBudget
   readonly waits: Waits
-  /** Queue of NDJSON uploads waiting for mempool capacity. */
   readonly blockWaits: BlockWaits
+  /** Queue of NDJSON uploads waiting for mempool capacity. */
   readonly roomLine: WaitingLine
   readonly finality: FinalityWaiters
   readonly readers: StreamReaders
@@ -40,6 +44,8 @@ export interface ApiContext {
   readonly pending: PendingReaders
   /** Undefined if there is no limit. */
   readonly limiter: RateLimiter | undefined
+  /** The same limit again for the routes that consumers follow, so that they cannot use up a writer's (protocol C6). */
+  readonly followLimiter: RateLimiter | undefined
 }
 
 /** A JSON body may have this many parts (arrays, objects and fields) for each message that a request may hold. A

@@ -90,6 +90,8 @@ export interface ApiOptions {
   readonly logger?: FastifyBaseLogger
 }
 
+export const defaultRateLimit: RateLimit = { requestsPerSecond: 200, burst: 1_000 }
+
 export const defaultApiOptions: ApiOptions = {
   surface: 'all',
   version: '0.0.0',
@@ -109,7 +111,7 @@ export const defaultApiOptions: ApiOptions = {
   streamReaderBufferBytes: 256 * 1024,
   streamStallTimeoutMs: 30_000,
   streamHeartbeatMs: 15_000,
-  rateLimit: { requestsPerSecond: 200, burst: 1_000 },
+  rateLimit: defaultRateLimit,
   trustProxy: false,
   onAdvice: () => undefined,
   corsOrigins: [],

@@ -21,7 +21,7 @@ import { allowOrigins } from './cors.ts'
 import { describeRoutes } from './description.ts'
 import { ApiError, replyToBadConnection, replyWithError } from './errors.ts'
 import { KnownPaths, replyNotFound } from './not-found.ts'
-import { type ApiOptions, defaultApiOptions } from './options.ts'
+import { type ApiOptions, defaultApiOptions, defaultRateLimit } from './options.ts'
 import type { ApiPorts } from './ports.ts'
 import { RateLimiter } from './rate-limit.ts'
 import { requestTarget } from './request-target.ts'
@@ -112,23 +112,26 @@ export function createServer(ports: ApiPorts, overrides: Partial<ApiOptions> = {
   // The largest allowed body must fit in the budget on its own.
   const maxBodyBytesInFlight = Math.max(defaultApiOptions.maxBodyBytesInFlight, maxBodyBytes)
   const given = { ...defaultApiOptions, maxBodyBytesInFlight, ...overrides }
-  // Streams hold their connections open, so reserve some connections for other requests.
-  const maxStreamReaders = Math.min(given.maxStreamReaders, Math.ceil((given.maxConnections * 3) / 4))
+  // Streams and long polls hold their connections open, so reserve some connections for other requests.
+  const maxHeld = Math.ceil((given.maxConnections * 3) / 4)
+  const maxStreamReaders = Math.min(given.maxStreamReaders, maxHeld)
   const maxLiveClients = Math.min(given.maxLiveClients, Math.ceil(given.maxConnections / 8))
   const options = { ...given, maxStreamReaders, maxLiveClients }
   const { readBudget = new ReadBudget() } = options
+  const newLimiter = () => (options.rateLimit === false ? undefined : new RateLimiter(options.rateLimit))
   const context: ApiContext = {
     ports,
     options,
     budget: new BodyBudget(options.maxBodyBytesInFlight),
     waits: new Waits(options.maxWaiting),
-    blockWaits: new BlockWaits(ports, Math.ceil(options.maxConnections / 4)),
+    blockWaits: new BlockWaits(ports, maxHeld, options.rateLimit || defaultRateLimit),
     roomLine: new WaitingLine(),
     finality: new FinalityWaiters(ports, options.maxWaitedMessages),
     readers: streamReaders(ports, options, readBudget),
     live: liveClients(ports, options),
     pending: new PendingReaders((listener) => ports.onPending(listener)),
-    limiter: options.rateLimit === false ? undefined : new RateLimiter(options.rateLimit),
+    limiter: newLimiter(),
+    followLimiter: newLimiter(),
   }
   const app = fastifyOf(options)
   shareBudget(app, readBudget)
@@ -278,12 +281,13 @@ function dropRestOfBody(request: IncomingMessage, timeoutMs: number): void {
   request.once('close', () => clearTimeout(cut))
 }
 
-function limitRate(app: FastifyInstance, { limiter, options }: ApiContext): void {
-  if (limiter === undefined) return
+function limitRate(app: FastifyInstance, { limiter, followLimiter, options }: ApiContext): void {
+  if (limiter === undefined || followLimiter === undefined) return
   app.addHook('onRequest', (request, _reply, done) => {
     const address = request.clientAddress
     if (isLoopback(address)) return done()
-    const retryAfterSeconds = limiter.take(address, options.now())
+    const own = request.routeOptions.config.isFollowed ? followLimiter : limiter
+    const retryAfterSeconds = own.take(address, options.now())
     if (retryAfterSeconds === 0) return done()
     done(rateLimited(retryAfterSeconds))
   })

@@ -45,7 +45,7 @@ const sets = {
 const maxWaitMs = 20_000
 const paging = {
   waitMs: numberText(
-    `If block from is not final yet, wait this long for it, at most ${maxWaitMs} ms. Blocks without a message of the namespace are collected for up to 500 ms. A busy node may not wait.`,
+    `If block from is not final yet, wait this long for it, at most ${maxWaitMs} ms. Blocks without a message of the namespace are collected for 500 ms, or longer if the client has many requests waiting. A busy node may not wait.`,
   ),
   maxBytes: numberText("End the proof soon after the namespace's messages in it exceed this size."),
 }
@@ -198,6 +198,7 @@ function addNamespaceRange(scope: FastifyInstance, { ports, blockWaits }: ApiCon
   }
   for (const { path, location, suffix } of namespaceRoutes) {
     const isInQuery = location === 'querystring'
+    const config = { shows: 'namespaces', isFollowed: true } as const
     const schema = {
       operationId: `listNamespaceBlocks${suffix}`,
       summary: "Get a namespace's messages in consecutive blocks, with a completeness proof",
@@ -212,12 +213,12 @@ function addNamespaceRange(scope: FastifyInstance, { ports, blockWaits }: ApiCon
       }),
       response: namespaceReply(proofReply('NamespaceProof', 'A proof for the blocks.')),
     }
-    scope.get<NamespaceRoute>(path, { schema, config: { shows: 'namespaces' } }, async (request, reply) => {
+    scope.get<NamespaceRoute>(path, { schema, config }, async (request, reply) => {
       const count = numberOf(request.query.limit, { fallback: 100, max: maxNamespaceBlocks })
       const from = heightOf(request.query.from)
       const namespace = await provableNamespace(ports, request, from)
       const { waitMs, maxBytes } = pagingOf(request.query)
-      await blockWaits.hold(reply.raw, { from, to: from + count - 1, namespace, waitMs })
+      await blockWaits.hold(reply, { from, to: from + count - 1, namespace, waitMs })
       const pace = await turnForRange(ports, reply, { from, count })
       const proof = await ports.namespaceProof(namespace, { from, count: Math.max(1, count), maxBytes }, pace)
       return sendProof(reply, await textOf(ports, request, proof, pace), `Block ${from} is not final yet.`)
@@ -247,7 +248,7 @@ function addSpans(scope: FastifyInstance, { ports, blockWaits }: ApiContext): vo
   }
   scope.get<NamespaceRoute>(
     '/v1/span-proofs',
-    { schema, config: { shows: 'namespaces' } },
+    { schema, config: { shows: 'namespaces', isFollowed: true } },
     async (request, reply) => {
       const { query } = request
       const from = heightOf(query.from)
@@ -255,7 +256,7 @@ function addSpans(scope: FastifyInstance, { ports, blockWaits }: ApiContext): vo
       if (to < from) throw new ApiError('invalid-parameter', 'to must not be less than from.')
       const namespace = await provableNamespace(ports, request, from)
       const { waitMs, maxBytes } = pagingOf(query)
-      await blockWaits.hold(reply.raw, { from, to, namespace, waitMs })
+      await blockWaits.hold(reply, { from, to, namespace, waitMs })
       const pace = await turnForRange(ports, reply, { from, count: to - from + 1 })
       const proof = await ports.spanProof(namespace, { from, to, maxBytes }, pace)
       return sendProof(reply, await textOf(ports, request, proof, pace), `Block ${from} is not final yet.`)
@@ -369,11 +370,11 @@ function addHeaders(scope: FastifyInstance, { ports, blockWaits }: ApiContext): 
   }
   scope.get<{ Querystring: { from: string; limit?: string } & Paging }>(
     '/v1/headers',
-    { schema, config: { shows: 'chain' } },
+    { schema, config: { shows: 'chain', isFollowed: true } },
     async (request, reply) => {
       const count = numberOf(request.query.limit, { fallback: 100, max: maxHeaders })
       const from = heightOf(request.query.from)
-      await blockWaits.hold(reply.raw, { from, to: from, waitMs: pagingOf(request.query).waitMs })
+      await blockWaits.hold(reply, { from, to: from, waitMs: pagingOf(request.query).waitMs })
       const pace = await turnForRange(ports, reply, { from, count })
       const proof = await ports.headers({ from, count: Math.max(1, count) }, pace)
       return sendProof(reply, await textOf(ports, request, proof, pace), `Block ${from} is not final yet.`)
