@@ -2,7 +2,7 @@
 // one node's stream.
 import { get, type IncomingMessage } from 'node:http'
 import { text as textOf } from 'node:stream/consumers'
-import { errorOfReply } from '../client/exchange.ts'
+import { errorOfReply } from '../client/core/exchange.ts'
 import { HttpPool } from './http-connection.ts'
 import type { FinalMessages, Form, MeasuredProcess, SubmitResult, Target } from './target.ts'
 

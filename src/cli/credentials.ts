@@ -9,7 +9,7 @@ import {
   prefixOf,
   withCredentials,
   withoutCredentials,
-} from '../client/credentials.ts'
+} from '../client/core/credentials.ts'
 import { homePaths } from '../home/home-paths.ts'
 import { isThere, plainValue, readFile, readTextFile } from '../home/text.ts'
 import { UsageError } from './errors.ts'

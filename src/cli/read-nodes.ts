@@ -1,8 +1,8 @@
 // The nodes of a command that reads the chain, and what it says when they may lack part of it.
 import type { Option } from 'commander'
-import { type HttpOptions, httpOptionsOf } from '../client/http.ts'
+import { type HttpOptions, httpOptionsOf } from '../client/core/requests.ts'
 import { ClientError } from '../client/index.ts'
-import { highestOf, type KnownBlock, type Latest, latestOf, survey } from '../client/latest.ts'
+import { highestOf, type KnownBlock, type Latest, latestOf, survey } from '../client/reading/latest.ts'
 import { nodeAddress, nodeOption } from './command.ts'
 import { formatText } from './format.ts'
 import type { Terminal } from './terminal.ts'

@@ -1,5 +1,5 @@
 // The public API of the client library.
-export type { AttestationsReply, AttestersReply, RangeAttestationsReply } from './attestations.ts'
+export type { AttestationsReply, AttestersReply, RangeAttestationsReply } from './json/attestations.ts'
 export { fromBase64, toBase64 } from '../codec/index.ts'
 export {
   Client,
@@ -8,13 +8,19 @@ export {
   maxMessagesPerRequest,
   type SendOptions,
 } from './client.ts'
-export type { NodeAddress } from './credentials.ts'
-export type { TokenSource } from './rotating-token.ts'
-export { ClientError, type ClientErrorCode, isDenied, isPruned } from './errors.ts'
-export type { Answer } from './fetch-proof.ts'
-export { type ProvenGroup, verifyGroup } from './group.ts'
-export type { LogMessage, LogPage, NamespaceList, NamespaceQuery, ReadOptions } from './namespace-log.ts'
-export type { MessageProofOptions } from './paths.ts'
+export type { NodeAddress } from './core/credentials.ts'
+export type { TokenSource } from './core/rotating-token.ts'
+export { ClientError, type ClientErrorCode, isDenied, isPruned } from './core/errors.ts'
+export type { Answer } from './verifying/fetch-proof.ts'
+export { type ProvenGroup, verifyGroup } from './verifying/group.ts'
+export type {
+  LogMessage,
+  LogPage,
+  NamespaceList,
+  NamespaceQuery,
+  ReadOptions,
+} from './reading/namespace-log.ts'
+export type { MessageProofOptions } from './json/paths.ts'
 export type {
   BlockHeader,
   BlockMessage,
@@ -27,13 +33,13 @@ export type {
   SigningStatus,
   ValidatorReply,
   ValidatorsReply,
-} from './replies.ts'
+} from './json/replies.ts'
 export {
   type SenderTrust,
   type SenderVerdict,
   signedLifeBlocks,
   verifySignedMessage,
-} from './sender-verdict.ts'
+} from './signing/sender-verdict.ts'
 export {
   type ListedSender,
   type ListedVerdict,
@@ -42,8 +48,8 @@ export {
   type Senders,
   type SkipReason,
   verifyListedMessage,
-} from './senders.ts'
+} from './signing/senders.ts'
 export { NamespaceSequencer, type SequencedBatch, type SequencerOptions } from './sequencer.ts'
-export { type MessageSender, senderOfSeed, signMessage } from './signing.ts'
-export type { AccountReply, Usage, UsageOptions } from './usage.ts'
+export { type MessageSender, senderOfSeed, signMessage } from './signing/signing.ts'
+export type { AccountReply, Usage, UsageOptions } from './reading/usage.ts'
 export { VerifiedClient, type VerifiedClientOptions } from './verified.ts'

@@ -12,11 +12,11 @@ import {
 } from '../proofs/index.ts'
 import type { MessageId } from '../types/index.ts'
 import { Client } from './client.ts'
-import { ClientError } from './errors.ts'
-import type { ClientOptions } from './http.ts'
-import type { MessageState } from './replies.ts'
-import type { SendOptions } from './send-many.ts'
-import { listOf } from './submission.ts'
+import { ClientError } from './core/errors.ts'
+import type { ClientOptions } from './core/requests.ts'
+import type { MessageState } from './json/replies.ts'
+import type { SendOptions } from './writing/send-many.ts'
+import { listOf } from './writing/submission.ts'
 import { VerifiedClient } from './verified.ts'
 
 export interface SequencerOptions extends ClientOptions {

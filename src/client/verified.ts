@@ -14,10 +14,10 @@ import {
   verifyTrie,
 } from '../proofs/index.ts'
 import type { MessageId } from '../types/index.ts'
-import { requireDuration } from './durations.ts'
-import { ClientError, isPruned, requireChain, worstOf } from './errors.ts'
-import type { Reply } from './exchange.ts'
-import { firstAnswer, unlessFrozen } from './failover.ts'
+import { requireDuration } from './core/durations.ts'
+import { ClientError, isPruned, requireChain, worstOf } from './core/errors.ts'
+import type { Reply } from './core/exchange.ts'
+import { firstAnswer, unlessFrozen } from './core/failover.ts'
 import {
   type Answer,
   type BlockRange,
@@ -28,17 +28,23 @@ import {
   isBare,
   notBare,
   type OfBlock,
-} from './fetch-proof.ts'
-import { type ProvenGroup, verifyGroup } from './group.ts'
-import { type ClientOptions, type HttpOptions, httpOptionsOf, type OneNode, requestJson } from './http.ts'
-import { KnownSets } from './known-sets.ts'
-import { askAll } from './latest.ts'
-import { Outbox } from './outbox.ts'
-import { type MessageProofOptions, messageProofPath, type Paths } from './paths.ts'
-import { checkMessage, duplicatesOf, type NodeStatus, type OutgoingMessage } from './replies.ts'
-import { signedLifeBlocks } from './sender-verdict.ts'
-import { jsonOf, listOf } from './submission.ts'
-import { askUntil, retryDuringRestart, watchdog } from './polling.ts'
+} from './verifying/fetch-proof.ts'
+import { type ProvenGroup, verifyGroup } from './verifying/group.ts'
+import {
+  type ClientOptions,
+  type HttpOptions,
+  httpOptionsOf,
+  type OneNode,
+  requestJson,
+} from './core/requests.ts'
+import { KnownSets } from './verifying/known-sets.ts'
+import { askAll } from './reading/latest.ts'
+import { Outbox } from './writing/outbox.ts'
+import { type MessageProofOptions, messageProofPath, type Paths } from './json/paths.ts'
+import { checkMessage, duplicatesOf, type NodeStatus, type OutgoingMessage } from './json/replies.ts'
+import { signedLifeBlocks } from './signing/sender-verdict.ts'
+import { jsonOf, listOf } from './writing/submission.ts'
+import { askUntil, retryDuringRestart, watchdog } from './writing/finality.ts'
 
 export interface VerifiedClientOptions extends ClientOptions {
   /** The result of `trustGenesis` for the network's genesis file, which must come from a source other than these

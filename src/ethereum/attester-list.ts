@@ -1,6 +1,6 @@
 // Verifies an attester list against the caller's trusted genesis file. A contract trusts its first list without
 // signatures, so that list must be fully verified here.
-import { parseNode } from '../client/credentials.ts'
+import { parseNode } from '../client/core/credentials.ts'
 import {
   type AttestersReply,
   Client,

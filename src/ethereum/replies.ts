@@ -1,5 +1,5 @@
 // Helpers that validate nodes' attestation responses and select the signatures for a contract call.
-import { parseNode } from '../client/credentials.ts'
+import { parseNode } from '../client/core/credentials.ts'
 import { type AttestersReply, type Client, ClientError, type ClientOptions } from '../client/index.ts'
 import { type Attester, type AttesterList, bytesToHex, type Decoded, hexToBytes } from '../codec/index.ts'
 import { ethereumSignerOf } from '../crypto/portable/ethereum.ts'

@@ -1,7 +1,7 @@
 // The verified consumer (protocol N1 to N6): a namespace as a sequence of numbered items, each with its own cursor.
-import { ClientError, isPruned } from '../client/errors.ts'
-import { type SenderVerdict, verifySignedMessages } from '../client/sender-verdict.ts'
-import { listedVerdictOf, parseSenders, type Senders, type SkipReason } from '../client/senders.ts'
+import { ClientError, isPruned } from '../client/core/errors.ts'
+import { type SenderVerdict, verifySignedMessages } from '../client/signing/sender-verdict.ts'
+import { listedVerdictOf, parseSenders, type Senders, type SkipReason } from '../client/signing/senders.ts'
 import { isBytes, maxNamespaceBytes } from '../codec/index.ts'
 import {
   checkpointAt,

@@ -1,6 +1,6 @@
 // A consumer's position in a namespace (protocol N1), as plain JSON that python/diseq_verify.py reads and writes too.
 import { isHexOf, setOfGenesis, toBase64 } from '../codec/index.ts'
-import type { KnownBlock } from '../client/latest.ts'
+import type { KnownBlock } from '../client/reading/latest.ts'
 import {
   type CheckpointJson,
   checkpointAt,

@@ -1,10 +1,10 @@
 // Turns "latest" and a time into heights for readers that trust no node. A node's report only says where to look; the
 // result is proven (protocol N7).
-import { ClientError, isPruned, requireChain } from '../client/errors.ts'
-import { at, firstAnswer } from '../client/failover.ts'
-import { fetchHeaders } from '../client/fetch-proof.ts'
-import { type HttpOptions, type OneNode, requestJson } from '../client/http.ts'
-import { KnownSets } from '../client/known-sets.ts'
+import { ClientError, isPruned, requireChain } from '../client/core/errors.ts'
+import { at, firstAnswer } from '../client/core/failover.ts'
+import { fetchHeaders } from '../client/verifying/fetch-proof.ts'
+import { type HttpOptions, type OneNode, requestJson } from '../client/core/requests.ts'
+import { KnownSets } from '../client/verifying/known-sets.ts'
 import {
   highestOf,
   type KnownBlock,
@@ -13,8 +13,8 @@ import {
   type Report,
   type Survey,
   survey,
-} from '../client/latest.ts'
-import { headersPath } from '../client/paths.ts'
+} from '../client/reading/latest.ts'
+import { headersPath } from '../client/json/paths.ts'
 import { withHeader } from '../proofs/anchor.ts'
 import {
   genesisBlock,

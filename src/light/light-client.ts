@@ -1,9 +1,9 @@
 // A light client: follows a network from genesis or a trusted checkpoint, using only finalized headers. It trusts no
 // node, keeps a few kilobytes of state, and works with any node that responds.
-import { isPermanent, worstOf } from '../client/errors.ts'
-import { at } from '../client/failover.ts'
-import { fetchHeaders, fetchNamespace } from '../client/fetch-proof.ts'
-import type { OneNode } from '../client/http.ts'
+import { isPermanent, worstOf } from '../client/core/errors.ts'
+import { at } from '../client/core/failover.ts'
+import { fetchHeaders, fetchNamespace } from '../client/verifying/fetch-proof.ts'
+import type { OneNode } from '../client/core/requests.ts'
 import {
   type CheckpointJson,
   checkpointAt,

@@ -1,12 +1,12 @@
 // Reads verified pages from whichever node has them, and cross-checks the nodes for forks. A fork (two final blocks at
 // one height) violates the fault model, so reading stops with the evidence.
-import { childOf, requireDuration, sleep } from '../client/durations.ts'
-import { ClientError, isPruned, worstOf } from '../client/errors.ts'
-import { at, firstAnswer, type Race } from '../client/failover.ts'
-import { type Answer, fetchHeaders, type RangeNode, rangeMax } from '../client/fetch-proof.ts'
-import { type ClientOptions, type HttpOptions, httpOptionsOf, type OneNode } from '../client/http.ts'
-import { KnownSets } from '../client/known-sets.ts'
-import { type KnownBlock, lacking, reportOf } from '../client/latest.ts'
+import { childOf, requireDuration, sleep } from '../client/core/durations.ts'
+import { ClientError, isPruned, worstOf } from '../client/core/errors.ts'
+import { at, firstAnswer, type Race } from '../client/core/failover.ts'
+import { type Answer, fetchHeaders, type RangeNode, rangeMax } from '../client/verifying/fetch-proof.ts'
+import { type ClientOptions, type HttpOptions, httpOptionsOf, type OneNode } from '../client/core/requests.ts'
+import { KnownSets } from '../client/verifying/known-sets.ts'
+import { type KnownBlock, lacking, reportOf } from '../client/reading/latest.ts'
 import {
   type FinalHeaderJson,
   type ForkJson,

@@ -1,12 +1,12 @@
 // The verified pages of a namespace after a cursor (protocol N3 and N4). `readPage` alone knows which proofs they are
 // made of.
-import { sleep } from '../client/durations.ts'
-import { ClientError, isPermanent, isInvalid, isPruned, worstOf } from '../client/errors.ts'
-import { hedgeMs } from '../client/failover.ts'
-import { fetchHeaders, fetchNamespace, fetchSpans } from '../client/fetch-proof.ts'
-import type { HttpOptions, OneNode } from '../client/http.ts'
-import { KnownSets } from '../client/known-sets.ts'
-import type { KnownBlock } from '../client/latest.ts'
+import { sleep } from '../client/core/durations.ts'
+import { ClientError, isPermanent, isInvalid, isPruned, worstOf } from '../client/core/errors.ts'
+import { hedgeMs } from '../client/core/failover.ts'
+import { fetchHeaders, fetchNamespace, fetchSpans } from '../client/verifying/fetch-proof.ts'
+import type { HttpOptions, OneNode } from '../client/core/requests.ts'
+import { KnownSets } from '../client/verifying/known-sets.ts'
+import type { KnownBlock } from '../client/reading/latest.ts'
 import { hasNextSet } from '../proofs/anchor.ts'
 import {
   asSpans,

@@ -1,6 +1,6 @@
 // Reads auctions from proofs, so it trusts no node, and asks the validators to open their bids when the deadline has passed.
-import { requireDuration, sleep } from '../client/durations.ts'
-import { httpOptionsOf } from '../client/http.ts'
+import { requireDuration, sleep } from '../client/core/durations.ts'
+import { httpOptionsOf } from '../client/core/requests.ts'
 import { Client, ClientError, type ClientOptions, isPruned, VerifiedClient } from '../client/index.ts'
 import { isHexOf } from '../codec/index.ts'
 import { type Anchor, anchorBefore, anchorOf, provenLatest } from '../light/heights.ts'

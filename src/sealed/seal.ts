@@ -1,6 +1,6 @@
 // A sender's side of sealed messages.
 import { type MessageSender, type OutgoingMessage, signMessage } from '../client/index.ts'
-import { checkMessage } from '../client/replies.ts'
+import { checkMessage } from '../client/json/replies.ts'
 import { encodeMessage, isHexOf } from '../codec/index.ts'
 import type { Trust } from '../proofs/index.ts'
 import type { Header, Message, PublicKey } from '../types/index.ts'

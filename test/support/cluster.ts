@@ -1,7 +1,7 @@
 // Waits that concern every running node of a network, whether the nodes are child processes or run in this process.
 import assert from 'node:assert/strict'
 import type { MessageState, NodeStatus } from '../../src/client/index.ts'
-import type { PeerReply } from '../../src/client/replies.ts'
+import type { PeerReply } from '../../src/client/json/replies.ts'
 import type { NodeHttp } from './node-http.ts'
 import { waitFor } from './wait.ts'
 

@@ -18,9 +18,9 @@ const allowed: Readonly<Record<string, readonly string[]>> = Object.fromEntries(
     [...(imports.includes('the core') ? core : []), ...codesIn(imports)],
   ]),
 )
-/** Files and folders of `replica/`, in levels. Each imports only levels above its own, and files of one folder import
- *  each other. So `pool` and `peers` know nothing of one another; replica.ts connects them. */
-const replicaOrder = rowsOf('files').map(([names]) => codesIn(names).map((name) => name.replace(/\/$/, '')))
+/** Files and folders of the layered modules, in levels. Each imports only levels above its own, and files of one folder
+ *  import each other. So `pool` and `peers` know nothing of one another; replica.ts connects them. */
+const layers = { replica: levelsOf('files'), client: levelsOf("the client's files") }
 /** Modules that are entered file by file, so that a command loads only the files it uses: all of `node` includes libp2p
  *  and LevelDB. */
 const openModules = new Set(['util', 'home', 'membership', 'check', 'node'])
@@ -28,7 +28,7 @@ const openModules = new Set(['util', 'home', 'membership', 'check', 'node'])
 const entries: Readonly<Record<string, RegExp>> = {
   api: /^(budget\/(client|read-budget)|compact-request|idle-time|node-views|pieces|waiting)\.ts$/,
   client:
-    /^(credentials|durations|errors|exchange|failover|fetch-proof|http|known-sets|latest|node-health|paths|replies|sender-verdict|senders)\.ts$/,
+    /^(core\/.*|json\/(paths|replies)|reading\/latest|signing\/(sender-verdict|senders)|verifying\/(fetch-proof|known-sets))\.ts$/,
   light: /^(cursor|heights)\.ts$/,
   sealed: /^(scheme|tally)\.ts$/,
   consensus: /^synchronous\/later-heights\.ts$/,
@@ -77,20 +77,18 @@ test('every module is in the table', () => {
   assert.deepEqual(unknown, [])
 })
 
-test('files of the replica import only what stands above them', () => {
-  const levelOf = (path: string) => {
-    const part = path.split('/')[1] ?? ''
-    return replicaOrder.findIndex((names) => names.includes(part))
-  }
-  const wrong = imports.filter(({ from, target }) => {
-    if (moduleOf(from) !== 'replica' || target === undefined || moduleOf(target) !== 'replica') return false
-    const isTogether = dirname(from) === dirname(target) && dirname(from) !== 'replica'
-    return !isTogether && levelOf(target) >= levelOf(from)
+for (const [module, levels] of Object.entries(layers))
+  test(`files of the ${module} import only what stands above them`, () => {
+    const levelOf = (path: string) => levels.findIndex((names) => names.includes(path.split('/')[1] ?? ''))
+    const wrong = imports.filter(({ from, target }) => {
+      if (moduleOf(from) !== module || target === undefined || moduleOf(target) !== module) return false
+      const isTogether = dirname(from) === dirname(target) && dirname(from) !== module
+      return !isTogether && levelOf(target) >= levelOf(from)
+    })
+    assert.deepEqual(wrong.map(describeImport), [])
+    const unplaced = files.filter((path) => moduleOf(path) === module && levelOf(path) === -1)
+    assert.deepEqual(unplaced, [])
   })
-  assert.deepEqual(wrong.map(describeImport), [])
-  const unplaced = files.filter((path) => moduleOf(path) === 'replica' && levelOf(path) === -1)
-  assert.deepEqual(unplaced, [])
-})
 
 test('modules are entered by their index or a documented entry', () => {
   const wrong = imports.filter(({ from, target }) => {
@@ -170,6 +168,10 @@ function rowsOf(title: string): string[][] {
   const rows = lines.slice(from, lines.indexOf('', from))
   assert.ok(from > 1 && rows.length > 0, `docs/internals/architecture.md has no table of each ${title}`)
   return rows.map((row) => row.slice(2, -2).split(' | '))
+}
+
+function levelsOf(title: string): string[][] {
+  return rowsOf(title).map(([names]) => codesIn(names).map((name) => name.replace(/\/$/, '')))
 }
 
 function codesIn(text = ''): string[] {

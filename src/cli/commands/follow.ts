@@ -1,9 +1,9 @@
 // `diseq follow`: prints the chain's messages as they become final, until Ctrl-C.
 import { type Command, InvalidArgumentError } from 'commander'
-import { requireChain } from '../../client/errors.ts'
-import { firstAnswer } from '../../client/failover.ts'
+import { requireChain } from '../../client/core/errors.ts'
+import { firstAnswer } from '../../client/core/failover.ts'
 import { Client, ClientError, type FollowedBlock, type SenderTrust, toBase64 } from '../../client/index.ts'
-import { highestOf, type Latest, reportOf, survey } from '../../client/latest.ts'
+import { highestOf, type Latest, reportOf, survey } from '../../client/reading/latest.ts'
 import { plainHex } from '../../home/text.ts'
 import {
   type CommonOptions,

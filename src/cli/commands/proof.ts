@@ -1,7 +1,7 @@
 // `diseq proof`: fetches a proof for `diseq verify` or another verifier.
 import type { Command } from 'commander'
 import { Client } from '../../client/index.ts'
-import { highestOf, survey } from '../../client/latest.ts'
+import { highestOf, survey } from '../../client/reading/latest.ts'
 import { readSentFile } from '../../home/sent-json.ts'
 import { newestHeaderOf } from '../../proofs/attach-sets.ts'
 import {

@@ -84,7 +84,7 @@ export default [
   {
     name: 'password-kept-in-url',
     patch: {
-      file: 'client/credentials.ts',
+      file: 'client/core/credentials.ts',
       from: "text.replace(/^([^/]*\\/+)[^/\\\\?#]*@/, '$1')",
       to: 'text',
     },
@@ -92,7 +92,11 @@ export default [
   },
   {
     name: 'no-failover-when-denied',
-    patch: { file: 'client/errors.ts', from: 'isPruned(error) || isDenied(error)', to: 'isPruned(error)' },
+    patch: {
+      file: 'client/core/errors.ts',
+      from: 'isPruned(error) || isDenied(error)',
+      to: 'isPruned(error)',
+    },
     killedBy: 'a client gives up once every node denies access',
   },
   {
@@ -158,7 +162,7 @@ export default [
   },
   {
     name: 'new-token-tried-alone',
-    patch: { file: 'client/rotating-token.ts', from: '[() => this.#accepted, ', to: '[' },
+    patch: { file: 'client/core/rotating-token.ts', from: '[() => this.#accepted, ', to: '[' },
     killedBy: 'a client keeps going whether it or the node',
   },
   {

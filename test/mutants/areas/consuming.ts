@@ -51,22 +51,22 @@ export default [
   },
   {
     name: 'writer-gives-up-at-restart',
-    patch: { file: 'client/polling.ts', from: '!isDown(error)', to: 'true' },
+    patch: { file: 'client/writing/finality.ts', from: '!isDown(error)', to: 'true' },
     killedBy: 'a writer outlasts a restart of its only node',
   },
   {
     name: 'read-ends-at-lagging-node',
-    patch: { file: 'client/coverage.ts', from: 'if (height < known)', to: 'if (false)' },
+    patch: { file: 'client/reading/coverage.ts', from: 'if (height < known)', to: 'if (false)' },
     killedBy: 'a read goes to the node that has the newest and the oldest blocks',
   },
   {
     name: 'read-starts-at-pruned-node',
-    patch: { file: 'client/coverage.ts', from: 'if (firstHeight <= oldest)', to: 'if (true)' },
+    patch: { file: 'client/reading/coverage.ts', from: 'if (firstHeight <= oldest)', to: 'if (true)' },
     killedBy: 'a read goes to the node that has the newest and the oldest blocks',
   },
   {
     name: 'read-ends-at-syncing-node',
-    patch: { file: 'client/latest.ts', from: "status.reasonCode !== 'catching-up'", to: 'true' },
+    patch: { file: 'client/reading/latest.ts', from: "status.reasonCode !== 'catching-up'", to: 'true' },
     killedBy: 'a read waits 3 s for a block that no node knows of',
   },
   {
@@ -76,7 +76,7 @@ export default [
   },
   {
     name: 'cursor-ahead-unreported',
-    patch: { file: 'client/latest.ts', from: 'height >= known.height', to: 'true' },
+    patch: { file: 'client/reading/latest.ts', from: 'height >= known.height', to: 'true' },
     killedBy: 'a consumer that waits says which node is behind its cursor',
   },
   {
@@ -126,7 +126,7 @@ export default [
   {
     name: 'foreign-signature-unchecked',
     patch: {
-      file: 'client/signing.ts',
+      file: 'client/signing/signing.ts',
       from: 'ownKeys.get(sender.sign) === publicKey',
       to: 'ownKeys.has(sender.sign)',
     },
@@ -134,23 +134,23 @@ export default [
   },
   {
     name: 'timeout-covers-whole-body',
-    patch: { file: 'client/exchange.ts', from: 'deadline.heard(sizeBytes)', to: '' },
+    patch: { file: 'client/core/exchange.ts', from: 'deadline.heard(sizeBytes)', to: '' },
     killedBy: 'a response may take any time while bytes arrive',
   },
   {
     name: 'trickle-never-ends',
-    patch: { file: 'client/deadline.ts', from: 'nowMs > this.#trickleAtMs', to: 'false' },
+    patch: { file: 'client/core/silence.ts', from: 'nowMs > this.#trickleAtMs', to: 'false' },
     killedBy: 'a response that only trickles fails',
   },
   {
     name: 'upload-gets-no-time',
-    patch: { file: 'client/exchange.ts', from: 'json?.length ?? 0', to: '0' },
+    patch: { file: 'client/core/exchange.ts', from: 'json?.length ?? 0', to: '0' },
     killedBy: 'an upload gets the time that a slow line needs',
   },
   {
     name: 'downloads-compete',
     patch: {
-      file: 'client/downloads.ts',
+      file: 'client/core/downloads.ts',
       from: 'sizeBytes >= advantage * (first.bytes - firstBytes)',
       to: 'true',
     },
@@ -158,12 +158,12 @@ export default [
   },
   {
     name: 'endless-download-wins',
-    patch: { file: 'client/downloads.ts', from: 'share: 1 / 8', to: 'share: 0' },
+    patch: { file: 'client/core/downloads.ts', from: 'share: 1 / 8', to: 'share: 0' },
     killedBy: 'a node that fills a slow line without end is overtaken',
   },
   {
     name: 'balanced-writer-overtakes',
-    patch: { file: 'client/affinity.ts', from: 'await this.#settle(http)', to: '' },
+    patch: { file: 'client/writing/affinity.ts', from: 'await this.#settle(http)', to: '' },
     killedBy: 'a writer sends to another node of a balancer only when',
   },
   {

@@ -4,7 +4,7 @@ import type { Mutant } from '../index.ts'
 const anchor = 'replica/sync/anchor.ts'
 const trust = 'replica/trust/chain-trust.ts'
 const olderLinks = 'replica/trust/older-links.ts'
-const knownSets = 'client/known-sets.ts'
+const knownSets = 'client/verifying/known-sets.ts'
 const nodes = 'former validators fool no node whose anchor is after their time'
 const clients = 'a light client follows no forged history'
 const parentIgnored = {

@@ -55,7 +55,7 @@ export default [
   {
     name: 'call-overtakes-side-queue',
     patch: {
-      file: 'client/producer.ts',
+      file: 'client/writing/producer.ts',
       from: ' || call.keys.some((key) => this.#sideQueues.has(key))',
       to: '',
     },
@@ -64,7 +64,7 @@ export default [
   {
     name: 'refusal-fails-all-sharers',
     patch: {
-      file: 'client/producer.ts',
+      file: 'client/writing/producer.ts',
       from: 'calls.length > 1 && (isRefusal(error) || ',
       to: 'calls.length > 1 && (',
     },
@@ -72,22 +72,26 @@ export default [
   },
   {
     name: 'quota-fails-all-sharers',
-    patch: { file: 'client/producer.ts', from: ' || error instanceof OverQuota', to: '' },
+    patch: { file: 'client/writing/producer.ts', from: ' || error instanceof OverQuota', to: '' },
     killedBy: 'calls that the quota covers are accepted',
   },
   {
     name: 'unencodable-call-fails-sharers',
-    patch: { file: 'client/call.ts', from: 'return this.reject(error)', to: 'throw error' },
+    patch: { file: 'client/writing/call.ts', from: 'return this.reject(error)', to: 'throw error' },
     killedBy: 'a message that cannot be encoded fails only its own call',
   },
   {
     name: 'empty-group-sent',
-    patch: { file: 'client/send-many.ts', from: 'messages.length === 0 ? Promise.resolve([]) : ', to: '' },
+    patch: {
+      file: 'client/writing/send-many.ts',
+      from: 'messages.length === 0 ? Promise.resolve([]) : ',
+      to: '',
+    },
     killedBy: 'an empty group does not end sendMany',
   },
   {
     name: 'side-queue-keeps-namespaces',
-    patch: { file: 'client/producer.ts', from: 'this.#release(request.calls, queue)', to: '' },
+    patch: { file: 'client/writing/producer.ts', from: 'this.#release(request.calls, queue)', to: '' },
     killedBy: 'a call with two namespaces does not tie one to the other afterwards',
   },
 ] satisfies Mutant[]

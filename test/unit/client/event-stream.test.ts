@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { EventReader, type ServerEvent } from '../../../src/client/event-stream.ts'
+import { EventReader, type ServerEvent } from '../../../src/client/reading/event-stream.ts'
 import { fc } from '../../support/fast-check.ts'
 
 const encode = (text: string): Uint8Array => new TextEncoder().encode(text)

@@ -4,7 +4,7 @@ import { closeSync, existsSync, openSync, readFileSync, readSync, statSync } fro
 import { statfs } from 'node:fs/promises'
 import { arch, cpus, freemem, loadavg, platform, release, totalmem, uptime } from 'node:os'
 import { join } from 'node:path'
-import { withoutCredentials } from '../../../client/credentials.ts'
+import { withoutCredentials } from '../../../client/core/credentials.ts'
 import { accountsOfHome } from '../../../home/accounts-file.ts'
 import { accountsPathOf, loadSettings } from '../../../home/config.ts'
 import { homePaths } from '../../../home/home.ts'

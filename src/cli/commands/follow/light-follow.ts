@@ -1,5 +1,5 @@
 // `diseq follow --light`: prints a namespace's messages, or the chain's blocks, verifying them from untrusted nodes.
-import type { HttpOptions } from '../../../client/http.ts'
+import type { HttpOptions } from '../../../client/core/requests.ts'
 import { ClientError, toBase64, verifySignedMessage } from '../../../client/index.ts'
 import { nativeCrypto } from '../../../home/senders.ts'
 import { anchorOf } from '../../../light/heights.ts'

@@ -1,8 +1,8 @@
 // The blocks that `diseq follow --light` reads: where it starts for `--from` and `--since`, and which is the latest.
-import { sleep } from '../../../client/durations.ts'
-import type { HttpOptions } from '../../../client/http.ts'
+import { sleep } from '../../../client/core/durations.ts'
+import type { HttpOptions } from '../../../client/core/requests.ts'
 import { ClientError } from '../../../client/index.ts'
-import { highestOf, survey } from '../../../client/latest.ts'
+import { highestOf, survey } from '../../../client/reading/latest.ts'
 import { anchorAt, type Cursor, knownBlockOf, positionOf, startOf } from '../../../light/cursor.ts'
 import { type Anchor, anchorBefore, anchorOf, provenLatest } from '../../../light/heights.ts'
 import { checkpointAt, type Trust } from '../../../proofs/index.ts'

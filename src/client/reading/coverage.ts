@@ -1,0 +1,166 @@
+// Decides whether a node's answer covers the range that was asked for (protocol N8), and finds a node whose answer
+// does. A node that lags or has pruned answers for the blocks that it has, which looks like a complete answer.
+import { isDenied, worstOf } from '../core/errors.ts'
+import { firstAnswer } from '../core/failover.ts'
+import { type HttpOptions, type OneNode, requireValid } from '../core/requests.ts'
+import { catchingUp, type Report, type Shortfall, survey, waiterOf } from './latest.ts'
+
+/** The two ends of a range of blocks. */
+export type End = 'oldest' | 'newest'
+
+/** One node's answer, with the blocks that it is based on. */
+export interface Candidate<T> {
+  readonly answer: T
+  readonly genesisHash: string | undefined
+  /** The oldest block that the node retains, if that limits the answer. */
+  readonly firstHeight?: number
+  /** The newest block that the answer reflects. */
+  readonly height: number
+  /** The ends of the range that the answer claims to reach. */
+  readonly ends: readonly End[]
+  /** The same answer without its claim to reach one end, if it is still of use then. */
+  readonly partial?: { readonly lacks: End; readonly answer: T } | undefined
+}
+
+export interface Bounds {
+  /** The newest block of the range; by default the latest. */
+  readonly last?: number | undefined
+  /** A block that is known to be final. */
+  readonly reached?: number | undefined
+}
+
+/** A node that is this far behind does not stay ready. So a bound that far above a ready node is not final yet, and is
+ *  a way of saying "no bound". */
+const lagMaxBlocks = 100_000
+
+/** What one read has learned about the chain's extent. */
+export class Coverage {
+  readonly #http: HttpOptions
+  /** The last report of each node. It still counts after the node has failed. */
+  readonly #reports = new Map<string, Report>()
+  readonly #denying = new Set<string>()
+  #surveying: Promise<void> | undefined
+  /** The widest range of the answers so far. */
+  #seen = { firstHeight: Infinity, height: 0 }
+  /** Index of the node to ask first. */
+  #turn = 0
+
+  constructor(http: HttpOptions) {
+    this.#http = http
+  }
+
+  /** The first answer that covers the range, or failing that a partial one. Waits for nodes that are behind.
+   *  @throws ClientError `busy` if they stay behind, or the error of a node if none answers. */
+  async first<T>(ask: (http: OneNode) => Promise<Candidate<T>>, bounds: Bounds = {}): Promise<T> {
+    const wait = waiterOf(this.#http)
+    this.#seen.height = Math.max(this.#seen.height, bounds.reached ?? 0)
+    for (;;) {
+      const result = await this.#round(ask, bounds)
+      if ('problem' in result) {
+        await wait(result)
+        continue
+      }
+      const { firstHeight = Infinity, height } = result.candidate
+      this.#seen = {
+        firstHeight: Math.min(this.#seen.firstHeight, firstHeight),
+        height: Math.max(this.#seen.height, height),
+      }
+      this.#turn = this.#http.nodes.indexOf(result.node)
+      return result.answer
+    }
+  }
+
+  async #round<T>(
+    ask: (http: OneNode) => Promise<Candidate<T>>,
+    bounds: Bounds,
+  ): Promise<Accepted<T> | Shortfall> {
+    let partial: Accepted<T> | undefined
+    let shortfall: Shortfall | undefined
+    const attempt = async (http: OneNode): Promise<Accepted<T> | undefined> => {
+      const { node } = http
+      // Both requests are in flight together, so the check costs no round trip.
+      const asking = ask(http)
+      if (bounds.last === undefined) this.#survey().catch(() => undefined)
+      const candidate = await asking
+      const lacks: End[] = []
+      for (const end of candidate.ends) {
+        const found = await (end === 'oldest'
+          ? this.#beforeOldest(node, candidate)
+          : this.#afterNewest(node, candidate, bounds.last))
+        if (found === undefined) continue
+        shortfall ??= found
+        lacks.push(end)
+      }
+      if (lacks.length === 0) return { node, candidate, answer: candidate.answer }
+      if (lacks.length === 1 && candidate.partial !== undefined && candidate.partial.lacks === lacks[0])
+        partial ??= { node, candidate, answer: candidate.partial.answer }
+      return undefined
+    }
+    const { answer, errors } = await firstAnswer(this.#http, attempt, {
+      startAt: this.#turn,
+      onFailure: requireValid,
+    })
+    for (const { node } of errors.filter(isDenied)) this.#denying.add(node)
+    // A node that was catching up may be ready by the next round.
+    if (answer === undefined) this.#surveying = undefined
+    const result = answer ?? partial ?? shortfall
+    if (result === undefined) throw worstOf(errors)
+    return result
+  }
+
+  async #beforeOldest(
+    node: string,
+    { firstHeight = 1, genesisHash }: Candidate<unknown>,
+  ): Promise<Shortfall | undefined> {
+    if (firstHeight <= 1) return undefined
+    const others = (await this.#reportsOn(genesisHash)).filter((report) => report.node !== node)
+    const oldest = Math.min(this.#seen.firstHeight, ...others.map((report) => report.firstHeight))
+    if (firstHeight <= oldest) return undefined
+    const problem = `has pruned the blocks before ${firstHeight}, and no node that retains block ${oldest} could answer`
+    return { node, problem, isCertain: false }
+  }
+
+  async #afterNewest(
+    node: string,
+    { height, genesisHash }: Candidate<unknown>,
+    last = Infinity,
+  ): Promise<Shortfall | undefined> {
+    if (height >= last) return undefined
+    const reports = await this.#reportsOn(genesisHash)
+    const own = `it has blocks up to ${height}`
+    // The node's own report may be a block newer than its answer, and both are from after the start of the read.
+    const known = Math.max(
+      this.#seen.height,
+      ...reports.map((each) => (each.node === node ? 0 : each.height)),
+    )
+    if (height < known)
+      return { node, problem: `is behind: ${own}, but block ${known} is final`, isCertain: true }
+    const isUnbounded =
+      last >= Number.MAX_SAFE_INTEGER ||
+      reports.some((each) => each.status.isReady && last > each.height + lagMaxBlocks)
+    const problem = `is behind, or block ${last} is not final yet: ${own}`
+    return catchingUp(reports) ?? (isUnbounded ? undefined : { node, problem, isCertain: false })
+  }
+
+  /** The reports of the nodes on this chain that the client may read from. */
+  async #reportsOn(genesisHash: string | undefined): Promise<Report[]> {
+    await this.#survey()
+    return [...this.#reports.values()].filter(
+      ({ node, status }) =>
+        status.genesisHash === (genesisHash ?? status.genesisHash) && !this.#denying.has(node),
+    )
+  }
+
+  #survey(): Promise<void> {
+    this.#surveying ??= survey(this.#http).then(({ answers }) => {
+      for (const report of answers) this.#reports.set(report.node, report)
+    })
+    return this.#surveying
+  }
+}
+
+interface Accepted<T> {
+  readonly node: string
+  readonly candidate: Candidate<T>
+  readonly answer: T
+}

@@ -1,0 +1,173 @@
+// Reads a namespace as a log, and lists namespaces. Responses are trusted, not verified.
+import { fromBase64 } from '../../codec/index.ts'
+import { type Bounds, type Candidate, Coverage, type End } from './coverage.ts'
+import { requireChain } from '../core/errors.ts'
+import { bodyOf } from '../core/exchange.ts'
+import { type HttpOptions, type OneNode, requestJson } from '../core/requests.ts'
+import { limitText } from '../json/paths.ts'
+import type { BlockMessage } from '../json/replies.ts'
+
+export interface ReadOptions {
+  /** Where to start: a height, or a position such as `'12/3'`. By default the oldest block that any node retains, or the
+   *  newest with `order: 'desc'`. */
+  readonly from?: number | string | undefined
+  /** Only blocks at or after this time; a number is milliseconds since the Unix epoch. */
+  readonly since?: Date | number | undefined
+  /** The last block to read. The read fails if no node has it. */
+  readonly to?: number | undefined
+  /** Oldest first (the default), or newest first. */
+  readonly order?: 'asc' | 'desc' | undefined
+  /** Messages per request, at most 1,000. */
+  readonly limit?: number | undefined
+}
+
+/** A final message, with the height and time of its block. */
+export interface LogMessage extends BlockMessage {
+  readonly height: number
+  readonly time: number
+}
+
+/** The range of blocks that a response covers. */
+interface Covered {
+  /** The oldest block that the node retains. */
+  readonly firstHeight: number
+  /** The newest block that was searched. */
+  readonly height: number
+}
+
+export interface LogPage extends Covered {
+  readonly messages: readonly LogMessage[]
+  /** `from` of the next page, or of a later poll. Null at the end with `order: 'desc'`. */
+  readonly next: string | null
+  /** Whether the requested range has no more final messages. */
+  readonly isEnd: boolean
+  /** The chain that `next` refers to. */
+  readonly genesisHash: string | undefined
+}
+
+export interface NamespaceQuery {
+  readonly prefix?: string | undefined
+  /** `next` of the previous page. */
+  readonly after?: string | undefined
+  /** By default 100; at most 1,000. */
+  readonly limit?: number | undefined
+}
+
+export interface NamespaceList extends Covered {
+  readonly namespaces: readonly {
+    readonly namespace: string
+    readonly messageCount: number
+    readonly firstHeight: number
+    readonly lastHeight: number
+  }[]
+  /** Null at the end. */
+  readonly next: string | null
+}
+
+type PageJson = Omit<LogPage, 'messages'> & {
+  readonly messages: readonly (Omit<LogMessage, 'data'> & { readonly data: string })[]
+}
+
+export function readPage(http: HttpOptions, namespace: string, options: ReadOptions): Promise<LogPage> {
+  return new Coverage(http).first((node) => askPage(node, namespace, options), boundsOf(options))
+}
+
+export async function* readLog(
+  http: HttpOptions,
+  namespace: string,
+  options: ReadOptions & { readonly signal?: AbortSignal | undefined },
+): AsyncGenerator<LogMessage, void> {
+  const { signal, limit = 1_000 } = options
+  const coverage = new Coverage({ ...http, signal })
+  let page: LogPage | undefined
+  while (page?.isEnd !== true && signal?.aborted !== true) {
+    const query: ReadOptions = { ...options, from: page?.next ?? options.from, limit }
+    const chain = page?.genesisHash
+    try {
+      page = await coverage.first((node) => askPage(node, namespace, query, chain), boundsOf(query))
+    } catch (error) {
+      if (signal?.aborted) return
+      throw error
+    }
+    for (const message of page.messages) {
+      if (signal?.aborted) return
+      yield message
+    }
+  }
+}
+
+function boundsOf({ from, to, order }: ReadOptions): Bounds {
+  const { height, index } = positionOf(from)
+  if (order === 'desc') return { last: height }
+  // A position after a block's first message shows that the block exists.
+  return {
+    last: to === undefined || to === Infinity ? undefined : Number(to),
+    reached: index > 0 ? height : 0,
+  }
+}
+
+function positionOf(from: ReadOptions['from']): { readonly height?: number; readonly index: number } {
+  if (from === undefined) return { index: 0 }
+  const [height, index = 0] = String(from).split('/')
+  return { height: Number(height), index: Number(index) }
+}
+
+/** @param chain the genesis hash of the preceding page, which may be from another node. */
+async function askPage(
+  http: OneNode,
+  namespace: string,
+  { from, since, to, order, limit }: ReadOptions,
+  chain?: string,
+): Promise<Candidate<LogPage>> {
+  const query = {
+    namespace,
+    from,
+    since: since?.valueOf(),
+    to: to === Infinity ? undefined : to,
+    order,
+    limit,
+  }
+  const reply = await requestJson(http, { path: pathOf('/v1/namespace-messages', query) })
+  const { node, genesisHash } = reply
+  requireChain(node, genesisHash, chain)
+  const json = bodyOf<PageJson>(reply, 'isEnd')
+  const messages = json.messages.map((message) => ({ ...message, data: fromBase64(message.data) }))
+  const answer = { ...json, messages, genesisHash }
+  const { firstHeight, height, isEnd } = answer
+  // A node refuses a start or a time that it has pruned, so only the default start needs a check.
+  const isFromOldest = (order === 'desc' ? query.to : from) === undefined && since === undefined
+  const reaches = {
+    oldest: isFromOldest && (order !== 'desc' || isEnd),
+    newest: order === 'desc' || isEnd,
+  }
+  const ends = (['oldest', 'newest'] satisfies End[]).filter((end) => reaches[end])
+  // If the page stops too early, the next one can come from another node.
+  const rest =
+    order === 'desc'
+      ? ({ lacks: 'oldest', answer: { ...answer, isEnd: false, next: String(firstHeight - 1) } } as const)
+      : ({ lacks: 'newest', answer: { ...answer, isEnd: false } } as const)
+  const advances = order === 'desc' || height >= (positionOf(from).height ?? 1)
+  return { answer, genesisHash, firstHeight, height, ends, partial: advances ? rest : undefined }
+}
+
+export function listNamespaces(
+  http: HttpOptions,
+  { prefix, after, limit }: NamespaceQuery,
+): Promise<NamespaceList> {
+  const path = pathOf('/v1/namespaces', { prefix, after, limit })
+  return new Coverage(http).first(async (node) => {
+    const reply = await requestJson(node, { path })
+    const answer = bodyOf<NamespaceList>(reply, 'namespaces')
+    const { firstHeight, height } = answer
+    return { answer, genesisHash: reply.genesisHash, firstHeight, height, ends: ['oldest', 'newest'] }
+  })
+}
+
+function pathOf(route: string, query: Readonly<Record<string, string | number | undefined>>): string {
+  const pairs = Object.entries(query).flatMap(([name, value]) =>
+    value === undefined
+      ? []
+      : `${name}=${name === 'limit' ? limitText(Number(value)) : encodeURIComponent(value)}`,
+  )
+  return pairs.length === 0 ? route : `${route}?${pairs.join('&')}`
+}

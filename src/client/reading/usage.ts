@@ -1,0 +1,101 @@
+// A customer's account, and usage from the chain. Responses are trusted, not verified.
+import { Coverage, type End } from './coverage.ts'
+import { ClientError, requireChain } from '../core/errors.ts'
+import { bodyOf } from '../core/exchange.ts'
+import { type HttpOptions, requestJson } from '../core/requests.ts'
+
+/** An account on one node. Null means unrestricted. */
+export interface AccountReply {
+  /** Null without a token, and on a node without accounts. */
+  readonly name: string | null
+  /** Where it may write; a final `*` matches any rest. */
+  readonly namespaces: readonly string[] | null
+  readonly read: 'none' | 'own' | 'all'
+  readonly bytesPerDay: number | null
+  /** The highest balance. */
+  readonly burstBytes: number | null
+  /** The quota that it can spend now; negative for a debt. */
+  readonly balanceBytes: number | null
+}
+
+export interface UsageOptions {
+  /** Up to 100 names, in which a final `*` matches any rest. By default the account's namespaces, or all. */
+  readonly namespaces?: readonly string[] | undefined
+  /** Only blocks at or after this time; a number is milliseconds since the Unix epoch. */
+  readonly since?: Date | number | undefined
+  /** Only blocks before this time. */
+  readonly until?: Date | number | undefined
+  /** The first block to count. */
+  readonly from?: number | undefined
+  /** The last block to count. */
+  readonly to?: number | undefined
+}
+
+export interface Usage {
+  /** The names and patterns that were counted. */
+  readonly patterns: readonly string[]
+  /** Those with messages in the period. `bytes` is the length of their `data`. */
+  readonly namespaces: readonly {
+    readonly namespace: string
+    readonly messages: number
+    readonly bytes: number
+  }[]
+  readonly total: { readonly messages: number; readonly bytes: number }
+  /** The first block that was counted. */
+  readonly from: number
+  /** The last block that was counted; below `from` if there is none. */
+  readonly to: number
+  /** Whether the period starts before `from`, in blocks that every node has pruned. */
+  readonly isPruned: boolean
+  /** Whether the chain has not reached the end of the period, so that the figures may grow. */
+  readonly isOpen: boolean
+}
+
+interface Page {
+  readonly usage: Usage
+  readonly next: string | null
+  readonly node: string
+  readonly genesisHash: string | undefined
+}
+
+export async function readUsage(http: HttpOptions, options: UsageOptions): Promise<Usage> {
+  const coverage = new Coverage(http)
+  const first = await askPage(coverage, options)
+  const { from, to } = first.usage
+  const pages = [first.usage]
+  for (let { next } = first; next !== null; ) {
+    // Every page counts the same blocks, whichever node serves it.
+    const page = await askPage(coverage, { namespaces: options.namespaces, from, to }, next)
+    const { node, usage } = page
+    requireChain(node, page.genesisHash, first.genesisHash)
+    if (usage.isPruned)
+      throw new ClientError('failed', `${node} pruned block ${from} while it was counted; try again`, {
+        node,
+      })
+    pages.push(usage)
+    next = page.next
+  }
+  const sumOf = (field: keyof Usage['total']) => pages.reduce((sum, { total }) => sum + total[field], 0)
+  const total = { messages: sumOf('messages'), bytes: sumOf('bytes') }
+  return { ...first.usage, namespaces: pages.flatMap(({ namespaces }) => namespaces), total }
+}
+
+function askPage(coverage: Coverage, options: UsageOptions, after?: string): Promise<Page> {
+  const { namespaces = [], since, until, from, to } = options
+  if (options.namespaces?.length === 0) throw new RangeError('namespaces: expected at least one name')
+  const query = new URLSearchParams(namespaces.map((name): [string, string] => ['namespace', name]))
+  const rest = { since: since?.valueOf(), until: until?.valueOf(), from, to, after }
+  for (const [name, value] of Object.entries(rest)) if (value !== undefined) query.set(name, String(value))
+  return coverage.first(
+    async (http) => {
+      const reply = await requestJson(http, { path: `/v1/usage?${query}` })
+      const { node, genesisHash } = reply
+      const { next, ...usage } = bodyOf<Usage & Pick<Page, 'next'>>(reply, 'total')
+      const lacks = { oldest: usage.isPruned, newest: usage.isOpen }
+      const ends = (['oldest', 'newest'] satisfies End[]).filter((end) => lacks[end])
+      const range = { firstHeight: usage.isPruned ? usage.from : Infinity, height: usage.to }
+      return { answer: { usage, next, node, genesisHash }, genesisHash, ...range, ends }
+    },
+    { last: after === undefined ? undefined : to },
+  )
+}

@@ -1,0 +1,112 @@
+// One call of `Client.send`, as it waits for a request.
+import type { ClientError } from '../core/errors.ts'
+import type { MessageState, OutgoingMessage } from '../json/replies.ts'
+import { checkMessage } from '../json/replies.ts'
+import { jsonOf } from './submission.ts'
+
+/** The calls of one `sendMany`. They keep their order across namespaces, and none follows one that failed. */
+export class Stream {
+  /** No call with a higher number is sent. */
+  lastCall = Number.POSITIVE_INFINITY
+}
+
+/** Calls that have a key in common are sent in order. */
+export type OrderKey = string | undefined | Stream
+
+export interface CallOptions {
+  readonly isGroup: boolean
+  /** How long to wait for finality; undefined if the caller does not. */
+  readonly waitTimeoutMs: number | undefined
+  readonly stream: Stream | undefined
+  /** As in `SendOptions`. */
+  readonly onOverQuota?: ((error: ClientError) => void) | undefined
+}
+
+/** A node has the call's messages. Their states follow, after finality if that is awaited. */
+export interface Acceptance {
+  readonly states: Promise<readonly MessageState[]> | readonly MessageState[]
+}
+
+/** Maximum JSON overhead per message, excluding its data and namespace. */
+const fieldBytes = 80
+
+/** Approximate size in a request. Accepts invalid messages. */
+export function sizeOf(messages: readonly OutgoingMessage[]): number {
+  return messages.reduce(
+    (sum, message) =>
+      sum + ((message?.data?.length ?? 0) * 4) / 3 + (message?.namespace?.length ?? 0) + fieldBytes,
+    0,
+  )
+}
+
+export class Call {
+  readonly number: number
+  readonly options: CallOptions
+  readonly namespaces: readonly (string | undefined)[]
+  readonly keys: readonly OrderKey[]
+  readonly sizeBytes: number
+  readonly accepted: Promise<Acceptance>
+  #settle: { resolve(acceptance: Acceptance): void; reject(error: unknown): void } | undefined
+  /** The messages as JSON, or else the caller's own data with its checksum. */
+  #content: string | { readonly messages: readonly OutgoingMessage[]; readonly checksum: number }
+
+  /** @param room bytes that the call may copy. Beyond that it refers to the caller's data until it is sent.
+   *  @throws TypeError, RangeError if a message cannot be encoded. */
+  constructor(
+    messages: readonly OutgoingMessage[],
+    options: CallOptions,
+    { number, room }: { number: number; room: number },
+  ) {
+    for (const message of messages) checkMessage(message)
+    this.number = number
+    this.options = options
+    this.namespaces = messages.map(({ namespace }) => namespace ?? undefined)
+    this.keys = [...(options.stream ? [options.stream] : []), ...new Set(this.namespaces)]
+    this.sizeBytes = sizeOf(messages)
+    this.#content =
+      room > 0 ? jsonOf(messages) : { messages: messages.map(fieldsOf), checksum: checksumOf(messages) }
+    this.accepted = new Promise((resolve, reject) => {
+      this.#settle = { resolve, reject }
+    })
+  }
+
+  /** The messages as JSON, without the list's brackets. Undefined if the call has failed instead. */
+  encode(): string | undefined {
+    const content = this.#content
+    if (this.number > (this.options.stream?.lastCall ?? this.number))
+      return this.reject(new Error('not sent, because an earlier group failed'))
+    if (typeof content === 'string') return content.slice(1, -1)
+    if (checksumOf(content.messages) !== content.checksum)
+      return this.reject(
+        new TypeError("data: it was modified while the client's buffer was full; await send first"),
+      )
+    try {
+      this.#content = jsonOf(content.messages)
+    } catch (error) {
+      return this.reject(error)
+    }
+    return this.encode()
+  }
+
+  resolve(acceptance: Acceptance): void {
+    this.#settle?.resolve(acceptance)
+  }
+
+  reject(error: unknown): undefined {
+    const { stream } = this.options
+    if (stream !== undefined) stream.lastCall = Math.min(stream.lastCall, this.number)
+    this.#settle?.reject(error)
+  }
+}
+
+function fieldsOf({ data, namespace, timestamp, expiresAt }: OutgoingMessage): OutgoingMessage {
+  return { data, namespace, timestamp, expiresAt } as OutgoingMessage
+}
+
+/** FNV-1a. It guards against a reused buffer, not against an attacker. */
+function checksumOf(messages: readonly OutgoingMessage[]): number {
+  let hash = 0x811c9dc5
+  for (const { data } of messages)
+    for (let at = 0; at < data.length; at++) hash = Math.imul(hash ^ (data[at] ?? 0), 0x01000193)
+  return hash
+}

@@ -1,0 +1,235 @@
+// Turns a client's calls into requests, in order (protocol O5). A node orders only what it has acknowledged, so a
+// namespace has one request in flight at a time, and the calls that are made meanwhile share the next.
+//
+// Calls normally go through the main queue, whatever their namespaces. Those that would hold up others get a side
+// queue for their namespaces, until it has drained: large calls, groups, and those of a request that a node has refused
+// or throttled.
+import { type Acceptance, Call, type CallOptions, type OrderKey } from './call.ts'
+import { ClientError, OverQuota } from '../core/errors.ts'
+import type { HttpOptions } from '../core/requests.ts'
+import type { Outbox } from './outbox.ts'
+import type { OutgoingMessage } from '../json/replies.ts'
+import { sendCalls } from './shared-request.ts'
+import { maxMessagesPerRequest, mergedBytesMax } from './submission.ts'
+
+/** Limit on the client's copies of messages that no node has acknowledged yet. */
+const bufferBytesMax = 32 * 1024 * 1024
+
+interface SideQueue {
+  readonly calls: Call[]
+  /** The last call with each key. Another queue may have taken some of the keys over. */
+  readonly keys: Map<OrderKey, Call>
+  /** Settles after everything that the queue has been given. */
+  last: Promise<unknown>
+}
+
+/** Ends a throttled request that has several namespaces. */
+class Throttled extends Error {}
+
+export class Producer {
+  readonly #http: HttpOptions
+  readonly #outbox: Outbox
+  readonly #main: Call[] = []
+  #isMainRunning = false
+  readonly #sideQueues = new Map<OrderKey, SideQueue>()
+  #callCount = 0
+  #bufferBytes = 0
+
+  constructor(http: HttpOptions, outbox: Outbox) {
+    this.#http = http
+    this.#outbox = outbox
+  }
+
+  /** @throws as `Call`, or ClientError. */
+  async send(messages: readonly OutgoingMessage[], options: CallOptions): Promise<Acceptance> {
+    const number = this.#callCount++
+    // A stream has its own window, and its source may reuse buffers.
+    const room = options.stream === undefined ? bufferBytesMax - this.#bufferBytes : Infinity
+    let call: Call
+    try {
+      call = new Call(messages, options, { number, room })
+    } catch (error) {
+      if (options.stream !== undefined) options.stream.lastCall = Math.min(options.stream.lastCall, number)
+      throw error
+    }
+    const copiedBytes = room > 0 ? call.sizeBytes : 0
+    this.#bufferBytes += copiedBytes
+    if (this.#outbox.isSpread) void this.#sendInOrder([call], [])
+    else this.#enqueue(call)
+    try {
+      return await call.accepted
+    } finally {
+      this.#bufferBytes -= copiedBytes
+    }
+  }
+
+  #enqueue(call: Call): void {
+    this.#main.push(call)
+    if (this.#isMainRunning) return
+    this.#isMainRunning = true
+    // Calls that are made together share the first request too.
+    queueMicrotask(async () => {
+      while (this.#main.length > 0) await this.#sendFromMain(this.#takeFromMain())
+      this.#isMainRunning = false
+    })
+  }
+
+  /** The calls of the next request. Moves those that it passes to their side queues. */
+  #takeFromMain(): Call[] {
+    const request = new Merge()
+    const keys = new Set<OrderKey>()
+    let passed = 0
+    for (const call of this.#main) {
+      const isAside = !isSmall(call) || call.keys.some((key) => this.#sideQueues.has(key))
+      if (isAside ? call.keys.some((key) => keys.has(key)) : !request.add(call)) break
+      if (isAside) this.#moveAside(call)
+      else for (const key of call.keys) keys.add(key)
+      passed += 1
+    }
+    this.#main.splice(0, passed)
+    return request.calls
+  }
+
+  /** Resolves when the main queue may go on. */
+  #sendFromMain(calls: readonly Call[]): Promise<void> {
+    const startedAt = this.#callCount
+    const [first] = calls[0]?.keys ?? []
+    let place: 'main' | 'aside' | 'ended' = 'main'
+    return new Promise((goOn) => {
+      // With fanout, a second node may still be retrying when the request has ended.
+      const onThrottled = () => {
+        if (place !== 'main') return
+        if (!calls.every(({ keys }) => keys.includes(first))) throw new Throttled()
+        const queue = this.#openSideQueue(ended, calls)
+        for (const call of calls) this.#assign(call, queue)
+        place = 'aside'
+        goOn()
+      }
+      const onFailure = async (error: unknown) => {
+        const isSplit = place === 'main' && (error instanceof Throttled || mayBeOfOne(error, calls))
+        const queue = place === 'main' ? this.#main : []
+        place = 'ended'
+        if (isSplit) for (const call of calls) this.#moveAside(call)
+        else await this.#onFailure(error, calls, { queue, startedAt })
+      }
+      const ended: Promise<void> = sendCalls(this.#http, this.#outbox, calls, onThrottled)
+        .catch(onFailure)
+        .then(() => {
+          place = 'ended'
+          goOn()
+        })
+    })
+  }
+
+  #moveAside(call: Call): void {
+    const owners = [...new Set(call.keys.flatMap((key) => this.#sideQueues.get(key) ?? []))]
+    const [only, other] = owners
+    const isNew = only === undefined || other !== undefined
+    const queue = isNew ? this.#openSideQueue(Promise.allSettled(owners.map(({ last }) => last))) : only
+    this.#assign(call, queue)
+    queue.calls.push(call)
+    queue.last = Promise.allSettled([queue.last, call.accepted]).then(() => undefined)
+  }
+
+  #assign(call: Call, queue: SideQueue): void {
+    for (const key of call.keys) {
+      queue.keys.set(key, call)
+      this.#sideQueues.set(key, queue)
+    }
+  }
+
+  /** Returns the keys that no later call needs to the main queue, so that a busy namespace does not keep others. */
+  #release(ended: readonly Call[], queue: SideQueue): void {
+    for (const call of ended)
+      for (const key of call.keys) {
+        if (queue.keys.get(key) !== call) continue
+        queue.keys.delete(key)
+        if (this.#sideQueues.get(key) === queue) this.#sideQueues.delete(key)
+      }
+  }
+
+  /** @param after what must end before the queue's first request.
+   *  @param inFlight the calls that `after` sends. */
+  #openSideQueue(after: Promise<unknown>, inFlight: readonly Call[] = []): SideQueue {
+    const queue: SideQueue = { calls: [], keys: new Map(), last: after }
+    void after.then(async () => {
+      this.#release(inFlight, queue)
+      while (queue.calls.length > 0) {
+        const request = new Merge()
+        const over = queue.calls.findIndex((call) => !request.add(call))
+        queue.calls.splice(0, over < 0 ? queue.calls.length : over)
+        await this.#sendInOrder(request.calls, queue.calls)
+        this.#release(request.calls, queue)
+      }
+      this.#release([...new Set(queue.keys.values())], queue)
+    })
+    return queue
+  }
+
+  /** @param queue the calls that wait for these. */
+  async #sendInOrder(calls: readonly Call[], queue: Call[]): Promise<void> {
+    const startedAt = this.#callCount
+    try {
+      await sendCalls(this.#http, this.#outbox, calls)
+    } catch (error) {
+      await this.#onFailure(error, calls, { queue, startedAt })
+    }
+  }
+
+  /** Bisects a request that is refused or exceeds the quota, so that each call gets its own result. Any other failure
+   *  would also befall the calls that have waited as long, one request after another.
+   *  @param startedAt the number of calls when the request started. */
+  async #onFailure(
+    error: unknown,
+    calls: readonly Call[],
+    { queue, startedAt }: { readonly queue: Call[]; readonly startedAt: number },
+  ): Promise<void> {
+    if (mayBeOfOne(error, calls)) {
+      const half = calls.length >> 1
+      // The second half waits in the queue, where a failure of the first may end it.
+      queue.unshift(...calls.slice(half))
+      await this.#sendInOrder(calls.slice(0, half), queue)
+      if (queue[0] === calls[half]) await this.#sendInOrder(queue.splice(0, calls.length - half), queue)
+      return
+    }
+    const waited = isRefusal(error) ? 0 : queue.findLastIndex(({ number }) => number < startedAt) + 1
+    for (const call of [...calls, ...queue.splice(0, waited)]) call.reject(error)
+  }
+}
+
+/** The calls of one request. */
+class Merge {
+  readonly calls: Call[] = []
+  #count = 0
+  #sizeBytes = 0
+
+  /** @returns false if the call does not fit. The first always does. */
+  add(call: Call): boolean {
+    const [first] = this.calls
+    const [count, sizeBytes] = [this.#count + call.namespaces.length, this.#sizeBytes + call.sizeBytes]
+    const isOver = count > maxMessagesPerRequest || sizeBytes > mergedBytesMax
+    if (first !== undefined && (isOver || !mayShare(first) || !mayShare(call))) return false
+    this.calls.push(call)
+    this.#count = count
+    this.#sizeBytes = sizeBytes
+    return true
+  }
+}
+
+/** A node refuses an empty list, and must do so for that call. */
+function mayShare({ options, namespaces }: Call): boolean {
+  return !options.isGroup && namespaces.length > 0
+}
+
+function isSmall(call: Call): boolean {
+  return mayShare(call) && call.sizeBytes <= mergedBytesMax / 2
+}
+
+function isRefusal(error: unknown): boolean {
+  return error instanceof ClientError && error.code === 'refused'
+}
+
+/** Whether one of several calls may have caused the error. */
+function mayBeOfOne(error: unknown, calls: readonly Call[]): boolean {
+  return calls.length > 1 && (isRefusal(error) || error instanceof OverQuota)
+}

@@ -1,0 +1,120 @@
+// The options of `Client.send`, and `sendMany`: a stream of such calls, read ahead through a bounded window.
+import { type CallOptions, Stream, sizeOf } from './call.ts'
+import { requireDuration } from '../core/durations.ts'
+import type { ClientError } from '../core/errors.ts'
+import type { MessageState, OutgoingMessage } from '../json/replies.ts'
+import { listOf, mergedBytesMax } from './submission.ts'
+
+export interface SendOptions {
+  /** Resolve when all messages are final (or can no longer become final), instead of when they are on the node's disk. */
+  readonly isFinalAwaited?: boolean
+  /** Timeout for that wait, in milliseconds. Unlimited by default. */
+  readonly waitTimeoutMs?: number
+  /** Sequence the messages atomically: adjacent and in this order in one block, or not at all. `VerifiedClient.group`
+   *  proves it. */
+  readonly isGroup?: boolean
+  /** Called when a node has acknowledged the messages, before waiting for finality. */
+  readonly onAccepted?: () => void
+  /** Wait for an account's quota however long it takes, as `sendMany` does unless the client sets `busyTimeoutMs`.
+   *  Called before each pause beyond that timeout; throw to give up. */
+  readonly onOverQuota?: (error: ClientError) => void
+  /** The HTTP API's name for `isFinalAwaited`. */
+  readonly wait?: boolean | 'final'
+  /** The HTTP API's name for `isGroup`. */
+  readonly group?: boolean
+}
+
+/** A key of the options that `sendMany` passes to `send`, which a subclass may override. */
+const streamKey = Symbol('stream')
+
+/** Resolves the aliases of the two flags. @throws RangeError for an invalid timeout. */
+export function callOptionsOf(options: SendOptions & { readonly [streamKey]?: Stream }): CallOptions {
+  const { wait, group, isFinalAwaited, isGroup, waitTimeoutMs = Infinity } = options
+  const timeoutMs = requireDuration('waitTimeoutMs', waitTimeoutMs)
+  return {
+    waitTimeoutMs: (isFinalAwaited ?? (wait === true || wait === 'final')) === true ? timeoutMs : undefined,
+    isGroup: (isGroup ?? group) === true,
+    stream: options[streamKey],
+    onOverQuota: options.onOverQuota,
+  }
+}
+
+type Group = readonly OutgoingMessage[]
+type States = readonly MessageState[]
+
+/** The part of `Client` that this uses. */
+interface Sender {
+  readonly nodeCount: number
+  send(messages: Group, options: SendOptions): Promise<States>
+}
+
+/** The window holds the groups that are read but not yet yielded. It has room for this many per node: more if finality
+ *  is awaited, which takes several block times, and in order, where groups queue for the next request. */
+const windowPerNode = { spread: 1, spreadAwaited: 4, ordered: 8 } as const
+/** In order, the window also has room for a few full requests of small groups. */
+const windowBytes = 4 * mergedBytesMax
+/** Memory of a waiting call, besides its messages. */
+const callBytes = 500
+
+/** See `Client.sendMany`. */
+export async function* sendMany(
+  client: Sender,
+  groups: AsyncIterable<Group> | Iterable<Group>,
+  { isSpread, options }: { readonly isSpread: boolean; readonly options: SendOptions },
+): AsyncGenerator<States> {
+  const isAwaited = callOptionsOf(options).waitTimeoutMs !== undefined
+  const spread = isAwaited ? windowPerNode.spreadAwaited : windowPerNode.spread
+  const underWayMax = client.nodeCount * (isSpread ? spread : windowPerNode.ordered)
+  const stream = new Stream()
+  const onOverQuota = (error: ClientError) => {
+    // Nobody reads the results any more.
+    if (stream.lastCall < 0) throw error
+    options.onOverQuota?.(error)
+  }
+  const callOptions = {
+    ...options,
+    ...(options.onOverQuota && { onOverQuota }),
+    ...(!isSpread && { [streamKey]: stream }),
+  }
+  const underWay: { readonly sent: Promise<States>; readonly sizeBytes: number }[] = []
+  let roomBytes = isSpread ? 0 : windowBytes
+  const iterator = Symbol.asyncIterator in groups ? groups[Symbol.asyncIterator]() : groups[Symbol.iterator]()
+  /** Resolves to whether there may be more groups. */
+  const read = async (): Promise<boolean> => {
+    let sent: Promise<States>
+    let sizeBytes: number | undefined
+    try {
+      const { done, value } = await iterator.next()
+      if (done === true || stream.lastCall < Infinity) return false
+      const messages = listOf(value)
+      sizeBytes = callBytes + sizeOf(messages)
+      // A node refuses an empty request.
+      sent = messages.length === 0 ? Promise.resolve([]) : client.send(messages, callOptions)
+    } catch (error) {
+      sent = Promise.reject(error)
+    }
+    // The loop below throws a failure only after yielding all earlier groups. Until then the failure must not count as
+    // an unhandled rejection.
+    sent.catch(() => undefined)
+    underWay.push({ sent, sizeBytes: sizeBytes ?? 0 })
+    roomBytes -= sizeBytes ?? 0
+    return sizeBytes !== undefined
+  }
+  let reading: Promise<boolean> | undefined
+  let hasMore = true
+  try {
+    while (hasMore || underWay.length > 0) {
+      if (hasMore && (underWay.length < underWayMax || roomBytes > 0)) reading ??= read()
+      const event = await Promise.race([underWay[0]?.sent, reading].filter((each) => each !== undefined))
+      if (typeof event === 'boolean') {
+        hasMore = event
+        reading = undefined
+      } else {
+        roomBytes += underWay.shift()?.sizeBytes ?? 0
+        yield event
+      }
+    }
+  } finally {
+    stream.lastCall = -1
+  }
+}

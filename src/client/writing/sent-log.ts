@@ -1,0 +1,84 @@
+// A bounded log of the submissions that nodes have acknowledged, in that order, for resending after a failover.
+import type { MessageId } from '../../types/index.ts'
+import type { Acknowledged } from './submission.ts'
+
+/** The log's memory limit. The oldest entries are evicted first. */
+const logBytesMax = 32 * 1024 * 1024
+const bytesPerId = 96
+const bytesPerEntry = 512
+/** Maximum number of namespaces whose last evicted message is tracked. */
+const evictedMax = 10_000
+
+export interface Entry extends Acknowledged {
+  /** Position in the log. */
+  readonly at: number
+  /** Index of each namespace's last message in `ids`. */
+  readonly lastOf: ReadonlyMap<string | undefined, number>
+  /** Nodes that acknowledged it, either initially or when it was resent as overdue. */
+  readonly holders: string[]
+}
+
+export class SentLog {
+  readonly #entries = new Map<number, Entry>()
+  readonly #evicted = new Map<string | undefined, MessageId>()
+  #start = 0
+  #end = 0
+  #sizeBytes = 0
+
+  /** A position at or before the oldest entry. */
+  get start(): number {
+    return this.#start
+  }
+
+  /** Position of the next entry. */
+  get end(): number {
+    return this.#end
+  }
+
+  /** The last evicted message of each namespace. Once it is final, so are those before it. */
+  get evicted(): readonly MessageId[] {
+    return [...this.#evicted.values()]
+  }
+
+  get(at: number): Entry | undefined {
+    return this.#entries.get(at)
+  }
+
+  /** The newest entry with this message. */
+  find(id: string): Entry | undefined {
+    return [...this.#entries.values()].findLast(({ ids }) => ids.includes(id as MessageId))
+  }
+
+  add(fields: Omit<Entry, 'at'>): Entry {
+    const entry = { ...fields, at: this.#end++ }
+    this.#entries.set(entry.at, entry)
+    this.#sizeBytes += sizeOf(entry)
+    while (this.#start < entry.at && (this.#sizeBytes > logBytesMax || !this.#entries.has(this.#start))) {
+      const oldest = this.#entries.get(this.#start++)
+      if (oldest !== undefined) this.#evict(oldest)
+    }
+    return entry
+  }
+
+  /** Call once none of the entry's messages is pending. */
+  delete(entry: Entry): void {
+    if (this.#entries.delete(entry.at)) this.#sizeBytes -= sizeOf(entry)
+  }
+
+  #evict(entry: Entry): void {
+    this.delete(entry)
+    for (const [namespace, at] of entry.lastOf) {
+      const id = entry.ids[at]
+      this.#evicted.delete(namespace)
+      if (id !== undefined) this.#evicted.set(namespace, id)
+    }
+    for (const namespace of this.#evicted.keys()) {
+      if (this.#evicted.size <= evictedMax) break
+      this.#evicted.delete(namespace)
+    }
+  }
+}
+
+function sizeOf({ json, ids }: Acknowledged): number {
+  return json.length + ids.length * bytesPerId + bytesPerEntry
+}
