@@ -7,6 +7,7 @@ import { parseArgs } from 'node:util'
 import { root, toolPath } from './paths.mjs'
 import { inGroups } from './test-groups.mjs'
 import { TestRun } from './test-jobs.mjs'
+import { mutantInputs, mutantsFile, planMutants } from './test-mutants.mjs'
 import { cpuSecondsOf, recordTimes } from './test-times.mjs'
 import { variesWithRun } from './test-variation.mjs'
 
@@ -26,8 +27,6 @@ const gateFolders = ['mutants', 'full', 'e2e', 'simulation', 'protocol', 'unit']
 /** The one real network of `npm test`. */
 const quickNetwork = 'test/e2e/original-client.test.ts'
 const quickUnitSeconds = 1
-/** The mutants run as this many jobs. */
-const mutantParts = 8
 /** These take minutes each. They start first, so that no core is idle at the end of a run. */
 const longJobs = /^test\/(mutants\/|(full|soak)\/(procedures\/|manual\.)|soak\/(damage|hostile|simulation\/))/
 /** This one runs 300 peers on one thread, which needs a core to itself. It runs last, alone. */
@@ -60,14 +59,6 @@ export function shardOf(jobs, shard) {
   return jobs.filter((_, at) => at % count === index - 1)
 }
 
-function jobsOf(file) {
-  if (file !== 'test/mutants/mutants.test.ts') return [{ name: file, file }]
-  return Array.from({ length: mutantParts }, (_, at) => {
-    const part = `${at + 1}/${mutantParts}`
-    return { name: `${file}, part ${part}`, file, env: { MUTANT_SHARD: part } }
-  })
-}
-
 /** Runs the tests of an npm script, and returns the exit code.
  *  @param args path prefixes that select files, `--shard i/n`, and `--record`, which measures each file alone. */
 export async function runTests(script, args) {
@@ -83,9 +74,19 @@ export async function runTests(script, args) {
   }
   const isInTier = (file) => !isLong || file.startsWith('test/soak/') || variesWithRun(file)
   const isWanted = (file) => wanted.some((each) => file.startsWith(each))
-  const jobs = names
-    .filter(wanted.length === 0 ? isInTier : isWanted)
-    .flatMap((name) => checks.find((check) => check.name === name) ?? jobsOf(name))
+  const selected = names.filter(wanted.length === 0 ? isInTier : isWanted)
+  const mutants = selected.includes(mutantsFile) ? planMutants(mutantInputs(), { all: isLong }) : undefined
+  if (mutants?.unchanged.length > 0) {
+    const { unchanged } = mutants
+    console.log(
+      `not run: ${unchanged.length} mutants that were killed with these inputs: ${unchanged.join(' ')}`,
+    )
+  }
+  const jobs = selected.flatMap((name) =>
+    name === mutantsFile
+      ? mutants.jobs
+      : (checks.find((check) => check.name === name) ?? { name, file: name }),
+  )
   const chosen = shardOf(jobs, values.shard)
 
   // Without the variable, test/support/seed.ts uses a fixed seed.
@@ -110,7 +111,10 @@ export async function runTests(script, args) {
     networksAtOnce: Math.max(2, Math.floor(availableParallelism() / 2)),
     cpuAtOnce: Math.max(1, Math.floor(availableParallelism() / 2)),
     isCpuInBackground: !isQuick,
-    onResult: ({ name }, { cpuSeconds }) => measured.set(name, cpuSeconds),
+    onResult: (job, result) => {
+      measured.set(job.name, result.cpuSeconds)
+      mutants?.onResult(job, result)
+    },
   })
   for (const job of chosen.filter(isExclusive)) await run.runAlone(job)
   if (values.record) recordTimes(measured)

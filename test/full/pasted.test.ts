@@ -45,7 +45,7 @@ test('zsh reads some pasted lines otherwise than bash', { skip }, () => {
 })
 
 test('no command of the manual is such a line', { skip }, () => {
-  const pages = globSync(['*.md', 'docs/**/*.md', '{examples,bootstrap}/README.md'], { cwd: root })
+  const pages = globSync(['*.md', '{docs,examples,bootstrap,spec,src}/**/*.md'], { cwd: root })
   const steps = pages.flatMap((page) => stepsOf(page)).filter((step) => step.kind === 'commands')
   assert(steps.length > 100)
   for (const { text, place } of steps) assert.deepEqual(callsOf('zsh', text), callsOf('bash', text), place)

@@ -4,7 +4,6 @@ import assert from 'node:assert/strict'
 import { spawnSync } from 'node:child_process'
 import { test } from 'node:test'
 import { testFlags } from '../../scripts/test-jobs.mjs'
-import { shardOf } from '../../scripts/tests.mjs'
 import { isLong } from '../support/extent.ts'
 import { mutants, testFileOf } from './index.ts'
 import { patchedEnvironment } from './patch.ts'
@@ -41,10 +40,11 @@ function runTests(file: string, titles: readonly string[], environment: NodeJS.P
   return { tests, output: stdout + stderr }
 }
 
-for (const [file, group] of shardOf(
-  [...Map.groupBy(mutants, testFileOf)],
-  process.env.MUTANT_SHARD ?? '1/1',
-)) {
+/** The runner's choice (scripts/test-mutants.mjs). Without it, all run. */
+const names: readonly string[] | undefined = JSON.parse(process.env.MUTANTS ?? 'null') ?? undefined
+const chosen = mutants.filter(({ name }) => names?.includes(name) ?? true)
+
+for (const [file, group] of Map.groupBy(chosen, testFileOf)) {
   // A test that relies on an earlier one of its file would fail here with or without a patch.
   if (isLong)
     test(`the tests that kill mutants in ${file} pass on their own`, () => {
@@ -54,13 +54,12 @@ for (const [file, group] of shardOf(
       )
       assert.deepEqual([...new Set(tests.map(({ outcome }) => outcome))], ['passed'], output)
     })
-  else
-    for (const { name, patch, killedBy } of group)
-      test(`${name} is killed by "${killedBy}"`, () => {
-        const mutated = runTests(file, [killedBy], patchedEnvironment(patch))
-        assert.ok(
-          mutated.tests.some(({ outcome }) => outcome === 'assertion'),
-          `no assertion failed:\n${mutated.output}`,
-        )
-      })
+  for (const { name, patch, killedBy } of group)
+    test(`${name} is killed by "${killedBy}"`, () => {
+      const mutated = runTests(file, [killedBy], patchedEnvironment(patch))
+      assert.ok(
+        mutated.tests.some(({ outcome }) => outcome === 'assertion'),
+        `no assertion failed:\n${mutated.output}`,
+      )
+    })
 }

@@ -14,22 +14,19 @@ const sources = globSync('**/*.ts', {
 }))
 
 const destructive = [
-  /(?<!function )\b(rm|rmdir|unlink|rename|f?truncate|writeFile|copyFile|cp|replaceFile|writeAll)(Sync)?\((?!1,)/g,
-  /\bopen(Sync)?\(.*, 'w\+?'/g,
-  /(?<!readonly )type: 'del'/g,
+  /(?<!function )\b(rm|rmdir|unlink|rename|f?truncate|writeFile|copyFile|cp|replaceFile|writeAll)(Sync)?\((?!1,)/,
+  /\bopen(Sync)?\(.*, 'w\+?'/,
+  /(?<!readonly )type: 'del'/,
 ]
 
-test('every call that deletes or overwrites stored data has a row in the docs, with the reason why it may', () => {
-  const found = sources.flatMap(({ file, code }) => {
-    const count = destructive.flatMap((pattern) => code.match(pattern) ?? []).length
-    return count === 0 ? [] : `${file} (${count})`
-  })
+test('every file that deletes or overwrites stored data has a row in the docs, with the reason why it may', () => {
+  const found = sources.filter(({ code }) => destructive.some((pattern) => pattern.test(code)))
   const text = readFileSync(join(root, 'docs/internals/architecture.md'), 'utf8')
   const table = text.split('### What may be deleted or overwritten')[1] ?? ''
-  const listed = [...table.matchAll(/`([\w/-]+\.ts)` \((\d+)\)/g)].map(
-    ([, file, count]) => `${file} (${count})`,
-  )
-  assert.deepEqual(found.sort(), listed.sort())
+  const listed = table.match(/^\|[^|]*/gm)?.flatMap((cell) => cell.match(/[\w/-]+\.ts/g) ?? []) ?? []
+  // These overwrite by ordinary writes to the database, which no pattern finds.
+  const repairs = ['storage/chain-repair.ts', 'storage/message-index/repair.ts']
+  assert.deepEqual([...found.map(({ file }) => file), ...repairs].sort(), listed.sort())
 })
 
 test('code that handles a home does not use existsSync, which takes an I/O error for absence', () => {

@@ -140,17 +140,6 @@ test('the manual and the changelog name the version of the package', () => {
   assert.equal(/^## (\S+) - \d{4}-\d\d-\d\d$/m.exec(changelog)?.[1], version)
 })
 
-test('commands stand without comments, which some shells pass on as arguments', () => {
-  const commented = pages.flatMap(({ path, text }) =>
-    [...text.matchAll(/^( *)```(\w*).*\n([\s\S]*?)^\1```$/gm)]
-      .filter(([, , language]) => ['', 'sh'].includes(language))
-      .flatMap(([, , , lines]) => lines.split('\n'))
-      .filter((line) => /(^|\s)#\s/.test(line))
-      .map((line) => `${path}: ${line}`),
-  )
-  assert.deepEqual(commented, [])
-})
-
 test('a test follows every page that has commands', () => {
   const read = (name) => readFileSync(join(repository, 'test', name), 'utf8')
   const files = ['manual', 'examples', 'bootstrap', 'python-package'].map((name) => `full/${name}.test.ts`)

@@ -3,8 +3,10 @@ import assert from 'node:assert/strict'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
+import { mutantInputs, planMutants } from '../../scripts/test-mutants.mjs'
 import { variesWithRun } from '../../scripts/test-variation.mjs'
 import { filesOf, shardOf } from '../../scripts/tests.mjs'
+import { mutants } from '../mutants/index.ts'
 import { tempDir } from '../support/scope.ts'
 import { runProgram } from '../support/spawn.ts'
 
@@ -78,6 +80,31 @@ test('a soak run repeats a test of the gate only if the seed or the extent reach
 test('npm test and test:full together run each file of the gate once', () => {
   const gate = filesOf('test:long').filter((file) => !file.startsWith('test/soak/'))
   assert.deepEqual([...filesOf('test'), ...filesOf('test:full')].sort(), gate.sort())
+})
+
+test('the gate runs a mutant unless it was killed with the same inputs, and a soak run always does', (t) => {
+  const recordFile = join(tempDir(t), 'killed.json')
+  const run = (inputs: Record<string, string>, { all = false, survivor = '' } = {}) => {
+    const { jobs, unchanged, onResult } = planMutants(inputs, { all, recordFile })
+    for (const job of jobs)
+      onResult(job, { failures: job.mutants.filter((name) => name === survivor), skipped: [] })
+    return { ran: jobs.flatMap((job) => JSON.parse(job.env.MUTANTS)), unchanged }
+  }
+  assert.deepEqual(run({ a: '1', b: '1' }), { ran: ['a', 'b'], unchanged: [] })
+  const changed = { a: '1', b: '2', c: '1' }
+  assert.deepEqual(run(changed, { survivor: 'c' }), { ran: ['b', 'c'], unchanged: ['a'] })
+  assert.deepEqual(run(changed), { ran: ['c'], unchanged: ['a', 'b'] })
+  assert.deepEqual(run(changed, { all: true, survivor: 'a' }), { ran: ['a', 'b', 'c'], unchanged: [] })
+  assert.deepEqual(run(changed), { ran: ['a'], unchanged: ['b', 'c'] })
+  assert.deepEqual(
+    run(mutantInputs()).ran,
+    mutants.map(({ name }) => name),
+  )
+})
+
+test('all mutants run if their inputs cannot be listed', () => {
+  const file = 'test/mutants/mutants.test.ts'
+  assert.deepEqual(planMutants(undefined, { all: false }).jobs, [{ name: file, file }])
 })
 
 test('shards share out all jobs, and an impossible shard is refused', () => {
