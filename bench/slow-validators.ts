@@ -1,7 +1,7 @@
 // Searches for the slow validators that cost a simulated network most, compared with the same validators offline:
 // `node bench/slow-validators.ts [--validators 4,10] [--network lan,city,regions] [--load light,busy] [--seed 1]
-// [--steps 20] [--warm-up 50] [--blocks 150]`. Prints every trial and the worst one, and exits with 1 if that misses
-// the target. Times are the simulation's, so the load of the machine changes nothing.
+// [--steps 20] [--warm-up 50] [--blocks 150] [--references]`. Prints every trial and the worst one, and exits with 1 if
+// that misses the target. Times are the simulation's, so the load of the machine changes nothing.
 import { parseArgs } from 'node:util'
 import { defaultConfig } from '../src/home/config.ts'
 import { type Setup, searchSlowness, severityOf, type Trial } from '../src/simulation/index.ts'
@@ -16,6 +16,7 @@ const { values } = parseArgs({
     steps: text('20'),
     'warm-up': text('50'),
     blocks: text('150'),
+    references: { type: 'boolean', default: false },
   },
 })
 
@@ -45,6 +46,7 @@ const common = {
   seed: Number(values.seed),
   warmUpBlocks: Number(values['warm-up']),
   blocks: Number(values.blocks),
+  usesReferences: values.references,
 }
 for (const validators of values.validators.split(',').map(Number))
   for (const network of values.network.split(',') as Setup['network'][])

@@ -5,6 +5,7 @@ import type { Frame, PeerStatus, RequestName } from '../codec/index.ts'
 import type { Replica } from '../replica/index.ts'
 import type { Genesis, Hash, SetLink, SignedKind, TimeMs, ValidatorIndex } from '../types/index.ts'
 import type { Random } from './world/random.ts'
+import type { ReplyPace } from './world/reply-pieces.ts'
 
 /** The capabilities available to a Byzantine behavior. */
 export interface ByzantineTools {
@@ -39,6 +40,8 @@ export interface ByzantineTools {
   /** Gossips arbitrary bytes, not necessarily a valid frame, to one node. */
   send(to: number, bytes: Uint8Array): void
   sendFrame(to: number, frame: Frame): void
+  /** Sends a record on its `references` stream to a validator. */
+  sendRecord(to: number, record: Uint8Array): void
   /** Like `send`, but under a new peer id, and over a link of its own that has no latency and no faults. */
   sendAnonymously(to: number, bytes: Uint8Array): void
   after(delayMs: number, action: () => void): void
@@ -59,8 +62,8 @@ export interface Behaviour {
   /** Replaces encoded final blocks. */
   answerBlocks?(blocks: readonly Uint8Array[]): readonly Uint8Array[] | undefined
   answerLinks?(links: readonly SetLink[]): readonly SetLink[]
-  /** Extra delay before a response. */
-  answerDelayMs?(): number
+  /** Times and pads a response to a node; undefined leaves it alone. */
+  paceReply?(name: RequestName, to: number): ReplyPace | undefined
   /** Whether the node stops signing when another process uses its key, as an honest node does. */
   readonly detectsDoppelganger?: boolean
   /** Called every 100 ms. */

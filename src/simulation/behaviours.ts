@@ -3,6 +3,7 @@
 import type { Answers, Frame, RequestName } from '../codec/index.ts'
 import type { Replica } from '../replica/index.ts'
 import type { Behaviour } from './behaviour.ts'
+import type { ReplyPace } from './world/reply-pieces.ts'
 import { listOf } from './world/wire.ts'
 
 export class Behaviours {
@@ -67,9 +68,9 @@ export class Behaviours {
     }
   }
 
-  /** Extra delay before a response. */
-  answerDelayMs(): number {
-    return this.#all.reduce((sum, behaviour) => sum + (behaviour.answerDelayMs?.() ?? 0), 0)
+  /** The pace of a response, as chosen by the first behavior that sets one. */
+  paceOf(name: RequestName, to: number): ReplyPace | undefined {
+    return this.#all.flatMap((behaviour) => behaviour.paceReply?.(name, to) ?? [])[0]
   }
 
   /** Call every 100 ms while the node is up. */

@@ -53,6 +53,10 @@ export function createByzantineTools(
       scheduler.after(0, () => void nodes[to]?.receive(bytes, { from, isDirect: false }))
     },
     sendFrame: (to, frame) => send(to, encodeFrame(frame)),
+    sendRecord: (to, record) => {
+      const peer = nodes[to]?.peerId
+      if (node.isUp && peer !== undefined) links.referenceLinksOf(node).send(peer, record)
+    },
     after: (delayMs, action) => {
       scheduler.after(delayMs, action)
     },

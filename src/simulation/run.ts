@@ -8,6 +8,7 @@ import type { FinalEvent } from '../replica/index.ts'
 import type { MessageId, PeerId } from '../types/index.ts'
 import { Behaviours } from './behaviours.ts'
 import { copiedHomeBehaviour, behaviourFactories, twinBehaviour } from './byzantine/index.ts'
+import { slowSource } from './byzantine/slow-source.ts'
 import { staller } from './byzantine/staller.ts'
 import { Checks } from './checks/index.ts'
 import type { Violation } from './checks/context.ts'
@@ -360,7 +361,9 @@ class Run {
         if (make === undefined) throw new RangeError(`unknown Byzantine behavior ${name}`)
         return make(tools)
       })
-      if (attacker.tactics !== undefined) all.push(staller(tools, attacker.tactics))
+      // In this order, because the staller sends the frames that it delays itself.
+      if (attacker.tactics !== undefined)
+        all.push(slowSource(tools, attacker.tactics), staller(tools, attacker.tactics))
       each.behaviours = new Behaviours(all)
     }
   }

@@ -132,6 +132,21 @@ export interface Tactics {
   readonly voteDelayMs: number
   /** It delays commitments and votes only when one of this many honest validators leads, so that they look slow. */
   readonly victims: number
+  /** It always has a batch pending, which it sends to only this many honest validators. 0: it makes none. */
+  readonly batchesTo: number
+  /** The honest validators that do not get its proposals. */
+  readonly unproposed: number
+  /** The time over which it spreads a reply, and the share by which that grows until the requester gives up. */
+  readonly replyDelayMs: number
+  readonly replyGrowth: number
+  /** Added to each delayed reply. */
+  readonly paddingBytes: number
+  /** If 1, its replies have no batches. */
+  readonly emptyReplies: number
+  /** By this much it overstates its round trip. */
+  readonly statusDelayMs: number
+  /** If 1, it requests every commitment of every proposal. */
+  readonly falseRequests: number
 }
 
 /** A planned change of validators and limits, which the operators request from `atMs` on. */

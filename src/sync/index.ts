@@ -1,4 +1,5 @@
 export { BlockSync, sizeOfBlock, waitingMaxBytes } from './block-sync.ts'
+export { HedgedFetch, Holders } from './holders.ts'
 export type * from './ports.ts'
 export { Race } from './race.ts'
 export { Sources } from './sources.ts'

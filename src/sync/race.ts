@@ -1,9 +1,13 @@
-// The rule by which a node chooses the source of every download (protocol §4). It asks the peer that has delivered the
-// most bytes per second, and hedges, by asking another peer for the same data, in two cases:
+// The rule by which a node chooses the source of a bulk download: sync and repair (protocol §4). It asks the peer that
+// has delivered the most bytes per second, and hedges, by asking another peer for the same data, in two cases:
 // - The download is *late*: it recently got at most half the rate of the fastest peer.
 // - A *trial* is due. A slow peer looks like a slow link until it is compared with another, so a download that outlasts
 //   a round trip tries the others in turn, ever more rarely.
 // A request that sends duplicates without catching up is cancelled. A silent one costs nothing, and keeps running.
+//
+// Letting every idle peer repeat the oldest request would need no rates. But state sync and repair have one request at
+// a time, so a slow link would carry everything once per peer. Peers influence the rates, but can postpone a trial
+// only by `trialPauseMaxMs`.
 import type { PeerId } from '../types/index.ts'
 import type { Sources } from './sources.ts'
 import { Transfer } from './transfer.ts'
@@ -19,8 +23,6 @@ export interface Download {
   /** Whether the node waits for this download (`now`, the default), for an earlier one (`later`), or for neither.
    *  `advance` must be called when that changes. */
   need?(): 'now' | 'later' | 'none'
-  /** If set, another peer is asked at least this often, and no request is cancelled before the end. */
-  hedgeEveryMs?(): number | undefined
 }
 
 /** A download is late if the fastest peer is this many times as fast. */
@@ -88,9 +90,13 @@ export class Race {
       if (transfer === winner) continue
       transfer.cancel()
       if (winner === undefined) continue
-      if (transfer.startMs > winner.startMs) this.#charge(winner.receivedBytes, winner)
-      // It was overtaken, and bytes that never became a record may have been padding.
-      else if (!transfer.hasRecords) this.#sources.note(transfer.peer, { bytesPerMs: 0 })
+      if (transfer.startMs <= winner.startMs) {
+        // It was overtaken, and bytes that never became a record may have been padding.
+        if (!transfer.hasRecords) this.#sources.note(transfer.peer, { bytesPerMs: 0 })
+      } else if (transfer.firstBytesMs === undefined) {
+        // Nothing was compared. A peer that always finishes just after the hedge would stretch its own deadline.
+        this.#sources.discard(winner.peer)
+      } else this.#charge(winner.recordBytes, winner)
     }
   }
 
@@ -110,7 +116,7 @@ export class Race {
     if (!this.#running.includes(transfer)) return
     this.#remove(transfer)
     if (transfer.progressMs === undefined && transfer.hasRecords)
-      this.#charge(transfer.receivedBytes, this.#leader)
+      this.#charge(transfer.recordBytes, this.#leader)
     // Records that advanced nothing were duplicates if another request is running, and otherwise wrong.
     const hasFailed = !transfer.hasRecords || (transfer.progressMs === undefined && !this.isRunning)
     if (hasFailed) this.#sources.note(transfer.peer, { bytesPerMs: 0 })
@@ -131,11 +137,13 @@ export class Race {
     this.#sources.onEnded(transfer.peer)
   }
 
-  /** Pauses trials for a multiple of the time that the leader needs for the bytes which a hedge has wasted. */
+  /** Pauses trials for a multiple of the time that the leader needs for the bytes which a hedge has wasted. A leader
+   *  cannot lengthen the pause by being slower than any link. */
   #charge(wastedBytes: number, leader: Transfer | undefined): void {
     const bytesPerMs = (leader && this.#sources.measureOf(leader.peer)?.bytesPerMs) ?? 0
-    if (bytesPerMs > 0)
-      this.#sources.pauseTrials(Math.min(trialPauseMaxMs, (wasteFactor * wastedBytes) / bytesPerMs))
+    if (bytesPerMs === 0) return
+    const wastedMs = wastedBytes / Math.max(bytesPerMs, slowLinkBytesPerMs)
+    this.#sources.pauseTrials(Math.min(trialPauseMaxMs, wasteFactor * wastedMs))
   }
 
   get #nowMs(): number {
@@ -152,7 +160,7 @@ export class Race {
 
   #cancelLosers(): void {
     const leader = this.#leader
-    if (leader?.activeSinceMs === undefined || this.#download.hedgeEveryMs?.() !== undefined) return
+    if (leader?.activeSinceMs === undefined) return
     for (const transfer of this.#running) {
       if (transfer === leader || transfer.firstBytesMs === undefined) continue
       const sinceMs = Math.max(transfer.firstBytesMs, leader.activeSinceMs)
@@ -180,7 +188,6 @@ export class Race {
       this.#hedgesWithoutProgress = 0
     const backoff = Math.min(2 ** this.#hedgesWithoutProgress, backoffMax)
     const { bytesPerMs, gapMs } = sources.bestOf([...running, ...idle]) ?? { bytesPerMs: 0, gapMs: 0 }
-    const forcedMs = this.#turnedMs + (this.#download.hedgeEveryMs?.() ?? Number.POSITIVE_INFINITY)
     let nextMs = nowMs + idleReviewMs
     if (running.length > 1) nextMs = nowMs + Math.min(...running.map((peer) => sources.patienceMs(peer))) / 2
     // The wait depends on the peer that would take over, because a slow peer could stretch its own.
@@ -188,15 +195,20 @@ export class Race {
       const patienceMs = sources.patienceMs(peer, gapMs)
       const dueMs = this.#turnedMs + backoff * patienceMs
       const isLate = dueMs <= nowMs && this.#isBelow(bytesPerMs / lateFactor[need], patienceMs)
-      if (isLate) for (const transfer of this.#running) transfer.measureFrom(nowMs - patienceMs)
-      if (isLate || forcedMs <= nowMs) return this.#hedgeWith(peer)
-      nextMs = Math.min(nextMs, forcedMs, dueMs > nowMs ? dueMs : nowMs + patienceMs / 2)
+      if (isLate) {
+        for (const transfer of this.#running) transfer.measureFrom(nowMs - patienceMs)
+        return this.#hedgeWith(peer)
+      }
+      nextMs = Math.min(nextMs, dueMs > nowMs ? dueMs : nowMs + patienceMs / 2)
     }
-    const [next] = sources.inTurn(idle)
-    if (next === undefined || need === 'later') return nextMs
-    const trialMs = Math.max(sources.nextTrialMs, this.#hedgedMs + this.#trialWaitMs(next))
-    if (trialMs > nowMs) return Math.min(nextMs, trialMs)
-    return this.#hedgeWith(next)
+    if (need === 'later') return nextMs
+    // A peer can overstate its round trip, and must not hold up the trials of those behind it.
+    for (const peer of sources.inTurn(idle)) {
+      const trialMs = Math.max(sources.nextTrialMs, this.#hedgedMs + this.#trialWaitMs(peer))
+      if (trialMs <= nowMs) return this.#hedgeWith(peer)
+      nextMs = Math.min(nextMs, trialMs)
+    }
+    return nextMs
   }
 
   #trialWaitMs(peer: PeerId): number {
@@ -218,8 +230,7 @@ export class Race {
     this.#hedgeCount += 1
     this.#hedgedMs = this.#nowMs
     this.#start(peer)
-    const everyMs = this.#download.hedgeEveryMs?.() ?? Number.POSITIVE_INFINITY
-    return this.#nowMs + Math.min(this.#sources.patienceMs(peer) / 2, everyMs)
+    return this.#nowMs + this.#sources.patienceMs(peer) / 2
   }
 
   #reviewAt(atMs: number): void {

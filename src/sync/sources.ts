@@ -1,4 +1,4 @@
-// What a node has measured about the peers from which it downloads, and the order in which it asks them (protocol §4).
+// What a node has measured about the peers from which it downloads in bulk, and the order in which it asks them (protocol §4).
 // race.ts takes the measurements and decides when to hedge.
 import type { PeerId } from '../types/index.ts'
 
@@ -26,7 +26,13 @@ const tolerance = 1.5
 const patienceMinMs = 50
 const unknownRoundTripMs = 80
 /** Anyone can create peer ids. */
-const knownMax = 1_000
+export const knownMax = 1_000
+
+/** The time within which a healthy peer at this distance sends something.
+ *  @param normalMs a wait that is known to be normal. */
+export function patienceMs(roundTripMs = unknownRoundTripMs, normalMs = 0): number {
+  return Math.max(patienceMinMs, tolerance * Math.max(roundTripMs, normalMs))
+}
 
 export class Sources {
   readonly clock: SourcesOptions['clock']
@@ -71,11 +77,9 @@ export class Sources {
     return best
   }
 
-  /** The time within which a healthy peer at this one's distance sends something.
-   *  @param gapMs the wait that is known to be normal on this node's link. */
+  /** @param gapMs the wait that is known to be normal on this node's link. */
   patienceMs(peer: PeerId, gapMs = 0): number {
-    const roundTripMs = this.#options.roundTripMs?.(peer) ?? unknownRoundTripMs
-    return Math.max(patienceMinMs, tolerance * Math.max(roundTripMs, gapMs))
+    return patienceMs(this.#options.roundTripMs?.(peer), gapMs)
   }
 
   /** A peer gets one request at a time. */
@@ -102,6 +106,11 @@ export class Sources {
   note(peer: PeerId, measure: Partial<Measure>): void {
     if (this.#turns.has(peer))
       this.#measures.set(peer, { bytesPerMs: 0, gapMs: 0, ...this.#measures.get(peer), ...measure })
+  }
+
+  /** Makes a peer count as not yet measured. */
+  discard(peer: PeerId): void {
+    this.#measures.delete(peer)
   }
 
   /** The earliest time for a trial: a hedge that only finds out whether another peer is faster. */

@@ -51,6 +51,11 @@ export class Transfer {
     return this.#bytes.records > 0
   }
 
+  /** Unlike `receivedBytes`, this leaves out padding. */
+  get recordBytes(): number {
+    return this.#bytes.records
+  }
+
   /** When the peer's first bytes arrived, in this request or in those that it continues. */
   get activeSinceMs(): number | undefined {
     return this.#arrivals[0]?.atMs

@@ -9,6 +9,8 @@ export interface Manner {
   readonly bytesPerMs: (sentBytes: number) => number
   /** The most items (ids, blocks or batches) that it puts in a reply. */
   readonly itemsMax?: number
+  /** Asked once per reply: how long it sends padding first, 4 KiB every 10 ms. */
+  readonly paddingMs?: () => number
 }
 
 export interface Sized<T> {
@@ -91,6 +93,14 @@ export class VirtualPeers {
     }
     try {
       await this.sleep(this.roundTripMs)
+      for (
+        let leftMs = this.manners.get(peer)?.paddingMs?.() ?? 0;
+        leftMs > 0 && !stream.isReset;
+        leftMs -= 10
+      ) {
+        watch?.onBytes(packetBytes)
+        await this.sleep(10)
+      }
       void this.#send(peer, records, { stream, onFrame, frameBytes })
       for (const [at, { value }] of records.entries()) {
         await Promise.race([arrivals[at]?.promise, reset.promise])

@@ -1,8 +1,8 @@
 // Fetches batches that a validator listed and this node lacks (protocol K4), so that gossip loss does not become
-// message loss. Decides when to ask and who may be asked; sync/race.ts chooses among those. Fetched batches go through
+// message loss. Decides when to ask and who may be asked; sync/holders.ts chooses among those. Fetched batches go through
 // the same admission as gossip.
-import { maxRequestedBatches } from '../../codec/index.ts'
-import { Race, Sources, type Transfer } from '../../sync/index.ts'
+import { maxRequestedBatches, type RequestWatch } from '../../codec/index.ts'
+import { HedgedFetch, Holders } from '../../sync/index.ts'
 import type { Batch, BatchId, Genesis, Height, PeerId, ValidatorIndex } from '../../types/index.ts'
 import { logFailure } from '../failed-requests.ts'
 import type { BlockInterval, Clock, ConnectedPeer, Log, Transport } from '../ports.ts'
@@ -43,7 +43,7 @@ interface Want {
  *  height is not requested twice. */
 interface Fetch {
   readonly missing: Set<BatchId>
-  readonly race: Race
+  readonly requests: HedgedFetch
 }
 
 export interface BatchFetcherOptions {
@@ -58,7 +58,7 @@ export interface BatchFetcherOptions {
 
 export class BatchFetcher {
   readonly #options: BatchFetcherOptions
-  readonly #sources: Sources
+  readonly #holders: Holders
   readonly #wants = new Map<BatchId, Want>()
   readonly #fetches = new Map<BatchId, Fetch>()
   /** The connected peers and their distance, as of the last round. */
@@ -71,7 +71,7 @@ export class BatchFetcher {
   constructor(options: BatchFetcherOptions) {
     const { clock, transport } = options
     this.#options = options
-    this.#sources = new Sources({ clock, roundTripMs: (peer) => transport.roundTripMs?.(peer) })
+    this.#holders = new Holders({ clock, roundTripMs: (peer) => transport.roundTripMs?.(peer) })
   }
 
   get wantedCount(): number {
@@ -123,16 +123,15 @@ export class BatchFetcher {
     this.#isStopped = true
     this.#nextRound?.cancel()
     this.#wants.clear()
-    for (const { race } of this.#fetches.values()) race.end()
+    for (const { requests } of this.#fetches.values()) requests.cancel()
   }
 
-  /** @param transfer the request that brought the batch, if any did. */
-  #settle(id: BatchId, transfer?: Transfer): void {
+  #settle(id: BatchId): void {
     const fetch = this.#fetches.get(id)
     this.#wants.delete(id)
     this.#fetches.delete(id)
     fetch?.missing.delete(id)
-    if (fetch?.missing.size === 0) fetch.race.end(transfer)
+    if (fetch?.missing.size === 0) fetch.requests.cancel()
   }
 
   #scheduleRound(delayMs: number): void {
@@ -157,7 +156,7 @@ export class BatchFetcher {
     const connected = transport.peers()
     this.#peers = new Map(connected.map((peer) => [peer.peerId, peer]))
     this.#roundTripMs = typicalRoundTripMs(transport, connected)
-    for (const { race } of new Set(this.#fetches.values())) race.advance()
+    for (const { requests } of new Set(this.#fetches.values())) requests.advance()
     const idle = this.#idlePeers()
     const groups = new Map<PeerId, BatchId[]>()
     for (const want of this.#wants.values()) {
@@ -173,10 +172,9 @@ export class BatchFetcher {
     for (const [peer, ids] of groups) this.#startFetch(ids, peer)
   }
 
-  /** Fastest first. */
+  /** Quickest first. */
   #idlePeers(): ConnectedPeer[] {
-    const idle = [...this.#peers.keys()].filter((peer) => !this.#sources.isBusy(peer))
-    return this.#sources.ranked(idle).flatMap((peer) => this.#peers.get(peer) ?? [])
+    return this.#holders.ranked([...this.#peers.keys()]).flatMap((peer) => this.#peers.get(peer) ?? [])
   }
 
   #startFetch(ids: readonly BatchId[], first: PeerId): void {
@@ -184,53 +182,57 @@ export class BatchFetcher {
     const missing = new Set(ids)
     const wants = () => [...missing].flatMap((id) => this.#wants.get(id) ?? [])
     let isFirst = true
-    const race: Race = new Race(this.#sources, {
+    const requests = new HedgedFetch(this.#holders, {
       candidates: () => (isFirst ? [first] : sourcesOf(wants(), this.#idlePeers(), clock.elapsedMs())),
-      request: (transfer) => {
+      request: (peer, watch) => {
         isFirst = false
-        return this.#ask(missing, transfer)
+        return this.#ask(missing, peer, watch)
       },
-      onEnded: () => {
-        if (race.isRunning) return
-        race.end()
+      onIdle: () => {
         for (const id of missing) this.#fetches.delete(id)
+        missing.clear()
       },
       // The synchronous model cannot wait for measurements. Most of the peers asked may be Byzantine, and a validator
       // that starts a height late has its commitment left out of that height's block (protocol T1).
-      hedgeEveryMs: () =>
+      waitMaxMs: () =>
         genesis.deltaMs !== undefined && wants().some(({ isUrgent }) => isUrgent)
           ? Math.min(synchronousHedgeMaxMs, genesis.deltaMs / 10)
           : undefined,
     })
-    const fetch = { missing, race }
+    const fetch = { missing, requests }
     for (const id of ids) this.#fetches.set(id, fetch)
-    race.advance()
+    requests.advance()
   }
 
-  async #ask(missing: ReadonlySet<BatchId>, transfer: Transfer): Promise<void> {
+  /** @returns false if the peer withheld a batch that it had listed. */
+  async #ask(missing: ReadonlySet<BatchId>, peerId: PeerId, watch: RequestWatch): Promise<boolean> {
     const { transport, clock, log, onBatch } = this.#options
-    const peer = this.#peers.get(transfer.peer) ?? { peerId: transfer.peer, validator: null }
+    const peer = this.#peers.get(peerId) ?? { peerId, validator: null }
     const asked = new Set(missing)
+    const listed = [...asked].filter((id) => isListedBy(this.#wants.get(id), peer.validator))
     let sizeBytes = 0
     try {
-      const frames = await transport.ask(peer.peerId, 'batches', { wanted: [...asked], pushed: [] }, transfer)
+      const frames = await transport.ask(peerId, 'batches', { wanted: [...asked], pushed: [] }, watch)
       const batches = frames.flatMap((frame) =>
         frame.kind === 'batch' && asked.delete(frame.batch.id) ? frame.batch : [],
       )
       for (const { bytes } of batches) sizeBytes += bytes.length
-      if (batches.length > 0) transfer.onRecord(sizeBytes)
       // Accept a batch even if its height has ended. Otherwise it could never arrive when heights are shorter than a
       // round trip.
       const needed = batches.filter(({ id }) => missing.has(id))
-      if (needed.length > 0) transfer.onProgress()
-      for (const { id } of needed) this.#settle(id, transfer)
+      for (const { id } of needed) this.#settle(id)
       for (const batch of needed) if (!this.#isStopped) onBatch(batch, peer)
     } catch (error) {
-      logFailure(log, { peer: peer.peerId, error }, 'a request for batches failed')
+      logFailure(log, { peer: peerId, error }, 'a request for batches failed')
     }
-    if (sizeBytes >= fullReplyBytes || transfer.signal.aborted) return
-    for (const id of asked) this.#wants.get(id)?.failedMs.set(peer.peerId, clock.elapsedMs())
+    if (sizeBytes >= fullReplyBytes || watch.signal.aborted) return true
+    for (const id of asked) this.#wants.get(id)?.failedMs.set(peerId, clock.elapsedMs())
+    return !listed.some((id) => asked.has(id))
   }
+}
+
+function isListedBy(want: Want | undefined, validator: ValidatorIndex | null): boolean {
+  return validator !== null && want?.holders.has(validator) === true
 }
 
 /** The peers that may be asked for some of these batches: those that listed one, or else any, if one is urgent. */
@@ -245,6 +247,6 @@ function sourcesOf(wants: readonly Want[], peers: readonly ConnectedPeer[], nowM
         ),
       )
       .map(({ peerId }) => peerId)
-  const holders = having(({ holders }, validator) => validator !== null && holders.has(validator))
+  const holders = having(isListedBy)
   return holders.length > 0 ? holders : having(({ isUrgent }) => isUrgent)
 }

@@ -1,8 +1,8 @@
 // Fetches a block of the current height by its id, when votes name a block that this node has not received.
-// sync/race.ts chooses among the peers that may have it.
-import type { VerifiedFrame } from '../../codec/index.ts'
+// sync/holders.ts chooses among the peers that may have it.
+import type { RequestWatch, VerifiedFrame } from '../../codec/index.ts'
 import type { CoreState } from '../../consensus/index.ts'
-import { Race, Sources, type Transfer } from '../../sync/index.ts'
+import { HedgedFetch, Holders } from '../../sync/index.ts'
 import type { BlockId, Height, PeerId, ValidatorIndex } from '../../types/index.ts'
 import { logFailure } from '../failed-requests.ts'
 import type { Clock, ConnectedPeer, Log, Transport } from '../ports.ts'
@@ -24,21 +24,23 @@ const synchronousHedgeMs = 200
 interface Wanted {
   readonly height: Height
   readonly holders: Set<ValidatorIndex>
-  readonly race: Race
+  readonly requests: HedgedFetch
   requestCount: number
-  /** A peer has answered since the last `retry`. */
-  isAnswered: boolean
+  /** The peers that have answered since the last `retry`. */
+  readonly answered: Set<PeerId>
+  /** One of them sent the block. */
+  isReceived: boolean
 }
 
 export class BlockFetcher {
   readonly #options: BlockFetcherOptions
-  readonly #sources: Sources
+  readonly #holders: Holders
   readonly #wanted = new Map<BlockId, Wanted>()
 
   constructor(options: BlockFetcherOptions) {
     const { clock, transport } = options
     this.#options = options
-    this.#sources = new Sources({ clock, roundTripMs: (peer) => transport.roundTripMs?.(peer) })
+    this.#holders = new Holders({ clock, roundTripMs: (peer) => transport.roundTripMs?.(peer) })
   }
 
   /** Requests a block until it is known or the height ends. @returns false if it was already wanted. */
@@ -46,16 +48,30 @@ export class BlockFetcher {
     const { core, onFatal } = this.#options
     const known = this.#wanted.get(blockId)
     if (known !== undefined) {
+      const countBefore = known.holders.size
       for (const holder of holders) known.holders.add(holder)
+      // A new holder may be one that lacked the block when it was asked.
+      if (known.holders.size > countBefore) known.answered.clear()
+      known.requests.advance()
       return false
     }
-    const race = new Race(this.#sources, {
-      candidates: () => (wanted.isAnswered || this.#isOver(blockId, wanted) ? [] : this.#sourcesOf(wanted)),
-      request: (transfer) => this.#ask(blockId, wanted, transfer).catch(onFatal),
-      hedgeEveryMs: () => (core.synchrony === undefined ? undefined : synchronousHedgeMs),
+    const requests = new HedgedFetch(this.#holders, {
+      candidates: () => (wanted.isReceived || this.#isOver(blockId, wanted) ? [] : this.#sourcesOf(wanted)),
+      request: (peer, watch) =>
+        this.#ask(blockId, wanted, peer, watch).catch((error: unknown) => {
+          onFatal(error)
+          return true
+        }),
+      waitMaxMs: () => (core.synchrony === undefined ? undefined : synchronousHedgeMs),
     })
-    const { height } = core.context
-    const wanted: Wanted = { height, holders: new Set(holders), race, requestCount: 0, isAnswered: false }
+    const wanted: Wanted = {
+      height: core.context.height,
+      holders: new Set(holders),
+      requests,
+      requestCount: 0,
+      answered: new Set(),
+      isReceived: false,
+    }
     this.#wanted.set(blockId, wanted)
     this.retry()
     return true
@@ -65,17 +81,19 @@ export class BlockFetcher {
   retry(): void {
     for (const [blockId, wanted] of this.#wanted) {
       if (!this.#isOver(blockId, wanted)) continue
-      wanted.race.end()
+      wanted.requests.cancel()
       this.#wanted.delete(blockId)
     }
     for (const wanted of this.#wanted.values()) {
-      wanted.isAnswered = false
-      wanted.race.advance()
+      wanted.answered.clear()
+      wanted.isReceived = false
+      wanted.requests.advance()
     }
   }
 
   stop(): void {
-    for (const { race } of this.#wanted.values()) race.end()
+    for (const { requests } of this.#wanted.values()) requests.cancel()
+    this.#wanted.clear()
   }
 
   #isOver(blockId: BlockId, { height }: Wanted): boolean {
@@ -83,32 +101,35 @@ export class BlockFetcher {
     return height !== core.context.height || core.blocks.has(blockId)
   }
 
-  /** The block's holders, for two requests each; any peer after that, or while they are all busy. */
-  #sourcesOf(wanted: Wanted): PeerId[] {
+  /** The block's holders, for two requests each; any peer after that, or while they are all busy. After an answer
+   *  without the block, only the other holders are asked before the next `retry`. */
+  #sourcesOf({ holders, answered, requestCount }: Wanted): PeerId[] {
     const peers = this.#options.transport.peers()
-    const holders = peers.filter(({ validator }) => validator !== null && wanted.holders.has(validator))
-    const areWorthAsking =
-      wanted.requestCount < 2 * holders.length && holders.some(({ peerId }) => !this.#sources.isBusy(peerId))
-    return (areWorthAsking ? holders : peers).map(({ peerId }) => peerId)
+    const holding = peers
+      .filter(({ validator }) => validator !== null && holders.has(validator))
+      .map(({ peerId }) => peerId)
+    if (answered.size > 0) return holding.filter((peer) => !answered.has(peer))
+    const areWorthAsking = requestCount < 2 * holding.length && this.#holders.ranked(holding).length > 0
+    return areWorthAsking ? holding : peers.map(({ peerId }) => peerId)
   }
 
-  async #ask(blockId: BlockId, wanted: Wanted, transfer: Transfer): Promise<void> {
+  /** @returns whether the peer sent the block. */
+  async #ask(blockId: BlockId, wanted: Wanted, peer: PeerId, watch: RequestWatch): Promise<boolean> {
     const { core, transport, log, onFrame } = this.#options
-    const { peer } = transfer
     const from = transport.peers().find(({ peerId }) => peerId === peer) ?? { peerId: peer, validator: null }
     const request = { holding: holdingOf(core), wantedBlock: blockId, pushed: [] }
     wanted.requestCount += 1
-    const frames = await transport.ask(peer, 'view', request, transfer).catch((error: unknown) => {
+    const frames = await transport.ask(peer, 'view', request, watch).catch((error: unknown) => {
       logFailure(log, { peer, error }, 'a block could not be fetched')
       return []
     })
-    if (!transfer.signal.aborted) wanted.isAnswered = true
-    for (const frame of frames) {
-      if (frame.kind === 'block' && frame.block.id === blockId) {
-        transfer.onRecord(frame.block.commitments.reduce((sum, { bytes }) => sum + bytes.length, 0))
-        transfer.onProgress()
-      }
-      onFrame(frame, from)
+    if (!watch.signal.aborted) wanted.answered.add(peer)
+    const hasBlock = frames.some((frame) => frame.kind === 'block' && frame.block.id === blockId)
+    if (hasBlock) {
+      wanted.isReceived = true
+      wanted.requests.cancel()
     }
+    for (const frame of frames) onFrame(frame, from)
+    return hasBlock
   }
 }

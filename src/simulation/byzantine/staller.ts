@@ -16,6 +16,14 @@ export const timely: Tactics = {
   commitDelayMs: 0,
   victims: 0,
   voteDelayMs: 0,
+  batchesTo: 0,
+  unproposed: 0,
+  replyDelayMs: 0,
+  replyGrowth: 0,
+  paddingBytes: 0,
+  emptyReplies: 0,
+  statusDelayMs: 0,
+  falseRequests: 0,
 }
 
 /** Longer than any timeout. */

@@ -9,6 +9,7 @@ import { flipAndRead } from '../flipped-bit.ts'
 import { peerIdOfNode } from '../genesis.ts'
 import type { SimulatedNode } from '../node.ts'
 import { emptyImage } from '../world/disk.ts'
+import { piecesOf } from '../world/reply-pieces.ts'
 import type { CarriedRequest } from '../world/wire.ts'
 import { Adversary } from './adversary.ts'
 import { holdsQuorum, membersOf } from './block-writer.ts'
@@ -160,12 +161,12 @@ export class Victim {
     }
   }
 
-  #carry({ peer, name, body, answer }: CarriedRequest): void {
+  #carry({ peer, name, body, onPiece }: CarriedRequest): void {
     const { common, noise: random } = this.#attack.stage
     const isHonest = this.#honest.peers.includes(peer)
     common.scheduler.after(isHonest ? random.within(10, 40) : random.within(0, 10), async () => {
       const records = await (isHonest ? this.#honest.node : this.#adversary).answer(name, body, peer)
-      if (records !== undefined) answer(records)
+      if (records !== undefined) for (const piece of piecesOf(records)) onPiece(piece)
     })
   }
 

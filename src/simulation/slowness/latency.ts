@@ -27,6 +27,8 @@ export interface Setup {
   readonly warmUpBlocks?: number
   /** Approximate number of blocks that are measured. */
   readonly blocks: number
+  /** Proposals name all commitments by reference, as they would if those were large. */
+  readonly usesReferences?: boolean
 }
 
 /** What is wrong with the first f validators. */
@@ -44,6 +46,8 @@ export interface Latency {
 
 /** Latency with slow validators, as a multiple of that with offline ones. */
 export const slowdownMax = { p50: 1.5, p99: 3 }
+/** The same where they also withhold data, which costs the others a fetch. */
+export const withholdingSlowdownMax = { p50: 2, p99: 4 }
 const usualWarmUpBlocks = 50
 /** The warm-up must leave this share of the time that is planned for the measurement. */
 const measuredShareMin = 0.1
@@ -114,6 +118,7 @@ function scenarioOf(setup: Setup, slowness: Slowness): { scenario: Scenario; fro
     hasRealCrypto: false,
     hasImmediateTries: true,
     holdsCommitments: true,
+    ...(setup.usesReferences ? { referenceThresholdBytes: 0 } : {}),
     distance: networks[network].distance,
     clockOffsetsMs: [],
     observers: 0,

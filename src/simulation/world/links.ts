@@ -14,6 +14,7 @@ import type { PeerId } from '../../types/index.ts'
 import type { SimulatedNode } from '../node.ts'
 import type { Scheduler } from './scheduler.ts'
 import type { NetworkConditions } from './network-conditions.ts'
+import { piecesOf } from './reply-pieces.ts'
 import type { CarriedRequest } from './wire.ts'
 
 /** A reference counts as a `proposal`, and the other records of its stream as `reference repair`. */
@@ -30,6 +31,8 @@ interface Transmission {
   readonly connection: 'main' | 'votes'
   /** The latency of each copy that arrives. */
   readonly delaysMs: readonly number[]
+  /** Called when the bytes have left the sender. */
+  readonly onSent?: () => void
 }
 
 interface LinksOptions {
@@ -104,7 +107,8 @@ export class Links {
   }
 
   /** Delivers a request and its response. If either is lost, no response arrives. */
-  carry(from: SimulatedNode, { peer, name, body, answer }: CarriedRequest): void {
+  carry(from: SimulatedNode, request: CarriedRequest): void {
+    const { peer, name, body } = request
     const { nodes, conditions, trace } = this.#options
     if (!from.behaviours.asks(name)) return
     // For a validator with a twin, each peer reaches one of the two.
@@ -114,18 +118,8 @@ export class Links {
     const to = candidates[from.number % Math.max(1, candidates.length)]
     if (to === undefined) return
     const respond = () => {
-      const delayMs = to.behaviours.answerDelayMs()
       to.answer(name, body, from.peerId).then(
-        (reply) => {
-          if (reply === undefined) return
-          const sizeBytes = reply.reduce((sum, record) => sum + record.length, 0)
-          const kind = `${name} reply` as const
-          const delaysMs = conditions
-            .drawDelays(to.number, from.number, kind)
-            .slice(0, 1)
-            .map((ms) => ms + delayMs)
-          this.#transmit(to, from, { kind, sizeBytes, connection: 'main', delaysMs }, () => answer(reply))
-        },
+        (records) => records && this.#reply(to, from, request, records),
         // The responding process failed, so no response arrives.
         (error: unknown) => trace(`node ${to.number} did not respond: ${String(error)}`),
       )
@@ -133,6 +127,41 @@ export class Links {
     const kind = `${name} request` as const
     const delaysMs = conditions.drawDelays(from.number, to.number, kind).slice(0, 1)
     this.#transmit(from, to, { kind, sizeBytes: body.length, connection: 'main', delaysMs }, respond)
+  }
+
+  /** Sends a reply piece by piece, each when the previous one has left, until the requester stops reading. */
+  #reply(
+    from: SimulatedNode,
+    to: SimulatedNode,
+    request: CarriedRequest,
+    records: readonly Uint8Array[],
+  ): void {
+    const { conditions, scheduler } = this.#options
+    const kind = `${request.name} reply` as const
+    const delaysMs = conditions.drawDelays(from.number, to.number, kind).slice(0, 1)
+    const pace = from.behaviours.paceOf(request.name, to.number)
+    const pieces = piecesOf(records, pace)
+    let arrivedCount = 0
+    // A stream keeps its order even if the link's delay changes.
+    const onArrived = () => {
+      const piece = pieces[arrivedCount++]
+      if (piece !== undefined) request.onPiece(piece)
+    }
+    const send = (at: number): void => {
+      const piece = pieces[at]
+      if (piece === undefined || !from.isUp) return
+      if (!request.isWanted()) {
+        pace?.onCancelled?.()
+        return
+      }
+      const transmission = { kind, sizeBytes: piece.sizeBytes, connection: 'main', delaysMs } as const
+      this.#transmit(from, to, { ...transmission, onSent: () => sendAfterPause(at + 1) }, onArrived)
+    }
+    const sendAfterPause = (at: number): void => {
+      if (pace === undefined) send(at)
+      else scheduler.after(pace.spreadMs / pieces.length, () => send(at))
+    }
+    sendAfterPause(0)
   }
 
   /** Peers to which a node is connected. */
@@ -225,11 +254,12 @@ export class Links {
   /** All bytes take this path: through the sender's uplink, and then over the distance. */
   #transmit(from: SimulatedNode, to: SimulatedNode, transmission: Transmission, onArrived: () => void): void {
     const { scheduler, onCarried } = this.#options
-    const { kind, sizeBytes, connection, delaysMs } = transmission
+    const { kind, sizeBytes, connection, delaysMs, onSent } = transmission
     onCarried(from.number, to.number, sizeBytes, kind)
     // There is no connection to a node that is down, so it takes no bandwidth.
     from.hardware.send(`${connection} to ${to.number}`, to.isUp ? sizeBytes : 0, () => {
       for (const delayMs of delaysMs) scheduler.after(delayMs + to.lagMs + slowLinkMs(from, to), onArrived)
+      onSent?.()
     })
   }
 

@@ -1,11 +1,13 @@
 // The transport of one simulated process. Frames and requests cross the simulated network as bytes, and the receiver
 // admits them as on a real connection (inbound.ts). A crashed process receives nothing.
 import type { Frame, RequestName } from '../../codec/index.ts'
+import { progressMinBytesPerMs } from '../../network/inbound.ts'
 import { type AskingRules, createRequester, type Carrier } from '../../network/requests/endpoints.ts'
 import type { ConnectedPeer, Transport } from '../../replica/ports.ts'
 import type { PeerId } from '../../types/index.ts'
 import { RequestFailed } from '../../util/errors.ts'
 
+/** Shorter than a real node's, so that runs meet it often. */
 const requestTimeoutMs = 2_000
 
 /** A request to a peer. */
@@ -13,8 +15,16 @@ export interface CarriedRequest {
   readonly peer: PeerId
   readonly name: RequestName
   readonly body: Uint8Array
-  /** Called at most once, with the response records. */
-  readonly answer: (records: readonly Uint8Array[]) => void
+  /** Whether the requester still reads the reply. */
+  readonly isWanted: () => boolean
+  /** Called with each piece of the reply, and with the records that it completes. */
+  readonly onPiece: (piece: ReplyPiece) => void
+}
+
+export interface ReplyPiece {
+  readonly sizeBytes: number
+  readonly records: readonly Uint8Array[]
+  readonly isLast: boolean
 }
 
 /** What the transport needs from its node and the network. */
@@ -34,22 +44,51 @@ interface WireOptions {
 export function createWire(options: WireOptions): Transport {
   const { isAlive, peers, broadcast, carry, after, elapsedMs, rules, penalize } = options
   const roundTrips = new Map<PeerId, number>()
-  const request = (peer: PeerId, name: RequestName, body: Uint8Array): Promise<readonly Uint8Array[]> =>
-    new Promise((resolve, reject) => {
-      const askedMs = elapsedMs()
-      const answer = (records: readonly Uint8Array[]) => {
-        if (name === 'status') roundTrips.set(peer, elapsedMs() - askedMs)
-        if (isAlive()) resolve(records)
-      }
-      carry({ peer, name, body, answer })
-      after(requestTimeoutMs, () => {
-        if (isAlive()) reject(new RequestFailed(`${name}: timed out`))
-      })
-    })
   const carrier: Carrier = {
-    async *ask({ name, requestMaxBytes }, peer, body) {
+    async *ask({ name, requestMaxBytes, slowLinkMaxMs = 0 }, peer, body, watch) {
       if (body.length > requestMaxBytes) throw new RequestFailed(`${name}: the request is too large`)
-      yield* await request(peer, name, body)
+      const askedMs = elapsedMs()
+      const records: Uint8Array[] = []
+      let state: 'open' | 'complete' | 'timed out' | 'cancelled' = 'open'
+      let [recentBytes, recordMs, wake] = [0, askedMs, () => {}]
+      const end = (result: typeof state) => {
+        if (state === 'open' && isAlive()) state = result
+        wake()
+      }
+      const onPiece = (piece: ReplyPiece) => {
+        if (state !== 'open' || !isAlive()) return
+        if (piece.isLast && name === 'status') roundTrips.set(peer, elapsedMs() - askedMs)
+        if (piece.records.length > 0) recordMs = elapsedMs()
+        recentBytes += piece.sizeBytes
+        watch?.onBytes(piece.sizeBytes)
+        records.push(...piece.records)
+        end(piece.isLast ? 'complete' : 'open')
+      }
+      // As on a real connection, a reply that keeps moving gets more time.
+      const checkProgress = () => {
+        const isMoving = recentBytes >= progressMinBytesPerMs * requestTimeoutMs
+        recentBytes = 0
+        if (isMoving && elapsedMs() - recordMs < slowLinkMaxMs) after(requestTimeoutMs, checkProgress)
+        else end('timed out')
+      }
+      const cancel = () => end('cancelled')
+      watch?.signal.addEventListener('abort', cancel)
+      carry({ peer, name, body, onPiece, isWanted: () => state === 'open' && isAlive() })
+      after(requestTimeoutMs, checkProgress)
+      try {
+        while (state === 'open' || records.length > 0) {
+          const record = records.shift()
+          if (record !== undefined) yield record
+          else
+            await new Promise<void>((resolve) => {
+              wake = resolve
+            })
+        }
+        if (state !== 'complete') throw new RequestFailed(`${name}: ${state}`)
+      } finally {
+        watch?.signal.removeEventListener('abort', cancel)
+        cancel()
+      }
     },
     badReply: ({ name }, peer, reason) => {
       penalize(peer, `a reply to ${name}: ${reason}`)

@@ -89,11 +89,11 @@ export default [
   {
     name: 'late-download-not-hedged',
     patch: { file: 'sync/race.ts', from: 'const isLate = dueMs <= nowMs &&', to: 'const isLate = false &&' },
-    killedBy: 'batch fetching is not held up by slow peers',
+    killedBy: 'state sync is not held up by slow peers',
   },
   {
     name: 'other-sources-never-tried',
-    patch: { file: 'sync/race.ts', from: 'if (trialMs > nowMs) return', to: 'if (trialMs > 0) return' },
+    patch: { file: 'sync/race.ts', from: 'if (trialMs <= nowMs) return', to: 'if (trialMs <= 0) return' },
     killedBy: 'repair is not held up by slow peers',
   },
   {
@@ -102,13 +102,31 @@ export default [
     killedBy: 'repair is not held up by slow peers',
   },
   {
+    name: 'late-winner-keeps-its-rank',
+    patch: {
+      file: 'sync/race.ts',
+      from: 'transfer.firstBytesMs === undefined) {',
+      to: 'transfer.startMs < 0) {',
+    },
+    killedBy: 'cannot stretch the wait for a repair',
+  },
+  {
+    name: 'slow-holder-asked-first',
+    patch: { file: 'sync/holders.ts', from: 'a.tookMs - b.tookMs', to: 'b.tookMs - a.tookMs' },
+    killedBy: 'cannot stretch the wait for a batch',
+  },
+  {
     name: 'small-blocks-in-short-ranges',
     patch: { file: 'sync/block-sync.ts', from: 'max: 256', to: 'max: 32' },
     killedBy: 'block sync gets 256 small blocks per request',
   },
   {
     name: 'hedge-ignores-round-trip',
-    patch: { file: 'sync/sources.ts', from: 'this.#options.roundTripMs?.(peer) ?? ', to: '' },
+    patch: {
+      file: 'sync/holders.ts',
+      from: 'this.#options.roundTripMs?.(peer), tookMs ??',
+      to: 'undefined, tookMs ??',
+    },
     killedBy: 'a small batch is requested once, however distant the peers are',
   },
   {

@@ -66,8 +66,8 @@ export async function stateSync({ eraBlocks = 0, messageCount = 0 }): Promise<Do
   }
 }
 
-/** Repairs one block of about this size. */
-export async function repair(sizeBytes: number): Promise<Download> {
+/** Repairs one block of about this size, `count` times. */
+export async function repair(sizeBytes: number, count = 1): Promise<Download> {
   const chain = await ChainBuilder.create({ validatorCount: 1 })
   const messages = Array.from({ length: 32 }, (_, at) => aMessage(`${at}`.padEnd(sizeBytes / 32)))
   await chain.addBlock({ messages: [], batches: messages.map((message) => chain.batch([message])) })
@@ -75,7 +75,8 @@ export async function repair(sizeBytes: number): Promise<Download> {
   const verifier = { verifyFinalBlock: () => ({ ok: true }) }
   return async (peers) => {
     const transport = transportOf(peers, chain)
-    assert.ok(await createBlockRepair({ genesis, store, transport, verifier, clock: peers.clock, log })(1))
+    const repairBlock = createBlockRepair({ genesis, store, transport, verifier, clock: peers.clock, log })
+    for (let at = 0; at < count; at++) assert.ok(await repairBlock(1))
   }
 }
 

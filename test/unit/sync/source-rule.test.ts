@@ -1,4 +1,4 @@
-// Every download chooses its source by one rule. Peers are 100 ms away, and time is virtual.
+// How downloads choose their source. Peers are 100 ms away, and time is virtual.
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import { isLong } from '../../support/extent.ts'
@@ -75,9 +75,30 @@ test('block sync is not held up by slow peers', (t) =>
 
 test('repair is not held up by slow peers', async (t) => checkAgainstSlowPeers(t, await repair(1_800_000)))
 
-// Batches show no progress before a whole frame, so the first fetch on a very slow link asks several peers.
+// No reply time is known at first, so the first fetch on a very slow link asks several peers.
 test('batch fetching is not held up by slow peers', (t) =>
   checkAgainstSlowPeers(t, batchFetching({ blockCount: 6, batchCount: 32, batchBytes: 16_384 }), 1.9))
+
+/** Pads each reply for a little longer than the last, and then sends it at once. */
+function creeping(): Manner {
+  let paddingMs = 100
+  return { bytesPerMs: () => 100 * rate, paddingMs: () => (paddingMs = 1.2 * paddingMs) }
+}
+
+test('peers that pad their replies and answer ever later cannot stretch the wait for a batch', async () => {
+  const download = batchFetching({ blockCount: 40, batchCount: 1, batchBytes: 300 })
+  const { tookMs } = await run(download, [healthy])
+  for (const count of [1, 5]) {
+    const slow = await run(download, [...Array.from({ length: count }, creeping), healthy], {})
+    atMost(count === 1 ? 1.1 : 2, slow.tookMs, tookMs, `${count} of them`)
+  }
+})
+
+test('a peer that pads its replies and answers ever later cannot stretch the wait for a repair', async () => {
+  const download = await repair(8_000, 40)
+  const { tookMs } = await run(download, [healthy])
+  atMost(1.5, (await run(download, [creeping(), healthy])).tookMs, tookMs, 'time')
+})
 
 test('block sync gets 256 small blocks per request, so distance does not halve its rate', async () => {
   const download = blockSync({ blockCount: 2_112, blockBytes: 1_200, applyMs: 1 })
