@@ -2,12 +2,15 @@
 import { type Logger, pino, stdSerializers } from 'pino'
 import { prettyFactory } from 'pino-pretty'
 import type { NodeConfig } from '../home/options.ts'
+import { errorCode } from '../util/errors.ts'
 
 const standardError = 2
 /** Buffer limit for a slow reader. Further lines are dropped. */
 const waitingBytesMax = 256 * 1024
 /** How long an exiting process waits for the reader to consume the remaining lines. */
 const lastLinesMs = 2_000
+/** How often lines that the reader did not take are offered again. */
+const retryMs = 200
 
 /** Shared by all loggers in the process, because each destination registers an exit handler. */
 let output: ReturnType<typeof openOutput> | undefined
@@ -30,9 +33,12 @@ export function createLogger({ logLevel, logFormat }: Pick<NodeConfig, 'logLevel
 }
 
 /** Opens a destination that never blocks while the process runs. With blocking writes, an unread pipe (`diseq start
- *  2>&1 | less`) would freeze the node, and no signal could stop the process. Node.js has already made the pipe
- *  non-blocking (`process.stderr`). */
+ *  2>&1 | less`) or a paused terminal (Ctrl-S) would freeze the node, and no signal could stop the process. */
 function openOutput(): ReturnType<typeof pino.destination> {
+  // Node.js makes a pipe non-blocking, but a terminal blocking, and has no public way to change that.
+  for (const stream of [process.stdout, process.stderr])
+    if (stream.isTTY)
+      (stream as { _handle?: { setBlocking?(is: boolean): void } })._handle?.setBlocking?.(false)
   let waitUntilMs = 0
   const output = pino.destination({
     dest: standardError,
@@ -40,8 +46,12 @@ function openOutput(): ReturnType<typeof pino.destination> {
     maxLength: waitingBytesMax,
     retryEAGAIN: () => performance.now() < waitUntilMs,
   })
-  // The pipe is full or closed. Lost log lines are no reason to stop the node.
-  output.on('error', () => undefined)
+  let retry: NodeJS.Timeout | undefined
+  // The reader is behind or gone. Lost log lines are no reason to stop the node.
+  output.on('error', (error: unknown) => {
+    clearTimeout(retry)
+    if (errorCode(error) === 'EAGAIN') retry = setTimeout(() => output.write(''), retryMs).unref()
+  })
   // Once its buffer is full, the destination does not retry on its own.
   let isTryingAgain = false
   output.on('drop', (line: string) => {

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { spawn } from 'node:child_process'
+import { spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
 import { text } from 'node:stream/consumers'
 import { test } from 'node:test'
@@ -29,6 +29,34 @@ for (const logFormat of ['json', 'pretty']) {
     if (logFormat === 'json') for (const line of lines) assert.doesNotThrow(() => JSON.parse(line))
   })
 }
+
+/** Runs a command in a terminal that Ctrl-S has paused, with its own standard input and output. Resumes the terminal
+ *  when a byte arrives on descriptor 3, and then copies what it shows to standard error. */
+const pausedTerminal = `
+import os, pty, subprocess, sys, termios
+master, slave = pty.openpty()
+termios.tcflow(slave, termios.TCOOFF)
+subprocess.Popen(sys.argv[1:], stderr=slave)
+os.read(3, 1)
+termios.tcflow(slave, termios.TCOON)
+while True:
+    os.write(2, os.read(master, 65536))
+`
+
+test('a process goes on while its terminal is paused, and its log appears when the terminal resumes', {
+  skip: spawnSync('python3', ['-V']).status !== 0 && 'python3 is missing',
+}, async (t) => {
+  const node = [process.execPath, '--input-type=module', '--eval', program('pretty')]
+  const child = spawn('python3', ['-c', pausedTerminal, ...node], { stdio: ['pipe', 'pipe', 'pipe', 'pipe'] })
+  t.after(() => {
+    child.stdin.end()
+    child.kill('SIGKILL')
+  })
+  const signal = AbortSignal.timeout(60_000)
+  assert.equal(String(await once(child.stdout, 'data', { signal })), 'went on')
+  child.stdio[3].write('q')
+  assert.match(String(await once(child.stderr, 'data', { signal })), /a line/)
+})
 
 test('a process waits once for its last lines, however many loggers it has', () => {
   createLogger({ logLevel: 'silent', logFormat: 'json' })
