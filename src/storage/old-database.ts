@@ -21,10 +21,10 @@ import {
 import { EvidenceLog } from './evidence-log.ts'
 import { openFrame } from './frames.ts'
 import type { KeyValueStore } from './key-value.ts'
-import { allOf, heightKey } from './keys.ts'
+import { allOf, heightKey, metaKeys } from './keys.ts'
 import { LevelStore } from './level.ts'
 import { salvage } from './leveldb/salvage.ts'
-import { readFirstHeight } from './pruning.ts'
+import { decodeFirstHeight } from './pruning.ts'
 import { decodePoolBatch, type Tip } from './records.ts'
 import { storedHeight } from './stored-block.ts'
 import { readIfThere, replaceFile } from './whole-file.ts'
@@ -40,6 +40,7 @@ export class OldDatabase extends ChainReader {
   #tipHeight: Height = 0
   #tip: Tip
   #isWhole = true
+  #newestSigningNumber = 0
 
   private constructor(store: KeyValueStore, genesis: Genesis, remove: () => Promise<void>) {
     super(store, genesis, 1)
@@ -54,8 +55,10 @@ export class OldDatabase extends ChainReader {
     readonly remove: () => Promise<void>
   }): Promise<OldDatabase> {
     const old = new OldDatabase(options.store, options.genesis, options.remove)
+    old.#newestSigningNumber =
+      (await old.#readNewest(metaKeys.signingNumber, (value) => readSigningNumber({ get: () => value }))) ?? 0
     old.firstHeight =
-      unlessDamaged(() => readFirstHeight(old.store)) ??
+      (await old.#readNewest(metaKeys.firstHeight, decodeFirstHeight)) ??
       Math.max(1, await storedHeight(old.store, old.context, 'first'))
     await old.#findTip()
     return old
@@ -109,7 +112,19 @@ export class OldDatabase extends ChainReader {
    *  have destroyed the number. With 0, a node that also lacks its signing record would look new and sign
    *  immediately. */
   get signingNumber(): number {
-    return Math.max(this.#tipHeight > 0 ? 0 : 1, unlessDamaged(() => readSigningNumber(this.store)) ?? 1)
+    const found = unlessDamaged(() => readSigningNumber(this.store)) ?? 1
+    return Math.max(this.#tipHeight > 0 ? 0 : 1, found, this.#newestSigningNumber)
+  }
+
+  /** Reads a record that gets overwritten; undefined if it is damaged. LevelDB's repair puts all tables on one level,
+   *  where a point read takes the value in the file with the highest number. Only an iterator finds the newest value. */
+  async #readNewest<T>(
+    key: Uint8Array,
+    decode: (value: Uint8Array | undefined) => T,
+  ): Promise<T | undefined> {
+    const range = { gte: key, lt: Uint8Array.of(...key, 0) }
+    const entries = await unlessUnreadable(() => Array.fromAsync(this.store.iterate(range)))
+    return unlessDamaged(() => decode(entries?.[0]?.[1] ?? this.store.get(key)))
   }
 
   /** A stored block; undefined if it is incomplete, does not decode or has the wrong height. The indexes may be damaged

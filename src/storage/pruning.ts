@@ -28,7 +28,10 @@ const operationsMax = 2_000
 
 /** Height of a store's first complete block. */
 export function readFirstHeight(store: KeyValueStore): Height {
-  const stored = checked(store).get(metaKeys.firstHeight)
+  return decodeFirstHeight(checked(store).get(metaKeys.firstHeight))
+}
+
+export function decodeFirstHeight(stored: Uint8Array | undefined): Height {
   return stored === undefined ? 1 : decodeNumber(stored, 'height of the first block')
 }
 

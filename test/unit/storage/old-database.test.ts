@@ -54,6 +54,23 @@ test('of a database with a damaged table the whole blocks can be read, and what 
   writeFileSync(folder, '')
 })
 
+test('the signing number is the latest one, even if an older table has a higher file number', async (t) => {
+  const folder = tempDir(t)
+  const store = await LevelStore.open(folder)
+  const chain = await aFullStore(store, 3)
+  const flush = () => store.compact({ gte: Uint8Array.of(0), lt: Uint8Array.of(0) })
+  await flush()
+  const older = readdirSync(folder).find((name) => name.endsWith('.ldb')) ?? assert.fail()
+  await chain.store.noteSigningNumber(9, { sync: true })
+  await flush()
+  await store.close()
+  // A compaction of the deeper levels does the same.
+  renameSync(join(folder, older), join(folder, '000999.ldb'))
+  const old = await OldDatabase.open(folder, chain.genesis)
+  defer(t, () => old.close())
+  assert.equal(old.signingNumber, 9)
+})
+
 test('a database that cannot be opened for another reason than damage is no empty one', async (t) => {
   const folder = tempDir(t)
   const store = await LevelStore.open(folder)
