@@ -54,6 +54,7 @@ import type {
   Vote,
   VoteBody,
 } from '../../src/types/index.ts'
+import { assertKnownOptions } from './known-options.ts'
 import { MemoryStore } from './memory-store.ts'
 
 export interface ChainBuilderOptions {
@@ -161,6 +162,10 @@ export class ChainBuilder {
 
   /** A chain at genesis. */
   static async create(options: ChainBuilderOptions = {}): Promise<ChainBuilder> {
+    assertKnownOptions(
+      options,
+      'validatorCount powers seed chainId faultModel limits rules fullTrieLeaves store checkpointRule partMessages',
+    )
     const { validatorCount = options.powers?.length ?? 4, seed = 0, chainId = 'test' } = options
     const keys = Array.from({ length: validatorCount }, (_, index) => keysOf(seed, index))
     const validators = keys.map((own, index) => {
@@ -213,6 +218,7 @@ export class ChainBuilder {
 
   /** Makes a possible next block, signed by its leader. */
   async makeBlock(options: BlockOptions = {}): Promise<{ block: Block; executed: Executed }> {
+    assertKnownOptions(options, 'messages batches view leader finalView attached signers timeMs')
     const { messages = [], view = 0, attached = this.#everyone() } = options
     const batches = [...(options.batches ?? []), ...(messages.length === 0 ? [] : [this.batch(messages)])]
     for (const batch of batches) this.#batches.set(batch.id, batch)

@@ -26,6 +26,7 @@ import type {
   View,
   Vote,
 } from '../../src/types/index.ts'
+import { assertKnownOptions } from './known-options.ts'
 
 const unsigned = new Uint8Array()
 
@@ -92,6 +93,7 @@ interface VoteOptions {
 }
 
 export function aVote(options: VoteOptions = {}): Verified<Vote> {
+  assertKnownOptions(options, 'kind height view validator block')
   const { kind = 'notarize', height = 1, view = 0, validator = 0, block = 'A' } = options
   const base = { height, view, validator, signature: unsigned }
   return verified(kind === 'nullify' ? { kind, ...base } : { kind, ...base, blockId: blockIdOf(block) })
@@ -106,6 +108,7 @@ interface CertificateOptions {
 }
 
 export function aCertificate(options: CertificateOptions = {}): Verified<Certificate> {
+  assertKnownOptions(options, 'kind height view block signers')
   const { kind = 'notarization', height = 1, view = 0, block = 'A', signers = [0, 1, 2] } = options
   const signatures = signers.map((validator) => ({ validator, signature: unsigned }))
   const base = { height, view, signatures }
@@ -137,6 +140,7 @@ interface ProposalOptions {
 /** A proposal of `block` by `leader` in `view`. By default the view is the block's own, which makes the proposal fresh,
  *  and the leader that of the view in the order 0, 1, 2 … */
 export function aProposal(options: ProposalOptions): Verified<Proposal> {
+  assertKnownOptions(options, 'height view leader block byId justification')
   const { block, view = block.header.view, height = block.header.height, leader = view } = options
   const { justification = [], byId = false } = options
   const base = { height, view, leader, blockId: block.id, signature: unsigned, justification }
@@ -151,6 +155,7 @@ interface PoolCommitmentOptions {
 }
 
 export function aPoolCommitment(options: PoolCommitmentOptions): Verified<PoolCommitment> {
+  assertKnownOptions(options, 'validator height content')
   const { validator, height = 1, content = 0 } = options
   const entries = content === 0 ? [] : [{ batchId: aHash(`batch ${content}`) as BatchId, receivedAt: 1 }]
   const bytes = Uint8Array.of(validator, content)

@@ -148,7 +148,7 @@ export class ProofMaker {
       pace,
       headerAt,
     }
-    const jumps = new SpanJumps(sources, namespace, Math.min(to, store.tip.height), maxBytes)
+    const jumps = new SpanJumps(sources, namespace, Math.min(to, store.tip.height))
     const headers: Header[] = []
     const blocks: SpanProofJson['blocks'][number][] = []
     const isFull = () =>

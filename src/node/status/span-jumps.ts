@@ -41,11 +41,7 @@ export class SpanJumps {
   /** The namespace's messages from the first possible jump on. */
   #found: readonly Found[] | undefined
 
-  readonly #maxBytes: number
-
-  /** @param maxBytes the proof ends with the block in which the messages from the first possible jump on exceed this. */
-  constructor(sources: Sources, namespace: string, to: Height, maxBytes: number) {
-    this.#maxBytes = maxBytes
+  constructor(sources: Sources, namespace: string, to: Height) {
     this.#sources = sources
     this.#namespace = namespace
     this.to = to
@@ -85,7 +81,13 @@ export class SpanJumps {
       )
       entries.push({ height, time, messages: await paced(withIds, pace) })
     }
-    return paced(makeJump({ namespace: this.#namespace, level, table, closing, entries, sha256 }), pace)
+    const jump = await paced(
+      makeJump({ namespace: this.#namespace, level, table, closing, entries, sha256 }),
+      pace,
+    )
+    if (jump !== undefined)
+      for (const { messages } of entries) limit.roomBytes -= shownBytesOf(messages, this.#namespace)
+    return jump
   }
 
   /** Spends about half of the page's limit at most. */
@@ -103,7 +105,8 @@ export class SpanJumps {
     const positions = (await index.query((view) => findPositions(view, search))) ?? []
     if (pace.isDue()) await pace.pause()
     const found: Found[] = []
-    let roomBytes = this.#maxBytes
+    // Counted on a copy, because the room is spent only when a jump or a block shows the messages.
+    let { roomBytes } = limit
     for (const [height, ofBlock] of Map.groupBy(positions, (position) => position.height)) {
       const indexes = ofBlock.map((position) => position.index)
       limit.leftBytes -= blockBytes + messageBytes * indexes.length
