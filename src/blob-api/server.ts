@@ -17,6 +17,7 @@ import { LargeRequest } from './large-request.ts'
 import { errorText, noId, type OnFailure, parseRequests, respondToAll } from './rpc.ts'
 import { ClientSocket } from './socket.ts'
 import { Turns } from './turns.ts'
+import { UnfinishedMessages } from './unfinished-messages.ts'
 
 // Not imported, for the reason in api/errors.ts.
 const { createServer, STATUS_CODES } = process.getBuiltinModule('node:http')
@@ -54,7 +55,7 @@ const pingIntervalMs = 30_000
 const frameFactor = 4
 const requestTimeoutMs = 60_000
 const closeGraceMs = 2_000
-/** Memory budget for request bodies, as a multiple of the request limit. */
+/** Memory budget for request bodies, and another for WebSocket messages, each as a multiple of the largest one. */
 const maxBodiesInFlight = 8
 /** Smaller bodies are exempt from the budget, so uploads cannot make reads fail. `maxConnections` bounds them. */
 const smallBodyBytes = 8_192
@@ -88,7 +89,12 @@ export class BlobServer {
     this.#server.maxConnections = options.maxConnections
     // Close idle connections to make room for active clients.
     this.#server.on('drop', () => this.#server.closeIdleConnections())
-    this.#sockets = new WebSocketServer({ noServer: true, maxPayload: frameFactor * options.maxBodyBytes })
+    const maxPayload = frameFactor * options.maxBodyBytes
+    this.#sockets = new WebSocketServer({ noServer: true, maxPayload })
+    const unfinished = new UnfinishedMessages({
+      maxBytes: maxBodiesInFlight * maxPayload,
+      exemptBytes: smallBodyBytes,
+    })
     this.#server.on('upgrade', (request, socket, head) => {
       socket.on('error', () => undefined)
       const client = this.#clientOf(request)
@@ -99,7 +105,10 @@ export class BlobServer {
         'close',
         client.caller.whenDenied(['chain'], () => socket.destroy()),
       )
-      this.#sockets.handleUpgrade(request, socket, head, (upgraded) => this.#accept(upgraded, client, socket))
+      this.#sockets.handleUpgrade(request, socket, head, (upgraded) => {
+        unfinished.watch(upgraded, socket)
+        this.#accept(upgraded, client, socket)
+      })
     })
   }
 

@@ -2,13 +2,15 @@
 // a malformed line means that the wrong program is at the other end, and the connection is closed.
 import type { Duplex } from 'node:stream'
 import type { Gap, SigningHalt } from '../storage/index.ts'
+import { ByteCollector } from '../util/byte-collector.ts'
 import { toError } from '../util/errors.ts'
 import { type MethodName, type MethodCall, methods } from './methods.ts'
 
 export const signerProtocol = 2
 
 /** Maximum line length. The largest signed payload, a pool commitment, takes 60 KB. */
-const lineMaxChars = 4 * 1024 * 1024
+const lineMaxBytes = 4 * 1024 * 1024
+const utf8 = new TextDecoder()
 
 /** State of the signing record, the signer's persistent log for double-sign protection. Sent with every reply. */
 export interface SignerState {
@@ -42,14 +44,14 @@ export function writeLine(stream: Duplex, value: unknown): void {
 /** Calls `onValue` with each parsed line. Closes the stream if a line is too long or not JSON, or if `onValue`
  *  throws. */
 export function readLines(stream: Duplex, onValue: (value: unknown) => void): void {
-  let rest = ''
-  stream.setEncoding('utf8')
-  stream.on('data', (text: string) => {
-    const lines = text.split('\n')
-    lines[0] = rest + lines[0]
-    rest = lines.pop() ?? ''
+  const unfinished = new ByteCollector()
+  stream.on('data', (chunk: Buffer) => {
+    const end = chunk.lastIndexOf(0x0a) + 1
+    unfinished.add(chunk.subarray(0, end))
+    const lines = end === 0 ? [] : utf8.decode(unfinished.take()).slice(0, -1).split('\n')
+    unfinished.add(chunk.subarray(end))
     try {
-      if (rest.length > lineMaxChars) throw new SyntaxError('the line is too long')
+      if (unfinished.length > lineMaxBytes) throw new SyntaxError('the line is too long')
       for (const line of lines) onValue(JSON.parse(line, decodeBytes))
     } catch (error) {
       stream.destroy(toError(error))

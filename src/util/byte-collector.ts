@@ -11,6 +11,17 @@ export function isFragmented(count: number, sizeBytes: number, bufferBytes = siz
   return count * pieceOverheadBytes + bufferBytes > 1.25 * sizeBytes + 4096
 }
 
+/** Copies pieces of this total size into a buffer of their own. */
+export function joined(pieces: readonly Uint8Array[], sizeBytes: number): Uint8Array {
+  const bytes = new Uint8Array(sizeBytes)
+  let at = 0
+  for (const piece of pieces) {
+    bytes.set(piece, at)
+    at += piece.length
+  }
+  return bytes
+}
+
 /** Holds at most 1.25 times the collected bytes, plus 4 KiB, however they are split. */
 export class ByteCollector {
   #pieces: Uint8Array[] = []
@@ -29,26 +40,17 @@ export class ByteCollector {
     this.#pieces.push(piece)
     this.#length += piece.length
     if (!isFragmented(this.#pieces.length, this.#length, this.#bufferBytes)) return
-    this.#pieces = [this.#joined()]
+    this.#pieces = [joined(this.#pieces, this.#length)]
     this.#bufferBytes = this.#length
   }
 
   /** Returns the collected bytes, and empties the collector. */
   take(): Uint8Array {
-    const bytes = (this.#pieces.length === 1 ? this.#pieces[0] : undefined) ?? this.#joined()
+    const bytes =
+      (this.#pieces.length === 1 ? this.#pieces[0] : undefined) ?? joined(this.#pieces, this.#length)
     this.#pieces = []
     this.#length = 0
     this.#bufferBytes = 0
-    return bytes
-  }
-
-  #joined(): Uint8Array {
-    const bytes = new Uint8Array(this.#length)
-    let at = 0
-    for (const piece of this.#pieces) {
-      bytes.set(piece, at)
-      at += piece.length
-    }
     return bytes
   }
 }

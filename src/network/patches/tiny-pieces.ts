@@ -1,14 +1,13 @@
-// Rate limit for tiny Yamux frames, against memory exhaustion. Yamux and its readers buffer a stream's data in the
-// chunks in which it arrived, with about 250 bytes of overhead each (measured). A peer that sends single bytes could
-// make a node use 250 times as much memory without exceeding any byte limit. So a connection with too many tiny frames
-// is closed. The data itself passes through unchanged.
+// Rate limit for tiny Yamux frames. Each frame costs about as much CPU time as a large one, and no byte limit would stop
+// a peer that sends single bytes. So a connection with too many tiny frames is closed. The data itself passes through
+// unchanged; compact-lists.ts bounds its memory.
 import type { MessageStream, StreamMuxerFactory } from '@libp2p/interface'
 import { TokenBucket } from '../../util/token-bucket.ts'
 
 /** Frames with a smaller payload count as tiny. DISEQ's smallest are votes, and libp2p sends only a few while opening a
  *  stream. */
 export const tinyBytes = 16
-/** Burst (5 MB of overhead) and sustained rate of tiny frames. */
+/** Burst and sustained rate of tiny frames. */
 const tinyMax = 20_000
 const tinyPerSecond = 500
 

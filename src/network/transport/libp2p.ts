@@ -12,6 +12,7 @@ import { openSideBySide } from '../patches/outbound-streams.ts'
 import { dialsMax } from '../peers/address-book.ts'
 import { pendingHandshakesMax } from '../peers/handshakes.ts'
 import type { Guards, Libp2pMetrics } from '../ports.ts'
+import { compactGossipLists, compactListsLike, withBoundedFrames } from '../patches/compact-lists.ts'
 import { withStreams } from '../patches/encrypter.ts'
 import { keepAliveMs } from './activity.ts'
 import { Listening } from './listening.ts'
@@ -64,6 +65,8 @@ const pingTimeoutMaxMs = 20_000
 /** New connections per second from one address, which a whole network may share. */
 const inboundPerHostPerSecond = 50
 
+const readBufferBytesMax = 8 * MiB
+
 const muxer = quietYamux({
   keepAliveInterval: keepAliveMs,
   maxInboundStreams: 256,
@@ -71,7 +74,7 @@ const muxer = quietYamux({
   streamOptions: {
     // Data still in flight to a paused reader must fit in its buffer, or the stream is reset (streams.ts).
     maxStreamWindowSize: 4 * MiB,
-    maxReadBufferLength: 8 * MiB,
+    maxReadBufferLength: readBufferBytesMax,
   },
 })
 
@@ -117,13 +120,17 @@ export async function createNode(options: NodeOptions): Promise<Libp2pNode> {
     transports: [listening.transport()],
     connectionEncrypters: [
       withStreams(noise({ crypto: noiseCrypto }), {
-        raw: (stream) => sendWholePackets(stream, options.onPacket),
+        raw: (stream) => {
+          // All streams and Noise's decoder use this list's class.
+          compactListsLike((stream as { readBuffer?: unknown }).readBuffer)
+          return sendWholePackets(stream, options.onPacket)
+        },
         secured: (stream) => decryptingJoined(readingQuietly(stream)),
       }),
     ],
     streamMuxers: [
       () =>
-        withoutTinyPieces(muxer(), {
+        withoutTinyPieces(withBoundedFrames(muxer(), readBufferBytesMax), {
           now: () => performance.now(),
           onCut: options.onTinyPieces ?? (() => {}),
         }),
@@ -153,6 +160,7 @@ export async function createNode(options: NodeOptions): Promise<Libp2pNode> {
       ping: ping({ maxInboundStreams: 4, maxOutboundStreams: 4 }),
       pubsub: (components) => {
         const pubsub = gossipsub(gossip)(components)
+        compactGossipLists()
         openSideBySide(pubsub)
         forwardAlwaysTo(pubsub, options.listed ?? new Set())
         return pubsub

@@ -3,9 +3,16 @@
 import assert from 'node:assert/strict'
 import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import { connect, type Socket } from 'node:net'
+import { PassThrough } from 'node:stream'
 import { type TestContext, test } from 'node:test'
+import { setImmediate as turn } from 'node:timers/promises'
+import type { Stream } from '@libp2p/interface'
+import { encode } from 'it-length-prefixed'
 import { BlobServer, blobRequestBytes } from '../../../src/blob-api/index.ts'
 import { Methods } from '../../../src/blob-api/methods.ts'
+import { transportOf } from '../../../src/network/transport/libp2p.ts'
+import { readRecords } from '../../../src/network/transport/streams.ts'
+import { readLines } from '../../../src/signer/wire.ts'
 import { callsTo } from '../../support/api-calls.ts'
 import { FakeNode } from '../../support/api-node.ts'
 import { requestOf } from '../../support/blob-client.ts'
@@ -13,17 +20,23 @@ import { isLong } from '../../support/extent.ts'
 import { heldBytes } from '../../support/held-memory.ts'
 import { defer } from '../../support/scope.ts'
 import { waitFor } from '../../support/wait.ts'
+import { aStartedNode, withTwoNodes } from '../../unit/network/two-nodes.ts'
 
 const local = { host: '127.0.0.1', port: 0 }
 /** Allows for compiled code. A list of 100,000 pieces takes 20 MB. */
 const slackBytes = 3e6
-/** Twenty times the usual cost. */
-const cpuMicrosPerPiece = 200
+/** Ten times the cost of the slowest reader. */
+const cpuMicrosPerPiece = 500
 
 const sizeUpTo = (maxBytes: number): number => (isLong ? maxBytes : 100_000)
 
 /** Runs `deliver`, which must leave the input unfinished, and checks what it costs. */
-async function assertCheap(t: TestContext, sizeBytes: number, deliver: () => Promise<void>): Promise<void> {
+async function assertCheap(
+  t: TestContext,
+  sizeBytes: number,
+  deliver: () => Promise<void>,
+  pieceBytes = 1,
+): Promise<void> {
   const before = await heldBytes()
   const start = process.cpuUsage()
   await deliver()
@@ -31,7 +44,7 @@ async function assertCheap(t: TestContext, sizeBytes: number, deliver: () => Pro
   const held = (await heldBytes()) - before
   t.diagnostic(`${sizeBytes} bytes hold ${held} bytes and take ${Math.round(user / 1000)} ms of CPU time`)
   assert(held < 1.5 * sizeBytes + slackBytes, `${sizeBytes} bytes hold ${held}`)
-  assert(user < cpuMicrosPerPiece * sizeBytes, `${sizeBytes} bytes take ${user} µs`)
+  assert(user < (cpuMicrosPerPiece * sizeBytes) / pieceBytes, `${sizeBytes} bytes take ${user} µs`)
 }
 
 /** Both ends of a connection to a server in this process. */
@@ -131,3 +144,150 @@ test('a request to the blob API in one-byte chunks costs little more than its by
   await link.send('0\r\n\r\n')
   await link.receives(/"id":7,"result"/)
 })
+
+async function aWebSocket(t: TestContext, port: number): Promise<Link> {
+  const link = await Link.open(t, port)
+  const key = 'sec-websocket-version: 13\r\nsec-websocket-key: AAAAAAAAAAAAAAAAAAAAAA=='
+  await link.send(`GET / HTTP/1.1\r\nhost: a\r\nconnection: upgrade\r\nupgrade: websocket\r\n${key}\r\n\r\n`)
+  await link.receives(/^HTTP\/1.1 101/)
+  return link
+}
+
+/** A whole text frame with a mask of zeros. */
+function webSocketFrame(text: string): Buffer {
+  const head = Buffer.alloc(14)
+  head.writeUInt16BE(0x81ff)
+  head.writeBigUInt64BE(BigInt(text.length), 2)
+  return Buffer.concat([head, Buffer.from(text)])
+}
+
+/** Hands bytes to a socket's readers as if each had arrived in a packet of its own. TCP would merge them. */
+function trickle(socket: Socket, bytes: Uint8Array): void {
+  for (const byte of bytes) socket.emit('data', Buffer.alloc(1, byte))
+}
+
+test('a WebSocket frame that arrives byte by byte costs little more than its bytes', async (t) => {
+  const link = await aWebSocket(t, await blobPort(t))
+  const frame = webSocketFrame(padded(requestOf('header.LocalHead', [], 7), sizeUpTo(blobRequestBytes)))
+  await assertCheap(t, frame.length, async () => trickle(link.served, frame.subarray(0, -1)))
+  await link.send(frame.subarray(-1))
+  await link.receives(/"id":7,"result"/)
+})
+
+test('WebSocket messages in the most one-byte fragments cost little more than their bytes', async (t) => {
+  const port = await blobPort(t)
+  const links: Link[] = []
+  while (links.length < 6) links.push(await aWebSocket(t, port))
+  const text = padded(requestOf('header.LocalHead', [], 7), 16_384)
+  const fragments = [...Buffer.from(text)].map((byte, at) => [
+    at === 0 ? 1 : at === text.length - 1 ? 0x80 : 0,
+    0x81,
+    0,
+    0,
+    0,
+    0,
+    byte,
+  ])
+  const bytes = Buffer.from(fragments.flat())
+  await assertCheap(t, links.length * text.length, async () => {
+    for (const link of links) await link.send(bytes.subarray(0, -1))
+  })
+  for (const link of links) {
+    await link.send(bytes.subarray(-1))
+    await link.receives(/"id":7,"result"/)
+  }
+})
+
+test('unfinished WebSocket messages share a budget, and the oldest makes room', async (t) => {
+  const port = await blobPort(t, 70_000)
+  const frame = webSocketFrame(padded(requestOf('header.LocalHead', [], 7), 70_000))
+  const links: Link[] = []
+  while (links.length < 33) {
+    assert(!links.some(({ served }) => served.destroyed))
+    links.push(await aWebSocket(t, port))
+    await links.at(-1).send(frame.subarray(0, -1))
+  }
+  assert.deepEqual(
+    links.flatMap(({ served }, at) => (served.destroyed ? at : [])),
+    [0],
+  )
+  await links[1].send(frame.subarray(-1))
+  await links[1].receives(/"id":7,"result"/)
+})
+
+test("a line of the signer's protocol that arrives byte by byte costs little more than its bytes", async (t) => {
+  const stream = new PassThrough()
+  const values: unknown[] = []
+  readLines(stream, (value) => values.push(value))
+  await turn()
+  const line = Buffer.from(padded('["é"]', 4 * sizeUpTo(2 ** 20) - 1))
+  await assertCheap(t, line.length, async () => {
+    for (const byte of line) stream.write(Buffer.alloc(1, byte))
+  })
+  stream.write('\n1\n2')
+  await turn()
+  assert.deepEqual(values, [['é'], 1])
+})
+
+/** The smallest Yamux frames that are not rate limited. */
+const frameBytes = 16
+
+async function sendInFrames(stream: Stream, bytes: Uint8Array): Promise<void> {
+  for (let at = 0; at < bytes.length; at += frameBytes) {
+    stream.send(bytes.subarray(at, at + frameBytes))
+    if (at % (100 * frameBytes) === 0)
+      await waitFor('it is sent', () => turn().then(() => stream.writeBufferLength === 0))
+  }
+}
+
+test('libp2p input in the smallest pieces costs little more than its bytes', (t) =>
+  withTwoNodes(async ({ here, there }) => {
+    const [connection] = here.getConnections()
+    const accepted = await waitFor('it is accepted', () => there.getConnections()[0])
+    const caughtUp = () => here.services.ping.ping(there.peerId)
+    const sizeBytes = isLong ? 4_000_000 : 500_000
+    const record = encode.single(new Uint8Array(sizeBytes).fill(1)).subarray()
+    const records: Uint8Array[] = []
+    const isRead = Promise.withResolvers<void>()
+    await there.handle('/read', async (stream) => {
+      await isRead.promise
+      for await (const each of readRecords(stream, { maxBytes: sizeBytes })) records.push(each)
+    })
+    const deliver = (stream: Stream, bytes: Uint8Array) =>
+      assertCheap(t, bytes.length, () => sendInFrames(stream, bytes).then(caughtUp), frameBytes)
+
+    await t.test('a stream that is not read yet, and then a record', async () => {
+      const stream = await connection.newStream('/read')
+      await deliver(stream, record.subarray(0, 250_000))
+      isRead.resolve()
+      await deliver(stream, record.subarray(250_000, -1))
+      stream.send(record.subarray(-1))
+      await waitFor('the record has arrived', () => records.length > 0)
+      assert.equal(Buffer.compare(records[0], record.subarray(-sizeBytes)), 0)
+    })
+
+    await t.test('a gossip message', async () => {
+      const stream = await connection.newStream('/meshsub/1.2.0')
+      await deliver(stream, record.subarray(0, -1))
+      assert.equal(stream.status, 'open')
+    })
+
+    await t.test('a Noise packet that arrives byte by byte', async () => {
+      const other = await aStartedNode(t, 3)
+      const { socket } = transportOf(await other.dial(there.getMultiaddrs()))
+      const packet = new Uint8Array(65_536).fill(0xff)
+      await assertCheap(t, packet.length, async () => trickle(socket, packet))
+      assert(!socket.destroyed)
+    })
+
+    await t.test('a Yamux frame that arrives byte by byte, until it exceeds every window', async () => {
+      const head = Uint8Array.of(0, 0, 0, 0, 0, 0, 0, 1, 0xff, 0xff, 0xff, 0xff)
+      const frame = Buffer.concat([head, Buffer.alloc(sizeUpTo(4 * 2 ** 20))])
+      await assertCheap(t, frame.length, async () => {
+        for (const byte of frame) accepted.muxer.onData(Buffer.alloc(1, byte))
+      })
+      assert.equal(accepted.status, 'open')
+      connection.muxer.maConn.send(new Uint8Array(8 * 2 ** 20))
+      await waitFor('the connection is closed', () => accepted.status !== 'open', { timeoutMs: 60_000 })
+    })
+  }))

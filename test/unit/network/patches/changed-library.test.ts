@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { MessageStream } from '@libp2p/interface'
+import { compactListsLike } from '../../../../src/network/patches/compact-lists.ts'
 import { gossipScoreOf } from '../../../../src/network/patches/gossip-score.ts'
 import { relayExceptTo } from '../../../../src/network/patches/skipped-peers.ts'
 import { negotiateLazily } from '../../../../src/network/patches/lazy-negotiation.ts'
@@ -15,6 +16,11 @@ import type { PeerId } from '../../../../src/types/index.ts'
 
 test('the Yamux patch throws if the muxer has no send method', () => {
   assert.throws(() => holdWindowUpdates({}), /Yamux has no method send/)
+})
+
+test('the patch of byte lists throws if a list is missing or has other members', () => {
+  for (const list of [undefined, { bufs: [] }, { appendAll() {} }])
+    assert.throws(() => compactListsLike(list), /no bufs or no method appendAll/)
 })
 
 test('lazy negotiation throws if the stream has no onData method', async () => {
