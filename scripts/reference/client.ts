@@ -69,7 +69,7 @@ function resultText({ name, comment, base, members }: Declaration): string {
 
 /** Options that `ClientOptions` makes optional. */
 function httpOptions(): Member[] {
-  const { members = [] } = declarationsOf(sourceOf('client/core/requests.ts')).get('RequestOptions') ?? {}
+  const { members = [] } = declarationsOf(sourceOf('client/core/options.ts')).get('RequestOptions') ?? {}
   return members.map((member) => ({ ...member, signature: member.signature.replace(':', '?:') }))
 }
 

@@ -10,6 +10,7 @@ import {
   withCredentials,
   withoutCredentials,
 } from '../client/core/credentials.ts'
+import { FailureReports } from '../client/core/reports.ts'
 import { homePaths } from '../home/home-paths.ts'
 import { isThere, plainValue, readFile, readTextFile } from '../home/text.ts'
 import { UsageError } from './errors.ts'
@@ -100,7 +101,7 @@ export function keepCredentials(): () => void {
 function replaceFetch(transport?: typeof fetch): void {
   fetches ??= { original: fetch, transport: fetch }
   fetches.transport = transport ?? fetches.transport
-  globalThis.fetch = withCredentials(fetches.transport, [...known.values()])
+  globalThis.fetch = withCredentials(fetches.transport, [...known.values()], new FailureReports(undefined))
 }
 
 /** Adds the options for credentials to every command below `parent` that calls nodes. */
@@ -120,7 +121,7 @@ export function addCredentialOptions(parent: Command): void {
  *  @param fallback the node of a command that was given none. @throws UsageError */
 export async function loadCredentials(
   command: Command,
-  env: Terminal['env'],
+  terminal: Pick<Terminal, 'env' | 'note'>,
   fallback: () => string,
 ): Promise<void> {
   if (!command.options.some(({ long }) => long === '--token-file')) return
@@ -130,7 +131,7 @@ export async function loadCredentials(
   // Other users of this machine can read the command line.
   if (known.size > 0) process.title = `diseq ${command.name()}`
   const tokens = tokenFile === undefined ? new Map<string, string>() : readTokenFile(tokenFile)
-  const single = tokens.get('') ?? plainValue(env.DISEQ_TOKEN ?? '')
+  const single = tokens.get('') ?? plainValue(terminal.env.DISEQ_TOKEN ?? '')
   // In these commands, the last `--node` used to override the others. It is the first of `urls`.
   const isOverriding = ['block', 'checkpoint', 'message', 'proof'].includes(command.name())
   const receivers = new Set((isOverriding ? urls.slice(0, 1) : urls).map(prefixOf))
@@ -150,8 +151,39 @@ export async function loadCredentials(
         return now.get(prefix) ?? (receivers.size === 1 && receivers.has(prefix) ? now.get('') : undefined)
       })
   }
+  noteUnusedTokens({ tokenFile, tokens, urls }, terminal)
   if (clientCert !== undefined) replaceFetch(await certificateFetch(clientCert, clientKey ?? clientCert))
   else if (clientKey !== undefined) throw new UsageError('--client-key requires --client-cert')
+}
+
+/** A node that gets no token says only that it has none. The cause may be a line for another name of the same host. */
+function noteUnusedTokens(
+  {
+    tokenFile,
+    tokens,
+    urls,
+  }: {
+    readonly tokenFile: string | undefined
+    readonly tokens: ReadonlyMap<string, string>
+    readonly urls: readonly string[]
+  },
+  terminal: Pick<Terminal, 'env' | 'note'>,
+): void {
+  if (tokenFile === undefined) return
+  const used = new Set(urls.map(prefixOf))
+  const [unused] = [...tokens.keys()].filter((prefix) => prefix !== '' && !used.has(prefix))
+  const bare = urls.filter((url) => authorizationOf(url) === undefined)
+  if (unused !== undefined && bare.length > 0)
+    terminal.note(
+      `Note: ${tokenFile} has no token for ${bare.join(', ')}; its token for ${withoutCredentials(unused)} is not used.`,
+    )
+  const variable = plainValue(terminal.env.DISEQ_TOKEN ?? '')
+  if (
+    variable !== '' &&
+    (tokens.has('') || [...used].every((prefix) => tokens.has(prefix))) &&
+    ![...tokens.values()].includes(variable)
+  )
+    terminal.note(`Note: DISEQ_TOKEN is not used, because ${tokenFile} has a token.`)
 }
 
 /** Tokens by URL prefix. A token on a line of its own has the empty prefix. */

@@ -1,5 +1,6 @@
 // Error messages and exit codes of commands. Each message is one line that says what went wrong, where, and what to
 // do.
+import { CredentialsDropped } from '../client/core/errors.ts'
 import { CommanderError } from 'commander'
 import { ClientError } from '../client/index.ts'
 import { HomeError } from '../home/home.ts'
@@ -87,7 +88,10 @@ function hintFor(error: ClientError): string {
     case 'other-chain':
       return '; omit the position to follow that chain, or choose a node of the other network with --node'
     case 'refused':
-      return error.status === 401 ? ' (set DISEQ_TOKEN, or put USER:PASSWORD@ in the URL)' : ''
+      return error.status === 401 && !(error instanceof CredentialsDropped)
+        ? ' (set DISEQ_TOKEN, or put USER:PASSWORD@ in the URL)'
+        : ''
+    case 'aborted':
     case 'timeout':
     case 'failed':
       return ''

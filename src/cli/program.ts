@@ -102,7 +102,7 @@ export async function makeProgram(context: Context, called?: string): Promise<Co
     if (!['start', 'signer', 'blob-proxy'].includes(command.name())) terminal.endWithReader?.()
     const home: unknown = command.getOptionValue('home')
     if (typeof home === 'string') terminal.onExit?.(keepOwner(home))
-    return loadCredentials(command, terminal.env, () => defaultNode(terminal.env))
+    return loadCredentials(command, terminal, () => defaultNode(terminal.env))
   })
   const all = Object.entries(commands)
   // Shell completion needs all commands.

@@ -1,8 +1,8 @@
 // The nodes of a command that reads the chain, and what it says when they may lack part of it.
 import type { Option } from 'commander'
-import { type HttpOptions, httpOptionsOf } from '../client/core/requests.ts'
-import { ClientError } from '../client/index.ts'
+import { type HttpOptions, httpOptionsOf } from '../client/core/options.ts'
 import { highestOf, type KnownBlock, type Latest, latestOf, survey } from '../client/reading/latest.ts'
+import { ClientError } from '../client/index.ts'
 import { nodeAddress, nodeOption } from './command.ts'
 import { formatText } from './format.ts'
 import type { Terminal } from './terminal.ts'
@@ -29,8 +29,12 @@ export function nodesOf({ node }: NodesOption): readonly string[] {
 /** How long a command waits for nodes that are catching up. */
 const catchUpMs = 10_000
 
-export function httpOf(nodes: readonly string[], signal?: AbortSignal): HttpOptions {
-  return { ...httpOptionsOf({ nodes, busyTimeoutMs: catchUpMs }), signal }
+/** The caller notes the nodes that fail. */
+export function httpOf(nodes: readonly string[], signal?: AbortSignal, genesisHash?: string): HttpOptions {
+  return {
+    ...httpOptionsOf({ nodes, genesisHash, busyTimeoutMs: catchUpMs, onFailure: () => undefined }),
+    signal,
+  }
 }
 
 /** The latest block, with a note for each reason to doubt it. @throws as `latestOf` */
@@ -50,7 +54,7 @@ export function noteDoubts(latest: Latest, terminal: Terminal): Latest {
  *  @param options.mayBePruned whether the subject may be in an old block. */
 export async function absenceHint(nodes: readonly string[], { mayBePruned = false } = {}): Promise<string> {
   try {
-    const http = httpOptionsOf({ nodes, busyTimeoutMs: 0, timeoutMs: 3_000 })
+    const http = httpOptionsOf({ nodes, busyTimeoutMs: 0, timeoutMs: 3_000, onFailure: () => undefined })
     const { node, status, oldestHeight } = highestOf(await survey(http))
     const pruned = mayBePruned && oldestHeight > 1 ? `; the blocks before ${oldestHeight} are pruned` : ''
     return `${pruned}${await unreadyHint(node, async () => status)}`

@@ -13,7 +13,8 @@ import {
 import type { MessageId } from '../types/index.ts'
 import { Client } from './client.ts'
 import { ClientError } from './core/errors.ts'
-import type { ClientOptions } from './core/requests.ts'
+import type { ClientOptions } from './core/options.ts'
+import type { Cancellable } from './core/retries.ts'
 import type { MessageState } from './json/replies.ts'
 import type { SendOptions } from './writing/send-many.ts'
 import { listOf } from './writing/submission.ts'
@@ -45,10 +46,9 @@ export class NamespaceSequencer {
   readonly #verified: VerifiedClient
 
   constructor(options: SequencerOptions) {
-    const { trust, namespace: _, ...http } = options
     this.#options = options
-    this.#client = new Client(http)
-    this.#verified = new VerifiedClient({ trust, withSets: false, ...http })
+    this.#client = new Client(options)
+    this.#verified = new VerifiedClient({ withSets: false, ...options })
   }
 
   /** Resolves when the transactions are on a node's disk; they become final in call order. With `isFinalAwaited` it
@@ -80,13 +80,13 @@ export class NamespaceSequencer {
    *  there is none yet.
    *  @throws ClientError if no node sends a valid proof; `other-chain` if `after` or all nodes belong to a chain other
    *  than the trusted one. */
-  async nextBatch(after: TrustedBlock): Promise<SequencedBatch | undefined> {
+  async nextBatch(after: TrustedBlock, { signal }: Cancellable = {}): Promise<SequencedBatch | undefined> {
     const { namespace } = this.#options
     const proofs: unknown[] = []
     let trusted = after
     for (;;) {
       const from = trusted.height + 1
-      const page = await this.#verified.namespace(namespace, { from, limit: pageBlocks, trusted })
+      const page = await this.#verified.namespace(namespace, { from, limit: pageBlocks, trusted, signal })
       if (page === undefined) return undefined
       const found = page.blocks.find(({ messages }) => messages.length > 0)
       if (found === undefined) {
@@ -96,7 +96,7 @@ export class NamespaceSequencer {
       }
       // Request a second proof that ends at the batch, because only a proof's last block carries its own finalization.
       const to = found.header.height
-      const exact = await this.#verified.namespace(namespace, { from, to, trusted })
+      const exact = await this.#verified.namespace(namespace, { from, to, trusted, signal })
       const whole = [...proofs, exact?.proof]
       const verdict = this.verifyBatch({ proofs: whole }, after)
       if (verdict.ok) return { ...verdict, proofs: whole }

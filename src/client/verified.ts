@@ -15,9 +15,23 @@ import {
 } from '../proofs/index.ts'
 import type { MessageId } from '../types/index.ts'
 import { requireDuration } from './core/durations.ts'
-import { ClientError, isPruned, requireChain, worstOf } from './core/errors.ts'
+import { ClientError, isPruned, worstOf } from './core/errors.ts'
 import type { Reply } from './core/exchange.ts'
-import { firstAnswer, unlessFrozen } from './core/failover.ts'
+import { firstAnswer } from './core/failover.ts'
+import { type ClientOptions, type HttpOptions, httpOptionsOf, type OneNode } from './core/options.ts'
+import { unlessFrozen } from './core/probes.ts'
+import { requestJson } from './core/requests.ts'
+import {
+  type Cancellable,
+  cancellable,
+  requireNotAborted,
+  retryDuringRestart,
+  within,
+} from './core/retries.ts'
+import { askAll } from './core/survey.ts'
+import { type MessageProofOptions, messageProofPath } from './json/paths.ts'
+import { checkMessage, duplicatesOf, type NodeStatus, type OutgoingMessage } from './json/replies.ts'
+import { signedLifeBlocks } from './signing/sender-verdict.ts'
 import {
   type Answer,
   type BlockRange,
@@ -30,21 +44,12 @@ import {
   type OfBlock,
 } from './verifying/fetch-proof.ts'
 import { type ProvenGroup, verifyGroup } from './verifying/group.ts'
-import {
-  type ClientOptions,
-  type HttpOptions,
-  httpOptionsOf,
-  type OneNode,
-  requestJson,
-} from './core/requests.ts'
 import { KnownSets } from './verifying/known-sets.ts'
-import { askAll } from './reading/latest.ts'
+import { Call } from './writing/call.ts'
+import { waitFor, type WaitOptions } from './writing/finality.ts'
 import { Outbox } from './writing/outbox.ts'
-import { type MessageProofOptions, messageProofPath, type Paths } from './json/paths.ts'
-import { checkMessage, duplicatesOf, type NodeStatus, type OutgoingMessage } from './json/replies.ts'
-import { signedLifeBlocks } from './signing/sender-verdict.ts'
-import { jsonOf, listOf } from './writing/submission.ts'
-import { askUntil, retryDuringRestart, watchdog } from './writing/finality.ts'
+import type { SendOptions } from './writing/send-many.ts'
+import { type Acknowledgement, contentOf, listOf } from './writing/submission.ts'
 
 export interface VerifiedClientOptions extends ClientOptions {
   /** The result of `trustGenesis` for the network's genesis file, which must come from a source other than these
@@ -52,7 +57,7 @@ export interface VerifiedClientOptions extends ClientOptions {
   readonly trust: Trust
 }
 
-export interface VerifiedRange extends BlockRange {
+export interface VerifiedRange extends BlockRange, Cancellable {
   /** Queries only this node. */
   readonly node?: string
 }
@@ -68,12 +73,10 @@ export class VerifiedClient {
   readonly #sets: KnownSets
   readonly #outbox: Outbox
   readonly #withSets: boolean
-  /** Index of the node that `expiry` tries first. */
-  #expiryAt = 0
 
-  constructor({ trust, ...options }: VerifiedClientOptions) {
+  constructor(options: VerifiedClientOptions) {
     this.#http = httpOptionsOf(options)
-    this.#sets = new KnownSets(trust)
+    this.#sets = new KnownSets(options.trust)
     this.#outbox = new Outbox(this.#http, options)
     this.#withSets = options.withSets !== false
   }
@@ -90,13 +93,11 @@ export class VerifiedClient {
 
   /** A final message's verified position; undefined if no node has it as final. With eras a message can appear in
    *  several blocks: `height` selects one, and the result is undefined if no node proves it there. */
-  message(id: string, options: MessageProofOptions = {}): Promise<Answer<ProvenMessage> | undefined> {
-    const { height } = options
-    return this.#ask<ProvenMessage>({ path: messageProofPath(id, options) }, (proof) => {
-      const verdict = verifyFinality({ trust: this.trust, proof, id })
-      if (!verdict.ok || height === undefined || verdict.block.header.height === height) return verdict
-      return { ok: false, reason: 'other-block', detail: `it is for block ${verdict.block.header.height}` }
-    })
+  message(
+    id: string,
+    options: MessageProofOptions & Cancellable = {},
+  ): Promise<Answer<ProvenMessage> | undefined> {
+    return this.#message(cancellable(this.#http, options), id, options)
   }
 
   /** Verifies that the messages `ids` are adjacent and in this order in one final block, as a group's are; undefined if
@@ -104,11 +105,11 @@ export class VerifiedClient {
    *  @throws ClientError if they are final at other positions. */
   async group(
     ids: readonly string[],
-    { height }: { readonly height?: number | undefined } = {},
+    { height, signal }: { readonly height?: number | undefined } & Cancellable = {},
   ): Promise<ProvenGroup | undefined> {
     const found: Answer<ProvenMessage>[] = []
     for (const id of ids) {
-      const proven = await this.message(id, { height })
+      const proven = await this.message(id, { height, signal })
       if (proven === undefined) return undefined
       found.push(proven)
     }
@@ -117,7 +118,11 @@ export class VerifiedClient {
     const oldest = Math.min(...found.map(({ block }) => block.header.height))
     const proofs: unknown[] = []
     for (const { id, block, proof } of found)
-      proofs.push(block.header.height === oldest ? proof : ((await this.#proofAt(id, oldest)) ?? proof))
+      proofs.push(
+        block.header.height === oldest
+          ? proof
+          : ((await this.#proofAt(id, { height: oldest, signal })) ?? proof),
+      )
     const verdict = verifyGroup({ trust: this.trust, proofs, ids })
     if (verdict.ok) return verdict
     throw new ClientError('bad-proof', `these messages are not adjacent: ${verdict.detail}`, {
@@ -128,26 +133,26 @@ export class VerifiedClient {
   /** Resolves with the proof of a message's position once it is final. If this client sent it and another node has not
    *  seen it after 5 s, it is resent.
    *  @throws ClientError `timeout` */
-  async wait(id: string, { timeoutMs = 60_000, withTrie = false } = {}): Promise<Answer<ProvenMessage>> {
-    const deadline = this.#http.now() + requireDuration('timeoutMs', timeoutMs)
-    const watch = watchdog(this.#http, { resendHook: this.#outbox.resendHookOf(id), deadline })
-    const ask = async () => {
-      const found = await this.message(id, { withTrie })
-      if (found === undefined) await watch([id as MessageId], false)
-      return found
-    }
-    const proven = await askUntil(this.#http, { deadline, hasAnswered: false }, ask)
-    if (proven !== undefined) return proven
-    throw new ClientError('timeout', `message ${id} is not proven final yet`, {
-      node: this.nodes[0] ?? '',
-      ids: [id as MessageId],
-    })
+  wait(
+    id: string,
+    { withTrie = false, ...options }: WaitOptions & { readonly withTrie?: boolean } = {},
+  ): Promise<Answer<ProvenMessage>> {
+    const resendHook = this.#outbox.resendHookOf(id)
+    return waitFor(
+      this.#http,
+      { ...options, id, resendHook, goal: 'proven final' },
+      async (http, _round, watch) => {
+        const found = await this.#message(http, id, { withTrie })
+        if (found === undefined) await watch(false)
+        return found
+      },
+    )
   }
 
   /** A namespace's complete contents in one or more consecutive blocks starting at `from`; undefined if that block is
    *  not final yet. */
   async namespace(namespace: string, range: VerifiedRange): Promise<Answer<ProvenNamespace> | undefined> {
-    return this.#first((http) => fetchNamespace(http, this.#sets, namespace, range), range.node)
+    return this.#first(this.#httpFor(range), (http) => fetchNamespace(http, this.#sets, namespace, range))
   }
 
   /** Whether data is in the trie of a final header: the latest, or the one at `height`, which may be up to 64 blocks
@@ -155,17 +160,16 @@ export class VerifiedClient {
    *  that is furthest ahead. */
   async data(
     data: Uint8Array,
-    { height }: { readonly height?: number } = {},
+    { height, signal }: { readonly height?: number } & Cancellable = {},
   ): Promise<Answer<ProvenKey> | undefined> {
     const key = dataKey(data)
     const path = `/v1/trie/${key}/proof${height === undefined ? '' : `?height=${height}`}`
     const ask = (http: OneNode) =>
       fetchProof(http, this.#sets, { path }, (proof) => verifyTrie({ trust: this.trust, proof, key, height }))
-    const first = await this.#first(ask)
+    const all = cancellable(this.#http, { signal })
+    const first = await this.#first(all, ask)
     if (first === undefined || first.data !== undefined || height !== undefined) return first
-    const { answers } = await askAll(this.#http, async (http) =>
-      http.node === first.servedBy ? first : ask(http),
-    )
+    const { answers } = await askAll(all, async (http) => (http.node === first.servedBy ? first : ask(http)))
     const heightOf = (answer: OfBlock | undefined) => answer?.block.header.height ?? 0
     const [newest] = answers.toSorted((a, b) => heightOf(b) - heightOf(a))
     return newest === undefined || heightOf(newest) <= heightOf(first) ? first : this.#completed(newest)
@@ -173,19 +177,18 @@ export class VerifiedClient {
 
   /** One or more final headers starting at `from`; undefined if that block is not final yet. */
   async headers(range: VerifiedRange): Promise<Answer<ProvenHeaders> | undefined> {
-    return this.#first((http) => fetchHeaders(http, this.#sets, range), range.node)
+    return this.#first(this.#httpFor(range), (http) => fetchHeaders(http, this.#sets, range))
   }
 
   /** An `expiresAt` for a signed message: 4,096 above a proven final height. The proof stops a node from inflating the
    *  height, holding the message back and having it sequenced much later.
    *  @throws ClientError if no node proves its height. */
-  async expiry(): Promise<number> {
+  async expiry(call?: Cancellable): Promise<number> {
     const heights: number[] = []
     const ask = async (http: OneNode): Promise<string | undefined> => {
       const { node } = http
       const { body } = await requestJson(http, { path: '/v1/status' })
-      const { genesisHash, finalHeight: from = -1, isReady } = (body ?? {}) as Partial<NodeStatus>
-      requireChain(node, genesisHash, this.trust.genesis.hash)
+      const { finalHeight: from = -1, isReady } = (body ?? {}) as Partial<NodeStatus>
       const proven = from > 0 ? await fetchHeaders(http, this.#sets, { from }) : undefined
       if (proven === undefined && from !== 0)
         throw new ClientError('bad-proof', `${node} cannot prove the final height that it reports`, { node })
@@ -194,41 +197,60 @@ export class VerifiedClient {
       // has already passed. Ask the next node too.
       return isReady === true ? node : undefined
     }
-    await retryDuringRestart(this.#http, async () => {
-      const { answer, errors } = await firstAnswer(this.#http, ask, { startAt: this.#expiryAt })
+    const all = cancellable(this.#http, call)
+    await retryDuringRestart(all, async () => {
+      const { answer, errors } = await firstAnswer(all, ask)
       if (heights.length === 0) throw worstOf(errors)
-      if (answer !== undefined) this.#expiryAt = this.nodes.indexOf(answer)
+      if (answer !== undefined) all.endpoints.prefer(answer)
     })
     return Math.max(...heights) + signedLifeBlocks / 2
   }
 
   /** Fetches the validator set changes that its nodes can prove, and resolves with the updated `trust`. Nodes that fail
    *  are skipped. */
-  async updateTrust(): Promise<Trust> {
+  async updateTrust(call?: Cancellable): Promise<Trust> {
+    const all = cancellable(this.#http, call)
     await Promise.allSettled(
-      this.nodes.map((node) => unlessFrozen(this.#http, node, (http) => this.#sets.learn(http))),
+      this.nodes.map((node) => unlessFrozen(all, node, (http) => this.#sets.learn(http))),
     )
+    requireNotAborted(all)
     return this.trust
   }
 
   /** Sends messages and returns the first valid signed receipt for exactly these messages. `validator` is the node's
    *  validator index, or undefined for a follower. Each call is one request, and follows the calls that have resolved.
-   *  @throws ClientError from the last node, if none returns a receipt. */
-  async send(messages: readonly OutgoingMessage[] | OutgoingMessage): Promise<Answer<ReceiptReply>> {
+   *  @throws ClientError from the last node, with `mayBecomeFinal`, if none returns a receipt. */
+  async send(
+    messages: readonly OutgoingMessage[] | OutgoingMessage,
+    { signal, timeoutMs = Infinity }: Pick<SendOptions, 'signal' | 'timeoutMs'> = {},
+  ): Promise<Answer<ReceiptReply>> {
     const list = listOf(messages)
     const { sha256 } = this.trust
     const ids = list.map((message) => idOf(message, sha256))
-    const read = (reply: Reply, isRepeated: boolean) => this.#receiptOf(reply, { ids, isRepeated })
-    const submission = { json: jsonOf(list), isGroup: false, withReceipt: true }
-    const namespaces = list.map(({ namespace }) => namespace ?? undefined)
-    return (await this.#outbox.send(submission, namespaces, read)).answer
+    const read = ({ reply }: Acknowledgement, isRepeated: boolean) =>
+      this.#receiptOf(reply, { ids, isRepeated })
+    const call = new Call(
+      list,
+      { isGroup: false, waitTimeoutMs: undefined, stream: undefined },
+      { number: 0, room: Infinity },
+    )
+    const submission = { content: contentOf([call]), copyCount: 0, isGroup: false, withReceipt: true }
+    const { answer } = await within(
+      this.#http,
+      { signal, timeoutMs: requireDuration('timeoutMs', timeoutMs) },
+      (http) =>
+        this.#outbox
+          .send(http, submission, read)
+          .catch((error: unknown) => Promise.reject(call.explain(error))),
+    )
+    return answer
   }
 
   /** The proof that a message is in the block at `height`. Undefined if no node proves that, or if the nodes are too
    *  old to support lookup by height. */
-  async #proofAt(id: string, height: number): Promise<unknown> {
+  async #proofAt(id: string, options: { readonly height: number } & Cancellable): Promise<unknown> {
     try {
-      return (await this.message(id, { height }))?.proof
+      return (await this.message(id, options))?.proof
     } catch (error) {
       if (error instanceof ClientError && error.status === 400) return undefined
       throw error
@@ -252,18 +274,32 @@ export class VerifiedClient {
     return indexes.size === 0 ? answer : { ...answer, duplicates: [...indexes].sort((a, b) => a - b) }
   }
 
-  #ask<T extends OfBlock>(paths: Paths, check: Check<T>): Promise<Answer<T> | undefined> {
-    return this.#first((http) => fetchProof(http, this.#sets, paths, check))
+  #message(
+    all: HttpOptions,
+    id: string,
+    options: MessageProofOptions,
+  ): Promise<Answer<ProvenMessage> | undefined> {
+    const { height } = options
+    const path = messageProofPath(id, options)
+    const check: Check<ProvenMessage> = (proof) => {
+      const verdict = verifyFinality({ trust: this.trust, proof, id })
+      if (!verdict.ok || height === undefined || verdict.block.header.height === height) return verdict
+      return { ok: false, reason: 'other-block', detail: `it is for block ${verdict.block.header.height}` }
+    }
+    return this.#first(all, (http) => fetchProof(http, this.#sets, { path }, check))
+  }
+
+  #httpFor({ node, signal }: VerifiedRange): HttpOptions {
+    return { ...this.#http, nodes: node === undefined ? this.nodes : [node], signal }
   }
 
   /** The first answer, skipping nodes that fail or send invalid proofs. Undefined only after trying all nodes.
    *  @throws ClientError from a failed node, if none gave an answer. */
   async #first<T>(
+    all: HttpOptions,
     ask: (http: OneNode) => Promise<Answer<T> | undefined>,
-    only?: string,
   ): Promise<Answer<T> | undefined> {
-    const nodes = only === undefined ? this.nodes : [only]
-    const { answer, errors, hasNothing } = await firstAnswer({ ...this.#http, nodes }, ask)
+    const { answer, errors, hasNothing } = await firstAnswer(all, ask)
     if (answer !== undefined) return this.#completed(answer)
     // If a node has pruned the block, it exists, although another node does not have it yet.
     const failure = hasNothing ? errors.find(isPruned) : worstOf(errors)

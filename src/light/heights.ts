@@ -1,20 +1,21 @@
 // Turns "latest" and a time into heights for readers that trust no node. A node's report only says where to look; the
 // result is proven (protocol N7).
-import { ClientError, isPruned, requireChain } from '../client/core/errors.ts'
-import { at, firstAnswer } from '../client/core/failover.ts'
-import { fetchHeaders } from '../client/verifying/fetch-proof.ts'
-import { type HttpOptions, type OneNode, requestJson } from '../client/core/requests.ts'
-import { KnownSets } from '../client/verifying/known-sets.ts'
+import { Cancelled, ClientError, isPruned } from '../client/core/errors.ts'
+import { firstAnswer } from '../client/core/failover.ts'
+import { at, type HttpOptions, type OneNode } from '../client/core/options.ts'
+import { requestJson } from '../client/core/requests.ts'
+import type { Survey } from '../client/core/survey.ts'
+import { headersPath } from '../client/json/paths.ts'
 import {
   highestOf,
   type KnownBlock,
   type Latest,
   latestOf,
   type Report,
-  type Survey,
   survey,
 } from '../client/reading/latest.ts'
-import { headersPath } from '../client/json/paths.ts'
+import { fetchHeaders } from '../client/verifying/fetch-proof.ts'
+import { KnownSets } from '../client/verifying/known-sets.ts'
 import { withHeader } from '../proofs/anchor.ts'
 import {
   genesisBlock,
@@ -41,7 +42,7 @@ export function anchorOf(trust: Trust): Anchor {
 /** The latest block that any node can prove. @throws as `latestOf` */
 export function provenLatest(http: HttpOptions, anchor: Anchor, known?: KnownBlock): Promise<Latest> {
   return latestOf(http, known, async (): Promise<Survey<Report>> => {
-    const claims = await surveyOn(http, anchor.trust)
+    const claims = await survey(http)
     const [answers, errors] = [[] as Report[], [...claims.errors]]
     for (const report of claims.answers.toSorted((a, b) => b.height - a.height)) {
       const isLower = answers.some(({ height }) => height >= report.height)
@@ -50,26 +51,12 @@ export function provenLatest(http: HttpOptions, anchor: Anchor, known?: KnownBlo
         const node = at({ ...http, timeoutMs }, report.node)
         answers.push(isLower ? report : { ...report, height: await provenHeight(node, anchor, report) })
       } catch (error) {
-        if (!(error instanceof ClientError)) throw error
+        if (!(error instanceof ClientError) || error instanceof Cancelled) throw error
         errors.push(error)
       }
     }
     return { answers, errors }
   })
-}
-
-async function surveyOn(http: HttpOptions, { genesis }: Trust): Promise<Survey<Report>> {
-  const { answers, errors } = await survey(http)
-  const own = { answers: [] as Report[], errors: [...errors] }
-  for (const report of answers) {
-    try {
-      requireChain(report.node, report.status.genesisHash, genesis.hash)
-      own.answers.push(report)
-    } catch (error) {
-      own.errors.push(error as ClientError)
-    }
-  }
-  return own
 }
 
 /** The last header that a node proves, which may be above the one that it reports. A height below the anchor is taken
@@ -111,7 +98,7 @@ export async function anchorBefore(http: HttpOptions, anchor: Anchor, start: Sta
   const { from, since, to = Infinity } = start
   const isBefore = ({ height, time }: TrustedBlock) => height < to && (height < from || time < since)
   if (!isBefore({ ...anchor.block, height: anchor.block.height + 1 })) return anchor
-  const { height, oldestHeight, nodes } = highestOf(await surveyOn(http, anchor.trust))
+  const { height, oldestHeight, nodes } = highestOf(await survey(http))
   const sets = new KnownSets(anchor.trust)
   let found = anchor.block
   /** The heights that are left to search. */

@@ -1,9 +1,9 @@
 // A light client: follows a network from genesis or a trusted checkpoint, using only finalized headers. It trusts no
 // node, keeps a few kilobytes of state, and works with any node that responds.
 import { isPermanent, worstOf } from '../client/core/errors.ts'
-import { at } from '../client/core/failover.ts'
+import { at, type OneNode } from '../client/core/options.ts'
+import { type Cancellable, cancellable, requireNotAborted } from '../client/core/retries.ts'
 import { fetchHeaders, fetchNamespace } from '../client/verifying/fetch-proof.ts'
-import type { OneNode } from '../client/core/requests.ts'
 import {
   type CheckpointJson,
   checkpointAt,
@@ -73,21 +73,21 @@ export class LightClient {
 
   /** Returns the next final headers and advances the tip to the last; empty if no node has more.
    *  @throws ForkError; ClientError if no node gives a valid response. */
-  nextHeaders(): Promise<readonly ProvenHeader[]> {
-    return this.#next((http) => this.#headers(http))
+  nextHeaders(call?: Cancellable): Promise<readonly ProvenHeader[]> {
+    return this.#next((http) => this.#headers(http), call)
   }
 
   /** Like `nextHeaders`, with a namespace's complete contents in these blocks. */
-  nextBlocks(namespace: string): Promise<readonly NamespaceBlock[]> {
-    return this.#next((http) => this.#blocks(http, namespace))
+  nextBlocks(namespace: string, call?: Cancellable): Promise<readonly NamespaceBlock[]> {
+    return this.#next((http) => this.#blocks(http, namespace), call)
   }
 
   /** Like `nextBlocks`, but uses span proofs where the chain has them. So it returns no headers, and may leave out blocks
    *  without messages, except the last. */
-  async nextMessages(namespace: string): Promise<readonly SpanBlock[]> {
+  async nextMessages(namespace: string, call?: Cancellable): Promise<readonly SpanBlock[]> {
     const { sets, pageBlocks } = this.#fetcher
     const query = { ...this.#range(), namespace, to: Infinity, pageBlocks }
-    const page = await this.#fetcher.next((http) => readPage(http, sets, query), this.#tip)
+    const page = await this.#fetcher.next((http) => readPage(http, sets, query), this.#tip, call)
     this.#tip = page?.last ?? this.#tip
     return page?.blocks ?? []
   }
@@ -107,9 +107,10 @@ export class LightClient {
 
   /** Asks every node for the latest verified block, or its own latest. @throws ForkError if a node has a different
    *  final block. */
-  async crossCheck(): Promise<void> {
-    const { http } = this.#fetcher
+  async crossCheck(call?: Cancellable): Promise<void> {
+    const http = cancellable(this.#fetcher.http, call)
     await Promise.all(http.nodes.map((node) => this.#fetcher.compare(at(http, node))))
+    requireNotAborted(http)
   }
 
   #range() {
@@ -125,8 +126,8 @@ export class LightClient {
     return page && { ...page, headers: page.blocks }
   }
 
-  async #next<T extends ProvenHeader>(read: Blocks<T>): Promise<readonly T[]> {
-    const blocks: readonly T[] = (await this.#fetcher.next(read, this.#tip))?.headers ?? []
+  async #next<T extends ProvenHeader>(read: Blocks<T>, call: Cancellable | undefined): Promise<readonly T[]> {
+    const blocks: readonly T[] = (await this.#fetcher.next(read, this.#tip, call))?.headers ?? []
     const last = blocks.at(-1)
     if (last !== undefined) this.#tip = trustedBlockOf(this.trust, last)
     return blocks

@@ -1,12 +1,21 @@
 // Reads verified pages from whichever node has them, and cross-checks the nodes for forks. A fork (two final blocks at
 // one height) violates the fault model, so reading stops with the evidence.
-import { childOf, requireDuration, sleep } from '../client/core/durations.ts'
-import { ClientError, isPruned, worstOf } from '../client/core/errors.ts'
-import { at, firstAnswer, type Race } from '../client/core/failover.ts'
-import { type Answer, fetchHeaders, type RangeNode, rangeMax } from '../client/verifying/fetch-proof.ts'
-import { type ClientOptions, type HttpOptions, httpOptionsOf, type OneNode } from '../client/core/requests.ts'
-import { KnownSets } from '../client/verifying/known-sets.ts'
+import { requireDuration } from '../client/core/durations.ts'
+import { Cancelled, ClientError, isPruned, worstOf } from '../client/core/errors.ts'
+import { firstAnswer, type Outcome, type Race } from '../client/core/failover.ts'
+import {
+  at,
+  type ClientOptions,
+  type HttpOptions,
+  httpOptionsOf,
+  type OneNode,
+} from '../client/core/options.ts'
+import { type Cancellable, cancellable, pause, pausedMs } from '../client/core/retries.ts'
+import { childOf, sleep } from '../client/core/signals.ts'
 import { type KnownBlock, lacking, reportOf } from '../client/reading/latest.ts'
+import { type Answer, fetchHeaders, rangeMax, type RangeNode } from '../client/verifying/fetch-proof.ts'
+import { KnownSets } from '../client/verifying/known-sets.ts'
+import { LongPolls } from './long-polls.ts'
 import {
   type FinalHeaderJson,
   type ForkJson,
@@ -28,12 +37,12 @@ export interface FollowerOptions extends ClientOptions {
   /** Blocks per request. A span proof may cover more. */
   readonly pageBlocks?: number
   /** While there are no new blocks, one node holds a request open. The others, and older nodes, are polled at this
-   *  interval. */
+   *  interval, and the others less often once the reader has been idle for a while. */
   readonly pollMs?: number
   /** Interval between cross-checks of a block with another node. */
   readonly crossCheckMs?: number
-  /** Called with the reason when a node is skipped. */
-  readonly onFailure?: (error: ClientError) => void
+  /** Called with the reason whenever a node is skipped. Without it, warnings are printed as by `Client`. */
+  readonly onFailure?: ((error: ClientError) => void) | undefined
 }
 
 /** More validators were Byzantine than the network tolerates. Operators must decide which branch to follow. */
@@ -62,8 +71,6 @@ export type GiveUp = (errors: readonly ClientError[]) => ClientError | undefined
 const recentMax = 64
 /** A cross-check that takes longer continues in the background. */
 const crossCheckWaitMs = 500
-/** How long a node holds a request for the next block. It is short, because the node may be behind. */
-const holdMs = 2_000
 
 interface Polling {
   readonly signal: AbortSignal | undefined
@@ -80,17 +87,24 @@ export class PageFetcher {
   readonly #crossCheckMs: number
   readonly #onFailure: (error: ClientError) => void
   /** The latest verified block, with its finality proof. */
-  #head: { readonly height: Height; readonly id: BlockId; readonly proof: FinalHeaderJson } | undefined
+  #head:
+    | {
+        readonly height: Height
+        readonly id: BlockId
+        readonly proof: FinalHeaderJson
+        readonly servedBy: string
+      }
+    | undefined
   /** Ids of that block and the ones before it, by height, oldest first. */
   readonly #recent = new BoundedMap<Height, BlockId>(recentMax)
-  /** Index of the node to ask first. */
-  #turn = 0
-  /** Index of a node that has passed a cross-check, and gets the next turn. */
-  #nextTurn: number | undefined
+  /** A node that has passed a cross-check, and serves the next page that has not been requested yet. */
+  #checkedNode: string | undefined
   #crossCheckedAtMs = Number.NEGATIVE_INFINITY
 
-  constructor({ trust, pageBlocks, pollMs, crossCheckMs, onFailure, ...http }: FollowerOptions) {
-    this.http = httpOptionsOf({ busyTimeoutMs: 2_000, ...http })
+  constructor(options: FollowerOptions) {
+    const { trust, pageBlocks, pollMs, crossCheckMs, onFailure } = options
+    // `onFailure` hears of every failure, so it needs no reports on top.
+    this.http = httpOptionsOf({ busyTimeoutMs: 2_000, ...options, onFailure: onFailure && (() => undefined) })
     this.sets = new KnownSets(trust)
     this.pageBlocks = pageBlocksOf(pageBlocks ?? 200)
     this.#pollMs = requireDuration('pollMs', pollMs ?? 500)
@@ -100,21 +114,28 @@ export class PageFetcher {
 
   /** The first valid page after block `tip`; undefined if no node has one.
    *  @throws ForkError; ClientError if all nodes fail, or the page exists and none serves it. */
-  async next<T extends Headers>(read: PageReader<T>, tip: TrustedBlock): Promise<T | undefined> {
-    const race = { startAt: this.#turn, onFailure: this.#onFailure }
-    const { answer, errors, hasNothing } = await firstAnswer(this.http, this.#checked(read), race)
+  async next<T extends Headers>(
+    read: PageReader<T>,
+    tip: TrustedBlock,
+    call?: Cancellable,
+  ): Promise<T | undefined> {
+    const http = cancellable(this.http, call)
+    const race = { onFailure: this.#onFailure }
+    const { answer, errors, hasNothing } = await firstAnswer(http, this.#checked(read), race)
     if (answer !== undefined) this.#moveTo(answer)
     else if (!hasNothing) throw worstOf(errors)
-    else for (const { node } of errors.filter(isPruned)) await this.#requireNotAhead(node, tip)
+    else for (const { node } of errors.filter(isPruned)) await this.#requireNotAhead(at(http, node), tip)
     return answer
   }
 
   /** A node that claims to have pruned the next block must prove a later one, or it could stop this client. */
-  async #requireNotAhead(node: string, block: TrustedBlock): Promise<void> {
-    const http = at(this.http, node)
+  async #requireNotAhead(http: OneNode, block: TrustedBlock): Promise<void> {
+    const { node } = http
     const height = await reportOf(http)
       .then((report) => provenHeight(http, { trust: this.sets.trust, block }, report))
-      .catch((error: unknown) => (error instanceof ClientError ? 0 : Promise.reject(error)))
+      .catch((error: unknown) =>
+        error instanceof ClientError && !(error instanceof Cancelled) ? 0 : Promise.reject(error),
+      )
     if (height <= block.height) return
     const sentence = `${node} has pruned block ${block.height + 1}, and the other nodes are behind it`
     throw new ClientError('busy', sentence, { node })
@@ -131,31 +152,36 @@ export class PageFetcher {
       isPauseSkipped,
     }: Polling & Pick<Race, 'patience'> & { readonly isPauseSkipped?: () => boolean },
   ): Promise<T | undefined> {
-    const { nodes, health, now, sleep: pause } = this.http
-    const unlessPaused: PageReader<T> = (http) => {
-      const paused = health.pauses.get(http.node)
-      return paused !== undefined && now() < paused.untilMs ? Promise.reject(paused.error) : read(http)
-    }
-    const { answer } = await firstAnswer({ ...this.http, signal }, unlessPaused, {
-      startAt: this.#turn,
+    const { nodes, endpoints } = this.http
+    const unlessPaused: PageReader<T> = (http) =>
+      pausedMs(http, http.node) > 0 ? Promise.reject(endpoints.of(http.node).pause?.error) : read(http)
+    const race = firstAnswer({ ...this.http, signal }, unlessPaused, {
       patience,
       onFailure: this.#onFailure,
       betweenRounds: async ({ errors, hasNothing }, over) => {
         const error = giveUp(errors.length === new Set(nodes).size ? errors : [])
         if (error !== undefined) throw error
-        if (!(hasNothing && isPauseSkipped?.())) await pause(this.#pollMs, over)
+        if (!(hasNothing && isPauseSkipped?.()))
+          await pause({ ...this.http, signal: over }, this.#pollMs, errors)
       },
     })
+    const answer = await answerUnlessAborted(race)
     giveUp([])
-    if (answer !== undefined) this.#turn = nodes.indexOf(answer.servedBy)
+    if (answer !== undefined) endpoints.prefer(answer.servedBy)
     return answer
   }
 
   /** Yields page after page until `signal` aborts. @throws ForkError, or the error from `giveUp`.
-   *  @param polling.to the last block that `read` will ask for. */
+   *  @param polling.to the last block that `read` will ask for.
+   *  @param polling.isQuiet whether a page has nothing that the reader is waiting for. */
   async *follow<T extends Headers>(
     read: PageReader<T>,
-    { signal, giveUp, to = Infinity }: Polling & { readonly to?: number },
+    {
+      signal,
+      giveUp,
+      to = Infinity,
+      isQuiet,
+    }: Polling & { readonly to?: number; readonly isQuiet?: (page: T) => boolean },
   ): AsyncGenerator<T> {
     const stop = childOf(signal)
     const requests = new PageRequests(to, stop.signal)
@@ -169,20 +195,30 @@ export class PageFetcher {
       void crossCheck()
       return giveUp(errors)
     }
-    // Until no node has had a page, a held request would only delay the one to a node that is further ahead.
-    let isLive = false
-    const isPauseSkipped = () => {
-      const wasLive = isLive
-      isLive = true
-      return !wasLive
+    const polls = new LongPolls(this.http.timeoutMs)
+    const polling = {
+      signal: stop.signal,
+      giveUp: afterRound,
+      patience: (_node: string, asked: AbortSignal) => polls.patience(asked),
+      isPauseSkipped: () => polls.start(),
+    }
+    const isStaying = () => this.#checkedNode === undefined
+    const readHeld = (http: OneNode, waitMs: number) => {
+      const node: RangeNode = {
+        ...http,
+        requestRange: (own, range) => requests.request(own, range, { waitMs, isStaying }),
+      }
+      return read(node)
     }
     try {
       for (;;) {
-        if (requests.nodeAhead === undefined)
-          [this.#turn, this.#nextTurn] = [this.#nextTurn ?? this.#turn, undefined]
-        const reader = this.#checked(this.#holding(read, requests, () => isLive))
-        const page = await this.poll(reader, { signal: stop.signal, giveUp: afterRound, isPauseSkipped })
+        if (requests.nodeAhead === undefined && this.#checkedNode !== undefined) {
+          this.http.endpoints.prefer(this.#checkedNode)
+          this.#checkedNode = undefined
+        }
+        const page = await this.poll(this.#checked(polls.readerOf(readHeld)), polling)
         if (page !== undefined) {
+          if (!isQuiet?.(page)) polls.noteActivity()
           this.#moveTo(page)
           const wait = new AbortController()
           void crossCheck().then(() => wait.abort())
@@ -194,33 +230,6 @@ export class PageFetcher {
       }
     } finally {
       stop.abort()
-    }
-  }
-
-  /** A reader for one page that has one node at a time wait for it. If all did, all would send it. */
-  #holding<T>(read: PageReader<T>, requests: PageRequests, isLive: () => boolean): PageReader<T> {
-    const isStaying = () => this.#nextTurn === undefined
-    const readWith = (http: OneNode, waitMs: number) => {
-      const node: RangeNode = {
-        ...http,
-        requestRange: (own, range) => requests.request(own, range, { waitMs, isStaying }),
-      }
-      return read(node)
-    }
-    let isHeld = false
-    return async (http) => {
-      if (isHeld || !isLive()) return readWith(http, 0)
-      isHeld = true
-      try {
-        for (;;) {
-          const askedAtMs = performance.now()
-          const page = await readWith(http, holdMs)
-          // A node that does not wait is polled.
-          if (page !== undefined || performance.now() - askedAtMs < holdMs / 2) return page
-        }
-      } finally {
-        isHeld = false
-      }
     }
   }
 
@@ -239,8 +248,7 @@ export class PageFetcher {
     if (ours === undefined || ours === theirs.block.id) return height >= head.height
     if (!this.#areQuorumAt(head.height + 1, theirs.block.finality.signers)) {
       const sentence = `${http.node} has another history, signed by validators that have since left`
-      http.health.failed(http.node)
-      this.#onFailure(new ClientError('bad-proof', sentence, { node: http.node }))
+      this.#skip(new ClientError('bad-proof', sentence, { node: http.node }))
       return false
     }
     const first = ours === head.id ? head.proof : await this.#proofOf(height, ours, http.signal)
@@ -271,21 +279,22 @@ export class PageFetcher {
   #moveTo(page: Headers): void {
     for (const { id, header } of page.headers.slice(-recentMax)) {
       this.#recent.set(header.height, id)
-      this.#head = { height: header.height, id, proof: lastOf(page) }
+      this.#head = { height: header.height, id, proof: lastOf(page), servedBy: page.servedBy }
     }
-    this.#turn = this.http.nodes.indexOf(page.servedBy)
+    this.http.endpoints.prefer(page.servedBy)
   }
 
   /** Cross-checks with the next node and then reads from it, unless it is behind. The current one may serve a fork, or be
    *  slow. */
   async #crossCheckIfDue(signal: AbortSignal): Promise<void> {
-    const { nodes, health, now } = this.http
-    if (this.#head === undefined || now() - this.#crossCheckedAtMs < this.#crossCheckMs) return
-    const node = health.inOrder(nodes, this.#turn + 1).find((each) => each !== nodes[this.#turn])
+    const { nodes, endpoints, now } = this.http
+    const current = this.#head?.servedBy
+    if (current === undefined || now() - this.#crossCheckedAtMs < this.#crossCheckMs) return
+    const node = endpoints.readOrder(nodes, nodes.indexOf(current) + 1).find((each) => each !== current)
     if (node === undefined) return
     this.#crossCheckedAtMs = Number.POSITIVE_INFINITY
     try {
-      if (await this.compare(at(this.http, node, signal))) this.#nextTurn = nodes.indexOf(node)
+      if (await this.compare(at(this.http, node, signal))) this.#checkedNode = node
     } finally {
       this.#crossCheckedAtMs = now()
     }
@@ -293,11 +302,12 @@ export class PageFetcher {
 
   /** The finality proof of an earlier block that this client followed. */
   async #proofOf(height: Height, id: BlockId, signal?: AbortSignal): Promise<FinalHeaderJson | undefined> {
-    const { answer } = await firstAnswer({ ...this.http, signal }, async (http) => {
-      const found = await this.#headers(http, { from: height, to: height })
-      return found?.block.id === id ? lastOf(found) : undefined
-    })
-    return answer
+    return answerUnlessAborted(
+      firstAnswer({ ...this.http, signal }, async (http) => {
+        const found = await this.#headers(http, { from: height, to: height })
+        return found?.block.id === id ? lastOf(found) : undefined
+      }),
+    )
   }
 
   /** Undefined if the node fails. */
@@ -307,10 +317,15 @@ export class PageFetcher {
     } catch (error) {
       if (!(error instanceof ClientError)) throw error
       if (http.signal?.aborted) return undefined
-      http.health.failed(http.node)
-      this.#onFailure(error)
+      this.#skip(error)
       return undefined
     }
+  }
+
+  #skip(error: ClientError): void {
+    this.http.endpoints.failed(error.node)
+    this.http.endpoints.reports.tolerate([error])
+    this.#onFailure(error)
   }
 }
 
@@ -326,11 +341,19 @@ export function lagWatch(known: KnownBlock): <T>(read: PageReader<T>) => PageRea
         error instanceof ClientError ? undefined : Promise.reject(error),
       )
       const shortfall = report && lacking(report, known)
-      if (shortfall !== undefined) throw new ClientError('busy', `${node} ${shortfall.problem}`, { node })
+      if (shortfall !== undefined) throw shortfall
     }
     current.add(node)
     return page
   }
+}
+
+/** A reader ends without an error at its signal. */
+function answerUnlessAborted<T>(race: Promise<Outcome<T>>): Promise<T | undefined> {
+  return race.then(
+    ({ answer }) => answer,
+    (error: unknown) => (error instanceof Cancelled ? undefined : Promise.reject(error)),
+  )
 }
 
 /** The last header of a verified proof, with its finalization. */

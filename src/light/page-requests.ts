@@ -1,10 +1,11 @@
 // Makes the requests of a reader that follows the chain: sizes its pages to the line, has the node wait for the next block,
 // and fetches the next page while this one is verified. None of this affects what the reader accepts.
-import { childOf, sleep } from '../client/core/durations.ts'
 import { ClientError } from '../client/core/errors.ts'
 import type { Reply } from '../client/core/exchange.ts'
+import type { OneNode } from '../client/core/options.ts'
+import { requestJson } from '../client/core/requests.ts'
+import { childOf, sleep } from '../client/core/signals.ts'
 import type { RangeRequest } from '../client/verifying/fetch-proof.ts'
-import { type OneNode, requestJson } from '../client/core/requests.ts'
 import { newestHeaderOf } from '../proofs/attach-sets.ts'
 
 /** The first page is small, so that its first item comes early. Later ones take about `pageMs` to download. */

@@ -1,12 +1,13 @@
 // The verified pages of a namespace after a cursor (protocol N3 and N4). `readPage` alone knows which proofs they are
 // made of.
-import { sleep } from '../client/core/durations.ts'
-import { ClientError, isPermanent, isInvalid, isPruned, worstOf } from '../client/core/errors.ts'
-import { hedgeMs } from '../client/core/failover.ts'
-import { fetchHeaders, fetchNamespace, fetchSpans } from '../client/verifying/fetch-proof.ts'
-import type { HttpOptions, OneNode } from '../client/core/requests.ts'
-import { KnownSets } from '../client/verifying/known-sets.ts'
+import { hedgeMs } from '../client/core/endpoints.ts'
+import { Busy, ClientError, isInvalid, isPermanent, isPruned, worstOf } from '../client/core/errors.ts'
+import type { HttpOptions, OneNode } from '../client/core/options.ts'
+import { pausedMs, retry } from '../client/core/retries.ts'
+import { sleep } from '../client/core/signals.ts'
 import type { KnownBlock } from '../client/reading/latest.ts'
+import { fetchHeaders, fetchNamespace, fetchSpans } from '../client/verifying/fetch-proof.ts'
+import { KnownSets } from '../client/verifying/known-sets.ts'
 import { hasNextSet } from '../proofs/anchor.ts'
 import {
   asSpans,
@@ -138,7 +139,7 @@ export async function* pagesAfter(
     tiedPages(fetcher, anchor.block.height < from ? trust : own, { query, pins }, reading),
     fetcher.follow(
       reading.watched((http) => readPage(http, fetcher.sets, query)),
-      { ...reading, to },
+      { ...reading, to, isQuiet: ({ blocks }) => blocks.every(({ messages }) => messages.length === 0) },
     ),
   ]
   for (const source of sources)
@@ -154,16 +155,13 @@ const overloadMaxMs = 60_000
 
 /** 0 if `http.signal` aborts first. */
 async function latestHeight(http: HttpOptions, anchor: Anchor, known: KnownBlock): Promise<number> {
-  const deadline = http.now() + overloadMaxMs
-  for (;;) {
-    try {
-      return (await provenLatest(http, anchor, known)).height
-    } catch (error) {
-      if (http.signal?.aborted) return 0
-      const pause = error instanceof ClientError ? http.health.pauses.get(error.node) : undefined
-      if (pause === undefined || pause.error !== error || http.now() >= deadline) throw error
-      await http.sleep(Math.max(hedgeMs, pause.untilMs - http.now()), http.signal)
-    }
+  const pauseAfter = (error: ClientError) =>
+    error instanceof Busy ? Math.max(hedgeMs, pausedMs(http, error.node)) : undefined
+  try {
+    return (await retry(http, () => provenLatest(http, anchor, known), pauseAfter, overloadMaxMs)).height
+  } catch (error) {
+    if (http.signal?.aborted) return 0
+    throw error
   }
 }
 
@@ -290,11 +288,11 @@ function requirePin({ node }: OneNode, { id }: { readonly id: string }, pin: Nam
 const invalidMaxMs = 30_000
 
 /** Gives up only if no node can help, so that one faulty node cannot stop a consumer while the others are down. */
-function giveUpOf({ now, health }: HttpOptions): GiveUp {
+function giveUpOf({ now, endpoints }: HttpOptions): GiveUp {
   let sinceMs: number | undefined
   // Another node behind the same address may have the block.
   const isFinal = (error: ClientError) =>
-    isPermanent(error) && !(isPruned(error) && health.balancers.isBalanced(error.node))
+    isPermanent(error) && !(isPruned(error) && endpoints.balancers.isBalanced(error.node))
   return (errors) => {
     const isHopeless = (error: ClientError) =>
       isPermanent(error) || isInvalid(error) || error.code === 'bad-proof'

@@ -1,6 +1,7 @@
 // Reads auctions from proofs, so it trusts no node, and asks the validators to open their bids when the deadline has passed.
-import { requireDuration, sleep } from '../client/core/durations.ts'
-import { httpOptionsOf } from '../client/core/requests.ts'
+import { requireDuration } from '../client/core/durations.ts'
+import { httpOptionsOf } from '../client/core/options.ts'
+import { cancellable, pause } from '../client/core/retries.ts'
 import { Client, ClientError, type ClientOptions, isPruned, VerifiedClient } from '../client/index.ts'
 import { isHexOf } from '../codec/index.ts'
 import { type Anchor, anchorBefore, anchorOf, provenLatest } from '../light/heights.ts'
@@ -79,15 +80,31 @@ export class PendingError extends Error {
 const pageBlocks = 200
 const pollMinMs = 20
 const pollMaxMs = 1_000
-const timeouts = { busyTimeoutMs: 2_000, timeoutMs: 10_000 }
+
+/** `onFailure` hears of the reader's failures, so its other clients need not report theirs. */
+function clientOptionsOf<T extends ClientOptions>(options: T): T {
+  return {
+    busyTimeoutMs: 2_000,
+    timeoutMs: 10_000,
+    ...options,
+    onFailure: options.onFailure && (() => undefined),
+  }
+}
+
+/** These readers throw the signal's own reason. */
+function withReason<T>(reading: Promise<T>): Promise<T> {
+  return reading.catch((error: unknown) =>
+    Promise.reject(error instanceof ClientError && error.code === 'aborted' ? error.cause : error),
+  )
+}
 
 /** Waits for the deadline and resolves with all bids of an auction, in chain order. Every reader gets the same list, now or later.
  *  @throws PendingError; ClientError if no node answers at the start or has the blocks; the reason of `signal`. */
 export async function openAuction(options: AuctionOptions): Promise<readonly Bid[]> {
   const { senders, onSkip, signal } = options
   const opensAt = requireTime('opensAt', options.opensAt)
-  const client = new VerifiedClient({ ...timeouts, ...options })
-  const start = await startOf(client, options.from)
+  const client = new VerifiedClient(clientOptionsOf(options))
+  const start = await withReason(startOf(client, options))
   const auctions = new Auctions({ counts: (time) => time === opensAt, senders, onSkip }, start.time)
   auctions.expect(opensAt)
   for await (const { bids } of read(
@@ -105,16 +122,16 @@ export async function findAnnouncement(
 ): Promise<Announcement | undefined> {
   const { namespace, seller, onSkip, signal } = options
   if (!isHexOf(seller, 32)) throw new TypeError('seller: expected 64 lower-case hex digits')
-  const client = new VerifiedClient({ ...timeouts, ...options })
-  const checkpoint = await startOf(client, options.from)
+  const client = new VerifiedClient(clientOptionsOf(options))
+  const checkpoint = await withReason(startOf(client, options))
   const light = new LightClient({ ...options, trust: client.trust, checkpoint, pageBlocks })
   let stuckAt: TrustedBlock | undefined
   for (;;) {
     signal?.throwIfAborted()
-    const blocks = await light.nextMessages(namespace)
+    const blocks = await withReason(light.nextMessages(namespace, { signal }))
     if (blocks.length === 0) {
-      const http = { ...httpOptionsOf({ ...timeouts, ...options }), signal }
-      const { node, height } = await provenLatest(http, { trust: light.trust, block: light.tip })
+      const http = { ...httpOptionsOf(clientOptionsOf(options)), signal }
+      const { node, height } = await withReason(provenLatest(http, { trust: light.trust, block: light.tip }))
       if (height <= light.tip.height) return undefined
       if (stuckAt === light.tip)
         throw new ClientError('busy', `${node} has block ${height}, but does not serve its messages`, {
@@ -205,14 +222,9 @@ async function* read(
   options: SealedReaderOptions,
   { auctions, start, idleMs }: { auctions: Auctions; start: TrustedBlock; idleMs: number },
 ): AsyncGenerator<Round> {
-  const {
-    namespace,
-    signal,
-    onFailure,
-    x25519,
-    now = () => performance.now(),
-    sleep: pause = sleep,
-  } = options
+  const { namespace, signal, onFailure, x25519 } = options
+  const http = cancellable(httpOptionsOf(clientOptionsOf(options)), options)
+  const { now } = http
   const waitTimeoutMs = requireDuration('waitTimeoutMs', options.waitTimeoutMs ?? Infinity)
   if (options.trust.genesis.faultModel === 'synchronous')
     throw new RangeError(String(committeeAt(options.trust, Infinity)))
@@ -224,19 +236,31 @@ async function* read(
     ...options,
     checkpoint: start,
     pageBlocks,
-    onFailure: (error) => isTransient(error) && onFailure?.(error),
+    onFailure: onFailure && ((error) => isTransient(error) && onFailure(error)),
   })
   // Calls go to the nodes in turn, so that one that drops them cannot keep a bid sealed.
-  const caller = new Client({ ...timeouts, ...options, isSpread: options.fanout === undefined })
-  while (signal?.aborted !== true) {
-    const before = light.tip.height
-    let blocks: readonly SpanBlock[] = []
+  const caller = new Client({ ...clientOptionsOf(options), isSpread: options.fanout === undefined })
+  const errors: ClientError[] = []
+  const nextBlocks = async (): Promise<readonly SpanBlock[]> => {
     try {
-      blocks = await light.nextMessages(namespace)
+      const blocks = await light.nextMessages(namespace, { signal })
       hasRead = true
+      return blocks
     } catch (error) {
-      if (!isTransient(error)) throw error
+      if (!signal?.aborted && !isTransient(error)) throw error
+      errors.push(error as ClientError)
+      return []
     }
+  }
+  const noteFailure = (error: unknown): void => {
+    if (!(error instanceof ClientError)) throw error
+    errors.push(error)
+    if (!signal?.aborted) onFailure?.(error)
+  }
+  for (;;) {
+    const before = light.tip.height
+    const blocks = await nextBlocks()
+    if (signal?.aborted) return
     const trust = { ...light.trust, x25519 }
     for (const block of blocks) auctions.add(trust, block, now())
     for (let round = auctions.takeComplete(); round !== undefined; round = auctions.takeComplete())
@@ -249,15 +273,12 @@ async function* read(
     // The chain skips duplicate messages, so an identical call sent before the deadline would suppress this one. Taking
     // the timestamp from the latest block id prevents that, because nobody can predict the id.
     const timestamp = Number.parseInt(light.tip.id.slice(0, 8), 16)
-    if (calls.length > 0)
-      await caller.send(calls.map((data) => ({ namespace, data, timestamp }))).catch((error: unknown) => {
-        if (!(error instanceof ClientError)) throw error
-        onFailure?.(error)
-      })
+    const messages = calls.map((data) => ({ namespace, data, timestamp }))
+    if (messages.length > 0) await caller.send(messages, { signal }).catch(noteFailure)
     const { opensAt = Infinity, dueAtMs } = auctions.first ?? {}
     if (dueAtMs !== undefined && now() - dueAtMs > waitTimeoutMs) throw pendingOf(auctions)
     const waitMs = dueAtMs === undefined ? opensAt - Date.now() : Math.max(pollMinMs, (now() - dueAtMs) / 10)
-    await pause(Math.max(1, Math.min(waitMs, Math.max(idleMs, pollMinMs))), signal)
+    await pause(http, Math.max(1, Math.min(waitMs, Math.max(idleMs, pollMinMs))), errors.splice(0))
   }
 }
 
@@ -267,18 +288,25 @@ function pendingOf({ first }: Auctions): PendingError {
 }
 
 /** The proven block before an auction's first. */
-async function startOf(client: VerifiedClient, from: number): Promise<TrustedBlock> {
+async function startOf(
+  client: VerifiedClient,
+  { from, signal }: Pick<AuctionOptions, 'from' | 'signal'>,
+): Promise<TrustedBlock> {
   const first = client.trust.checkpoint ?? genesisBlock(client.trust)
   if (!Number.isSafeInteger(from) || from < 0 || (from <= first.height && first.height > 0))
     throw new RangeError(`from: expected a height of at least ${first.height + 1}, got ${String(from)}`)
-  const start = from - 1 <= first.height ? first : await blockAt(client, from - 1)
+  const start = from - 1 <= first.height ? first : await blockAt(client, from - 1, signal)
   if (start === undefined)
     throw new RangeError(`the auction cannot start at block ${from}: block ${from - 1} is not final`)
   return start
 }
 
-async function blockAt(client: VerifiedClient, height: number): Promise<TrustedBlock | undefined> {
-  const block = (await client.headers({ from: height, to: height }))?.block
+async function blockAt(
+  client: VerifiedClient,
+  height: number,
+  signal: AbortSignal | undefined,
+): Promise<TrustedBlock | undefined> {
+  const block = (await client.headers({ from: height, to: height, signal }))?.block
   return block && trustedBlockOf(client.trust, block)
 }
 
@@ -287,5 +315,8 @@ async function blockBefore(options: SealedReaderOptions, time: number): Promise<
   const first = anchorOf(options.trust)
   if (first.block.height > 0 && first.block.time >= time)
     throw new RangeError('after: bids of the first round may be older than the trusted checkpoint')
-  return anchorBefore(httpOptionsOf({ ...timeouts, ...options }), first, { from: 0, since: time })
+  const http = cancellable(httpOptionsOf(clientOptionsOf(options)), options)
+  return anchorBefore(http, first, { from: 0, since: time }).catch((error: unknown) =>
+    options.signal?.aborted ? first : Promise.reject(error),
+  )
 }

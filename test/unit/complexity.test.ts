@@ -8,7 +8,7 @@ import { root, toolPath } from '../../scripts/paths.mjs'
 
 const rule = 'noExcessiveCognitiveComplexity'
 /** Lower the number when you remove a file from the list. */
-const exemptFilesMax = 18
+const exemptFilesMax = 17
 
 interface Section {
   readonly includes: readonly string[]

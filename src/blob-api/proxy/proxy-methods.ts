@@ -1,7 +1,7 @@
 // Serves the blob API from several upstream nodes, with failover. A rollup retries a height only on the "from the
 // future" error, and ev-node skips it after any other, so that error is returned for any block that no node can
 // currently serve.
-import { setTimeout as pause } from 'node:timers/promises'
+import { cancellable, pause } from '../../client/core/retries.ts'
 import type { Height } from '../../types/index.ts'
 import { BoundedMap } from '../../util/bounded-map.ts'
 import type { Call, CallHandler } from '../calls.ts'
@@ -53,10 +53,10 @@ export class ProxyMethods implements CallHandler {
       tipHeight: () => this.#tip,
       firstHeight: () => 0,
       onFinalBlock: (listener) => upstreams.onTip(listener),
-      header: (height, { signal }) => persist(signal, () => this.#header(height, signal)),
+      header: (height, { signal }) => this.#persist(signal, () => this.#header(height, signal)),
       blobs: async (height, namespace, { signal }) => {
         const params = [height, [Buffer.from(namespace).toString('base64')]]
-        const { header, result } = await persist(signal, () =>
+        const { header, result } = await this.#persist(signal, () =>
           this.#read(height, { method: 'blob.GetAll', params, signal }),
         )
         return { chainId: header.chain_id, time: header.time, blobs: result }
@@ -77,11 +77,11 @@ export class ProxyMethods implements CallHandler {
     if (method === 'blob.Submit') return this.#submit(call)
     if (method === 'header.LocalHead' || method === 'header.NetworkHead') return this.#head(call)
     if (method === 'header.Tail') return this.#tail(call)
-    if (method === 'header.SyncWait') return persist(signal, () => this.#forward(call, deadline()))
+    if (method === 'header.SyncWait') return this.#persist(signal, () => this.#forward(call, deadline()))
     if (method !== 'header.WaitForHeight') return this.#forward(call, deadline())
     const height = heightOf(params[0])
     await this.#subscriptions.untilFinal(height, signal)
-    return persist(signal, () => this.#header(height, signal))
+    return this.#persist(signal, () => this.#header(height, signal))
   }
 
   get #tip(): Height {
@@ -180,8 +180,8 @@ export class ProxyMethods implements CallHandler {
       } catch (error) {
         if (!isOverQuota(error)) throw error
         const hasTime = performance.now() + waitMs + quotaRetry.reserveMs < untilMs
-        if (!hasTime || !(await pause(waitMs, true, { signal }).catch(() => false)))
-          throw new RpcError(error.message)
+        if (hasTime) await this.#pause(waitMs, signal)
+        if (!hasTime || signal.aborted) throw new RpcError(error.message)
       }
     }
   }
@@ -201,9 +201,25 @@ export class ProxyMethods implements CallHandler {
         }
       }
       if (refusal !== undefined) throw refusal
-      await pause(retryMs)
+      await this.#pause(retryMs, signal)
     }
     throw new RpcError(isSubmit ? `${timedOut} (${noneUp})` : noneUp)
+  }
+
+  /** Retries a call until it succeeds or the client disconnects. */
+  async #persist<T>(signal: AbortSignal, call: () => Promise<T>): Promise<T> {
+    for (;;) {
+      try {
+        return await call()
+      } catch (error) {
+        if (signal.aborted || !isFailure(error) || isFinal(error)) throw error
+        await this.#pause(retryMs, signal)
+      }
+    }
+  }
+
+  #pause(ms: number, signal: AbortSignal): Promise<void> {
+    return pause(cancellable(this.#upstreams.http, { signal }), ms)
   }
 
   /** Demotes a node that is in doubt or over its quota. @throws unless the call may go to the next node. */
@@ -232,16 +248,4 @@ function isOverQuota(error: unknown): error is RpcError & { readonly code: typeo
 function isFinal(error: unknown): boolean {
   if (isOverQuota(error)) return false
   return error instanceof RpcError && (error.code !== rpcCodes.failed || error.message === blobNotFound)
-}
-
-/** Retries a call until it succeeds or the client disconnects. */
-async function persist<T>(signal: AbortSignal, call: () => Promise<T>): Promise<T> {
-  for (;;) {
-    try {
-      return await call()
-    } catch (error) {
-      if (signal.aborted || !isFailure(error) || isFinal(error)) throw error
-      await pause(retryMs)
-    }
-  }
 }

@@ -1,5 +1,11 @@
 // One node behind the proxy: calls its blob API over HTTP, and tracks whether it is up and which height it has reached.
-import { setTimeout as pause } from 'node:timers/promises'
+import { Cancelled, ClientError, isDenied } from '../../client/core/errors.ts'
+import { textOf } from '../../client/core/exchange.ts'
+import type { OneNode } from '../../client/core/options.ts'
+import { cancellable, pause, within } from '../../client/core/retries.ts'
+import { childOf } from '../../client/core/signals.ts'
+import { chainHeader, Transfer } from '../../client/core/transfer.ts'
+import { isUnsent } from '../../client/core/unreachable.ts'
 import type { Height } from '../../types/index.ts'
 import { RpcError } from '../errors.ts'
 
@@ -30,8 +36,6 @@ interface Reply<T> {
 }
 
 interface Watcher {
-  /** Why a node with this genesis hash must not be used; undefined if it is acceptable. */
-  objection(genesisHash: string): string | undefined
   /** Called after each successful health check. */
   onUp(): void
   onDown(reason: string): void
@@ -43,18 +47,25 @@ const checkTimeoutMs = 10_000
 const idleCheckMs = 2_000
 const downCheckMs = 250
 const noResponseInTime = 'no response in time'
-const connectErrors = ['ECONNREFUSED', 'ENOTFOUND', 'EAI_AGAIN', 'UND_ERR_CONNECT_TIMEOUT']
+const waitMethod = 'header.WaitForHeight'
 
 export class Upstream {
   readonly url: string
+  readonly #http: OneNode
   /** Its latest final block, as of the last health check. */
   tip: Height = 0
   isUp = false
   /** Calls in flight, which abort when it goes down. */
   readonly #calls = new Set<AbortController>()
 
-  constructor(url: string) {
+  constructor(url: string, http: OneNode) {
     this.url = url
+    this.#http = http
+  }
+
+  /** The URL as the client's core knows it. */
+  get node(): string {
+    return this.#http.node
   }
 
   /** @throws RpcError as the node returned it, or NoResponse. */
@@ -64,39 +75,51 @@ export class Upstream {
     signal: AbortSignal,
     timeoutMs: number,
   ): Promise<T> {
-    const call = new AbortController()
-    const abort = () => call.abort(new Error(noResponseInTime))
-    const timer = setTimeout(abort, timeoutMs)
-    signal.addEventListener('abort', abort)
-    if (signal.aborted) abort()
+    const call = childOf(signal)
     this.#calls.add(call)
     try {
-      return await this.#post(method, params, call.signal)
+      const limits = { signal: call.signal, timeoutMs: Math.max(1, timeoutMs) }
+      const reply = await within(this.#http, limits, (http) =>
+        this.#post<T>({ ...this.#http, ...http }, method, params),
+      )
+      if (reply?.jsonrpc !== '2.0')
+        throw new NoResponse("not a blob API; use the node's blobApi address", true)
+      if (reply.error !== undefined) throw new RpcError(String(reply.error.message), reply.error.code)
+      return reply.result
+    } catch (error) {
+      throw error instanceof ClientError ? noResponseOf(error, signal) : error
     } finally {
-      clearTimeout(timer)
-      signal.removeEventListener('abort', abort)
       this.#calls.delete(call)
+      call.abort()
     }
   }
 
-  async #post<T>(method: string, params: readonly unknown[], signal: AbortSignal): Promise<T> {
+  /** Null if the response is not JSON. @throws ClientError */
+  async #post<T>(http: OneNode, method: string, params: readonly unknown[]): Promise<Reply<T> | null> {
+    const { node, endpoints } = http
     const body = JSON.stringify({ jsonrpc: '2.0', id: 1, method, params }, withBigInts)
-    const headers = { 'content-type': 'application/json' }
-    const reply = await fetch(this.url, { method: 'POST', headers, body, redirect: 'manual', signal })
-      .then(async (response) => {
-        const text = await response.text()
-        if (response.status !== 401 && response.status !== 403) return JSON.parse(text) as Reply<T> | null
-        throw new NoResponse(`access denied (${response.status}); see --token-file`, false)
+    // A health check asks for the node's chain, so that it can say which that is.
+    const chain = this.isUp ? endpoints.genesisHash : undefined
+    const headers = { 'content-type': 'application/json', ...(chain && { [chainHeader]: chain }) }
+    const transfer = new Transfer(http, { timeoutMs: Infinity, isHeld: method === waitMethod })
+    try {
+      const response = await transfer.start(this.url.slice(node.length), {
+        method: 'POST',
+        headers,
+        body,
+        redirect: 'manual',
       })
-      .catch((error: Error) => {
-        if (error instanceof NoResponse) throw error
-        if (error instanceof SyntaxError) return null
-        const { code = '', message } = (error.cause ?? error) as NodeJS.ErrnoException
-        throw new NoResponse(message || code, !connectErrors.includes(code))
-      })
-    if (reply?.jsonrpc !== '2.0') throw new NoResponse("not a blob API; use the node's blobApi address", true)
-    if (reply.error !== undefined) throw new RpcError(String(reply.error.message), reply.error.code)
-    return reply.result
+      const text = await textOf(node, transfer, response)
+      const { status } = response
+      if (status === 409) throw new NoResponse('it belongs to another chain', false)
+      if (isDenied({ status })) throw new NoResponse(`access denied (${status}); see --token-file`, false)
+      return JSON.parse(text) as Reply<T> | null
+    } catch (error) {
+      if (error instanceof SyntaxError) return null
+      throw error
+    } finally {
+      transfer.close()
+    }
   }
 
   /** @throws as `call` does. */
@@ -105,18 +128,26 @@ export class Upstream {
     return genesis.commit.block_id.hash.toLowerCase()
   }
 
+  /** A node on another chain would corrupt a rollup's state. */
+  #requireChain(genesisHash: string): void {
+    const { endpoints, node } = this.#http
+    const wanted = endpoints.genesisHash ?? genesisHash
+    if (genesisHash !== wanted)
+      throw new Error(`it belongs to another chain: its genesis hash is ${genesisHash}, not ${wanted}`)
+    endpoints.responded(node, 200, genesisHash)
+  }
+
   /** Runs a health check after each of the node's blocks, until `signal` aborts. Never rejects. */
   async watch(watcher: Watcher, signal: AbortSignal): Promise<void> {
     let wasCut = false
     while (!signal.aborted) {
       try {
         // Another node may have taken over the address.
-        const objection = this.isUp ? undefined : watcher.objection(await this.genesisHash(signal))
-        if (objection !== undefined) throw new Error(objection)
+        if (!this.isUp) this.#requireChain(await this.genesisHash(signal))
         this.tip = Number((await this.call<Header>('header.LocalHead', [], signal, checkTimeoutMs)).height)
         this.isUp = true
         watcher.onUp()
-        await this.call('header.WaitForHeight', [this.tip + 1], signal, idleCheckMs).catch((error: Error) => {
+        await this.call(waitMethod, [this.tip + 1], signal, idleCheckMs).catch((error: Error) => {
           if (error instanceof RpcError) throw new Error('it is stopping')
           if (error.message !== noResponseInTime) throw error
         })
@@ -128,10 +159,18 @@ export class Upstream {
         this.isUp = false
         for (const call of this.#calls) call.abort(new Error('it failed a health check'))
         if (!signal.aborted) watcher.onDown((error as Error).message)
-        await pause(downCheckMs, undefined, { signal }).catch(() => undefined)
+        await pause(cancellable(this.#http, { signal }), downCheckMs)
       }
     }
   }
+}
+
+function noResponseOf(error: ClientError, signal: AbortSignal): NoResponse {
+  if (error instanceof Cancelled && (error.code === 'timeout' || signal.aborted))
+    return new NoResponse(noResponseInTime, true)
+  const outer = (error.cause ?? error) as Error
+  const { code = '', message } = (outer.cause ?? outer) as NodeJS.ErrnoException
+  return new NoResponse(message || code, !isUnsent(error))
 }
 
 function isCut(error: unknown): boolean {

@@ -1,6 +1,6 @@
 // The proxy's upstream nodes: tracks which are up, and the order in which to try them.
-import { setMaxListeners } from 'node:events'
 import { setTimeout as pause } from 'node:timers/promises'
+import { at, type HttpOptions, httpOptionsOf } from '../../client/core/options.ts'
 import type { Height } from '../../types/index.ts'
 import { Upstream } from './upstream.ts'
 
@@ -12,20 +12,27 @@ export interface ProxyLog {
 const startGraceMs = 1_000
 
 export class Upstreams {
-  /** In order of preference. */
-  #nodes: readonly Upstream[]
+  /** Has the nodes' chain, which is that of the first that responded, their order and their connections. */
+  readonly http: HttpOptions
+  readonly #upstreams: ReadonlyMap<string, Upstream>
   readonly #log: ProxyLog
   readonly #stopping = new AbortController()
   readonly #listeners = new Set<() => void>()
-  /** Taken from the first node that responded. A node on another chain would corrupt a rollup's state. */
-  #genesisHash: string | undefined
   /** The latest final block that any node has reported; undefined until one has responded. */
   tip: Height | undefined
 
   constructor(urls: readonly string[], log: ProxyLog) {
-    this.#nodes = [...new Set(urls)].map((url) => new Upstream(url))
+    const http = httpOptionsOf({ nodes: urls })
+    this.http = http
+    this.#upstreams = new Map(
+      http.nodes.map((node, index) => [node, new Upstream(urls[index] ?? node, at(http, node))]),
+    )
     this.#log = log
-    setMaxListeners(0, this.#stopping.signal)
+  }
+
+  /** In order of preference. */
+  get #nodes(): Upstream[] {
+    return this.http.endpoints.writeOrder.flatMap((node) => this.#upstreams.get(node) ?? [])
   }
 
   /** Returns the URLs of two reachable nodes that are on different chains, if there are any. */
@@ -63,8 +70,8 @@ export class Upstreams {
   }
 
   /** Moves a node that failed a call to the end of the preference order. */
-  demote(node: Upstream): void {
-    this.#nodes = [...this.#nodes.filter((other) => other !== node), node]
+  demote({ node }: Upstream): void {
+    this.http.endpoints.moveWrites(node, 'last')
   }
 
   /** Calls `listener` whenever `tip` increases. @returns the unsubscribe function. */
@@ -89,12 +96,6 @@ export class Upstreams {
       logged = reason
       failed()
     }
-    const objection = (genesisHash: string) => {
-      this.#genesisHash ??= genesisHash
-      return genesisHash === this.#genesisHash
-        ? undefined
-        : `it belongs to another chain: its genesis hash is ${genesisHash}, not ${this.#genesisHash}`
-    }
-    void node.watch({ objection, onUp, onDown }, this.#stopping.signal)
+    void node.watch({ onUp, onDown }, this.#stopping.signal)
   }
 }

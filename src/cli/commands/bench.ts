@@ -13,7 +13,7 @@ import {
   tableOf,
   type Workload,
 } from '../../bench/index.ts'
-import { sleep } from '../../client/core/durations.ts'
+import { sleep } from '../../client/core/signals.ts'
 import { plainHex, readTextFile } from '../../home/text.ts'
 import { makeFolderSync, replaceFileSync } from '../../storage/whole-file.ts'
 import {

@@ -2,8 +2,8 @@
 import { type Command, InvalidArgumentError } from 'commander'
 import { requireChain } from '../../client/core/errors.ts'
 import { firstAnswer } from '../../client/core/failover.ts'
-import { Client, ClientError, type FollowedBlock, type SenderTrust, toBase64 } from '../../client/index.ts'
 import { highestOf, type Latest, reportOf, survey } from '../../client/reading/latest.ts'
+import { Client, ClientError, type FollowedBlock, type SenderTrust, toBase64 } from '../../client/index.ts'
 import { plainHex } from '../../home/text.ts'
 import {
   type CommonOptions,

@@ -7,7 +7,7 @@ const streakMax = 32
 const streakMin = 4
 /** How often a request is repeated. Other clients take turns too, so the next node is as good as random. A 404 is the
  *  usual response to a poll, and a later poll makes up for it. */
-const repeatsMax = { pruned: 16, absent: 2 } as const
+const repeatsMax = { pruned: 16, foreign: 16, absent: 2 } as const
 
 export class Balancers {
   readonly #addresses = new Map<string, { nodeId: string | undefined; streak: number; hasChanged: boolean }>()
@@ -31,7 +31,10 @@ export class Balancers {
 
   /** Whether to send a request to the same address again, after it has been repeated so often. */
   isWorthRepeating(address: string, outcome: keyof typeof repeatsMax, repeats: number): boolean {
-    const isUnknown = outcome === 'pruned' && (this.#addresses.get(address)?.streak ?? 0) < streakMin
-    return repeats < repeatsMax[outcome] && (isUnknown || this.isBalanced(address))
+    const { nodeId, streak = 0 } = this.#addresses.get(address) ?? {}
+    const isWorthFindingOut = outcome === 'pruned' || (outcome === 'foreign' && nodeId !== undefined)
+    return (
+      repeats < repeatsMax[outcome] && (this.isBalanced(address) || (isWorthFindingOut && streak < streakMin))
+    )
   }
 }

@@ -1,6 +1,9 @@
 // Separates a node's credentials from its URL, so that errors and logs show only the URL, and attaches them to the
 // requests for that node alone.
 import { toBase64 } from '../../codec/index.ts'
+import { withHeaders } from './connections.ts'
+import { CredentialsDropped } from './errors.ts'
+import type { FailureReports } from './reports.ts'
 import { bearerOf, RotatingToken, type TokenSource } from './rotating-token.ts'
 
 /** A node's URL, with `user:password@` if its proxy requires that, or its URL and an account's token. A function is
@@ -45,25 +48,38 @@ export function prefixOf(url: string): string {
 }
 
 /** Adds to each request the credentials of the node with the longest matching URL, since a proxy may serve several
- *  nodes under one host name. `fetch` drops them on a redirect to another origin. */
+ *  nodes under one host name. */
 export function withCredentials(
   fetch: typeof globalThis.fetch,
   nodes: readonly ParsedNode[],
+  reports: FailureReports,
 ): typeof globalThis.fetch {
   if (nodes.every(({ authorization }) => authorization === undefined)) return fetch
   const known = nodes
-    .map(({ url, authorization }) => ({ prefix: prefixOf(url), authorization }))
-    .sort((a, b) => b.prefix.length - a.prefix.length)
+    .map((node) => ({ ...node, prefix: prefixOf(node.url) }))
+    .sort((a, b) => b.prefix.length - a.prefix.length || Number(!a.authorization) - Number(!b.authorization))
   return (input, init) => {
-    const url = prefixOf(String(input))
-    const { authorization } = known.find(({ prefix }) => url.startsWith(prefix)) ?? {}
-    const send = (value: string | undefined) =>
+    const wanted = prefixOf(String(input))
+    const { url = '', authorization } = known.find(({ prefix }) => wanted.startsWith(prefix)) ?? {}
+    const send = async (value: string | undefined) =>
       value === undefined
         ? fetch(input, init)
-        : fetch(input, {
-            ...init,
-            headers: { ...(init?.headers as Record<string, string>), authorization: value },
-          })
+        : checkRedirect(url, await fetch(input, withHeaders(init, { authorization: value })), reports)
     return authorization instanceof RotatingToken ? authorization.request(send) : send(authorization)
   }
+}
+
+/** `fetch` drops credentials on a redirect to another origin, and the node there would say that there are none.
+ *  @throws ClientError if it has denied the request. */
+function checkRedirect(url: string, response: Response, reports: FailureReports): Response {
+  const target = response.redirected ? new URL(response.url).origin : undefined
+  if (target === undefined || target === new URL(url).origin) return response
+  const [node, { status }] = [url.replace(/\/+$/, ''), response]
+  const sentence = `${node} redirects to ${target}, which does not get the credentials: use that address`
+  if (status !== 401 && status !== 403) {
+    reports.tolerate([new CredentialsDropped('bad-reply', sentence, { node })])
+    return response
+  }
+  response.body?.cancel().catch(() => undefined)
+  throw new CredentialsDropped('refused', sentence, { node, status })
 }

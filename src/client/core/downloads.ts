@@ -1,6 +1,6 @@
 // Keeps the nodes of a hedged read from competing for a slow line. Only a second download shows whether the node or the
 // line is slow, so one gets a short trial. It continues if it is much faster, and otherwise yields to the first.
-import { childOf, sleep } from './durations.ts'
+import { childOf, sleep } from './signals.ts'
 
 /** A slower download, or one that has been silent for `silenceMs`, holds up no other. */
 const flowingBytesPerMs = 2

@@ -1,133 +1,158 @@
-// What a client has learned about its nodes: which failed recently, and which are frozen. A frozen node accepts
-// connections but responds to nothing, so without a probe it looks like one that is slow, or has nothing to send.
-// A node whose disk has stalled counts as frozen too: it responds to the probe, but will have no new block.
+// Everything that a client knows about its nodes: the chain that they must be on (protocol C1), their health, and the order
+// in which to ask them. An endpoint is an address. Several nodes may share one behind a load balancer.
 import { Balancers } from './balancers.ts'
 import type { LostTrials } from './downloads.ts'
-import { childOf, sleep } from './durations.ts'
-import { ClientError } from './errors.ts'
-import { exchange, isDiskStalled } from './exchange.ts'
+import { type Busy, cancelled, requireChain } from './errors.ts'
+import type { FailureReports } from './reports.ts'
+import { sleep, unlessAborted } from './signals.ts'
 
-/** The part of a client's options that failover needs. */
-export interface Nodes {
-  /** Base URLs without credentials or a trailing slash, such as `http://127.0.0.1:8080`. */
-  readonly nodes: readonly string[]
-  readonly fetch: typeof globalThis.fetch
-  readonly health: NodeHealth
-  /** Cancels requests. */
-  readonly signal?: AbortSignal | undefined
-  /** As in `Exchange`. */
-  readonly onBytes?: ((sizeBytes: number) => void) | undefined
+/** A node that has not answered after this time is no longer the only one asked. */
+export const hedgeMs = 1_000
+/** How long a failure, a suspicion or a preference counts. */
+const memoryMs = 30_000
+
+/** The health of one address. Times are those of `performance.now`. */
+export class Endpoint {
+  readonly origin: string
+  heardAtMs = -Infinity
+  /** The start of the oldest request since the last response. */
+  askedAtMs: number | undefined
+  /** Whether a connection has worked since the last one failed. */
+  isConnected = false
+  /** The time until which a busy node has asked to be left alone, on the client's own clock, and its error. */
+  pause: { readonly untilMs: number; readonly error: Busy } | undefined
+  #suspectedAtMs = -Infinity
+
+  constructor(node: string) {
+    this.origin = new URL(node).origin
+  }
+
+  /** Whether it has not responded since it last kept the client waiting. */
+  get isSuspect(): boolean {
+    return isRecent(this.#suspectedAtMs)
+  }
+
+  heard(): void {
+    this.heardAtMs = performance.now()
+    this.askedAtMs = undefined
+    this.isConnected = true
+    this.#suspectedAtMs = -Infinity
+  }
+
+  suspect(): void {
+    if (!this.isSuspect) this.#suspectedAtMs = performance.now()
+  }
 }
 
-/** How long a node that failed is asked last. */
-const demotionMs = 30_000
-/** A node is probed after this much silence. It counts as frozen if it has not responded by the time that another node
- *  has, which is asked later by the head start. So a slow link or a busy client makes no node look frozen. */
-const silenceMs = 600
-const headStartMs = { usual: 800, suspect: 250 } as const
-const probeTimeoutMs = 5_000
-
-export class NodeHealth {
+export class Endpoints {
   readonly balancers = new Balancers()
   readonly lostTrials: LostTrials = new Map()
-  /** The time until which a busy node has asked to be left alone, on the client's clock, and its error. */
-  readonly pauses = new Map<string, { readonly untilMs: number; readonly error: ClientError }>()
-  readonly #heardAtMs = new Map<string, number>()
+  readonly reports: FailureReports
+  #genesisHash: string | undefined
+  /** Whether a request has succeeded. A node that is too old to name its chain leaves the client without one. */
+  #hasSucceeded = false
+  /** While the client's first request is in flight: resolves to whether that is overdue. */
+  #firstRequest: Promise<boolean> | undefined
+  readonly #endpoints = new Map<string, Endpoint>()
+  /** The earliest failure first. */
   readonly #failedAtMs = new Map<string, number>()
-  /** Nodes that have not responded since they kept the client waiting. */
-  readonly #suspectedAtMs = new Map<string, number>()
-  readonly #probes = new Map<string, Promise<boolean>>()
+  #preferred = { node: '', atMs: -Infinity }
+  #writeOrder: readonly string[]
+
+  constructor(nodes: readonly string[], genesisHash: string | undefined, reports: FailureReports) {
+    this.#writeOrder = [...new Set(nodes)]
+    this.#genesisHash = genesisHash
+    this.reports = reports
+  }
+
+  of(node: string): Endpoint {
+    if (!this.#endpoints.has(node)) this.#endpoints.set(node, new Endpoint(node))
+    return this.#endpoints.get(node) as Endpoint
+  }
+
+  /** The client's chain: the one that it was given, or else the first that it saw. */
+  get genesisHash(): string | undefined {
+    return this.#genesisHash
+  }
 
   /** Whether any node has ever responded. */
   get hasAnswered(): boolean {
-    return this.#heardAtMs.size > 0
+    return [...this.#endpoints.values()].some(({ heardAtMs }) => heardAtMs > -Infinity)
   }
 
-  /** Records a response, unless it is a proxy's report that the node is gone. */
-  heard(node: string, status = 200): void {
+  /** Records a response. @throws ClientError `other-chain` */
+  responded(node: string, status: number, genesisHash: string | undefined): void {
+    this.#genesisHash ??= genesisHash
+    requireChain(node, genesisHash, this.#genesisHash, status)
+    // That is a proxy's report that the node is gone.
     if (status === 502 || status === 504) return
-    this.#heardAtMs.set(node, performance.now())
-    this.#suspectedAtMs.delete(node)
+    this.of(node).heard()
+    if (status >= 300 && status !== 404) return
+    this.#hasSucceeded ||= status < 300
+    this.reports.recovered(node)
   }
 
+  /** Runs one of several concurrent requests. A client without a chain makes them one at a time, or the fastest node
+   *  would decide its chain, and messages could reach two. After `hedgeMs`, all go ahead. */
+  async inTurn<T>(node: string, signal: AbortSignal | undefined, ask: () => Promise<T>): Promise<T> {
+    const isSettled = () => this.#genesisHash !== undefined || this.#hasSucceeded
+    for (let turns = 0; this.#firstRequest !== undefined && !isSettled(); turns++) {
+      if (turns === this.#writeOrder.length) return ask()
+      if (await unlessAborted(this.#firstRequest, signal, (aborted) => cancelled(node, aborted))) return ask()
+    }
+    if (isSettled()) return ask()
+    const ended = new AbortController()
+    this.#firstRequest = sleep(hedgeMs, ended.signal).then(() => {
+      this.#firstRequest = undefined
+      return !ended.signal.aborted
+    })
+    try {
+      return await ask()
+    } finally {
+      ended.abort()
+    }
+  }
+
+  /** The order for reads: as configured, starting at index `startAt` or else at the preferred node. Those that failed
+   *  recently come last. */
+  readOrder(nodes: readonly string[], startAt?: number): string[] {
+    const { node, atMs } = this.#preferred
+    const at = (startAt ?? Math.max(0, isRecent(atMs) ? nodes.indexOf(node) : 0)) % nodes.length
+    const failed = [...this.#failedAtMs].flatMap(([each, failedAtMs]) => (isRecent(failedAtMs) ? each : []))
+    const rotated = new Set([...nodes.slice(at), ...nodes.slice(0, at)])
+    return [...rotated].sort((a, b) => failed.indexOf(a) - failed.indexOf(b))
+  }
+
+  /** Reads start at this node. */
+  prefer(node: string): void {
+    this.#preferred = { node, atMs: performance.now() }
+    this.#failedAtMs.delete(node)
+  }
+
+  /** Reads go to this node last. */
   failed(node: string): void {
+    this.#failedAtMs.delete(node)
     this.#failedAtMs.set(node, performance.now())
   }
 
-  /** Records that another node responded first, although it was asked later. */
-  lost(node: string): void {
+  /** Records that the node has kept the client waiting. */
+  stalled(node: string): void {
     this.failed(node)
-    if (!this.isSuspect(node)) this.#suspectedAtMs.set(node, performance.now())
+    this.of(node).suspect()
   }
 
-  /** Whether the node has not responded since it last kept the client waiting. */
-  isSuspect(node: string): boolean {
-    return isRecent(this.#suspectedAtMs.get(node))
+  /** The order for writes. A change of node costs a resend, so it never reverts by itself, and reads do not affect it. */
+  get writeOrder(): readonly string[] {
+    return this.#writeOrder
   }
 
-  /** The nodes, rotated to begin at index `startAt`, with those that failed recently last. */
-  inOrder(nodes: readonly string[], startAt = 0): string[] {
-    const rank = (node: string) => Number(isRecent(this.#failedAtMs.get(node)))
-    const at = startAt % nodes.length
-    return [...new Set([...nodes.slice(at), ...nodes.slice(0, at)])].sort((a, b) => rank(a) - rank(b))
-  }
-
-  /** Resolves to true once the node is frozen while another one responds, or to false once `signal` aborts. */
-  async untilFrozen(http: Nodes, node: string, signal: AbortSignal): Promise<boolean> {
-    if (http.nodes.every((other) => other === node)) await sleep(Infinity, signal)
-    let waitMs = this.isSuspect(node) ? 0 : silenceMs
-    for (;;) {
-      await sleep(waitMs, signal)
-      if (signal.aborted) return false
-      const isSuspect = this.isSuspect(node)
-      waitMs = silenceMs - this.#silentMs(node)
-      if (waitMs > 0 && !isSuspect) continue
-      const probe = this.#probes.get(node) ?? this.#probe(http, node, isSuspect)
-      this.#probes.set(node, probe)
-      if (await probe) return !signal.aborted
-      waitMs = silenceMs
-    }
-  }
-
-  #silentMs(node: string): number {
-    return performance.now() - (this.#heardAtMs.get(node) ?? -Infinity)
-  }
-
-  async #probe({ nodes, fetch }: Nodes, node: string, isSuspect: boolean): Promise<boolean> {
-    const done = new AbortController()
-    const { signal } = done
-    const heardAtMs = this.#heardAtMs.get(node)
-    const isHeard = () => this.#heardAtMs.get(node) !== heardAtMs
-    const stalled = childOf(signal)
-    const ping = async (each: string): Promise<boolean> => {
-      if (each !== node) await sleep(isSuspect ? headStartMs.suspect : headStartMs.usual, stalled.signal)
-      const { status, body } = await exchange({
-        fetch,
-        node: each,
-        path: '/v1/status',
-        timeoutMs: probeTimeoutMs,
-        signal,
-      }).catch((error: unknown) => ({
-        status: error instanceof ClientError ? error.status : undefined,
-        body: undefined,
-      }))
-      if (isDiskStalled({ body })) {
-        if (each === node) stalled.abort()
-        throw new Error('no verdict')
-      }
-      if (status !== undefined) this.heard(each, status)
-      if (stalled.signal.aborted && status === 200) return true
-      if (isHeard() || status === 200) return !isHeard()
-      throw new Error('no verdict')
-    }
-    const isFrozen = await Promise.any(nodes.map(ping)).catch(() => false)
-    done.abort()
-    this.#probes.delete(node)
-    if (isFrozen) this.lost(node)
-    return isFrozen
+  /** Moves a node to one end of the order for writes. */
+  moveWrites(node: string, to: 'first' | 'last'): void {
+    const others = this.#writeOrder.filter((other) => other !== node)
+    this.#writeOrder = to === 'first' ? [node, ...others] : [...others, node]
   }
 }
 
-function isRecent(atMs = -Infinity): boolean {
-  return performance.now() - atMs < demotionMs
+function isRecent(atMs: number): boolean {
+  return performance.now() - atMs < memoryMs
 }

@@ -5,7 +5,7 @@ import type { MessageId } from '../../types/index.ts'
 export type ClientErrorCode =
   /** No response: nothing is listening, or the connection broke. */
   | 'unreachable'
-  /** No response within the timeout. */
+  /** No response within the timeout, or no result by the call's deadline. */
   | 'timeout'
   /** The node refused the request, and retrying will not help (4xx). 401 and 403 concern the credentials. */
   | 'refused'
@@ -17,8 +17,18 @@ export type ClientErrorCode =
   | 'bad-reply'
   /** An invalid proof: the node is faulty or belongs to another network. */
   | 'bad-proof'
-  /** The node is on a different chain than the one being followed. */
+  /** The node is on a different chain than the client. */
   | 'other-chain'
+  /** The call's signal has aborted. Its reason is the error's `cause`. */
+  | 'aborted'
+
+interface Details {
+  readonly node: string
+  readonly status?: number | undefined
+  readonly cause?: unknown
+  readonly ids?: readonly MessageId[] | undefined
+  readonly mayBecomeFinal?: boolean | undefined
+}
 
 export class ClientError extends Error {
   readonly code: ClientErrorCode
@@ -28,36 +38,69 @@ export class ClientError extends Error {
   readonly status: number | undefined
   /** Messages that a node accepted before the wait for finality failed. They may still become final. */
   readonly ids: readonly MessageId[] | undefined
+  /** For a call that sends or awaits messages: whether they may still become final. If false, no node has stored them
+   *  for this call, and none will. */
+  readonly mayBecomeFinal: boolean | undefined
 
-  constructor(
-    code: ClientErrorCode,
-    message: string,
-    {
-      node,
-      status,
-      cause,
-      ids,
-    }: { node: string; status?: number; cause?: unknown; ids?: readonly MessageId[] },
-  ) {
+  constructor(code: ClientErrorCode, message: string, { node, status, cause, ids, mayBecomeFinal }: Details) {
     super(message, { cause })
     this.name = 'ClientError'
     this.code = code
     this.node = node
     this.status = status
     this.ids = ids
+    this.mayBecomeFinal = mayBecomeFinal ?? (ids && true)
   }
 }
 
-/** A `busy` error: the quota will not cover the request within `busyTimeoutMs`, but may cover a smaller one. */
-export class OverQuota extends ClientError {
+/** The same error, with what it means for one call's messages. Any other kind of error is returned as it is. */
+export function withOutcome(error: unknown, outcome: Pick<Details, 'ids' | 'mayBecomeFinal'>): unknown {
+  if (!(error instanceof ClientError)) return error
+  const { code, message, node, status, cause } = error
+  return new ClientError(code, message, { node, status, cause, ...outcome })
+}
+
+/** The reason with which a call's signal aborts at its deadline. */
+export const deadlinePassed = Symbol('deadline')
+
+/** The end of a request or a pause that its call no longer wants. It says nothing about the node. */
+export class Cancelled extends ClientError {}
+
+export function cancelled(node: string, { reason }: AbortSignal): Cancelled {
+  return reason === deadlinePassed
+    ? new Cancelled('timeout', `the call to ${node} did not finish in time`, { node })
+    : new Cancelled('aborted', `the call to ${node} was aborted`, { node, cause: reason })
+}
+
+/** Silence or a reset at an address that has just worked. Only that connection may be dead. */
+export class DeadConnection extends ClientError {}
+
+const retryAfterMaxMs = 30_000
+
+/** A node's 503 or 429. */
+export class Busy extends ClientError {
+  /** The pause that the node asks for. */
+  readonly askedMs: number
+  /** Whether the node lacks room or quota for this request's content, and may accept other requests. */
+  readonly isThrottled: boolean
+
+  constructor(error: ClientError, { askedMs, isThrottled }: Pick<Busy, 'askedMs' | 'isThrottled'>) {
+    super('busy', error.message, error)
+    this.askedMs = askedMs
+    this.isThrottled = isThrottled
+  }
+
   /** When to try again. */
-  readonly waitMs: number
-
-  constructor({ message, node }: ClientError, waitMs: number) {
-    super('busy', message, { node, status: 429 })
-    this.waitMs = waitMs
+  get waitMs(): number {
+    return Math.min(this.askedMs, retryAfterMaxMs)
   }
 }
+
+/** The quota does not cover the request, but may cover a smaller one. */
+export class OverQuota extends Busy {}
+
+/** A refusal at the end of a redirect, which has dropped the credentials. */
+export class CredentialsDropped extends ClientError {}
 
 /** A node's refusal while its disk has stalled. Another node may accept the request, and so may this one later. */
 export class DiskStalled extends ClientError {}
@@ -68,7 +111,7 @@ export function isPruned(error: Pick<ClientError, 'status'>): boolean {
 }
 
 /** Whether a node, or its proxy, refused the client's credentials or rights. Another node may accept them. */
-export function isDenied({ status }: ClientError): boolean {
+export function isDenied({ status }: Pick<ClientError, 'status'>): boolean {
   return status === 401 || status === 403
 }
 
@@ -99,11 +142,16 @@ export function worstOf(errors: readonly ClientError[]): ClientError | undefined
 }
 
 /** @throws ClientError if a node is on another chain. Nodes too old to report their genesis hash are not checked. */
-export function requireChain(node: string, own: string | undefined, wanted: string | undefined): void {
+export function requireChain(
+  node: string,
+  own: string | undefined,
+  wanted: string | undefined,
+  status?: number,
+): void {
   if (own === undefined || wanted === undefined || own === wanted) return
   throw new ClientError(
     'other-chain',
-    `${node} belongs to another network: it has genesis ${own}, but the chain being followed has genesis ${wanted}`,
-    { node },
+    `${node} belongs to another network: it has genesis ${own}, but this client's chain has genesis ${wanted}`,
+    { node, status },
   )
 }

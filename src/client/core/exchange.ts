@@ -1,22 +1,21 @@
-// Sends one HTTP request to one node and classifies the response. A proxy may be in front of the node, or another
+// Sends one JSON request to one node and classifies the response. A proxy may be in front of the node, or another
 // service may be at its address, so only responses from the node itself are authoritative.
-import { Deadline } from './silence.ts'
+import { ByteCollector } from '../../util/byte-collector.ts'
 import { ClientError, DiskStalled } from './errors.ts'
-import { pageOrigin, unreachable } from './unreachable.ts'
+import type { OneNode } from './options.ts'
+import { chainHeader, nodeIdHeader, Transfer } from './transfer.ts'
+import { isCrossOrigin, pageOrigin } from './unreachable.ts'
 
 export interface Exchange {
-  readonly fetch: typeof globalThis.fetch
-  readonly node: string
   readonly path: string
   /** The POST body. Without it, the request is a GET. */
   readonly json?: string | undefined
-  /** The longest silence. */
-  readonly timeoutMs: number
-  readonly signal?: AbortSignal | undefined
+  /** Replaces the client's timeout. */
+  readonly timeoutMs?: number
+  /** How long the node may hold the request, in addition to the timeout. */
+  readonly waitMs?: number
   /** Any other node behind the address refuses the POST with 412. */
   readonly nodeId?: string | undefined
-  /** Called for each part of a successful response's body. */
-  readonly onBytes?: ((sizeBytes: number) => void) | undefined
 }
 
 export interface Reply {
@@ -37,78 +36,76 @@ export interface ReceivedReply extends Reply {
 /** Maximum response size: the largest block in JSON, plus headroom. A node that sends more is malicious. */
 export const maxReplyBytes = 64 * 1024 * 1024
 
-const nodeIdHeader = 'diseq-node'
 const problemPrefix = 'urn:diseq:problem:'
 
-/** @throws ClientError if there is no response, or it cannot have come from a node. */
-export async function exchange({
-  fetch,
-  node,
-  path,
-  json,
-  timeoutMs,
-  signal,
-  nodeId,
-  onBytes,
-}: Exchange): Promise<ReceivedReply> {
-  const accept = 'application/json'
-  const headers = { 'content-type': 'application/json', accept, ...(nodeId && { [nodeIdHeader]: nodeId }) }
-  const post = { method: 'POST', headers, body: json ?? null }
-  // Force revalidation: caches keep final blocks forever, but another network may now be at this address. Browsers use
-  // fetch's `cache` option, because a `cache-control` header would cost a CORS preflight. Other platforms use the
-  // header, because they may not support the option (Cloudflare Workers reject it).
-  const get =
-    pageOrigin() === undefined
-      ? { headers: { accept, 'cache-control': 'max-age=0' } }
-      : { headers: { accept }, cache: 'no-cache' as const }
-  const controller = new AbortController()
-  const cancel = () => controller.abort()
-  const deadline = new Deadline(timeoutMs, json?.length ?? 0, cancel)
-  signal?.addEventListener('abort', cancel)
+/** @throws ClientError if there is no response, it cannot have come from a node, or that node is on another chain. */
+export async function exchange(http: OneNode, request: Exchange): Promise<ReceivedReply> {
+  const { path, json, timeoutMs = http.timeoutMs, waitMs = 0 } = request
+  const patience = { timeoutMs: timeoutMs + waitMs, isHeld: waitMs > 0, uploadBytes: json?.length ?? 0 }
+  const transfer = new Transfer(http, patience)
   try {
-    signal?.throwIfAborted()
-    const response = await fetch(`${node}${path}`, {
-      ...(json === undefined ? get : post),
-      signal: controller.signal,
-    })
-    const { ok, redirected, status, statusText } = response
-    deadline.heard(0)
-    const text = await textOf(response, node, (sizeBytes) => {
-      deadline.heard(sizeBytes)
-      if (ok) onBytes?.(sizeBytes)
-    })
+    const response = await transfer.start(
+      path,
+      json === undefined ? getOptions() : postOptions(http, request),
+    )
     // Most redirects turn a POST into a GET, so report the redirect as the cause of the failure.
-    if (redirected && !ok && json !== undefined) {
-      const sentence = `${node} redirects to ${new URL(response.url).origin}: use that address`
-      throw new ClientError('bad-reply', sentence, { node, status })
-    }
-    return {
-      status,
-      statusText,
-      node,
-      body: parseBody(text, response, node),
-      genesisHash: genesisHashOf(response),
-      nodeId: nodeIdOf(response),
-      retryAfter: response.headers.get('retry-after'),
-    }
-  } catch (error) {
-    if (error instanceof ClientError) throw error
-    if (signal?.aborted) throw new ClientError('timeout', `${node} has stopped responding`, { node })
-    if (!controller.signal.aborted && (error as Error | undefined)?.name !== 'TimeoutError')
-      throw unreachable(node, error)
-    throw new ClientError('timeout', `${node} ${deadline.reason}`, { node, cause: error })
+    const isMisled =
+      response.redirected && json !== undefined && [401, 403, 404, 405].includes(response.status)
+    const reply = await replyOf(http.node, transfer, response)
+    if (!isMisled) return reply
+    throw new ClientError(
+      'bad-reply',
+      `${http.node} redirects to ${new URL(response.url).origin}: use that address`,
+      reply,
+    )
   } finally {
-    deadline.end()
-    signal?.removeEventListener('abort', cancel)
+    transfer.close()
   }
 }
 
-export function genesisHashOf({ headers }: Response): string | undefined {
-  return headers.get('diseq-genesis-hash') ?? undefined
+const accept = 'application/json'
+
+/** Forces revalidation: caches keep final blocks forever, but another network may now be at this address. Browsers use
+ *  fetch's `cache` option, because a `cache-control` header would cost a CORS preflight. Other platforms use the
+ *  header, because they may not support the option (Cloudflare Workers reject it). */
+function getOptions(): RequestInit {
+  const inBrowser = { headers: { accept }, cache: 'no-cache' as const }
+  return pageOrigin() === undefined ? { headers: { accept, 'cache-control': 'max-age=0' } } : inBrowser
 }
 
-export function nodeIdOf({ headers }: Response): string | undefined {
-  return headers.get(nodeIdHeader) ?? undefined
+function postOptions({ node, endpoints }: OneNode, { json, nodeId }: Exchange): RequestInit {
+  // A node of release 0.4.0 does not allow this header from another origin, so the browser would not send the request.
+  const chain = isCrossOrigin(node) ? undefined : endpoints.genesisHash
+  const named = { ...(chain && { [chainHeader]: chain }), ...(nodeId && { [nodeIdHeader]: nodeId }) }
+  return {
+    method: 'POST',
+    headers: { 'content-type': 'application/json', accept, ...named },
+    body: json ?? null,
+  }
+}
+
+/** Reads a response to its end. @throws ClientError */
+export async function textOf(node: string, transfer: Transfer, response: Response): Promise<string> {
+  const bytes = new ByteCollector()
+  for await (const chunk of transfer.chunksOf(response)) {
+    if (bytes.length + chunk.length > maxReplyBytes) throw tooLarge(node)
+    bytes.add(chunk)
+  }
+  return new TextDecoder().decode(bytes.take())
+}
+
+/** As `textOf`. */
+export async function replyOf(node: string, transfer: Transfer, response: Response): Promise<ReceivedReply> {
+  const { status, statusText, headers } = response
+  return {
+    status,
+    statusText,
+    node,
+    body: parseBody(await textOf(node, transfer, response), response, node),
+    genesisHash: headers.get(chainHeader) ?? undefined,
+    nodeId: headers.get(nodeIdHeader) ?? undefined,
+    retryAfter: headers.get('retry-after'),
+  }
 }
 
 /** Whether a 404 is a node's own "resource not found". Proxies and other services also return 404, and so does a node
@@ -161,45 +158,11 @@ export function errorOfReply({
   return new ClientError(code, `${node} responded: ${sentence}`, { node, status })
 }
 
-async function textOf(
-  response: Response,
-  node: string,
-  onBytes: (sizeBytes: number) => void,
-): Promise<string> {
-  if (response.body === null) return ''
-  const decoder = new TextDecoder()
-  let text = ''
-  let sizeBytes = 0
-  for await (const chunk of chunksOf(response.body)) {
-    sizeBytes += chunk.length
-    if (sizeBytes > maxReplyBytes) throw tooLarge(node)
-    onBytes(chunk.length)
-    text += decoder.decode(chunk, { stream: true })
-  }
-  return text + decoder.decode()
-}
-
 /** The error for an oversized response. */
 export function tooLarge(node: string): ClientError {
   return new ClientError('bad-reply', `${node} sent a response larger than ${maxReplyBytes >> 20} MiB`, {
     node,
   })
-}
-
-/** Yields a body's chunks, and cancels it if the caller stops early. Not all browsers support async iteration of
- *  streams. */
-export async function* chunksOf(body: ReadableStream<Uint8Array>): AsyncGenerator<Uint8Array> {
-  const reader = body.getReader()
-  try {
-    for (;;) {
-      const { done, value } = await reader.read()
-      if (done) return
-      yield value
-    }
-  } finally {
-    // Cancellation errors are ignored.
-    reader.cancel().catch(() => undefined)
-  }
 }
 
 /** Parses a JSON body. Error responses from proxies are often not JSON, in which case the status is enough. */

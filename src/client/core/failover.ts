@@ -1,39 +1,14 @@
-// Fails over between nodes without waiting for a timeout. A read is hedged: it also goes to the next node, and the
-// first answer wins. A write stays with its node until that node fails or is frozen.
+// Reads from several nodes without waiting for a timeout. A read is hedged: it also goes to the next node, and the first
+// answer wins.
 import { Downloads } from './downloads.ts'
-import { childOf, sleep } from './durations.ts'
-import { ClientError, isWithheld } from './errors.ts'
-import type { Nodes } from './endpoints.ts'
-
-/** A client's options, narrowed to one node. */
-export type At<H extends Nodes> = H & { readonly node: string }
-
-/** A node that has not answered after this time is no longer the only one asked. */
-export const hedgeMs = 1_000
-
-export function at<H extends Nodes>(http: H, node: string, signal = http.signal): At<H> {
-  return { ...http, nodes: [node], node, signal }
-}
-
-/** Runs requests to one node, and cancels them if it is frozen while another of `http.nodes` responds.
- *  @throws ClientError `timeout` in that case. */
-export function unlessFrozen<H extends Nodes, T>(
-  http: H,
-  node: string,
-  ask: (http: At<H>) => Promise<T>,
-): Promise<T> {
-  if (http.nodes.length < 2) return ask(at(http, node))
-  const watch = childOf(http.signal)
-  return new Promise<T>((resolve, reject) => {
-    ask(at(http, node, watch.signal)).then(resolve, reject)
-    void http.health.untilFrozen(http, node, watch.signal).then((isFrozen) => {
-      if (isFrozen) reject(new ClientError('timeout', `${node} has stopped responding`, { node }))
-    })
-  }).finally(() => watch.abort())
-}
+import { hedgeMs } from './endpoints.ts'
+import { ClientError, cancelled, isWithheld } from './errors.ts'
+import { at, type HttpOptions, type OneNode } from './options.ts'
+import { untilFrozen } from './probes.ts'
+import { childOf, sleep } from './signals.ts'
 
 export interface Race {
-  /** Index of the node to ask first, unless it failed recently. */
+  /** As in `readOrder`. */
   readonly startAt?: number | undefined
   /** Resolves when the next node should be asked too, or when `signal` aborts. By default after `hedgeMs`. */
   readonly patience?: ((node: string, signal: AbortSignal) => Promise<unknown>) | undefined
@@ -52,18 +27,19 @@ export interface Outcome<T> {
   readonly hasNothing: boolean
 }
 
-/** Asks the nodes in turn, until one has an answer, all have been asked, or `http.signal` aborts.
- *  @param ask resolves to undefined if the node has no answer. A `ClientError` counts as a failure of that node. */
-export async function firstAnswer<H extends Nodes, T>(
-  http: H,
-  ask: (http: At<H>) => Promise<T | undefined>,
+/** Asks the nodes in turn, until one has an answer or all have been asked.
+ *  @param ask resolves to undefined if the node has no answer. A `ClientError` counts as a failure of that node.
+ *  @throws ClientError if the call is cancelled. */
+export async function firstAnswer<T>(
+  http: HttpOptions,
+  ask: (http: OneNode) => Promise<T | undefined>,
   { startAt, patience = (_, signal) => sleep(hedgeMs, signal), onFailure, betweenRounds }: Race = {},
 ): Promise<Outcome<T>> {
-  const { health } = http
+  const { endpoints } = http
   const race = childOf(http.signal)
   /** In the order in which they were started. */
   const running = new Map<string, AbortController>()
-  const downloads = new Downloads(health.lostTrials)
+  const downloads = new Downloads(endpoints.lostTrials)
   const results = new Map<string, ClientError | 'nothing'>()
   let end: { readonly answer: T } | { readonly thrown: unknown } | undefined
   const outcome = (): Outcome<never> => ({
@@ -76,12 +52,12 @@ export async function firstAnswer<H extends Nodes, T>(
       if (race.signal.aborted) return
       if (answer === undefined) return void results.set(node, 'nothing')
       const started = [...running.keys()]
-      for (const loser of started.slice(0, started.indexOf(node))) health.lost(loser)
+      for (const loser of started.slice(0, started.indexOf(node))) endpoints.stalled(loser)
       end = { answer }
     } catch (error) {
       if (race.signal.aborted) return
       if (!(error instanceof ClientError)) throw error
-      if (!isWithheld(error)) health.failed(node)
+      if (!isWithheld(error)) endpoints.failed(node)
       results.set(node, error)
       onFailure?.(error)
     }
@@ -107,7 +83,7 @@ export async function firstAnswer<H extends Nodes, T>(
   })
   try {
     do {
-      const nodes = health.inOrder(http.nodes, startAt)
+      const nodes = endpoints.readOrder(http.nodes, startAt)
       if (running.size === nodes.length) await sleep(hedgeMs, running.values().next().value?.signal)
       for (const node of nodes)
         if (!running.has(node) && !race.signal.aborted) await patience(node, start(node))
@@ -116,10 +92,13 @@ export async function firstAnswer<H extends Nodes, T>(
     // A slow node may be the only one with an answer. A frozen one is awaited only if no other has responded.
     while (running.size > 0 && !outcome().hasNothing && !race.signal.aborted)
       await Promise.race([...running.values()].map(({ signal }) => sleep(Infinity, signal)))
-    await Promise.all([...running].map(([node, { signal }]) => health.untilFrozen(http, node, signal)))
+    await Promise.all([...running].map(([node, { signal }]) => untilFrozen(http, node, signal)))
   } finally {
     race.abort()
   }
   if (end !== undefined && 'thrown' in end) throw end.thrown
-  return { ...outcome(), ...end }
+  if (end === undefined && http.signal?.aborted) throw cancelled(http.nodes[0] ?? '', http.signal)
+  const result = { ...outcome(), ...end }
+  if (end !== undefined || result.hasNothing) endpoints.reports.tolerate(result.errors)
+  return result
 }

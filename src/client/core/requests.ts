@@ -1,9 +1,8 @@
 // HTTP requests with failover and retries: asks the next node if one does not respond, and backs off while one is
 // busy. Requests are idempotent, because identical messages have the same id.
-import { type NodeAddress, parseNode, withCredentials } from './credentials.ts'
-import { requireDuration, sleep } from './durations.ts'
-import { type ClientError, isInvalid, isPruned, OverQuota, worstOf } from './errors.ts'
+import { Busy, ClientError, DeadConnection, isInvalid, isPruned, OverQuota, worstOf } from './errors.ts'
 import {
+  type Exchange,
   errorOfReply,
   exchange,
   isBusyForAll,
@@ -12,103 +11,39 @@ import {
   type ReceivedReply,
   type Reply,
 } from './exchange.ts'
-import { type At, firstAnswer } from './failover.ts'
-import { NodeHealth, type Nodes } from './endpoints.ts'
+import { firstAnswer } from './failover.ts'
+import { at, type HttpOptions, type OneNode } from './options.ts'
+import { untilFrozen } from './probes.ts'
+import { retry } from './retries.ts'
 
-export interface RequestOptions {
-  /** Makes the HTTP requests. Replace the global `fetch` to add a client certificate or a proxy. */
-  readonly fetch: typeof globalThis.fetch
-  /** How long a node may be silent, before or within its response. An upload gets more time by its size. Must be
-   *  positive. */
-  readonly timeoutMs: number
-  /** How long to retry a node that is full or rate limiting, or that was reachable before and is now down. */
-  readonly busyTimeoutMs: number
-  /** Resolves after `ms` milliseconds, or immediately when `signal` aborts. */
-  readonly sleep: (ms: number, signal?: AbortSignal) => Promise<void>
-  /** A monotonic clock in milliseconds, by default `performance.now`. Tests replace it together with `sleep`. */
-  readonly now: () => number
-}
-
-export interface HttpOptions extends RequestOptions, Nodes {
-  /** As in `Exchange`. */
-  readonly nodeId?: string | undefined
-}
-
-export type OneNode = At<HttpOptions>
-
-export interface ClientOptions extends Partial<RequestOptions> {
-  /** One or more nodes: each a URL, which may contain `user:password@`, or `{ url, token }`. A read also goes to
-   *  the next node after a second. Messages go to one node until it fails or freezes, and keep their order across
-   *  a failover. */
-  readonly nodes: readonly NodeAddress[]
-  /** Number of nodes to send each message to at once (default: 1). With more, a node that drops messages causes no
-   *  delay. */
-  readonly fanout?: number
-  /** Sends to the nodes round-robin to spread the load. Order is not preserved. */
-  readonly isSpread?: boolean
-  /** Whether proofs include validator set changes, so that they verify with only the genesis file. Defaults to true,
-   *  except in `NamespaceSequencer`. Verifiers from release 0.1.0 need false once the validator set has changed. */
-  readonly withSets?: boolean
-}
-
-/** Applies the defaults. @throws TypeError for a missing or invalid address, RangeError for an invalid duration. */
-export function httpOptionsOf(options: ClientOptions & { readonly health?: NodeHealth }): HttpOptions {
-  const { nodes, fetch, timeoutMs = 30_000, busyTimeoutMs = 60_000 } = options
-  // With an empty list, the client would wait forever.
-  if (!Array.isArray(nodes) || nodes.length === 0)
-    throw new TypeError('nodes: expected a list of at least one address')
-  if (requireDuration('timeoutMs', timeoutMs) === 0)
-    throw new RangeError('timeoutMs: must not be 0; use Infinity for no limit')
-  const parsed = nodes.map(parseNode)
-  return {
-    nodes: parsed.map(({ url }) => url.replace(/\/+$/, '')),
-    fetch: withCredentials(fetch ?? ((input, init) => globalThis.fetch(input, init)), parsed),
-    timeoutMs,
-    busyTimeoutMs: requireDuration('busyTimeoutMs', busyTimeoutMs),
-    sleep: options.sleep ?? sleep,
-    now: options.now ?? (() => performance.now()),
-    health: options.health ?? new NodeHealth(),
-  }
-}
-
-export interface Request {
-  readonly path: string
+export interface Request extends Exchange {
   /** Fallback path for older nodes that do not support `path`. */
   readonly olderPath?: string
-  /** The POST body. Without it, the request is a GET. */
-  readonly json?: string
   /** Index of the node to try first. */
   readonly startAt?: number
   /** After a 404, also try the other nodes, which may be further ahead. */
   readonly isElsewhereAsked?: boolean
-  readonly timeoutMs?: number
-  /** How long the node may hold the request, in addition to the timeout. */
-  readonly waitMs?: number
-  /** Called before each retry of a request whose content the node may have no room or quota for. It may throw. */
-  readonly onThrottled?: (() => void) | undefined
 }
 
 /** The retry delay if a busy node sends no Retry-After. */
 const retryAfterDefaultMs = 1_000
-const retryAfterMaxMs = 30_000
 
 /** Returns the first usable response from any node: 2xx, or a node's own 404, which callers may expect.
  *  @throws ClientError */
 export async function requestJson(options: HttpOptions, request: Request): Promise<Reply> {
+  const persist = (http: OneNode) => whileBusy(http, () => requestOnce(http, request))
   const [only, other] = options.nodes
-  if (only !== undefined && other === undefined) return requestUntilNotBusy(options, only, request)
+  if (only !== undefined && other === undefined) return persist(at(options, only))
   let notFound: Reply | undefined
   const ask = async (http: OneNode): Promise<Reply | undefined> => {
-    const reply = await requestUntilNotBusy(http, http.node, request)
+    const reply = await persist(http)
     if (reply.status !== 404 || request.isElsewhereAsked !== true) return reply
     notFound = reply
     return undefined
   }
   const { answer, errors } = await firstAnswer(options, ask, {
     startAt: request.startAt,
-    patience: request.waitMs
-      ? (node, signal) => options.health.untilFrozen(options, node, signal)
-      : undefined,
+    patience: request.waitMs ? (node, signal) => untilFrozen(options, node, signal) : undefined,
     onFailure: requireValid,
   })
   // If a node has pruned the block, the block exists and a 404 would be misleading.
@@ -122,62 +57,63 @@ export function requireValid(error: ClientError): void {
   if (isInvalid(error)) throw error
 }
 
-async function requestUntilNotBusy(options: HttpOptions, node: string, request: Request): Promise<Reply> {
-  const { signal } = options
-  const deadline = options.now() + options.busyTimeoutMs
-  let { path, olderPath } = request
-  for (;;) {
-    const reply = await exchangeWithAny(options, node, { ...request, path })
-    const { status } = reply
-    if ((status >= 200 && status < 300) || isNotThere(reply)) return reply
-    if (status === 404 && olderPath !== undefined) {
-      path = olderPath
-      olderPath = undefined
-      continue
-    }
-    await options.sleep(noteRefusal(options, node, reply, { ...request, path, deadline }), signal)
-  }
+/** Repeats an attempt at one node while that is busy, and once on a new connection (protocol C3).
+ *  @param onThrottled called before each retry of a request that the node has no room or quota for. It may throw. */
+export function whileBusy<T>(http: OneNode, attempt: () => Promise<T>, onThrottled?: () => void): Promise<T> {
+  const onLiveConnection = () =>
+    attempt().catch((error: unknown) => (error instanceof DeadConnection ? attempt() : Promise.reject(error)))
+  return retry(http, onLiveConnection, (error, leftMs) => {
+    if (!(error instanceof Busy)) return undefined
+    if (error.isThrottled) onThrottled?.()
+    // A quota refills no sooner than the node says, whereas a full pool may drain at any time.
+    return error.status === 429 && error.askedMs > leftMs ? undefined : error.waitMs
+  })
 }
 
-/** Returns how long to wait for a busy node, in ms. @throws the reply's error, unless a retry by the deadline may succeed. */
-function noteRefusal(
-  options: HttpOptions,
-  node: string,
-  reply: ReceivedReply,
-  { path, onThrottled, deadline }: Request & { readonly deadline: number },
-): number {
-  const error = errorOfReply({ ...reply, path })
+/** One attempt at one address. @throws ClientError unless the response is 2xx, or a node's own 404. */
+export async function requestOnce(http: OneNode, { olderPath, ...request }: Request): Promise<Reply> {
+  const reply = await fromAnyNode(
+    http,
+    () => exchange(http, request),
+    request.isElsewhereAsked ? isNotThere : undefined,
+  )
   const { status } = reply
-  const isThrottled = error.code === 'busy' && !isBusyForAll(reply)
-  if (isThrottled) onThrottled?.()
-  const askedMs = retryAfterMs(reply.retryAfter)
-  const waitMs = Math.min(askedMs, retryAfterMaxMs)
-  if (error.code === 'busy' && reply.retryAfter !== null)
-    options.health.pauses.set(node, { untilMs: options.now() + waitMs, error })
-  if (isThrottled && status === 429 && askedMs > options.busyTimeoutMs) throw new OverQuota(error, waitMs)
-  // A quota refills no sooner than the node says, whereas a full pool may drain at any time.
-  if (error.code !== 'busy' || options.now() + (status === 429 ? askedMs : waitMs) > deadline)
-    throw isOverQuota(reply) ? new OverQuota(error, waitMs) : error
-  return waitMs
+  if ((status >= 200 && status < 300) || isNotThere(reply)) return reply
+  if (status === 404 && olderPath !== undefined) return requestOnce(http, { ...request, path: olderPath })
+  const error = errorOfReply({ ...reply, path: request.path })
+  throw error.code === 'busy' ? noteBusy(http, reply, error) : error
 }
 
-/** One exchange, repeated if another node behind the same address may have what this one lacks. */
-async function exchangeWithAny(options: HttpOptions, node: string, request: Request): Promise<ReceivedReply> {
-  const { fetch, signal, health, nodeId } = options
-  const { path, json, isElsewhereAsked } = request
-  const timeoutMs = (request.timeoutMs ?? options.timeoutMs) + (request.waitMs ?? 0)
-  const onBytes = (sizeBytes: number) => {
-    health.heard(node)
-    options.onBytes?.(sizeBytes)
-  }
+function noteBusy(
+  { endpoints, node, now, busyTimeoutMs }: OneNode,
+  reply: ReceivedReply,
+  cause: ClientError,
+): Busy {
+  const asked = { askedMs: retryAfterMs(reply.retryAfter), isThrottled: !isBusyForAll(reply) }
+  const isSpent = asked.isThrottled && reply.status === 429 && asked.askedMs > busyTimeoutMs
+  const error = new (isSpent || isOverQuota(reply) ? OverQuota : Busy)(cause, asked)
+  if (reply.retryAfter !== null) endpoints.of(node).pause = { untilMs: now() + error.waitMs, error }
+  return error
+}
+
+/** Repeats a request if another node behind the same address may have what this one lacks: the chain, a pruned block, or
+ *  whatever `isAbsent` finds missing. */
+export async function fromAnyNode<R extends Pick<Reply, 'status' | 'nodeId'>>(
+  { node, endpoints: { balancers } }: OneNode,
+  send: () => Promise<R>,
+  isAbsent?: (reply: R) => boolean,
+): Promise<R> {
   for (let repeats = 0; ; repeats++) {
-    const reply = await exchange({ fetch, node, path, json, timeoutMs, signal, nodeId, onBytes })
-    health.heard(node, reply.status)
-    if (repeats > 0 && reply.status === 200) health.balancers.contradicted(node, reply.nodeId)
-    // A proxy's own errors name no node.
-    else if (reply.genesisHash !== undefined || isPruned(reply)) health.balancers.heard(node, reply.nodeId)
-    const lack = isPruned(reply) ? 'pruned' : isElsewhereAsked && isNotThere(reply) && 'absent'
-    if (!lack || !health.balancers.isWorthRepeating(node, lack, repeats)) return reply
+    try {
+      const reply = await send()
+      if (repeats > 0 && reply.status === 200) balancers.contradicted(node, reply.nodeId)
+      const lack = isPruned(reply) ? 'pruned' : isAbsent?.(reply) && 'absent'
+      if (!lack || !balancers.isWorthRepeating(node, lack, repeats)) return reply
+    } catch (error) {
+      // An older node ignores the chain that a request names, and may have stored its messages.
+      const isForeign = error instanceof ClientError && error.code === 'other-chain' && error.status !== 202
+      if (!isForeign || !balancers.isWorthRepeating(node, 'foreign', repeats)) throw error
+    }
   }
 }
 

@@ -1,4 +1,4 @@
-// The deadline of one request. It measures silence, so that a large body arrives on a slow line.
+// The timeout of one request. It measures silence, so that a large body arrives on a slow line.
 import { timerMaxMs } from './durations.ts'
 
 /** `fetch` does not report the progress of an upload, so its time is estimated. This is half of 200 kbit/s. */
@@ -7,7 +7,15 @@ const uploadBytesPerMs = 12.5
  *  minimum average rate. */
 const trickle = { timeouts: 10, bytesPerMs: 1 } as const
 
-export class Deadline {
+export interface SilenceLimit {
+  /** The longest silence. */
+  readonly timeoutMs: number
+  readonly uploadBytes?: number
+  /** Whether the response is a stream, which has no minimum rate. */
+  readonly isEndless?: boolean
+}
+
+export class Silence {
   /** Why it has expired. Completes a sentence that starts with the node. */
   reason: string
   readonly #timeoutMs: number
@@ -15,9 +23,10 @@ export class Deadline {
   #timer: ReturnType<typeof setTimeout> | undefined
   #trickleAtMs: number | undefined
 
-  constructor(timeoutMs: number, uploadBytes: number, expire: () => void) {
+  constructor({ timeoutMs, uploadBytes = 0, isEndless }: SilenceLimit, expire: () => void) {
     this.#timeoutMs = timeoutMs
     this.#expire = expire
+    if (isEndless) this.#trickleAtMs = Infinity
     this.reason = `did not respond within ${timeoutMs / 1000} s`
     this.#restart(timeoutMs + uploadBytes / uploadBytesPerMs)
   }

@@ -1,5 +1,5 @@
 // Turns fetch failures into readable errors. Node's fetch puts the reason in the error's cause; browsers hide it.
-import { ClientError, isDenied } from './errors.ts'
+import { ClientError } from './errors.ts'
 
 const sentences: Readonly<Record<string, string>> = {
   ECONNREFUSED: 'connection refused',
@@ -26,29 +26,35 @@ const sentences: Readonly<Record<string, string>> = {
 }
 
 /** Failures of an established connection, after which the request may have arrived. */
-const brokenLater = [
-  'ECONNRESET',
-  'EPIPE',
-  'ETIMEDOUT',
-  'UND_ERR_SOCKET',
-  'UND_ERR_HEADERS_TIMEOUT',
-  'UND_ERR_BODY_TIMEOUT',
-]
+const resets =
+  /^(ECONNRESET|EPIPE|ETIMEDOUT|UND_ERR_(SOCKET|HEADERS_TIMEOUT|BODY_TIMEOUT|INFO)|ERR_HTTP2_.*)$/
 
-/** Whether a node may have received a failed request. Browsers never reveal this. */
-export function mayHaveArrived(error: ClientError): boolean {
-  const code = codeOf(error.cause)
-  if (error.code === 'busy' || isDenied(error)) return false
-  return code === undefined || !(code in sentences) || brokenLater.includes(code)
+/** Whether an established connection has failed. */
+export function isReset({ cause }: ClientError): boolean {
+  const { syscall } = causeOf(cause) as { syscall?: unknown }
+  return resets.test(codeOf(cause) ?? '') || syscall === 'read' || syscall === 'write'
+}
+
+/** Whether the request has certainly not left. Browsers never reveal this. */
+export function isUnsent(error: ClientError): boolean {
+  return error.code === 'unreachable' && (codeOf(error.cause) ?? '') in sentences && !isReset(error)
+}
+
+/** Whether the address or a certificate is wrong. */
+export function isMisconfigured({ cause }: ClientError): boolean {
+  return /^ERR_(SSL|TLS)_|CERT|SIGNATURE|^ENOTFOUND$/.test(codeOf(cause) ?? '')
+}
+
+/** Whether a server has refused to speak HTTP/1.1. */
+export function isHttp2Only(error: unknown): boolean {
+  return codeOf(error) === 'ERR_SSL_TLSV1_ALERT_NO_APPLICATION_PROTOCOL'
 }
 
 /** Error for a failed `fetch`. */
 export function unreachable(node: string, error: unknown): ClientError {
-  const page = pageOrigin()
   // Browsers hide everything about a cross-origin request that CORS blocks, even whether there was a response.
-  const isOtherOrigin = page !== undefined && new URL(node).origin !== page
-  const why = isOtherOrigin
-    ? `is unreachable, or blocked by the browser: ${conditionOf(node, page)}`
+  const why = isCrossOrigin(node)
+    ? `is unreachable, or blocked by the browser: ${conditionOf(node, pageOrigin() ?? '')}`
     : `is unreachable (${reasonOf(error)})`
   return new ClientError('unreachable', `${node} ${why}`, { node, cause: error })
 }
@@ -60,6 +66,12 @@ function conditionOf(node: string, page: string): string {
   // Local files and sandboxed frames have no origin that could be listed.
   const origin = page.startsWith('http') ? page : '*'
   return `this page may call the node only if its corsOrigins option lists "${origin}" (CORS)`
+}
+
+/** Whether this is a web page of another origin than the node's. */
+export function isCrossOrigin(node: string): boolean {
+  const page = pageOrigin()
+  return page !== undefined && new URL(node).origin !== page
 }
 
 /** Undefined outside browsers. */

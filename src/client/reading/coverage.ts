@@ -2,8 +2,9 @@
 // does. A node that lags or has pruned answers for the blocks that it has, which looks like a complete answer.
 import { isDenied, worstOf } from '../core/errors.ts'
 import { firstAnswer } from '../core/failover.ts'
-import { type HttpOptions, type OneNode, requireValid } from '../core/requests.ts'
-import { catchingUp, type Report, type Shortfall, survey, waiterOf } from './latest.ts'
+import type { HttpOptions, OneNode } from '../core/options.ts'
+import { requireValid } from '../core/requests.ts'
+import { catchingUp, type Report, Shortfall, survey, untilCaughtUp } from './latest.ts'
 
 /** The two ends of a range of blocks. */
 export type End = 'oldest' | 'newest'
@@ -11,7 +12,6 @@ export type End = 'oldest' | 'newest'
 /** One node's answer, with the blocks that it is based on. */
 export interface Candidate<T> {
   readonly answer: T
-  readonly genesisHash: string | undefined
   /** The oldest block that the node retains, if that limits the answer. */
   readonly firstHeight?: number
   /** The newest block that the answer reflects. */
@@ -42,8 +42,6 @@ export class Coverage {
   #surveying: Promise<void> | undefined
   /** The widest range of the answers so far. */
   #seen = { firstHeight: Infinity, height: 0 }
-  /** Index of the node to ask first. */
-  #turn = 0
 
   constructor(http: HttpOptions) {
     this.#http = http
@@ -52,28 +50,18 @@ export class Coverage {
   /** The first answer that covers the range, or failing that a partial one. Waits for nodes that are behind.
    *  @throws ClientError `busy` if they stay behind, or the error of a node if none answers. */
   async first<T>(ask: (http: OneNode) => Promise<Candidate<T>>, bounds: Bounds = {}): Promise<T> {
-    const wait = waiterOf(this.#http)
     this.#seen.height = Math.max(this.#seen.height, bounds.reached ?? 0)
-    for (;;) {
-      const result = await this.#round(ask, bounds)
-      if ('problem' in result) {
-        await wait(result)
-        continue
-      }
-      const { firstHeight = Infinity, height } = result.candidate
-      this.#seen = {
-        firstHeight: Math.min(this.#seen.firstHeight, firstHeight),
-        height: Math.max(this.#seen.height, height),
-      }
-      this.#turn = this.#http.nodes.indexOf(result.node)
-      return result.answer
+    const { node, candidate, answer } = await untilCaughtUp(this.#http, () => this.#round(ask, bounds))
+    const { firstHeight = Infinity, height } = candidate
+    this.#seen = {
+      firstHeight: Math.min(this.#seen.firstHeight, firstHeight),
+      height: Math.max(this.#seen.height, height),
     }
+    this.#http.endpoints.prefer(node)
+    return answer
   }
 
-  async #round<T>(
-    ask: (http: OneNode) => Promise<Candidate<T>>,
-    bounds: Bounds,
-  ): Promise<Accepted<T> | Shortfall> {
+  async #round<T>(ask: (http: OneNode) => Promise<Candidate<T>>, bounds: Bounds): Promise<Accepted<T>> {
     let partial: Accepted<T> | undefined
     let shortfall: Shortfall | undefined
     const attempt = async (http: OneNode): Promise<Accepted<T> | undefined> => {
@@ -96,37 +84,31 @@ export class Coverage {
         partial ??= { node, candidate, answer: candidate.partial.answer }
       return undefined
     }
-    const { answer, errors } = await firstAnswer(this.#http, attempt, {
-      startAt: this.#turn,
-      onFailure: requireValid,
-    })
+    const { answer, errors } = await firstAnswer(this.#http, attempt, { onFailure: requireValid })
     for (const { node } of errors.filter(isDenied)) this.#denying.add(node)
     // A node that was catching up may be ready by the next round.
     if (answer === undefined) this.#surveying = undefined
-    const result = answer ?? partial ?? shortfall
-    if (result === undefined) throw worstOf(errors)
+    const result = answer ?? partial
+    if (result === undefined) throw shortfall ?? worstOf(errors)
     return result
   }
 
-  async #beforeOldest(
-    node: string,
-    { firstHeight = 1, genesisHash }: Candidate<unknown>,
-  ): Promise<Shortfall | undefined> {
+  async #beforeOldest(node: string, { firstHeight = 1 }: Candidate<unknown>): Promise<Shortfall | undefined> {
     if (firstHeight <= 1) return undefined
-    const others = (await this.#reportsOn(genesisHash)).filter((report) => report.node !== node)
+    const others = (await this.#readable()).filter((report) => report.node !== node)
     const oldest = Math.min(this.#seen.firstHeight, ...others.map((report) => report.firstHeight))
     if (firstHeight <= oldest) return undefined
     const problem = `has pruned the blocks before ${firstHeight}, and no node that retains block ${oldest} could answer`
-    return { node, problem, isCertain: false }
+    return new Shortfall(node, problem, 'uncertain')
   }
 
   async #afterNewest(
     node: string,
-    { height, genesisHash }: Candidate<unknown>,
+    { height }: Candidate<unknown>,
     last = Infinity,
   ): Promise<Shortfall | undefined> {
     if (height >= last) return undefined
-    const reports = await this.#reportsOn(genesisHash)
+    const reports = await this.#readable()
     const own = `it has blocks up to ${height}`
     // The node's own report may be a block newer than its answer, and both are from after the start of the read.
     const known = Math.max(
@@ -134,21 +116,18 @@ export class Coverage {
       ...reports.map((each) => (each.node === node ? 0 : each.height)),
     )
     if (height < known)
-      return { node, problem: `is behind: ${own}, but block ${known} is final`, isCertain: true }
+      return new Shortfall(node, `is behind: ${own}, but block ${known} is final`, 'certain')
     const isUnbounded =
       last >= Number.MAX_SAFE_INTEGER ||
       reports.some((each) => each.status.isReady && last > each.height + lagMaxBlocks)
     const problem = `is behind, or block ${last} is not final yet: ${own}`
-    return catchingUp(reports) ?? (isUnbounded ? undefined : { node, problem, isCertain: false })
+    return catchingUp(reports) ?? (isUnbounded ? undefined : new Shortfall(node, problem, 'uncertain'))
   }
 
-  /** The reports of the nodes on this chain that the client may read from. */
-  async #reportsOn(genesisHash: string | undefined): Promise<Report[]> {
+  /** The reports of the nodes that the client may read from. */
+  async #readable(): Promise<Report[]> {
     await this.#survey()
-    return [...this.#reports.values()].filter(
-      ({ node, status }) =>
-        status.genesisHash === (genesisHash ?? status.genesisHash) && !this.#denying.has(node),
-    )
+    return [...this.#reports.values()].filter(({ node }) => !this.#denying.has(node))
   }
 
   #survey(): Promise<void> {

@@ -1,60 +1,14 @@
 // The one definition of "the latest block" (protocol N7): the highest that any of a client's nodes has. A node cannot
 // always tell that it is behind, so no single one is asked.
-import { childOf, sleep } from '../core/durations.ts'
+import { hedgeMs } from '../core/endpoints.ts'
 import { ClientError, worstOf } from '../core/errors.ts'
 import { bodyOf } from '../core/exchange.ts'
-import { at, hedgeMs } from '../core/failover.ts'
-import { type HttpOptions, type OneNode, requestJson } from '../core/requests.ts'
+import type { HttpOptions, OneNode } from '../core/options.ts'
+import { requestJson } from '../core/requests.ts'
+import { pollMs, retry } from '../core/retries.ts'
+import { sleep } from '../core/signals.ts'
+import { askAll, type Survey } from '../core/survey.ts'
 import type { NodeStatus } from '../json/replies.ts'
-
-export interface Survey<T> {
-  /** In the order of the nodes. */
-  readonly answers: readonly T[]
-  /** One for each node that failed or was too slow. */
-  readonly errors: readonly ClientError[]
-}
-
-/** How much longer than the first node the others may take, and how much more if no answer so far is reliable. */
-const graceMs = { usual: hedgeMs, extra: 2 * hedgeMs } as const
-/** A node that has just kept the client waiting gets this share of the grace period. */
-const suspectShare = 0.05
-
-/** Asks all nodes at once. A node that hangs delays this by a second, and then hardly at all for 30 s. */
-export async function askAll<T>(
-  http: HttpOptions,
-  ask: (http: OneNode) => Promise<T>,
-  isReliable: (answer: T) => boolean = () => true,
-): Promise<Survey<T>> {
-  const firstAnswer = Promise.withResolvers<void>()
-  let hasReliable = false
-  const giveUp = async (node: string, signal: AbortSignal): Promise<never> => {
-    const share = http.health.isSuspect(node) ? suspectShare : 1
-    await firstAnswer.promise
-    await sleep(share * graceMs.usual, signal)
-    if (!hasReliable) await sleep(share * graceMs.extra, signal)
-    if (!signal.aborted) http.health.lost(node)
-    throw new ClientError('timeout', `${node} did not respond in time`, { node })
-  }
-  const attempt = async (node: string): Promise<{ readonly answer: T } | ClientError> => {
-    const own = childOf(http.signal)
-    try {
-      const answer = await Promise.race([ask(at(http, node, own.signal)), giveUp(node, own.signal)])
-      hasReliable ||= isReliable(answer)
-      firstAnswer.resolve()
-      return { answer }
-    } catch (error) {
-      if (error instanceof ClientError) return error
-      throw error
-    } finally {
-      own.abort()
-    }
-  }
-  const results = await Promise.all([...new Set(http.nodes)].map(attempt))
-  return {
-    answers: results.flatMap((result) => (result instanceof ClientError ? [] : [result.answer])),
-    errors: results.filter((result) => result instanceof ClientError),
-  }
-}
 
 /** The blocks that a node has. */
 export interface Report {
@@ -79,12 +33,15 @@ export function survey(http: HttpOptions): Promise<Survey<Report>> {
 }
 
 /** Why an answer would be incomplete. */
-export interface Shortfall {
-  readonly node: string
-  /** Completes the sentence that starts with the node. */
-  readonly problem: string
+export class Shortfall extends ClientError {
   /** Whether the missing blocks are known to exist, so that a long wait can pay off. */
   readonly isCertain: boolean
+
+  /** @param problem completes the sentence that starts with the node. */
+  constructor(node: string, problem: string, certainty: 'certain' | 'uncertain') {
+    super('busy', `${node} ${problem}`, { node })
+    this.isCertain = certainty === 'certain'
+  }
 }
 
 /** Defined if even the nodes that are furthest ahead know of blocks that they lack. A node that merely reaches no
@@ -95,23 +52,18 @@ export function catchingUp(reports: readonly Report[]): Shortfall | undefined {
   const [first] = ahead
   if (first === undefined || ahead.some(({ status }) => status.reasonCode !== 'catching-up')) return undefined
   const problem = `is behind: it has blocks up to ${height}, and is not ready (${first.status.reason})`
-  return { node: first.node, problem, isCertain: true }
+  return new Shortfall(first.node, problem, 'certain')
 }
 
-const pollMs = 250
 /** A node can be a few blocks behind without knowing it. */
 const uncertainWaitMs = 3_000
 
-/** Returns a function that pauses between attempts: for up to `busyTimeoutMs` in all, or 3 s if nothing shows that the
- *  missing blocks exist. Then it throws a ClientError `busy`. */
-export function waiterOf(http: HttpOptions): (shortfall: Shortfall) => Promise<void> {
-  const startedAt = http.now()
-  return async ({ node, problem, isCertain }) => {
-    const limitMs = Math.min(http.busyTimeoutMs, isCertain ? Infinity : uncertainWaitMs)
-    if (http.now() + pollMs - startedAt > limitMs || http.signal?.aborted)
-      throw new ClientError('busy', `${node} ${problem}`, { node })
-    await http.sleep(pollMs, http.signal)
-  }
+/** Repeats a read after a `Shortfall`: for up to `busyTimeoutMs`, or 3 s if nothing shows that the missing blocks exist. */
+export function untilCaughtUp<T>(http: HttpOptions, read: () => Promise<T>): Promise<T> {
+  const lastAtMs = http.now() + uncertainWaitMs - pollMs
+  return retry(http, read, (error) =>
+    error instanceof Shortfall && (error.isCertain || http.now() <= lastAtMs) ? pollMs : undefined,
+  )
 }
 
 /** A block that the caller knows to be final. */
@@ -125,7 +77,7 @@ export interface KnownBlock {
 export function lacking({ node, height }: Report, known: KnownBlock | undefined): Shortfall | undefined {
   if (known === undefined || height >= known.height) return undefined
   const problem = `is behind ${known.source}: it has blocks up to ${height}, but ${known.source} is at block ${known.height}`
-  return { node, problem, isCertain: false }
+  return new Shortfall(node, problem, 'uncertain')
 }
 
 export interface Latest extends Report {
@@ -137,12 +89,12 @@ export interface Latest extends Report {
   readonly errors: readonly ClientError[]
 }
 
-/** The report of the node that is furthest ahead, whether or not it is current. Leaves out nodes that are not on the
- *  chain of the first. @throws ClientError if there is no report. */
+/** The report of the node that is furthest ahead, whether or not it is current.
+ *  @throws ClientError if there is no report. */
 export function highestOf({ answers, errors }: Survey<Report>): Latest & { readonly reports: Report[] } {
-  const reports = answers
-    .filter(({ status }) => status.genesisHash === answers[0]?.status.genesisHash)
-    .sort((a, b) => b.height - a.height || Number(b.status.isReady) - Number(a.status.isReady))
+  const reports = answers.toSorted(
+    (a, b) => b.height - a.height || Number(b.status.isReady) - Number(a.status.isReady),
+  )
   const [top] = reports
   if (top === undefined) throw worstOf(errors)
   const oldestHeight = Math.min(...reports.map(({ firstHeight }) => firstHeight))
@@ -152,18 +104,17 @@ export function highestOf({ answers, errors }: Survey<Report>): Latest & { reado
 /** The latest block. Waits while the nodes are catching up, or lack the `known` block.
  *  @param ask the source of the reports, for callers that verify them.
  *  @throws ClientError `busy` if they stay behind, or the error of a node if none responds. */
-export async function latestOf(
+export function latestOf(
   http: HttpOptions,
   known?: KnownBlock,
   ask: typeof survey = survey,
 ): Promise<Latest> {
-  const wait = waiterOf(http)
-  for (;;) {
+  return untilCaughtUp(http, async () => {
     const latest = highestOf(await ask(http))
     const shortfall = catchingUp(latest.reports) ?? lacking(latest, known)
-    if (shortfall === undefined) return latest
-    await wait(shortfall)
-  }
+    if (shortfall !== undefined) throw shortfall
+    return latest
+  })
 }
 
 /** Resolves to true once the node is still below a block that another had a second earlier. Resolves to false if it
@@ -173,11 +124,10 @@ export async function isLagging(http: HttpOptions, node: string): Promise<boolea
   let wanted = 0
   for (const isSecondLook of [false, true]) {
     await sleep(hedgeMs, http.signal)
-    if (http.signal?.aborted) return false
-    const { answers } = await survey(http)
+    const { answers = [] } = await survey(http).catch(() => ({}) as Partial<Survey<Report>>)
     const own = answers.find((report) => report.node === node)
     if (own === undefined) return false
-    if (!isSecondLook) wanted = highestOf({ answers: [own, ...answers], errors: [] }).height
+    if (!isSecondLook) wanted = Math.max(...answers.map(({ height }) => height))
     if (own.height >= wanted) return false
   }
   return true

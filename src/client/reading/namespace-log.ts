@@ -1,11 +1,11 @@
 // Reads a namespace as a log, and lists namespaces. Responses are trusted, not verified.
 import { fromBase64 } from '../../codec/index.ts'
-import { type Bounds, type Candidate, Coverage, type End } from './coverage.ts'
-import { requireChain } from '../core/errors.ts'
 import { bodyOf } from '../core/exchange.ts'
-import { type HttpOptions, type OneNode, requestJson } from '../core/requests.ts'
+import type { HttpOptions, OneNode } from '../core/options.ts'
+import { requestJson } from '../core/requests.ts'
 import { limitText } from '../json/paths.ts'
 import type { BlockMessage } from '../json/replies.ts'
+import { type Bounds, type Candidate, Coverage, type End } from './coverage.ts'
 
 export interface ReadOptions {
   /** Where to start: a height, or a position such as `'12/3'`. By default the oldest block that any node retains, or the
@@ -82,9 +82,8 @@ export async function* readLog(
   let page: LogPage | undefined
   while (page?.isEnd !== true && signal?.aborted !== true) {
     const query: ReadOptions = { ...options, from: page?.next ?? options.from, limit }
-    const chain = page?.genesisHash
     try {
-      page = await coverage.first((node) => askPage(node, namespace, query, chain), boundsOf(query))
+      page = await coverage.first((node) => askPage(node, namespace, query), boundsOf(query))
     } catch (error) {
       if (signal?.aborted) return
       throw error
@@ -112,12 +111,10 @@ function positionOf(from: ReadOptions['from']): { readonly height?: number; read
   return { height: Number(height), index: Number(index) }
 }
 
-/** @param chain the genesis hash of the preceding page, which may be from another node. */
 async function askPage(
   http: OneNode,
   namespace: string,
   { from, since, to, order, limit }: ReadOptions,
-  chain?: string,
 ): Promise<Candidate<LogPage>> {
   const query = {
     namespace,
@@ -128,11 +125,9 @@ async function askPage(
     limit,
   }
   const reply = await requestJson(http, { path: pathOf('/v1/namespace-messages', query) })
-  const { node, genesisHash } = reply
-  requireChain(node, genesisHash, chain)
   const json = bodyOf<PageJson>(reply, 'isEnd')
   const messages = json.messages.map((message) => ({ ...message, data: fromBase64(message.data) }))
-  const answer = { ...json, messages, genesisHash }
+  const answer = { ...json, messages, genesisHash: reply.genesisHash }
   const { firstHeight, height, isEnd } = answer
   // A node refuses a start or a time that it has pruned, so only the default start needs a check.
   const isFromOldest = (order === 'desc' ? query.to : from) === undefined && since === undefined
@@ -147,7 +142,7 @@ async function askPage(
       ? ({ lacks: 'oldest', answer: { ...answer, isEnd: false, next: String(firstHeight - 1) } } as const)
       : ({ lacks: 'newest', answer: { ...answer, isEnd: false } } as const)
   const advances = order === 'desc' || height >= (positionOf(from).height ?? 1)
-  return { answer, genesisHash, firstHeight, height, ends, partial: advances ? rest : undefined }
+  return { answer, firstHeight, height, ends, partial: advances ? rest : undefined }
 }
 
 export function listNamespaces(
@@ -159,7 +154,7 @@ export function listNamespaces(
     const reply = await requestJson(node, { path })
     const answer = bodyOf<NamespaceList>(reply, 'namespaces')
     const { firstHeight, height } = answer
-    return { answer, genesisHash: reply.genesisHash, firstHeight, height, ends: ['oldest', 'newest'] }
+    return { answer, firstHeight, height, ends: ['oldest', 'newest'] }
   })
 }
 

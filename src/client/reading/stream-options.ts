@@ -1,6 +1,7 @@
 // The options of `Client.stream`. They take the same forms as those of `Client.read`, and anything else is an error,
 // because a comparison with a value that is not a number would drop every block.
 import { parseTime } from '../../codec/index.ts'
+import type { ClientError } from '../core/errors.ts'
 
 export interface FollowOptions {
   /** The first height, or a position such as `'12/3'`, the `next` of a page. Defaults to the next block to become
@@ -16,6 +17,8 @@ export interface FollowOptions {
   readonly genesisHash?: string
   /** Ends the stream without an error. */
   readonly signal?: AbortSignal
+  /** Called with the reason whenever a node is skipped, instead of the client's `onFailure`. */
+  readonly onFailure?: (error: ClientError) => void
   /** Called when all blocks up to a height have been processed or skipped: after each block, and every 15 s in a quiet
    *  namespace. Resume from `height + 1`, because the last block with messages may be pruned by then. */
   readonly onProgress?: (progress: {

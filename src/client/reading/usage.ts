@@ -1,8 +1,9 @@
 // A customer's account, and usage from the chain. Responses are trusted, not verified.
-import { Coverage, type End } from './coverage.ts'
-import { ClientError, requireChain } from '../core/errors.ts'
+import { ClientError } from '../core/errors.ts'
 import { bodyOf } from '../core/exchange.ts'
-import { type HttpOptions, requestJson } from '../core/requests.ts'
+import type { HttpOptions } from '../core/options.ts'
+import { requestJson } from '../core/requests.ts'
+import { Coverage, type End } from './coverage.ts'
 
 /** An account on one node. Null means unrestricted. */
 export interface AccountReply {
@@ -55,7 +56,6 @@ interface Page {
   readonly usage: Usage
   readonly next: string | null
   readonly node: string
-  readonly genesisHash: string | undefined
 }
 
 export async function readUsage(http: HttpOptions, options: UsageOptions): Promise<Usage> {
@@ -67,7 +67,6 @@ export async function readUsage(http: HttpOptions, options: UsageOptions): Promi
     // Every page counts the same blocks, whichever node serves it.
     const page = await askPage(coverage, { namespaces: options.namespaces, from, to }, next)
     const { node, usage } = page
-    requireChain(node, page.genesisHash, first.genesisHash)
     if (usage.isPruned)
       throw new ClientError('failed', `${node} pruned block ${from} while it was counted; try again`, {
         node,
@@ -89,12 +88,11 @@ function askPage(coverage: Coverage, options: UsageOptions, after?: string): Pro
   return coverage.first(
     async (http) => {
       const reply = await requestJson(http, { path: `/v1/usage?${query}` })
-      const { node, genesisHash } = reply
       const { next, ...usage } = bodyOf<Usage & Pick<Page, 'next'>>(reply, 'total')
       const lacks = { oldest: usage.isPruned, newest: usage.isOpen }
       const ends = (['oldest', 'newest'] satisfies End[]).filter((end) => lacks[end])
       const range = { firstHeight: usage.isPruned ? usage.from : Infinity, height: usage.to }
-      return { answer: { usage, next, node, genesisHash }, genesisHash, ...range, ends }
+      return { answer: { usage, next, node: reply.node }, ...range, ends }
     },
     { last: after === undefined ? undefined : to },
   )

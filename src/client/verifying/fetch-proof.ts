@@ -13,11 +13,12 @@ import {
   verifyNamespace,
   verifySpans,
 } from '../../proofs/index.ts'
-import { ClientError, requireChain } from '../core/errors.ts'
+import { ClientError } from '../core/errors.ts'
 import type { Reply } from '../core/exchange.ts'
-import { type OneNode, requestJson } from '../core/requests.ts'
-import type { KnownSets } from './known-sets.ts'
+import type { OneNode } from '../core/options.ts'
+import { requestJson } from '../core/requests.ts'
 import { headersPath, namespacePaths, type Paths, type Range, spansPath } from '../json/paths.ts'
+import type { KnownSets } from './known-sets.ts'
 
 /** The maximum number of blocks in one proof. */
 export const rangeMax = 1_000
@@ -69,10 +70,9 @@ export async function fetchProof<T extends OfBlock>(
 async function answerOf<T extends OfBlock>(
   http: OneNode,
   sets: KnownSets,
-  { node, status, body, genesisHash }: Reply,
+  { node, status, body }: Reply,
   check: Check<T>,
 ): Promise<Answer<T> | undefined> {
-  requireChain(node, genesisHash, sets.trust.genesis.hash)
   if (status === 404) return undefined
   const verdict = await sets.checkWithUpdates(http, () => (isBare(body) ? check(body) : notBare))
   if (verdict === undefined) return undefined

@@ -10,8 +10,9 @@ import {
   type Verdict,
   verifySets,
 } from '../../proofs/index.ts'
-import { ClientError, requireChain } from '../core/errors.ts'
-import { type OneNode, requestJson } from '../core/requests.ts'
+import { Cancelled, ClientError } from '../core/errors.ts'
+import type { OneNode } from '../core/options.ts'
+import { requestJson } from '../core/requests.ts'
 import { headersPath, setsPath } from '../json/paths.ts'
 
 /** A verified link, with the first height of its set. */
@@ -123,8 +124,7 @@ export class KnownSets {
   /** A node's encoded header, unverified; undefined if it has none at that height. */
   async #headerAt(http: OneNode, from: number): Promise<unknown> {
     const path = headersPath({ from, limit: 1 })
-    const { status, body, genesisHash } = await requestJson(http, { path })
-    requireChain(http.node, genesisHash, this.#trust.genesis.hash)
+    const { status, body } = await requestJson(http, { path })
     return status === 404 ? undefined : ((body as { headers?: unknown[] } | null)?.headers?.[0] ?? null)
   }
 
@@ -134,7 +134,7 @@ export class KnownSets {
       const { status, body } = await requestJson(http, { path: setsPath(height) })
       return status === 404 || typeof body !== 'object' ? undefined : body
     } catch (error) {
-      if (!(error instanceof ClientError)) throw error
+      if (!(error instanceof ClientError) || error instanceof Cancelled) throw error
       return undefined
     }
   }

@@ -1,8 +1,7 @@
 // One call of `Client.send`, as it waits for a request.
-import type { ClientError } from '../core/errors.ts'
+import { type ClientError, withOutcome } from '../core/errors.ts'
 import type { MessageState, OutgoingMessage } from '../json/replies.ts'
-import { checkMessage } from '../json/replies.ts'
-import { jsonOf } from './submission.ts'
+import { checkMessage, messageToJson } from '../json/replies.ts'
 
 /** The calls of one `sendMany`. They keep their order across namespaces, and none follows one that failed. */
 export class Stream {
@@ -18,6 +17,8 @@ export interface CallOptions {
   /** How long to wait for finality; undefined if the caller does not. */
   readonly waitTimeoutMs: number | undefined
   readonly stream: Stream | undefined
+  /** Aborts when the caller stops waiting. */
+  readonly signal?: AbortSignal | undefined
   /** As in `SendOptions`. */
   readonly onOverQuota?: ((error: ClientError) => void) | undefined
 }
@@ -46,9 +47,11 @@ export class Call {
   readonly keys: readonly OrderKey[]
   readonly sizeBytes: number
   readonly accepted: Promise<Acceptance>
+  /** How many requests a node may have stored its messages for. */
+  copyCount = 0
   #settle: { resolve(acceptance: Acceptance): void; reject(error: unknown): void } | undefined
-  /** The messages as JSON, or else the caller's own data with its checksum. */
-  #content: string | { readonly messages: readonly OutgoingMessage[]; readonly checksum: number }
+  /** The result of `encode`, or else the caller's own data with its checksum. Undefined once the call has failed. */
+  #content: string | { readonly messages: readonly OutgoingMessage[]; readonly checksum: number } | undefined
 
   /** @param room bytes that the call may copy. Beyond that it refers to the caller's data until it is sent.
    *  @throws TypeError, RangeError if a message cannot be encoded. */
@@ -73,9 +76,10 @@ export class Call {
   /** The messages as JSON, without the list's brackets. Undefined if the call has failed instead. */
   encode(): string | undefined {
     const content = this.#content
+    if (content === undefined || this.options.signal?.aborted) return undefined
     if (this.number > (this.options.stream?.lastCall ?? this.number))
-      return this.reject(new Error('not sent, because an earlier group failed'))
-    if (typeof content === 'string') return content.slice(1, -1)
+      return this.reject(new Error('not sent, because an earlier array failed'))
+    if (typeof content === 'string') return content
     if (checksumOf(content.messages) !== content.checksum)
       return this.reject(
         new TypeError("data: it was modified while the client's buffer was full; await send first"),
@@ -95,8 +99,19 @@ export class Call {
   reject(error: unknown): undefined {
     const { stream } = this.options
     if (stream !== undefined) stream.lastCall = Math.min(stream.lastCall, this.number)
+    this.#content = undefined
     this.#settle?.reject(error)
   }
+
+  /** The error to throw to the caller. */
+  explain(error: unknown): unknown {
+    return withOutcome(error, { mayBecomeFinal: this.copyCount > 0 })
+  }
+}
+
+/** Without the list's brackets. @throws TypeError, RangeError if a message cannot be encoded. */
+function jsonOf(messages: readonly OutgoingMessage[]): string {
+  return JSON.stringify(messages.map(messageToJson)).slice(1, -1)
 }
 
 function fieldsOf({ data, namespace, timestamp, expiresAt }: OutgoingMessage): OutgoingMessage {

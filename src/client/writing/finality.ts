@@ -1,130 +1,108 @@
 // Waits for finality by short long-polls with retries, because proxies cut off long requests and nodes restart.
 import type { MessageId } from '../../types/index.ts'
-import { ClientError, DiskStalled } from '../core/errors.ts'
-import { type HttpOptions, requestJson } from '../core/requests.ts'
+import { requireDuration } from '../core/durations.ts'
+import { Cancelled, ClientError, withOutcome } from '../core/errors.ts'
+import type { Reply } from '../core/exchange.ts'
+import type { HttpOptions } from '../core/options.ts'
+import { untilFrozen } from '../core/probes.ts'
+import { requestJson } from '../core/requests.ts'
+import { type Cancellable, poll, timeLeftMs, within } from '../core/retries.ts'
+import { childOf } from '../core/signals.ts'
 import type { MessageState } from '../json/replies.ts'
 
-/** The polling interval, roughly one block time. */
-const waitPollMs = 250
 /** The maximum duration of a long-poll. Proxies commonly time out after a minute. */
 const waitRequestMs = 20_000
+/** A long-poll ends this long before the call's deadline, so that its response still arrives. */
+const replyMarginMs = 500
 /** A message that is not final after this time is looked up on another node. */
 export const overdueMs = 5_000
 
-/** Resends messages to another node if it has not seen them. Resolves to whether another node now has them.
- *  @param busyTimeoutMs how long to retry a full node. */
-export type ResendHook = (ids: readonly MessageId[], busyTimeoutMs: number) => Promise<boolean>
+/** Resends messages to another node if it has not seen them. Resolves to whether another node now has them. */
+export type ResendHook = (http: HttpOptions, ids: readonly MessageId[]) => Promise<boolean>
+
+/** The address that has acknowledged messages, and the way to another. */
+export interface Holder {
+  readonly node: string
+  readonly resendHook: ResendHook
+}
 
 /** Returns a function to call after each poll that leaves messages pending. It calls `resendHook` every `overdueMs`, or
  *  immediately if the messages are lost, and resolves to false if they are lost and no other node accepts them. */
-export function watchdog(
-  { now, busyTimeoutMs }: HttpOptions,
-  { resendHook, deadline }: { readonly resendHook: ResendHook | undefined; readonly deadline: number },
+function watchdog(
+  http: HttpOptions,
+  resendHook: ResendHook,
 ): (ids: readonly MessageId[], isLost: boolean) => Promise<boolean> {
-  let checkedAt = now()
+  let checkedAt = http.now()
   return async (ids, isLost) => {
-    const leftMs = Math.max(0, deadline - now())
-    if (!isLost && (now() - checkedAt < overdueMs || leftMs === 0)) return true
-    const isResent = await resendHook?.(ids, isLost ? Math.min(busyTimeoutMs, leftMs) : 0)
-    checkedAt = now()
-    return !isLost || isResent === true
+    if (!isLost && (http.now() - checkedAt < overdueMs || timeLeftMs(http) === 0)) return true
+    const isResent = await resendHook(isLost ? http : { ...http, busyTimeoutMs: 0 }, ids)
+    checkedAt = http.now()
+    return !isLost || isResent
   }
 }
 
-interface RetryBudget {
-  /** When to stop waiting, on the `now` clock of the options. */
-  readonly deadline: number
-  /** Whether a node has already responded. If so, `unreachable` counts as a transient failure and is retried. */
-  readonly hasAnswered: boolean
+export interface WaitOptions extends Cancellable {
+  /** Timeout for the whole call, by default 60 s. It asks at least once, and gives that request 0.5 s. */
+  readonly timeoutMs?: number | undefined
 }
 
-/** Polls until there is a result; undefined at the deadline. Transient failures are retried for up to `busyTimeoutMs`.
- *  @throws ClientError */
-export async function askUntil<T>(
-  { now, sleep, busyTimeoutMs }: HttpOptions,
-  { deadline, hasAnswered }: RetryBudget,
-  ask: () => Promise<T | undefined>,
-): Promise<T | undefined> {
-  let isKnown = hasAnswered
-  let respondedAt = now()
-  for (;;) {
-    const askedAt = now()
-    try {
-      const answer = await ask()
-      if (answer !== undefined) return answer
-      isKnown = true
-      respondedAt = now()
-    } catch (error) {
-      const mayRetry = error instanceof ClientError && isTransient(error, isKnown)
-      if (!mayRetry || now() - respondedAt >= busyTimeoutMs || now() >= deadline) throw error
-    }
-    const leftMs = deadline - now()
-    if (leftMs <= 0) return undefined
-    const waitedMs = now() - askedAt
-    if (waitedMs < waitPollMs) await sleep(Math.min(waitPollMs, leftMs))
-  }
-}
-
-/** Whether the error is transient and worth a retry, as when a node is restarting or its proxy cannot reach it. */
-export function isTransient({ code, status }: ClientError, hasAnswered: boolean): boolean {
-  if (code === 'busy' || code === 'timeout') return true
-  if (code === 'failed') return status === 502 || status === 504
-  return code === 'unreachable' && hasAnswered
-}
-
-/** Repeats a writer's attempt for up to `busyTimeoutMs` while its nodes are down, if one has responded before. */
-export async function retryDuringRestart<T>(http: HttpOptions, attempt: () => Promise<T>): Promise<T> {
-  const { hasAnswered } = http.health
-  let deadline: number | undefined
-  for (;;) {
-    try {
-      return await attempt()
-    } catch (error) {
-      deadline ??= http.now() + http.busyTimeoutMs
-      const isKnown = hasAnswered || error instanceof DiskStalled
-      if (!isKnown || !isDown(error) || http.now() >= deadline) throw error
-    }
-    await http.sleep(waitPollMs)
-  }
-}
-
-/** A node that has just started reaches no validator at first (503), and a proxy reports it as gone (502, 504). */
-function isDown(error: unknown): boolean {
-  if (!(error instanceof ClientError)) return false
-  return (
-    error.code === 'unreachable' || (error.code === 'failed' && [502, 503, 504].includes(error.status ?? 0))
-  )
+/** Polls for one message, and resends it if it is overdue.
+ *  @param ask calls `watch` when it has no result, as for `watchdog`. @throws ClientError */
+export async function waitFor<T>(
+  client: HttpOptions,
+  {
+    id,
+    goal,
+    resendHook,
+    signal,
+    timeoutMs = 60_000,
+  }: WaitOptions & { readonly id: string; readonly goal: string; readonly resendHook: ResendHook },
+  ask: (
+    http: HttpOptions,
+    round: number,
+    watch: (isLost: boolean) => Promise<boolean>,
+  ) => Promise<T | undefined>,
+): Promise<T> {
+  const ids = [id as MessageId]
+  const result = await within(
+    client,
+    { signal, timeoutMs: requireDuration('timeoutMs', timeoutMs), isWait: true },
+    (http) => {
+      const watch = watchdog(http, resendHook)
+      return poll(http, (round) => ask(http, round, (isLost) => watch(ids, isLost)), { hasAnswered: false })
+    },
+  ).catch((error: unknown) => {
+    throw withOutcome(error, error instanceof Cancelled ? { ids } : { mayBecomeFinal: true })
+  })
+  if (result !== undefined) return result
+  throw new ClientError('timeout', `message ${id} is not ${goal} yet`, { node: client.nodes[0] ?? '', ids })
 }
 
 export interface KnownState extends Omit<MessageState, 'state'> {
   readonly state: MessageState['state'] | 'unknown'
 }
 
-/** Waits until none of the accepted messages is pending, and returns their states in order.
- *  @throws ClientError with the ids; `timeout` if that takes too long. */
+/** Waits until none of the accepted messages is pending. @param settled gets their states as they come.
+ *  @throws ClientError; `timeout` at the call's deadline. */
 export async function untilFinal(
   http: HttpOptions,
   ids: readonly MessageId[],
-  {
-    node,
-    timeoutMs,
-    resendHook,
-  }: { readonly node: string; readonly timeoutMs: number; readonly resendHook: ResendHook | undefined },
-): Promise<readonly MessageState[]> {
-  const deadline = http.now() + timeoutMs
-  const open = new Set(ids)
-  const settled = new Map<MessageId, MessageState>()
-  let startAt = Math.max(0, http.nodes.indexOf(node))
-  let longestMs = resendHook === undefined ? waitRequestMs : overdueMs
-  const watch = watchdog(http, { resendHook, deadline })
-  const poll = async (): Promise<true | undefined> => {
-    const waitMs = Math.round(Math.max(0, Math.min(longestMs, deadline - http.now())))
+  { node, resendHook, settled }: Holder & { readonly settled: Map<MessageId, MessageState> },
+): Promise<void> {
+  const open = new Set(ids.filter((id) => !settled.has(id)))
+  const isAlone = http.nodes.length === 1
+  let longestMs = isAlone && !http.endpoints.balancers.isBalanced(node) ? waitRequestMs : overdueMs
+  // The poll retries, so a busy node does not keep it from asking the next.
+  const impatient = { ...http, busyTimeoutMs: 0 }
+  const watch = watchdog(http, resendHook)
+  const ask = async (round: number): Promise<true | undefined> => {
+    const leftMs = timeLeftMs(http)
+    const waitMs = Math.round(Math.min(longestMs, leftMs - Math.min(replyMarginMs, leftMs / 2)))
     // A proxy may have a shorter timeout, so each long-poll is shorter than the last until one succeeds.
     longestMs = waitMs / 4
-    const reply = await statesOf(http, [...open], { startAt, waitMs })
+    // Each poll goes to the next node, because one may be partitioned from the validators.
+    const reply = await statesOf(impatient, [...open], { startAt: http.nodes.indexOf(node) + round, waitMs })
     longestMs = waitMs
-    // Poll the next node next time, because this one may be partitioned from the validators.
-    startAt += 1
     for (const { id, state, ...position } of reply.states) {
       if (state === 'pending' || state === 'unknown') continue
       settled.set(id, { id, state, ...position })
@@ -135,41 +113,30 @@ export async function untilFinal(
     if (await watch([...open], lost !== undefined)) return undefined
     throw new ClientError('refused', `${node} no longer knows message ${lost?.id}`, { node })
   }
-  // The node may freeze before it has gossiped the messages.
-  const done = new AbortController()
-  if (resendHook !== undefined)
-    void http.health
-      .untilFrozen(http, node, done.signal)
-      .then((isFrozen) => isFrozen && resendHook([...open], 0))
+  // The node may freeze before it has gossiped the messages. If this resend fails, the watchdog tries again.
+  const done = isAlone ? undefined : childOf(http.signal)
+  if (done !== undefined)
+    untilFrozen(http, node, done.signal)
+      .then((isFrozen) => isFrozen && resendHook({ ...impatient, signal: done.signal }, [...open]))
+      .catch(() => undefined)
   try {
-    if ((await askUntil(http, { deadline, hasAnswered: true }, poll)) === undefined)
+    if ((await poll(http, ask, { hasAnswered: true })) === undefined)
       throw new ClientError('timeout', `${node} has the messages, but they are not final yet`, { node })
-  } catch (error) {
-    throw error instanceof ClientError ? withIds(error, ids) : error
   } finally {
-    done.abort()
+    done?.abort()
   }
-  return ids.map((id) => settled.get(id) ?? { id, state: 'pending' })
-}
-
-/** The same error, for messages that a node has accepted. */
-export function withIds(
-  { code, message, node, status, cause }: ClientError,
-  ids: readonly MessageId[],
-): ClientError {
-  return new ClientError(code, message, { node, ids, cause, ...(status === undefined ? {} : { status }) })
 }
 
 interface Question {
-  readonly startAt: number
+  readonly startAt?: number
   readonly waitMs: number
 }
 
 export async function statesOf(
   http: HttpOptions,
   ids: readonly MessageId[],
-  { startAt, waitMs }: Question,
-): Promise<{ readonly node: string; readonly states: readonly KnownState[] }> {
+  { startAt = 0, waitMs }: Question,
+): Promise<Pick<Reply, 'node' | 'nodeId'> & { readonly states: readonly KnownState[] }> {
   const path = `/v1/messages/states?waitMs=${waitMs}`
   try {
     const reply = await requestJson(http, {
@@ -178,10 +145,10 @@ export async function statesOf(
       startAt,
       waitMs,
     })
-    const { node, status, body } = reply
+    const { node, nodeId, status, body } = reply
     const states = (body as { messages?: KnownState[] } | null)?.messages
     if (Array.isArray(states) && states.every((state) => typeof state?.state === 'string'))
-      return { node, states }
+      return { node, nodeId, states }
     throw new ClientError('bad-reply', `${node} does not respond like a DISEQ node`, { node, status })
   } catch (error) {
     // A node that is too old for this route matches the path to its GET route for a single message, and refuses the

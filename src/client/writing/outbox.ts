@@ -4,50 +4,38 @@
 // submission, it gets every earlier acknowledged one that may still be pending. Each node then holds a prefix of the
 // same sequence, so it does not matter whose batches reach a block first.
 import type { MessageId } from '../../types/index.ts'
-import { Affinity } from './affinity.ts'
-import { ClientError, isInvalid, OverQuota } from '../core/errors.ts'
-import type { Reply } from '../core/exchange.ts'
-import { at, unlessFrozen } from '../core/failover.ts'
-import type { ClientOptions, HttpOptions } from '../core/requests.ts'
-import { resend, statusOf } from './resend.ts'
+import { Cancelled, ClientError, isInvalid, OverQuota } from '../core/errors.ts'
+import { at, type ClientOptions, type HttpOptions, type OneNode } from '../core/options.ts'
+import { unlessFrozen } from '../core/probes.ts'
+import { pause, retry, retryDuringRestart, isDown } from '../core/retries.ts'
+import { childOf } from '../core/signals.ts'
+import { overdueMs, type ResendHook, statesOf } from './finality.ts'
+import { Lane, type LaneStart } from './lane.ts'
+import { statusOf } from './resend.ts'
 import { type Entry, SentLog } from './sent-log.ts'
-import { type Submission, submitTo } from './submission.ts'
-import { mayHaveArrived } from '../core/unreachable.ts'
-import { retryDuringRestart, overdueMs, type ResendHook, statesOf } from './finality.ts'
+import type { Acknowledgement, Submission } from './submission.ts'
 
 /** With `fanout`: how long to wait for the other nodes after the first acknowledgement, and for how long after a
  *  failure a node is left out of the fanout. */
 const copyGraceMs = 1_000
 const copyPauseMs = 10_000
 
-/** Per-node state. Reset after a failure, because the node may have lost its messages. */
-interface Lane {
-  readonly node: string
-  readonly failedAtMs: number
-  /** The node has all log entries before this position, plus those at the positions in `ahead`. */
-  next: number
-  readonly ahead: Set<number>
-  catchingUp?: Promise<void> | undefined
+/** Validates a node's response. @param isRepeated the node may already have the messages through another attempt, so its
+ *  `duplicates` are meaningless. @throws ClientError, which counts as a failure of that node. */
+type Reader<T> = (
+  acknowledgement: Acknowledgement,
+  isRepeated: boolean,
+) => T & { readonly ids: readonly MessageId[] }
+
+interface Accepted<T> extends Acknowledgement {
+  readonly answer: ReturnType<Reader<T>>
+  readonly lane: Lane
 }
 
-/** Validates a node's response. @param isRepeated the node may already have the messages through another node, so its
- *  `duplicates` are meaningless. @throws ClientError, which counts as a failure of that node. */
-type Reader<T> = (reply: Reply, isRepeated: boolean) => T & { readonly ids: readonly MessageId[] }
-
-interface Sent<T> {
-  readonly answer: ReturnType<Reader<T>>
-  readonly node: string
-  readonly resendHook: ResendHook | undefined
+interface Sent<T> extends Accepted<T> {
+  readonly resendHook: ResendHook
   /** Call once none of the messages is pending. */
   readonly onSettled: () => void
-}
-
-/** What the failed requests of one submission have shown. */
-interface Failures {
-  /** Whether one may have delivered the messages. */
-  mayExist: boolean
-  /** Of the node whose quota refills first. */
-  overQuota?: OverQuota | undefined
 }
 
 export class Outbox {
@@ -55,10 +43,8 @@ export class Outbox {
   readonly #http: HttpOptions
   readonly #fanout: number
   readonly #log = new SentLog()
-  /** By address; none if the order does not matter. */
-  readonly #affinities: ReadonlyMap<string, Affinity>
-  /** In failover order. */
-  #lanes: Lane[]
+  /** By address. */
+  readonly #lanes = new Map<string, Lane>()
 
   /** @throws RangeError for an invalid `fanout`. */
   constructor(http: HttpOptions, { isSpread, fanout = 1 }: ClientOptions) {
@@ -66,168 +52,183 @@ export class Outbox {
       throw new RangeError(`fanout: expected a positive number of nodes, got ${fanout}`)
     this.isSpread = isSpread === true
     this.#http = http
-    this.#affinities = new Map(this.isSpread ? [] : http.nodes.map((node) => [node, new Affinity()]))
-    this.#lanes = [...new Set(http.nodes)].map((node) => laneOf(node, -Infinity))
-    this.#fanout = Math.min(fanout, this.#lanes.length)
+    this.#fanout = Math.min(fanout, http.endpoints.writeOrder.length)
   }
 
-  /** Resolves once a node has acknowledged the messages. @throws ClientError for a refusal, or the last node's
-   *  error.
-   *  @param namespaces of each message. */
-  async send<T>(
-    submission: Submission,
-    namespaces: readonly (string | undefined)[],
-    read: Reader<T>,
-  ): Promise<Sent<T>> {
-    const { answer, reply, lanes } = await this.#submitWithQuota(submission, read)
-    const { node, genesisHash } = reply
-    if (this.#lanes.length === 1) return { answer, node, resendHook: undefined, onSettled: () => undefined }
-    const holders = lanes.map((lane) => lane.node)
-    const atMs = this.#http.now()
-    const { json, isGroup } = submission
-    const lastOf = new Map(namespaces.map((namespace, at) => [namespace, at]))
-    const entry = this.#log.add({ json, isGroup, ids: answer.ids, lastOf, holders, genesisHash, atMs })
-    if (!this.isSpread) for (const lane of lanes) lane.ahead.add(entry.at)
-    return {
-      answer,
-      node,
-      resendHook: this.#createResendHook(entry),
-      onSettled: () => this.#log.delete(entry),
+  /** Resolves once a node has acknowledged the messages. @throws ClientError for a refusal, or the last node's error. */
+  async send<T>(http: HttpOptions, submission: Submission, read: Reader<T>): Promise<Sent<T>> {
+    let errors: ClientError[] = []
+    const round = () => {
+      errors = []
+      return this.#round(http, submission, { read, errors })
+    }
+    // With `onOverQuota`, a submission that no node accepts waits for any node that only lacks quota.
+    const untilQuota = (error: ClientError) => {
+      const [first] = errors.filter((each) => each instanceof OverQuota).sort((a, b) => a.waitMs - b.waitMs)
+      if (isInvalid(error) || first === undefined || submission.onOverQuota === undefined) return undefined
+      submission.onOverQuota(first)
+      return first.waitMs
+    }
+    try {
+      return this.#record(
+        await retry(http, () => retryDuringRestart(http, round), untilQuota, Infinity),
+        submission,
+      )
+    } catch (error) {
+      // That the client's own nodes are down explains less than that the others are of another network.
+      throw (isDown(error) && errors.find(({ code }) => code === 'other-chain')) || error
     }
   }
 
   /** The resend hook for `wait(id)`. It does nothing if this client did not send the message or no longer has it. */
   resendHookOf(id: string): ResendHook {
     let resendHook: ResendHook | undefined
-    return async (ids, busyTimeoutMs) => {
+    return async (http, ids) => {
       const entry = resendHook === undefined ? this.#log.find(id) : undefined
       if (entry !== undefined) resendHook = this.#createResendHook(entry)
-      return (await resendHook?.(ids, busyTimeoutMs)) ?? false
+      return (await resendHook?.(http, ids)) ?? false
     }
   }
 
-  /** With `onOverQuota`, a submission that no node accepts waits for any node that only lacks quota. */
-  async #submitWithQuota<T>(submission: Submission, read: Reader<T>) {
-    const copies: Failures = { mayExist: false }
-    for (;;) {
-      try {
-        return await retryDuringRestart(this.#http, () => this.#submit(submission, read, copies))
-      } catch (error) {
-        const { overQuota } = copies
-        const mayPass = error instanceof ClientError && !isInvalid(error)
-        if (!mayPass || overQuota === undefined || submission.onOverQuota === undefined) throw error
-        copies.overQuota = undefined
-        submission.onOverQuota(overQuota)
-        await this.#http.sleep(overQuota.waitMs)
-      }
-    }
+  #record<T>(all: readonly [Accepted<T>, ...Accepted<T>[]], { isGroup }: Submission): Sent<T> {
+    const [first] = all
+    const entry = this.#log.add({
+      json: first.json,
+      isGroup,
+      ids: first.answer.ids,
+      namespaces: first.calls.flatMap((call) => call.namespaces),
+      holders: all.map(({ reply: { node, nodeId } }) => ({ node, nodeId })),
+      atMs: this.#http.now(),
+    })
+    for (const { lane, reply } of all) lane.add(entry, reply)
+    return { ...first, resendHook: this.#createResendHook(entry), onSettled: () => this.#log.delete(entry) }
   }
 
-  /** Sends a submission to `fanout` nodes, failing over to further nodes until one acknowledges it. */
-  async #submit<T>(submission: Submission, read: Reader<T>, copies: Failures) {
-    const http = this.#http
+  /** Sends a submission to `fanout` nodes, failing over to further nodes until one acknowledges it.
+   *  @param round.errors gets the nodes' errors. */
+  async #round<T>(
+    call: HttpOptions,
+    submission: Submission,
+    { read, errors }: { readonly read: Reader<T>; readonly errors: ClientError[] },
+  ): Promise<[Accepted<T>, ...Accepted<T>[]]> {
+    const { endpoints } = call
+    const copies = this.#fanout > 1 ? childOf(call.signal) : undefined
+    const http = copies === undefined ? call : { ...call, signal: copies.signal }
     const end = this.#log.end
+    const accepted: Accepted<T>[] = []
     const tried = new Set<string>()
-    const acknowledged: { answer: ReturnType<Reader<T>>; reply: Reply; lane: Lane }[] = []
-    const running = new Set<Lane>()
-    let failure: unknown
+    const running = new Map<string, Lane>()
+    /** An error that ends the round, because it is not one node's. */
+    let fatal: unknown
     const work = async (): Promise<void> => {
-      while (acknowledged.length === 0 && !isInvalid(failure)) {
-        const lane = this.#lanes.find(({ node }) => !tried.has(node))
-        if (lane === undefined) break
-        tried.add(lane.node)
-        running.add(lane)
+      while (accepted.length === 0 && fatal === undefined) {
+        const node = endpoints.writeOrder.find((each) => !tried.has(each))
+        if (node === undefined) break
+        tried.add(node)
+        running.set(node, this.#laneOf(node))
         try {
           // The last node is awaited even if it is frozen.
-          const nodes = [lane.node, ...http.nodes.filter((node) => !tried.has(node))]
-          const reply = await unlessFrozen({ ...http, nodes }, lane.node, async (own) => {
-            if (this.#lacks(lane, end)) await this.#catchUp(lane, end, own)
-            const submit = (one: HttpOptions) => submitTo(one, lane.node, submission, copies.mayExist)
-            return this.#affinities.get(lane.node)?.inOrder(own, submit) ?? submit(own)
-          })
-          const answer = read(reply, copies.mayExist || this.#fanout > 1)
-          acknowledged.push({ answer, reply, lane })
+          const nodes = [node, ...http.nodes.filter((each) => !tried.has(each))]
+          const deliver = (own: OneNode) =>
+            this.#inLane(own, async (lane) => {
+              running.set(node, lane)
+              const acknowledgement = await lane.deliver(own, submission, end)
+              return {
+                ...acknowledgement,
+                lane,
+                answer: read(acknowledgement, submission.copyCount > 1 || this.#fanout > 1),
+              }
+            })
+          accepted.push(
+            await endpoints.inTurn(node, http.signal, () => unlessFrozen({ ...http, nodes }, node, deliver)),
+          )
         } catch (error) {
-          if (!isInvalid(failure)) failure = error
-          if (!(error instanceof ClientError) || isInvalid(error)) break
-          noteFailure(copies, error)
-          this.#demote(lane)
+          const isOfNode = error instanceof ClientError && !(error instanceof Cancelled) && !isInvalid(error)
+          if (isOfNode) errors.push(error)
+          else fatal ??= error
+          if (isOfNode || (error instanceof Cancelled && endpoints.of(node).isSuspect))
+            this.#demote(node, running.get(node))
         } finally {
-          running.delete(lane)
+          running.delete(node)
         }
       }
-      if (acknowledged.length === 0) throw failure
+      if (accepted.length === 0) throw fatal
     }
-    const eligible = this.#lanes.filter(({ failedAtMs }) => http.now() - failedAtMs >= copyPauseMs)
+    const eligible = endpoints.writeOrder.filter(
+      (node) => http.now() - this.#laneOf(node).failedAtMs >= copyPauseMs,
+    )
     const workers = Array.from({ length: Math.max(1, Math.min(this.#fanout, eligible.length)) }, work)
-    if (this.isSpread) this.#lanes.push(...this.#lanes.splice(0, 1))
+    if (this.isSpread) endpoints.moveWrites(endpoints.writeOrder[0] ?? '', 'last')
     await Promise.any(workers).catch(() => undefined)
-    const [first] = acknowledged
-    if (first === undefined) throw failure
-    if (running.size > 0) {
-      const grace = new AbortController()
-      await Promise.race([Promise.allSettled(workers), http.sleep(copyGraceMs, grace.signal)])
-      grace.abort()
-      for (const lane of running) this.#demote(lane)
-    }
-    return { ...first, lanes: acknowledged.map(({ lane }) => lane) }
+    if (running.size > 0) await Promise.race([Promise.allSettled(workers), pause(http, copyGraceMs)])
+    if (!call.signal?.aborted) for (const [node, lane] of running) this.#demote(node, lane)
+    copies?.abort()
+    const [first, ...others] = accepted
+    const worst = first
+      ? undefined
+      : (fatal ?? errors.findLast(({ code }) => code !== 'other-chain') ?? errors[0])
+    endpoints.reports.tolerate(errors.filter((error) => error !== worst))
+    if (first === undefined) throw worst
+    return [first, ...others]
   }
 
-  /** Whether the node may be missing an entry before `end`. */
-  #lacks(lane: Lane, end: number): boolean {
-    if (this.isSpread) return false
-    if (lane.next < this.#log.start && lane.ahead.size === 0) lane.next = this.#log.start
-    while (lane.next < this.#log.end && (lane.ahead.delete(lane.next) || !this.#log.get(lane.next)))
-      lane.next++
-    return lane.next < end
+  #laneOf(node: string): Lane {
+    return this.#lanes.get(node) ?? this.#newLane(node, 'first')
   }
 
-  /** Resends the entries before `end` that the node is missing. Concurrent calls are coalesced. */
-  async #catchUp(lane: Lane, end: number, http: HttpOptions): Promise<void> {
-    while (this.#lacks(lane, end)) {
-      lane.catchingUp ??= this.#resendAll(lane, http).finally(() => {
-        lane.catchingUp = undefined
-      })
-      await lane.catchingUp
-    }
+  #newLane(node: string, start: LaneStart): Lane {
+    const lane = new Lane(this.#log, { isOrdered: !this.isSpread, start, nowMs: this.#http.now() })
+    this.#lanes.set(node, lane)
+    return lane
   }
 
-  async #resendAll(lane: Lane, http: HttpOptions): Promise<void> {
-    const { end, evicted } = this.#log
-    const sent: Entry[] = []
-    for (let at = lane.next; at < end; at++) {
-      const entry = this.#log.get(at)
-      if (entry !== undefined && !lane.ahead.has(at)) sent.push(entry)
+  /** Uses an address's lane, and a new one whenever the address turns out to lead to another node. */
+  #inLane<T>(http: OneNode, use: (lane: Lane) => Promise<T>): Promise<T> {
+    const { node } = http
+    const attempt = async (): Promise<T> => {
+      const lane = this.#laneOf(node)
+      try {
+        return await use(lane)
+      } catch (error) {
+        if (!(error instanceof ClientError) || error.code !== 'refused' || error.status !== 412) throw error
+        if (this.#laneOf(node) === lane) this.#newLane(node, 'handover')
+        throw new ClientError('busy', `${node} leads to another node at each request`, { node, status: 412 })
+      }
     }
-    try {
-      await resend(http, lane.node, { sent, before: evicted })
-    } catch (error) {
-      if (!(error instanceof ClientError) || !isInvalid(error)) throw error
-      // The refusal concerns earlier messages, so another node may still accept the new ones.
-      throw new ClientError('failed', error.message, { node: lane.node, cause: error })
-    }
-    for (const { at } of sent) if (at >= lane.next) lane.ahead.add(at)
+    return retry(http, attempt, ({ code, status }) => (code === 'busy' && status === 412 ? 0 : undefined))
+  }
+
+  /** Moves a node that has failed to the end of the order, unless a concurrent call already has. It may have lost its
+   *  messages, and it misses those that now go to another node, so its lane starts anew. */
+  #demote(node: string, lane: Lane | undefined): void {
+    const { endpoints } = this.#http
+    if (endpoints.writeOrder.length === 1 || lane !== this.#laneOf(node)) return
+    this.#newLane(node, this.isSpread ? 'first' : 'failure')
+    if (!this.isSpread) endpoints.moveWrites(node, 'last')
   }
 
   /** Each call asks the next node whether it has seen the messages, and resends them there if not. */
   #createResendHook(entry: Entry): ResendHook {
-    const { holders } = entry
-    const others = this.#lanes.map(({ node }) => node).filter((node) => node !== holders[0])
-    return async (ids, busyTimeoutMs) => {
-      const timeoutMs = Math.min(this.#http.timeoutMs, overdueMs)
-      const http = { ...this.#http, timeoutMs, busyTimeoutMs }
-      for (const node of http.health.inOrder(others)) {
-        others.push(...others.splice(0, others.indexOf(node) + 1))
+    let round = 0
+    return async (call, ids) => {
+      const { endpoints } = call
+      const http = { ...call, timeoutMs: Math.min(call.timeoutMs, overdueMs) }
+      const holder = entry.holders[0]?.node
+      const others = endpoints.writeOrder.filter(
+        (node) => node !== holder || endpoints.balancers.isBalanced(node),
+      )
+      for (const node of endpoints.readOrder(others, round++)) {
         try {
-          const { states } = await unlessFrozen(http, node, (own) =>
-            statesOf(own, ids, { startAt: 0, waitMs: 0 }),
+          const { states, nodeId } = await unlessFrozen(http, node, (own) =>
+            statesOf(own, ids, { waitMs: 0 }),
           )
           if (states.every(({ state }) => state !== 'unknown')) return true
-          if (holders.includes(node)) continue
-          await this.#moveTo(node, entry, at(http, node))
+          if (entry.holders.some((each) => each.node === node && each.nodeId === nodeId)) continue
+          await this.#moveTo(at(http, node), entry, nodeId)
           return true
         } catch (error) {
-          if (!(error instanceof ClientError)) throw error
+          if (!(error instanceof ClientError) || error instanceof Cancelled) throw error
+          endpoints.reports.tolerate([error])
         }
       }
       return false
@@ -236,32 +237,18 @@ export class Outbox {
 
   /** Resends an entry to a node, preserving order. If that node is ready, it also becomes the first choice for new
    *  messages. */
-  async #moveTo(node: string, entry: Entry, http: HttpOptions): Promise<void> {
-    const lane = this.#lanes.find((each) => each.node === node)
-    if (lane === undefined) return
-    if (this.isSpread || this.#log.get(entry.at) === undefined)
-      await resend(http, node, { sent: [entry], before: [] })
-    await this.#catchUp(lane, this.#log.end, http)
-    const suspects = this.#lanes.filter((other) => other !== lane && entry.holders.includes(other.node))
-    entry.holders.push(node)
+  async #moveTo(http: OneNode, entry: Entry, nodeId: string | undefined): Promise<void> {
+    const { node, endpoints } = http
+    const isLogged = !this.isSpread && this.#log.get(entry.at) !== undefined
+    if (isLogged && this.#laneOf(node).has(entry)) this.#newLane(node, 'first')
+    await this.#inLane(http, async (lane) => {
+      if (!isLogged) await lane.resend(http, [entry], [])
+      await lane.catchUp(http, this.#log.end)
+    })
+    const suspects = entry.holders.flatMap((other) => (other.node === node ? [] : other.node))
+    entry.holders.push({ node, nodeId })
     if (this.isSpread || (await statusOf(http)).isReady === false) return
-    for (const suspect of suspects) this.#demote(suspect)
-    this.#lanes.sort((a, b) => Number(b === lane) - Number(a === lane))
+    for (const suspect of suspects) this.#demote(suspect, this.#laneOf(suspect))
+    endpoints.moveWrites(node, 'first')
   }
-
-  /** Moves a node to the end of the failover order, unless a concurrent call already has. */
-  #demote(lane: Lane): void {
-    if (this.isSpread || !this.#lanes.includes(lane)) return
-    this.#lanes = [...this.#lanes.filter((other) => other !== lane), laneOf(lane.node, this.#http.now())]
-  }
-}
-
-function noteFailure(failures: Failures, error: ClientError): void {
-  failures.mayExist ||= mayHaveArrived(error)
-  if (error instanceof OverQuota && error.waitMs <= (failures.overQuota?.waitMs ?? Infinity))
-    failures.overQuota = error
-}
-
-function laneOf(node: string, failedAtMs: number): Lane {
-  return { node, failedAtMs, next: 0, ahead: new Set() }
 }

@@ -4,11 +4,12 @@
 // Calls normally go through the main queue, whatever their namespaces. Those that would hold up others get a side
 // queue for their namespaces, until it has drained: large calls, groups, and those of a request that a node has refused
 // or throttled.
-import { type Acceptance, Call, type CallOptions, type OrderKey } from './call.ts'
-import { ClientError, OverQuota } from '../core/errors.ts'
-import type { HttpOptions } from '../core/requests.ts'
-import type { Outbox } from './outbox.ts'
+import { Cancelled, cancelled, ClientError, OverQuota } from '../core/errors.ts'
+import type { HttpOptions } from '../core/options.ts'
+import { unlessAborted } from '../core/signals.ts'
 import type { OutgoingMessage } from '../json/replies.ts'
+import { type Acceptance, Call, type CallOptions, type OrderKey } from './call.ts'
+import type { Outbox } from './outbox.ts'
 import { sendCalls } from './shared-request.ts'
 import { maxMessagesPerRequest, mergedBytesMax } from './submission.ts'
 
@@ -57,7 +58,12 @@ export class Producer {
     if (this.#outbox.isSpread) void this.#sendInOrder([call], [])
     else this.#enqueue(call)
     try {
-      return await call.accepted
+      return await unlessAborted(call.accepted, options.signal, (signal) =>
+        cancelled(this.#http.endpoints.writeOrder[0] ?? '', signal),
+      )
+    } catch (error) {
+      call.reject(error)
+      throw call.explain(error)
     } finally {
       this.#bufferBytes -= copiedBytes
     }
@@ -176,7 +182,7 @@ export class Producer {
     }
   }
 
-  /** Bisects a request that is refused or exceeds the quota, so that each call gets its own result. Any other failure
+  /** Bisects a request that is refused or exceeds the quota, so that each call gets its own result. A failure of the nodes
    *  would also befall the calls that have waited as long, one request after another.
    *  @param startedAt the number of calls when the request started. */
   async #onFailure(
@@ -192,7 +198,8 @@ export class Producer {
       if (queue[0] === calls[half]) await this.#sendInOrder(queue.splice(0, calls.length - half), queue)
       return
     }
-    const waited = isRefusal(error) ? 0 : queue.findLastIndex(({ number }) => number < startedAt) + 1
+    const isOfNodes = error instanceof ClientError && !isRefusal(error) && !(error instanceof Cancelled)
+    const waited = isOfNodes ? queue.findLastIndex(({ number }) => number < startedAt) + 1 : 0
     for (const call of [...calls, ...queue.splice(0, waited)]) call.reject(error)
   }
 }

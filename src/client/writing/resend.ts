@@ -1,14 +1,28 @@
-// Resends acknowledged messages to another node after a failover, oldest first and merged into few requests (protocol
-// O5).
+// Resends acknowledged messages to another node, oldest first and merged into few requests (protocol O5).
 import type { MessageId } from '../../types/index.ts'
 import { ClientError } from '../core/errors.ts'
-import { type HttpOptions, requestJson } from '../core/requests.ts'
+import type { HttpOptions, OneNode } from '../core/options.ts'
+import { requestJson } from '../core/requests.ts'
+import { poll, within } from '../core/retries.ts'
 import type { NodeStatus } from '../json/replies.ts'
-import { type Acknowledged, maxMessagesPerRequest, mergedBytesMax, submitTo } from './submission.ts'
-import { askUntil, type KnownState, statesOf } from './finality.ts'
+import { type KnownState, overdueMs, statesOf } from './finality.ts'
+import type { Entry } from './sent-log.ts'
+import { maxMessagesPerRequest, mergedBytesMax, type Submission } from './submission.ts'
 
 /** Assumed minimum block interval, which gives a lower bound on an era's duration. */
 const blockMinMs = 5
+
+type Post = (submission: Submission) => Promise<void>
+
+interface Resending {
+  readonly sent: readonly Entry[]
+  /** Older messages that cannot be resent. Any that are pending at the node are awaited first. */
+  readonly before: readonly MessageId[]
+  readonly post: Post
+  /** Behind a load balancer, the next request may reach yet another node. So all pending messages are awaited, and only
+   *  those that stay unknown are resent. */
+  readonly isHandover: boolean
+}
 
 interface Part {
   /** Messages as JSON. */
@@ -17,43 +31,53 @@ interface Part {
   sizeBytes: number
 }
 
+/** The states of the messages that are not settled. */
+interface Lookup {
+  readonly open: Map<MessageId, KnownState['state']>
+  /** The nodes that have answered. */
+  readonly nodeIds: Set<string | undefined>
+}
+
 /** Resolves once the node has acknowledged all messages in `sent` that can still become final.
- *  @param before older messages that cannot be resent. Any that are pending at the node are awaited first.
- *  @throws ClientError */
+ *  @returns the entries of those messages. @throws ClientError */
 export async function resend(
-  options: HttpOptions,
-  node: string,
-  { sent, before }: { readonly sent: readonly Acknowledged[]; readonly before: readonly MessageId[] },
-): Promise<void> {
-  const http = { ...options, nodes: [node] }
-  await untilNonePending(http, before)
-  const states = await statesAt(
-    http,
-    sent.flatMap(({ ids }) => ids),
-  )
-  const isOpen = (id: MessageId) => ['pending', 'unknown'].includes(states.get(id) ?? 'unknown')
-  const open = sent.filter(({ ids }) => ids.some(isOpen))
-  if (open.length === 0) return
-  const { genesisHash, finalHeight = 0, firstHeight = 1, eraBlocks = 0 } = await statusOf(http)
+  http: OneNode,
+  { sent, before, post, isHandover }: Resending,
+): Promise<ReadonlySet<Entry>> {
+  const all = sent.flatMap(({ ids }) => ids)
+  if (!isHandover) await untilNonePending(http, before, 0)
+  const { open, nodeIds } = await (isHandover
+    ? untilNonePending(http, [...before, ...all], overdueMs)
+    : lookUp(http, all, 0))
+  const resent = new Set<Entry>()
+  const unsettled = sent.filter(({ ids }) => ids.some((id) => open.has(id)))
+  if (unsettled.length === 0) return resent
+  const { finalHeight = 0, firstHeight = 1, eraBlocks = 0, nodeId } = await statusOf(http)
   // A node that has pruned an era no longer knows its messages, so resending them would sequence them twice (E4).
-  const knownSinceMs = firstHeight > 1 && eraBlocks > 0 ? http.now() - eraBlocks * blockMinMs : -Infinity
+  const mayBePruned = firstHeight > 1 || [...nodeIds].some((other) => other !== nodeId)
+  const knownSinceMs = mayBePruned && eraBlocks > 0 ? http.now() - eraBlocks * blockMinMs : -Infinity
   const parts: Part[] = []
-  for (const { json, ids, isGroup, atMs, genesisHash: chain } of open) {
-    if (chain !== undefined && genesisHash !== undefined && chain !== genesisHash) continue
+  for (const entry of unsettled) {
+    const { json, ids, isGroup, atMs } = entry
     const messages = (JSON.parse(json) as { expiresAt?: number | null }[]).filter(({ expiresAt }, at) => {
-      const id = ids[at]
-      if (id === undefined || !isOpen(id) || (expiresAt ?? Infinity) <= finalHeight) return false
-      return atMs >= knownSinceMs || states.get(id) === 'pending'
+      const state = open.get(ids[at] as MessageId)
+      if (state === undefined || (expiresAt ?? Infinity) <= finalHeight) return false
+      return atMs >= knownSinceMs || state === 'pending'
     })
     const texts = messages.map((message) => JSON.stringify(message))
+    if (texts.length > 0) resent.add(entry)
     if (isGroup && texts.length === ids.length) parts.push({ messages: texts, isGroup, sizeBytes: 0 })
     else for (const text of texts) append(parts, text)
   }
-  for (const part of parts) await submitPart(http, node, part)
+  for (const part of parts) await submitPart(post, part)
+  return resent
 }
 
-export async function statusOf(http: HttpOptions): Promise<Partial<NodeStatus>> {
-  return (await requestJson(http, { path: '/v1/status' })).body ?? {}
+export async function statusOf(
+  http: OneNode,
+): Promise<Partial<NodeStatus> & { readonly nodeId: string | undefined }> {
+  const { body, nodeId } = await requestJson(http, { path: '/v1/status' })
+  return { ...(body as Partial<NodeStatus> | null), nodeId }
 }
 
 function append(parts: Part[], message: string): void {
@@ -69,42 +93,53 @@ function append(parts: Part[], message: string): void {
 /** A node refuses a whole request if one message is no longer valid, so a refused part is bisected until that message
  *  is isolated and dropped. This also handles a node or proxy with a lower size limit. */
 async function submitPart(
-  http: HttpOptions,
-  node: string,
+  post: Post,
   { messages, isGroup }: Pick<Part, 'messages' | 'isGroup'>,
 ): Promise<void> {
+  const content = { json: `[${messages.join()}]`, calls: [] }
   try {
-    await submitTo(http, node, { json: `[${messages.join()}]`, isGroup }, true)
+    await post({ content: () => content, isGroup, copyCount: 1 })
   } catch (error) {
     if (!(error instanceof ClientError)) throw error
     const canSplit = !isGroup && messages.length > 1
     if (error.status !== 422 && !(error.status === 413 && canSplit)) throw error
     if (!canSplit) return
     const half = messages.length >> 1
-    await submitPart(http, node, { messages: messages.slice(0, half), isGroup })
-    await submitPart(http, node, { messages: messages.slice(half), isGroup })
+    await submitPart(post, { messages: messages.slice(0, half), isGroup })
+    await submitPart(post, { messages: messages.slice(half), isGroup })
   }
 }
 
-async function untilNonePending(http: HttpOptions, ids: readonly MessageId[]): Promise<void> {
-  const [node = ''] = http.nodes
-  const retryBudget = { deadline: http.now() + http.busyTimeoutMs, hasAnswered: false }
-  const ask = async () => ([...(await statesAt(http, ids)).values()].includes('pending') ? undefined : true)
+/** @param waitMs how long the node gets to hear of a message. @throws ClientError `busy` after `busyTimeoutMs`. */
+async function untilNonePending(http: OneNode, ids: readonly MessageId[], waitMs: number): Promise<Lookup> {
+  const { node, busyTimeoutMs: timeoutMs } = http
+  const isDone = ({ open }: Lookup) => ![...open.values()].includes('pending')
   // The first request is not retried, so that a failing node causes an immediate failover.
-  if ((await ask()) ?? (await askUntil(http, retryBudget, ask))) return
+  let last = await lookUp(http, ids, waitMs)
+  const ask = async (own: OneNode) => {
+    last = await lookUp(own, [...last.open.keys()], waitMs)
+    return isDone(last) || undefined
+  }
+  const wait = (own: HttpOptions) => poll(own, () => ask({ ...own, node }), { hasAnswered: false })
+  if (isDone(last) || (await within(http, { timeoutMs, isWait: true }, wait))) return last
   throw new ClientError('busy', `${node} is busy: earlier messages of this client are still pending`, {
     node,
   })
 }
 
-async function statesAt(
-  http: HttpOptions,
-  ids: readonly MessageId[],
-): Promise<Map<MessageId, KnownState['state']>> {
-  const states = new Map<MessageId, KnownState['state']>()
+/** @param waitMs how long all requests together may be held. */
+async function lookUp(http: OneNode, ids: readonly MessageId[], waitMs: number): Promise<Lookup> {
+  const lookup: Lookup = { open: new Map(ids.map((id) => [id, 'unknown'])), nodeIds: new Set() }
+  const untilMs = http.now() + waitMs
   for (let at = 0; at < ids.length; at += maxMessagesPerRequest) {
-    const reply = await statesOf(http, ids.slice(at, at + maxMessagesPerRequest), { startAt: 0, waitMs: 0 })
-    for (const { id, state } of reply.states) states.set(id, state)
+    const some = ids.slice(at, at + maxMessagesPerRequest)
+    const { states, nodeId } = await statesOf(http, some, {
+      waitMs: Math.max(0, Math.round(untilMs - http.now())),
+    })
+    lookup.nodeIds.add(nodeId)
+    for (const [index, { id = some[index] as MessageId, state }] of states.entries())
+      if (state === 'pending' || state === 'unknown') lookup.open.set(id, state)
+      else lookup.open.delete(id)
   }
-  return states
+  return lookup
 }

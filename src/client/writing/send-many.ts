@@ -1,8 +1,9 @@
 // The options of `Client.send`, and `sendMany`: a stream of such calls, read ahead through a bounded window.
-import { type CallOptions, Stream, sizeOf } from './call.ts'
 import { requireDuration } from '../core/durations.ts'
-import type { ClientError } from '../core/errors.ts'
+import { cancelled, type ClientError, withOutcome } from '../core/errors.ts'
+import { unlessAborted } from '../core/signals.ts'
 import type { MessageState, OutgoingMessage } from '../json/replies.ts'
+import { type CallOptions, sizeOf, Stream } from './call.ts'
 import { listOf, mergedBytesMax } from './submission.ts'
 
 export interface SendOptions {
@@ -10,6 +11,11 @@ export interface SendOptions {
   readonly isFinalAwaited?: boolean
   /** Timeout for that wait, in milliseconds. Unlimited by default. */
   readonly waitTimeoutMs?: number
+  /** Timeout for the whole call: its time in the queue, retries and that wait. In `sendMany`, for each array. Unlimited by
+   *  default. */
+  readonly timeoutMs?: number | undefined
+  /** Ends the call with a ClientError `aborted`. Messages that are not on their way yet are never sent. */
+  readonly signal?: AbortSignal | undefined
   /** Sequence the messages atomically: adjacent and in this order in one block, or not at all. `VerifiedClient.group`
    *  proves it. */
   readonly isGroup?: boolean
@@ -28,30 +34,34 @@ export interface SendOptions {
 const streamKey = Symbol('stream')
 
 /** Resolves the aliases of the two flags. @throws RangeError for an invalid timeout. */
-export function callOptionsOf(options: SendOptions & { readonly [streamKey]?: Stream }): CallOptions {
+export function callOptionsOf(
+  options: SendOptions & { readonly [streamKey]?: Stream },
+  signal?: AbortSignal,
+): CallOptions {
   const { wait, group, isFinalAwaited, isGroup, waitTimeoutMs = Infinity } = options
   const timeoutMs = requireDuration('waitTimeoutMs', waitTimeoutMs)
   return {
     waitTimeoutMs: (isFinalAwaited ?? (wait === true || wait === 'final')) === true ? timeoutMs : undefined,
     isGroup: (isGroup ?? group) === true,
     stream: options[streamKey],
+    signal,
     onOverQuota: options.onOverQuota,
   }
 }
 
-type Group = readonly OutgoingMessage[]
+type Messages = readonly OutgoingMessage[]
 type States = readonly MessageState[]
 
 /** The part of `Client` that this uses. */
 interface Sender {
   readonly nodeCount: number
-  send(messages: Group, options: SendOptions): Promise<States>
+  send(messages: Messages, options: SendOptions): Promise<States>
 }
 
-/** The window holds the groups that are read but not yet yielded. It has room for this many per node: more if finality
- *  is awaited, which takes several block times, and in order, where groups queue for the next request. */
+/** The window holds the arrays that are read but not yet yielded. It has room for this many per node: more if finality
+ *  is awaited, which takes several block times, and in order, where arrays queue for the next request. */
 const windowPerNode = { spread: 1, spreadAwaited: 4, ordered: 8 } as const
-/** In order, the window also has room for a few full requests of small groups. */
+/** In order, the window also has room for a few full requests of small arrays. */
 const windowBytes = 4 * mergedBytesMax
 /** Memory of a waiting call, besides its messages. */
 const callBytes = 500
@@ -59,8 +69,12 @@ const callBytes = 500
 /** See `Client.sendMany`. */
 export async function* sendMany(
   client: Sender,
-  groups: AsyncIterable<Group> | Iterable<Group>,
-  { isSpread, options }: { readonly isSpread: boolean; readonly options: SendOptions },
+  arrays: AsyncIterable<Messages> | Iterable<Messages>,
+  {
+    node,
+    isSpread,
+    options,
+  }: { readonly node: string; readonly isSpread: boolean; readonly options: SendOptions },
 ): AsyncGenerator<States> {
   const isAwaited = callOptionsOf(options).waitTimeoutMs !== undefined
   const spread = isAwaited ? windowPerNode.spreadAwaited : windowPerNode.spread
@@ -78,8 +92,8 @@ export async function* sendMany(
   }
   const underWay: { readonly sent: Promise<States>; readonly sizeBytes: number }[] = []
   let roomBytes = isSpread ? 0 : windowBytes
-  const iterator = Symbol.asyncIterator in groups ? groups[Symbol.asyncIterator]() : groups[Symbol.iterator]()
-  /** Resolves to whether there may be more groups. */
+  const iterator = Symbol.asyncIterator in arrays ? arrays[Symbol.asyncIterator]() : arrays[Symbol.iterator]()
+  /** Resolves to whether there may be more arrays. */
   const read = async (): Promise<boolean> => {
     let sent: Promise<States>
     let sizeBytes: number | undefined
@@ -93,7 +107,7 @@ export async function* sendMany(
     } catch (error) {
       sent = Promise.reject(error)
     }
-    // The loop below throws a failure only after yielding all earlier groups. Until then the failure must not count as
+    // The loop below throws a failure only after yielding all earlier arrays. Until then the failure must not count as
     // an unhandled rejection.
     sent.catch(() => undefined)
     underWay.push({ sent, sizeBytes: sizeBytes ?? 0 })
@@ -105,7 +119,12 @@ export async function* sendMany(
   try {
     while (hasMore || underWay.length > 0) {
       if (hasMore && (underWay.length < underWayMax || roomBytes > 0)) reading ??= read()
-      const event = await Promise.race([underWay[0]?.sent, reading].filter((each) => each !== undefined))
+      // A call ends at the signal by itself, and says what has become of its messages. The source may not.
+      const event = await (underWay[0] === undefined
+        ? unlessAborted(reading as Promise<boolean>, options.signal, (signal) =>
+            withOutcome(cancelled(node, signal), { mayBecomeFinal: false }),
+          )
+        : Promise.race([underWay[0].sent, reading].filter((each) => each !== undefined)))
       if (typeof event === 'boolean') {
         hasMore = event
         reading = undefined

@@ -1,6 +1,6 @@
 // A bounded log of the submissions that nodes have acknowledged, in that order, for resending after a failover.
 import type { MessageId } from '../../types/index.ts'
-import type { Acknowledged } from './submission.ts'
+import type { Reply } from '../core/exchange.ts'
 
 /** The log's memory limit. The oldest entries are evicted first. */
 const logBytesMax = 32 * 1024 * 1024
@@ -9,13 +9,19 @@ const bytesPerEntry = 512
 /** Maximum number of namespaces whose last evicted message is tracked. */
 const evictedMax = 10_000
 
-export interface Entry extends Acknowledged {
+export interface Entry {
   /** Position in the log. */
   readonly at: number
-  /** Index of each namespace's last message in `ids`. */
-  readonly lastOf: ReadonlyMap<string | undefined, number>
-  /** Nodes that acknowledged it, either initially or when it was resent as overdue. */
-  readonly holders: string[]
+  /** The messages as a JSON array. */
+  readonly json: string
+  readonly isGroup: boolean
+  readonly ids: readonly MessageId[]
+  /** Of each message. */
+  readonly namespaces: readonly (string | undefined)[]
+  /** When it was acknowledged, on the client's clock. */
+  readonly atMs: number
+  /** The nodes that acknowledged it, initially or when it was resent as overdue. */
+  readonly holders: Pick<Reply, 'node' | 'nodeId'>[]
 }
 
 export class SentLog {
@@ -44,6 +50,11 @@ export class SentLog {
     return this.#entries.get(at)
   }
 
+  /** The entries from a position on. */
+  from(start: number): Entry[] {
+    return [...this.#entries.values()].filter(({ at }) => at >= start)
+  }
+
   /** The newest entry with this message. */
   find(id: string): Entry | undefined {
     return [...this.#entries.values()].findLast(({ ids }) => ids.includes(id as MessageId))
@@ -67,7 +78,7 @@ export class SentLog {
 
   #evict(entry: Entry): void {
     this.delete(entry)
-    for (const [namespace, at] of entry.lastOf) {
+    for (const [namespace, at] of new Map(entry.namespaces.map((each, index) => [each, index]))) {
       const id = entry.ids[at]
       this.#evicted.delete(namespace)
       if (id !== undefined) this.#evicted.set(namespace, id)
@@ -79,6 +90,6 @@ export class SentLog {
   }
 }
 
-function sizeOf({ json, ids }: Acknowledged): number {
+function sizeOf({ json, ids }: Entry): number {
   return json.length + ids.length * bytesPerId + bytesPerEntry
 }

@@ -1,12 +1,15 @@
 // Sends several calls in one request, and gives each its own part of the result.
 import type { MessageId } from '../../types/index.ts'
-import type { Call } from './call.ts'
-import { ClientError } from '../core/errors.ts'
-import { bodyOf, type Reply } from '../core/exchange.ts'
-import type { HttpOptions } from '../core/requests.ts'
-import type { Outbox } from './outbox.ts'
-import { type ResendHook, untilFinal, withIds } from './finality.ts'
+import { ClientError, cancelled, withOutcome } from '../core/errors.ts'
+import { bodyOf } from '../core/exchange.ts'
+import type { HttpOptions } from '../core/options.ts'
+import { within } from '../core/retries.ts'
+import { unlessAborted, whileAnyWants } from '../core/signals.ts'
 import { duplicatesOf, type MessageState } from '../json/replies.ts'
+import type { Call } from './call.ts'
+import { type Holder, untilFinal } from './finality.ts'
+import type { Outbox } from './outbox.ts'
+import { type Acknowledgement, contentOf } from './submission.ts'
 
 /** A call's messages in an acknowledged request. */
 interface Part {
@@ -16,12 +19,6 @@ interface Part {
   readonly start: number
 }
 
-interface Wait {
-  readonly node: string
-  readonly timeoutMs: number
-  readonly resendHook: ResendHook | undefined
-}
-
 /** Resolves the calls once a node has acknowledged them. @throws ClientError, and then leaves them unsettled. */
 export async function sendCalls(
   http: HttpOptions,
@@ -29,19 +26,24 @@ export async function sendCalls(
   all: readonly Call[],
   onThrottled?: () => void,
 ): Promise<void> {
-  const texts = all.map((call) => call.encode())
-  const calls = all.filter((_, at) => texts[at] !== undefined)
-  const [first] = calls
+  const wanted = all.filter((call) => call.encode() !== undefined)
+  const [first] = wanted
   if (first === undefined) return
-  const namespaces = calls.flatMap((call) => call.namespaces)
-  const json = `[${texts.filter((text) => text !== undefined).join()}]`
-  const read = (reply: Reply, isRepeated: boolean) => {
+  const read = ({ reply }: Acknowledgement, isRepeated: boolean) => {
     const { ids, duplicates = [] } = bodyOf<{ ids: MessageId[]; duplicates?: number[] }>(reply, 'ids')
     return { ids, duplicates: duplicatesOf(ids, isRepeated ? [] : duplicates) }
   }
-  const onOverQuota = calls.find(({ options }) => options.onOverQuota)?.options.onOverQuota
-  const submission = { json, isGroup: first.options.isGroup, onThrottled, onOverQuota }
-  const { answer, node, resendHook, onSettled } = await outbox.send(submission, namespaces, read)
+  const onOverQuota = wanted.find(({ options }) => options.onOverQuota)?.options.onOverQuota
+  const submission = {
+    content: contentOf(wanted),
+    copyCount: 0,
+    isGroup: first.options.isGroup,
+    onThrottled,
+    onOverQuota,
+  }
+  const { answer, calls, reply, resendHook, onSettled } = await whileAnyWants(signalsOf(wanted), (signal) =>
+    outbox.send({ ...http, signal }, submission, read),
+  )
   let end = 0
   const parts = calls.map((call): Part => {
     const start = end
@@ -52,7 +54,7 @@ export async function sendCalls(
     states.map((state, at) => (answer.duplicates.has(start + at) ? { ...state, isDuplicate: true } : state))
   const waits: Promise<unknown>[] = []
   for (const [timeoutMs, sharers] of byWait(parts))
-    for (const [part, final] of statesOf(http, sharers, { node, timeoutMs, resendHook })) {
+    for (const [part, final] of statesOf(http, sharers, { node: reply.node, resendHook }, timeoutMs)) {
       const states = final.then((settled) => marked(part, settled))
       waits.push(states)
       part.call.resolve({ states })
@@ -69,6 +71,10 @@ export async function sendCalls(
     () => waits.length === parts.length && onSettled(),
     () => undefined,
   )
+}
+
+function signalsOf(calls: readonly Call[]): (AbortSignal | undefined)[] {
+  return calls.map(({ options }) => options.signal)
 }
 
 /** Groups the parts that await finality. Those of other namespaces may become final much later, so they wait apart. */
@@ -90,26 +96,36 @@ function* byWait(parts: readonly Part[]): Generator<[number, Part[]], void> {
 function statesOf(
   http: HttpOptions,
   parts: readonly Part[],
-  wait: Wait,
+  holder: Holder,
+  timeoutMs: number,
 ): [Part, Promise<readonly MessageState[]>][] {
-  const deadline = http.now() + wait.timeoutMs
-  const all = untilFinal(
-    http,
-    parts.flatMap(({ ids }) => ids),
-    wait,
-  )
-  let end = 0
+  const deadline = http.now() + timeoutMs
+  const settled = new Map<MessageId, MessageState>()
+  const wait = (sharers: readonly Part[], limit: { readonly timeoutMs: number; readonly isWait?: boolean }) =>
+    whileAnyWants(signalsOf(sharers.map(({ call }) => call)), (signal) =>
+      within(http, { ...limit, signal }, (own) =>
+        untilFinal(
+          own,
+          sharers.flatMap(({ ids }) => ids),
+          { ...holder, settled },
+        ),
+      ),
+    )
+  const all = wait(parts, { timeoutMs, isWait: true })
   return parts.map((part) => {
-    const start = end
-    end += part.ids.length
+    const { call, ids } = part
+    // Only another call's messages may be late or lost.
     const alone = (error: unknown) => {
-      if (!(error instanceof ClientError) || parts.length === 1) throw error
-      // Only another call's messages may be late or lost.
-      const timeoutMs = Math.max(0, deadline - http.now())
-      if (error.code === 'refused' || timeoutMs === 0)
-        return untilFinal(http, part.ids, { ...wait, timeoutMs })
-      throw withIds(error, part.ids)
+      if (ids.every((id) => settled.has(id))) return undefined
+      if (!(error instanceof ClientError) || error.code !== 'refused' || parts.length === 1) throw error
+      return wait([part], { timeoutMs: Math.max(0, deadline - http.now()) })
     }
-    return [part, all.then((states) => states.slice(start, start + part.ids.length), alone)]
+    const states = unlessAborted(all.catch(alone), call.options.signal, (signal) =>
+      cancelled(holder.node, signal),
+    ).then(
+      () => ids.map((id): MessageState => settled.get(id) ?? { id, state: 'pending' }),
+      (error: unknown) => Promise.reject(withOutcome(error, { ids })),
+    )
+    return [part, states]
   })
 }

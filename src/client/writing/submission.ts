@@ -1,35 +1,54 @@
-// Encodes and posts a submission: the messages of one `POST /v1/messages`, serialized once and sent to one node at a
-// time.
-import type { MessageId } from '../../types/index.ts'
+// Posts a submission: the messages of one `POST /v1/messages`, serialized once and sent to one node at a time.
 import { ClientError } from '../core/errors.ts'
 import type { Reply } from '../core/exchange.ts'
-import { type HttpOptions, requestJson } from '../core/requests.ts'
-import { messageToJson, type OutgoingMessage } from '../json/replies.ts'
+import type { OneNode } from '../core/options.ts'
+import { requestOnce, whileBusy } from '../core/requests.ts'
+import { pollMs, retry } from '../core/retries.ts'
+import { isUnsent } from '../core/unreachable.ts'
+import type { Call } from './call.ts'
 
 /** The API's limit on messages per request. */
 export const maxMessagesPerRequest = 10_000
 /** Maximum size of a merged request. nginx rejects more than 1 MiB by default. */
 export const mergedBytesMax = 1_000_000
 
-const groupRetryMs = 250
-
-export interface Submission {
+/** What one attempt carries. */
+export interface Content {
   /** The messages as a JSON array. */
   readonly json: string
+  /** The calls that they belong to; none for a resend. */
+  readonly calls: readonly Call[]
+}
+
+export interface Submission {
   readonly isGroup: boolean
   readonly withReceipt?: boolean
-  /** As in `Request`. */
+  /** As in `whileBusy`. */
   readonly onThrottled?: (() => void) | undefined
   /** As in `SendOptions`. */
   readonly onOverQuota?: ((error: ClientError) => void) | undefined
+  /** The content of the next attempt. */
+  readonly content: () => Content
+  /** How many attempts a node may have accepted. */
+  copyCount: number
 }
 
-/** A submission that a node has acknowledged. */
-export interface Acknowledged extends Submission {
-  readonly ids: readonly MessageId[]
-  /** That node's genesis hash, if it sent one. */
-  readonly genesisHash: string | undefined
-  readonly atMs: number
+export interface Acknowledgement extends Content {
+  readonly reply: Reply
+}
+
+/** The content of a request for these calls. A retry leaves out those that have ended meanwhile.
+ *  The result throws an Error if none is left, for which no caller waits. */
+export function contentOf(all: readonly Call[]): Submission['content'] {
+  let last: Content | undefined
+  return () => {
+    const texts = all.map((call) => call.encode())
+    const calls = all.filter((_, at) => texts[at] !== undefined)
+    if (calls.length === 0) throw new Error('not sent, because its calls have ended')
+    if (calls.length !== last?.calls.length)
+      last = { calls, json: `[${texts.filter((text) => text !== undefined).join()}]` }
+    return last
+  }
 }
 
 /** Wraps the value in an array, unless it is one. */
@@ -37,30 +56,40 @@ export function listOf<T>(value: T | readonly T[]): readonly T[] {
   return Array.isArray(value) ? value : [value as T]
 }
 
-/** @throws TypeError, RangeError if a message cannot be encoded. */
-export function jsonOf(messages: readonly OutgoingMessage[]): string {
-  return JSON.stringify(messages.map(messageToJson))
-}
-
-/** Posts to one node. @param isRepeated another node may have the messages. @throws ClientError */
-export async function submitTo(
-  http: HttpOptions,
-  node: string,
-  { json, isGroup, withReceipt, onThrottled }: Submission,
-  isRepeated: boolean,
-): Promise<Reply> {
+/** Posts to one address. @param nodeId any other node there refuses with 412. @throws ClientError */
+export function submitTo(
+  http: OneNode,
+  submission: Submission,
+  nodeId: string | undefined,
+): Promise<Acknowledgement> {
+  const { isGroup, withReceipt, onThrottled } = submission
   const query = [...(isGroup ? ['group=true'] : []), ...(withReceipt ? ['receipt=true'] : [])].join('&')
-  const request = { path: `/v1/messages${query === '' ? '' : '?'}${query}`, json, onThrottled }
-  const deadline = http.now() + http.busyTimeoutMs
-  for (;;) {
+  const path = `/v1/messages${query === '' ? '' : '?'}${query}`
+  const attempt = async (): Promise<Acknowledgement> => {
+    const { json, calls } = submission.content()
+    submission.copyCount += 1
+    for (const call of calls) call.copyCount += 1
     try {
-      return await requestJson({ ...http, nodes: [node] }, request)
+      return { json, calls, reply: await requestOnce(http, { path, json, nodeId }) }
     } catch (error) {
-      // A node may refuse a group (409) while the group is pending in another node's batch, but accepts it once that
-      // batch is final.
-      const mayPass = isRepeated && isGroup && error instanceof ClientError && error.status === 409
-      if (!mayPass || http.now() >= deadline) throw error
-      await http.sleep(groupRetryMs)
+      const isRefused = error instanceof ClientError && isCertainlyRefused(error)
+      if (isRefused) for (const call of calls) call.copyCount -= 1
+      if (isRefused || (error as ClientError).code === 'busy') submission.copyCount -= 1
+      throw error
     }
   }
+  // A node may refuse a group (409) while the group is pending in another node's batch, but accepts it once that batch
+  // is final.
+  return retry(
+    http,
+    () => whileBusy(http, attempt, onThrottled),
+    ({ code, status }) =>
+      isGroup && submission.copyCount > 0 && code === 'refused' && status === 409 ? pollMs : undefined,
+  )
+}
+
+/** Whether the node has stored none of the messages. After a 503, it may have stored some. */
+function isCertainlyRefused(error: ClientError): boolean {
+  const { status = 0 } = error
+  return (status >= 400 && status < 500 && status !== 408) || isUnsent(error)
 }

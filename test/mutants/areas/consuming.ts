@@ -51,7 +51,7 @@ export default [
   },
   {
     name: 'writer-gives-up-at-restart',
-    patch: { file: 'client/writing/finality.ts', from: '!isDown(error)', to: 'true' },
+    patch: { file: 'client/core/retries.ts', from: 'isDown(error) &&', to: 'false &&' },
     killedBy: 'a writer outlasts a restart of its only node',
   },
   {
@@ -134,7 +134,7 @@ export default [
   },
   {
     name: 'timeout-covers-whole-body',
-    patch: { file: 'client/core/exchange.ts', from: 'deadline.heard(sizeBytes)', to: '' },
+    patch: { file: 'client/core/transfer.ts', from: 'this.#silence.heard(part.value.length)', to: '' },
     killedBy: 'a response may take any time while bytes arrive',
   },
   {
@@ -163,7 +163,11 @@ export default [
   },
   {
     name: 'balanced-writer-overtakes',
-    patch: { file: 'client/writing/affinity.ts', from: 'await this.#settle(http)', to: '' },
+    patch: {
+      file: 'client/writing/lane.ts',
+      from: 'submitTo(http, submission, this.#nodeId)',
+      to: 'submitTo(http, submission, undefined)',
+    },
     killedBy: 'a writer sends to another node of a balancer only when',
   },
   {

@@ -209,7 +209,7 @@ export default [
   },
   {
     name: 'stalled-node-not-left',
-    patch: { file: 'client/core/endpoints.ts', from: 'isDiskStalled({ body })', to: 'false' },
+    patch: { file: 'client/core/probes.ts', from: 'isDiskStalled({ body })', to: 'false' },
     killedBy: 'a reader leaves the node, although it responds',
   },
   {

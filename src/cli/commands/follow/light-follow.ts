@@ -1,5 +1,5 @@
 // `diseq follow --light`: prints a namespace's messages, or the chain's blocks, verifying them from untrusted nodes.
-import type { HttpOptions } from '../../../client/core/requests.ts'
+import type { HttpOptions } from '../../../client/core/options.ts'
 import { ClientError, toBase64, verifySignedMessage } from '../../../client/index.ts'
 import { nativeCrypto } from '../../../home/senders.ts'
 import { anchorOf } from '../../../light/heights.ts'
@@ -86,7 +86,14 @@ export async function followLight(options: LightFollowOptions): Promise<void> {
   const file = await PositionFile.open(options.cursor ?? options.checkpoint, terminal)
   try {
     const start = loadStart(trust, options)
-    const reader = { ...options, http: httpOf(nodes, options.signal), start, file, onFailure, onTrust }
+    const reader = {
+      ...options,
+      http: httpOf(nodes, options.signal, trust.genesis.hash),
+      start,
+      file,
+      onFailure,
+      onTrust,
+    }
     const session = {
       ...reader,
       to: options.to === 'latest' ? await latestHeight(reader, namespace) : options.to,

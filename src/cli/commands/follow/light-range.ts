@@ -1,8 +1,8 @@
 // The blocks that `diseq follow --light` reads: where it starts for `--from` and `--since`, and which is the latest.
-import { sleep } from '../../../client/core/durations.ts'
-import type { HttpOptions } from '../../../client/core/requests.ts'
-import { ClientError } from '../../../client/index.ts'
+import type { HttpOptions } from '../../../client/core/options.ts'
+import { retry } from '../../../client/core/retries.ts'
 import { highestOf, survey } from '../../../client/reading/latest.ts'
+import { ClientError } from '../../../client/index.ts'
 import { anchorAt, type Cursor, knownBlockOf, positionOf, startOf } from '../../../light/cursor.ts'
 import { type Anchor, anchorBefore, anchorOf, provenLatest } from '../../../light/heights.ts'
 import { checkpointAt, type Trust } from '../../../proofs/index.ts'
@@ -71,15 +71,12 @@ export async function firstCursor(
 /** Retries while the nodes are down, as the reader itself does. Undefined after any other failure, which the reader
  *  then meets and reports. */
 async function whenUp<T>({ http, onFailure }: Reader, ask: () => Promise<T>): Promise<T | undefined> {
-  while (http.signal?.aborted !== true) {
-    try {
-      return await ask()
-    } catch (error) {
-      if (!(error instanceof ClientError)) throw error
-      if (!['unreachable', 'timeout', 'busy', 'failed'].includes(error.code)) return undefined
-      if (!http.signal?.aborted) onFailure(error)
-    }
-    await sleep(retryMs, http.signal)
+  const pauseAfter = (error: ClientError) => {
+    if (!['unreachable', 'timeout', 'busy', 'failed'].includes(error.code)) return undefined
+    onFailure(error)
+    return retryMs
   }
-  return undefined
+  return retry(http, ask, pauseAfter, Infinity).catch((error: unknown) =>
+    error instanceof ClientError ? undefined : Promise.reject(error),
+  )
 }

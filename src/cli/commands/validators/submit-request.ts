@@ -1,6 +1,6 @@
 // `diseq validators ready` and `submit`: signs an incoming validator's readiness confirmation, and submits a change
 // request with all its signatures.
-import { sleep } from '../../../client/core/durations.ts'
+import { sleep } from '../../../client/core/signals.ts'
 import { ClientError } from '../../../client/index.ts'
 import { readVotingKeys } from '../../../home/keys.ts'
 import { readTextFile } from '../../../home/text.ts'

@@ -1,0 +1,80 @@
+// Finds out whether a silent node is frozen. A frozen node accepts connections but responds to nothing, so without a probe
+// it looks like one that is slow, or has nothing to send. A node whose disk has stalled counts as frozen too: it responds
+// to the probe, but will have no new block.
+import type { Endpoint } from './endpoints.ts'
+import { ClientError } from './errors.ts'
+import { exchange, isDiskStalled } from './exchange.ts'
+import { at, type HttpOptions, type OneNode } from './options.ts'
+import { SharedWork } from './shared-work.ts'
+import { childOf, sleep } from './signals.ts'
+import { suspicionMs } from './transfer.ts'
+
+/** A node counts as frozen if it has not responded by the time that another node has, which is asked later by the head
+ *  start. So a slow link or a busy client makes no node look frozen. */
+const headStartMs = { usual: 800, suspect: 250 } as const
+const probeTimeoutMs = 5_000
+
+const probes = new WeakMap<Endpoint, SharedWork<boolean>>()
+
+/** Runs requests to one node, and cancels them if it is frozen while another of `http.nodes` responds.
+ *  @throws ClientError `timeout` in that case. */
+export function unlessFrozen<T>(
+  http: HttpOptions,
+  node: string,
+  ask: (http: OneNode) => Promise<T>,
+): Promise<T> {
+  if (http.nodes.length < 2) return ask(at(http, node))
+  const watch = childOf(http.signal)
+  return new Promise<T>((resolve, reject) => {
+    ask(at(http, node, watch.signal)).then(resolve, reject)
+    void untilFrozen(http, node, watch.signal).then((isFrozen) => {
+      if (isFrozen) reject(new ClientError('timeout', `${node} has stopped responding`, { node }))
+    })
+  }).finally(() => watch.abort())
+}
+
+/** Resolves to true once the node is frozen while another one responds, or to false once `signal` aborts. */
+export async function untilFrozen(http: HttpOptions, node: string, signal: AbortSignal): Promise<boolean> {
+  if (http.nodes.every((other) => other === node)) await sleep(Infinity, signal)
+  const endpoint = http.endpoints.of(node)
+  let waitMs = endpoint.isSuspect ? 0 : suspicionMs
+  for (;;) {
+    await sleep(waitMs, signal)
+    if (signal.aborted) return false
+    waitMs = suspicionMs - (performance.now() - endpoint.heardAtMs)
+    if (waitMs > 0 && !endpoint.isSuspect) continue
+    const shared = probes.get(endpoint) ?? new SharedWork<boolean>()
+    probes.set(endpoint, shared)
+    if (await shared.join(signal, (wanted) => probe(http, node, wanted)).catch(() => false)) return true
+    waitMs = suspicionMs
+  }
+}
+
+async function probe(http: HttpOptions, node: string, wanted: AbortSignal): Promise<boolean> {
+  const endpoint = http.endpoints.of(node)
+  const { heardAtMs, isSuspect } = endpoint
+  const isHeard = () => endpoint.heardAtMs !== heardAtMs
+  const done = childOf(wanted)
+  const stalled = childOf(done.signal)
+  const ping = async (each: string): Promise<boolean> => {
+    if (each !== node) await sleep(isSuspect ? headStartMs.suspect : headStartMs.usual, stalled.signal)
+    const own = { ...at(http, each, done.signal), onBytes: undefined }
+    const { status, body } = await exchange(own, { path: '/v1/status', timeoutMs: probeTimeoutMs }).catch(
+      (error: unknown) => ({
+        status: error instanceof ClientError && error.code === 'bad-reply' ? error.status : undefined,
+        body: undefined,
+      }),
+    )
+    if (isDiskStalled({ body })) {
+      if (each === node) stalled.abort()
+      throw new Error('no verdict')
+    }
+    if (stalled.signal.aborted && status === 200) return true
+    if (isHeard() || status === 200) return !isHeard()
+    throw new Error('no verdict')
+  }
+  const isFrozen = await Promise.any(http.nodes.map(ping)).catch(() => false)
+  done.abort()
+  if (isFrozen) http.endpoints.stalled(node)
+  return isFrozen
+}

@@ -1,0 +1,55 @@
+// Reports the failures that a client works around, so that none is retried in silence (protocol C5).
+import { type ClientError, isDenied, isPruned } from './errors.ts'
+import { isMisconfigured } from './unreachable.ts'
+
+/** Without a callback, a failure that may heal gets a warning only once it has lasted this long. */
+const outageMs = 30_000
+
+export class FailureReports {
+  readonly #onFailure: ((error: ClientError) => void) | undefined
+  /** The lasting failures that have been reported. */
+  readonly #lasting = new Set<string>()
+  /** The nodes that have only failed since their last success. */
+  readonly #outages = new Map<string, { readonly sinceMs: number; isReported: boolean }>()
+
+  constructor(onFailure: ((error: ClientError) => void) | undefined) {
+    this.#onFailure = onFailure
+  }
+
+  /** The client goes on despite these errors. Reports each lasting cause once, and any other once for each outage. */
+  tolerate(errors: readonly ClientError[]): void {
+    for (const error of errors) if (this.#isDue(error)) (this.#onFailure ?? warn)(error)
+  }
+
+  recovered(node: string): void {
+    this.#outages.delete(node)
+  }
+
+  #isDue(error: ClientError): boolean {
+    const { node, code, status } = error
+    if (isLasting(error)) {
+      const key = `${node} ${code} ${status}`
+      return !this.#lasting.has(key) && this.#lasting.add(key).has(key)
+    }
+    const outage = this.#outages.get(node) ?? { sinceMs: performance.now(), isReported: false }
+    this.#outages.set(node, outage)
+    const isWorthWarning = !isPruned(error) && performance.now() - outage.sinceMs >= outageMs
+    if (outage.isReported || (this.#onFailure === undefined && !isWorthWarning)) return false
+    outage.isReported = true
+    return true
+  }
+}
+
+/** Whether somebody has to change something before the node can serve this client. */
+function isLasting(error: ClientError): boolean {
+  return (
+    ['other-chain', 'bad-reply', 'bad-proof'].includes(error.code) ||
+    isDenied(error) ||
+    isMisconfigured(error)
+  )
+}
+
+/** The text may quote a node, which must not control a terminal. */
+function warn({ message }: ClientError): void {
+  console.warn(`diseq: ${message.replace(/\p{C}/gu, ' ')}`)
+}

@@ -1,0 +1,154 @@
+// A call's deadline, and every pause between its attempts (protocol C2). Loops nest: a wait polls, and each poll retries a
+// busy node. A loop has a limit of its own, but all loops of a call share its deadline and its signal.
+import { timerMaxMs } from './durations.ts'
+import { Cancelled, ClientError, cancelled, DiskStalled, deadlinePassed } from './errors.ts'
+import type { HttpOptions } from './options.ts'
+import { childOf } from './signals.ts'
+
+/** The polling interval, roughly one block time. */
+export const pollMs = 250
+/** However short a wait is, it asks once, and that request gets this long. */
+const firstPollMs = 500
+
+export interface Cancellable {
+  /** Ends the call with a ClientError `aborted`. */
+  readonly signal?: AbortSignal | undefined
+}
+
+/** The options of a call that has no deadline. */
+export function cancellable(http: HttpOptions, call: Cancellable | undefined): HttpOptions {
+  return call?.signal === undefined ? http : { ...http, signal: call.signal }
+}
+
+interface Limits extends Cancellable {
+  readonly timeoutMs?: number | undefined
+  /** Whether the call polls. */
+  readonly isWait?: boolean
+}
+
+/** Runs a call, or a part of one, and cancels its requests and pauses when the signal aborts or the time is up. */
+export async function within<T>(
+  http: HttpOptions,
+  { signal, timeoutMs = Infinity, isWait }: Limits,
+  run: (http: HttpOptions) => Promise<T>,
+): Promise<T> {
+  if (signal === undefined && timeoutMs === Infinity) return run(http)
+  const call = childOf(http.signal, signal)
+  const deadline = Math.min(http.deadline ?? Infinity, http.now() + timeoutMs)
+  const expire = () => call.abort(deadlinePassed)
+  const timer =
+    timeoutMs > timerMaxMs ? undefined : setTimeout(expire, Math.max(timeoutMs, isWait ? firstPollMs : 0))
+  try {
+    return await run({ ...http, signal: call.signal, deadline })
+  } finally {
+    clearTimeout(timer)
+    call.abort()
+  }
+}
+
+/** 0 if the call is over, for whatever reason. */
+export function timeLeftMs({ now, signal, deadline = Infinity }: HttpOptions): number {
+  return signal?.aborted ? 0 : Math.max(0, deadline - now())
+}
+
+/** Pauses for `ms`, or until the call is over. @param errors the failures that the pause follows. */
+export async function pause(
+  http: HttpOptions,
+  ms: number,
+  errors: readonly ClientError[] = [],
+): Promise<void> {
+  if (timeLeftMs(http) === 0) return
+  http.endpoints.reports.tolerate(errors)
+  await http.sleep(Math.min(ms, timeLeftMs(http)), http.signal)
+}
+
+/** Decides on a failed attempt: the pause before the next, or undefined to give up.
+ *  @param leftMs of the loop's limit. */
+type Policy = (error: ClientError, leftMs: number) => number | undefined
+
+/** Repeats an attempt for up to `limitMs` after its first failure.
+ *  @throws the last attempt's error, also at the call's deadline; ClientError `aborted`. */
+export async function retry<T>(
+  http: HttpOptions,
+  attempt: () => Promise<T>,
+  pauseAfter: Policy,
+  limitMs = http.busyTimeoutMs,
+): Promise<T> {
+  let firstAtMs: number | undefined
+  for (;;) {
+    try {
+      return await attempt()
+    } catch (error) {
+      if (!(error instanceof ClientError) || error instanceof Cancelled) throw error
+      const nowMs = http.now()
+      firstAtMs ??= nowMs
+      const leftMs = limitMs - (nowMs - firstAtMs)
+      const pauseMs = pauseAfter(error, leftMs)
+      if (pauseMs === undefined || pauseMs > leftMs) throw error
+      await pause(http, pauseMs, pauseMs > 0 ? [error] : [])
+      requireNotAborted(http)
+      if (timeLeftMs(http) === 0) throw error
+    }
+  }
+}
+
+/** Asks until there is an answer; undefined at the call's deadline. Transient failures are retried.
+ *  @param ask gets the number of earlier attempts, with which it can take the nodes in turn.
+ *  @param options.hasAnswered whether a node is known to be there. @throws ClientError */
+export async function poll<T>(
+  http: HttpOptions,
+  ask: (round: number) => Promise<T | undefined>,
+  { hasAnswered }: { readonly hasAnswered: boolean },
+): Promise<T | undefined> {
+  let [round, isKnown] = [0, hasAnswered]
+  const pauseAfter: Policy = (error) =>
+    isTransient(error, isKnown)
+      ? Math.max(pollMs, Math.min(...http.nodes.map((node) => pausedMs(http, node))))
+      : undefined
+  do {
+    const askedAtMs = http.now()
+    try {
+      const answer = await retry(http, () => ask(round++), pauseAfter)
+      if (answer !== undefined) return answer
+    } catch (error) {
+      if (!(error instanceof Cancelled)) throw error
+    }
+    isKnown = true
+    if (http.now() - askedAtMs < pollMs) await pause(http, pollMs)
+  } while (timeLeftMs(http) > 0)
+  requireNotAborted(http)
+  return undefined
+}
+
+/** For how much longer a busy node has asked to be left alone. */
+export function pausedMs({ endpoints, now }: HttpOptions, node: string): number {
+  return Math.max(0, (endpoints.of(node).pause?.untilMs ?? -Infinity) - now())
+}
+
+/** Whether the error is worth a retry, as when a node is restarting or its proxy cannot reach it. */
+export function isTransient({ code, status }: ClientError, hasAnswered: boolean): boolean {
+  if (code === 'busy' || code === 'timeout') return true
+  if (code === 'failed') return status === 502 || status === 504
+  return code === 'unreachable' && hasAnswered
+}
+
+/** Repeats a writer's attempt for up to `busyTimeoutMs` while its nodes are down, if one has responded before. */
+export function retryDuringRestart<T>(http: HttpOptions, attempt: () => Promise<T>): Promise<T> {
+  const { hasAnswered } = http.endpoints
+  return retry(http, attempt, (error) =>
+    isDown(error) && (hasAnswered || error instanceof DiskStalled) ? pollMs : undefined,
+  )
+}
+
+/** A node that has just started reaches no validator at first (503), and a proxy reports it as gone (502, 504). */
+export function isDown(error: unknown): boolean {
+  if (!(error instanceof ClientError)) return false
+  return (
+    error.code === 'unreachable' || (error.code === 'failed' && [502, 503, 504].includes(error.status ?? 0))
+  )
+}
+
+/** @throws ClientError `aborted` if the signal has aborted before the call's deadline. */
+export function requireNotAborted({ signal, nodes: [node = ''] }: HttpOptions): void {
+  if (signal?.aborted && signal.reason !== deadlinePassed) throw cancelled(node, signal)
+}

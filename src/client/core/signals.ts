@@ -1,0 +1,81 @@
+// Abort signals: how they pass from a call to its requests and pauses (protocol C2).
+import { timerMaxMs } from './durations.ts'
+
+type Signal = AbortSignal | undefined
+
+/** A program may share one signal among thousands of calls. A platform searches its list of listeners at each change, and
+ *  warns of a leak, so a signal gets only one. */
+const listenersOf = new WeakMap<AbortSignal, Set<() => void>>()
+
+/** Calls `listener` when the signal aborts, or now if it has. @returns a function that removes the listener. */
+export function onAbort(signal: Signal, listener: () => void): () => void {
+  if (signal?.aborted) listener()
+  if (signal === undefined || signal.aborted) return () => undefined
+  const listeners = listenersOf.get(signal) ?? new Set()
+  listenersOf.set(signal, listeners.add(listener))
+  signal.addEventListener('abort', notify)
+  return () => {
+    if (listeners.delete(listener) && listeners.size === 0) signal.removeEventListener('abort', notify)
+  }
+}
+
+function notify(this: AbortSignal): void {
+  for (const listener of listenersOf.get(this) ?? []) listener()
+}
+
+/** A controller that also aborts with any of `parents`, and with its reason. Abort it when it is no longer needed. */
+export function childOf(...parents: readonly Signal[]): AbortController {
+  const child = new AbortController()
+  for (const parent of parents)
+    if (parent !== undefined)
+      onAbort(
+        child.signal,
+        onAbort(parent, () => child.abort(parent.reason)),
+      )
+  return child
+}
+
+/** Runs work that several calls share. Its signal aborts once all of theirs have. */
+export async function whileAnyWants<T>(
+  signals: readonly Signal[],
+  run: (signal: Signal) => Promise<T>,
+): Promise<T> {
+  if (signals.includes(undefined)) return run(undefined)
+  const shared = new AbortController()
+  let count = signals.length
+  const removers = signals.map((signal) =>
+    onAbort(signal, () => --count === 0 && shared.abort(signal?.reason)),
+  )
+  try {
+    return await run(shared.signal)
+  } finally {
+    for (const remove of removers) remove()
+  }
+}
+
+/** Settles as `promise` does, unless the signal aborts first. It then rejects with the result of `errorOf`. */
+export function unlessAborted<T>(
+  promise: Promise<T> | T,
+  signal: Signal,
+  errorOf: (signal: AbortSignal) => unknown = ({ reason }) => reason,
+): Promise<T> {
+  if (signal === undefined) return Promise.resolve(promise)
+  return new Promise((resolve, reject) => {
+    const remove = onAbort(signal, () => reject(errorOf(signal)))
+    void Promise.resolve(promise).then(resolve, reject).then(remove)
+  })
+}
+
+/** Resolves after `ms` milliseconds, or immediately when `signal` aborts. */
+export function sleep(ms: number, signal?: AbortSignal): Promise<void> {
+  if (signal?.aborted) return Promise.resolve()
+  return new Promise((resolve) => {
+    const end = () => {
+      clearTimeout(timer)
+      remove()
+      resolve()
+    }
+    const timer = setTimeout(end, Math.min(ms, timerMaxMs))
+    const remove = onAbort(signal, end)
+  })
+}

@@ -1,0 +1,60 @@
+// Asks all of a client's nodes at once, without waiting long for one that hangs.
+import { hedgeMs } from './endpoints.ts'
+import { ClientError, cancelled } from './errors.ts'
+import { at, type HttpOptions, type OneNode } from './options.ts'
+import { childOf, sleep } from './signals.ts'
+
+export interface Survey<T> {
+  /** In the order of the nodes. */
+  readonly answers: readonly T[]
+  /** One for each node that failed or was too slow. */
+  readonly errors: readonly ClientError[]
+}
+
+/** How much longer than the first node the others may take, and how much more if no answer so far is reliable. */
+const graceMs = { usual: hedgeMs, extra: 2 * hedgeMs } as const
+/** A node that has just kept the client waiting gets this share of the grace period. */
+const suspectShare = 0.05
+
+/** Asks all nodes at once. A node that hangs delays this by a second, and then hardly at all for 30 s.
+ *  @throws ClientError if the call is cancelled. */
+export async function askAll<T>(
+  http: HttpOptions,
+  ask: (http: OneNode) => Promise<T>,
+  isReliable: (answer: T) => boolean = () => true,
+): Promise<Survey<T>> {
+  const { endpoints } = http
+  const firstAnswer = Promise.withResolvers<void>()
+  let hasReliable = false
+  const giveUp = async (node: string, signal: AbortSignal): Promise<never> => {
+    const share = endpoints.of(node).isSuspect ? suspectShare : 1
+    await firstAnswer.promise
+    await sleep(share * graceMs.usual, signal)
+    if (!hasReliable) await sleep(share * graceMs.extra, signal)
+    if (!signal.aborted) endpoints.stalled(node)
+    throw new ClientError('timeout', `${node} did not respond in time`, { node })
+  }
+  const attempt = async (node: string): Promise<{ readonly answer: T } | ClientError> => {
+    const own = childOf(http.signal)
+    try {
+      const asking = endpoints.inTurn(node, own.signal, () => ask(at(http, node, own.signal)))
+      const answer = await Promise.race([asking, giveUp(node, own.signal)])
+      hasReliable ||= isReliable(answer)
+      firstAnswer.resolve()
+      return { answer }
+    } catch (error) {
+      if (error instanceof ClientError) return error
+      throw error
+    } finally {
+      own.abort()
+    }
+  }
+  const results = await Promise.all([...new Set(http.nodes)].map(attempt))
+  if (http.signal?.aborted) throw cancelled(http.nodes[0] ?? '', http.signal)
+  const errors = results.filter((result) => result instanceof ClientError)
+  if (errors.length < results.length) endpoints.reports.tolerate(errors)
+  return {
+    answers: results.flatMap((result) => (result instanceof ClientError ? [] : [result.answer])),
+    errors,
+  }
+}

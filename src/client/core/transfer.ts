@@ -1,0 +1,138 @@
+// One HTTP request and its response, as bytes. Every request of a client passes through here: it is bounded by the call's
+// signal and the node's silence, its response must be of the client's chain, and what it shows of the node is recorded.
+import { Connections } from './connections.ts'
+import type { Endpoint } from './endpoints.ts'
+import { ClientError, cancelled, DeadConnection } from './errors.ts'
+import type { OneNode } from './options.ts'
+import { onAbort, unlessAborted } from './signals.ts'
+import { Silence, type SilenceLimit } from './silence.ts'
+import { isHttp2Only, isReset, unreachable } from './unreachable.ts'
+
+export const chainHeader = 'diseq-genesis-hash'
+export const nodeIdHeader = 'diseq-node'
+
+/** A node that has left requests unanswered for this long may be frozen. */
+export const suspicionMs = 600
+
+interface Patience extends SilenceLimit {
+  /** Whether the node may hold its response until it has something to send. */
+  readonly isHeld: boolean
+}
+
+export class Transfer {
+  readonly #http: OneNode
+  readonly #endpoint: Endpoint
+  readonly #controller = new AbortController()
+  readonly #silence: Silence
+  readonly #isHeld: boolean
+  readonly #unlink: () => void
+  /** The endpoint's state at the start. */
+  readonly #before: Pick<Endpoint, 'heardAtMs' | 'isConnected'>
+  #connections: Connections
+  #isSilent = false
+
+  /** Call `close` afterwards. */
+  constructor(http: OneNode, patience: Patience) {
+    const endpoint = http.endpoints.of(http.node)
+    this.#http = http
+    this.#endpoint = endpoint
+    this.#isHeld = patience.isHeld
+    this.#before = { heardAtMs: endpoint.heardAtMs, isConnected: endpoint.isConnected }
+    this.#connections = Connections.to(endpoint.origin)
+    if (!patience.isHeld && !http.signal?.aborted) endpoint.askedAtMs ??= performance.now()
+    this.#silence = new Silence(patience, () => {
+      this.#isSilent = true
+      this.#controller.abort()
+    })
+    this.#unlink = onAbort(http.signal, () => this.#controller.abort(http.signal?.reason))
+  }
+
+  /** Resolves at the response's headers. @throws ClientError */
+  async start(path: string, init: RequestInit): Promise<Response> {
+    const { node, endpoints } = this.#http
+    if (this.#http.signal?.aborted) throw cancelled(node, this.#http.signal)
+    const response = await this.#fetch(node + path, init).catch((cause: unknown) => {
+      throw this.#errorOf(cause)
+    })
+    this.#silence.heard(0)
+    const genesisHash = response.headers.get(chainHeader) ?? undefined
+    // A proxy's own errors name no node.
+    if (genesisHash !== undefined || response.status === 410)
+      endpoints.balancers.heard(node, response.headers.get(nodeIdHeader) ?? undefined)
+    try {
+      endpoints.responded(node, response.status, genesisHash)
+    } catch (error) {
+      response.body?.cancel().catch(() => undefined)
+      throw error
+    }
+    return response
+  }
+
+  /** Yields the body's chunks, and cancels it if the caller stops early. Not all browsers support async iteration of
+   *  streams. @throws ClientError */
+  async *chunksOf({ body, ok }: Response): AsyncGenerator<Uint8Array> {
+    if (body === null) return
+    const { signal } = this.#controller
+    const reader = body.getReader()
+    const cancel = () => void reader.cancel().catch(() => undefined)
+    // A user's `fetch` may ignore the signal.
+    onAbort(signal, cancel)
+    try {
+      for (let part = await reader.read(); !part.done; part = await reader.read()) {
+        this.#silence.heard(part.value.length)
+        if (ok) this.#endpoint.heard()
+        if (ok) this.#http.onBytes?.(part.value.length)
+        yield part.value
+      }
+      signal.throwIfAborted()
+    } catch (cause) {
+      throw this.#errorOf(cause)
+    } finally {
+      cancel()
+    }
+  }
+
+  close(): void {
+    this.#silence.end()
+    this.#unlink()
+  }
+
+  async #fetch(url: string, init: RequestInit, mayFallBack = true): Promise<Response> {
+    const { fetch } = this.#http
+    const { signal } = this.#controller
+    try {
+      return await unlessAborted(fetch(url, this.#connections.attachTo({ ...init, signal })), signal)
+    } catch (error) {
+      if (!mayFallBack || !isHttp2Only(error)) throw error
+      this.#connections.retire(true)
+      this.#connections = Connections.to(this.#endpoint.origin)
+      return this.#fetch(url, init, false)
+    }
+  }
+
+  /** Also records the failure. */
+  #errorOf(cause: unknown): ClientError {
+    const { node, signal } = this.#http
+    if (cause instanceof ClientError && cause !== signal?.reason) return cause
+    if (signal?.aborted) {
+      this.#noteAbandoned()
+      return cancelled(node, signal)
+    }
+    const isTimeout = this.#isSilent || (cause as Error | undefined)?.name === 'TimeoutError'
+    const error = isTimeout
+      ? new ClientError('timeout', `${node} ${this.#silence.reason}`, { node, cause })
+      : unreachable(node, cause)
+    this.#endpoint.isConnected = false
+    if (!isTimeout && !isReset(error)) return error
+    this.#connections.retire()
+    return this.#before.isConnected ? new DeadConnection(error.code, error.message, error) : error
+  }
+
+  /** A program whose calls all end before a timeout must get past a dead connection or a frozen node too. */
+  #noteAbandoned(): void {
+    const { heardAtMs, askedAtMs = Infinity } = this.#endpoint
+    if (this.#isHeld || heardAtMs !== this.#before.heardAtMs) return
+    this.#connections.retire()
+    if (performance.now() - askedAtMs >= suspicionMs) this.#http.endpoints.stalled(this.#http.node)
+  }
+}

@@ -1,0 +1,114 @@
+// One node's stream of final blocks, over Server-Sent Events.
+import { ClientError } from '../core/errors.ts'
+import { errorOfReply, maxReplyBytes, replyOf, tooLarge } from '../core/exchange.ts'
+import { at, type HttpOptions, type OneNode } from '../core/options.ts'
+import { untilFrozen } from '../core/probes.ts'
+import { fromAnyNode } from '../core/requests.ts'
+import { childOf } from '../core/signals.ts'
+import { chainHeader, nodeIdHeader, Transfer } from '../core/transfer.ts'
+import { unreachable } from '../core/unreachable.ts'
+import { type FollowedBlock, followedFromJson } from '../json/replies.ts'
+import { EventReader, type ServerEvent } from './event-stream.ts'
+import { isLagging } from './latest.ts'
+
+/** Nodes send something at least every 15 seconds. */
+const patience = { timeoutMs: 45_000, isHeld: false, isEndless: true }
+
+export type StreamUpdate =
+  | { readonly kind: 'open'; readonly genesisHash: string | undefined }
+  | { readonly kind: 'retry'; readonly ms: number }
+  | { readonly kind: 'heartbeat' }
+  /** A progress marker: all blocks up to this height have been delivered. */
+  | { readonly kind: 'position'; readonly height: number }
+  | { readonly kind: 'block'; readonly block: FollowedBlock }
+
+export interface Wanted {
+  readonly from: number | undefined
+  readonly since: number | undefined
+  readonly to: number
+  readonly namespace: string | readonly string[] | undefined
+}
+
+/** Yields the events of one node's stream until it ends. @throws ClientError, also if the node freezes or is behind. */
+export async function* readUpdates(
+  http: HttpOptions,
+  node: string,
+  wanted: Wanted,
+): AsyncGenerator<StreamUpdate> {
+  const stop = childOf(http.signal)
+  const { signal } = stop
+  void untilFrozen(http, node, signal).then(() => stop.abort(new Error('it has stopped responding')))
+  // Heartbeats reveal a node that falls behind later, but they take half a minute.
+  void isLagging({ ...http, busyTimeoutMs: 0, signal }, node).then(
+    (isBehind) => isBehind && stop.abort(new Error('it is behind another node')),
+  )
+  const own = at(http, node, signal)
+  let transfer: Transfer | undefined
+  try {
+    const path = pathOf(wanted)
+    const opened = await fromAnyNode(own, async () => {
+      transfer?.close()
+      transfer = new Transfer(own, patience)
+      const response = await transfer.start(path, { headers: { accept: 'text/event-stream' } })
+      const refusal = response.ok ? undefined : await replyOf(node, transfer, response)
+      // A proxy's own response would be the same again.
+      const status = response.headers.has(chainHeader) ? response.status : 0
+      return { transfer, response, refusal, status, nodeId: response.headers.get(nodeIdHeader) ?? undefined }
+    })
+    const { response, refusal } = opened
+    if (refusal !== undefined) throw errorOfReply({ ...refusal, path })
+    const isOver = response.status === 204 && wanted.to !== Infinity
+    if (!isOver) requireEvents(own, response)
+    yield { kind: 'open', genesisHash: response.headers.get(chainHeader) ?? undefined }
+    if (isOver) yield { kind: 'position', height: wanted.to }
+    const events = new EventReader(maxReplyBytes, () => tooLarge(node))
+    for await (const chunk of opened.transfer.chunksOf(response))
+      for (const event of events.after(chunk)) yield* meaningOf(event, node)
+  } catch (error) {
+    if (signal.aborted) throw unreachable(node, signal.reason)
+    const isSilent = error instanceof ClientError && error.code === 'timeout'
+    throw isSilent ? unreachable(node, new Error(`silent for ${patience.timeoutMs / 1000} s`)) : error
+  } finally {
+    stop.abort()
+    transfer?.close()
+  }
+}
+
+function pathOf({ from, since, to, namespace }: Wanted): string {
+  const query = new URLSearchParams()
+  if (from !== undefined) query.set('from', String(from))
+  if (since !== undefined) query.set('since', String(since))
+  if (to !== Infinity) query.set('to', String(to))
+  for (const name of [namespace ?? []].flat()) query.append('namespace', name)
+  const text = query.toString()
+  return `/v1/stream${text === '' ? '' : `?${text}`}`
+}
+
+function requireEvents({ node }: OneNode, { status, headers }: Response): void {
+  const type = status === 200 ? headers.get('content-type') : `status ${status}`
+  if (type === null || /^text\/event-stream\b/i.test(type)) return
+  const sentence = `${node} does not respond like a DISEQ node: got ${type} instead of an event stream`
+  throw new ClientError('bad-reply', sentence, { node, status })
+}
+
+function* meaningOf({ id, name, data, retryMs }: ServerEvent, node: string): Generator<StreamUpdate> {
+  if (retryMs !== undefined) yield { kind: 'retry', ms: retryMs }
+  else if (id === undefined && data === undefined) yield { kind: 'heartbeat' }
+  if (name === 'block' && data !== undefined) yield { kind: 'block', block: blockOf(data, node) }
+  else if (data === undefined && id !== undefined && /^\d{1,15}$/.test(id))
+    yield { kind: 'position', height: Number(id) }
+}
+
+function blockOf(data: string, node: string): FollowedBlock {
+  try {
+    const block = followedFromJson(data)
+    if (Number.isSafeInteger(block.height) && block.height >= 0) return block
+  } catch (error) {
+    throw unreadableEvent(node, 'its data is not a block', error)
+  }
+  throw unreadableEvent(node, 'its block has no height')
+}
+
+export function unreadableEvent(node: string, why: string, cause?: unknown): ClientError {
+  return new ClientError('bad-reply', `${node} sent a malformed event: ${why}`, { node, cause })
+}

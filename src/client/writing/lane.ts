@@ -1,0 +1,133 @@
+// The way of a client's messages to one node (protocol O5 and C4). Every message is posted through a lane, whether it is
+// new or resent.
+//
+// What a lane knows holds for a node, not for its address, which a load balancer may give to several. So once a node has
+// acknowledged something, each request names it, and any other refuses. That ends the lane.
+import { ClientError, cancelled, isInvalid } from '../core/errors.ts'
+import { exchange, type Reply } from '../core/exchange.ts'
+import type { OneNode } from '../core/options.ts'
+import { fromAnyNode, whileBusy } from '../core/requests.ts'
+import { SharedWork } from '../core/shared-work.ts'
+import { resend } from './resend.ts'
+import type { Entry, SentLog } from './sent-log.ts'
+import { type Acknowledgement, type Submission, submitTo } from './submission.ts'
+
+/** Why a lane starts. After a `handover`, the same address leads to another node than before. */
+export type LaneStart = 'first' | 'failure' | 'handover'
+
+/** A response shows the node's chain for this long. */
+const identifiedMs = 1_000
+
+export class Lane {
+  /** On the client's clock. */
+  readonly failedAtMs: number
+  readonly #log: SentLog
+  readonly #isOrdered: boolean
+  readonly #isHandover: boolean
+  #isIdentified = false
+  /** Undefined until a node has acknowledged something, and for one that is too old to say. */
+  #nodeId: string | undefined
+  /** The node has all log entries before this position, plus those at the positions in `#ahead`. */
+  #next = 0
+  readonly #ahead = new Set<number>()
+  readonly #catchingUp = new SharedWork<void>()
+
+  constructor(
+    log: SentLog,
+    {
+      isOrdered,
+      start,
+      nowMs,
+    }: { readonly isOrdered: boolean; readonly start: LaneStart; readonly nowMs: number },
+  ) {
+    this.#log = log
+    this.#isOrdered = isOrdered
+    this.#isHandover = start === 'handover'
+    this.failedAtMs = start === 'failure' ? nowMs : -Infinity
+  }
+
+  /** Posts a submission after the log's entries before `end`. @throws ClientError; status 412 ends the lane. */
+  async deliver(http: OneNode, submission: Submission, end: number): Promise<Acknowledgement> {
+    if (this.#lacks(end)) await this.catchUp(http, end)
+    return this.#post(http, submission)
+  }
+
+  /** Records that a node has acknowledged an entry. Concurrent first requests may have reached different ones. */
+  add({ at }: Entry, { nodeId }: Reply): void {
+    if (this.#isOrdered && nodeId === this.#nodeId && at >= this.#next) this.#ahead.add(at)
+  }
+
+  /** Whether the node is taken to have an entry. */
+  has({ at }: Entry): boolean {
+    return at < this.#next || this.#ahead.has(at)
+  }
+
+  /** Resends the entries before `end` that the node is missing. @throws as `deliver` */
+  async catchUp(http: OneNode, end: number): Promise<void> {
+    while (this.#lacks(end))
+      await this.#catchingUp.join(
+        http.signal,
+        (signal) => this.#resendMissing({ ...http, signal, deadline: undefined }),
+        (signal) => cancelled(http.node, signal),
+      )
+  }
+
+  /** Resends entries, whatever the node has. @returns those that it was given. @throws as `deliver` */
+  async resend(
+    http: OneNode,
+    sent: readonly Entry[],
+    before = this.#log.evicted,
+  ): Promise<ReadonlySet<Entry>> {
+    const post = async (submission: Submission) => {
+      const { reply } = await this.#post(http, submission)
+      if (this.#isOrdered && reply.nodeId !== this.#nodeId)
+        throw new ClientError('refused', `${http.node} leads to several nodes`, {
+          node: http.node,
+          status: 412,
+        })
+    }
+    try {
+      return await resend(http, { sent, before, post, isHandover: this.#isHandover })
+    } catch (error) {
+      if (!(error instanceof ClientError) || !isInvalid(error) || error.status === 412) throw error
+      // The refusal concerns earlier messages, so another node may still accept the new ones.
+      throw new ClientError('failed', error.message, { node: http.node, cause: error })
+    }
+  }
+
+  async #resendMissing(http: OneNode): Promise<void> {
+    const missing = this.#log.from(this.#next).filter((entry) => !this.has(entry))
+    const resent = await this.resend(http, missing)
+    for (const entry of missing) {
+      if (entry.at >= this.#next) this.#ahead.add(entry.at)
+      // Behind a load balancer any request may be a handover, so none looks up the same messages again.
+      if (this.#isHandover && !resent.has(entry)) this.#log.delete(entry)
+    }
+  }
+
+  /** Whether the node may be missing an entry before `end`. */
+  #lacks(end: number): boolean {
+    const log = this.#log
+    if (!this.#isOrdered) return false
+    if (this.#next < log.start && this.#ahead.size === 0) this.#next = log.start
+    while (this.#next < log.end && (this.#ahead.delete(this.#next) || !log.get(this.#next))) this.#next++
+    return this.#next < end
+  }
+
+  async #post(http: OneNode, submission: Submission): Promise<Acknowledgement> {
+    if (!this.#isIdentified) await identify(http)
+    const acknowledgement = await submitTo(http, submission, this.#nodeId)
+    this.#isIdentified = true
+    if (this.#isOrdered) this.#nodeId ??= acknowledgement.reply.nodeId
+    return acknowledgement
+  }
+}
+
+/** A node of release 0.4.0 ignores the chain that a request names, so it must show its own first (protocol C1). Any
+ *  status will do: a proxy may allow only writes. @throws ClientError */
+async function identify(http: OneNode): Promise<void> {
+  const { endpoints, node } = http
+  if (endpoints.genesisHash === undefined || performance.now() - endpoints.of(node).heardAtMs < identifiedMs)
+    return
+  await whileBusy(http, () => fromAnyNode(http, () => exchange(http, { path: '/v1/status' })))
+}
