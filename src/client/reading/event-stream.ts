@@ -1,5 +1,6 @@
 // A Server-Sent Events parser that follows the HTML standard. Only LF, CR or CRLF ends a line, regardless of the
 // line's content or of chunk boundaries.
+import { isFragmented } from '../../util/byte-collector.ts'
 
 /** Fields of one event; absent ones are undefined. */
 export interface ServerEvent {
@@ -9,13 +10,17 @@ export interface ServerEvent {
   readonly retryMs?: number
 }
 
+/** What a line costs besides its characters, so that many short ones cannot exceed the limit's memory. */
+const lineOverhead = 32
+
 export class EventReader {
   readonly #maxLength: number
   readonly #onTooLong: () => Error
   /** Decodes UTF-8 and strips a byte order mark. */
   readonly #decoder = new TextDecoder()
-  /** Fragments of the incomplete line, joined only once because there may be many. */
+  /** Fragments of the incomplete line, and their length. */
   #parts: string[] = []
+  #partsLength = 0
   /** Lines of the incomplete event. */
   #lines: string[] = []
   #length = 0
@@ -40,12 +45,14 @@ export class EventReader {
     for (const [at, piece] of lines.entries()) {
       this.#length += piece.length
       if (this.#length > this.#maxLength) throw this.#onTooLong()
-      if (piece !== '') this.#parts.push(piece)
+      this.#addPart(piece)
       if (at === lines.length - 1) break
       const line = this.#parts.join('')
       this.#parts = []
+      this.#partsLength = 0
       if (line !== '') {
         this.#lines.push(line)
+        this.#length += lineOverhead
         continue
       }
       if (this.#lines.length > 0) events.push(eventOf(this.#lines))
@@ -53,6 +60,12 @@ export class EventReader {
       this.#length = 0
     }
     return events
+  }
+
+  #addPart(piece: string): void {
+    this.#parts.push(piece)
+    this.#partsLength += piece.length
+    if (isFragmented(this.#parts.length, this.#partsLength)) this.#parts = [this.#parts.join('')]
   }
 }
 

@@ -10,6 +10,7 @@ import type { Stream } from '@libp2p/interface'
 import { encode } from 'it-length-prefixed'
 import { BlobServer, blobRequestBytes } from '../../../src/blob-api/index.ts'
 import { Methods } from '../../../src/blob-api/methods.ts'
+import { Client } from '../../../src/client/index.ts'
 import { transportOf } from '../../../src/network/transport/libp2p.ts'
 import { readRecords } from '../../../src/network/transport/streams.ts'
 import { readLines } from '../../../src/signer/wire.ts'
@@ -239,6 +240,49 @@ async function sendInFrames(stream: Stream, bytes: Uint8Array): Promise<void> {
       await waitFor('it is sent', () => turn().then(() => stream.writeBufferLength === 0))
   }
 }
+
+for (const [what, type, text, read] of [
+  [
+    'response',
+    'application/json',
+    '{"finalHeight":7}',
+    async (client) => (await client.status()).finalHeight,
+  ],
+  [
+    'event',
+    'text/event-stream',
+    'event: block\ndata: {"height":7,"messages":[]}',
+    async (client) => (await Array.fromAsync(client.stream({ to: 7 })))[0].height,
+  ],
+] as const)
+  test(`a client's ${what} in the smallest pieces costs little more than its bytes`, async (t) => {
+    const sizeBytes = isLong ? 4_000_000 : 200_000
+    // A text of one character is shared, and so costs less than one of two.
+    const pieceBytes = 2
+    const whole = Buffer.from(`${padded(text, sizeBytes)}\n\n`)
+    const [start, nearEnd, end] = [1, 2, 3].map(() => Promise.withResolvers<void>())
+    let at = 0
+    const pull = async (controller) => {
+      if (at === 0) await start.promise
+      if (at === sizeBytes) await end.promise
+      controller.enqueue(Uint8Array.from(whole.subarray(at, at + pieceBytes)))
+      at += pieceBytes
+      if (at === sizeBytes) nearEnd.resolve()
+      if (at > sizeBytes) controller.close()
+    }
+    const fetch = async () =>
+      new Response(new ReadableStream({ pull }), { headers: { 'content-type': type } })
+    const result = read(new Client({ nodes: ['http://a'], fetch, timeoutMs: Infinity }))
+    await turn()
+    await assertCheap(
+      t,
+      sizeBytes,
+      () => Promise.resolve(start.resolve()).then(() => nearEnd.promise),
+      pieceBytes,
+    )
+    end.resolve()
+    assert.equal(await result, 7)
+  })
 
 test('libp2p input in the smallest pieces costs little more than its bytes', (t) =>
   withTwoNodes(async ({ here, there }) => {
