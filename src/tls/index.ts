@@ -20,10 +20,15 @@ export interface ClientCertificate {
 export function fetchWithCertificate({ cert, key, ca }: ClientCertificate): typeof globalThis.fetch {
   const pem = { cert: Buffer.from(cert), key: Buffer.from(key), ca: ca && Buffer.from(ca) }
   const agent = new Agent({ keepAlive: true, secureContext: createSecureContext(pem) })
+  /** The pool of connections that the client last named for each origin. */
+  const pools = new Map<string, unknown>()
   const plainFetch = globalThis.fetch
   return (input, init = {}) => {
     if (!/^https:/i.test(String(input))) return plainFetch(input, init)
-    const { method = 'GET', body, signal } = init
+    const { method = 'GET', body, signal, dispatcher } = init
+    const { origin } = new URL(String(input))
+    if ((pools.get(origin) ?? dispatcher) !== dispatcher) closeIdle(agent)
+    pools.set(origin, dispatcher)
     const headers = { 'accept-encoding': 'gzip', ...Object.fromEntries(new Headers(init.headers)) }
     return new Promise((resolve, reject) => {
       const sent = request(String(input), { agent, method, headers, ...(signal && { signal }) }, (reply) => {
@@ -44,6 +49,11 @@ export function fetchWithCertificate({ cert, key, ca }: ClientCertificate): type
       sent.on('error', (error) => reject(signal?.aborted ? signal.reason : error)).end(body ?? undefined)
     })
   }
+}
+
+/** A client names a new pool when its connections may be dead (protocol C3). */
+function closeIdle({ freeSockets }: Agent): void {
+  for (const socket of Object.values(freeSockets).flat()) socket?.destroy()
 }
 
 /** The decompressed body. Errors reach its reader. */

@@ -13,7 +13,7 @@ export function onAbort(signal: Signal, listener: () => void): () => void {
   if (signal === undefined || signal.aborted) return () => undefined
   const listeners = listenersOf.get(signal) ?? new Set()
   listenersOf.set(signal, listeners.add(listener))
-  signal.addEventListener('abort', notify)
+  signal.addEventListener('abort', notify, { once: true })
   return () => {
     if (listeners.delete(listener) && listeners.size === 0) signal.removeEventListener('abort', notify)
   }
@@ -21,6 +21,7 @@ export function onAbort(signal: Signal, listener: () => void): () => void {
 
 function notify(this: AbortSignal): void {
   for (const listener of listenersOf.get(this) ?? []) listener()
+  listenersOf.delete(this)
 }
 
 /** A controller that also aborts with any of `parents`, and with its reason. Abort it when it is no longer needed. */

@@ -181,6 +181,17 @@ async function run(
   return { code, calls, text: lines.join('\n') }
 }
 
+test('a command says which credential it has not used', async (t) => {
+  const file = join(tempDir(t), 'tokens')
+  writeFileSync(file, `http://localhost ${token}\n`)
+  const { text } = await run(t, ['send', 'a', '--node', 'http://n401', '--token-file', file])
+  assert.match(text, /has no token for http:\/\/n401; its token for http:\/\/localhost\/ is not used/)
+  const both = await run(t, ['send', 'a', '--node', 'http://localhost', '--token-file', file], {
+    DISEQ_TOKEN: 'b',
+  })
+  assert.match(both.text, /DISEQ_TOKEN is not used/)
+})
+
 test('a command takes a token from its variable or from a file, as people write them', async (t) => {
   const file = join(tempDir(t), 'tokens')
   const fromEnv = await run(t, ['send', 'a'], { DISEQ_NODE: 'http://good', DISEQ_TOKEN: `"${token}" ` })
