@@ -100,6 +100,8 @@ export async function makeProgram(context: Context, called?: string): Promise<Co
   // Servers keep running when the reader of their output goes away.
   program.hook('preAction', (_, command) => {
     if (!['start', 'signer', 'blob-proxy'].includes(command.name())) terminal.endWithReader?.()
+    for (const flag of (command as TerminalCommand).overridden)
+      terminal.note(`Note: ${flag} is given more than once; the last value is used.`)
     const home: unknown = command.getOptionValue('home')
     if (typeof home === 'string') terminal.onExit?.(keepOwner(home))
     return loadCredentials(command, terminal, () => defaultNode(terminal.env))

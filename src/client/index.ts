@@ -52,6 +52,7 @@ export {
   verifyListedMessage,
 } from './signing/senders.ts'
 export { NamespaceSequencer, type SequencedBatch, type SequencerOptions } from './sequencer.ts'
+export { senderOfKey } from './signing/key-files.ts'
 export { type MessageSender, senderOfSeed, signMessage } from './signing/signing.ts'
 export type { AccountReply, Usage, UsageOptions } from './reading/usage.ts'
 export { VerifiedClient, type VerifiedClientOptions } from './verified.ts'

@@ -13,7 +13,8 @@ import {
 import type { MessageId } from '../types/index.ts'
 import { Client } from './client.ts'
 import { ClientError } from './core/errors.ts'
-import type { ClientOptions } from './core/options.ts'
+import { only, warnOfUnknown } from './core/option-names.ts'
+import { clientOptionNames, type ClientOptions } from './core/options.ts'
 import type { Cancellable } from './core/retries.ts'
 import type { MessageState } from './json/replies.ts'
 import type { SendOptions } from './writing/send-many.ts'
@@ -47,8 +48,10 @@ export class NamespaceSequencer {
 
   constructor(options: SequencerOptions) {
     this.#options = options
-    this.#client = new Client(options)
-    this.#verified = new VerifiedClient({ withSets: false, ...options })
+    warnOfUnknown('NamespaceSequencer', options, { ...clientOptionNames, namespace: true })
+    const shared = only(options, clientOptionNames)
+    this.#client = new Client(shared)
+    this.#verified = new VerifiedClient({ withSets: false, ...shared })
   }
 
   /** Resolves when the transactions are on a node's disk; they become final in call order. With `isFinalAwaited` it

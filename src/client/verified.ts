@@ -15,10 +15,17 @@ import {
 } from '../proofs/index.ts'
 import type { MessageId } from '../types/index.ts'
 import { requireDuration } from './core/durations.ts'
-import { ClientError, isPruned, worstOf } from './core/errors.ts'
+import { cancelled, ClientError, isPruned, worstOf } from './core/errors.ts'
 import type { Reply } from './core/exchange.ts'
 import { firstAnswer } from './core/failover.ts'
-import { type ClientOptions, type HttpOptions, httpOptionsOf, type OneNode } from './core/options.ts'
+import { warnOfUnknown } from './core/option-names.ts'
+import {
+  clientOptionNames,
+  type ClientOptions,
+  type HttpOptions,
+  httpOptionsOf,
+  type OneNode,
+} from './core/options.ts'
 import { unlessFrozen } from './core/probes.ts'
 import { requestJson } from './core/requests.ts'
 import {
@@ -28,10 +35,12 @@ import {
   retryDuringRestart,
   within,
 } from './core/retries.ts'
+import { SharedWork } from './core/shared-work.ts'
 import { askAll } from './core/survey.ts'
 import { type MessageProofOptions, messageProofPath } from './json/paths.ts'
 import { checkMessage, duplicatesOf, type NodeStatus, type OutgoingMessage } from './json/replies.ts'
 import { signedLifeBlocks } from './signing/sender-verdict.ts'
+import { type MessageSender, signMessage } from './signing/signing.ts'
 import {
   type Answer,
   type BlockRange,
@@ -68,13 +77,21 @@ export interface ReceiptReply extends ProvenReceipt {
   readonly duplicates?: readonly number[]
 }
 
+/** A signed message lives for minutes, so an expiry of this age is as good as a new one. */
+const expiryKeptMs = 1_000
+
 export class VerifiedClient {
   readonly #http: HttpOptions
   readonly #sets: KnownSets
   readonly #outbox: Outbox
   readonly #withSets: boolean
+  /** Counts from a random start, so that neither this client's messages nor another's are likely to repeat one. */
+  #nonce = crypto.getRandomValues(new Uint32Array(1))[0] ?? 0
+  #expiry = { height: 0, atMs: -Infinity }
+  readonly #askingExpiry = new SharedWork<void>()
 
   constructor(options: VerifiedClientOptions) {
+    warnOfUnknown('VerifiedClient', options, clientOptionNames)
     this.#http = httpOptionsOf(options)
     this.#sets = new KnownSets(options.trust)
     this.#outbox = new Outbox(this.#http, options)
@@ -206,6 +223,25 @@ export class VerifiedClient {
     return Math.max(...heights) + signedLifeBlocks / 2
   }
 
+  /** Signs a message. Unless it has them, it gets a `timestamp` of its own, so that equal messages all count, and the
+   *  `expiresAt` of `expiry`. To retry, send the result again: signing again makes a second message.
+   *  @throws as `expiry` and `signMessage` */
+  async sign(
+    message: OutgoingMessage,
+    sender: MessageSender,
+    call?: Cancellable,
+  ): ReturnType<typeof signMessage> {
+    checkMessage(message)
+    // The caller may reuse its buffer meanwhile.
+    const own = {
+      ...message,
+      data: new Uint8Array(message.data),
+      timestamp: message.timestamp ?? this.#nonce++ >>> 0,
+    }
+    const expiresAt = own.expiresAt ?? (await this.#recentExpiry(call?.signal))
+    return signMessage({ trust: this.trust, sender, message: { ...own, expiresAt } })
+  }
+
   /** Fetches the validator set changes that its nodes can prove, and resolves with the updated `trust`. Nodes that fail
    *  are skipped. */
   async updateTrust(call?: Cancellable): Promise<Trust> {
@@ -287,6 +323,16 @@ export class VerifiedClient {
       return { ok: false, reason: 'other-block', detail: `it is for block ${verdict.block.header.height}` }
     }
     return this.#first(all, (http) => fetchProof(http, this.#sets, { path }, check))
+  }
+
+  /** Concurrent calls share one request, and those of the next second its result. */
+  async #recentExpiry(signal: AbortSignal | undefined): Promise<number> {
+    const ask = async (wanted: AbortSignal) => {
+      this.#expiry = { height: await this.expiry({ signal: wanted }), atMs: performance.now() }
+    }
+    if (performance.now() - this.#expiry.atMs >= expiryKeptMs)
+      await this.#askingExpiry.join(signal, ask, (aborted) => cancelled(this.nodes[0] ?? '', aborted))
+    return this.#expiry.height
   }
 
   #httpFor({ node, signal }: VerifiedRange): HttpOptions {

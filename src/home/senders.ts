@@ -1,10 +1,11 @@
 // The key file with which a sender signs messages.
 import { generateKeyPairSync } from 'node:crypto'
-import { type Signer, sha256, verifySignature, x25519 } from '../crypto/native/index.ts'
+import { parseSenderKey } from '../client/signing/key-files.ts'
+import type { MessageSender } from '../client/signing/signing.ts'
+import { sha256, verifySignature, x25519 } from '../crypto/native/index.ts'
 import { replaceFileSync } from '../storage/whole-file.ts'
 import type { Hash } from '../types/index.ts'
 import { HomeError } from './home-error.ts'
-import { parseSenderKey } from './sender-key-formats.ts'
 import { readFile } from './text.ts'
 
 export { decodeEnvelope } from '../codec/index.ts'
@@ -25,7 +26,7 @@ export function writeSenderKey(path: string): void {
 }
 
 /** @throws HomeError if the file is not exactly one unencrypted Ed25519 key; the system's error if it cannot be read. */
-export function readSenderKey(path: string): Signer {
+export function readSenderKey(path: string): MessageSender {
   const key = parseSenderKey(readFile(path))
   if (key.ok) return key.value
   const needed = 'expected an unencrypted Ed25519 private key, as written by "diseq sender-key"'

@@ -1,5 +1,7 @@
 // The verified consumer (protocol N1 to N6): a namespace as a sequence of numbered items, each with its own cursor.
 import { ClientError, isPruned } from '../client/core/errors.ts'
+import { type OptionNames, warnOfUnknown } from '../client/core/option-names.ts'
+import { timeOf } from '../client/reading/stream-options.ts'
 import { type SenderVerdict, verifySignedMessages } from '../client/signing/sender-verdict.ts'
 import { listedVerdictOf, parseSenders, type Senders, type SkipReason } from '../client/signing/senders.ts'
 import { isBytes, maxNamespaceBytes } from '../codec/index.ts'
@@ -12,7 +14,8 @@ import {
 } from '../proofs/index.ts'
 import type { MessageId, PublicKey } from '../types/index.ts'
 import { type Cursor, positionOf, startOf, withPin } from './cursor.ts'
-import type { FollowerOptions } from './page-fetcher.ts'
+import { cursorSince, firstPosition } from './start.ts'
+import { type FollowerOptions, followerOptionNames } from './page-fetcher.ts'
 import { type Page, pagesAfter } from './pages.ts'
 
 export interface ConsumeOptions extends FollowerOptions {
@@ -20,8 +23,10 @@ export interface ConsumeOptions extends FollowerOptions {
   readonly namespace: string
   /** Resumes after the item that had this cursor, given as text or parsed. */
   readonly cursor?: Cursor | string | null | undefined
-  /** Without a cursor: the first block, 1 by default. */
-  readonly from?: number | undefined
+  /** Without a cursor: the first block, 1 by default. `'latest'` starts after the latest block that any node can prove. */
+  readonly from?: number | 'latest' | undefined
+  /** Without a cursor: starts at the first block at or after this time, given as in `Client.stream`. */
+  readonly since?: Date | number | string | undefined
   /** Ends after this block, or after the `'latest'` that any node can prove at the start. By default it waits for new
    *  blocks indefinitely. */
   readonly to?: number | 'latest' | undefined
@@ -75,6 +80,10 @@ export interface SkippedItem {
   readonly height: number
   /** The message's index in that block. */
   readonly index: number
+  /** The hash of the message. */
+  readonly id: MessageId
+  /** The public key that signed the message, if its signature is valid. */
+  readonly sender?: PublicKey
   /** `not-signed`, `bad-expiry`, `bad-signature`, `unlisted` or `outside-validity`. */
   readonly reason: SkipReason
   /** Resumes after this item. */
@@ -89,6 +98,9 @@ export interface ProgressItem {
   readonly height: number
   /** That block's time, in milliseconds since the Unix epoch. */
   readonly time: number
+  /** How many later blocks the node has, by its own word. It is 0 when the consumer has caught up; before that, nodes of
+   *  release 0.4.0 leave it out. */
+  readonly lag?: number
   /** Resumes after that block. */
   readonly cursor: Cursor
 }
@@ -108,6 +120,18 @@ export class PrunedError extends Error {
   }
 }
 
+const optionNames: OptionNames<ConsumeOptions> = {
+  ...followerOptionNames,
+  namespace: true,
+  cursor: true,
+  from: true,
+  since: true,
+  to: true,
+  senders: true,
+  signal: true,
+  onTrust: true,
+}
+
 /** Yields every message of a namespace in order, verified and without gaps. A program that stores each item's cursor in
  *  the same transaction as its effects processes every message exactly once. Retries indefinitely while nodes are down.
  *  @throws RangeError for an invalid option or cursor; PrunedError; ForkError; ClientError if every node is on another
@@ -115,35 +139,63 @@ export class PrunedError extends Error {
  *  behind the cursor or the checkpoint. */
 export async function* consume(options: ConsumeOptions): AsyncGenerator<Item, void> {
   const { trust, namespace, from = 1, to = Infinity, signal } = options
+  warnOfUnknown('consume', options, optionNames)
   const size =
     typeof namespace === 'string' && namespace.isWellFormed() ? new TextEncoder().encode(namespace).length : 0
   if (size < 1 || size > maxNamespaceBytes)
     throw new RangeError(`namespace: expected 1 to ${maxNamespaceBytes} bytes of UTF-8`)
-  if (to !== Infinity && to !== 'latest' && !(Number.isSafeInteger(to) && to >= 0))
-    throw new RangeError(`to: expected a height, got ${String(to)}`)
+  requireEnd(to)
   const senders = sendersOf(options.senders)
   const stored = options.cursor ?? undefined
+  const since = (stored === undefined && timeOf(options.since)) || 0
   const position =
-    stored === undefined ? startOf(trust, namespace, from) : positionOf(trust, namespace, stored)
+    stored === undefined
+      ? await firstPosition(options, { from, since }, (height) => startOf(trust, namespace, height))
+      : positionOf(trust, namespace, stored)
+  if (position === undefined) return
   let { cursor } = position
+  let last: Item | undefined
   try {
     for await (const page of pagesAfter(position, { ...options, to })) {
-      options.onTrust?.(page.trust)
-      for (const item of itemsOf(page, cursor, senders)) {
+      if (page !== undefined) options.onTrust?.(page.trust)
+      for (last of page ? itemsOf(page, cursorSince(cursor, page, since), senders) : caughtUp(cursor, last)) {
         if (signal?.aborted) return
-        cursor = item.cursor
-        yield item
+        cursor = last.cursor
+        if (!isBeforeStart(last, since)) yield last
       }
     }
   } catch (error) {
-    if (!(error instanceof ClientError) || !isPruned(error)) throw error
-    throw new PrunedError(Math.max(cursor.from, cursor.checkpoint.height + 1), error)
+    throw errorAt(cursor, error)
   }
+}
+
+function errorAt({ from, checkpoint }: Cursor, error: unknown): unknown {
+  const isGone = error instanceof ClientError && isPruned(error)
+  return isGone ? new PrunedError(Math.max(from, checkpoint.height + 1), error) : error
+}
+
+/** A cursor cannot record a start that is still to come, so there is no progress until then. */
+function isBeforeStart({ cursor }: Item, since: number): boolean {
+  return cursor.number === 1 && since > Date.now()
+}
+
+/** @throws RangeError */
+function requireEnd(to: ConsumeOptions['to']): void {
+  if (to !== Infinity && to !== 'latest' && !(Number.isSafeInteger(to) && Number(to) >= 0))
+    throw new RangeError(`to: expected a height, got ${String(to)}`)
+}
+
+/** Says that there is nothing more to read, unless the last item has. */
+function caughtUp(cursor: Cursor, last: Item | undefined): ProgressItem[] {
+  const { height, time } = cursor.checkpoint
+  return last?.kind === 'progress' && last.lag === 0
+    ? []
+    : [{ kind: 'progress', height, time, lag: 0, cursor }]
 }
 
 /** The items of a page that follow `start`. The page may begin earlier. */
 function* itemsOf(
-  { blocks, last, trust }: Page,
+  { blocks, last, trust, lag }: Page,
   start: Cursor,
   senders: Senders | undefined,
 ): Generator<Item> {
@@ -178,7 +230,13 @@ function* itemsOf(
   }
   anchor = last
   if (next.height <= last.height) next = { height: last.height + 1, index: 0 }
-  yield { kind: 'progress', height: last.height, time: last.time, cursor: cursor() }
+  yield {
+    kind: 'progress',
+    height: last.height,
+    time: last.time,
+    ...(lag !== undefined && { lag }),
+    cursor: cursor(),
+  }
 }
 
 function itemOf(
@@ -189,7 +247,16 @@ function itemOf(
 ): MessageItem | SkippedItem {
   const verdict = senders === undefined ? signed : listedVerdictOf(signed, senders, height)
   if (!verdict.ok && senders !== undefined)
-    return { kind: 'skipped', number, height, index, reason: verdict.reason, cursor }
+    return {
+      kind: 'skipped',
+      number,
+      height,
+      index,
+      id,
+      ...(signed.ok && { sender: signed.sender }),
+      reason: verdict.reason,
+      cursor,
+    }
   const { namespace } = cursor
   if (!verdict.ok) return { kind: 'message', number, height, time, index, id, namespace, ...message, cursor }
   const { ok: _, ...sender } = verdict

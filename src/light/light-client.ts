@@ -1,6 +1,7 @@
 // A light client: follows a network from genesis or a trusted checkpoint, using only finalized headers. It trusts no
 // node, keeps a few kilobytes of state, and works with any node that responds.
 import { isPermanent, worstOf } from '../client/core/errors.ts'
+import { warnOfUnknown } from '../client/core/option-names.ts'
 import { at, type OneNode } from '../client/core/options.ts'
 import { type Cancellable, cancellable, requireNotAborted } from '../client/core/retries.ts'
 import { fetchHeaders, fetchNamespace } from '../client/verifying/fetch-proof.ts'
@@ -19,6 +20,7 @@ import {
 import {
   PageFetcher,
   type FollowerOptions,
+  followerOptionNames,
   type GiveUp,
   type Headers,
   lagWatch,
@@ -45,6 +47,7 @@ export class LightClient {
   #tip: TrustedBlock
 
   constructor({ checkpoint, ...options }: LightClientOptions) {
+    warnOfUnknown('LightClient', options, followerOptionNames)
     const { trust, timeoutMs = 10_000, pollMs = 1_000 } = options
     this.#fetcher = new PageFetcher({ ...options, timeoutMs, pollMs })
     this.#tip = checkpoint ?? trust.checkpoint ?? genesisBlock(trust)
@@ -139,7 +142,7 @@ export class LightClient {
   ): AsyncGenerator<T> {
     const watched = lagWatch({ height: this.#tip.height, source: 'the checkpoint' })
     for await (const page of this.#fetcher.follow(watched(read), { signal, giveUp })) {
-      const blocks: readonly T[] = page.headers
+      const blocks: readonly T[] = page?.headers ?? []
       for (const block of blocks) {
         if (signal?.aborted) return
         this.#tip = trustedBlockOf(this.trust, block)

@@ -14,6 +14,7 @@ export class LongPolls {
   readonly #holdMaxMs: number
   /** Until no node has had a page, a held request would only delay the one to a node that is further ahead. */
   #isStarted = false
+  #onStart: ((isFirst: true) => void) | undefined
   #activeAtMs = performance.now()
   /** While a node holds a request for the current page. */
   #hold: AbortController | undefined
@@ -28,7 +29,20 @@ export class LongPolls {
   start(): boolean {
     const wasStarted = this.#isStarted
     this.#isStarted = true
+    this.#onStart?.(true)
     return !wasStarted
+  }
+
+  /** Whether the first call of `start` comes before a page's result. */
+  startsBefore(page: Promise<unknown>): Promise<boolean> | boolean {
+    if (this.#isStarted) return false
+    return new Promise((resolve) => {
+      this.#onStart = resolve
+      void page.then(
+        () => resolve(false),
+        () => resolve(false),
+      )
+    })
   }
 
   /** Call when a page had something for the reader. */

@@ -3,8 +3,10 @@
 import { requireDuration } from '../client/core/durations.ts'
 import { Cancelled, ClientError, isPruned, worstOf } from '../client/core/errors.ts'
 import { firstAnswer, type Outcome, type Race } from '../client/core/failover.ts'
+import type { OptionNames } from '../client/core/option-names.ts'
 import {
   at,
+  clientOptionNames,
   type ClientOptions,
   type HttpOptions,
   httpOptionsOf,
@@ -43,6 +45,13 @@ export interface FollowerOptions extends ClientOptions {
   readonly crossCheckMs?: number
   /** Called with the reason whenever a node is skipped. Without it, warnings are printed as by `Client`. */
   readonly onFailure?: ((error: ClientError) => void) | undefined
+}
+
+export const followerOptionNames: OptionNames<FollowerOptions> = {
+  ...clientOptionNames,
+  pageBlocks: true,
+  pollMs: true,
+  crossCheckMs: true,
 }
 
 /** More validators were Byzantine than the network tolerates. Operators must decide which branch to follow. */
@@ -171,7 +180,8 @@ export class PageFetcher {
     return answer
   }
 
-  /** Yields page after page until `signal` aborts. @throws ForkError, or the error from `giveUp`.
+  /** Yields page after page until `signal` aborts, and once undefined: when no node has had a page for the first time.
+   *  @throws ForkError, or the error from `giveUp`.
    *  @param polling.to the last block that `read` will ask for.
    *  @param polling.isQuiet whether a page has nothing that the reader is waiting for. */
   async *follow<T extends Headers>(
@@ -182,7 +192,7 @@ export class PageFetcher {
       to = Infinity,
       isQuiet,
     }: Polling & { readonly to?: number; readonly isQuiet?: (page: T) => boolean },
-  ): AsyncGenerator<T> {
+  ): AsyncGenerator<T | undefined> {
     const stop = childOf(signal)
     const requests = new PageRequests(to, stop.signal)
     let failure: { readonly error: unknown } | undefined
@@ -216,7 +226,9 @@ export class PageFetcher {
           this.http.endpoints.prefer(this.#checkedNode)
           this.#checkedNode = undefined
         }
-        const page = await this.poll(this.#checked(polls.readerOf(readHeld)), polling)
+        const polled = this.poll(this.#checked(polls.readerOf(readHeld)), polling)
+        if (await polls.startsBefore(polled)) yield undefined
+        const page = await polled
         if (page !== undefined) {
           if (!isQuiet?.(page)) polls.noteActivity()
           this.#moveTo(page)

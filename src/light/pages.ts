@@ -36,6 +36,8 @@ export interface Page extends Headers {
   readonly last: TrustedBlock
   /** Has the validator set after each block of the page. */
   readonly trust: Trust
+  /** How many later blocks its node had, unless that is too old to say. */
+  readonly lag: number | undefined
 }
 
 interface PageBlock extends SpanBlock {
@@ -74,7 +76,9 @@ export async function readPage(http: OneNode, sets: KnownSets, query: Query): Pr
     filled,
     (proof as { readonly blocks: readonly object[] }).blocks.map((content) => 'summary' in content),
   )
-  return { blocks, last, trust, headers, servedBy, proof }
+  const { finalHeight } = http.endpoints.of(servedBy)
+  const lag = finalHeight === undefined ? undefined : Math.max(0, finalHeight - last.height)
+  return { blocks, last, trust, lag, headers, servedBy, proof }
 }
 
 function hasSpans({ sets }: Trust): boolean {
@@ -111,11 +115,12 @@ interface Reading {
   readonly watched: <T>(read: PageReader<T>) => PageReader<T>
 }
 
-/** Yields consecutive pages up to block `to`, or until `signal` aborts. @throws ForkError, ClientError */
+/** Yields consecutive pages up to block `to`, or until `signal` aborts, and undefined as `PageFetcher.follow` does.
+ *  @throws ForkError, ClientError */
 export async function* pagesAfter(
   position: Position,
   options: FollowerOptions & { readonly to: number | 'latest'; readonly signal?: AbortSignal | undefined },
-): AsyncGenerator<Page> {
+): AsyncGenerator<Page | undefined> {
   const { cursor, trust: own } = position
   const { signal } = options
   const { checkpoint } = options.trust
@@ -145,6 +150,7 @@ export async function* pagesAfter(
   for (const source of sources)
     for await (const page of source) {
       yield page
+      if (page === undefined) continue
       if (page.last.height === to) return
       query = after(query, page.last)
     }

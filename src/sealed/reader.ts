@@ -1,8 +1,16 @@
 // Reads auctions from proofs, so it trusts no node, and asks the validators to open their bids when the deadline has passed.
 import { requireDuration } from '../client/core/durations.ts'
-import { httpOptionsOf } from '../client/core/options.ts'
+import { type OptionNames, only, warnOfUnknown } from '../client/core/option-names.ts'
+import { clientOptionNames, httpOptionsOf } from '../client/core/options.ts'
 import { cancellable, pause } from '../client/core/retries.ts'
-import { Client, ClientError, type ClientOptions, isPruned, VerifiedClient } from '../client/index.ts'
+import {
+  Client,
+  ClientError,
+  type ClientOptions,
+  isPruned,
+  VerifiedClient,
+  type VerifiedClientOptions,
+} from '../client/index.ts'
 import { isHexOf } from '../codec/index.ts'
 import { type Anchor, anchorBefore, anchorOf, provenLatest } from '../light/heights.ts'
 import { LightClient } from '../light/index.ts'
@@ -77,18 +85,24 @@ export class PendingError extends Error {
   }
 }
 
+const optionNames: OptionNames<SealedReaderOptions> = {
+  ...clientOptionNames,
+  namespace: true,
+  senders: true,
+  onSkip: true,
+  waitTimeoutMs: true,
+  signal: true,
+  x25519: true,
+}
+
 const pageBlocks = 200
 const pollMinMs = 20
 const pollMaxMs = 1_000
 
 /** `onFailure` hears of the reader's failures, so its other clients need not report theirs. */
-function clientOptionsOf<T extends ClientOptions>(options: T): T {
-  return {
-    busyTimeoutMs: 2_000,
-    timeoutMs: 10_000,
-    ...options,
-    onFailure: options.onFailure && (() => undefined),
-  }
+function clientOptionsOf(options: SealedReaderOptions): VerifiedClientOptions {
+  const onFailure = options.onFailure && (() => undefined)
+  return { busyTimeoutMs: 2_000, timeoutMs: 10_000, ...only(options, clientOptionNames), onFailure }
 }
 
 /** These readers throw the signal's own reason. */
@@ -101,6 +115,7 @@ function withReason<T>(reading: Promise<T>): Promise<T> {
 /** Waits for the deadline and resolves with all bids of an auction, in chain order. Every reader gets the same list, now or later.
  *  @throws PendingError; ClientError if no node answers at the start or has the blocks; the reason of `signal`. */
 export async function openAuction(options: AuctionOptions): Promise<readonly Bid[]> {
+  warnOfUnknown('openAuction', options, { ...optionNames, from: true, opensAt: true })
   const { senders, onSkip, signal } = options
   const opensAt = requireTime('opensAt', options.opensAt)
   const client = new VerifiedClient(clientOptionsOf(options))
@@ -120,11 +135,17 @@ export async function openAuction(options: AuctionOptions): Promise<readonly Bid
 export async function findAnnouncement(
   options: Omit<AuctionOptions, 'opensAt' | 'senders'> & { readonly seller: string },
 ): Promise<Announcement | undefined> {
+  warnOfUnknown('findAnnouncement', options, { ...optionNames, from: true, seller: true })
   const { namespace, seller, onSkip, signal } = options
   if (!isHexOf(seller, 32)) throw new TypeError('seller: expected 64 lower-case hex digits')
   const client = new VerifiedClient(clientOptionsOf(options))
   const checkpoint = await withReason(startOf(client, options))
-  const light = new LightClient({ ...options, trust: client.trust, checkpoint, pageBlocks })
+  const light = new LightClient({
+    ...only(options, clientOptionNames),
+    trust: client.trust,
+    checkpoint,
+    pageBlocks,
+  })
   let stuckAt: TrustedBlock | undefined
   for (;;) {
     signal?.throwIfAborted()
@@ -171,6 +192,7 @@ function firstAnnouncementIn(
 /** Yields each round that has bids, in order, until `signal` aborts. It reads every block once. A round has the same bids for every
  *  reader, wherever it started. @throws as `openAuction` */
 export async function* followRounds(options: RoundsOptions): AsyncGenerator<Round> {
+  warnOfUnknown('followRounds', options, { ...optionNames, everyMs: true, windowMs: true, after: true })
   const { everyMs, windowMs = 10 * everyMs, after = Date.now(), senders } = options
   for (const [name, ms] of Object.entries({ everyMs, windowMs }))
     if (!Number.isSafeInteger(ms) || ms < 1)
@@ -233,7 +255,7 @@ async function* read(
   const isTransient = (error: unknown): boolean =>
     hasRead && error instanceof ClientError && error.code !== 'other-chain' && !isPruned(error)
   const light = new LightClient({
-    ...options,
+    ...only(options, clientOptionNames),
     checkpoint: start,
     pageBlocks,
     onFailure: onFailure && ((error) => isTransient(error) && onFailure(error)),

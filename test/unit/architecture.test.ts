@@ -28,7 +28,7 @@ const openModules = new Set(['util', 'home', 'membership', 'check', 'node'])
 const entries: Readonly<Record<string, RegExp>> = {
   api: /^(budget\/(client|read-budget)|compact-request|idle-time|node-views|pieces|waiting)\.ts$/,
   client:
-    /^(core\/.*|json\/(paths|replies)|reading\/latest|signing\/(sender-verdict|senders)|verifying\/(fetch-proof|known-sets))\.ts$/,
+    /^(core\/.*|json\/(paths|replies)|reading\/(latest|stream-options)|signing\/.*|verifying\/(fetch-proof|known-sets))\.ts$/,
   light: /^(cursor|heights)\.ts$/,
   sealed: /^(scheme|tally)\.ts$/,
   consensus: /^synchronous\/later-heights\.ts$/,

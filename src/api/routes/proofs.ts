@@ -63,6 +63,12 @@ function pagingOf({ waitMs, maxBytes }: Paging): { readonly waitMs: number; read
 }
 
 export function registerProofRoutes(scope: FastifyInstance, context: ApiContext): void {
+  // A proof may end before the latest block, so this shows a consumer how far behind it is.
+  scope.addHook('onSend', (request, reply, payload, done) => {
+    if (request.routeOptions.config.isFollowed && reply.statusCode < 400)
+      reply.header('diseq-final-height', String(context.ports.tipHeight()))
+    done(null, payload)
+  })
   addFinality(scope, context)
   addNamespaceBlock(scope, context)
   addNamespaceRange(scope, context)

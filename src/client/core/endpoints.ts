@@ -19,6 +19,8 @@ export class Endpoint {
   askedAtMs: number | undefined
   /** Whether a connection has worked since the last one failed. */
   isConnected = false
+  /** The latest block that a response has named. It is not verified. */
+  finalHeight: number | undefined
   /** The time until which a busy node has asked to be left alone, on the client's own clock, and its error. */
   pause: { readonly untilMs: number; readonly error: Busy } | undefined
   #suspectedAtMs = -Infinity

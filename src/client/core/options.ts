@@ -3,6 +3,7 @@ import { type NodeAddress, parseNode, withCredentials } from './credentials.ts'
 import { requireDuration } from './durations.ts'
 import { Endpoints } from './endpoints.ts'
 import type { ClientError } from './errors.ts'
+import type { OptionNames } from './option-names.ts'
 import { FailureReports } from './reports.ts'
 import { sleep } from './signals.ts'
 
@@ -64,6 +65,21 @@ export function at(http: HttpOptions, node: string, signal = http.signal): OneNo
 }
 
 type Given = ClientOptions & { readonly trust?: { readonly genesis: { readonly hash: string } } }
+
+export const clientOptionNames: OptionNames<Given> = {
+  nodes: true,
+  genesisHash: true,
+  trust: true,
+  fanout: true,
+  isSpread: true,
+  withSets: true,
+  onFailure: true,
+  fetch: true,
+  timeoutMs: true,
+  busyTimeoutMs: true,
+  sleep: true,
+  now: true,
+}
 
 /** Applies the defaults. @throws TypeError for a missing or invalid address, RangeError for any other invalid option. */
 export function httpOptionsOf(options: Given): HttpOptions {

@@ -65,6 +65,8 @@ export class Transfer {
       response.body?.cancel().catch(() => undefined)
       throw error
     }
+    const finalHeight = Number(response.headers.get('diseq-final-height') ?? undefined)
+    if (Number.isSafeInteger(finalHeight)) this.#endpoint.finalHeight = finalHeight
     return response
   }
 

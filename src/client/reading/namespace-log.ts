@@ -1,8 +1,10 @@
 // Reads a namespace as a log, and lists namespaces. Responses are trusted, not verified.
 import { fromBase64 } from '../../codec/index.ts'
 import { bodyOf } from '../core/exchange.ts'
+import { type OptionNames, warnOfUnknown } from '../core/option-names.ts'
 import type { HttpOptions, OneNode } from '../core/options.ts'
 import { requestJson } from '../core/requests.ts'
+import type { Cancellable } from '../core/retries.ts'
 import { limitText } from '../json/paths.ts'
 import type { BlockMessage } from '../json/replies.ts'
 import { type Bounds, type Candidate, Coverage, type End } from './coverage.ts'
@@ -68,7 +70,17 @@ type PageJson = Omit<LogPage, 'messages'> & {
   readonly messages: readonly (Omit<LogMessage, 'data'> & { readonly data: string })[]
 }
 
+const optionNames: OptionNames<ReadOptions & Cancellable> = {
+  from: true,
+  since: true,
+  to: true,
+  order: true,
+  limit: true,
+  signal: true,
+}
+
 export function readPage(http: HttpOptions, namespace: string, options: ReadOptions): Promise<LogPage> {
+  warnOfUnknown('readPage', options, optionNames)
   return new Coverage(http).first((node) => askPage(node, namespace, options), boundsOf(options))
 }
 
@@ -77,6 +89,7 @@ export async function* readLog(
   namespace: string,
   options: ReadOptions & { readonly signal?: AbortSignal | undefined },
 ): AsyncGenerator<LogMessage, void> {
+  warnOfUnknown('read', options, optionNames)
   const { signal, limit = 1_000 } = options
   const coverage = new Coverage({ ...http, signal })
   let page: LogPage | undefined

@@ -2,6 +2,7 @@
 // because a comparison with a value that is not a number would drop every block.
 import { parseTime } from '../../codec/index.ts'
 import type { ClientError } from '../core/errors.ts'
+import { type OptionNames, warnOfUnknown } from '../core/option-names.ts'
 
 export interface FollowOptions {
   /** The first height, or a position such as `'12/3'`, the `next` of a page. Defaults to the next block to become
@@ -33,16 +34,35 @@ export interface StreamRange {
   readonly to: number
 }
 
+const optionNames: OptionNames<FollowOptions> = {
+  from: true,
+  since: true,
+  to: true,
+  namespace: true,
+  genesisHash: true,
+  signal: true,
+  onFailure: true,
+  onProgress: true,
+}
+
 /** @throws RangeError naming the option. */
-export function rangeOf({ from, since, to = Infinity }: FollowOptions): StreamRange {
+export function rangeOf(options: FollowOptions): StreamRange {
+  const { from, since, to = Infinity } = options
+  warnOfUnknown('stream', options, optionNames)
   const [, height, index = 0] = /^(\d{1,20})(?:\/(\d{1,10}))?$/.exec(String(from).trim()) ?? []
   if (from !== undefined && height === undefined)
     throw new RangeError(`from: expected a height, or a position such as '12/3', got ${String(from)}`)
   if (!/^(\d{1,20}|Infinity)$/.test(String(to).trim()))
     throw new RangeError(`to: expected a height, got ${String(to)}`)
-  const given = since instanceof Date ? since.getTime() : since
-  const time = given === undefined || Number.isFinite(given) ? undefined : parseTime(String(given))
-  if (time?.ok === false) throw new RangeError(`since: ${time.reason}`)
   const start = from === undefined ? undefined : { height: Number(height), index: Number(index) }
-  return { start, since: time?.value ?? (given as number | undefined), to: Number(to) }
+  return { start, since: timeOf(since), to: Number(to) }
+}
+
+/** The option `since`, in milliseconds since the Unix epoch. @throws RangeError */
+export function timeOf(since: FollowOptions['since']): number | undefined {
+  const given = since instanceof Date ? since.getTime() : since
+  if (given === undefined || Number.isFinite(given)) return given as number | undefined
+  const time = parseTime(String(given))
+  if (time.ok) return time.value
+  throw new RangeError(`since: ${time.reason}`)
 }

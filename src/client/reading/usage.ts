@@ -1,8 +1,10 @@
 // A customer's account, and usage from the chain. Responses are trusted, not verified.
 import { ClientError } from '../core/errors.ts'
 import { bodyOf } from '../core/exchange.ts'
+import { type OptionNames, warnOfUnknown } from '../core/option-names.ts'
 import type { HttpOptions } from '../core/options.ts'
 import { requestJson } from '../core/requests.ts'
+import type { Cancellable } from '../core/retries.ts'
 import { Coverage, type End } from './coverage.ts'
 
 /** An account on one node. Null means unrestricted. */
@@ -58,7 +60,17 @@ interface Page {
   readonly node: string
 }
 
+const optionNames: OptionNames<UsageOptions & Cancellable> = {
+  namespaces: true,
+  since: true,
+  until: true,
+  from: true,
+  to: true,
+  signal: true,
+}
+
 export async function readUsage(http: HttpOptions, options: UsageOptions): Promise<Usage> {
+  warnOfUnknown('usage', options, optionNames)
   const coverage = new Coverage(http)
   const first = await askPage(coverage, options)
   const { from, to } = first.usage

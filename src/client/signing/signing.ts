@@ -23,8 +23,8 @@ export function senderOfSeed(seed: Uint8Array): MessageSender {
   return signer
 }
 
-/** Wraps a message's data in a signed envelope. Take its `expiresAt` from `VerifiedClient.expiry`. To retry, send the result
- *  again: signing again can make a second message.
+/** Wraps a message's data in a signed envelope. It works offline and is deterministic, so equal messages are sequenced
+ *  once; `VerifiedClient.sign` chooses a nonce and an expiry.
  *  @throws TypeError, RangeError for an invalid field, or a signature that does not match `sender.publicKey`. */
 export async function signMessage({
   trust,

@@ -1,6 +1,7 @@
 // The options of `Client.send`, and `sendMany`: a stream of such calls, read ahead through a bounded window.
 import { requireDuration } from '../core/durations.ts'
 import { cancelled, type ClientError, withOutcome } from '../core/errors.ts'
+import { type OptionNames, warnOfUnknown, warnOnce } from '../core/option-names.ts'
 import { unlessAborted } from '../core/signals.ts'
 import type { MessageState, OutgoingMessage } from '../json/replies.ts'
 import { type CallOptions, sizeOf, Stream } from './call.ts'
@@ -33,15 +34,33 @@ export interface SendOptions {
 /** A key of the options that `sendMany` passes to `send`, which a subclass may override. */
 const streamKey = Symbol('stream')
 
+const optionNames: OptionNames<SendOptions> = {
+  isFinalAwaited: true,
+  waitTimeoutMs: true,
+  timeoutMs: true,
+  signal: true,
+  isGroup: true,
+  onAccepted: true,
+  onOverQuota: true,
+  wait: true,
+  group: true,
+}
+
 /** Resolves the aliases of the two flags. @throws RangeError for an invalid timeout. */
 export function callOptionsOf(
   options: SendOptions & { readonly [streamKey]?: Stream },
   signal?: AbortSignal,
 ): CallOptions {
   const { wait, group, isFinalAwaited, isGroup, waitTimeoutMs = Infinity } = options
+  const isWaitGiven = wait === true || wait === 'final'
+  warnOfUnknown('send', options, optionNames)
+  if (wait !== undefined && (isFinalAwaited ?? isWaitGiven) !== isWaitGiven)
+    warnOnce('send has both "wait" and "isFinalAwaited", and uses the latter')
+  if (group !== undefined && (isGroup ?? group) !== group)
+    warnOnce('send has both "group" and "isGroup", and uses the latter')
   const timeoutMs = requireDuration('waitTimeoutMs', waitTimeoutMs)
   return {
-    waitTimeoutMs: (isFinalAwaited ?? (wait === true || wait === 'final')) === true ? timeoutMs : undefined,
+    waitTimeoutMs: (isFinalAwaited ?? isWaitGiven) === true ? timeoutMs : undefined,
     isGroup: (isGroup ?? group) === true,
     stream: options[streamKey],
     signal,

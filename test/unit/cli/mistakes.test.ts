@@ -35,6 +35,15 @@ after(() => {
   process.env.HOME = userFolder
 })
 
+test('a repeated option is accumulated, or the command says which value it uses', async () => {
+  const { err } = await run('pool', '--limit', '1', '--limit', '2', '--json', '--json')
+  assert.deepEqual(err.match(/.*more than once.*/g), [
+    'Note: --limit is given more than once; the last value is used.',
+  ])
+  const nodes = ['--node', 'http://127.0.0.1:9', '--node', 'http://127.0.0.1:9/b']
+  assert.doesNotMatch((await run('block', '1', ...nodes)).err, /more than once/)
+})
+
 test('a value without its option is named with the option', async () => {
   for (const [args, sentence] of [
     [['start', './node'], "unexpected argument './node': did you mean --home ./node?"],

@@ -1,8 +1,15 @@
 // Signed messages in the client: the vectors, signers, the proven expiry, and replay in chains with eras.
 import assert from 'node:assert/strict'
+import { generateKeyPairSync } from 'node:crypto'
 import { readFileSync } from 'node:fs'
 import { test } from 'node:test'
-import { senderOfSeed, signMessage, VerifiedClient, verifySignedMessage } from '../../../src/client/index.ts'
+import {
+  senderOfKey,
+  senderOfSeed,
+  signMessage,
+  VerifiedClient,
+  verifySignedMessage,
+} from '../../../src/client/index.ts'
 import {
   bytesToHex,
   decodeMessage,
@@ -119,4 +126,36 @@ test('the expiry follows the proven height, whatever a node claims', async () =>
   assert.equal(await expiry('behind', 'honest'), 4_099)
   assert.equal(await expiry('behind'), 4_096)
   await assert.rejects(expiry('high'), /http:\/\/high cannot prove the final height that it reports/)
+})
+
+test('sign gives equal messages their own nonces and one proven expiry, and keeps what a message has', async () => {
+  const chain = await chainOf([['log']])
+  const paths = []
+  const fetch = fetchOf(
+    { 'http://a': new ChainNode(chain) },
+    { onRequest: (url) => paths.push(new URL(url).pathname) },
+  )
+  const client = new VerifiedClient({ nodes: ['http://a'], trust: chain.trust, fetch })
+  const plain = { namespace: 'orders', data: order.data }
+  const signed = await Promise.all(Array.from({ length: 20 }, () => client.sign(plain, sender)))
+  assert.equal(new Set(signed.map(({ timestamp }) => timestamp)).size, 20)
+  assert.deepEqual(paths, ['/v1/status', '/v1/headers'])
+  for (const message of signed) {
+    assert.equal(message.expiresAt, 4_097)
+    assert.equal(verifySignedMessage({ trust: chain.trust, message, height: 2 }).sender, sender.publicKey)
+  }
+  assert.deepEqual(
+    await client.sign(order, sender),
+    await signMessage({ trust: chain.trust, sender, message: order }),
+  )
+})
+
+test('a key file loads in one call, as text or bytes, and a mistake does not quote it', () => {
+  const { privateKey, publicKey } = generateKeyPairSync('ed25519')
+  const pem = privateKey.export({ type: 'pkcs8', format: 'pem' })
+  const hex = Buffer.from(publicKey.export({ format: 'jwk' }).x, 'base64url').toString('hex')
+  for (const file of [pem, Buffer.from(pem)]) assert.equal(senderOfKey(file).publicKey, hex)
+  assert.throws(() => senderOfKey('anna.key'), {
+    message: 'the key file contains no key: expected the content of a file from "diseq sender-key"',
+  })
 })

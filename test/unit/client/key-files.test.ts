@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { createPrivateKey, createPublicKey, generateKeyPairSync } from 'node:crypto'
 import { test } from 'node:test'
-import { parseSenderKey } from '../../../src/home/sender-key-formats.ts'
+import { parseSenderKey } from '../../../src/client/signing/key-files.ts'
 
 // The first test vector of RFC 8032.
 const seed = '9d61b19deffd5a60ba844af492ec2cc44449c5697b326919703bac031cae7f60'

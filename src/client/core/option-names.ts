@@ -1,0 +1,33 @@
+// Warns of options that have no effect. A misspelled one, or one that belongs to another function, would otherwise leave its
+// default in force unnoticed. It is no error, because released programs may pass such options.
+import { BoundedSet } from '../../util/bounded-set.ts'
+
+/** The names of a type's options. The compiler checks that none is missing. */
+export type OptionNames<T> = Readonly<Record<keyof T, true>>
+
+const warned = new BoundedSet(1_000)
+
+/** Prints each sentence once in a process. */
+export function warnOnce(sentence: string): void {
+  if (warned.has(sentence)) return
+  warned.add(sentence)
+  console.warn(`diseq: ${sentence}`)
+}
+
+/** @param caller as the user knows it, such as `consume`. */
+export function warnOfUnknown(caller: string, options: object, known: object): void {
+  for (const name in options)
+    if (!Object.hasOwn(known, name) && (options as Record<string, unknown>)[name] !== undefined)
+      warnOnce(`${caller} has no option ${JSON.stringify(name)}, and ignores it`)
+}
+
+/** The known options, for a caller that passes on some of its own. */
+export function only<T extends object, K extends string>(
+  options: T,
+  known: Readonly<Record<K, true>>,
+): Pick<T, K & keyof T> {
+  return Object.fromEntries(Object.entries(options).filter(([name]) => Object.hasOwn(known, name))) as Pick<
+    T,
+    K & keyof T
+  >
+}

@@ -1,0 +1,56 @@
+// Where a consumer without a cursor starts: at a height, after the latest block, or at a time.
+import { ClientError, isPermanent } from '../client/core/errors.ts'
+import { httpOptionsOf } from '../client/core/options.ts'
+import { type Cancellable, cancellable, retry } from '../client/core/retries.ts'
+import { checkpointAt, trustCheckpoint } from '../proofs/index.ts'
+import { type Cursor, knownBlockOf, type Position } from './cursor.ts'
+import { anchorBefore, anchorOf, provenLatest } from './heights.ts'
+import type { FollowerOptions } from './page-fetcher.ts'
+import type { Page } from './pages.ts'
+
+const retryMs = 500
+
+/** The position before the first block to read. For a time it may be earlier, and `cursorSince` skips the rest. Retries while
+ *  nodes are down, as the consumer does. Undefined if the signal aborts.
+ *  @param startAt the position before a height. @throws ClientError, RangeError */
+export async function firstPosition(
+  options: FollowerOptions & Cancellable & { readonly to?: number | 'latest' | undefined },
+  { from, since }: { readonly from: number | 'latest'; readonly since: number },
+  startAt: (height: number) => Position,
+): Promise<Position | undefined> {
+  const first = startAt(from === 'latest' ? 1 : from)
+  if (from !== 'latest' && since === 0) return first
+  const http = cancellable(httpOptionsOf({ busyTimeoutMs: 2_000, ...options }), options)
+  const search = async (): Promise<Position> => {
+    const { trust } = options
+    const known = knownBlockOf(trust)
+    const height =
+      from === 'latest' ? (await provenLatest(http, anchorOf(trust), known)).height + 1 : first.cursor.from
+    const start = startAt(height)
+    // A later checkpoint is no anchor for the search, but the consumer links the result to it.
+    const anchor = anchorOf((trust.checkpoint?.time ?? Infinity) < since ? trust : start.trust)
+    const found = await anchorBefore(http, anchor, { from: height, since })
+    const next = Math.max(height, found.block.height + 1)
+    if (found.block.height <= start.cursor.checkpoint.height) return start
+    const checkpoint = checkpointAt(found.trust, found.block)
+    const cursor = { ...startingAt(start.cursor, next), checkpoint }
+    const verdict = trustCheckpoint({ trust, checkpoint })
+    return verdict.ok ? { cursor, trust: verdict.trust } : start
+  }
+  const isEndless = options.to !== 'latest'
+  const pauseAfter = (error: ClientError) =>
+    isEndless && !isPermanent(error) && error.code !== 'bad-proof' ? retryMs : undefined
+  return retry(http, search, pauseAfter, Infinity).catch((error: unknown) =>
+    error instanceof ClientError && http.signal?.aborted ? undefined : Promise.reject(error),
+  )
+}
+
+/** Until the first message, moves a cursor's start past a page's blocks from before a time. */
+export function cursorSince(cursor: Cursor, { blocks }: Page, since: number): Cursor {
+  const early = cursor.number === 1 ? blocks.findLast(({ time }) => time < since) : undefined
+  return early === undefined || early.height < cursor.from ? cursor : startingAt(cursor, early.height + 1)
+}
+
+function startingAt(cursor: Cursor, height: number): Cursor {
+  return { ...cursor, from: height, next: { height, index: 0 } }
+}

@@ -1,0 +1,34 @@
+// No option is ignored in silence, and none that has an effect gets a warning.
+import assert from 'node:assert/strict'
+import { execFileSync } from 'node:child_process'
+import { test } from 'node:test'
+
+const urlOf = (path: string) => JSON.stringify(new URL(`../../../${path}`, import.meta.url).href)
+
+test('the library warns once of each option that it ignores', () => {
+  const program = `
+    import { Client, consume, NamespaceSequencer, trustGenesis } from ${urlOf('src/index.ts')}
+    import { openAuction } from ${urlOf('src/sealed/index.ts')}
+    import { exampleGenesisText } from ${urlOf('src/home/examples.ts')}
+    console.warn = console.log
+    const fetch = async () => Response.json({ ids: ['x'] })
+    const options = { nodes: ['http://a'], fetch, trust: trustGenesis(exampleGenesisText()).value }
+    const signal = AbortSignal.abort()
+    for (const _ of [1, 2]) new Client({ ...options, timeout: 5, absent: undefined })
+    const client = new Client(options)
+    await client.send({ data: Uint8Array.of(1) }, { waitFinal: true, wait: true, isFinalAwaited: false })
+    await client.stream({ start: 1, signal }).next()
+    await client.read('a', { after: 1, signal }).next()
+    await consume({ ...options, namespace: 'a', until: 1, signal }).next()
+    await new NamespaceSequencer({ ...options, namespace: 'a' }).submit(Uint8Array.of(1), { timestamp: 1 })
+    await openAuction({ ...options, namespace: 'a', from: 1, opensAt: 1e13, onSkip() {}, signal }).catch(() => {})`
+  const out = execFileSync(process.execPath, ['--input-type=module', '-e', program], { encoding: 'utf8' })
+  assert.deepEqual(out.trim().split('\n'), [
+    'diseq: Client has no option "timeout", and ignores it',
+    'diseq: send has no option "waitFinal", and ignores it',
+    'diseq: send has both "wait" and "isFinalAwaited", and uses the latter',
+    'diseq: stream has no option "start", and ignores it',
+    'diseq: read has no option "after", and ignores it',
+    'diseq: consume has no option "until", and ignores it',
+  ])
+})

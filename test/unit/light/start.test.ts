@@ -1,0 +1,110 @@
+// Where a consumer starts, and how it shows that it has caught up.
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { type ConsumeOptions, consume } from '../../../src/light/index.ts'
+import { aMessage } from '../../support/chain-builder.ts'
+import { ChainNode, fetchOf } from '../../support/chain-node.ts'
+import { LiveNode } from '../../support/chains/live-node.ts'
+import { ann, ben, logChain, sendersText } from '../../support/consuming.ts'
+import { provenChain } from '../../support/proven-chain.ts'
+
+const entry = (text: string) => aMessage(text, { namespace: 'log' })
+const textOf = ({ kind, number, data, height, lag }) =>
+  kind === 'progress' ? `progress ${height} lag ${lag}` : `${number} ${Buffer.from(data)}`
+
+function optionsOf(node: ChainNode, more: Partial<ConsumeOptions> = {}): ConsumeOptions {
+  return {
+    trust: node.chain.trust,
+    nodes: ['http://a'],
+    fetch: fetchOf({ 'http://a': node }),
+    namespace: 'log',
+    ...more,
+  }
+}
+
+async function aNode(protocol: number, texts: readonly string[]): Promise<LiveNode> {
+  const node = new LiveNode(await provenChain({ validatorCount: 1, rules: { protocol } }))
+  for (const text of texts) await node.makeBlock([entry(text)])
+  return node
+}
+
+for (const protocol of [3, 4]) {
+  test(`protocol ${protocol}: a consumer starts after the latest block, unless it has a cursor`, async () => {
+    const node = await aNode(protocol, ['old', 'older'])
+    const items = consume(optionsOf(node, { from: 'latest' }))
+    const { value: first } = await items.next()
+    assert.equal(textOf(first), 'progress 2 lag 0')
+    await node.makeBlock([entry('new')])
+    assert.equal(textOf((await items.next()).value), '1 new')
+    await items.return()
+    const resumed = consume(
+      optionsOf(node, { from: 'latest', since: Date.now(), cursor: first.cursor, to: 3 }),
+    )
+    assert.deepEqual((await Array.fromAsync(resumed)).map(textOf), ['1 new', 'progress 3 lag 0'])
+  })
+
+  test(`protocol ${protocol}: a consumer starts at the first block of a time, and numbers from there`, async () => {
+    const node = await aNode(protocol, ['a', 'b', 'c', 'd', 'e'])
+    const messagesOf = async (more) =>
+      (await Array.fromAsync(consume(optionsOf(node, { to: 5, ...more })))).filter(
+        ({ kind }) => kind === 'message',
+      )
+    const all = await messagesOf({})
+    for (const [at, { time }] of all.entries()) {
+      const expected = all.slice(at).map(({ data }, index) => `${index + 1} ${Buffer.from(data)}`)
+      for (const since of [time, new Date(time), new Date(time).toISOString()])
+        assert.deepEqual((await messagesOf({ since })).map(textOf), expected)
+    }
+    assert.deepEqual((await messagesOf({ since: all[1].time, from: 5 })).map(textOf), ['1 e'])
+    assert.deepEqual(await messagesOf({ since: all[4].time + 1 }), [])
+    await assert.rejects(messagesOf({ since: 'today' }), /^RangeError: since: /)
+  })
+}
+
+test('a consumer whose start is still to come skips earlier blocks, and gives no cursor that would not', async () => {
+  const node = await aNode(4, ['a'])
+  const { fetch } = optionsOf(node)
+  const makingBlocks = async (url, init) => {
+    if (url.includes('span-proofs')) await node.makeBlock([entry(url)])
+    return fetch(url, init)
+  }
+  const since = Date.now() + 86_400_000 * 365_000
+  assert.deepEqual(await Array.fromAsync(consume(optionsOf(node, { since, to: 4, fetch: makingBlocks }))), [])
+})
+
+test('progress shows the lag, and a resumed consumer on an idle chain says that it has caught up', async () => {
+  const node = await aNode(3, ['a', 'b', 'c'])
+  const items = await Array.fromAsync(consume(optionsOf(node, { to: 3, pageBlocks: 2 })))
+  assert.deepEqual(items.map(textOf), ['1 a', '2 b', 'progress 2 lag 1', '3 c', 'progress 3 lag 0'])
+  for await (const item of consume(optionsOf(node, { cursor: items.at(-1).cursor }))) {
+    assert.deepEqual(item, items.at(-1))
+    break
+  }
+})
+
+test('with a node that does not name its height, progress has a lag only once there is nothing more', async () => {
+  const node = await aNode(3, ['a'])
+  const { fetch } = optionsOf(node)
+  const older = async (url, init) => {
+    const response = await fetch(url, init)
+    response.headers.delete('diseq-final-height')
+    return response
+  }
+  const texts = []
+  for await (const item of consume(optionsOf(node, { fetch: older })))
+    if (texts.push(textOf(item)) === 3) break
+  assert.deepEqual(texts, ['1 a', 'progress 1 lag undefined', 'progress 1 lag 0'])
+})
+
+test('a skipped message has its id, and its sender if the signature is valid', async () => {
+  const options = optionsOf(new ChainNode(await logChain()), { to: 7 })
+  const ids = new Map((await Array.fromAsync(consume(options))).map(({ number, id }) => [number, id]))
+  const skipped = (await Array.fromAsync(consume({ ...options, senders: sendersText }))).filter(
+    ({ kind }) => kind === 'skipped',
+  )
+  assert.deepEqual(
+    skipped.map(({ sender }) => sender),
+    [undefined, ben.publicKey, undefined, ann.publicKey],
+  )
+  for (const { number, id } of skipped) assert.equal(id, ids.get(number))
+})
