@@ -11,6 +11,7 @@ export {
   type MessageItem,
   type ProgressItem,
   PrunedError,
+  type SelectionOptions,
   type SkippedItem,
 } from './light/index.ts'
 export * from './proofs/index.ts'

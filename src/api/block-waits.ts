@@ -1,5 +1,7 @@
 // Long polling for proofs: holds a request whose first block is not final yet, so that a reader gets it at once.
 import type { FastifyReply } from 'fastify'
+import { matchesOf, type Selection } from '../proofs/selection.ts'
+import { compareNamespaces } from '../sequencing/roots.ts'
 import type { Height } from '../types/index.ts'
 import type { RateLimit } from './options.ts'
 import type { ApiPorts } from './ports.ts'
@@ -9,15 +11,17 @@ interface Wanted {
   readonly from: Height
   readonly to: Height
   /** Without it, any block ends the wait. */
-  readonly namespace?: string
+  readonly selection?: Selection
   readonly waitMs: number
 }
 
-/** Blocks without a message of the namespace end a wait only after this time, so that a quiet namespace of a busy chain
+/** Blocks without a message of the selection end a wait only after this time, so that a quiet namespace of a busy chain
  *  does not cost a request for every block. */
 const quietMinMs = 500
 /** A client with many waiting requests gets such answers less often: together they use this share of its rate limit. */
 const quietShare = 1 / 4
+
+type SortedNames = readonly { readonly namespace: string }[]
 
 type Source = Pick<ApiPorts, 'tipHeight' | 'onFinalBlock' | 'block'>
 
@@ -28,7 +32,7 @@ export class BlockWaits {
   /** The number of held requests, by client. */
   readonly #heldCounts = new Map<string, number>()
   /** The namespaces of the newest block that a request has waited for. */
-  #newest: { readonly height: Height; readonly namespaces: Promise<ReadonlySet<unknown>> } | undefined
+  #newest: { readonly height: Height; readonly namespaces: Promise<SortedNames> } | undefined
 
   /** @param maxWaiting further requests are not held. */
   constructor(source: Source, maxWaiting: number, { requestsPerSecond }: RateLimit) {
@@ -64,9 +68,9 @@ export class BlockWaits {
     return count
   }
 
-  async #wait({ from, to, namespace }: Wanted, quietMs: number, signal: AbortSignal): Promise<void> {
+  async #wait({ from, to, selection }: Wanted, quietMs: number, signal: AbortSignal): Promise<void> {
     const { promise, resolve } = Promise.withResolvers<void>()
-    let isAnyWanted = namespace === undefined
+    let isAnyWanted = selection === undefined
     const timer = setTimeout(() => {
       isAnyWanted = true
       if (this.#source.tipHeight() >= from) resolve()
@@ -75,7 +79,7 @@ export class BlockWaits {
       if (height < from) return
       if (isAnyWanted || height >= to) resolve()
       else if (messageIds.length > 0)
-        void this.#namespacesAt(height).then((all) => all.has(namespace) && resolve())
+        void this.#namespacesAt(height).then((all) => hasMatch(all, selection) && resolve())
     })
     signal.addEventListener('abort', () => resolve())
     await promise
@@ -84,13 +88,23 @@ export class BlockWaits {
   }
 
   /** Empty if the block cannot be read; the proof then reports that. */
-  #namespacesAt(height: Height): Promise<ReadonlySet<unknown>> {
+  #namespacesAt(height: Height): Promise<SortedNames> {
     if (this.#newest?.height === height) return this.#newest.namespaces
     const namespaces = this.#source.block(height).then(
-      (view) => new Set(view?.kind === 'final' ? view.messages.map(({ message }) => message.namespace) : []),
-      () => new Set(),
+      (view) => {
+        const names = new Set(
+          view?.kind === 'final' ? view.messages.map(({ message }) => message.namespace) : [],
+        )
+        const named = [...names].filter((name) => name !== undefined)
+        return named.sort(compareNamespaces).map((namespace) => ({ namespace }))
+      },
+      () => [],
     )
     this.#newest = { height, namespaces }
     return namespaces
   }
+}
+
+function hasMatch(names: SortedNames, selection: Selection = []): boolean {
+  return selection.map((pattern) => matchesOf(pattern, names)).some(({ first, end }) => first < end)
 }

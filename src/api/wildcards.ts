@@ -1,5 +1,5 @@
-// Accounts and `/v1/usage` take patterns such as `acme/*`. The routes that read messages take names, and would answer a
-// pattern with an empty result. A name may end in `*` too, so it is refused only if it has no messages and there is a
+// Accounts, `/v1/usage` and `/v1/selection-proofs` take patterns such as `acme/*`. Other routes take names, and would answer
+// a pattern with an empty result. A name may end in `*` too, so it is refused only if it has no messages and there is a
 // sign that it is meant as a pattern.
 import type { FastifyInstance, FastifyRequest } from 'fastify'
 import { parametersOf } from './access.ts'

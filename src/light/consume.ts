@@ -1,10 +1,11 @@
 // The verified consumer (protocol N1 to N6): a namespace as a sequence of numbered items, each with its own cursor.
 import { ClientError, isPruned } from '../client/core/errors.ts'
 import { type OptionNames, warnOfUnknown } from '../client/core/option-names.ts'
+import { warn } from '../client/core/reports.ts'
 import { timeOf } from '../client/reading/stream-options.ts'
 import { type SenderVerdict, verifySignedMessages } from '../client/signing/sender-verdict.ts'
 import { listedVerdictOf, parseSenders, type Senders, type SkipReason } from '../client/signing/senders.ts'
-import { isBytes, maxNamespaceBytes } from '../codec/index.ts'
+import { isBytes } from '../codec/index.ts'
 import {
   checkpointAt,
   type NamespaceMessage,
@@ -13,13 +14,13 @@ import {
   type TrustedBlock,
 } from '../proofs/index.ts'
 import type { MessageId, PublicKey } from '../types/index.ts'
-import { type Cursor, positionOf, startOf, withPin } from './cursor.ts'
+import { type Cursor, positionOf, startOf, subjectOf, withPin } from './cursor.ts'
 import { cursorSince, firstPosition } from './start.ts'
 import { type FollowerOptions, followerOptionNames } from './page-fetcher.ts'
 import { type Page, pagesAfter } from './pages.ts'
 
 export interface ConsumeOptions extends FollowerOptions {
-  /** The namespace to read. */
+  /** The namespace to read. A `*` in it is an ordinary character. */
   readonly namespace: string
   /** Resumes after the item that had this cursor, given as text or parsed. */
   readonly cursor?: Cursor | string | null | undefined
@@ -38,11 +39,17 @@ export interface ConsumeOptions extends FollowerOptions {
   readonly onTrust?: (trust: Trust) => void
 }
 
+/** The options of `consume` for several namespaces. */
+export interface SelectionOptions extends Omit<ConsumeOptions, 'namespace'> {
+  /** Instead of `namespace`: up to 32 names, in which a final `*` matches any rest. `*` alone is every namespace. */
+  readonly namespaces: readonly string[]
+}
+
 /** A message of the namespace. It has `sender` and `content` if it is validly signed, and `senderName` with a list. */
 export interface MessageItem {
   /** Tells the kinds of item apart. */
   readonly kind: 'message'
-  /** Counts all messages of the namespace since block `from`, including skipped ones. The first is 1. */
+  /** Counts all messages of the namespace or selection since block `from`, including skipped ones. The first is 1. */
   readonly number: number
   /** The height of the message's block. */
   readonly height: number
@@ -52,7 +59,7 @@ export interface MessageItem {
   readonly time: number
   /** The hash of the message. */
   readonly id: MessageId
-  /** The namespace that is being consumed. */
+  /** The message's namespace. */
   readonly namespace: string
   /** The sender's 32-bit nonce, 0 by default. It is not a time. */
   readonly timestamp: number
@@ -84,6 +91,8 @@ export interface SkippedItem {
   readonly id: MessageId
   /** The public key that signed the message, if its signature is valid. */
   readonly sender?: PublicKey
+  /** The message's namespace. */
+  readonly namespace: string
   /** `not-signed`, `bad-expiry`, `bad-signature`, `unlisted` or `outside-validity`. */
   readonly reason: SkipReason
   /** Resumes after this item. */
@@ -120,9 +129,10 @@ export class PrunedError extends Error {
   }
 }
 
-const optionNames: OptionNames<ConsumeOptions> = {
+const optionNames: OptionNames<ConsumeOptions & SelectionOptions> = {
   ...followerOptionNames,
   namespace: true,
+  namespaces: true,
   cursor: true,
   from: true,
   since: true,
@@ -132,31 +142,30 @@ const optionNames: OptionNames<ConsumeOptions> = {
   onTrust: true,
 }
 
-/** Yields every message of a namespace in order, verified and without gaps. A program that stores each item's cursor in
- *  the same transaction as its effects processes every message exactly once. Retries indefinitely while nodes are down.
+/** Yields every message of a namespace, or of several, in the chain's order, verified and without gaps. A program that
+ *  stores each item's cursor in the same transaction as its effects processes every message exactly once. Retries
+ *  indefinitely while nodes are down.
  *  @throws RangeError for an invalid option or cursor; PrunedError; ForkError; ClientError if every node is on another
- *  chain, denies access, or sends only invalid proofs for 30 s; with `to: 'latest'`, also if none responds, or all are
- *  behind the cursor or the checkpoint. */
-export async function* consume(options: ConsumeOptions): AsyncGenerator<Item, void> {
-  const { trust, namespace, from = 1, to = Infinity, signal } = options
+ *  chain, denies access, is too old for `namespaces`, or sends only invalid proofs for 30 s; with `to: 'latest'`, also
+ *  if none responds, or all are behind the cursor or the checkpoint. */
+export async function* consume(options: ConsumeOptions | SelectionOptions): AsyncGenerator<Item, void> {
+  const { trust, from = 1, to = Infinity, signal } = options
   warnOfUnknown('consume', options, optionNames)
-  const size =
-    typeof namespace === 'string' && namespace.isWellFormed() ? new TextEncoder().encode(namespace).length : 0
-  if (size < 1 || size > maxNamespaceBytes)
-    throw new RangeError(`namespace: expected 1 to ${maxNamespaceBytes} bytes of UTF-8`)
+  const subject = subjectOf(options)
   requireEnd(to)
   const senders = sendersOf(options.senders)
   const stored = options.cursor ?? undefined
   const since = (stored === undefined && timeOf(options.since)) || 0
   const position =
     stored === undefined
-      ? await firstPosition(options, { from, since }, (height) => startOf(trust, namespace, height))
-      : positionOf(trust, namespace, stored)
+      ? await firstPosition(options, { from, since }, (height) => startOf(trust, subject, height))
+      : positionOf(trust, subject, stored)
   if (position === undefined) return
   let { cursor } = position
   let last: Item | undefined
   try {
     for await (const page of pagesAfter(position, { ...options, to })) {
+      if (last === undefined) warnOfPattern(cursor, page, options)
       if (page !== undefined) options.onTrust?.(page.trust)
       for (last of page ? itemsOf(page, cursorSince(cursor, page, since), senders) : caughtUp(cursor, last)) {
         if (signal?.aborted) return
@@ -167,6 +176,18 @@ export async function* consume(options: ConsumeOptions): AsyncGenerator<Item, vo
   } catch (error) {
     throw errorAt(cursor, error)
   }
+}
+
+/** A name may end in `*`, but one without messages was probably meant as a pattern. */
+function warnOfPattern(
+  { namespace, number }: Cursor,
+  page: Page | undefined,
+  { onFailure = warn }: FollowerOptions,
+): void {
+  if (!namespace.endsWith('*') || number > 1 || page?.blocks.some(({ messages }) => messages.length > 0))
+    return
+  const sentence = `${JSON.stringify(namespace)} is read as a name, and has no messages so far; for a pattern, use the option "namespaces"`
+  onFailure(new ClientError('refused', sentence, { node: page?.servedBy ?? '' }))
 }
 
 function errorAt({ from, checkpoint }: Cursor, error: unknown): unknown {
@@ -246,6 +267,7 @@ function itemOf(
   senders: Senders | undefined,
 ): MessageItem | SkippedItem {
   const verdict = senders === undefined ? signed : listedVerdictOf(signed, senders, height)
+  const namespace = message.namespace as string
   if (!verdict.ok && senders !== undefined)
     return {
       kind: 'skipped',
@@ -253,11 +275,11 @@ function itemOf(
       height,
       index,
       id,
+      namespace,
       ...(signed.ok && { sender: signed.sender }),
       reason: verdict.reason,
       cursor,
     }
-  const { namespace } = cursor
   if (!verdict.ok) return { kind: 'message', number, height, time, index, id, namespace, ...message, cursor }
   const { ok: _, ...sender } = verdict
   return { kind: 'message', number, height, time, index, id, namespace, ...message, ...sender, cursor }

@@ -1,5 +1,5 @@
 // A consumer's position in a namespace (protocol N1), as plain JSON that python/diseq_verify.py reads and writes too.
-import { isHexOf, setOfGenesis, toBase64 } from '../codec/index.ts'
+import { isHexOf, maxNamespaceBytes, setOfGenesis, toBase64 } from '../codec/index.ts'
 import type { KnownBlock } from '../client/reading/latest.ts'
 import {
   type CheckpointJson,
@@ -9,6 +9,7 @@ import {
   type Trust,
   trustCheckpoint,
 } from '../proofs/index.ts'
+import { selectionOf, textsOf } from '../proofs/selection.ts'
 import { type Anchor, anchorOf } from './heights.ts'
 
 const cursorType = 'diseq/1/cursor'
@@ -16,8 +17,10 @@ const cursorType = 'diseq/1/cursor'
 export interface Cursor {
   /** Identifies the format. */
   readonly type: 'diseq/1/cursor'
-  /** The only namespace for which the cursor is valid. */
+  /** The only namespace for which the cursor is valid. Empty if it has `namespaces`. */
   readonly namespace: string
+  /** The only selection for which the cursor is valid: its names and patterns, sorted and without overlaps. */
+  readonly namespaces?: readonly string[]
   /** The block at which numbering began. */
   readonly from: number
   /** The number of the next message. */
@@ -31,6 +34,31 @@ export interface Cursor {
   readonly pin?: { readonly height: number; readonly id: string }
 }
 
+/** What a consumer reads. */
+export type Subject = Pick<Cursor, 'namespace' | 'namespaces'>
+
+/** A selection of one exact name is that namespace, so that older nodes can serve it. @throws RangeError */
+export function subjectOf(given: { readonly namespace?: unknown; readonly namespaces?: unknown }): Subject {
+  const { namespace, namespaces } = given
+  if (namespaces !== undefined) {
+    if (namespace !== undefined) throw new RangeError('namespaces: give either this option or namespace')
+    const selection = selectionOf(namespaces)
+    const [first, second] = selection
+    return first?.isPrefix === false && second === undefined
+      ? { namespace: first.stem }
+      : { namespace: '', namespaces: textsOf(selection) }
+  }
+  const isText = typeof namespace === 'string' && namespace !== '' && namespace.isWellFormed()
+  if (isText && new TextEncoder().encode(namespace).length <= maxNamespaceBytes) return { namespace }
+  throw new RangeError(`namespace: expected 1 to ${maxNamespaceBytes} bytes of UTF-8`)
+}
+
+export function describeSubject({ namespace, namespaces }: Subject): string {
+  return namespaces === undefined
+    ? `the namespace ${JSON.stringify(namespace)}`
+    : `the selection ${JSON.stringify(namespaces)}`
+}
+
 /** A trusted block that earlier ones must lead to. */
 export type Pin = NonNullable<Cursor['pin']>
 
@@ -41,7 +69,7 @@ export interface Position {
 }
 
 /** The position before block `from`. @throws RangeError */
-export function startOf(trust: Trust, namespace: string, from: number): Position {
+export function startOf(trust: Trust, subject: Subject, from: number): Position {
   if (!isCount(from)) throw new RangeError(`from: expected a height, got ${String(from)}`)
   const height = Math.max(1, from)
   const { id, time } = genesisBlock(trust)
@@ -52,17 +80,17 @@ export function startOf(trust: Trust, namespace: string, from: number): Position
       : { type: checkpointType, genesis: trust.genesis.hash, height: 0, id, time, from: 1, set }
   const cursor = {
     type: cursorType,
-    namespace,
+    ...subject,
     from: height,
     number: 1,
     next: { height, index: 0 },
     checkpoint,
   }
-  return positionOf(trust, namespace, cursor)
+  return positionOf(trust, subject, cursor)
 }
 
-/** Reads a stored cursor, as text or parsed. @throws RangeError unless it is one of this chain and namespace. */
-export function positionOf(given: Trust, namespace: string, stored: unknown): Position {
+/** Reads a stored cursor, as text or parsed. @throws RangeError unless it is one of this chain and subject. */
+export function positionOf(given: Trust, subject: Subject, stored: unknown): Position {
   const cursor = parsed(stored) as Cursor
   const { type, from, number, next, checkpoint, pin } = cursor
   const verdict = trustCheckpoint({ trust: given, checkpoint: checkpoint ?? {} })
@@ -79,8 +107,11 @@ export function positionOf(given: Trust, namespace: string, stored: unknown): Po
     next.height <= checkpoint.height
   )
     throw refused('expected the cursor of an item, unchanged')
-  if (cursor.namespace !== namespace)
-    throw refused(`it belongs to the namespace ${JSON.stringify(cursor.namespace)}`)
+  const [theirs, wanted] = [describeSubject(cursor), describeSubject(subject)]
+  if (cursor.namespace !== subject.namespace || theirs !== wanted)
+    throw refused(
+      `it belongs to ${theirs}${(cursor.namespaces ?? subject.namespaces) ? `, not to ${wanted}` : ''}`,
+    )
   const { checkpoint: trusted, sets } = given
   for (const block of [checkpoint, pin])
     if (trusted !== undefined && block?.height === trusted.height && block.id !== trusted.id)
@@ -106,8 +137,8 @@ export function isAfter(cursor: Cursor, checkpoint: Pin | undefined): boolean {
 
 /** A pin is left out once the anchor has reached it, because the Python verifier of release 0.3.0 refuses the field. */
 export function withPin(position: Cursor, pin: Pin | undefined): Cursor {
-  const { type, namespace, from, number, next, checkpoint } = position
-  const cursor = { type, namespace, from, number, next, checkpoint }
+  const { type, namespace, namespaces, from, number, next, checkpoint } = position
+  const cursor = { type, namespace, ...(namespaces && { namespaces }), from, number, next, checkpoint }
   if (pin === undefined || pin.height <= checkpoint.height) return cursor
   return { ...cursor, pin: { height: pin.height, id: pin.id } }
 }

@@ -7,6 +7,7 @@ export {
   type MessageItem,
   type ProgressItem,
   PrunedError,
+  type SelectionOptions,
   type SkippedItem,
 } from './consume.ts'
 export type { Cursor } from './cursor.ts'

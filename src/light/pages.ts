@@ -1,12 +1,20 @@
-// The verified pages of a namespace after a cursor (protocol N3 and N4). `readPage` alone knows which proofs they are
-// made of.
+// The verified pages of a namespace or a selection after a cursor (protocol N3 and N4). `readPage` alone knows which
+// proofs they are made of.
 import { hedgeMs } from '../client/core/endpoints.ts'
-import { Busy, ClientError, isInvalid, isPermanent, isPruned, worstOf } from '../client/core/errors.ts'
+import {
+  Busy,
+  ClientError,
+  isInvalid,
+  isPermanent,
+  isPruned,
+  TooOld,
+  worstOf,
+} from '../client/core/errors.ts'
 import type { HttpOptions, OneNode } from '../client/core/options.ts'
 import { pausedMs, retry } from '../client/core/retries.ts'
 import { sleep } from '../client/core/signals.ts'
 import type { KnownBlock } from '../client/reading/latest.ts'
-import { fetchHeaders, fetchNamespace, fetchSpans } from '../client/verifying/fetch-proof.ts'
+import { fetchHeaders, fetchNamespace, fetchSelection, fetchSpans } from '../client/verifying/fetch-proof.ts'
 import { KnownSets } from '../client/verifying/known-sets.ts'
 import { hasNextSet } from '../proofs/anchor.ts'
 import {
@@ -18,7 +26,7 @@ import {
   trustedBlockOf,
 } from '../proofs/index.ts'
 import { protocolOfSpans } from '../sequencing/spans.ts'
-import { anchorAt, isAfter, knownBlockOf, type Pin, type Position } from './cursor.ts'
+import { anchorAt, isAfter, knownBlockOf, type Pin, type Position, type Subject } from './cursor.ts'
 import {
   PageFetcher,
   type FollowerOptions,
@@ -47,8 +55,7 @@ interface PageBlock extends SpanBlock {
   readonly provenBy: TrustedBlock
 }
 
-interface Query {
-  readonly namespace: string
+interface Query extends Subject {
   readonly from: number
   /** The page ends at this block, or earlier. */
   readonly to: number
@@ -59,18 +66,15 @@ interface Query {
 
 /** One node's next page; undefined if it has no block `from`. @throws ClientError */
 export async function readPage(http: OneNode, sets: KnownSets, query: Query): Promise<Page | undefined> {
-  const { namespace, from, to, trusted } = query
-  const limit = Math.min(query.pageBlocks, to - from + 1)
-  const answer = hasSpans(sets.trust)
-    ? await fetchSpans(http, sets, namespace, query)
-    : await fetchNamespace(http, sets, namespace, { from, limit, trusted })
+  const { to } = query
+  const answer = await fetchPage(http, sets, query)
   if (answer === undefined) return undefined
   const { trust } = sets
   const { servedBy, proof } = answer
   const last = trustedBlockOf(trust, answer.block)
   if (last.height > to)
     throw new ClientError('bad-proof', `${servedBy} sent blocks that were not requested`, { node: servedBy })
-  const { headers, blocks: filled } = asSpans(answer)
+  const { headers, blocks: filled } = answer.kind === 'selection' ? answer : asSpans(answer)
   const blocks = pageBlocksOf(
     headers.map((header) => trustedBlockOf(trust, header)),
     filled,
@@ -81,8 +85,17 @@ export async function readPage(http: OneNode, sets: KnownSets, query: Query): Pr
   return { blocks, last, trust, lag, headers, servedBy, proof }
 }
 
-function hasSpans({ sets }: Trust): boolean {
-  return sets.some(({ set }) => set.protocol >= protocolOfSpans)
+function fetchPage(http: OneNode, sets: KnownSets, query: Query) {
+  const { namespace, namespaces, from, to, trusted } = query
+  if (namespaces !== undefined) return fetchSelection(http, sets, namespaces, query)
+  if (mayJump(sets.trust, query)) return fetchSpans(http, sets, namespace, query)
+  const limit = Math.min(query.pageBlocks, to - from + 1)
+  return fetchNamespace(http, sets, namespace, { from, limit, trusted })
+}
+
+/** Whether a page may lack headers. One of a selection may also reach a set of protocol 4 that is not known yet. */
+function mayJump({ sets }: Trust, { namespaces }: Subject): boolean {
+  return namespaces !== undefined || sets.some(({ set }) => set.protocol >= protocolOfSpans)
 }
 
 /** Merges a proof's headers with its blocks that have messages. @param isJump for each header. */
@@ -135,7 +148,15 @@ export async function* pagesAfter(
   if (isAfter(cursor, checkpoint)) await requireDescent(fetcher, options.trust, own, reading)
   const from = Math.max(cursor.from, cursor.checkpoint.height + 1)
   const trusted = [trust.checkpoint, own.checkpoint].find((block) => block?.height === from - 1)
-  let query: Query = { namespace: cursor.namespace, from, to, trusted, pageBlocks: fetcher.pageBlocks }
+  const { namespace, namespaces } = cursor
+  let query: Query = {
+    namespace,
+    ...(namespaces && { namespaces }),
+    from,
+    to,
+    trusted,
+    pageBlocks: fetcher.pageBlocks,
+  }
   const pins = [
     ...(checkpoint ? [{ ...checkpoint, source: 'the checkpoint' }] : []),
     ...(cursor.pin ? [{ ...cursor.pin, source: "the cursor's pin", isPassable: true }] : []),
@@ -259,7 +280,7 @@ async function walk(
   }: { readonly query: Query; readonly pins: readonly NamedPin[]; readonly isFirst: boolean },
 ): Promise<(Page & { readonly ends: NamedPin[] }) | undefined> {
   const { sets } = walker
-  const stop = pins.find(({ isPassable }) => !isPassable || hasSpans(sets.trust))
+  const stop = pins.find(({ isPassable }) => !isPassable || mayJump(sets.trust, query))
   const page = await readPage(http, sets, { ...query, to: Math.min(query.to, stop?.height ?? Infinity) })
   if (page === undefined) return undefined
   let end: TrustedBlock | undefined = page.last
@@ -296,9 +317,10 @@ const invalidMaxMs = 30_000
 /** Gives up only if no node can help, so that one faulty node cannot stop a consumer while the others are down. */
 function giveUpOf({ now, endpoints }: HttpOptions): GiveUp {
   let sinceMs: number | undefined
-  // Another node behind the same address may have the block.
+  // Another node behind the same address may have the block, or a later release.
   const isFinal = (error: ClientError) =>
-    isPermanent(error) && !(isPruned(error) && endpoints.balancers.isBalanced(error.node))
+    isPermanent(error) &&
+    !((isPruned(error) || error instanceof TooOld) && endpoints.balancers.isBalanced(error.node))
   return (errors) => {
     const isHopeless = (error: ClientError) =>
       isPermanent(error) || isInvalid(error) || error.code === 'bad-proof'

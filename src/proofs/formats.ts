@@ -17,6 +17,9 @@ export const proofTypes = {
 /** Type of a span proof. It is not in `proofTypes`, because `verifyProof` refuses it: only `verifySpans` accepts it. */
 export const spanProofType = 'diseq/1/span-proof'
 
+/** Type of a selection proof, which only `verifySelection` accepts. */
+export const selectionProofType = 'diseq/1/selection-proof'
+
 /** Type of a checkpoint, which proves nothing: it is trusted, like a genesis file. */
 export const checkpointType = 'diseq/1/checkpoint'
 
@@ -126,6 +129,39 @@ export interface SpanProofJson extends Omit<NamespaceProofJson, 'type' | 'blocks
   readonly type: typeof spanProofType
   /** One for each header. The last is never a jump. */
   readonly blocks: readonly (NamespacePresentJson | NamespaceAbsentJson | JumpJson)[]
+}
+
+/** A leaf of a run. One that matches the pattern is open: it has its `messages` in a block, or its `entries` in a jump.
+ *  A neighbor, or the leaf of a span, is closed. */
+export type RunLeafJson =
+  | NamespaceLeafJson
+  | { readonly namespace: string; readonly messages: readonly NamespaceMessageJson[] }
+  | { readonly namespace: string; readonly entries: SpanEntriesJson }
+
+/** The consecutive leaves that match a pattern, with the leaf before them and the one after, where those exist. The leaf
+ *  of an exact name has no neighbors. */
+export interface RunJson {
+  /** Index of the first leaf. */
+  readonly position: number
+  readonly leaves: readonly RunLeafJson[]
+  /** The combined Merkle path of all the leaves. */
+  readonly path: readonly string[]
+}
+
+/** A block of a selection proof or, with `summary`, a jump. */
+export interface SelectionStepJson {
+  readonly summary?: SpanSummaryJson
+  /** One for each pattern. */
+  readonly runs: readonly RunJson[]
+}
+
+/** Proves all messages of the namespaces that match some patterns, in a range of blocks. */
+export interface SelectionProofJson extends Omit<NamespaceProofJson, 'type' | 'namespace' | 'blocks'> {
+  readonly type: typeof selectionProofType
+  /** Names, in which a final `*` matches any rest. They are sorted, and none covers another. */
+  readonly namespaces: readonly string[]
+  /** One for each header. The last is never a jump. */
+  readonly blocks: readonly SelectionStepJson[]
 }
 
 /** Proves that a key is in the trie after a block, or that it is not. */

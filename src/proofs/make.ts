@@ -36,12 +36,16 @@ import {
   type NamespaceProofJson,
   proofTypes,
   type ReceiptJson,
+  type RunJson,
+  type RunLeafJson,
+  type SelectionStepJson,
   type SetChainJson,
   type SpanEntriesJson,
   type TrieProofJson,
   type TrieRangeProofJson,
 } from './formats.ts'
 import type { ReceiptBody } from './receipt.ts'
+import { matchesOf, type Pattern, type Selection } from './selection.ts'
 
 /** A stored block's header and its finalization. */
 export interface FinalHeader {
@@ -141,25 +145,64 @@ export function* spanTable(rows: readonly NamespaceLeaf[], sha256: Sha256): Step
   return { leaves, tree: yield* MerkleTree.of(leaves, encodeNamespaceLeaf, sha256) }
 }
 
-export function hasLeaf({ leaves }: LeafTable, namespace: string): boolean {
-  return leaves[positionOf(leaves, namespace)]?.namespace === namespace
+export function selectedLeaves(selection: Selection, { leaves }: LeafTable): LeafTable['leaves'] {
+  return selection.flatMap((pattern) => {
+    const { first, end } = matchesOf(pattern, leaves)
+    return leaves.slice(first, end)
+  })
 }
 
-/** Builds one block's part of a namespace proof. The block's messages are needed only if the table has the namespace. */
-export function* namespaceBlock(
-  namespace: string,
+/** Builds the step of one block. Its messages are needed only if a selected leaf has any. */
+export function* makeBlockStep(
+  selection: Selection,
   table: LeafTable,
   messages: readonly SequencedMessage[],
-): Steps<NamespaceBlockJson> {
-  const position = positionOf(table.leaves, namespace)
-  if (!hasLeaf(table, namespace)) return absentFrom(table, position)
-  const own: IndexedMessage[] = []
-  let next = 0
-  for (const { id, message } of messages) {
-    if (message.namespace === namespace) own.push({ index: next, id, message })
-    if (endsStep(next++)) yield
+): Steps<SelectionStepJson> {
+  const shown = new Map<string | undefined, NamespaceMessageJson[]>()
+  for (const { namespace, count } of selectedLeaves(selection, table)) if (count > 0) shown.set(namespace, [])
+  yield* mapInSteps(
+    messages,
+    ({ message }, index) => shown.get(message.namespace)?.push(messageJson({ index, message })),
+    ({ message }) => (shown.has(message.namespace) ? message.data.length : 0),
+  )
+  const open = ({ namespace }: NamespaceLeafJson) => {
+    const own = shown.get(namespace)
+    return own && { namespace, messages: own }
   }
-  return { position, messages: yield* messagesJson(own), path: pathTo(table, position) }
+  return { runs: selection.map((pattern) => runOf(pattern, table, open)) }
+}
+
+/** @param open returns a matching leaf with its contents, or undefined if it has none. */
+function runOf(
+  pattern: Pattern,
+  { leaves, tree }: LeafTable,
+  open: (leaf: NamespaceLeafJson) => RunLeafJson | undefined,
+): RunJson {
+  const { first, end } = matchesOf(pattern, leaves)
+  const neighbourCount = pattern.isPrefix || first === end ? 1 : 0
+  const position = Math.max(0, first - neighbourCount)
+  const shown = [
+    ...leaves.slice(position, first),
+    ...leaves.slice(first, end).map((leaf) => open(leaf) ?? leaf),
+    ...leaves.slice(end, end + neighbourCount),
+  ]
+  const path = shown.length === 0 ? [] : tree.path(position, shown.length).map(bytesToHex)
+  return { position, leaves: shown, path }
+}
+
+/** A step for one name, in the format of namespace proofs and span proofs. */
+export function singleStepOf(
+  namespace: string,
+  { summary, runs: [run] }: SelectionStepJson,
+): NamespaceBlockJson | JumpJson {
+  const { position, leaves, path } = run as RunJson
+  const [leaf] = leaves
+  if (leaf !== undefined && 'messages' in leaf) return { position, messages: leaf.messages, path }
+  if (leaf !== undefined && 'entries' in leaf && summary !== undefined)
+    return { summary, position, path, entries: leaf.entries }
+  const hasBefore = leaf !== undefined && compareNamespaces(leaf.namespace, namespace) < 0
+  const neighbours = leaves as readonly NamespaceLeafJson[]
+  return { ...(summary && { summary }), position: position + Number(hasBefore), neighbours, path }
 }
 
 /** All messages of a namespace in one block. */
@@ -169,32 +212,37 @@ export interface SpanEntry {
   readonly messages: readonly IndexedMessage[]
 }
 
-/** Builds a jump over a span; undefined if `entries` are not exactly the namespace's messages in it.
+/** Builds a jump over a span; undefined if `entries` are not exactly the messages of each selected namespace in it.
  *  @param closing the table of the block that closes the span. */
 export function* makeJump({
-  namespace,
+  selection,
   level,
   table,
   closing,
   entries,
   sha256,
 }: {
-  readonly namespace: string
+  readonly selection: Selection
   readonly level: number
   readonly table: LeafTable
   readonly closing: LeafTable
-  readonly entries: readonly SpanEntry[]
+  /** By namespace. */
+  readonly entries: ReadonlyMap<string | undefined, readonly SpanEntry[]>
   readonly sha256: Sha256
-}): Steps<JumpJson | undefined> {
-  const at = positionOf(closing.leaves, spanNamespace(level))
-  const root = bytesToHex(table.tree.root)
-  const summary = { level, size: table.leaves.length, root, position: at, path: pathTo(closing, at) }
-  const position = positionOf(table.leaves, namespace)
-  const row = table.leaves[position]
-  if (row?.namespace !== namespace) return { summary, ...absentFrom(table, position) }
-  const nested = entries.length === 0 ? undefined : yield* nest(entries, level, sha256)
-  if (nested?.digest !== row.root) return undefined
-  return { summary, position, path: pathTo(table, position), entries: nested.json }
+}): Steps<SelectionStepJson | undefined> {
+  const opened = new Map<string, RunLeafJson>()
+  for (const row of selectedLeaves(selection, table)) {
+    const own = entries.get(row.namespace)
+    const nested = own && (yield* nest(own, level, sha256))
+    if (nested?.digest !== row.root) return undefined
+    opened.set(row.namespace, { namespace: row.namespace, entries: nested.json })
+  }
+  const position = matchesOf({ stem: spanNamespace(level), isPrefix: false }, closing.leaves).first
+  const path = closing.tree.path(position).map(bytesToHex)
+  return {
+    summary: { level, size: table.leaves.length, root: bytesToHex(table.tree.root), position, path },
+    runs: selection.map((pattern) => runOf(pattern, table, ({ namespace }) => opened.get(namespace))),
+  }
 }
 
 interface Nested {
@@ -258,34 +306,12 @@ export function receiptJson(body: ReceiptBody, node: string, signature: Uint8Arr
   return { type: proofTypes.receipt, node, time, finalHeight, ids, signature: bytesToHex(signature) }
 }
 
-/** The index that a namespace's leaf has or would have. */
-function positionOf(leaves: LeafTable['leaves'], namespace: string): number {
-  let [low, high] = [0, leaves.length]
-  while (low < high) {
-    const middle = (low + high) >>> 1
-    if (compareNamespaces(leaves[middle]?.namespace ?? '', namespace) < 0) low = middle + 1
-    else high = middle
-  }
-  return low
-}
-
-function pathTo({ tree }: LeafTable, position: number): string[] {
-  return tree.path(position).map(bytesToHex)
-}
-
 function messagesJson(messages: readonly IndexedMessage[]): Steps<NamespaceMessageJson[]> {
-  return mapInSteps(
-    messages,
-    ({ index, message }) => ({ index, message: toBase64(encodeMessage(message)) }),
-    ({ message }) => message.data.length,
-  )
+  return mapInSteps(messages, messageJson, ({ message }) => message.data.length)
 }
 
-function absentFrom({ leaves, tree }: LeafTable, position: number): NamespaceAbsentJson {
-  const first = Math.max(0, position - 1)
-  const neighbours = leaves.slice(first, position + 1)
-  const path = neighbours.length === 0 ? [] : tree.path(first, neighbours.length).map(bytesToHex)
-  return { position, neighbours, path }
+function messageJson({ index, message }: Omit<IndexedMessage, 'id'>): NamespaceMessageJson {
+  return { index, message: toBase64(encodeMessage(message)) }
 }
 
 export function leafOfRow({ namespace, pairs, root }: NamespaceLeaf): LeafTable['leaves'][number] {

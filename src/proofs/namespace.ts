@@ -78,22 +78,30 @@ export function readParts(trust: Trust, value: unknown, type: string) {
   const fields = fieldsOf(value, ['type', 'namespace', 'headers', 'finalization', 'blocks'], 'the proof')
   ensure(fields.type === type, 'other-type')
   const namespace = namespaceOf(fields.namespace, 'namespace')
+  return { namespace, ...readSteps(trust, fields) }
+}
+
+/** A proof's headers, not linked yet, and the unread step of each. */
+export function readSteps(trust: Trust, fields: Fields<'headers' | 'blocks' | 'finalization'>) {
   const headers = readUnlinkedHeaders(trust, fields.headers)
   const contents = listOf(fields.blocks, headers.length, 'blocks')
   ensure(contents.length === headers.length, 'malformed', 'blocks and headers differ in length')
-  return { namespace, headers, contents, finalization: fields.finalization }
+  return { headers, contents, finalization: fields.finalization }
 }
 
-export interface Scope {
+export interface Place {
   readonly trust: Trust
-  readonly namespace: string
   /** The location in the proof, for errors. */
   readonly at: string
 }
 
+export interface Scope extends Place {
+  readonly namespace: string
+}
+
 /** A block's tree of namespaces, or a span's table. */
-type Tree = Pick<Header, 'namespacesRoot' | 'namespaceCount'>
-type Leaf = Parameters<typeof encodeNamespaceLeaf>[0]
+export type Tree = Pick<Header, 'namespacesRoot' | 'namespaceCount'>
+export type Leaf = Parameters<typeof encodeNamespaceLeaf>[0]
 
 /** The namespace's messages in one block; empty if the proof shows that it has none. */
 export function readBlock(scope: Scope, header: Header, value: unknown): readonly NamespaceMessage[] {
@@ -158,7 +166,7 @@ export function requireAbsent(scope: Scope, tree: Tree, value: unknown): void {
   ensure(isThere, 'other-neighbours', at)
 }
 
-function readLeaf(value: unknown, at: string): Leaf {
+export function readLeaf(value: unknown, at: string): Leaf {
   const fields = fieldsOf(value, ['namespace', 'count', 'root'], at)
   return {
     namespace: namespaceOf(fields.namespace, `${at}.namespace`),
@@ -169,7 +177,7 @@ function readLeaf(value: unknown, at: string): Leaf {
 
 /** Whether `path` shows these consecutive leaves in the tree, from `position` on. */
 export function hasLeaves(
-  { trust, at }: Scope,
+  { trust, at }: Place,
   tree: Tree,
   leaves: readonly Leaf[],
   { position, path }: Fields<'position' | 'path'>,

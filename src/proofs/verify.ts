@@ -4,7 +4,7 @@ import { verdictOn } from './carried-sets.ts'
 import { type ProvenEvidence, readEvidence } from './evidence.ts'
 import { type ProvenMessage, readFinalityProof } from './finality.ts'
 import type { ProofKind } from './formats.ts'
-import { proofTypes, spanProofType } from './formats.ts'
+import { proofTypes, selectionProofType, spanProofType } from './formats.ts'
 import { type ProvenFork, type ProvenHeaders, readFork, readHeaderChain } from './headers.ts'
 import { hasField } from './json.ts'
 import { type ProvenNamespace, readNamespaceProof } from './namespace.ts'
@@ -53,6 +53,7 @@ export function verifyProof({
     ensure(hasField(value, 'type'), 'malformed', 'the proof has no type')
     const { type } = value as { readonly type: unknown }
     ensure(type !== spanProofType, 'other-type', 'a span proof needs verifySpans, or "diseq verify --spans"')
+    ensure(type !== selectionProofType, 'other-type', 'a selection proof needs verifySelection')
     const kind = kinds.find((known) => proofTypes[known] === type)
     if (kind === undefined) throw new ProofRefused('other-type', 'unknown to this verifier')
     return readers[kind](known, value)

@@ -20,7 +20,7 @@ export function merklePath(leaves: readonly Uint8Array[], index: number, sha256:
 }
 
 /** Whether `leaf` is leaf `index` of the `size` leaves under `root`. The path must have exactly the length that size
- *  and index require, so the path also proves `size` and `index`. Accepts any input and never throws. */
+ *  and index require, but does not prove `size`: take that from a trusted source. Accepts any input and never throws. */
 export function verifyMerklePath({
   leaf,
   ...position
@@ -62,7 +62,7 @@ export function merkleRangePath(
 }
 
 /** Whether `leaves` are the consecutive leaves starting at `index` among the `size` leaves under `root`. As for a
- *  single leaf, the path also proves size and index. Accepts any input and never throws. */
+ *  single leaf, `size` must come from a trusted source. Accepts any input and never throws. */
 export function verifyMerkleRange({
   root,
   leaves,

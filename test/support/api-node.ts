@@ -131,6 +131,10 @@ export class FakeNode implements ApiPorts {
     return this.proofTexts.get(`spans ${namespace} from ${range.from} to ${range.to}`)
   }
 
+  async selectionProof(..._: Parameters<ApiPorts['selectionProof']>): Promise<ProofText> {
+    return undefined
+  }
+
   async firstNamespaceHeight(): Promise<number> {
     return this.firstHeight()
   }

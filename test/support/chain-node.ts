@@ -6,7 +6,7 @@ import type { ProofText } from '../../src/api/index.ts'
 import { type ApiServer, createServer } from '../../src/api/index.ts'
 import type { Message, MessageId } from '../../src/types/index.ts'
 import { FakeNode } from './api-node.ts'
-import { type ProvenChain, spanProofOf } from './proven-chain.ts'
+import { type ProvenChain, indexOf, spanProofOf } from './proven-chain.ts'
 
 /** Answers from its chain. Submitted messages wait until the test makes a block. */
 export class ChainNode extends FakeNode {
@@ -58,6 +58,10 @@ export class ChainNode extends FakeNode {
 
   override async spanProof(namespace: string, range: { from: number; to: number }): Promise<ProofText> {
     return this.#textOf(await spanProofOf(this.chain, namespace, range))
+  }
+
+  override async selectionProof(...[selection, range]: Parameters<FakeNode['selectionProof']>) {
+    return this.#textOf(await this.chain.maker.selection(selection, range, await indexOf(this.chain)))
   }
 
   override async trieProof(key: Uint8Array, height: number | undefined) {

@@ -6,6 +6,7 @@ import { goodSignatures } from '../../src/network/frames/verify.ts'
 import { TrieProofs } from '../../src/node/status/trie-proofs.ts'
 import { type CheckpointJson, checkpointType, proofTypes, trustGenesis } from '../../src/proofs/index.ts'
 import * as make from '../../src/proofs/make.ts'
+import { selectionOfName } from '../../src/proofs/selection.ts'
 import {
   drawSnapshot,
   forgedHistory,
@@ -133,12 +134,23 @@ export function proofsOf({ blocks, links, trieProof }: Material, from: Height, c
   const range = blocks.slice(from - 1, from - 1 + count)
   const [headers, block] = [range.map(({ header }) => header), range.at(-1)]
   const contents = range.map(({ messages }) =>
-    atOnce(make.namespaceBlock(namespace, atOnce(make.blockTable(messages, [], sha256)), messages)),
+    make.singleStepOf(
+      namespace,
+      atOnce(
+        make.makeBlockStep(
+          selectionOfName(namespace),
+          atOnce(make.blockTable(messages, [], sha256)),
+          messages,
+        ),
+      ),
+    ),
   )
   const later = links.filter((link) => heightOf(link) >= from)
   return {
     headers: block && make.makeHeaderChain(headers, block.finalization),
-    namespace: block && make.makeNamespaceProof(namespace, headers, block.finalization, contents),
+    namespace:
+      block &&
+      make.makeNamespaceProof(namespace, headers, block.finalization, contents as make.NamespaceBlockJson[]),
     finality:
       block?.messages[0] &&
       atOnce(make.makeFinalityProof({ block, messages: block.messages, index: 0, sha256 })),

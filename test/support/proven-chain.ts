@@ -96,16 +96,21 @@ export async function chainOf(
 
 const indexes = new WeakMap<ChainBuilder, NamespaceIndex>()
 
-/** One page of a span proof, from a namespace index that has caught up. */
-export async function spanProofOf(
-  { builder, maker }: ProvenChain,
-  namespace: string,
-  range: { readonly from: number; readonly to: number },
-) {
+/** The chain's namespace index, once it has caught up. */
+export async function indexOf({ builder }: ProvenChain): Promise<NamespaceIndex> {
   const index = indexes.get(builder) ?? new NamespaceIndex(new MemoryStore(), builder.store)
   indexes.set(builder, index)
   while (await index.step());
-  return maker.spans(namespace, range, index)
+  return index
+}
+
+/** One page of a span proof. */
+export async function spanProofOf(
+  chain: ProvenChain,
+  namespace: string,
+  range: { readonly from: number; readonly to: number },
+) {
+  return chain.maker.spans(namespace, range, await indexOf(chain))
 }
 
 /** Ids of a block's messages, in order. */

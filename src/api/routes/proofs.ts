@@ -3,6 +3,7 @@
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify'
 import { decodeMessage, hexToBytes, maxNamespaceBytes } from '../../codec/index.ts'
 import { linksUpTo, newestHeaderOf, withLinks } from '../../proofs/attach-sets.ts'
+import { maxPatterns, parseSelection, selectionOfName } from '../../proofs/selection.ts'
 import { protocolOfSpans, spanLengths, spanNamespace } from '../../sequencing/spans.ts'
 import type { MessageId, ProtocolLimits } from '../../types/index.ts'
 import type { Pace } from '../../util/steps.ts'
@@ -15,8 +16,8 @@ import type { Proof } from '../ports.ts'
 import { requireKept, sinceKept } from './pruned.ts'
 import { patterns } from '../schemas/patterns.ts'
 import { json, noContent, problems } from '../schemas/routes.ts'
-import { hexHash, objectOf, ref, type Schema } from '../schemas/shared.ts'
-import { heightOf, immutable, numberOf, numberText, sendJson, sendTagged } from './replies.ts'
+import { hexHash, listOf, objectOf, ref, type Schema } from '../schemas/shared.ts'
+import { heightOf, immutable, listNamespaces, numberOf, numberText, sendJson, sendTagged } from './replies.ts'
 
 const tags = ['proofs']
 const maxHeaders = 1_000
@@ -73,6 +74,7 @@ export function registerProofRoutes(scope: FastifyInstance, context: ApiContext)
   addNamespaceBlock(scope, context)
   addNamespaceRange(scope, context)
   addSpans(scope, context)
+  addSelection(scope, context)
   addTrie(scope, context)
   addTrieRange(scope, context)
   addHeaders(scope, context)
@@ -152,13 +154,17 @@ async function provableNamespace(
   { params, query }: FastifyRequest<NamespaceRoute>,
   from: number,
 ): Promise<string> {
-  const firstHeight = await ports.firstNamespaceHeight()
-  requireKept({ firstHeight: () => firstHeight }, from)
+  await requireProvable(ports, from)
   const namespace = params.namespace ?? query.namespace ?? ''
   requireNamespace(namespace)
   if (summaryNames.includes(namespace) && (await hasSummaries(ports)))
     throw new ApiError('invalid-namespace', `${namespace} names a summary of blocks, and never has messages.`)
   return namespace
+}
+
+async function requireProvable(ports: ApiContext['ports'], from: number): Promise<void> {
+  const firstHeight = await ports.firstNamespaceHeight()
+  requireKept({ firstHeight: () => firstHeight }, from)
 }
 
 async function hasSummaries(ports: ApiContext['ports']): Promise<boolean> {
@@ -224,12 +230,37 @@ function addNamespaceRange(scope: FastifyInstance, { ports, blockWaits }: ApiCon
       const from = heightOf(request.query.from)
       const namespace = await provableNamespace(ports, request, from)
       const { waitMs, maxBytes } = pagingOf(request.query)
-      await blockWaits.hold(reply, { from, to: from + count - 1, namespace, waitMs })
+      await blockWaits.hold(reply, {
+        from,
+        to: from + count - 1,
+        selection: selectionOfName(namespace),
+        waitMs,
+      })
       const pace = await turnForRange(ports, reply, { from, count })
       const proof = await ports.namespaceProof(namespace, { from, count: Math.max(1, count), maxBytes }, pace)
       return sendProof(reply, await textOf(ports, request, proof, pace), `Block ${from} is not final yet.`)
     })
   }
+}
+
+function pageQuery(namespace: Schema): Schema {
+  return objectOf(
+    {
+      namespace,
+      from: { ...heightParam, description: 'The first height.' },
+      to: { ...heightParam, description: 'The last height. Default: the latest.' },
+      ...paging,
+      sets,
+    },
+    { optional: ['to', 'waitMs', 'maxBytes', 'sets'] },
+  )
+}
+
+function heightsOf(query: { from: string; to?: string }): { readonly from: number; readonly to: number } {
+  const from = heightOf(query.from)
+  const to = query.to === undefined ? Number.MAX_SAFE_INTEGER : heightOf(query.to)
+  if (to < from) throw new ApiError('invalid-parameter', 'to must not be less than from.')
+  return { from, to }
 }
 
 function addSpans(scope: FastifyInstance, { ports, blockWaits }: ApiContext): void {
@@ -240,16 +271,7 @@ function addSpans(scope: FastifyInstance, { ports, blockWaits }: ApiContext): vo
       'From protocol 4 on, the proof jumps over spans of blocks, so its size follows the namespace, not the chain. ' +
       'The range ends early at the latest block or when a read limit is reached; continue after the last proven height.',
     tags,
-    querystring: objectOf(
-      {
-        namespace: namespaceParam,
-        from: { ...heightParam, description: 'The first height.' },
-        to: { ...heightParam, description: 'The last height. Default: the latest.' },
-        ...paging,
-        sets,
-      },
-      { optional: ['to', 'waitMs', 'maxBytes', 'sets'] },
-    ),
+    querystring: pageQuery(namespaceParam),
     response: namespaceReply(proofReply('SpanProof', 'A proof for the blocks.')),
   }
   scope.get<NamespaceRoute>(
@@ -257,14 +279,47 @@ function addSpans(scope: FastifyInstance, { ports, blockWaits }: ApiContext): vo
     { schema, config: { shows: 'namespaces', isFollowed: true } },
     async (request, reply) => {
       const { query } = request
-      const from = heightOf(query.from)
-      const to = query.to === undefined ? Number.MAX_SAFE_INTEGER : heightOf(query.to)
-      if (to < from) throw new ApiError('invalid-parameter', 'to must not be less than from.')
+      const { from, to } = heightsOf(query)
       const namespace = await provableNamespace(ports, request, from)
       const { waitMs, maxBytes } = pagingOf(query)
-      await blockWaits.hold(reply, { from, to, namespace, waitMs })
+      await blockWaits.hold(reply, { from, to, selection: selectionOfName(namespace), waitMs })
       const pace = await turnForRange(ports, reply, { from, count: to - from + 1 })
       const proof = await ports.spanProof(namespace, { from, to, maxBytes }, pace)
+      return sendProof(reply, await textOf(ports, request, proof, pace), `Block ${from} is not final yet.`)
+    },
+  )
+}
+
+function addSelection(scope: FastifyInstance, { ports, blockWaits }: ApiContext): void {
+  const namespaces = listOf(
+    { type: 'string', minLength: 1, maxLength: maxNamespaceBytes + 1 },
+    {
+      minItems: 1,
+      maxItems: maxPatterns,
+      description: `A name, in which a final \`*\` matches any rest. Repeat the parameter for up to ${maxPatterns}.`,
+    },
+  )
+  const schema = {
+    operationId: 'getSelectionProof',
+    summary: 'Get the messages of all namespaces that match some patterns, with a completeness proof',
+    description: 'It jumps over blocks and ends early as a span proof does, and works with every protocol.',
+    tags,
+    querystring: pageQuery(namespaces),
+    response: proofReply('SelectionProof', 'A proof for the blocks.'),
+  }
+  scope.get<{ Querystring: { namespace: readonly string[]; from: string; to?: string } & Paging }>(
+    '/v1/selection-proofs',
+    { schema, preValidation: listNamespaces, config: { shows: 'patterns', isFollowed: true } },
+    async (request, reply) => {
+      const { query } = request
+      const { from, to } = heightsOf(query)
+      const selection = parseSelection(query.namespace)
+      if (typeof selection === 'string') throw new ApiError('invalid-parameter', `namespace: ${selection}.`)
+      await requireProvable(ports, from)
+      const { waitMs, maxBytes } = pagingOf(query)
+      await blockWaits.hold(reply, { from, to, selection, waitMs })
+      const pace = await turnForRange(ports, reply, { from, count: to - from + 1 })
+      const proof = await ports.selectionProof(selection, { from, to, maxBytes }, pace)
       return sendProof(reply, await textOf(ports, request, proof, pace), `Block ${from} is not final yet.`)
     },
   )

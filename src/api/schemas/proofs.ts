@@ -46,10 +46,15 @@ const merkleProof = {
   description: "A proof in the original DISEQ's format; with `absent`, an absence proof.",
 }
 
+const messages = listOf(objectOf({ index: u32, message: messageBytes }), { minItems: 1 })
+const entries = {
+  description:
+    'A block `{height, time, messages}`, or a list of 2 to 16 such values, nested at most five deep.',
+}
 const present = objectOf(
   {
     position: { ...u32, description: "Index of the namespace's leaf." },
-    messages: listOf(objectOf({ index: u32, message: messageBytes }), { minItems: 1 }),
+    messages,
     path,
   },
   { description: "All of the namespace's messages in the block." },
@@ -78,10 +83,7 @@ const jump = objectOf(
     summary,
     position: { ...u32, description: "Index that the namespace's row has or would have." },
     path,
-    entries: {
-      description:
-        'A block `{height, time, messages}`, or a list of 2 to 16 such values, nested at most five deep.',
-    },
+    entries,
     neighbours,
   },
   {
@@ -89,6 +91,23 @@ const jump = objectOf(
     description:
       'The blocks from this header up to, but excluding, the next. It has `entries` or `neighbours`.',
   },
+)
+
+const runLeaf = objectOf(
+  { namespace: { type: 'string' }, count: u32, root: hexHash, messages, entries },
+  {
+    optional: ['count', 'root', 'messages', 'entries'],
+    description:
+      'A match has `messages` in a block and `entries` in a jump. Any other leaf has `count` and `root`.',
+  },
+)
+const run = objectOf(
+  { position: { ...u32, description: 'Index of the first leaf.' }, leaves: listOf(runLeaf), path },
+  { description: 'The leaves that match one pattern, and their neighbors.' },
+)
+const selectionStep = objectOf(
+  { summary, runs: listOf(run, { minItems: 1 }) },
+  { optional: ['summary'], description: 'A block or, with `summary`, a jump.' },
 )
 
 const links = listOf(
@@ -147,6 +166,17 @@ export const proofSchemas = {
   ),
   NamespaceProof: namespaceProof('namespace-proof', [present, absent]),
   SpanProof: namespaceProof('span-proof', [jump, present, absent]),
+  SelectionProof: objectOf(
+    {
+      type: typeOf('selection-proof'),
+      namespaces: listOf({ type: 'string' }, { minItems: 1 }),
+      headers: listOf(headerBytes, { minItems: 1 }),
+      finalization,
+      blocks: listOf(selectionStep),
+      sets,
+    },
+    { optional: ['sets'] },
+  ),
   HeaderChain: objectOf(
     {
       type: typeOf('header-chain'),

@@ -105,6 +105,9 @@ export class CredentialsDropped extends ClientError {}
 /** A node's refusal while its disk has stalled. Another node may accept the request, and so may this one later. */
 export class DiskStalled extends ClientError {}
 
+/** A node's release lacks the route. Another node may have it. */
+export class TooOld extends ClientError {}
+
 /** Whether the error means that a node has pruned the requested blocks. Another node may have them. */
 export function isPruned(error: Pick<ClientError, 'status'>): boolean {
   return error.status === 410
@@ -117,7 +120,7 @@ export function isDenied({ status }: Pick<ClientError, 'status'>): boolean {
 
 /** Whether this node will never serve the request, although another may. */
 export function isWithheld(error: ClientError): boolean {
-  return isPruned(error) || isDenied(error)
+  return isPruned(error) || isDenied(error) || error instanceof TooOld
 }
 
 /** Whether asking this node again is pointless. */

@@ -110,10 +110,16 @@ export async function replyOf(node: string, transfer: Transfer, response: Respon
 
 /** Whether a 404 is a node's own "resource not found". Proxies and other services also return 404, and so does a node
  *  for an unknown route. */
-export function isNotThere({ status, body }: Pick<Reply, 'status' | 'body'>): boolean {
-  if (status !== 404) return false
-  const { type, detail } = (body ?? {}) as { type?: unknown; detail?: unknown }
-  return type === `${problemPrefix}not-found` && !String(detail).startsWith('There is no such route')
+export function isNotThere(reply: Pick<Reply, 'status' | 'body'>): boolean {
+  const { detail } = (reply.body ?? {}) as { detail?: unknown }
+  return isNodesNotFound(reply) && !String(detail).startsWith('There is no such route')
+}
+
+/** Whether a response is a node's own 404, for a resource or for a route. */
+export function isNodesNotFound({ status, body }: Pick<Reply, 'status' | 'body'>): boolean {
+  return (
+    status === 404 && (body as { type?: unknown } | null | undefined)?.type === `${problemPrefix}not-found`
+  )
 }
 
 /** Whether a busy node would refuse any other request of this client too. */

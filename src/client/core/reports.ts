@@ -50,6 +50,6 @@ function isLasting(error: ClientError): boolean {
 }
 
 /** The text may quote a node, which must not control a terminal. */
-function warn({ message }: ClientError): void {
+export function warn({ message }: ClientError): void {
   console.warn(`diseq: ${message.replace(/\p{C}/gu, ' ')}`)
 }

@@ -1,11 +1,21 @@
 // HTTP requests with failover and retries: asks the next node if one does not respond, and backs off while one is
 // busy. Requests are idempotent, because identical messages have the same id.
-import { Busy, ClientError, DeadConnection, isInvalid, isPruned, OverQuota, worstOf } from './errors.ts'
+import {
+  Busy,
+  ClientError,
+  DeadConnection,
+  isInvalid,
+  isPruned,
+  OverQuota,
+  TooOld,
+  worstOf,
+} from './errors.ts'
 import {
   type Exchange,
   errorOfReply,
   exchange,
   isBusyForAll,
+  isNodesNotFound,
   isNotThere,
   isOverQuota,
   type ReceivedReply,
@@ -19,6 +29,8 @@ import { retry } from './retries.ts'
 export interface Request extends Exchange {
   /** Fallback path for older nodes that do not support `path`. */
   readonly olderPath?: string
+  /** What a node that lacks `path` is too old for. */
+  readonly feature?: string
   /** Index of the node to try first. */
   readonly startAt?: number
   /** After a 404, also try the other nodes, which may be further ahead. */
@@ -80,6 +92,8 @@ export async function requestOnce(http: OneNode, { olderPath, ...request }: Requ
   const { status } = reply
   if ((status >= 200 && status < 300) || isNotThere(reply)) return reply
   if (status === 404 && olderPath !== undefined) return requestOnce(http, { ...request, path: olderPath })
+  if (request.feature !== undefined && isNodesNotFound(reply))
+    throw new TooOld('refused', `${http.node} is too old to prove ${request.feature}; upgrade it`, reply)
   const error = errorOfReply({ ...reply, path: request.path })
   throw error.code === 'busy' ? noteBusy(http, reply, error) : error
 }

@@ -32,6 +32,8 @@ export interface Paths {
   readonly path: string
   /** Fallback path for older nodes that do not support `path`. */
   readonly olderPath?: string
+  /** What a node that lacks `path` is too old for. */
+  readonly feature?: string
 }
 
 /** The paths for a namespace proof over a range of blocks. The name goes in the query, because proxies decode paths,
@@ -50,9 +52,20 @@ export interface SpanRange {
 }
 
 /** The path for a span proof. */
-export function spansPath(namespace: string, { from, to = Infinity }: SpanRange): string {
-  const end = to === Infinity ? '' : `&to=${limitText(to)}`
-  return `/v1/span-proofs?namespace=${encodeURIComponent(namespace)}&from=${from}${end}`
+export function spansPath(namespace: string, range: SpanRange): string {
+  return `/v1/span-proofs?${pageQuery([namespace], range)}`
+}
+
+export function selectionPaths(namespaces: readonly string[], range: SpanRange): Paths {
+  return {
+    path: `/v1/selection-proofs?${pageQuery(namespaces, range)}`,
+    feature: 'several namespaces or a pattern',
+  }
+}
+
+function pageQuery(namespaces: readonly string[], { from, to = Infinity }: SpanRange): string {
+  const names = namespaces.map((name) => `namespace=${encodeURIComponent(name)}`).join('&')
+  return `${names}&from=${from}${to === Infinity ? '' : `&to=${limitText(to)}`}`
 }
 
 /** Nodes clamp the limit to their own maximum, but none parses `Infinity`, and older ones parse at most 15 digits. */

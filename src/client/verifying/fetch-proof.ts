@@ -2,6 +2,7 @@
 import {
   type ProvenHeaders,
   type ProvenNamespace,
+  type ProvenSelection,
   type ProvenSpans,
   type RangeClaim,
   type Refused,
@@ -11,13 +12,22 @@ import {
   type Verdict,
   verifyHeaders,
   verifyNamespace,
+  verifySelection,
   verifySpans,
 } from '../../proofs/index.ts'
 import { ClientError } from '../core/errors.ts'
 import type { Reply } from '../core/exchange.ts'
 import type { OneNode } from '../core/options.ts'
 import { requestJson } from '../core/requests.ts'
-import { headersPath, namespacePaths, type Paths, type Range, spansPath } from '../json/paths.ts'
+import {
+  headersPath,
+  namespacePaths,
+  type Paths,
+  type Range,
+  type SpanRange,
+  selectionPaths,
+  spansPath,
+} from '../json/paths.ts'
 import type { KnownSets } from './known-sets.ts'
 
 /** The maximum number of blocks in one proof. */
@@ -107,21 +117,41 @@ export function fetchNamespace(
   )
 }
 
-/** A span proof from block `from` on. The node is asked to end it by `to`, and by the checkpoint, which no jump may
- *  cover. */
+type PageRange = Pick<BlockRange, 'from' | 'trusted'> & { readonly to: number }
+
+/** A span proof from block `from` on. */
 export function fetchSpans(
   http: OneNode,
   sets: KnownSets,
   namespace: string,
-  { from, to, trusted }: Pick<BlockRange, 'from' | 'trusted'> & { readonly to: number },
+  { to, ...start }: PageRange,
 ): Promise<Answer<ProvenSpans> | undefined> {
-  const pinned = sets.trust.checkpoint?.height ?? 0
-  const pathsOf = (first: number, last: number) => ({
-    path: spansPath(namespace, { from: first, to: Math.min(to, last, pinned < first ? Infinity : pinned) }),
-  })
-  return fetchRange(http, sets, { from, trusted }, { pathsOf, hasMessages: true }, (claim) =>
-    verifySpans({ ...claim, namespace }),
-  )
+  const request = withJumps(sets, to, (range) => ({ path: spansPath(namespace, range) }))
+  return fetchRange(http, sets, start, request, (claim) => verifySpans({ ...claim, namespace }))
+}
+
+/** A selection proof from block `from` on. */
+export function fetchSelection(
+  http: OneNode,
+  sets: KnownSets,
+  namespaces: readonly string[],
+  { to, ...start }: PageRange,
+): Promise<Answer<ProvenSelection> | undefined> {
+  const request = withJumps(sets, to, (range) => selectionPaths(namespaces, range))
+  return fetchRange(http, sets, start, request, (claim) => verifySelection({ ...claim, namespaces }))
+}
+
+/** Asks the node to end a proof by `to`, and by the checkpoint, which no jump may cover. */
+function withJumps(
+  { trust }: KnownSets,
+  to: number,
+  pathsOf: (range: SpanRange) => Paths,
+): Omit<RangeRequest, 'from'> {
+  const pinned = trust.checkpoint?.height ?? 0
+  return {
+    pathsOf: (from, last) => pathsOf({ from, to: Math.min(to, last, pinned < from ? Infinity : pinned) }),
+    hasMessages: true,
+  }
 }
 
 async function fetchRange<T extends OfBlock>(

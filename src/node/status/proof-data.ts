@@ -10,7 +10,7 @@ export type ProofStore = Pick<ChainReader, 'withRepair' | 'dataOf' | 'readHeader
 /** What a request may still read. A proof ends with the step that exceeds it. */
 export interface PageLimit {
   leftBytes: number
-  /** What its client still wants of the namespace's messages. */
+  /** What its client still wants of the selected messages. */
   roomBytes: number
 }
 
@@ -18,14 +18,11 @@ export interface PageLimit {
 export const messageBytes = 200
 
 /** What a message adds to a proof besides its data, roughly. */
-const shownMessageBytes = 32
+export const shownMessageBytes = 32
 
-/** The approximate size of a namespace's messages in a proof, before base64. */
-export function shownBytesOf(messages: readonly { readonly message: Message }[], namespace: string): number {
-  let sizeBytes = 0
-  for (const { message } of messages)
-    if (message.namespace === namespace) sizeBytes += shownMessageBytes + message.data.length
-  return sizeBytes
+/** The approximate size of messages in a proof, before base64. */
+export function shownBytesOf(messages: readonly Message[]): number {
+  return messages.reduce((sum, { data }) => sum + shownMessageBytes + data.length, 0)
 }
 
 /** Returns the data of the message that a trie leaf references, checked against the leaf's key.

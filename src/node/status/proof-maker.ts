@@ -6,21 +6,25 @@ import type {
   HeaderChainJson,
   NamespaceProofJson,
   ReceiptJson,
+  SelectionProofJson,
+  SelectionStepJson,
   SetChainJson,
   SpanProofJson,
 } from '../../proofs/index.ts'
-import { encodeReceiptBody, spanProofType } from '../../proofs/index.ts'
+import { encodeReceiptBody, selectionProofType, spanProofType } from '../../proofs/index.ts'
 import {
   type FinalHeader,
-  hasLeaf,
+  makeBlockStep,
   makeFinalityProof,
   makeHeaderChain,
   makeNamespaceProof,
   makeSetChain,
   type NamespaceBlockJson,
-  namespaceBlock,
   receiptJson,
+  selectedLeaves,
+  singleStepOf,
 } from '../../proofs/make.ts'
+import { type Selection, selectionOfName, textsOf } from '../../proofs/selection.ts'
 import { StoredSummaries, type SummaryStore } from '../../replica/index.ts'
 import type { Clock } from '../../replica/ports.ts'
 import type { ChainStore, NamespaceIndex } from '../../storage/index.ts'
@@ -28,7 +32,14 @@ import { keyOf, type StateTrie } from '../../trie/index.ts'
 import type { Finalization, Header, Height, MessageId, PublicKey } from '../../types/index.ts'
 import { type Pace, paced, unpaced } from '../../util/steps.ts'
 import { BlockCache, bytesOfMessages } from './block-cache.ts'
-import { finalizationAt, headersAt, type PageLimit, type ProofStore, shownBytesOf } from './proof-data.ts'
+import {
+  finalizationAt,
+  headersAt,
+  messageBytes,
+  type PageLimit,
+  type ProofStore,
+  shownBytesOf,
+} from './proof-data.ts'
 import { SpanJumps } from './span-jumps.ts'
 import { TrieProofs } from './trie-proofs.ts'
 
@@ -58,6 +69,11 @@ interface BlockRange {
 /** A proof ends with the step in which its messages exceed this size. */
 interface PageSize {
   readonly maxBytes?: number
+}
+
+interface PageRange extends PageSize {
+  readonly from: Height
+  readonly to: Height
 }
 
 /** Maximum headers per reply; each is about 0.6 KB of base64. */
@@ -116,10 +132,10 @@ export class ProofMaker {
     const blocks: NamespaceBlockJson[] = []
     const limit = { leftBytes: maxReadBytes * pace.pageShare, roomBytes: maxBytes }
     for await (const header of this.#headers(range, pace)) {
-      const block = await this.#namespaceBlock(namespace, header, { limit, pace })
+      const block = await this.#blockStep(selectionOfName(namespace), header, { limit, pace })
       if (block === undefined) break
       headers.push(header)
-      blocks.push(block)
+      blocks.push(singleStepOf(namespace, block) as NamespaceBlockJson)
       if (limit.leftBytes < 0 || limit.roomBytes < 0) break
     }
     const finalization = await this.#finalizationOf(headers)
@@ -130,10 +146,33 @@ export class ProofMaker {
   /** Like `namespace`, but jumps over blocks wherever it can (protocol NS8). */
   async spans(
     namespace: string,
-    { from, to, maxBytes = Infinity }: { readonly from: Height; readonly to: Height } & PageSize,
+    range: PageRange,
     index: Pick<NamespaceIndex, 'query'>,
     pace: Pace = unpaced,
   ): Promise<SpanProofJson | undefined> {
+    const page = await this.#page(selectionOfName(namespace), range, index, pace)
+    if (page === undefined) return undefined
+    const blocks = page.blocks.map((step) => singleStepOf(namespace, step))
+    return { type: spanProofType, namespace, ...page, blocks }
+  }
+
+  /** Like `spans`, for all namespaces that match a selection (protocol NS11). */
+  async selection(
+    selection: Selection,
+    range: PageRange,
+    index: Pick<NamespaceIndex, 'query'>,
+    pace: Pace = unpaced,
+  ): Promise<SelectionProofJson | undefined> {
+    const page = await this.#page(selection, range, index, pace)
+    return page && { type: selectionProofType, namespaces: textsOf(selection), ...page }
+  }
+
+  async #page(
+    selection: Selection,
+    { from, to, maxBytes = Infinity }: PageRange,
+    index: Pick<NamespaceIndex, 'query'>,
+    pace: Pace,
+  ): Promise<Pick<SelectionProofJson, 'headers' | 'finalization' | 'blocks'> | undefined> {
     const { store, sha256 } = this.#options
     const limit = { leftBytes: maxReadBytes * pace.pageShare, roomBytes: maxBytes }
     const headerAt = async (height: Height) =>
@@ -148,9 +187,9 @@ export class ProofMaker {
       pace,
       headerAt,
     }
-    const jumps = new SpanJumps(sources, namespace, Math.min(to, store.tip.height))
+    const jumps = new SpanJumps(sources, selection, Math.min(to, store.tip.height))
     const headers: Header[] = []
-    const blocks: SpanProofJson['blocks'][number][] = []
+    const blocks: SelectionStepJson[] = []
     const isFull = () =>
       limit.leftBytes < 0 || limit.roomBytes < 0 || headers.length + 1 >= maxHeadersPerReply
     for (let height = from; height <= jumps.to; ) {
@@ -159,18 +198,18 @@ export class ProofMaker {
       const found = isFull() ? undefined : await jumps.from(height)
       headers.push(header)
       height = found?.next ?? height + 1
-      if (found !== undefined) {
-        blocks.push(found.jump)
-        continue
-      }
-      const block = await this.#namespaceBlock(namespace, header, { limit, pace })
-      if (block === undefined) return undefined
-      blocks.push(block)
-      if (isFull()) break
+      const step = found?.jump ?? (await this.#blockStep(selection, header, { limit, pace }))
+      if (step === undefined) return undefined
+      blocks.push(step)
+      const extraBytes = furtherRunsBytesOf(step)
+      limit.leftBytes -= extraBytes
+      limit.roomBytes -= extraBytes
+      if (found === undefined && isFull()) break
     }
     const finalization = await this.#finalizationOf(headers)
     if (finalization === undefined) return undefined
-    return { ...makeNamespaceProof(namespace, headers, finalization, []), type: spanProofType, blocks }
+    const { type: _, ...chain } = makeHeaderChain(headers, finalization)
+    return { ...chain, blocks }
   }
 
   /** Returns undefined if block `from` is not final or is the genesis block. */
@@ -214,18 +253,25 @@ export class ProofMaker {
   }
 
   /** Undefined if the block was pruned. */
-  async #namespaceBlock(
-    namespace: string,
+  async #blockStep(
+    selection: Selection,
     header: Header,
     { limit, pace }: { readonly limit: PageLimit; readonly pace: Pace },
-  ): Promise<NamespaceBlockJson | undefined> {
+  ): Promise<SelectionStepJson | undefined> {
     const table = await this.blocks.blockTable(header, pace)
     if (table === undefined) return undefined
-    const messages = hasLeaf(table, namespace)
-      ? (await this.blocks.content(header.height, pace))?.messages
-      : []
-    limit.leftBytes -= Math.max(table.readBytes, bytesOfMessages(messages ?? []))
-    limit.roomBytes -= shownBytesOf(messages ?? [], namespace)
-    return messages && paced(namespaceBlock(namespace, table, messages), pace)
+    const filled = selectedLeaves(selection, table).filter(({ count }) => count > 0)
+    const names = new Set<string | undefined>(filled.map(({ namespace }) => namespace))
+    const messages = names.size > 0 ? (await this.blocks.content(header.height, pace))?.messages : []
+    if (messages === undefined) return undefined
+    const shown = messages.map(({ message }) => message).filter(({ namespace }) => names.has(namespace))
+    limit.leftBytes -= Math.max(table.readBytes, bytesOfMessages(messages))
+    limit.roomBytes -= shownBytesOf(shown)
+    return paced(makeBlockStep(selection, table, messages), pace)
   }
+}
+
+/** The size of a step's paths and neighbors, roughly. The limit on steps bounds those of one run, but not of 32. */
+function furtherRunsBytesOf({ runs }: SelectionStepJson): number {
+  return runs.slice(1).reduce((sum, { path }) => sum + 2 * messageBytes + 64 * path.length, 0)
 }

@@ -172,7 +172,7 @@ export default [
   },
   {
     name: 'any-block-ends-hold',
-    patch: { file: 'api/block-waits.ts', from: 'all.has(namespace) && resolve()', to: 'resolve()' },
+    patch: { file: 'api/block-waits.ts', from: 'hasMatch(all, selection) && resolve()', to: 'resolve()' },
     killedBy: 'holds a request until a block has a message of its namespace',
   },
   {

@@ -51,6 +51,7 @@ export const requests: readonly (readonly [line: string, type: string, body: str
     '',
   ],
   ['GET /v1/account', '', ''],
+  ['GET /v1/selection-proofs?namespace=a*&namespace=b&from=1&to=2', '', ''],
   ['GET /v1/span-proofs?namespace=a&from=1&to=2', '', ''],
   ['GET /v1/namespace-proofs/1?namespace=a/b', '', ''],
   [`GET /v1/trie/${id}/proof?height=1`, '', ''],

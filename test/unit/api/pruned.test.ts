@@ -24,6 +24,7 @@ test('410 with the first height that there is, for everything that is older', as
     '/v1/namespaces/a/blocks/3',
     '/v1/namespaces/a/blocks?from=3',
     '/v1/span-proofs?namespace=a&from=3',
+    '/v1/selection-proofs?namespace=a*&from=3',
     '/v1/stream?from=3',
     '/v1/stream?from=0&namespace=a',
     `/v1/messages/${'ab'.repeat(32)}?height=3`,

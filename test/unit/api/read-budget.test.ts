@@ -214,7 +214,11 @@ test('every route that reads stored data waits for the budget, and then gets 503
   ]
   const ranges = (from: number) =>
     ['blocks?', 'headers?', 'namespaces/a/messages?']
-      .concat(['namespace-proofs', 'span-proofs', 'attestations'].map((path) => `${path}?namespace=a&`))
+      .concat(
+        ['namespace-proofs', 'span-proofs', 'selection-proofs', 'attestations'].map(
+          (path) => `${path}?namespace=a&`,
+        ),
+      )
       .map((path) => `/v1/${path}from=${from}`)
   const replies = [...single, ...ranges(1), ...ranges(3)].map((url) => get(url))
   replies.push(
@@ -226,7 +230,7 @@ test('every route that reads stored data waits for the budget, and then gets 503
   assert.equal((await post('/v1/messages', { data: 'AA==' })).statusCode, 202)
   assert.equal((await post('/v1/messages/states', { ids: [hash] })).statusCode, 200)
   await settle()
-  assert.deepEqual(budget.figures().waiting, { single: single.length + 2, live: 6, backlog: 6 })
+  assert.deepEqual(budget.figures().waiting, { single: single.length + 2, live: 7, backlog: 7 })
   await pass(15_000)
   for (const { statusCode, headers } of await Promise.all(replies))
     assert.deepEqual([statusCode, headers['retry-after']], [503, '1'])

@@ -28,7 +28,7 @@ export async function latestHeight(
   namespace = '',
 ): Promise<number> {
   const { trust, block, cursor } = start
-  const position = cursor === undefined ? undefined : positionOf(trust, namespace, cursor)
+  const position = cursor === undefined ? undefined : positionOf(trust, { namespace }, cursor)
   const own = position === undefined ? anchorOf(trust) : anchorAt(position, trust)
   const anchor = { trust: own.trust, block: block ?? own.block }
   const known = knownBlockOf({ ...trust, ...(block && { checkpoint: block }) }, position?.cursor)
@@ -52,7 +52,7 @@ export async function firstCursor(
     isNumbered,
   }: { readonly namespace: string; readonly from: number; readonly isNumbered: boolean },
 ): Promise<Cursor> {
-  const first = startOf(trust, namespace, from)
+  const first = startOf(trust, { namespace }, from)
   if (reader.since === 0) return first.cursor
   if (isNumbered) {
     const oldest = await whenUp(reader, async () => highestOf(await survey(reader.http)).oldestHeight)
