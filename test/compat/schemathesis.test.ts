@@ -86,7 +86,7 @@ include-path = "/v1/trie/{key}/range-proof"
 checks.positive_data_acceptance.expected-statuses = ["2xx", "400", "404"]
 
 [[operations]]
-include-path = "/v1/span-proofs"
+include-path-regex = "^/v1/(span|selection)-proofs"
 parameters = { "query.namespace" = "found", "query.waitMs" = "50" }
 checks.positive_data_acceptance.expected-statuses = ["2xx", "400", "404"]
 

@@ -5,6 +5,7 @@ import { firstAnswer } from '../../client/core/failover.ts'
 import { highestOf, type Latest, reportOf, survey } from '../../client/reading/latest.ts'
 import { Client, ClientError, type FollowedBlock, type SenderTrust, toBase64 } from '../../client/index.ts'
 import { plainHex } from '../../home/text.ts'
+import { selectionOf, sideOf } from '../../proofs/selection.ts'
 import {
   type CommonOptions,
   type Context,
@@ -18,6 +19,13 @@ import {
 } from '../command.ts'
 import { UsageError } from '../errors.ts'
 import { formatClock, formatNamespace, formatRaw, formatText, formatTime } from '../format.ts'
+import {
+  type NamespaceOptions,
+  namespaceOption,
+  namespacesOption,
+  type Selected,
+  selectedOf,
+} from '../namespaces.ts'
 import { findLatest, httpOf } from '../read-nodes.ts'
 import { readSenders, SenderFilter, type Shown, trustOfNode } from '../senders.ts'
 import type { Terminal } from '../terminal.ts'
@@ -26,7 +34,7 @@ import { followLight, type LightFollowOptions } from './follow/light-follow.ts'
 
 interface Options extends CommonOptions {
   readonly node?: readonly string[]
-  readonly namespace?: string
+  readonly selected: Selected | undefined
   readonly senders?: string
   readonly from?: number
   readonly since?: number
@@ -52,7 +60,8 @@ export function addFollowCommand(program: Command, context: Context): void {
       'URL of a node (default: http://127.0.0.1:8080, or DISEQ_NODE); repeat for failover',
       addNode,
     )
-    .option('--namespace <name>', 'only messages in this namespace')
+    .addOption(namespaceOption('only messages in this namespace'))
+    .addOption(namespacesOption("only messages in the namespaces that match, in the chain's order"))
     .option(
       '--senders <file>',
       'only messages signed by the senders in this file: a public key and a name per line',
@@ -105,20 +114,25 @@ export function addFollowCommand(program: Command, context: Context): void {
       'with --light and --namespace: print messages, skipped messages and progress as JSON, each with its cursor',
     )
     .option('--evidence <file>', 'with --light: file in which to save evidence of a fork', 'diseq-fork.json')
-    .action((options: Options) => follow(options, context))
+    .action((options: Options & NamespaceOptions) =>
+      follow({ ...options, selected: selectedOf(options) }, context),
+    )
 }
 
 async function follow(options: Options, { terminal }: Context): Promise<void> {
   checkOptions(options, terminal)
-  const { namespace, count } = options
+  const { selected, count } = options
   const nodes = options.node ?? [defaultNode(terminal.env)]
   const filter = new SenderFilter(options.senders === undefined ? undefined : readSenders(options.senders))
   const controller = new AbortController()
   const { signal } = controller
   if (count === undefined) void terminal.untilStopped().signal.then(() => controller.abort())
   const onEmpty = () => {
-    if (namespace !== undefined && !signal.aborted)
-      terminal.note(`The namespace ${formatText(JSON.stringify(namespace))} has no messages in this range.`)
+    if (selected === undefined || signal.aborted) return
+    const names = formatText(JSON.stringify(selected.namespace ?? selected.namespaces))
+    terminal.note(
+      `The ${selected.namespaces ? 'selection' : 'namespace'} ${names} has no messages in this range.`,
+    )
   }
   const timeOf = options.date ? formatTime : formatClock
   const reader = {
@@ -145,20 +159,20 @@ async function follow(options: Options, { terminal }: Context): Promise<void> {
 
 /** @throws UsageError */
 function checkOptions(options: Options, terminal: Terminal): void {
-  const { namespace, from, to, light } = options
+  const { selected, from, to, light } = options
+  const namespace = selected?.namespace
   if (namespace !== undefined && (namespace === '' || Buffer.byteLength(namespace) > 64)) {
     throw new UsageError(`--namespace: expected 1 to 64 bytes, got ${Buffer.byteLength(namespace)}`)
   }
-  if ((options.cursor ?? options.items) !== undefined && (light !== true || namespace === undefined))
+  if ((options.cursor ?? options.items) !== undefined && (light !== true || selected === undefined))
     throw new UsageError('--cursor and --items require --light and --namespace')
-  if (options.raw && (options.json || options.items || (light && namespace === undefined)))
+  if (options.raw && (options.json || options.items || (light && selected === undefined)))
     throw new UsageError(
       '--raw cannot be combined with --json or --items, and with --light requires --namespace',
     )
-  if (namespace !== namespace?.trim())
-    terminal.note(
-      `Note: the namespace ${formatText(JSON.stringify(namespace))} starts or ends with whitespace.`,
-    )
+  for (const name of selected?.namespaces ?? [namespace])
+    if (name !== name?.trim())
+      terminal.note(`Note: the namespace ${formatText(JSON.stringify(name))} starts or ends with whitespace.`)
   if (options.cursor === '') throw new UsageError('--cursor: expected a file name')
   if (typeof to === 'number' && from !== undefined && from > to)
     throw new UsageError(`--to ${to} is before --from ${from}`)
@@ -170,22 +184,23 @@ type Reader = Pick<
 >
 
 async function followVerified(options: Options, reader: Reader): Promise<void> {
-  const { genesis, checkpoint, cursor, evidence, namespace, from = 0, since = 0, to = Infinity } = options
+  const { genesis, checkpoint, cursor, evidence, selected, from = 0, since = 0, to = Infinity } = options
   if (options.genesisHash !== undefined)
     throw new UsageError('--genesis-hash: with --light, use --genesis to identify the chain')
   if (genesis === undefined) throw new UsageError('--light requires --genesis, to verify blocks against')
-  if (options.senders !== undefined && namespace === undefined)
+  if (options.senders !== undefined && selected === undefined)
     throw new UsageError('--senders with --light requires --namespace; without it only blocks are printed')
   if (to !== 'latest' && to !== Infinity) await reachOf(reader, to)
   await followLight({
-    ...{ ...reader, genesis, checkpoint, cursor, evidence, namespace, from, since, to },
+    ...{ ...reader, genesis, checkpoint, cursor, evidence, selected, from, since, to },
     ...{ json: options.json === true, items: options.items === true, raw: options.raw === true },
     onLatest: (height) => noteEmptyRange(from, height, reader.terminal),
   })
 }
 
 async function followTrusted(options: Options, reader: Reader): Promise<void> {
-  const { namespace, since, genesisHash } = options
+  const { since, genesisHash } = options
+  const { namespace, isSelected } = streamFilterOf(options.selected)
   const { filter, signal, terminal, timeOf } = reader
   if (options.genesis !== undefined || options.checkpoint !== undefined)
     throw new UsageError('--genesis and --checkpoint require --light')
@@ -210,7 +225,7 @@ async function followTrusted(options: Options, reader: Reader): Promise<void> {
   let isEmpty = true
   for await (const block of blocks) {
     trust ??= await trustOfNode(client, block.genesisHash)
-    for (const message of block.messages) {
+    for (const message of block.messages.filter(isSelected)) {
       isEmpty = false
       const shown = filter.show(trust, message, block.height)
       if (shown === undefined) continue
@@ -220,6 +235,19 @@ async function followTrusted(options: Options, reader: Reader): Promise<void> {
     }
   }
   if (isEmpty) reader.onEmpty()
+}
+
+/** A node filters its stream by names only. For a prefix it sends everything. */
+function streamFilterOf(selected: Selected | undefined): {
+  readonly namespace: string | readonly string[] | undefined
+  readonly isSelected: (message: Message) => boolean
+} {
+  const selection = selected?.namespaces === undefined ? [] : selectionOf(selected.namespaces)
+  if (!selection.some(({ isPrefix }) => isPrefix))
+    return { namespace: selected?.namespace ?? selected?.namespaces, isSelected: () => true }
+  const isSelected = ({ namespace }: Message) =>
+    namespace !== undefined && selection.some((pattern) => sideOf(pattern, namespace) === 0)
+  return { namespace: undefined, isSelected }
 }
 
 /** With `--to` but no start, the range starts at the oldest block that any node retains. */

@@ -14,13 +14,20 @@ import {
   noteIdleOptions,
 } from '../command.ts'
 import { Failure, UsageError } from '../errors.ts'
+import {
+  type NamespaceOptions,
+  namespaceOption,
+  namespacesOption,
+  type Selected,
+  selectedOf,
+} from '../namespaces.ts'
 import { absenceHint, findLatest, httpOf, type NodesOption, nodesOf, nodesOption } from '../read-nodes.ts'
 import type { Terminal } from '../terminal.ts'
 import { unreadyHint } from '../unready-notes.ts'
 
 interface Options extends CommonOptions, NodesOption {
   readonly trie?: true
-  readonly namespace?: string
+  readonly selected: Selected | undefined
   readonly spans?: true
   readonly checkpoint?: string
   readonly key?: string
@@ -39,17 +46,18 @@ const heightOption = integerOption({ min: 1, max: Number.MAX_SAFE_INTEGER })
 export function addProofCommand(program: Command, context: Context): void {
   const command = newCommand(program, 'proof', 'fetch a proof that "diseq verify" can check offline')
   noteIdleOptions(command, context, {
-    blocks: ['namespace', 'headers'],
-    spans: ['namespace'],
+    blocks: ['namespace', 'namespaces', 'headers'],
+    spans: ['namespace', 'namespaces'],
     checkpoint: ['spans', 'from', 'to'],
-    from: ['key', 'namespace'],
-    to: ['from', 'namespace'],
+    from: ['key', 'namespace', 'namespaces'],
+    to: ['from', 'namespace', 'namespaces'],
   })
   command
     .argument('[id]', 'id of a final message: prove its position')
     .addOption(nodesOption())
     .option('--trie', 'with an id: also prove that its data is in the latest trie')
-    .option('--namespace <name>', "prove a namespace's complete contents in a block, even if empty")
+    .addOption(namespaceOption("prove a namespace's complete contents in a block, even if empty"))
+    .addOption(namespacesOption('like --namespace with --spans, for all namespaces that match'))
     .option(
       '--spans',
       'with --namespace: jump over blocks where the chain has protocol 4, for a much smaller proof',
@@ -88,23 +96,27 @@ export function addProofCommand(program: Command, context: Context): void {
       'the last height of that range, or "latest"; an export starts at block 1 by default',
       heightOrLatest,
     )
-    .action((id: string | undefined, options: Options) => printProof(id, options, context))
+    .action((id: string | undefined, options: Options & NamespaceOptions) =>
+      printProof(id, { ...options, selected: selectedOf(options) }, context),
+    )
 }
 
 async function printProof(id: string | undefined, options: Options, { terminal }: Context): Promise<void> {
   if (id === undefined && options.trie === true) terminal.note('--trie has no effect without a message id.')
   if (options.evidence !== undefined && options.height !== undefined)
     terminal.note('--height has no effect with --evidence.')
-  const { namespace, key, evidence, headers, sets } = options
-  if ([id, namespace, key, evidence, headers, sets].filter((each) => each !== undefined).length !== 1)
+  const { selected, key, evidence, headers, sets } = options
+  if ([id, selected, key, evidence, headers, sets].filter((each) => each !== undefined).length !== 1)
     throw new UsageError('expected one of: a message id, --namespace, --key, --evidence, --headers or --sets')
-  if (namespace !== undefined && (options.from ?? options.to) !== undefined)
-    return exportNamespace(namespace, options, terminal)
+  if (selected?.namespace?.endsWith('*'))
+    terminal.note('Note: one --namespace is a name, even with "*". For a pattern, use --namespaces.')
+  if (selected !== undefined && (options.from ?? options.to) !== undefined)
+    return exportNamespace(selected, options, terminal)
   const proof = await fetchProof(id, options, await nodesFor(id, options, terminal))
   terminal.print(JSON.stringify(proof))
   const end = newestHeaderOf(proof)?.height ?? 0
   const wanted = (options.height ?? 0) + (options.blocks ?? 1) - 1
-  if ((namespace ?? headers) !== undefined && end < wanted)
+  if ((selected ?? headers) !== undefined && end < wanted)
     terminal.note(
       `The proof ends at block ${end}, not ${wanted}: no node has more, or it would be too large.`,
     )
@@ -125,7 +137,7 @@ async function nodesFor(
 }
 
 /** A node limits the size of a proof, so a long range takes several. */
-async function exportNamespace(namespace: string, options: Options, terminal: Terminal): Promise<void> {
+async function exportNamespace(selected: Selected, options: Options, terminal: Terminal): Promise<void> {
   const { to = 'latest' } = options
   const first = options.from ?? options.height ?? 1
   if (to !== 'latest' && to < first) throw new UsageError(`--to ${to} is before the first block, ${first}`)
@@ -142,8 +154,8 @@ async function exportNamespace(namespace: string, options: Options, terminal: Te
   const client = new Client({ nodes, withSets: options.bare !== true })
   terminal.endTornLine?.()
   for (let from = first; from <= last; ) {
-    const to = options.spans && from <= pinned ? Math.min(pinned, last) : last
-    const proof = await namespaceProofOf(client, namespace, { from, limit: to - from + 1 }, options)
+    const to = (options.spans || selected.namespaces) && from <= pinned ? Math.min(pinned, last) : last
+    const proof = await namespaceProofOf(client, selected, { from, limit: to - from + 1 }, options)
     const end = newestHeaderOf(proof)?.height ?? 0
     from = end >= from ? end + 1 : fail(`${node} has no block ${from}`)
     terminal.print(JSON.stringify(proof))
@@ -161,10 +173,11 @@ function heightOfCheckpoint(path: string): number {
 
 function namespaceProofOf(
   client: Client,
-  namespace: string,
+  { namespace, namespaces }: Selected,
   { from, limit }: { readonly from: number; readonly limit: number },
   { spans }: Options,
 ): Promise<unknown> {
+  if (namespaces !== undefined) return client.selectionProof(namespaces, { from, to: from + limit - 1 })
   return spans
     ? client.spanProof(namespace, { from, to: from + limit - 1 })
     : client.namespaceProof(namespace, { from, limit })
@@ -175,7 +188,7 @@ async function fetchProof(
   options: Options,
   nodes: readonly string[],
 ): Promise<unknown> {
-  const { namespace, key, height, blocks } = options
+  const { selected, key, height, blocks } = options
   const node = nodes.join(', ')
   const client = new Client({ nodes, withSets: options.bare !== true })
   if (id !== undefined) {
@@ -201,17 +214,17 @@ async function fetchProof(
     return found ?? fail(`--sets: ${node} knows of no validator set change since block ${height ?? 1}`)
   }
   const range = { from: height ?? requireHeight(options), limit: blocks ?? 1 }
-  const found = await (namespace === undefined
+  const found = await (selected === undefined
     ? client.headerChain(range)
-    : namespaceProofOf(client, namespace, range, options))
+    : namespaceProofOf(client, selected, range, options))
   return (
     found ?? fail(`block ${height}: ${node} has no final block at this height yet${await absenceHint(nodes)}`)
   )
 }
 
-function requireHeight({ namespace }: Options): never {
+function requireHeight({ selected }: Options): never {
   throw new UsageError(
-    namespace === undefined
+    selected === undefined
       ? '--headers requires --height'
       : '--namespace requires --height, or "--to latest" for all blocks',
   )

@@ -6,9 +6,11 @@ import { decodeText } from '../../home/text.ts'
 import {
   isOutgrown,
   type Refused,
+  selectionProofType,
   type Trust,
   trustOfProof,
   verifyProof,
+  verifySelection,
   verifySpans,
 } from '../../proofs/index.ts'
 import { isOtherGenesis, refusalMessages } from '../../proofs/refusal-messages.ts'
@@ -57,7 +59,7 @@ async function verify(
   const carried = typeof proof === 'string' ? trustOfProof({ trust: given, proof }) : proof
   const trust = carried.ok ? carried.trust : given
   if (isOutgrown(trust)) terminal.note(`diseq: ${outgrownWarning}`)
-  const verdict = carried.ok ? (spans ? verifySpans : verifyProof)({ trust, proof }) : carried
+  const verdict = carried.ok ? verdictOf({ trust, proof }, spans) : carried
   if (verdict.ok) {
     if (json) terminal.print(verdictJson(verdict, trust))
     else for (const line of verdictLines(verdict, trust)) terminal.print(line)
@@ -66,6 +68,13 @@ async function verify(
   context.exitCode = exitCodes.failed
   if (json) terminal.print(JSON.stringify(verdict))
   terminal.note(`diseq: ${path}: refused, ${verdict.reason}: ${describeRefusal(verdict, { trust, genesis })}`)
+}
+
+/** A selection proof needs no option, because its result has no `namespace` that a script could mistake. */
+function verdictOf(claim: { readonly trust: Trust; readonly proof: unknown }, isSpanProof = false) {
+  const verdict = (isSpanProof ? verifySpans : verifyProof)(claim)
+  const isSelection = !verdict.ok && String(claim.proof).includes(selectionProofType)
+  return isSelection ? verifySelection(claim) : verdict
 }
 
 function describeRefusal(refused: Refused, { trust, genesis }: { trust: Trust; genesis: string }): string {
@@ -89,7 +98,7 @@ function describeRefusal(refused: Refused, { trust, genesis }: { trust: Trust; g
 function proofTextOf(bytes: Uint8Array): string | Refused {
   const text = decodeText(bytes)
   if (!text.ok) return malformed(text.reason)
-  if (/^\{"type":"diseq\/1\/(namespace|span)-proof".*\}\s+\{"type"/s.test(text.value))
+  if (/^\{"type":"diseq\/1\/(namespace|span|selection)-proof".*\}\s+\{"type"/s.test(text.value))
     return malformed('it holds several proofs; check an export with "diseq-verify audit"')
   const wrongKind = wrongKindOf(text.value, 'proof')
   return wrongKind === undefined ? originalJson(text.value) : malformed(wrongKind)

@@ -15,10 +15,10 @@ const file = (name: string) => join(scratch, name)
 writeFileSync(file('genesis'), chain.genesisText)
 writeFileSync(file('senders'), sendersText)
 
-async function follow(t: TestContext, args: string[], { isWritten = true } = {}) {
+async function follow(t: TestContext, args: string[], { isWritten = true, namespace = 'log' } = {}) {
   const mocked = t.mock.method(globalThis, 'fetch', fetch)
   const [out, err] = [[], []]
-  const light = ['follow', '--light', '--genesis', file('genesis'), '--namespace', 'log', '--json']
+  const light = ['follow', '--light', '--genesis', file('genesis'), '--namespace', namespace, '--json']
   const code = await runCli([...light, '--to', '7', ...args], {
     env: { DISEQ_NODE: 'http://a' },
     print: (line) => out.push(JSON.parse(line)),
@@ -45,7 +45,7 @@ test('a cursor file resumes within a block, and a checkpoint file repeats a part
 
 test('a namespace without messages gets a note, but a cursor without new ones does not', async (t) => {
   assert.match(
-    (await follow(t, ['--namespace', 'lgo'])).err,
+    (await follow(t, [], { namespace: 'lgo' })).err,
     /The namespace "lgo" has no messages in this range/,
   )
   for (const to of ['5', '7'])

@@ -1,4 +1,5 @@
 // `diseq follow --light`: prints a namespace's messages, or the chain's blocks, verifying them from untrusted nodes.
+import { TooOld } from '../../../client/core/errors.ts'
 import type { HttpOptions } from '../../../client/core/options.ts'
 import { ClientError, toBase64, verifySignedMessage } from '../../../client/index.ts'
 import { nativeCrypto } from '../../../home/senders.ts'
@@ -10,12 +11,14 @@ import {
   ForkError,
   type Item,
   LightClient,
+  type SelectionOptions,
 } from '../../../light/index.ts'
 import { isOutgrown, type ProvenHeader, type Trust } from '../../../proofs/index.ts'
 import { replaceFileSync } from '../../../storage/whole-file.ts'
 import { Failure, UsageError } from '../../errors.ts'
 import { formatNamespace, formatRaw, formatText, plural } from '../../format.ts'
 import { outgrownWarning, readTrust } from '../../genesis-trust.ts'
+import type { Selected } from '../../namespaces.ts'
 import { httpOf } from '../../read-nodes.ts'
 import { type SenderFilter, shownOf } from '../../senders.ts'
 import type { Terminal } from '../../terminal.ts'
@@ -29,7 +32,7 @@ export interface LightFollowOptions {
   readonly checkpoint?: string | undefined
   readonly cursor?: string | undefined
   readonly evidence: string
-  readonly namespace?: string | undefined
+  readonly selected?: Selected | undefined
   readonly filter: SenderFilter
   /** The first and the last height to print. */
   readonly from: number
@@ -65,13 +68,17 @@ interface Session extends LightFollowOptions {
 const reportAgainMs = 60_000
 
 export async function followLight(options: LightFollowOptions): Promise<void> {
-  const { nodes, namespace, evidence, terminal } = options
+  const { nodes, selected, evidence, terminal } = options
   const trust = { ...readTrust(options.genesis), ...nativeCrypto }
   /** When each failure was last reported, keyed by node and error code. */
   const reportedAt = new Map<string, number>()
   const onFailure = (error: ClientError) => {
     // With a single node, the command fails with this same error.
-    if ((error.code === 'other-chain' || error.status === 410) && nodes.length === 1) return
+    if (
+      (error.code === 'other-chain' || error.status === 410 || error instanceof TooOld) &&
+      nodes.length === 1
+    )
+      return
     const key = `${error.node} ${error.code}`
     if (performance.now() - (reportedAt.get(key) ?? -reportAgainMs) < reportAgainMs) return
     reportedAt.set(key, performance.now())
@@ -96,10 +103,10 @@ export async function followLight(options: LightFollowOptions): Promise<void> {
     }
     const session = {
       ...reader,
-      to: options.to === 'latest' ? await latestHeight(reader, namespace) : options.to,
+      to: options.to === 'latest' ? await latestHeight(reader, selected) : options.to,
     }
     if (options.to === 'latest') options.onLatest(session.to)
-    await (namespace === undefined ? printBlocks(session) : printMessages(session, namespace))
+    await (selected === undefined ? printBlocks(session) : printMessages(session, selected))
   } catch (error) {
     if (error instanceof RangeError && error.message.startsWith('cursor: '))
       throw new UsageError(formatText(`${options.cursor}${error.message.slice('cursor'.length)}`))
@@ -136,15 +143,15 @@ function blockLine({ id, header }: ProvenHeader, { json, timeOf }: Session): str
   return `${timeOf(time)}  ${height}  ${id}  ${plural(messageCount, 'message')}`
 }
 
-async function printMessages(session: Session, namespace: string): Promise<void> {
+async function printMessages(session: Session, selected: Selected): Promise<void> {
   const { nodes, onFailure, onTrust, start, to, signal, filter, file, terminal } = session
   const hasCursor = session.cursor !== undefined
   const trust = await trustAtBlock(session)
   if (trust === undefined) return
   const from = hasCursor ? session.from : Math.max(session.from, (trust.checkpoint?.height ?? 0) + 1)
   const isNumbered = hasCursor || session.items
-  const first = start.cursor ?? (await firstCursor(session, trust, { namespace, from, isNumbered }))
-  const reader = { nodes, trust, namespace, onFailure }
+  const first = start.cursor ?? (await firstCursor(session, trust, { selected, from, isNumbered }))
+  const reader = { nodes, trust, ...selected, onFailure }
   let left = session.count
   let last: Cursor | undefined
   for await (const item of consume({
@@ -182,7 +189,7 @@ const lastBlockTimeoutMs = 5_000
  *  that was printed in full. A proof that ends at that block has its header. */
 async function saveLastBlock(
   { file, terminal }: Session,
-  reader: ConsumeOptions,
+  reader: ConsumeOptions | SelectionOptions,
   last: Cursor,
 ): Promise<void> {
   const to = last.next.height - 1

@@ -3,9 +3,10 @@ import type { HttpOptions } from '../../../client/core/options.ts'
 import { retry } from '../../../client/core/retries.ts'
 import { highestOf, survey } from '../../../client/reading/latest.ts'
 import { ClientError } from '../../../client/index.ts'
-import { anchorAt, type Cursor, knownBlockOf, positionOf, startOf } from '../../../light/cursor.ts'
+import { anchorAt, type Cursor, knownBlockOf, positionOf, startOf, subjectOf } from '../../../light/cursor.ts'
 import { type Anchor, anchorBefore, anchorOf, provenLatest } from '../../../light/heights.ts'
 import { checkpointAt, type Trust } from '../../../proofs/index.ts'
+import type { Selected } from '../../namespaces.ts'
 import { noteDoubts } from '../../read-nodes.ts'
 import type { Terminal } from '../../terminal.ts'
 import type { Start } from './position-file.ts'
@@ -25,10 +26,10 @@ const retryMs = 1_000
 /** @throws ClientError if the nodes are behind the position or the checkpoint; RangeError for an invalid cursor. */
 export async function latestHeight(
   { http, start, terminal }: Omit<Reader, 'to'>,
-  namespace = '',
+  selected: Selected | undefined,
 ): Promise<number> {
   const { trust, block, cursor } = start
-  const position = cursor === undefined ? undefined : positionOf(trust, { namespace }, cursor)
+  const position = cursor === undefined ? undefined : positionOf(trust, subjectOf(selected ?? {}), cursor)
   const own = position === undefined ? anchorOf(trust) : anchorAt(position, trust)
   const anchor = { trust: own.trust, block: block ?? own.block }
   const known = knownBlockOf({ ...trust, ...(block && { checkpoint: block }) }, position?.cursor)
@@ -47,12 +48,12 @@ export async function firstCursor(
   reader: Reader,
   trust: Trust,
   {
-    namespace,
+    selected,
     from,
     isNumbered,
-  }: { readonly namespace: string; readonly from: number; readonly isNumbered: boolean },
+  }: { readonly selected: Selected; readonly from: number; readonly isNumbered: boolean },
 ): Promise<Cursor> {
-  const first = startOf(trust, { namespace }, from)
+  const first = startOf(trust, subjectOf(selected), from)
   if (reader.since === 0) return first.cursor
   if (isNumbered) {
     const oldest = await whenUp(reader, async () => highestOf(await survey(reader.http)).oldestHeight)

@@ -5,14 +5,15 @@ import {
   asSpans,
   type FinalBlockHeader,
   type Proven as OfAnyType,
+  type ProvenSelection,
   type ProvenSpans,
   type Trust,
 } from '../../../proofs/index.ts'
 import type { Message } from '../../../types/index.ts'
-import { formatData, formatText, formatTime, plural, table } from '../../format.ts'
+import { formatData, formatNamespace, formatText, formatTime, plural, table } from '../../format.ts'
 import { senderColumns, senderFields, senderRows } from '../../senders.ts'
 
-type Proven = OfAnyType | ProvenSpans
+type Proven = OfAnyType | ProvenSpans | ProvenSelection
 
 /** Maximum number of a namespace's messages to list. `--json` lists all. */
 const listedMax = 20
@@ -36,27 +37,10 @@ export function verdictLines(proven: Proven, trust: Trust): string[] {
       return [table(rows)]
     }
     case 'namespace':
-    case 'spans': {
-      const { headers, blocks } = asSpans(proven)
-      const messages = blocks.flatMap(({ height, messages }) => messages.map((each) => ({ ...each, height })))
-      const from = headers[0]?.header.height ?? 0
-      const to = proven.block.header.height
-      const where = from === to ? `block ${to}` : `blocks ${from} to ${to}`
-      const what = messages.length === 0 ? 'nothing' : `${plural(messages.length, 'message')}, none missing`
-      const rows: [string, string][] = [
-        ['proven', `${where}: ${what} in this namespace`],
-        ['namespace', formatText(proven.namespace)],
-        ...blockRows(proven.block, trust),
-      ]
-      const listed = messages
-        .slice(0, listedMax)
-        .map(
-          ({ height, index, id, message }) =>
-            `  ${height}/${index}  ${id}  ${formatData(message.data)}${senderColumns(senderOf(trust, message, height))}`,
-        )
-      const rest = messages.length - listed.length
-      return [table(rows), ...listed, ...(rest > 0 ? [`  and ${rest} more (--json lists all)`] : [])]
-    }
+    case 'spans':
+      return messageLines(asSpans(proven), trust)
+    case 'selection':
+      return messageLines(proven, trust)
     case 'trie':
     case 'trieRange': {
       const { key, data, block } = proven
@@ -123,6 +107,31 @@ export function verdictLines(proven: Proven, trust: Trust): string[] {
   }
 }
 
+function messageLines(proven: ProvenSpans | ProvenSelection, trust: Trust): string[] {
+  const { headers, blocks } = proven
+  const isSelection = proven.kind === 'selection'
+  const messages = blocks.flatMap(({ height, messages }) => messages.map((each) => ({ ...each, height })))
+  const from = headers[0]?.header.height ?? 0
+  const to = proven.block.header.height
+  const where = from === to ? `block ${to}` : `blocks ${from} to ${to}`
+  const what = messages.length === 0 ? 'nothing' : `${plural(messages.length, 'message')}, none missing`
+  const rows: [string, string][] = [
+    ['proven', `${where}: ${what} in ${isSelection ? 'these namespaces' : 'this namespace'}`],
+    isSelection
+      ? ['namespaces', formatText(JSON.stringify(proven.namespaces))]
+      : ['namespace', formatText(proven.namespace)],
+    ...blockRows(proven.block, trust),
+  ]
+  const listed = messages
+    .slice(0, listedMax)
+    .map(
+      ({ height, index, id, message }) =>
+        `  ${height}/${index}${isSelection ? formatNamespace(message.namespace) : ''}  ${id}  ${formatData(message.data)}${senderColumns(senderOf(trust, message, height))}`,
+    )
+  const rest = messages.length - listed.length
+  return [table(rows), ...listed, ...(rest > 0 ? [`  and ${rest} more (--json lists all)`] : [])]
+}
+
 /** Machine-readable output, with bytes in hex. */
 export function verdictJson(proven: Proven, trust: Trust): string {
   const { trust: _, ...result } = { trust: undefined, ...proven }
@@ -135,7 +144,7 @@ export function verdictJson(proven: Proven, trust: Trust): string {
 function withSenders(proven: Proven, trust: Trust): object {
   const fieldsOf = (message: Message, height: number) => senderFields(senderOf(trust, message, height), 'hex')
   if (proven.kind === 'finality') return fieldsOf(proven.message, proven.block.header.height)
-  if (proven.kind !== 'namespace' && proven.kind !== 'spans') return {}
+  if (proven.kind !== 'namespace' && proven.kind !== 'spans' && proven.kind !== 'selection') return {}
   const blocks = proven.blocks.map((block) => {
     const { height } = 'header' in block ? block.header : block
     return {
