@@ -59,8 +59,8 @@ test('a validator whose commitments never reach one voter causes few requests', 
     submissions: traffic(200, 60, [0, 1, 2]),
     faults: [{ kind: 'one-way-cut', atMs: 0, from: [3], to: [1], forMs: 12_000 }],
   })
-  // Each of at most five requests has a reply, and may be followed by an `attach` record to three peers.
-  assert.ok(heights > 30 && repairs > 0 && repairs <= 5 * 5, `${repairs} records in ${heights} blocks`)
+  // Each of three leaders is asked once in 17 of its turns. That takes two records, or six with a retry.
+  assert.ok(heights > 30 && repairs > 0 && repairs <= 3 * (2 + 6), `${repairs} records in ${heights} blocks`)
 })
 
 test('a validator that equivocates on commitments spoils no view', async () => {

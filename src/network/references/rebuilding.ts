@@ -1,10 +1,9 @@
 // The voter's side of proposals by reference: completes a reference with the commitments that this node holds or
 // receives, requests the rest, and passes the rebuilt frame to admission like a proposal that arrived in full.
 import { encodeFrame, heightsAhead, maxGossipFrameBytes } from '../../codec/index.ts'
-import type { BlockId, Height, PeerId, PoolCommitment, ValidatorIndex } from '../../types/index.ts'
+import type { BlockId, PeerId, PoolCommitment, ValidatorIndex } from '../../types/index.ts'
 import { inTurn } from '../../util/in-turn.ts'
 import { type KnownCommitments, sizeOf } from './known-commitments.ts'
-import { LateAuthors } from './late-authors.ts'
 import type { ReferencesOptions } from './ports.ts'
 import { encodeRecord, type ProposalWithBlock, type Reference } from './records.ts'
 
@@ -26,14 +25,12 @@ interface Pending {
   readonly proposal: ProposalWithBlock
   readonly missing: Map<ValidatorIndex, string>
   readonly commitments: PoolCommitment[]
-  readonly requested: Set<ValidatorIndex>
   sizeBytes: number
 }
 
 export class Rebuilding {
   readonly #options: ReferencesOptions
   readonly #known: KnownCommitments
-  readonly #late = new LateAuthors()
   /** The latest incomplete reference from each validator, of about a frame's size at most. */
   readonly #pending = new Map<ValidatorIndex, Pending>()
   #serial = 0
@@ -49,15 +46,7 @@ export class Rebuilding {
     const sizeBytes = commitments.reduce((sum, each) => sum + sizeOf(each), 0)
     const missing = new Map(fingerprints)
     const serial = this.#serial++
-    const pending = {
-      serial,
-      from,
-      proposal,
-      missing,
-      commitments,
-      requested: new Set<ValidatorIndex>(),
-      sizeBytes,
-    }
+    const pending = { serial, from, proposal, missing, commitments, sizeBytes }
     this.#pending.set(proposal.leader, pending)
     const held = [...missing.keys()].flatMap((each) => this.#known.versionsOf(proposal.height, each))
     this.#fill(pending, held)
@@ -93,23 +82,14 @@ export class Rebuilding {
     if (!isTooLarge) queueMicrotask(() => this.#admit(pending))
   }
 
-  #admit({ from, proposal, commitments, requested, sizeBytes }: Pending): void {
-    const { admission, peerScores, counters, links, sets } = this.#options
+  #admit({ from, proposal, commitments, sizeBytes }: Pending): void {
+    const { admission, peerScores, counters } = this.#options
     // Charged at its full size before it is encoded, because a small reference causes the work of a large frame.
     if (!peerScores.allowFrame(from, sizeBytes, 'votes')) return
     const block = { ...proposal.block, commitments: commitments.sort((a, b) => a.validator - b.validator) }
     const bytes = encodeFrame({ kind: 'proposal', proposal: { ...proposal, block } })
-    if (admission.admit({ channel: 'direct', bytes, from, isPaid: true }) !== 'accept') return
-    counters.add('references_rebuilt')
-    // Only now is it proven that these validators signed what this node lacked, so a leader cannot frame them.
-    const until = new Map<ValidatorIndex, Height>()
-    for (const validator of requested) {
-      const height = this.#late.note(validator, proposal.height, sets.members.size)
-      if (height !== undefined) until.set(validator, height)
-    }
-    if (until.size === 0) return
-    const record = encodeRecord({ kind: 'attach', until })
-    for (const peer of links.peers()) links.send(peer, record)
+    const verdict = admission.admit({ channel: 'direct', bytes, from, isPaid: true })
+    if (verdict === 'accept') counters.add('references_rebuilt')
   }
 
   /** The timer does not hold the reference, so that a leader cannot pile up references that it has replaced. */
@@ -131,10 +111,9 @@ export class Rebuilding {
     })
   }
 
-  #request({ from, proposal, missing, requested }: Pending, round: number): void {
+  #request({ from, proposal, missing }: Pending, round: number): void {
     const { links, counters, sets, self } = this.#options
     const validators = [...missing.keys()]
-    for (const validator of validators) requested.add(validator)
     const others = links.peers().filter((peer) => peer !== from)
     const asked = round === 0 ? [] : inTurn(others, othersPerRetry, (sets.members.get(self) ?? 0) + round)
     const record = encodeRecord({ kind: 'request', blockId: proposal.blockId, validators })

@@ -15,7 +15,7 @@ import {
   maxValidators,
   unwrap,
 } from '../../codec/index.ts'
-import type { Block, BlockId, Height, PoolCommitment, Proposal, ValidatorIndex } from '../../types/index.ts'
+import type { Block, BlockId, PoolCommitment, Proposal, ValidatorIndex } from '../../types/index.ts'
 
 export const fingerprintBytes = 6
 
@@ -33,12 +33,12 @@ export type ReferenceRecord =
   /** Asks for these validators' commitments in a proposed block. */
   | { readonly kind: 'request'; readonly blockId: BlockId; readonly validators: readonly ValidatorIndex[] }
   | { readonly kind: 'reply'; readonly blockId: BlockId; readonly commitments: readonly PoolCommitment[] }
-  /** Asks leaders to attach each validator's commitments in full, up to a height. */
-  | { readonly kind: 'attach'; readonly until: ReadonlyMap<ValidatorIndex, Height> }
+  /** Sent by release 0.4.0, and ignored. */
+  | { readonly kind: 'attach' }
 
 const kinds = ['reference', 'request', 'reply', 'attach'] as const
 
-export function encodeRecord(record: ReferenceRecord): Uint8Array {
+export function encodeRecord(record: Exclude<ReferenceRecord, { kind: 'attach' }>): Uint8Array {
   const writer = new ByteWriter().u8(kinds.indexOf(record.kind) + 1)
   switch (record.kind) {
     case 'reference':
@@ -54,10 +54,6 @@ export function encodeRecord(record: ReferenceRecord): Uint8Array {
       writer.hex(record.blockId, hashBytes).u16(record.commitments.length)
       for (const commitment of record.commitments)
         writer.bytes(encodeFrame({ kind: 'pool-commitment', commitment }))
-      break
-    case 'attach':
-      writer.u16(record.until.size)
-      for (const [validator, height] of record.until) writer.u16(validator).u64(height)
   }
   return writer.finish()
 }
@@ -83,7 +79,8 @@ export function decodeRecord(bytes: Uint8Array, context: FrameContext): Decoded<
           commitments: list(() => readCommitment(reader, context)),
         }
       case 'attach':
-        return { kind, until: new Map(list(() => [reader.u16(), reader.u64()] as const)) }
+        list(() => [reader.u16(), reader.u64()])
+        return { kind }
       default:
         throw new DecodeError('unknown record tag')
     }

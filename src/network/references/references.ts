@@ -1,8 +1,7 @@
 // Proposals by reference (protocol §4). Every validator receives the pool commitments from their authors, so a leader
 // names the large ones instead of sending them again. This file has the leader's side and the entry points, and
 // rebuilding.ts the voter's side. It needs neither libp2p nor a real clock, so the simulator runs it too.
-import { type Frame, maxRegistrySize } from '../../codec/index.ts'
-import { exceedsFaulty, powerOf } from '../../quorum/index.ts'
+import type { Frame } from '../../codec/index.ts'
 import type {
   Block,
   BlockId,
@@ -19,8 +18,8 @@ import type { ReferencesOptions } from './ports.ts'
 import { Rebuilding } from './rebuilding.ts'
 import { decodeRecord, encodeRecord, type ReferenceRecord } from './records.ts'
 
-/** For this many of its own turns, a leader attaches the commitments of a validator that held up a quorum. That is
- *  twice as many as its standing depends on (V10), however rarely it leads. */
+/** For this many of its own turns, a leader sends a voter in full the commitments of an author that this voter had to
+ *  request. That is twice as many as its standing depends on (V10), however rarely it leads. */
 const attachedTurns = 16
 
 interface Proposed {
@@ -37,10 +36,9 @@ export class References {
   readonly #rebuilding: Rebuilding
   /** Each leader's latest verified block, from which requests are answered. */
   readonly #proposed = new Map<ValidatorIndex, Proposed>()
-  /** By voter and author: the height up to which the voter wants the author's commitments in full. */
-  readonly #attachedFor = new Map<ValidatorIndex, Map<ValidatorIndex, Height>>()
-  /** By author and voter: the last turn that is affected by a request with which the two could hold up a quorum. */
-  readonly #heldUp = new Map<ValidatorIndex, Map<ValidatorIndex, number>>()
+  /** By voter and author: this leader's turn in which the voter last requested the author's commitment. A request
+   *  changes only the requester's own copy, so false ones cannot raise what the others cost. */
+  readonly #requested = new Map<ValidatorIndex, Map<ValidatorIndex, number>>()
   #turn = 0
 
   constructor(options: ReferencesOptions) {
@@ -60,7 +58,7 @@ export class References {
   /** The records that replace this node's proposal, by peer. All other peers need the proposal itself. */
   recordsOf(proposal: Proposal): ReadonlyMap<PeerId, Uint8Array> {
     const { self, links, sets } = this.#options
-    const { block, height, leader } = proposal
+    const { block, leader } = proposal
     const records = new Map<PeerId, Uint8Array>()
     if (block === undefined || leader !== sets.members.get(self)) return records
     const peers = links.peers()
@@ -70,21 +68,14 @@ export class References {
       .filter((commitment) => this.isLarge(commitment) && prompt.has(commitment.validator))
       .map((commitment) => [commitment.validator, this.#known.fingerprintOf(commitment, block.id)] as const)
     for (const peer of peers) {
-      const voter = sets.members.get(peer) ?? -1
-      const fingerprints = new Map(named.filter(([author]) => !this.#attaches(author, voter, height)))
+      const requested = this.#requested.get(sets.members.get(peer) ?? -1)
+      const fingerprints = new Map(named.filter(([author]) => requested?.has(author) !== true))
       if (fingerprints.size === 0) continue
       const commitments = block.commitments.filter(({ validator }) => !fingerprints.has(validator))
       const rest = { ...proposal, block: { ...block, commitments } }
       records.set(peer, encodeRecord({ kind: 'reference', proposal: rest, fingerprints }))
     }
     return records
-  }
-
-  #attaches(author: ValidatorIndex, voter: ValidatorIndex, height: Height): boolean {
-    if (height <= (this.#attachedFor.get(voter)?.get(author) ?? 0)) return true
-    // A single voter may be the faulty one, so its word costs only its own copy.
-    const voters = this.#heldUp.get(author)
-    return voters !== undefined && (voters.size > 1 || voters.has(voter))
   }
 
   /** Handles a record from a peer's stream. Never throws. */
@@ -114,12 +105,6 @@ export class References {
         return
       case 'reply':
         this.#rebuilding.offer(record.commitments, record.blockId)
-        return
-      case 'attach': {
-        const until = this.#attachedFor.get(sender) ?? new Map<ValidatorIndex, Height>()
-        for (const [author, height] of record.until) if (author < maxRegistrySize) until.set(author, height)
-        this.#attachedFor.set(sender, until)
-      }
     }
   }
 
@@ -130,7 +115,6 @@ export class References {
     sender: ValidatorIndex,
   ): void {
     const { links, sets, self } = this.#options
-    const { powers, thresholds } = sets.newest
     const proposed = [...this.#proposed.values()].find(({ block }) => block.id === blockId)
     if (proposed === undefined) return
     const commitments = proposed.block.commitments.filter(
@@ -138,13 +122,13 @@ export class References {
     )
     // Another leader could have provoked the requests for its block.
     const isOwn = proposed.block.header.leader === sets.members.get(self)
+    const requested = this.#requested.get(sender) ?? new Map<ValidatorIndex, number>()
     for (const { validator } of commitments) {
-      const sentTo = (proposed.sentTo.get(validator) ?? new Set<ValidatorIndex>()).add(sender)
-      proposed.sentTo.set(validator, sentTo)
-      if (!isOwn || !exceedsFaulty(thresholds, powerOf(powers, [validator, ...sentTo]))) continue
-      const voters = this.#heldUp.get(validator) ?? new Map<ValidatorIndex, number>()
-      for (const voter of sentTo) voters.set(voter, this.#turn + attachedTurns)
-      this.#heldUp.set(validator, voters)
+      proposed.sentTo.set(
+        validator,
+        (proposed.sentTo.get(validator) ?? new Set<ValidatorIndex>()).add(sender),
+      )
+      if (isOwn) this.#requested.set(sender, requested.set(validator, this.#turn))
     }
     if (commitments.length > 0) links.send(from, encodeRecord({ kind: 'reply', blockId, commitments }))
   }
@@ -173,7 +157,7 @@ export class References {
 
   #beginTurn(): void {
     this.#turn += 1
-    for (const voters of this.#heldUp.values())
-      for (const [voter, lastTurn] of voters) if (lastTurn < this.#turn) voters.delete(voter)
+    for (const authors of this.#requested.values())
+      for (const [author, turn] of authors) if (turn + attachedTurns < this.#turn) authors.delete(author)
   }
 }

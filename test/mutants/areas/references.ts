@@ -17,27 +17,22 @@ export default [
     killedBy: 'an older release gets no reference',
   },
   {
-    name: 'references-ignore-attach-records',
-    patch: {
-      file: 'network/references/references.ts',
-      from: 'height <= (this.#attachedFor.get(voter)?.get(author) ?? 0)',
-      to: 'false',
-    },
-    killedBy: 'after two of them all leaders attach it',
-  },
-  {
-    name: 'references-leader-forgets-held-up-quorum',
-    patch: { file: 'network/references/references.ts', from: 'voters.size > 1', to: 'false' },
-    killedBy: 'holds up a leader only twice',
+    name: 'references-requests-forgotten',
+    patch: { file: 'network/references/references.ts', from: 'requested?.has(author) !== true', to: 'true' },
+    killedBy: 'after which that leader attaches it',
   },
   {
     name: 'references-attached-for-all-on-one-request',
-    patch: { file: 'network/references/references.ts', from: 'voters.size > 1', to: 'voters.size > 0' },
-    killedBy: 'gets full proposals only for itself',
+    patch: {
+      file: 'network/references/references.ts',
+      from: 'this.#requested.get(sets.members.get(peer) ?? -1)',
+      to: '[...this.#requested.values()][0]',
+    },
+    killedBy: 'gets full proposals only for its members',
   },
   {
     name: 'references-attached-after-foreign-requests',
-    patch: { file: 'network/references/references.ts', from: '!isOwn || ', to: '' },
+    patch: { file: 'network/references/references.ts', from: 'if (isOwn) ', to: '' },
     killedBy: 'do not make a validator attach commitments',
   },
   {
@@ -101,15 +96,6 @@ export default [
     killedBy: 'if the leader dies after its reference',
   },
   {
-    name: 'references-blame-before-admission',
-    patch: {
-      file: 'network/references/rebuilding.ts',
-      from: "!== 'accept') return",
-      to: "=== 'ignore') return",
-    },
-    killedBy: 'a leader cannot frame a validator by naming',
-  },
-  {
     name: 'references-grow-without-bound',
     patch: {
       file: 'network/references/rebuilding.ts',
@@ -117,11 +103,6 @@ export default [
       to: 'false',
     },
     killedBy: 'whose commitments exceed the size of a frame',
-  },
-  {
-    name: 'references-periods-never-grow',
-    patch: { file: 'network/references/late-authors.ts', from: '2 * last.heights', to: 'last.heights' },
-    killedBy: 'causes ever fewer requests',
   },
   {
     name: 'references-wait-for-held-commitments',

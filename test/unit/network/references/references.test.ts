@@ -2,9 +2,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { setImmediate as nextTurn } from 'node:timers/promises'
-import { encodeFrame, maxGossipFrameBytes } from '../../../../src/codec/index.ts'
+import { ByteWriter, encodeFrame, maxGossipFrameBytes } from '../../../../src/codec/index.ts'
 import { defaultSettings } from '../../../../src/network/ports.ts'
-import { LateAuthors } from '../../../../src/network/references/late-authors.ts'
 import { decodeRecord, encodeRecord } from '../../../../src/network/references/records.ts'
 import { References } from '../../../../src/network/references/references.ts'
 import type { PeerId, PoolCommitment, Proposal } from '../../../../src/types/index.ts'
@@ -137,12 +136,12 @@ test('a commitment that is still in flight completes the proposal when it arrive
   assert.equal(net.sent.length, 3)
 })
 
-test('a withheld commitment costs a request, and after two of them all leaders attach it for that voter', async () => {
+test('a withheld commitment costs a request, after which that leader attaches it for that voter', async () => {
   const net = aNetwork({ count: 7 })
   for (const [height, leader, waitMs] of [
     [1, 0, 3 * hopMs + patienceMs],
-    [2, 0, 3 * hopMs + patienceMs],
-    [3, 2, hopMs],
+    [2, 0, hopMs],
+    [3, 2, 3 * hopMs + patienceMs],
   ]) {
     const proposal = net.propose(
       leader,
@@ -156,7 +155,7 @@ test('a withheld commitment costs a request, and after two of them all leaders a
   const large = net.sentOf('reference').filter(({ sizeBytes }) => sizeBytes > 2_000)
   assert.deepEqual(
     large.map(({ from, to }) => [from, to]),
-    [[2, 1]],
+    [[0, 1]],
   )
 })
 
@@ -181,8 +180,7 @@ test('another voter supplies the commitment if the leader dies after its referen
   assert.ok(net.has(1, proposal))
 })
 
-test('a validator that withholds its commitment from each voter in turn holds up a leader only twice', async () => {
-  // Its power and that of any voter exceed f.
+test('a validator that withholds its commitment from each voter in turn holds up a leader once per voter', async () => {
   const net = aNetwork({ count: 6, running: [0, 1, 2, 3, 4] })
   for (const [turn, victim] of [1, 1, 2, 3, 4, 1].entries()) {
     const proposal = net.propose(
@@ -194,7 +192,7 @@ test('a validator that withholds its commitment from each voter in turn holds up
   }
   assert.deepEqual(
     net.sentOf('request').map(({ from }) => from),
-    [1, 2],
+    [1, 2, 3, 4],
   )
 })
 
@@ -239,24 +237,21 @@ test("requests for another leader's block do not make a validator attach commitm
   assert.deepEqual(servedInFull(net, 2), [])
 })
 
-test('a validator that withholds a commitment at every height causes ever fewer requests', () => {
-  for (const count of [4, 100]) {
-    const voters = Array.from({ length: count - 1 }, () => ({ late: new LateAuthors(), until: 0 }))
-    let requests = 0
-    for (let height = 1; height <= 50_000; height++) {
-      const voter = voters[height % voters.length]
-      if (voter.until >= height) continue
-      voter.until = voter.late.note(0, height, count) ?? 0
-      requests += 1
-    }
-    assert.ok(requests <= 18 * voters.length, `${requests} requests`)
-  }
+test('a coalition that requests every commitment gets full proposals only for its members', async () => {
+  const net = aNetwork({ count: 7 })
+  const { blockId } = net.propose(0, net.commit(1))
+  const validators = [...net.ids.keys()]
+  for (const voter of [3, 5, 6]) net.send(voter, 0, encodeRecord({ kind: 'request', blockId, validators }))
+  await net.pass(2 * hopMs)
+  assert.deepEqual(servedInFull(net, 2), [3])
 })
 
-test('a commitment is attached only after repeated requests, for periods that double and are forgotten', () => {
-  const late = new LateAuthors()
-  const untils = [1, 22, 42, 45, 51, 88].map((height) => late.note(0, height, 4))
-  assert.deepEqual(untils, [undefined, undefined, 50, 50, 67, undefined])
+test('the attach record of release 0.4.0 is accepted, and changes nothing', async () => {
+  const net = aNetwork()
+  net.send(1, 0, new ByteWriter().u8(4).u16(1).u16(2).u64(100).finish())
+  await net.pass(hopMs)
+  assert.equal(net.nodes[0].peerScores.invalidCountOf(net.ids[1]), 0)
+  assert.deepEqual(servedInFull(net, 1), [])
 })
 
 test('a leader cannot frame a validator by naming commitments that it never signed', async () => {
@@ -268,8 +263,7 @@ test('a leader cannot frame a validator by naming commitments that it never sign
     await net.pass(5 * hopMs)
     assert.ok(!net.has(1, proposal))
   }
-  assert.equal(net.sentOf('reply').length, 2 * 3)
-  assert.deepEqual(net.sentOf('attach'), [])
+  assert.equal(net.sentOf('reply').length, 3)
   const penalties = net.ids.slice(0, 4).map((peer) => net.nodes[1].peerScores.invalidCountOf(peer))
   assert.deepEqual(penalties, [2, 0, 0, 0])
 })
