@@ -11,12 +11,10 @@ interface Watched {
   /** Durations are counted in ticks, so that a pause of this process does not count against its peers. */
   silentMs: number
   blockedMs: number
-  /** It carries no heartbeats, so only the muxer's keep-alive is certain to arrive. */
-  mayIdle: boolean
+  /** Set if it carries no heartbeats. Makes the peer send something. */
+  ping?: () => void
 }
 
-/** Interval of the muxer's pings on every connection. */
-export const keepAliveMs = 30_000
 const tickMs = 1_000
 /** Added to the ping or heartbeat interval, to tolerate a process that stalls for a few seconds. */
 const silenceGraceMs = 15_000
@@ -51,7 +49,7 @@ export class Activity {
 
   /** Watches a connection until it closes. */
   watch(peer: PeerId, connection: WatchedConnection): void {
-    const watched: Watched = { receivedBytes: 0, silentMs: 0, blockedMs: 0, mayIdle: false }
+    const watched: Watched = { receivedBytes: 0, silentMs: 0, blockedMs: 0 }
     const connections = this.#peers.get(peer) ?? new Map<WatchedConnection, Watched>()
     this.#peers.set(peer, connections.set(connection, watched))
     connection.addEventListener('message', ({ data }) => {
@@ -66,21 +64,32 @@ export class Activity {
     })
   }
 
-  /** Tolerates a longer silence on a watched connection that carries no heartbeats. */
-  allowIdle(peer: PeerId, connection: WatchedConnection): void {
+  /** Pings a watched connection that carries no heartbeats while it is idle, and closes it as soon as it is silent while
+   *  its peer is not. Votes sent on a dead connection are lost, and are not gossiped either. */
+  probe(peer: PeerId, connection: WatchedConnection, ping: () => void): void {
     const watched = this.#peers.get(peer)?.get(connection)
-    if (watched !== undefined) watched.mayIdle = true
+    if (watched !== undefined) watched.ping = ping
   }
 
   #tick(): void {
-    for (const connections of this.#peers.values())
+    const responsiveMs = this.#responsiveMs()
+    for (const [peer, connections] of this.#peers) {
       for (const [connection, watched] of connections) {
         watched.silentMs += tickMs
         watched.blockedMs = connection.writableNeedsDrain ? watched.blockedMs + tickMs : 0
-        const silentMaxMs = watched.mayIdle ? keepAliveMs + silenceGraceMs : this.#silentMaxMs()
-        if (watched.silentMs > silentMaxMs) connection.abort(new Error('the peer is silent'))
-        else if (watched.blockedMs > blockedMaxMs) connection.abort(new Error('the peer does not read'))
       }
+      for (const [connection, { silentMs, blockedMs, ping }] of connections) {
+        const isLeftBehind = ping !== undefined && silentMs > responsiveMs && this.#isHeard(peer)
+        if (isLeftBehind || silentMs > this.#silentMaxMs()) connection.abort(new Error('the peer is silent'))
+        else if (blockedMs > blockedMaxMs) connection.abort(new Error('the peer does not read'))
+        else if (silentMs > responsiveMs / 3) ping?.()
+      }
+    }
+  }
+
+  /** Stricter than not being silent, because the connections of a peer that stalls fall silent a heartbeat apart. */
+  #isHeard(peer: PeerId): boolean {
+    return this.#of(peer).some(({ silentMs }) => silentMs <= this.#responsiveMs() / 2)
   }
 
   /** Bytes received on the peer's open connections. */

@@ -14,7 +14,6 @@ import { pendingHandshakesMax } from '../peers/handshakes.ts'
 import type { Guards, Libp2pMetrics } from '../ports.ts'
 import { compactGossipLists, compactListsLike, withBoundedFrames } from '../patches/compact-lists.ts'
 import { withStreams } from '../patches/encrypter.ts'
-import { keepAliveMs } from './activity.ts'
 import { Listening } from './listening.ts'
 import { quietYamux } from '../patches/muxer.ts'
 import { decryptingJoined, noiseCrypto } from '../patches/noise-crypto.ts'
@@ -66,6 +65,8 @@ const pingTimeoutMaxMs = 20_000
 const inboundPerHostPerSecond = 50
 
 const readBufferBytesMax = 8 * MiB
+/** Interval of the muxer's pings on every connection. Release 0.4.0 closes a vote connection after 45 s without one. */
+const keepAliveMs = 30_000
 
 const muxer = quietYamux({
   keepAliveInterval: keepAliveMs,
@@ -92,6 +93,16 @@ export function transportOf(connection: Connection): MultiaddrConnection {
   const { maConn } = connection as { maConn?: MultiaddrConnection }
   if (maConn === undefined) throw new Error('the connection has no maConn: see libp2p.ts')
   return maConn
+}
+
+/** A function that sends a muxer's ping, which every release answers, unless one is pending.
+ *  @throws if this version of the library hides the muxer elsewhere. */
+export function pingerOf(connection: Connection): () => void {
+  const { muxer } = connection as { muxer?: { ping?: () => Promise<number> } }
+  if (muxer?.ping === undefined) throw new Error('the connection has no muxer.ping: see libp2p.ts')
+  const ping = muxer.ping.bind(muxer)
+  // A ping fails only on a connection that is closing.
+  return () => void ping().catch(() => undefined)
 }
 
 /** Creates a node that neither listens nor dials until `start()`. @throws if the seed is not 32 bytes or an address is

@@ -104,6 +104,15 @@ describe('vote connections', { concurrency: true }, () => {
     assert.equal(countOf(dialler, 'connections_renewed') + countOf(listener, 'connections_renewed'), 0)
   })
 
+  test('a vote connection that stops passing bytes is replaced', async (t) => {
+    const { listener, dialler, connections, untilOpened } = await aPair(t)
+    await untilOpened(1)
+    for (const way of ['there', 'back'] as const) connections[1]?.[way].hold()
+    await untilOpened(2)
+    await untilHeard(dialler, listener)
+    assert.equal(connections[0]?.isOpen(), true)
+  })
+
   test('a follower has one connection', async (t) => {
     const { listener, connections } = await aPair(t, 7)
     await waitFor('it is greeted', () => listener.network.chainPeers().length === 1)

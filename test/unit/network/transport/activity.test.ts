@@ -48,13 +48,45 @@ test('in a large network, a validator that sends only heartbeats stays connected
   assert.deepEqual([connection.failure, activity.isSilent(peer)], ['', false])
 })
 
-test('a connection without heartbeats lasts from one keep-alive to the next, and ends after 45 s', (t) => {
+/** Adds a connection without heartbeats, which answers pings while it is alive. */
+function aProbed(activity: Activity) {
+  const probed = Object.assign(new EventTarget(), {
+    writableNeedsDrain: false,
+    state: 'alive',
+    pings: 0,
+    abort: () => {
+      probed.state = 'closed'
+      probed.dispatchEvent(new Event('close'))
+    },
+  })
+  activity.watch(peer, probed)
+  activity.probe(peer, probed, () => {
+    probed.pings += 1
+    const pong = Object.assign(new Event('message'), { data: new Uint8Array(12) })
+    if (probed.state === 'alive') probed.dispatchEvent(pong)
+  })
+  return probed
+}
+
+test('an idle vote connection is pinged, and closed 6 s after it has died beside a live one', (t) => {
   const { activity, connection, pass } = aConnection(t)
-  activity.allowIdle(peer, connection)
-  pass(45)
-  assert.equal(connection.failure, '')
-  pass(1)
-  assert.equal(connection.failure, 'the peer is silent')
+  const probed = aProbed(activity)
+  pass(60, 'message')
+  assert.deepEqual([probed.state, probed.pings], ['alive', 20])
+  probed.state = 'dead'
+  pass(6, 'message')
+  assert.equal(probed.state, 'dead')
+  pass(1, 'message')
+  assert.deepEqual([probed.state, connection.failure], ['closed', ''])
+})
+
+test('a peer that stalls keeps its vote connection as long as the other one', (t) => {
+  const { activity, pass } = aConnection(t)
+  const probed = aProbed(activity)
+  probed.state = 'dead'
+  pass(2, 'message')
+  pass(23)
+  assert.equal(probed.state, 'dead')
 })
 
 test('a peer that reads slowly stays connected, and one that reads nothing does not', (t) => {
