@@ -2,7 +2,10 @@
 // durations, within the operator's bounds, so that an offline leader costs little. The estimator is TCP's
 // retransmission timer (RFC 6298): a smoothed mean and deviation. The timeout doubles for every view that ends without
 // a block, until a view is measured again. The timeout only decides when a validator abandons a view, so a bad estimate
-// costs time, never safety.
+// costs time, never safety. Slow leaders can raise it, but not above the operator's upper bound.
+//
+// leader-turns.ts measures whole turns, but this timer only has to last until a block is notarized. Twice the longest
+// recent turn would be simpler; between regions, it lets faulty leaders raise p99 by 20 to 120% more (simulated).
 
 /** RFC 6298, section 2. */
 const meanGain = 1 / 8

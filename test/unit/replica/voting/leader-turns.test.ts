@@ -48,22 +48,21 @@ test('nobody is judged until a few turns have been measured', () => {
   assert.deepEqual(turns.distrusted, [{ validator: 0, standing: 'on-probation' }])
 })
 
-test('a turn may take half as long again as usual, and up to twice as long where turns differ', () => {
-  const { turns, lead } = network()
-  assert.equal(turns.allowedMs, 30)
-  for (let at = 0; at < 32; at++) lead(at % 4, [5, 20, 20][at % 3])
-  assert.equal(turns.allowedMs, 40)
+test('a turn may take twice as long as usual', () => {
+  const { turns, leadOften } = network()
+  leadOften(4, 0, 40)
+  assert.deepEqual([turns.allowedMs, turns.distrusted], [40, []])
 })
 
 test('slow turns in a third of the heights do not raise what is allowed', () => {
   const { turns, lead } = network()
   for (let at = 0; at < 99; at++) lead(at % 3 === 0 ? self : 1, at % 3 === 0 ? 390 : usualMs)
-  assert.deepEqual([turns.usualMs, turns.allowedMs, turns.latestMs], [20, 30, 20])
+  assert.deepEqual([turns.usualMs, turns.allowedMs, turns.latestMs], [20, 40, 20])
 })
 
 test('a leader that is often slow is skipped, tried at every fourth height, and back after one timely turn', () => {
   const { turns, leadOften } = network()
-  assert.deepEqual(leadOften(5, 0, 40), ['trusted', 'trusted', 'trusted', 'trusted', 'skipped'])
+  assert.deepEqual(leadOften(5, 0, 50), ['trusted', 'trusted', 'trusted', 'trusted', 'skipped'])
   assert.deepEqual(turns.distrusted, [{ validator: 0, standing: 'skipped' }])
   assert.deepEqual(leadOften(5, 0), ['skipped', 'skipped', 'trusted', 'trusted', 'trusted'])
   assert.deepEqual(turns.distrusted, [])
@@ -71,17 +70,17 @@ test('a leader that is often slow is skipped, tried at every fourth height, and 
 
 test('a skipped turn is not held against its leader', () => {
   const { turns, leadOften } = network()
-  leadOften(4, 0, 40)
+  leadOften(4, 0, 50)
   assert.deepEqual(leadOften(3, 0), ['skipped', 'skipped', 'skipped'])
   // Slightly worse than the first leader's four slow turns.
-  leadOften(3, 1, 55)
+  leadOften(3, 1, 70)
   assert.deepEqual(turns.distrusted, [{ validator: 1, standing: 'skipped' }])
 })
 
 test('only time ends a probation, whether its turns are timely or not', () => {
   for (const tookMs of [usualMs, 390]) {
     const { clock, lead } = network()
-    lead(0, 190)
+    lead(0, 230)
     const sinceMs = clock.nowMs
     const standings = []
     while (standings.at(-1) !== 'trusted' && standings.length < 2_000) {
@@ -139,17 +138,17 @@ test('a view that starts while the finalization of the last one is under way bla
 
 test('where every leader is slow at times, it takes more slow turns to be skipped', () => {
   const { turns, lead, leadOften } = network()
-  for (const leader of [1, 2, 3]) lead(leader, 40)
+  for (const leader of [1, 2, 3]) lead(leader, 50)
   leadOften(2, 1)
-  leadOften(3, 0, 40)
+  leadOften(3, 0, 50)
   assert.deepEqual(turns.distrusted, [])
-  lead(0, 40)
+  lead(0, 50)
   assert.deepEqual(turns.distrusted, [{ validator: 0, standing: 'skipped' }])
 })
 
 test('one turn is enough to skip a leader that seems to be offline, in place of a slow one', () => {
   const { turns, lead, leadOften } = network()
-  leadOften(3, 1, 40)
+  leadOften(3, 1, 50)
   lead(0, Number.POSITIVE_INFINITY)
   assert.deepEqual(turns.distrusted, [{ validator: 0, standing: 'skipped' }])
 })
