@@ -96,11 +96,18 @@ interface Wanted {
   waitMaxMs?(): number | undefined
 }
 
+interface Request {
+  readonly askedMs: number
+  readonly abort: AbortController
+  /** A later request has ended first. */
+  isOvertaken: boolean
+}
+
 /** The requests for one piece of data. */
 export class HedgedFetch {
   readonly #holders: Holders
   readonly #wanted: Wanted
-  readonly #running = new Map<PeerId, { readonly askedMs: number; readonly abort: AbortController }>()
+  readonly #running = new Map<PeerId, Request>()
   #cancelTimer: () => void = () => undefined
 
   constructor(holders: Holders, wanted: Wanted) {
@@ -131,8 +138,9 @@ export class HedgedFetch {
   /** Cancels all requests. Call when the data has arrived, by whatever route, or is no longer wanted. */
   cancel(): void {
     this.#cancelTimer()
-    for (const [peer, { abort }] of this.#running) {
-      this.#release(peer, false)
+    for (const [peer, { abort, isOvertaken }] of this.#running) {
+      // Otherwise a silent peer would rank above one that said at once that it lacks the data.
+      this.#release(peer, isOvertaken)
       abort.abort()
     }
   }
@@ -140,10 +148,14 @@ export class HedgedFetch {
   #ask(peer: PeerId): void {
     const abort = new AbortController()
     this.#holders.onAsked(peer)
-    this.#running.set(peer, { askedMs: this.#holders.clock.elapsedMs(), abort })
+    this.#running.set(peer, { askedMs: this.#holders.clock.elapsedMs(), abort, isOvertaken: false })
     const watch = { signal: abort.signal, onBytes: () => undefined }
     void this.#wanted.request(peer, watch).then((isAnswered) => {
       if (abort.signal.aborted) return
+      for (const [earlier, request] of this.#running) {
+        if (earlier === peer) break
+        request.isOvertaken = true
+      }
       this.#release(peer, !isAnswered)
       this.advance()
       if (this.#running.size === 0) this.#wanted.onIdle?.()

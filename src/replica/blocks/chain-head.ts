@@ -60,6 +60,7 @@ export class ChainHead {
   readonly #selfAt: (height: Height) => ValidatorIndex | undefined
   readonly #trie: StateTrie
   #state: ChainState
+  #lastBlock: FinalBlock['block'] | undefined
 
   constructor(options: {
     store: ChainStore
@@ -88,6 +89,11 @@ export class ChainHead {
 
   get state(): ChainState {
     return this.#state
+  }
+
+  /** The last final block, if this process appended it. */
+  get lastBlock(): FinalBlock['block'] | undefined {
+    return this.#lastBlock
   }
 
   /** Chain-derived inputs to consensus at the next height (protocol L1, L2). */
@@ -174,6 +180,7 @@ export class ChainHead {
     })
     const settled = this.#mempool.settle(settlement)
     this.#batches?.settle(height)
+    this.#lastBlock = final.block
     this.#state = advance(this.#state, {
       block: final.block,
       batchIds: content.batchIds,

@@ -3,7 +3,7 @@
 import type { RequestWatch, VerifiedFrame } from '../../codec/index.ts'
 import type { CoreState } from '../../consensus/index.ts'
 import { HedgedFetch, Holders } from '../../sync/index.ts'
-import type { BlockId, Height, PeerId, ValidatorIndex } from '../../types/index.ts'
+import type { Block, BlockId, Height, PeerId, ValidatorIndex } from '../../types/index.ts'
 import { logFailure } from '../failed-requests.ts'
 import type { Clock, ConnectedPeer, Log, Transport } from '../ports.ts'
 import { holdingOf } from './height-view.ts'
@@ -20,6 +20,8 @@ interface BlockFetcherOptions {
 
 /** In the synchronous model, the next peer is asked this often, however distant the peers are. */
 const synchronousHedgeMs = 200
+/** Peers that may answer without the block before the next `retry`. All of them do if this node is far behind. */
+const answersMax = 4
 
 interface Wanted {
   readonly height: Height
@@ -28,8 +30,9 @@ interface Wanted {
   requestCount: number
   /** The peers that have answered since the last `retry`. */
   readonly answered: Set<PeerId>
-  /** One of them sent the block. */
-  isReceived: boolean
+  /** The block, if one of them sent it. */
+  received?: Block | undefined
+  onReceived?: (block: Block) => void
 }
 
 export class BlockFetcher {
@@ -56,7 +59,8 @@ export class BlockFetcher {
       return false
     }
     const requests = new HedgedFetch(this.#holders, {
-      candidates: () => (wanted.isReceived || this.#isOver(blockId, wanted) ? [] : this.#sourcesOf(wanted)),
+      candidates: () =>
+        wanted.received !== undefined || this.#isOver(blockId, wanted) ? [] : this.#sourcesOf(wanted),
       request: (peer, watch) =>
         this.#ask(blockId, wanted, peer, watch).catch((error: unknown) => {
           onFatal(error)
@@ -70,11 +74,17 @@ export class BlockFetcher {
       requests,
       requestCount: 0,
       answered: new Set(),
-      isReceived: false,
     }
     this.#wanted.set(blockId, wanted)
     this.retry()
     return true
+  }
+
+  /** Passes a wanted block on when it arrives. For a block that is already final, which the core no longer takes. */
+  whenReceived(blockId: BlockId, onReceived: (block: Block) => void): void {
+    const wanted = this.#wanted.get(blockId)
+    if (wanted?.received !== undefined) onReceived(wanted.received)
+    else if (wanted !== undefined) wanted.onReceived = onReceived
   }
 
   /** Call periodically. Asks again for the blocks that the replies so far did not bring. */
@@ -86,7 +96,7 @@ export class BlockFetcher {
     }
     for (const wanted of this.#wanted.values()) {
       wanted.answered.clear()
-      wanted.isReceived = false
+      wanted.received = undefined
       wanted.requests.advance()
     }
   }
@@ -108,6 +118,7 @@ export class BlockFetcher {
     const holding = peers
       .filter(({ validator }) => validator !== null && holders.has(validator))
       .map(({ peerId }) => peerId)
+    if (answered.size >= answersMax) return []
     if (answered.size > 0) return holding.filter((peer) => !answered.has(peer))
     const areWorthAsking = requestCount < 2 * holding.length && this.#holders.ranked(holding).length > 0
     return areWorthAsking ? holding : peers.map(({ peerId }) => peerId)
@@ -124,12 +135,15 @@ export class BlockFetcher {
       return []
     })
     if (!watch.signal.aborted) wanted.answered.add(peer)
-    const hasBlock = frames.some((frame) => frame.kind === 'block' && frame.block.id === blockId)
-    if (hasBlock) {
-      wanted.isReceived = true
+    const [block] = frames.flatMap((frame) =>
+      frame.kind === 'block' && frame.block.id === blockId ? frame.block : [],
+    )
+    if (block !== undefined) {
+      wanted.received = block
       wanted.requests.cancel()
+      wanted.onReceived?.(block)
     }
     for (const frame of frames) onFrame(frame, from)
-    return hasBlock
+    return block !== undefined
   }
 }

@@ -120,6 +120,12 @@ export class GossipRepair {
     if (!this.#isStopped && this.#blocks.want(blockId, holders)) this.#readSignedBlock(blockId)
   }
 
+  /** Call when a block is final and missing. If the request for it does not bring it, block sync will. */
+  awaitFinalBlock(blockId: BlockId, onBlock: (block: Block) => void): void {
+    this.#blocks.whenReceived(blockId, onBlock)
+    this.soon()
+  }
+
   /** The core evicts a block a few views after the one in which it was proposed, but a notarization of it can still
    *  appear later. Every leader must then re-propose that block, which honest validators may by now have only on
    *  disk. */

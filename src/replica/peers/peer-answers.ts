@@ -30,7 +30,7 @@ import { framesLacking, framesOfLater, framesSignedBy, holdingOf } from './heigh
 export interface PeerAnswersOptions {
   readonly genesis: Pick<Genesis, 'hash'>
   readonly core: CoreState
-  readonly head: Pick<ChainHead, 'state'>
+  readonly head: Pick<ChainHead, 'state' | 'lastBlock'>
   readonly store: Pick<
     ChainStore,
     | 'firstHeight'
@@ -75,10 +75,12 @@ export function createPeerAnswers(options: PeerAnswersOptions) {
       const frames = framesLacking(core, holding).concat(
         framesSignedBy(core, sets.members.get(from), holding),
       )
-      const wanted = wantedBlock === undefined ? undefined : core.blocks.get(wantedBlock)
-      return wanted === undefined || isUnsigned(wanted.block)
+      if (wantedBlock === undefined) return frames
+      // If a leader left the requester out, the others have often finalized the block by the time that they are asked.
+      const block = wantedBlock === head.lastBlock?.id ? head.lastBlock : core.blocks.get(wantedBlock)?.block
+      return block === undefined || isUnsigned(block)
         ? frames
-        : [encodeFrame({ kind: 'block', block: wanted.block }), ...frames]
+        : [encodeFrame({ kind: 'block', block }), ...frames]
     },
 
     /** Batches from the pool, a proposed block or the chain, as many as fit in one reply. */

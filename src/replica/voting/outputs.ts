@@ -40,6 +40,7 @@ export interface OutputsOptions {
   readonly work: Pick<BlockWork, 'execute' | 'batchesOf' | 'build' | 'appendFinal'>
   /** Asks peers for the current height's blocks and frames that this node lacks. */
   readonly gossipRepair: {
+    awaitFinalBlock(blockId: BlockId, onBlock: (block: Block) => void): void
     fetchBlock(blockId: BlockId, holders: readonly ValidatorIndex[]): void
     /** Schedules a request for the missing frames. The request also pushes this node's own frames. */
     soon(): void
@@ -107,7 +108,7 @@ export class Outputs {
   }
 
   #performLater(output: Output): void {
-    const { timers, work, gossipRepair, evidence, unbacked, onFatal } = this.#options
+    const { timers, gossipRepair, evidence, unbacked, onFatal } = this.#options
     switch (output.kind) {
       case 'arm-timer':
         timers.arm(output.timer, output.growth)
@@ -126,13 +127,19 @@ export class Outputs {
         gossipRepair.soon()
         return
       case 'append-block':
-        // A block without content or signature must be fetched, unless block sync gets it first.
-        if (output.block === undefined || isUnsigned(output.block)) gossipRepair.soon()
-        else work.appendFinal(output.finalization, output.block).catch(onFatal)
+        this.#append(output)
         return
       case 'evidence':
         if (!unbacked.isReplacement(output.pair)) evidence.report(output.pair)
     }
+  }
+
+  #append({ finalization, block }: Extract<Output, { kind: 'append-block' }>): void {
+    const { work, gossipRepair, onFatal } = this.#options
+    const append = (final: Block) => void work.appendFinal(finalization, final).catch(onFatal)
+    // A block without content or signature must be fetched, unless block sync gets it first.
+    if (block === undefined || isUnsigned(block)) gossipRepair.awaitFinalBlock(finalization.blockId, append)
+    else append(block)
   }
 
   /** D1, the write-ahead rule: persist the data that the signatures depend on, then sign through the signing record

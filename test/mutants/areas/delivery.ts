@@ -116,6 +116,11 @@ export default [
     killedBy: 'cannot stretch the wait for a batch',
   },
   {
+    name: 'fetched-final-block-dropped',
+    patch: { file: 'replica/peers/block-fetcher.ts', from: '      wanted.onReceived?.(block)\n', to: '' },
+    killedBy: 'a block that was requested is passed on',
+  },
+  {
     name: 'small-blocks-in-short-ranges',
     patch: { file: 'sync/block-sync.ts', from: 'max: 256', to: 'max: 32' },
     killedBy: 'block sync gets 256 small blocks per request',

@@ -192,3 +192,25 @@ test('a block is requested from the next peer after one and a half round trips, 
   await pass(5_000)
   assert.equal(seen.views, 2)
 })
+
+test('a block that was requested is passed on even if it becomes final before, or just after, it arrives', async () => {
+  const block = { id: 'ab'.repeat(32) } as Block
+  for (const waitMs of [0, 50]) {
+    const { gossipRepair, pass } = await anExchange({ view: async () => [{ kind: 'block', block }] })
+    const received: Block[] = []
+    gossipRepair.fetchBlock(block.id, [1])
+    await (waitMs > 0 ? pass(waitMs) : undefined)
+    gossipRepair.awaitFinalBlock(block.id, (each) => received.push(each))
+    await pass(50)
+    assert.deepEqual(received, [block])
+  }
+})
+
+test('a holder without the block passes the request on at once, up to four times in a row', async () => {
+  const holders = [1, 2, 3, 4, 5, 6]
+  const { gossipRepair, seen, pass } = await anExchange({ peers: holders })
+  gossipRepair.fetchBlock('ab'.repeat(32) as BlockId, holders)
+  await turn()
+  await pass(50)
+  assert.equal(seen.views, 4)
+})

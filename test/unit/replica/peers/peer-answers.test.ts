@@ -24,7 +24,7 @@ async function anAnsweringNode({ deltaMs }: { deltaMs?: number } = {}) {
   const answers = createPeerAnswers({
     genesis,
     core,
-    head: chain,
+    head: { state: chain.state, lastBlock: final.final.block },
     store,
     batches: pool,
     sets: { members: new Map([['peer 1', 1]]) },
@@ -52,6 +52,17 @@ test('batches are those of the pool and of the chain, in the order asked for; wh
   assert.deepEqual(
     frames.map((frame) => frame.kind === 'batch' && frame.batch.id),
     [stored.id, pooled.id],
+  )
+})
+
+test('a block that has just become final is still sent to a peer that asks for it', async () => {
+  const { final, answers, framesOf } = await anAnsweringNode()
+  const { id } = final.final.block
+  const holding = { ...answers.status().holding, height: 1 }
+  const frames = framesOf(answers.view({ holding, wantedBlock: id, pushed: [] }, 'peer 1'))
+  assert.deepEqual(
+    frames.map((frame) => frame.kind === 'block' && frame.block.id),
+    [id],
   )
 })
 

@@ -107,7 +107,7 @@ async function aDriverAt(finalHeight: number, options: TestOptions = {}) {
     proofs: new VrfProofs({ ...shared, keys: { proveVrf: () => assert.fail() } }),
     transport: { publish: () => {} },
     signing: options.signing,
-    gossipRepair: { fetchBlock: () => {}, soon: () => {} },
+    gossipRepair: { fetchBlock: () => {}, awaitFinalBlock: () => {}, soon: () => {} },
     evidence: { report: () => {} },
     submissions: { onVote: () => {} },
     admission: { settled: async () => {} },

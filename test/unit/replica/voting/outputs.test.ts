@@ -195,10 +195,10 @@ test('the core hears that a block is valid only if it was executed, and an unsig
   const actions: string[] = []
   const { outputs } = anOutputs({
     work: { appendFinal: async () => actions.push('appended') },
-    gossipRepair: { soon: () => actions.push('fetched') },
+    gossipRepair: { awaitFinalBlock: () => actions.push('fetched') },
   })
   const blocks = [undefined, ...[0, 1].map((byte) => ({ ...block, signature: Uint8Array.of(0, byte) }))]
-  await outputs.perform(blocks.map((each) => ({ kind: 'append-block', block: each })))
+  await outputs.perform(blocks.map((each) => ({ kind: 'append-block', finalization: {}, block: each })))
   assert.deepEqual(actions, ['fetched', 'fetched', 'appended'])
 })
 
