@@ -32,7 +32,9 @@ export async function within<T>(
   { signal, timeoutMs = Infinity, isWait }: Limits,
   run: (http: HttpOptions) => Promise<T>,
 ): Promise<T> {
-  if (signal === undefined && timeoutMs === Infinity) return run(http)
+  // A controller for each of many small calls would be most of their cost.
+  if (timeoutMs === Infinity && (signal === undefined || http.signal === undefined))
+    return run(cancellable(http, { signal }))
   const call = childOf(http.signal, signal)
   const deadline = Math.min(http.deadline ?? Infinity, http.now() + timeoutMs)
   const expire = () => call.abort(deadlinePassed)

@@ -2,7 +2,7 @@
 import { requireDuration } from '../core/durations.ts'
 import { cancelled, type ClientError, withOutcome } from '../core/errors.ts'
 import { type OptionNames, warnOfUnknown, warnOnce } from '../core/option-names.ts'
-import { unlessAborted } from '../core/signals.ts'
+import { childOf, unlessAborted } from '../core/signals.ts'
 import type { MessageState, OutgoingMessage } from '../json/replies.ts'
 import { type CallOptions, sizeOf, Stream } from './call.ts'
 import { listOf, mergedBytesMax } from './submission.ts'
@@ -99,6 +99,8 @@ export async function* sendMany(
   const spread = isAwaited ? windowPerNode.spreadAwaited : windowPerNode.spread
   const underWayMax = client.nodeCount * (isSpread ? spread : windowPerNode.ordered)
   const stream = new Stream()
+  // The arrays that have been read ahead end with the call.
+  const call = childOf(options.signal)
   const onOverQuota = (error: ClientError) => {
     // Nobody reads the results any more.
     if (stream.lastCall < 0) throw error
@@ -106,6 +108,7 @@ export async function* sendMany(
   }
   const callOptions = {
     ...options,
+    signal: call.signal,
     ...(options.onOverQuota && { onOverQuota }),
     ...(!isSpread && { [streamKey]: stream }),
   }
@@ -154,5 +157,6 @@ export async function* sendMany(
     }
   } finally {
     stream.lastCall = -1
+    call.abort()
   }
 }
