@@ -14,6 +14,8 @@ const memoryMs = 30_000
 /** The health of one address. Times are those of `performance.now`. */
 export class Endpoint {
   readonly origin: string
+  /** The last node of the client's chain that has responded here. */
+  nodeId: string | undefined
   heardAtMs = -Infinity
   /** The start of the oldest request since the last response. */
   askedAtMs: number | undefined

@@ -56,9 +56,9 @@ export class Transfer {
     })
     this.#silence.heard(0)
     const genesisHash = response.headers.get(chainHeader) ?? undefined
+    const nodeId = response.headers.get(nodeIdHeader) ?? undefined
     // A proxy's own errors name no node.
-    if (genesisHash !== undefined || response.status === 410)
-      endpoints.balancers.heard(node, response.headers.get(nodeIdHeader) ?? undefined)
+    if (genesisHash !== undefined || response.status === 410) endpoints.balancers.heard(node, nodeId)
     try {
       endpoints.responded(node, response.status, genesisHash)
     } catch (error) {
@@ -67,6 +67,7 @@ export class Transfer {
     }
     const finalHeight = Number(response.headers.get('diseq-final-height') ?? undefined)
     if (Number.isSafeInteger(finalHeight)) this.#endpoint.finalHeight = finalHeight
+    this.#endpoint.nodeId = nodeId ?? this.#endpoint.nodeId
     return response
   }
 

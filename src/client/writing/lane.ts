@@ -25,6 +25,8 @@ export class Lane {
   readonly #isOrdered: boolean
   readonly #isHandover: boolean
   #isIdentified = false
+  /** Whether several nodes of the client's chain have responded at the address. */
+  #isShared: boolean
   /** Undefined until a node has acknowledged something, and for one that is too old to say. */
   #nodeId: string | undefined
   /** The node has all log entries before this position, plus those at the positions in `#ahead`. */
@@ -43,6 +45,7 @@ export class Lane {
     this.#log = log
     this.#isOrdered = isOrdered
     this.#isHandover = start === 'handover'
+    this.#isShared = this.#isHandover
     this.failedAtMs = start === 'failure' ? nowMs : -Infinity
   }
 
@@ -116,10 +119,23 @@ export class Lane {
 
   async #post(http: OneNode, submission: Submission): Promise<Acknowledgement> {
     if (!this.#isIdentified) await identify(http)
-    const acknowledgement = await submitTo(http, submission, this.#nodeId)
+    const acknowledgement = await this.#submit(http, submission)
     this.#isIdentified = true
     if (this.#isOrdered) this.#nodeId ??= acknowledgement.reply.nodeId
     return acknowledgement
+  }
+
+  /** A node of release 0.4.0 and of another chain may take over the address at any time. So even where any of the chain's
+   *  nodes would do, a request names the one that was there last, until that shows a load balancer (protocol C1). */
+  async #submit(http: OneNode, submission: Submission): Promise<Acknowledgement> {
+    if (this.#nodeId !== undefined || this.#isShared) return submitTo(http, submission, this.#nodeId)
+    try {
+      return await submitTo(http, submission, http.endpoints.of(http.node).nodeId)
+    } catch (error) {
+      if (!(error instanceof ClientError) || error.code !== 'refused' || error.status !== 412) throw error
+      this.#isShared = true
+      return this.#submit(http, submission)
+    }
   }
 }
 
