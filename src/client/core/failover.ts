@@ -97,8 +97,9 @@ export async function firstAnswer<T>(
     race.abort()
   }
   if (end !== undefined && 'thrown' in end) throw end.thrown
-  if (end === undefined && http.signal?.aborted) throw cancelled(http.nodes[0] ?? '', http.signal)
   const result = { ...outcome(), ...end }
-  if (end !== undefined || result.hasNothing) endpoints.reports.tolerate(result.errors)
+  const isCancelled = end === undefined && http.signal?.aborted === true
+  if (end !== undefined || result.hasNothing || isCancelled) endpoints.reports.tolerate(result.errors)
+  if (isCancelled) throw cancelled(http.nodes[0] ?? '', http.signal)
   return result
 }

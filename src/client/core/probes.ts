@@ -2,7 +2,7 @@
 // it looks like one that is slow, or has nothing to send. A node whose disk has stalled counts as frozen too: it responds
 // to the probe, but will have no new block.
 import type { Endpoint } from './endpoints.ts'
-import { ClientError } from './errors.ts'
+import { Cancelled, ClientError } from './errors.ts'
 import { exchange, isDiskStalled } from './exchange.ts'
 import { at, type HttpOptions, type OneNode } from './options.ts'
 import { SharedWork } from './shared-work.ts'
@@ -33,15 +33,21 @@ export function unlessFrozen<T>(
   }).finally(() => watch.abort())
 }
 
-/** Resolves to true once the node is frozen while another one responds, or to false once `signal` aborts. */
-export async function untilFrozen(http: HttpOptions, node: string, signal: AbortSignal): Promise<boolean> {
+/** Resolves to true once the node is frozen while another one responds, or to false once `signal` aborts.
+ *  @param silenceMs how long the node may be silent before it is probed. */
+export async function untilFrozen(
+  http: HttpOptions,
+  node: string,
+  signal: AbortSignal,
+  silenceMs: () => number = () => suspicionMs,
+): Promise<boolean> {
   if (http.nodes.every((other) => other === node)) await sleep(Infinity, signal)
   const endpoint = http.endpoints.of(node)
   let waitMs = endpoint.isSuspect ? 0 : suspicionMs
   for (;;) {
     await sleep(waitMs, signal)
     if (signal.aborted) return false
-    waitMs = suspicionMs - (performance.now() - endpoint.heardAtMs)
+    waitMs = Math.min(suspicionMs, silenceMs() - (performance.now() - endpoint.heardAtMs))
     if (waitMs > 0 && !endpoint.isSuspect) continue
     const shared = probes.get(endpoint) ?? new SharedWork<boolean>()
     probes.set(endpoint, shared)
@@ -60,10 +66,11 @@ async function probe(http: HttpOptions, node: string, wanted: AbortSignal): Prom
     if (each !== node) await sleep(isSuspect ? headStartMs.suspect : headStartMs.usual, stalled.signal)
     const own = { ...at(http, each, done.signal), onBytes: undefined }
     const { status, body } = await exchange(own, { path: '/v1/status', timeoutMs: probeTimeoutMs }).catch(
-      (error: unknown) => ({
-        status: error instanceof ClientError && error.code === 'bad-reply' ? error.status : undefined,
-        body: undefined,
-      }),
+      (error: unknown) => {
+        const failure = error instanceof ClientError && !(error instanceof Cancelled) ? error : undefined
+        if (failure !== undefined) http.endpoints.reports.tolerate([failure])
+        return { status: failure?.code === 'bad-reply' ? failure.status : undefined, body: undefined }
+      },
     )
     if (isDiskStalled({ body })) {
       if (each === node) stalled.abort()

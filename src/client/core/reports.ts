@@ -28,7 +28,8 @@ export class FailureReports {
   #isDue(error: ClientError): boolean {
     const { node, code, status } = error
     if (isLasting(error)) {
-      const key = `${node} ${code} ${status}`
+      // A node of another chain responds with any status.
+      const key = `${node} ${code === 'other-chain' ? code : `${code} ${status}`}`
       return !this.#lasting.has(key) && this.#lasting.add(key).has(key)
     }
     const outage = this.#outages.get(node) ?? { sinceMs: performance.now(), isReported: false }

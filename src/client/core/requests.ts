@@ -113,20 +113,24 @@ function noteBusy(
 /** Repeats a request if another node behind the same address may have what this one lacks: the chain, a pruned block, or
  *  whatever `isAbsent` finds missing. */
 export async function fromAnyNode<R extends Pick<Reply, 'status' | 'nodeId'>>(
-  { node, endpoints: { balancers } }: OneNode,
+  { node, endpoints: { balancers, reports } }: OneNode,
   send: () => Promise<R>,
   isAbsent?: (reply: R) => boolean,
 ): Promise<R> {
+  let skipped: ClientError[] = []
   for (let repeats = 0; ; repeats++) {
     try {
       const reply = await send()
+      reports.tolerate(skipped)
       if (repeats > 0 && reply.status === 200) balancers.contradicted(node, reply.nodeId)
       const lack = isPruned(reply) ? 'pruned' : isAbsent?.(reply) && 'absent'
       if (!lack || !balancers.isWorthRepeating(node, lack, repeats)) return reply
     } catch (error) {
       // An older node ignores the chain that a request names, and may have stored its messages.
       const isForeign = error instanceof ClientError && error.code === 'other-chain' && error.status !== 202
+      if (!isForeign) reports.tolerate(skipped)
       if (!isForeign || !balancers.isWorthRepeating(node, 'foreign', repeats)) throw error
+      skipped = [error]
     }
   }
 }

@@ -5,7 +5,7 @@ import { at, type HttpOptions, type OneNode } from '../core/options.ts'
 import { untilFrozen } from '../core/probes.ts'
 import { fromAnyNode } from '../core/requests.ts'
 import { childOf } from '../core/signals.ts'
-import { chainHeader, nodeIdHeader, Transfer } from '../core/transfer.ts'
+import { chainHeader, nodeIdHeader, suspicionMs, Transfer } from '../core/transfer.ts'
 import { unreachable } from '../core/unreachable.ts'
 import { type FollowedBlock, followedFromJson } from '../json/replies.ts'
 import { EventReader, type ServerEvent } from './event-stream.ts'
@@ -13,6 +13,8 @@ import { isLagging } from './latest.ts'
 
 /** Nodes send something at least every 15 seconds. */
 const patience = { timeoutMs: 45_000, isHeld: false, isEndless: true }
+/** The longer a stream has had no block, the less often its node is probed (protocol C6). */
+const probes = { idleShare: 1 / 4, maxMs: 10_000 }
 
 export type StreamUpdate =
   | { readonly kind: 'open'; readonly genesisHash: string | undefined }
@@ -37,7 +39,12 @@ export async function* readUpdates(
 ): AsyncGenerator<StreamUpdate> {
   const stop = childOf(http.signal)
   const { signal } = stop
-  void untilFrozen(http, node, signal).then(() => stop.abort(new Error('it has stopped responding')))
+  let activeAtMs = performance.now()
+  const silenceMs = () =>
+    Math.min(probes.maxMs, Math.max(suspicionMs, probes.idleShare * (performance.now() - activeAtMs)))
+  void untilFrozen(http, node, signal, silenceMs).then(() =>
+    stop.abort(new Error('it has stopped responding')),
+  )
   // Heartbeats reveal a node that falls behind later, but they take half a minute.
   void isLagging({ ...http, busyTimeoutMs: 0, signal }, node).then(
     (isBehind) => isBehind && stop.abort(new Error('it is behind another node')),
@@ -63,7 +70,10 @@ export async function* readUpdates(
     if (isOver) yield { kind: 'position', height: wanted.to }
     const events = new EventReader(maxReplyBytes, () => tooLarge(node))
     for await (const chunk of opened.transfer.chunksOf(response))
-      for (const event of events.after(chunk)) yield* meaningOf(event, node)
+      for (const event of events.after(chunk)) {
+        if (event.name === 'block') activeAtMs = performance.now()
+        yield* meaningOf(event, node)
+      }
   } catch (error) {
     if (signal.aborted) throw unreachable(node, signal.reason)
     const isSilent = error instanceof ClientError && error.code === 'timeout'
