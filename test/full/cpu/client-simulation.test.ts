@@ -1,0 +1,125 @@
+// The real client and consumer under faults, in virtual time (docs/internals/reliability.md#the-client-simulator).
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { generateScenario } from '../../support/client-simulation/generate.ts'
+import { run } from '../../support/client-simulation/run.ts'
+import { passes, send } from '../../support/client-simulation/scripted.ts'
+import { isLong } from '../../support/extent.ts'
+import { testSeed } from '../../support/seed.ts'
+
+test('a simulated client keeps every rule under random faults', async () => {
+  for (let seed = testSeed; seed < testSeed + (isLong ? 1_000 : 24); seed++) {
+    const { violation } = await run(generateScenario(seed))
+    assert.equal(
+      violation,
+      undefined,
+      `${violation?.text}\nnpm run simulate:client -- --seed ${seed} --trace`,
+    )
+  }
+})
+
+test('a seed repeats a simulated client event by event', async () => {
+  const traces: [string[], string[]] = [[], []]
+  for (const trace of traces) await run(generateScenario(testSeed), { onTrace: (line) => trace.push(line) })
+  assert.ok(traces[0].length > 10)
+  assert.deepEqual(traces[0], traces[1])
+})
+
+test('a simulated client does not fail over to another chain', async () => {
+  // A client with nothing to resend has no other reason to ask the next node before it posts.
+  for (const steps of [[send(5_000)], [send(2_000), send(5_000)]])
+    await passes({
+      isForeignOld: true,
+      writer: { addresses: ['node0', 'foreign', 'node1'], steps },
+      faults: [{ kind: 'crash', node: 0, atMs: 3_000, forMs: 5_000 }],
+    })
+})
+
+test('a simulated client posts nothing to another chain behind its load balancer', async () => {
+  await passes({
+    writer: {
+      addresses: ['balancer'],
+      isSpread: true,
+      steps: [2_000, 4_000, 4_100, 4_200].map((atMs) => send(atMs)),
+    },
+    faults: [{ kind: 'other-chain', address: 'balancer', atMs: 3_000, forMs: 3_000 }],
+  })
+})
+
+test('simulated calls end by their deadlines while a node is not ready', async () => {
+  const steps = [
+    send(2_000),
+    send(2_900, { isFinalAwaited: true, waitTimeoutMs: 2_500 }),
+    { atMs: 4_000, kind: 'wait', timeoutMs: 2_500 } as const,
+    send(4_000, { timeoutMs: 2_500 }),
+    send(4_000, { abortAfterMs: 1_500 }),
+  ]
+  await passes({
+    writer: { steps },
+    faults: [
+      { kind: 'partition', node: 0, atMs: 1_900, forMs: 15_000 },
+      { kind: 'not-ready', address: 'node0', atMs: 3_000, forMs: 15_000 },
+    ],
+  })
+})
+
+test('a simulated client replaces a dead HTTP/2 connection', async () => {
+  await passes({
+    writer: { transport: 'http2', steps: [send(2_000), send(4_000)] },
+    reader: { transport: 'http2' },
+    faults: [{ kind: 'dead-connections', address: 'node0', atMs: 3_000, forMs: 0 }],
+  })
+})
+
+test('a simulated client keeps its order when it fails over to a load balancer', async () => {
+  for (const node of [1, 2])
+    await passes({
+      writer: { addresses: ['node0', 'balancer'], steps: [send(3_100), send(5_000), send(5_001)] },
+      faults: [
+        { kind: 'partition', node: 0, atMs: 3_000, forMs: 8_000 },
+        { kind: 'lag', node, atMs: 3_000, forMs: 8_000 },
+        { kind: 'crash', node: 0, atMs: 4_000, forMs: 6_000 },
+      ],
+    })
+})
+
+test('a simulated sendMany that fails leaves none of its later arrays running', async () => {
+  const how = {
+    kind: 'sendMany',
+    count: 3,
+    isGroup: true,
+    isFinalAwaited: true,
+    waitTimeoutMs: 1_000,
+  } as const
+  await passes({
+    writer: { steps: [send(3_000, how)] },
+    faults: [{ kind: 'partition', node: 0, atMs: 2_000, forMs: 5_000 }],
+  })
+})
+
+test('a simulated client reports a node of another chain once, whatever it was asked', async () => {
+  await passes({
+    writer: {
+      addresses: ['foreign', 'node0'],
+      steps: [send(3_000), { atMs: 3_500, kind: 'wait' }],
+    },
+    faults: [{ kind: 'partition', node: 0, atMs: 2_000, forMs: 3_000 }],
+  })
+})
+
+test('simulated readers of several nodes make few requests while the chain is idle', async () => {
+  for (const kind of ['consume', 'stream'] as const)
+    await passes({ endsIdle: true, reader: { kind, addresses: ['node0', 'node1'], timeoutMs: 30_000 } })
+})
+
+test('a simulated client that spreads its load notices an old node of another chain at a known address', async () => {
+  await passes({
+    isForeignOld: true,
+    writer: {
+      addresses: ['node0', 'node1'],
+      isSpread: true,
+      steps: [2_000, 2_100, 9_000, 9_100].map((atMs) => send(atMs)),
+    },
+    faults: [{ kind: 'other-chain', address: 'node0', atMs: 8_000, forMs: 3_000 }],
+  })
+})

@@ -1,0 +1,65 @@
+// Breaches of the client's rules that its simulator must notice.
+import type { Mutant } from '../index.ts'
+
+export default [
+  {
+    name: 'first-post-goes-to-an-unknown-chain',
+    patch: { file: 'client/writing/lane.ts', from: 'if (!this.#isIdentified) await identify(http)', to: '' },
+    killedBy: 'a simulated client does not fail over to another chain',
+  },
+  {
+    name: 'post-names-no-chain',
+    patch: { file: 'client/core/exchange.ts', from: '...(chain && { [chainHeader]: chain }), ', to: '' },
+    killedBy: 'a simulated client posts nothing to another chain behind its load balancer',
+  },
+  {
+    name: 'unordered-post-names-no-node',
+    patch: { file: 'client/writing/lane.ts', from: 'http.endpoints.of(http.node).nodeId', to: 'undefined' },
+    killedBy: 'a simulated client that spreads its load notices an old node of another chain',
+  },
+  {
+    name: 'busy-node-has-its-own-deadline',
+    patch: {
+      file: 'client/core/requests.ts',
+      from: 'return retry(http, onLiveConnection,',
+      to: 'return retry({ ...http, signal: undefined, deadline: undefined }, onLiveConnection,',
+    },
+    killedBy: 'simulated calls end by their deadlines while a node is not ready',
+  },
+  {
+    name: 'dead-connection-is-reused',
+    patch: {
+      file: 'client/core/connections.ts',
+      from: 'if (currentOf.get(this.#origin) !== this) return',
+      to: 'return',
+    },
+    killedBy: 'a simulated client replaces a dead HTTP/2 connection',
+  },
+  {
+    name: 'resend-binds-no-node',
+    patch: [
+      {
+        file: 'client/writing/lane.ts',
+        from: 'const { reply } = await this.#post(http, submission)',
+        to: 'await submitTo(http, submission, undefined); const reply = { nodeId: this.#nodeId }',
+      },
+      { file: 'client/writing/lane.ts', from: 'http.endpoints.of(http.node).nodeId', to: 'undefined' },
+    ],
+    killedBy: 'a simulated client keeps its order when it fails over to a load balancer',
+  },
+  {
+    name: 'arrays-outlive-send-many',
+    patch: { file: 'client/writing/send-many.ts', from: 'call.abort()', to: '' },
+    killedBy: 'a simulated sendMany that fails leaves none of its later arrays running',
+  },
+  {
+    name: 'other-chain-is-reported-for-each-status',
+    patch: { file: 'client/core/reports.ts', from: "code === 'other-chain' ? code :", to: 'false ? code :' },
+    killedBy: 'a simulated client reports a node of another chain once, whatever it was asked',
+  },
+  {
+    name: 'idle-stream-keeps-probing',
+    patch: { file: 'client/reading/node-stream.ts', from: 'idleShare: 1 / 4', to: 'idleShare: 0' },
+    killedBy: 'simulated readers of several nodes make few requests while the chain is idle',
+  },
+] satisfies Mutant[]

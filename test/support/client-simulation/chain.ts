@@ -1,0 +1,135 @@
+// A network of the node simulator's replicas, and the log that it finalizes.
+import { defaultLimits, setOfGenesis } from '../../../src/codec/index.ts'
+import { sha256 } from '../../../src/crypto/native/index.ts'
+import { goodSignatures } from '../../../src/network/frames/verify.ts'
+import { type Trust, trustedSet, withSets } from '../../../src/proofs/trust.ts'
+import type { FinalEvent } from '../../../src/replica/index.ts'
+import { genesisOf, peerIdOfNode } from '../../../src/simulation/genesis.ts'
+import { SimulatedNode } from '../../../src/simulation/node.ts'
+import type { Common } from '../../../src/simulation/process.ts'
+import { fakeSchemes, identityOf } from '../../../src/simulation/schemes.ts'
+import { Links } from '../../../src/simulation/world/links.ts'
+import { NetworkConditions } from '../../../src/simulation/world/network-conditions.ts'
+import { Random } from '../../../src/simulation/world/random.ts'
+import type { Genesis } from '../../../src/types/index.ts'
+import { errorStack } from '../../../src/util/errors.ts'
+import type { Context } from './history.ts'
+import type { ChainPlan } from './scenario.ts'
+
+/** A final message. Its text names it. */
+export interface Entry {
+  readonly text: string
+  readonly namespace: string | undefined
+  readonly height: number
+  readonly index: number
+}
+
+const settings = {
+  viewTimeoutMs: 600,
+  viewTimeoutMinMs: 400,
+  viewTimeoutCapMs: 2_000,
+  finalizeTimeoutMs: 400,
+  proposalGraceMs: 20,
+  emptyBlockIntervalMs: 0,
+  statusIntervalMs: 5_000,
+  poolMaxBytes: 64 * 1024 * 1024,
+  poolMaxBatches: 2_000,
+  batchMaxBytes: 256 * 1024,
+  backlogMaxMs: 4_000,
+}
+
+export class Chain {
+  readonly genesis: Genesis
+  readonly trust: Trust
+  readonly nodes: SimulatedNode[] = []
+  readonly links: Links
+  readonly conditions: NetworkConditions
+  readonly log: Entry[] = []
+  /** The texts of all messages that a node may have stored. */
+  readonly stored = new Set<string>()
+  /** Called when a node's process has started or died. */
+  onChange: (node: number) => void = () => undefined
+  readonly #context: Context
+  #height = 0
+
+  constructor(plan: ChainPlan, context: Context) {
+    const { seed, validators, rules, batchMaxDelayMs, latencyMs } = plan
+    const powers = Array<number>(validators).fill(1)
+    const limits = defaultLimits
+    this.#context = context
+    this.genesis = genesisOf({ seed, powers, faultModel: 'crash', limits, genesisRules: rules })
+    // No genesis file may have eras this short, so there is none to parse.
+    const verifier = { genesis: this.genesis, sha256, verifySignature: fakeSchemes.verifySignature }
+    this.trust = withSets(verifier, [trustedSet(this.genesis, 1, setOfGenesis(this.genesis))])
+    const distance = { kind: 'uniform', minMs: latencyMs / 2, maxMs: latencyMs } as const
+    this.conditions = new NetworkConditions({ seed, distance })
+    this.links = new Links({
+      nodes: this.nodes,
+      groups: undefined,
+      holdsCommitments: false,
+      omitsCertificates: false,
+      conditions: this.conditions,
+      scheduler: context.clock,
+      trace: () => undefined,
+      onCarried: () => undefined,
+    })
+    const common: Common = {
+      genesis: this.genesis,
+      settings: { ...settings, batchMaxDelayMs },
+      schemes: fakeSchemes,
+      delegations: [],
+      good: goodSignatures(),
+      hasImmediateTries: true,
+      scheduler: context.clock,
+    }
+    for (let number = 0; number < validators; number++) {
+      const node = this.#createNode(number, common, seed)
+      node.history.keepsEras = number === plan.pruningNode
+      this.nodes.push(node)
+    }
+  }
+
+  #createNode(number: number, common: Common, seed: number): SimulatedNode {
+    const ignore = () => undefined
+    const node: SimulatedNode = new SimulatedNode({
+      number,
+      validator: number,
+      peerId: peerIdOfNode(number),
+      identity: identityOf(number),
+      common,
+      random: Random.stream(seed, `node ${number}`),
+      pageRandom: Random.stream(seed, `pages ${number}`),
+      trieRandom: Random.stream(seed, `trie ${number}`),
+      events: {
+        onBroadcast: (frame) => this.links.broadcast(node, frame),
+        peers: () => this.links.peersOf(node),
+        carry: (request) => this.links.carry(node, request),
+        reportedHeight: () => this.#height,
+        onFinal: (event) => this.#onFinal(event),
+        onStarted: () => this.onChange(number),
+        onCrashed: () => this.onChange(number),
+        onFatal: (error) => this.#context.violate('node', errorStack(error)),
+        onSeen: ignore,
+        onStep: ignore,
+        onBlamed: ignore,
+        onJoined: ignore,
+        onDiscarded: ignore,
+        onLog: ignore,
+      },
+    })
+    return node
+  }
+
+  #onFinal({ height, messages }: FinalEvent): void {
+    if (height <= this.#height) return
+    this.#height = height
+    const entries = messages.map(({ message: { data, namespace } }, index) => ({
+      text: Buffer.from(data).toString(),
+      namespace,
+      height,
+      index,
+    }))
+    this.log.push(...entries)
+    this.#context.trace(this.genesis.chainId, `block ${height}: ${entries.map(({ text }) => text).join(' ')}`)
+  }
+}

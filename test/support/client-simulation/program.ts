@@ -1,0 +1,123 @@
+// What writers and readers have in common: a `fetch`, the client's options, and calls that must end on time and leave
+// nothing behind.
+import { getEventListeners } from 'node:events'
+import { ClientError, type ClientOptions, PrunedError } from '../../../src/index.ts'
+import { Random } from '../../../src/simulation/world/random.ts'
+import { errorMessage, errorStack } from '../../../src/util/errors.ts'
+import { SimulatedFetch } from './fetch.ts'
+import type { Context } from './history.ts'
+import { misconfigured, type ProgramPlan, type Scenario } from './scenario.ts'
+import { originOf, type World } from './world.ts'
+
+/** Timers are rounded up. */
+const slackMs = 2
+
+export interface Call {
+  readonly signal: AbortSignal
+  abort(): void
+  /** The call may give up after `ms` from now. It must have ended by then, or by `graceMs` if that is later. */
+  limit(why: string, ms: number | undefined, graceMs?: number): void
+  /** Whether one of its limits has been reached. */
+  isDue(): boolean
+}
+
+export class Program {
+  readonly network: SimulatedFetch
+  readonly options: ClientOptions
+  /** The messages of the failures that the client has reported without throwing. */
+  readonly #reported = new Set<string>()
+  readonly #thrown = new Set<string>()
+  readonly #name: string
+  readonly #context: Context
+  readonly #calls = new Set<{ readonly title: string }>()
+
+  constructor(plan: ProgramPlan, scenario: Scenario, world: World, context: Context) {
+    const { name, addresses, transport, timeoutMs } = plan
+    this.#name = name
+    this.#context = context
+    const random = Random.stream(scenario.seed, name)
+    const isHttp2 = transport === 'http2'
+    this.network = new SimulatedFetch({ name, isHttp2, addresses: world.addresses, random, context })
+    const token = scenario.hasTokens ? () => world.token : undefined
+    this.options = {
+      nodes: addresses.map((address) => ({ url: originOf(address), token })),
+      timeoutMs,
+      ...(transport === 'own' && { fetch: (input, init) => this.network.fetch(input, { ...init }) }),
+    }
+  }
+
+  get openCalls(): string[] {
+    return [...this.#calls].map(({ title }) => title)
+  }
+
+  /** Runs one call of the library. @returns its error, if it failed. */
+  async call(
+    title: string,
+    action: (call: Call) => Promise<unknown>,
+  ): Promise<ClientError | PrunedError | undefined> {
+    const { clock, trace } = this.#context
+    const open = { title }
+    const controller = new AbortController()
+    let dueMs = Infinity
+    const limit = (why: string, ms: number | undefined, graceMs = 0) => {
+      if (ms === undefined) return
+      dueMs = Math.min(dueMs, clock.nowMs + ms)
+      clock.after(Math.max(ms, graceMs) + slackMs, () => {
+        if (this.#calls.has(open)) this.violate('deadline', `${title} has outlasted ${why}`)
+      })
+    }
+    const abort = () => {
+      if (!this.#calls.has(open)) return
+      trace(this.#name, `aborts ${title}`)
+      limit('its abort', 0)
+      controller.abort()
+    }
+    trace(this.#name, `calls ${title}`)
+    this.#calls.add(open)
+    try {
+      await action({ signal: controller.signal, abort, limit, isDue: () => clock.nowMs >= dueMs - slackMs })
+      trace(this.#name, `${title} returns`)
+      return undefined
+    } catch (error) {
+      trace(this.#name, `${title} throws ${(error as ClientError).code}: ${errorMessage(error)}`)
+      this.#thrown.add(errorMessage(error))
+      if (error instanceof ClientError || error instanceof PrunedError) return error
+      this.violate('errors', `${title} throws ${errorStack(error)}`)
+      return undefined
+    } finally {
+      this.#calls.delete(open)
+      clock.after(0, () => this.#checkLeftovers(title, controller.signal))
+    }
+  }
+
+  /** Records a warning, or a call of `onFailure`. A cause that cannot heal is reported once. */
+  noteReport(text: string): void {
+    this.#context.trace(this.#name, `is told: ${text}`)
+    const isLasting = misconfigured.some((name) => text.includes(originOf(name)))
+    if (isLasting && this.#reported.has(text)) this.violate('reports', `is told twice: ${text}`)
+    this.#reported.add(text)
+  }
+
+  /** Call when the program is done with a client, which must have reported each misconfigured address that it met. */
+  closeClient(): void {
+    const told = [...this.#reported, ...this.#thrown]
+    for (const origin of misconfigured.map(originOf))
+      if (this.network.heard.has(origin) && !told.some((text) => text.includes(origin)))
+        this.violate('reports', `is never told of ${origin}`)
+    for (const set of [this.#reported, this.#thrown, this.network.heard]) set.clear()
+  }
+
+  violate(check: string, text: string): void {
+    this.#context.violate(check, `${this.#name}: ${text}`)
+  }
+
+  #checkLeftovers(title: string, signal: AbortSignal): void {
+    if (this.#calls.size > 0) return
+    const left = [
+      ...this.network.openRequests,
+      ...this.#context.clock.timersOf(this.#name),
+      ...getEventListeners(signal, 'abort').map(() => 'a listener of its signal'),
+    ]
+    if (left.length > 0) this.violate('leftovers', `the last call, ${title}, has left ${left.join(', ')}`)
+  }
+}

@@ -1,0 +1,107 @@
+// A run as plain data.
+import type { Genesis } from '../../../src/types/index.ts'
+
+export interface ChainPlan {
+  readonly seed: number
+  /** In the crash model, so that three tolerate one failure. */
+  readonly validators: number
+  readonly rules: Pick<Genesis, 'protocol' | 'eraBlocks'> | undefined
+  readonly pruningNode: number | undefined
+  readonly batchMaxDelayMs: number
+  readonly latencyMs: number
+}
+
+/** How a load balancer chooses among its nodes that are up. */
+export type Balancing = 'round-robin' | 'random' | 'by-connection' | 'first'
+
+/** `node0` and so on lead to one node each. `foreign` is a node of another chain, and `untrusted` has a self-signed
+ *  certificate. */
+export type AddressName = `node${number}` | 'balancer' | 'foreign' | 'untrusted'
+
+/** These never serve a client. */
+export const misconfigured: readonly AddressName[] = ['foreign', 'untrusted']
+
+export type NodeFault = 'crash' | 'freeze' | 'partition' | 'lag'
+export type AddressFault =
+  | 'dead-connections'
+  | 'half-open-connections'
+  | 'reset'
+  | 'outage'
+  | 'lost-replies'
+  | 'cut-replies'
+  | 'gateway-timeouts'
+  | 'rate-limited'
+  | 'not-ready'
+  | 'proxy-503'
+  | 'redirect'
+  | 'other-chain'
+
+export type Fault = { readonly atMs: number; readonly forMs: number } & (
+  | { readonly kind: NodeFault; readonly node: number }
+  | { readonly kind: AddressFault; readonly address: AddressName }
+  /** The nodes and the clients each get a new token at some time within `forMs`. */
+  | { readonly kind: 'token-rotation' }
+)
+
+/** The ways in which a call may end early. */
+export interface Limits {
+  readonly timeoutMs?: number
+  readonly abortAfterMs?: number
+}
+
+export type Step = { readonly atMs: number } & Limits &
+  (
+    | {
+        readonly kind: 'send' | 'sendMany'
+        readonly namespace: string
+        /** Messages of `send`, or arrays of `sendMany`. */
+        readonly count: number
+        readonly isGroup?: boolean
+        readonly isFinalAwaited?: boolean
+        readonly waitTimeoutMs?: number
+      }
+    /** These concern the writer's last acknowledged message. */
+    | { readonly kind: 'wait' | 'message' }
+  )
+
+export interface ProgramPlan {
+  readonly name: string
+  readonly addresses: readonly AddressName[]
+  /** `own` is the option `fetch`, over HTTP/1.1 with its own pool. The others replace the global one. */
+  readonly transport: 'own' | 'http1' | 'http2'
+  /** The client's option: how long a node may be silent. */
+  readonly timeoutMs: number
+}
+
+export interface WriterPlan extends ProgramPlan {
+  /** Otherwise the client is bound to the chain that it sees first. */
+  readonly isChainGiven: boolean
+  readonly fanout: number
+  readonly isSpread: boolean
+  readonly steps: readonly Step[]
+}
+
+export interface ReaderPlan extends ProgramPlan {
+  readonly kind: 'consume' | 'stream'
+  readonly namespace: string
+  /** When the reader is cancelled, and resumes from its position. */
+  readonly restartsMs: readonly number[]
+}
+
+export interface Scenario {
+  readonly seed: number
+  readonly chain: ChainPlan
+  readonly balancer: { readonly nodes: readonly number[]; readonly balancing: Balancing }
+  /** Nodes that behave like release 0.4.0, in that they ignore the chain that a request names. */
+  readonly oldNodes: readonly number[]
+  /** An old foreign node has another id than the chain's nodes, and never joins the load balancer. */
+  readonly isForeignOld: boolean
+  readonly hasTokens: boolean
+  /** Whether the run ends with a minute without messages. */
+  readonly endsIdle: boolean
+  readonly faults: readonly Fault[]
+  readonly writer: WriterPlan
+  readonly reader: ReaderPlan
+  /** All faults have ended by then, and all steps have started. Dead connections stay dead. */
+  readonly healMs: number
+}
