@@ -55,11 +55,14 @@ test('a writer sends to another node of a balancer only when its earlier message
   ])
 })
 
-test('a writer that spreads its messages takes any node of a balancer', async () => {
+test('a writer that spreads its messages takes any node of a balancer, after one refusal', async () => {
   const { log, options } = balancerOf([new FakeNode(), new FakeNode()])
   const client = new Client({ ...options, isSpread: true })
-  for (const text of ['one', 'two']) await client.send(aMessage(text))
-  assert.deepEqual(log, ['0 /v1/messages 202', '1 /v1/messages 202'])
+  for (const text of ['one', 'two', 'three', 'four']) await client.send(aMessage(text))
+  assert.deepEqual(
+    log.map((line) => line.replace(' /v1/messages', '')),
+    ['0 202', '1 412', '0 202', '1 202', '0 202'],
+  )
 })
 
 test('a wait outlasts the nodes of a balancer that do not know the message yet, and ends if none does', async () => {
