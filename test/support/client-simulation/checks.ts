@@ -57,7 +57,8 @@ export function checkFailover({ plan, failures, program }: Writer | Reader, scen
     !faults.some((fault) => 'address' in fault && fault.address === name) &&
     !nodesAt(name, scenario).some((node) => faulty.has(node) || node === chain.pruningNode)
   const sound = plan.addresses.find(isSound)
-  const [first] = failures
+  // `stream` is documented to end at a node of another chain.
+  const first = failures.find(({ title, error }) => title !== 'stream' || error.code !== 'other-chain')
   if (first === undefined || sound === undefined || mayHalt || scenario.hasTokens) return
   program.violate(
     'failover',

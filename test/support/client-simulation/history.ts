@@ -28,3 +28,9 @@ export interface Sighting {
   readonly height: number | undefined
   readonly index: number | undefined
 }
+
+/** A call that has thrown. */
+export interface Failure {
+  readonly title: string
+  readonly error: Error & { readonly code: string }
+}

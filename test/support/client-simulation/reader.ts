@@ -2,7 +2,7 @@
 import { Client, type Cursor, consume } from '../../../src/index.ts'
 import type { Chain, Entry } from './chain.ts'
 import { startMs } from './generate.ts'
-import type { Context, Sighting } from './history.ts'
+import type { Context, Failure, Sighting } from './history.ts'
 import { Program } from './program.ts'
 import type { ReaderPlan, Scenario } from './scenario.ts'
 import type { World } from './world.ts'
@@ -10,7 +10,7 @@ import type { World } from './world.ts'
 export class Reader {
   readonly plan: ReaderPlan
   readonly program: Program
-  readonly failures: { readonly title: string; readonly error: Error }[] = []
+  readonly failures: Failure[] = []
   readonly #chain: Chain
   readonly #context: Context
   #count = 0

@@ -1,7 +1,7 @@
 // A program that sends messages through one `Client`, and records what the client tells it.
 import { Client, ClientError, type MessageState, type OutgoingMessage } from '../../../src/index.ts'
 import { startMs } from './generate.ts'
-import type { Context, Sent, Sighting } from './history.ts'
+import type { Context, Failure, Sent, Sighting } from './history.ts'
 import { type Call, Program } from './program.ts'
 import type { Scenario, Step, WriterPlan } from './scenario.ts'
 import type { World } from './world.ts'
@@ -18,7 +18,7 @@ export class Writer {
   readonly sent: Sent[] = []
   readonly sightings: Sighting[] = []
   /** Errors that neither a deadline nor an abort explains. */
-  readonly failures: { readonly title: string; readonly error: Error }[] = []
+  readonly failures: Failure[] = []
   /** All steps have ended, and a message that was sent after the faults is final. */
   isDone = false
   readonly #client: Client
@@ -65,7 +65,7 @@ export class Writer {
         await ('namespace' in step ? this.#send(step, call) : this.#lookUp(step, call))
       } catch (error) {
         const isExplained = error instanceof ClientError && call.isDue()
-        if (!isExplained) this.failures.push({ title, error: error as Error })
+        if (!isExplained) this.failures.push({ title, error: error as ClientError })
         throw error
       }
     })
