@@ -36,6 +36,8 @@ export class Connections implements Dispatcher {
   /** The options of a request that uses this pool. The property is not enumerable, so that a user's `fetch` which copies
    *  the options keeps its own dispatcher. */
   attachTo(init: RequestInit): RequestInit {
+    // Naming one of its classes makes Node load undici. A sandbox such as Jest's has Node's `fetch`, but no dispatcher.
+    if (typeof Headers === 'undefined' || !(globalDispatcher(2) ?? globalDispatcher(1))) return init
     return Object.defineProperty(init, 'dispatcher', { value: this, writable: true, configurable: true })
   }
 
@@ -57,10 +59,19 @@ export class Connections implements Dispatcher {
    *  new requests until its streams and long polls have ended. */
   dispatch(request: Parameters<Dispatcher['dispatch']>[0], handler: object): unknown {
     const dispatcher = globalDispatcher('onConnect' in handler ? 1 : 2) ?? (globalDispatcher(1) as Dispatcher)
-    if (dispatcher.isMockActive) return dispatcher.dispatch(request, handler)
-    const origin = this.#generation === 0 ? request.origin : `${request.origin}/${this.#generation}/..`
+    if (this.isMockActive || dispatcher.isMockActive) return dispatcher.dispatch(request, handler)
+    const isRespelled = this.#generation > 0 && ignoresSpelling(dispatcher, this.#origin)
+    const origin = isRespelled ? `${request.origin}/${this.#generation}/..` : request.origin
     return dispatcher.dispatch({ ...request, origin, allowH2: this.#isHttp2 }, handler)
   }
+}
+
+/** Whether the spelling of an origin only selects a pool. An interceptor may compare it, and a proxy that is not a tunnel
+ *  receives it as part of the path. Such dispatchers keep their pools. */
+function ignoresSpelling(dispatcher: Dispatcher, origin: string): boolean {
+  const { name, prototype } = dispatcher.constructor
+  const isTunnel = name.endsWith('ProxyAgent') && origin.startsWith('https:')
+  return (name === 'Agent' || isTunnel) && dispatcher.dispatch === prototype.dispatch
 }
 
 /** @param version of undici's interface for handlers. */

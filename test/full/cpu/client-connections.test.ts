@@ -10,6 +10,9 @@ import { createServer as createHttps } from 'node:https'
 import { connect, createServer } from 'node:net'
 import { join } from 'node:path'
 import { describe, type TestContext, test } from 'node:test'
+import { fileURLToPath } from 'node:url'
+import { runInNewContext } from 'node:vm'
+import { buildSync } from 'esbuild'
 import { Client } from '../../../src/client/index.ts'
 import { defer, tempDir } from '../../support/scope.ts'
 import { childEnvironment, spawn } from '../../support/spawn.ts'
@@ -153,6 +156,62 @@ describe('after every pooled connection has died, the next call succeeds', { tim
     )
     assert.equal(connectionCount, cuts.length)
   })
+})
+
+describe("the process's dispatcher gets the same request after a cancelled one", { timeout: 120_000 }, () => {
+  const symbols = "[1, 2].map((version) => Symbol.for('undici.globalDispatcher.' + version))"
+  /** Resolves with what the server saw of the second request. */
+  async function secondRequest(t: TestContext, { setUp = '', isProxy = false }): Promise<string[]> {
+    const seen = Promise.withResolvers<string[]>()
+    const server = createHttp((request, response) => {
+      if (request.url.endsWith('/peers')) return
+      seen.resolve([request.url.replace(url, ''), request.headers['x-key'] as string])
+      answer(request, response)
+    })
+    // An older undici tunnels plain HTTP too.
+    server.on('connect', (_request, near) => {
+      near.write('HTTP/1.1 200 OK\r\n\r\n')
+      relay(near, connect(port, '127.0.0.1'))
+    })
+    const port = await portOf(t, server)
+    const url = `http://127.0.0.1:${port}`
+    const program = `
+      import { Client } from ${sourceOf('client')}
+      const url = '${url}'
+      new Headers()
+      ${setUp}
+      const client = new Client({ nodes: [url] })
+      await client.peers({ signal: AbortSignal.timeout(1) }).catch(() => undefined)
+      console.log('outcome:', await client.status().then(() => 'answered', ({ message }) => message))
+      process.exit()`
+    const proxy = { NODE_USE_ENV_PROXY: '1', http_proxy: url, HTTP_PROXY: url, no_proxy: '', NO_PROXY: '' }
+    const child = spawn(t, process.execPath, ['--input-type=module', '-e', program], {
+      env: { ...childEnvironment, ...(isProxy && proxy) },
+    })
+    assert.equal((await child.waitForOutput(/outcome: (.+)\n/))[1], 'answered')
+    return seen.promise
+  }
+
+  test('with a proxy for plain HTTP', async (t) => {
+    assert.deepEqual(await secondRequest(t, { isProxy: true }), ['/v1/status', undefined])
+  })
+
+  test('with an interceptor for one origin', async (t) => {
+    const setUp = `
+      const keyed = (next) => (request, handler) =>
+        next(request.origin === url ? { ...request, headers: { 'x-key': 'k' } } : request, handler)
+      for (const symbol of ${symbols}) globalThis[symbol] &&= globalThis[symbol].compose(keyed)`
+    assert.deepEqual(await secondRequest(t, { setUp }), ['/v1/status', 'k'])
+  })
+})
+
+test("a client works in a sandbox such as Jest's, which has Node's fetch but not its dispatcher", async (t) => {
+  const url = `http://127.0.0.1:${await portOf(t, createHttp(answer))}`
+  const entryPoints = [fileURLToPath(JSON.parse(sourceOf('client')))]
+  const [bundle] = buildSync({ entryPoints, bundle: true, write: false, globalName: 'diseq' }).outputFiles
+  const web = { fetch, Headers, AbortController, URL, TextDecoder, TextEncoder, performance }
+  const program = `${bundle.text}; new diseq.Client({ nodes: ['${url}'] }).status()`
+  assert.equal((await runInNewContext(program, { ...web, setTimeout, clearTimeout })).finalHeight, 1)
 })
 
 test("a user's fetch keeps its own dispatcher, wherever it puts that in the options", async () => {
