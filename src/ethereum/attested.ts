@@ -2,6 +2,7 @@
 // everything, so neither this code nor the nodes need to be trusted.
 import {
   type AttestationsReply,
+  type Cancellable,
   Client,
   type ClientOptions,
   fromBase64,
@@ -22,7 +23,7 @@ import { type BytesLike, type Height, toHeight, toPlainHex } from './arguments.t
 import { encodeCall } from './calldata.ts'
 import { badReply, fewestOf, givenList, joinSignatures, sentValue, validOf } from './replies.ts'
 
-export interface AttestedOptions extends ClientOptions {
+export interface AttestedOptions extends ClientOptions, Cancellable {
   /** The contract's `attesters()`. If given, the call has the fewest signatures that this list requires, and `power`
    *  and `threshold` refer to it. Otherwise the call has all signatures, and they refer to the latest validator set. An
    *  invalid list throws a RangeError. */
@@ -66,16 +67,17 @@ export interface AttestedBatch extends AttestedCall, NamespaceRange {
 export async function attestedBlock({
   height: given,
   list,
+  signal,
   ...options
 }: AttestedOptions & { readonly height: Height }): Promise<AttestedBlock | undefined> {
   const height = toHeight('height', given)
   const client = new Client(options)
-  const reply = await client.attestations(height)
+  const reply = await client.attestations(height, { signal })
   if (reply === undefined) return undefined
   const header = fromBase64(reply.header)
   if (sentValue(options, 'header', decodeHeader(header)).height !== height)
     throw badReply(options, 'another block')
-  const { genesisHash } = await client.status()
+  const { genesisHash } = await client.status({ signal })
   const signed = counted(reply, statementHash('block', genesisHash, sha256(header)), list)
   return { data: encodeCall('record(bytes,bytes)', header, signed.signatures), height, header, ...signed }
 }
@@ -86,17 +88,20 @@ export async function attestedMessage({
   id: given,
   isRecorded = false,
   list,
+  signal,
   ...options
 }: AttestedOptions & { readonly id: string; readonly isRecorded?: boolean }): Promise<
   AttestedMessage | undefined
 > {
   const id = toPlainHex(given)
-  const proof = (await new Client({ ...options, withSets: false }).proof(id)) as FinalityProofJson | undefined
+  const proof = (await new Client({ ...options, withSets: false }).proof(id, { signal })) as
+    | FinalityProofJson
+    | undefined
   if (proof === undefined) return undefined
   const [header, message] = [fromBase64(proof.header), fromBase64(proof.message)]
   if (bytesToHex(sha256(message)) !== id) throw badReply(options, 'another message')
   const { height } = sentValue(options, 'header', decodeHeader(header))
-  const signed = isRecorded ? unsigned : await attestedBlock({ ...options, height, list })
+  const signed = isRecorded ? unsigned : await attestedBlock({ ...options, height, list, signal })
   if (signed === undefined) return undefined
   const { index } = proof
   const path = proof.path.map(hexToBytes)
@@ -111,6 +116,7 @@ export async function attestedBatch({
   from: first,
   to: last,
   list,
+  signal,
   ...options
 }: AttestedOptions & {
   readonly namespace: string
@@ -120,13 +126,13 @@ export async function attestedBatch({
   const from = toHeight('from', first)
   const to = last === undefined ? undefined : toHeight('to', last)
   const client = new Client(options)
-  const reply = await client.rangeAttestations(namespace, { from, to })
+  const reply = await client.rangeAttestations(namespace, { from, to, signal })
   if (reply === undefined) return undefined
   const range = fromBase64(reply.range)
   const facts = sentValue(options, 'range', decodeRange(range))
   if (facts.namespace !== namespace || facts.from !== from || facts.to > (to ?? facts.to))
     throw badReply(options, 'another range')
-  const { genesisHash } = await client.status()
+  const { genesisHash } = await client.status({ signal })
   const signed = counted(reply, statementHash('batch', genesisHash, range), list)
   return { data: encodeCall('accept(bytes,bytes)', range, signed.signatures), ...facts, range, ...signed }
 }

@@ -1,6 +1,6 @@
 // Finds the shortest sequence of calls that updates a contract from the attester list that it trusts to the latest
 // one. The contract verifies each call.
-import { Client, type ClientOptions, fromBase64 } from '../client/index.ts'
+import { type Cancellable, Client, type ClientOptions, fromBase64 } from '../client/index.ts'
 import { contentOfList, decodeAttesters, powerOfAttesters } from '../codec/index.ts'
 import { type BytesLike, type Height, toHeight } from './arguments.ts'
 import { encodeCall } from './calldata.ts'
@@ -22,11 +22,12 @@ export interface AttesterChanges {
  *  below it. @throws RangeError for an invalid list. */
 export async function attesterChanges({
   after: given,
+  signal,
   ...options
-}: ClientOptions & { readonly after: BytesLike | Height }): Promise<AttesterChanges> {
+}: ClientOptions & Cancellable & { readonly after: BytesLike | Height }): Promise<AttesterChanges> {
   const after = typeof given === 'bigint' ? toHeight('after', given) : given
   const read = (list: string) => sentValue(options, 'list', decodeAttesters(fromBase64(list)))
-  const { newest, changes } = await keptLists(new Client(options))
+  const { newest, changes } = await keptLists(new Client(options), { signal })
   const kept = changes.map((each) => ({ ...each, ...read(each.list) }))
   const start = trustedList(after, kept)
   if (start === undefined) return { calls: [], isComplete: false }

@@ -3,6 +3,7 @@
 import { parseNode } from '../client/core/credentials.ts'
 import {
   type AttestersReply,
+  type Cancellable,
   Client,
   ClientError,
   type ClientOptions,
@@ -54,22 +55,23 @@ type TrustedSet = Trust['sets'][number]
 export async function attesterList({
   trust,
   list: given,
+  signal,
   ...options
-}: ClientOptions & { readonly trust: Trust; readonly list?: BytesLike | undefined }): Promise<
+}: ClientOptions & Cancellable & { readonly trust: Trust; readonly list?: BytesLike | undefined }): Promise<
   CheckedList | undefined
 > {
   const refused = (why: string) =>
     new ClientError('bad-proof', `not a valid attester list for this chain: ${why}`, {
       node: parseNode(options.nodes[0] ?? '').url,
     })
-  const kept = await keptLists(new Client(options))
+  const kept = await keptLists(new Client(options), { signal })
   const chosen = given ?? (kept.newest && fromBase64(kept.newest.list))
   if (chosen === undefined) return undefined
   const list = toListBytes(chosen)
   const decoded = decodeAttesters(list)
   if (!decoded.ok) throw refused(decoded.reason)
   const { height, threshold } = decoded.value
-  const { sets, finalHeight } = await provenSets(trust, options)
+  const { sets, finalHeight } = await provenSets(trust, options, { signal })
   // A contract deployed with a future height would reject every change until then.
   if (height > finalHeight) throw refused(`block ${height} is not final`)
   const set = sets.findLast(({ from }) => from <= height + 2)
@@ -96,13 +98,13 @@ export async function attesterList({
   }
 }
 
-async function provenSets(trust: Trust, options: ClientOptions) {
+async function provenSets(trust: Trust, options: ClientOptions, call: Cancellable) {
   const client = new Client(options)
   const verified = new VerifiedClient({ ...options, trust })
-  const { finalHeight: from } = await client.status()
-  const proven = from === 0 ? undefined : await verified.headers({ from, limit: 1 })
+  const { finalHeight: from } = await client.status(call)
+  const proven = from === 0 ? undefined : await verified.headers({ ...call, from, limit: 1 })
   // The validator set may change right after the latest block.
-  const proof = await client.setChain({ after: (verified.trust.sets.at(-1)?.from ?? 1) - 1 })
+  const proof = await client.setChain({ ...call, after: (verified.trust.sets.at(-1)?.from ?? 1) - 1 })
   const later = proof === undefined ? undefined : verifySets({ trust: verified.trust, proof })
   const { sets } = later?.ok === true ? later.trust : verified.trust
   return { sets, finalHeight: proven?.block.header.height ?? 0 }

@@ -1,6 +1,12 @@
 // Helpers that validate nodes' attestation responses and select the signatures for a contract call.
 import { parseNode } from '../client/core/credentials.ts'
-import { type AttestersReply, type Client, ClientError, type ClientOptions } from '../client/index.ts'
+import {
+  type AttestersReply,
+  type Cancellable,
+  type Client,
+  ClientError,
+  type ClientOptions,
+} from '../client/index.ts'
 import { type Attester, type AttesterList, bytesToHex, type Decoded, hexToBytes } from '../codec/index.ts'
 import { ethereumSignerOf } from '../crypto/portable/ethereum.ts'
 import { type BytesLike, decodeAttesters } from './arguments.ts'
@@ -62,10 +68,10 @@ export function joinSignatures(signed: readonly Signed[]): Uint8Array {
 }
 
 /** Fetches all attester lists that a node retains. */
-export async function keptLists(client: Client): Promise<AttestersReply> {
-  let all = await client.attesters()
+export async function keptLists(client: Client, call: Cancellable): Promise<AttestersReply> {
+  let all = await client.attesters(call)
   for (let page = 1; all.hasMore && page < pagesMax; page += 1) {
-    const next = await client.attesters({ after: all.changes.at(-1)?.height ?? 0 })
+    const next = await client.attesters({ ...call, after: all.changes.at(-1)?.height ?? 0 })
     all = { ...next, changes: [...all.changes, ...next.changes] }
   }
   return all

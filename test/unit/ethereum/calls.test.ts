@@ -194,3 +194,30 @@ test('changes are the fewest that lead on, from a list or its height, as far as 
   assert.deepEqual(await way(first), [[9, 11], false])
   assert.equal((await attesterList({ ...node, trust: changing.chain.trust, list: first }))?.isNewest, false)
 })
+
+test('a signal ends every call, at whichever of its requests a node freezes', async (t) => {
+  const node = honest(t)
+  const calls = [
+    (options) => attestedBlock({ ...options, height: 2 }),
+    (options) => attestedMessage({ ...options, id }),
+    (options) => attestedBatch({ ...options, namespace: 'a', from: 1 }),
+    (options) => attesterList({ ...options, trust }),
+    (options) => attesterChanges({ ...options, after: 2 }),
+  ]
+  for (const call of calls)
+    for (let answeredMax = 0; ; answeredMax++) {
+      const stop = new AbortController()
+      let count = 0
+      const fetch = (url, init) => {
+        if (count++ < answeredMax) return node.fetch(url, init)
+        stop.abort()
+        return new Promise(() => undefined)
+      }
+      const code = await call({ ...node, fetch, signal: stop.signal }).then(
+        () => 'answered',
+        (error) => error.code,
+      )
+      assert.equal(code, stop.signal.aborted ? 'aborted' : 'answered')
+      if (code === 'answered') break
+    }
+})
