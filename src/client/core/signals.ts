@@ -10,7 +10,8 @@ const listenersOf = new WeakMap<AbortSignal, Set<() => void>>()
 /** Calls `listener` when the signal aborts, or now if it has. @returns a function that removes the listener. */
 export function onAbort(signal: Signal, listener: () => void): () => void {
   if (signal?.aborted) listener()
-  if (signal === undefined || signal.aborted) return () => undefined
+  // As in `fetch`, a program may pass null for none.
+  if (!signal || signal.aborted) return () => undefined
   const listeners = listenersOf.get(signal) ?? new Set()
   listenersOf.set(signal, listeners.add(listener))
   signal.addEventListener('abort', notify, { once: true })

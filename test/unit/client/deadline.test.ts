@@ -108,3 +108,10 @@ test('a node that fills a slow line without end is overtaken', async (t) => {
   assert.deepEqual(result, { finalHeight: 7 })
   assert.ok(tookMs < 140_000, `${tookMs} ms`)
 })
+
+test('null is no signal and no timeout, as it is for fetch', async () => {
+  const fetch = async () => Response.json({ ids: ['x'], state: 'final' })
+  const client = new Client({ nodes: ['http://a'], fetch })
+  const [sent] = await client.send({ data: Uint8Array.of(1) }, { signal: null, timeoutMs: null })
+  assert.equal((await client.wait(sent.id, { signal: null })).state, 'final')
+})
