@@ -1,8 +1,9 @@
-// Long polling for proofs: holds a request whose first block is not final yet, so that a reader gets it at once.
+// Long polling for proofs: holds a request until a block has something for its reader, who then gets it at once.
 import type { FastifyReply } from 'fastify'
 import { matchesOf, type Selection } from '../proofs/selection.ts'
 import { compareNamespaces } from '../sequencing/roots.ts'
 import type { Height } from '../types/index.ts'
+import { BoundedMap } from '../util/bounded-map.ts'
 import type { RateLimit } from './options.ts'
 import type { ApiPorts } from './ports.ts'
 import { Waits } from './waiting.ts'
@@ -20,6 +21,9 @@ interface Wanted {
 const quietMinMs = 500
 /** A client with many waiting requests gets such answers less often: together they use this share of its rate limit. */
 const quietShare = 1 / 4
+/** On a busy chain, a reader that has caught up is behind again when its next request arrives. So a request is also held
+ *  if up to this many of its blocks are already final. */
+const missedMax = 16
 
 type SortedNames = readonly { readonly namespace: string }[]
 
@@ -31,8 +35,8 @@ export class BlockWaits {
   readonly #quietMsPerWait: number
   /** The number of held requests, by client. */
   readonly #heldCounts = new Map<string, number>()
-  /** The namespaces of the newest block that a request has waited for. */
-  #newest: { readonly height: Height; readonly namespaces: Promise<SortedNames> } | undefined
+  /** The namespaces of the newest blocks that requests have waited for. */
+  readonly #newest = new BoundedMap<Height, Promise<SortedNames>>(2 * missedMax)
 
   /** @param maxWaiting further requests are not held. */
   constructor(source: Source, maxWaiting: number, { requestsPerSecond }: RateLimit) {
@@ -43,13 +47,13 @@ export class BlockWaits {
 
   /** Resolves when the request should be answered, whether or not its block is final by then. */
   async hold({ raw: response, request }: FastifyReply, wanted: Wanted): Promise<void> {
-    if (wanted.waitMs === 0 || this.#source.tipHeight() >= wanted.from) return
+    const { from, to, selection, waitMs } = wanted
+    const answerAt = selection === undefined ? from : Math.min(to, from + missedMax)
+    if (waitMs === 0 || this.#source.tipHeight() >= Math.max(from, answerAt)) return
     const client = request.clientAddress
     const quietMs = Math.max(quietMinMs, this.#count(client, 1) * this.#quietMsPerWait)
     try {
-      await this.#waits.run({ response, timeoutMs: wanted.waitMs }, (signal) =>
-        this.#wait(wanted, quietMs, signal),
-      )
+      await this.#waits.run({ response, timeoutMs: waitMs }, (signal) => this.#wait(wanted, quietMs, signal))
     } finally {
       this.#count(client, -1)
     }
@@ -82,14 +86,24 @@ export class BlockWaits {
         void this.#namespacesAt(height).then((all) => hasMatch(all, selection) && resolve())
     })
     signal.addEventListener('abort', () => resolve())
+    void this.#hasFinalMatch(from, selection).then((isFound) => isFound && resolve())
     await promise
     clearTimeout(timer)
     unsubscribe()
   }
 
+  /** Whether a block that is already final has a message of the selection. */
+  async #hasFinalMatch(from: Height, selection: Selection | undefined): Promise<boolean> {
+    const tip = this.#source.tipHeight()
+    for (let height = from; height <= tip; height++)
+      if (hasMatch(await this.#namespacesAt(height), selection)) return true
+    return false
+  }
+
   /** Empty if the block cannot be read; the proof then reports that. */
   #namespacesAt(height: Height): Promise<SortedNames> {
-    if (this.#newest?.height === height) return this.#newest.namespaces
+    const known = this.#newest.get(height)
+    if (known !== undefined) return known
     const namespaces = this.#source.block(height).then(
       (view) => {
         const names = new Set(
@@ -100,7 +114,7 @@ export class BlockWaits {
       },
       () => [],
     )
-    this.#newest = { height, namespaces }
+    this.#newest.set(height, namespaces)
     return namespaces
   }
 }

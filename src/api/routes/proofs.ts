@@ -46,7 +46,7 @@ const sets = {
 const maxWaitMs = 20_000
 const paging = {
   waitMs: numberText(
-    `If block from is not final yet, wait this long for it, at most ${maxWaitMs} ms. Blocks without a message of the namespace are collected for 500 ms, or longer if the client has many requests waiting. A busy node may not wait.`,
+    `If block from is not final yet, wait this long for it, at most ${maxWaitMs} ms. The latest blocks without a message of the namespace are collected for 500 ms, or longer if the client has many requests waiting. A busy node may not wait.`,
   ),
   maxBytes: numberText("End the proof soon after the namespace's messages in it exceed this size."),
 }
