@@ -258,8 +258,10 @@ export class VerifiedClient {
    *  @throws ClientError from the last node, with `mayBecomeFinal`, if none returns a receipt. */
   async send(
     messages: readonly OutgoingMessage[] | OutgoingMessage,
-    { signal, timeoutMs = Infinity }: Pick<SendOptions, 'signal' | 'timeoutMs'> = {},
+    options: Pick<SendOptions, 'signal' | 'timeoutMs'> = {},
   ): Promise<Answer<ReceiptReply>> {
+    const { signal, timeoutMs = Infinity, ...others } = options
+    warnOfUnknown('VerifiedClient.send', others, {})
     const list = listOf(messages)
     const { sha256 } = this.trust
     const ids = list.map((message) => idOf(message, sha256))

@@ -3,6 +3,7 @@ import type { MessageId } from '../../types/index.ts'
 import { requireDuration } from '../core/durations.ts'
 import { Cancelled, ClientError, withOutcome } from '../core/errors.ts'
 import type { Reply } from '../core/exchange.ts'
+import { warnOfUnknown } from '../core/option-names.ts'
 import type { HttpOptions } from '../core/options.ts'
 import { untilFrozen } from '../core/probes.ts'
 import { requestJson } from '../core/requests.ts'
@@ -56,6 +57,7 @@ export async function waitFor<T>(
     resendHook,
     signal,
     timeoutMs = 60_000,
+    ...others
   }: WaitOptions & { readonly id: string; readonly goal: string; readonly resendHook: ResendHook },
   ask: (
     http: HttpOptions,
@@ -63,6 +65,7 @@ export async function waitFor<T>(
     watch: (isLost: boolean) => Promise<boolean>,
   ) => Promise<T | undefined>,
 ): Promise<T> {
+  warnOfUnknown('wait', others, {})
   const ids = [id as MessageId]
   const result = await within(
     client,

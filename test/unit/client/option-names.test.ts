@@ -7,7 +7,7 @@ const urlOf = (path: string) => JSON.stringify(new URL(`../../../${path}`, impor
 
 test('the library warns once of each option that it ignores', () => {
   const program = `
-    import { Client, consume, NamespaceSequencer, trustGenesis } from ${urlOf('src/index.ts')}
+    import { Client, consume, NamespaceSequencer, trustGenesis, VerifiedClient } from ${urlOf('src/index.ts')}
     import { openAuction } from ${urlOf('src/sealed/index.ts')}
     import { exampleGenesisText } from ${urlOf('src/home/examples.ts')}
     console.warn = console.log
@@ -17,6 +17,10 @@ test('the library warns once of each option that it ignores', () => {
     for (const _ of [1, 2]) new Client({ ...options, timeout: 5, absent: undefined })
     const client = new Client(options)
     await client.send({ data: Uint8Array.of(1) }, { waitFinal: true, wait: true, isFinalAwaited: false })
+    await client.wait('x', { waitTimeoutMs: 1, signal }).catch(() => {})
+    const verified = new VerifiedClient(options)
+    await verified.wait('x', { withTrie: true, timeoutMs: 1, signal }).catch(() => {})
+    await verified.send({ data: Uint8Array.of(1) }, { isGroup: true, signal }).catch(() => {})
     await client.stream({ start: 1, signal }).next()
     await client.read('a', { after: 1, signal }).next()
     await consume({ ...options, namespace: 'a', until: 1, signal }).next()
@@ -27,6 +31,8 @@ test('the library warns once of each option that it ignores', () => {
     'diseq: Client has no option "timeout", and ignores it',
     'diseq: send has no option "waitFinal", and ignores it',
     'diseq: send has both "wait" and "isFinalAwaited", and uses the latter',
+    'diseq: wait has no option "waitTimeoutMs", and ignores it',
+    'diseq: VerifiedClient.send has no option "isGroup", and ignores it',
     'diseq: stream has no option "start", and ignores it',
     'diseq: read has no option "after", and ignores it',
     'diseq: consume has no option "until", and ignores it',
