@@ -15,6 +15,9 @@ export interface ClientCertificate {
   readonly ca?: string | Uint8Array
 }
 
+/** Like `fetch`, send a `User-Agent`: web application firewalls block requests without one. */
+const defaultHeaders = { 'accept-encoding': 'gzip', 'user-agent': 'diseq' }
+
 /** A value for a client's `fetch` option that presents a certificate to https: nodes. It does not follow redirects.
  *  @throws Error if the certificate or the key is invalid, or they do not match. */
 export function fetchWithCertificate({ cert, key, ca }: ClientCertificate): typeof globalThis.fetch {
@@ -29,7 +32,7 @@ export function fetchWithCertificate({ cert, key, ca }: ClientCertificate): type
     const { origin } = new URL(String(input))
     if ((pools.get(origin) ?? dispatcher) !== dispatcher) closeIdle(agent)
     pools.set(origin, dispatcher)
-    const headers = { 'accept-encoding': 'gzip', ...Object.fromEntries(new Headers(init.headers)) }
+    const headers = { ...defaultHeaders, ...Object.fromEntries(new Headers(init.headers)) }
     return new Promise((resolve, reject) => {
       const sent = request(String(input), { agent, method, headers, ...(signal && { signal }) }, (reply) => {
         const { statusCode: status = 0, statusMessage: statusText = '' } = reply

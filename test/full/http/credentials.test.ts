@@ -43,9 +43,11 @@ async function aProxy(t: TestContext, address: string, method: string, folder: s
   const port = await freePorts(1)
   const isTls = method === 'client certificates'
   const tls = ` ssl; ssl_certificate ${folder}/clients-ca.pem; ssl_certificate_key ${folder}/key.pem`
+  // As web application firewalls do.
+  const firewall = isTls ? 'if ($http_user_agent = "") { return 403; }' : ''
   const site = nginxFileOf('behind-a-proxy')
     .replace('127.0.0.1:8080', new URL(address).host)
-    .replace('listen 80;', () => `listen 127.0.0.1:${port}${isTls ? tls : ''}; ${directives}`)
+    .replace('listen 80;', () => `listen 127.0.0.1:${port}${isTls ? tls : ''}; ${directives} ${firewall}`)
   startNginx(t, site.replaceAll('/etc/nginx', folder))
   await waitFor('nginx listens', () => {
     const socket = connect(port, '127.0.0.1')
