@@ -1,9 +1,8 @@
 // Spawns the supervisor of a temporary network, and sends it requests. The supervisor owns the nodes and their directory.
 // It has its own process group and cleans up when its IPC channel closes, so nothing is left however this process ends.
 import { type ChildProcess, spawn } from 'node:child_process'
-import { extname } from 'node:path'
-import { fileURLToPath } from 'node:url'
 import type { Description, Reply, Request } from './ports.ts'
+import { supervisorEnvironment, supervisorFile } from './supervisor-command.ts'
 
 export class SupervisorLink {
   readonly #child: ChildProcess
@@ -12,11 +11,10 @@ export class SupervisorLink {
   #endReason: string | undefined
 
   constructor() {
-    const path = `../cli/commands/devnet/supervisor${extname(import.meta.url)}`
-    this.#child = spawn(process.execPath, [fileURLToPath(new URL(path, import.meta.url))], {
+    this.#child = spawn(process.execPath, [supervisorFile()], {
       detached: true,
       stdio: ['ignore', 'ignore', 'inherit', 'ipc'],
-      env: environmentOfNetwork(),
+      env: supervisorEnvironment(process.env),
     })
     this.#child.on('message', (reply: Reply) => this.#awaited.shift()?.(reply))
     this.#ended = new Promise((resolve) => {
@@ -40,7 +38,8 @@ export class SupervisorLink {
     // A network that its test forgets must not keep the process alive.
     if (this.#awaited.length === 0 && this.#endReason === undefined) {
       this.#child.unref()
-      this.#child.channel?.unref()
+      // Bun's channel lacks the method.
+      this.#child.channel?.unref?.()
     }
     if (reply.kind === 'failed') throw new Error(reply.reason)
     return reply.description
@@ -58,10 +57,4 @@ export class SupervisorLink {
     // If the supervisor is gone, its exit is reported instead.
     this.#child.send(request, () => undefined)
   }
-}
-
-/** Leaves out the settings of the application under test, and the loaders and debuggers of its test runner. */
-function environmentOfNetwork(): NodeJS.ProcessEnv {
-  const isForeign = (name: string) => /^(DISEQ_|NODE_(OPTIONS|V8_COVERAGE|TEST_CONTEXT)$)/.test(name)
-  return Object.fromEntries(Object.entries(process.env).filter(([name]) => !isForeign(name)))
 }
