@@ -19,6 +19,7 @@ import { tmpdir } from 'node:os'
 import { dirname, join, relative } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { bundle } from './bundle.mjs'
+import { commonJsOf } from './commonjs.mjs'
 import { declarationsOf } from './declarations.mjs'
 import { readManifest } from './manifest.mjs'
 import { createNotices } from './notices.mjs'
@@ -35,6 +36,7 @@ const settings = [
   'package.json',
   'package-lock.json',
   'scripts/bundle.mjs',
+  'scripts/commonjs.mjs',
   'scripts/manifest.mjs',
   'scripts/notices.mjs',
 ]
@@ -87,10 +89,13 @@ export async function build() {
   }
   const own = filesIn(sources).filter((path) => path.endsWith('.ts') && !path.startsWith(page))
   const [program, explorer] = [await bundle(own, { from: sources, to: output }), bundlePage()]
+  const library = entries.map((name) => join(sources, name.replace(/\.d\.ts$/, '.ts')))
+  const commonJs = await commonJsOf(library, { from: sources, to: output })
   const files = [
     ...program.files,
+    ...commonJs.files,
     ...explorer.files,
-    ...createNotices([...program.inputs, ...explorer.inputs], { to: output }),
+    ...createNotices([...program.inputs, ...commonJs.inputs, ...explorer.inputs], { to: output }),
     ...declarationsOf(entries, { from: declarations, to: output }),
   ]
   rmSync(declarations, { recursive: true })

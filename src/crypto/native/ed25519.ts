@@ -25,9 +25,9 @@ import {
   signatureBytes,
 } from '../portable/encoding.ts'
 import { BoundedMap } from '../../util/bounded-map.ts'
-import { group } from './group.ts'
+import { loadGroup } from './group.ts'
 import { toHex } from './hex.ts'
-import { type Sodium, sodium } from './sodium.ts'
+import { loadSodium, type Sodium } from './sodium.ts'
 
 export type { SignedBytes, Signer } from '../portable/ed25519.ts'
 export { isValidPublicKey } from '../portable/ed25519.ts'
@@ -50,7 +50,7 @@ const privateKeyPrefix = Buffer.from('302e020100300506032b657004220420', 'hex')
 
 /** Whether the signature is valid for this key and message under the rule of protocol §2. Returns false for malformed
  *  keys and signatures; never throws. */
-export const verifySignature = createVerification(sodium === undefined ? bySsl : bySodium(sodium))
+export const verifySignature = createVerification(bySodium)
 
 /** Like `verifySignature`, but always uses OpenSSL. */
 export const verifySignatureBySsl = createVerification(bySsl)
@@ -81,6 +81,7 @@ function createVerification(equationOf: (key: Buffer) => Equation): (signed: Sig
  *  cannot decide. */
 function verifyByGroup({ publicKey, message, signature }: SignedBytes): boolean | undefined {
   const key = bytesOfGoodKey(publicKey)
+  const group = loadGroup()
   if (group === undefined || key === undefined) return undefined
   const encodedR = signature.subarray(0, pointBytes)
   const challenge = createHash('sha512').update(encodedR).update(key).update(message).digest()
@@ -93,8 +94,10 @@ function verifyByGroup({ publicKey, message, signature }: SignedBytes): boolean 
   return expectedR && Buffer.compare(expectedR, encodedR) === 0
 }
 
-function bySodium({ crypto_sign_verify_detached: verify }: Sodium): (key: Buffer) => Equation {
-  return (key) => (message, signature) =>
+function bySodium(key: Buffer): Equation {
+  const verify = loadSodium()?.crypto_sign_verify_detached
+  if (verify === undefined) return bySsl(key)
+  return (message, signature) =>
     message.length < longMessageBytes ? verify(signature, message, key) : bySsl(key)(message, signature)
 }
 
@@ -124,6 +127,7 @@ export function sign({
 export function createSigner(seed: Uint8Array): Signer {
   const key = privateKeyOf(seed)
   const publicKey = publicHalfOf(key)
+  const sodium = loadSodium()
   const signShort = sodium && signingBySodium(sodium, seed)
   const sign: Signer['sign'] = (message) =>
     signShort && message.length < longMessageBytes ? signShort(message) : signatureOf(message, key)

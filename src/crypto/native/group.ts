@@ -1,9 +1,9 @@
-// edwards25519 group operations from libsodium; OpenSSL offers none. If libsodium cannot be loaded, `group` is
-// undefined and callers use the portable code. Every function returns undefined if libsodium rejects its arguments.
+// edwards25519 group operations from libsodium; OpenSSL offers none. If libsodium cannot be loaded, there is no
+// group, and callers use the portable code. Every function returns undefined if libsodium rejects its arguments.
 // That does not mean they are invalid: for example, libsodium multiplies only points in the prime-order subgroup.
 // Callers that need a definite answer fall back to the portable code.
 import { isCanonicalPoint, pointBytes } from '../portable/encoding.ts'
-import { type Sodium, sodium } from './sodium.ts'
+import { loadSodium, type Sodium } from './sodium.ts'
 
 /** Points are 32 bytes, canonical; scalars are 32 bytes, little-endian, below the group order. Multiplication is
  *  constant-time in the scalar. */
@@ -20,7 +20,13 @@ export interface Group {
 
 const doublings = 3
 
-export const group: Group | undefined = createGroup(sodium)
+let group: Group | undefined
+
+/** Undefined if libsodium cannot be loaded. */
+export function loadGroup(): Group | undefined {
+  group ??= createGroup(loadSodium())
+  return group
+}
 
 function createGroup(library: Sodium | undefined): Group | undefined {
   if (library === undefined) return undefined

@@ -1,5 +1,7 @@
-// `#crypto` under Node: a faster equivalent of portable/library.ts. package.json selects it by the condition
-// `node-addons`, which bundlers do not set.
+// `#crypto` under Node and Bun: a faster equivalent of portable/library.ts. It needs only node:crypto, so it also works in
+// a bundle. libsodium and the helper threads are optional, and are looked for on first use.
+// package.json selects it by the condition `node`, on which runtimes, bundlers and tracers agree. Deno gets the portable
+// code, because it would ask its user for permission to load libsodium.
 export { createSigner, verifySignature } from './ed25519.ts'
 export { sha256 } from './hash.ts'
 export { verifyMany } from './verify-many.ts'

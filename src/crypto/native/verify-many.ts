@@ -1,7 +1,6 @@
 // Verifies a list of signatures on several cores. The caller works from the front of the list, and helper threads from
 // its end. The caller never waits for a helper, so one that is slow, has failed or cannot start changes only the speed.
-import { availableParallelism } from 'node:os'
-import { Worker } from 'node:worker_threads'
+import type { Worker } from 'node:worker_threads'
 import { signatureBytes } from '../portable/encoding.ts'
 import { type SignedBytes, verifySignature } from './ed25519.ts'
 import { locate } from './location.ts'
@@ -33,6 +32,9 @@ function startHelpers(): void {
   const file = locate('verify-helper')
   if (file === undefined) return
   try {
+    // Not imported: a bundle starts no helper, and may run where these modules do not exist.
+    const { availableParallelism } = process.getBuiltinModule('node:os')
+    const { Worker } = process.getBuiltinModule('node:worker_threads')
     while (!hasFailed && helpers.length < Math.min(helpersMax, availableParallelism() - 1)) {
       // The program's own options, such as `--import`, are not meant for a helper.
       const options = { execArgv: [], env: {}, resourceLimits }

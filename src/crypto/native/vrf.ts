@@ -17,7 +17,7 @@ import {
   verifyVrf as verifyPortably,
   vrfProofBytes,
 } from '../portable/vrf.ts'
-import { type Group, group } from './group.ts'
+import { type Group, loadGroup } from './group.ts'
 import { toHex } from './hex.ts'
 
 export type { VrfProof, VrfProver } from '../portable/vrf.ts'
@@ -28,11 +28,13 @@ const scalarAt = pointBytes + challengeBytes
 
 /** See ../portable/vrf.ts. */
 export function verifyVrf(claim: VrfProof): Uint8Array | undefined {
+  const group = loadGroup()
   return (group && verifyWith(group, claim)) ?? verifyPortably(claim)
 }
 
 /** See ../portable/vrf.ts. */
 export function vrfOutputOf(proof: Uint8Array): Uint8Array | undefined {
+  const group = loadGroup()
   return (group && outputWith(group, proof)) ?? outputPortably(proof)
 }
 
@@ -45,6 +47,7 @@ export function proveVrf(secretSeed: Uint8Array, alpha: Uint8Array): Uint8Array 
 export function createVrfProver(secretSeed: Uint8Array): VrfProver {
   const portable = createPortableProver(secretSeed)
   const secret = expandSeed(secretSeed)
+  const group = loadGroup()
   return {
     publicKey: portable.publicKey,
     prove: (alpha) => (group && proveWith(group, secret, alpha)) ?? portable.prove(alpha),

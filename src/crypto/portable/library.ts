@@ -1,4 +1,4 @@
-// `#crypto` for browsers and bundlers: the cryptography of the client library. Node gets native/library.ts instead.
+// `#crypto` wherever native/library.ts does not apply: the cryptography of the client library, in plain JavaScript.
 import { type SignedBytes, verifySignature } from './ed25519.ts'
 
 export { createSigner, verifySignature } from './ed25519.ts'

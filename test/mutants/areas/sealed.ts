@@ -106,8 +106,8 @@ export default [
       { file: 'crypto/native/x25519.ts', from: 'return x25519BySsl(', to: 'return portable.scalarMult(' },
       {
         file: 'crypto/native/x25519.ts',
-        from: 'import { sodium }',
-        to: "import { x25519 as portable } from '@noble/curves/ed25519.js'\nimport { sodium }",
+        from: 'import { loadSodium }',
+        to: "import { x25519 as portable } from '@noble/curves/ed25519.js'\nimport { loadSodium }",
       },
     ],
     killedBy: 'X25519 uses OpenSSL if libsodium does not load',

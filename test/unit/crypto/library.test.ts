@@ -28,7 +28,7 @@ test('under Node, a trust uses native cryptography by itself', () => {
   assert.deepEqual([trust.sha256, trust.verifySignature], [native.sha256, native.verifySignature])
 })
 
-test('bundlers get the portable cryptography, whatever their target', async () => {
+test('only a bundle for Node has the native cryptography, and needs no package or file for it', async () => {
   for (const platform of ['browser', 'neutral', 'node'] as const) {
     const entryPoints = [`${import.meta.dirname}/../../../src/index.ts`]
     const options = {
@@ -39,14 +39,36 @@ test('bundlers get the portable cryptography, whatever their target', async () =
       write: false,
       metafile: true,
     } as const
-    const inputs = Object.keys((await build(options)).metafile.inputs)
+    const { inputs, outputs } = (await build(options)).metafile
+    const imported = new Set(Object.values(outputs).flatMap(({ imports }) => imports.map(({ path }) => path)))
     assert.deepEqual(
-      inputs
-        .filter((path) => /crypto\/(native|portable\/library)/.test(path))
-        .map((path) => path.split('src/').at(-1)),
-      ['crypto/portable/library.ts'],
+      [Object.keys(inputs).some((path) => path.includes('crypto/native')), [...imported]],
+      platform === 'node' ? [true, ['node:crypto']] : [false, []],
     )
   }
+})
+
+test('libsodium is loaded on first use, and a stub in its place is ignored', () => {
+  const program = `
+    import { registerHooks } from 'node:module'
+    registerHooks({
+      resolve: (name, context, next) => {
+        if (name !== 'sodium-native') return next(name, context)
+        console.log('loading')
+        return next('../../../package.json', context)
+      },
+    })
+    const { createSigner, verifySignature } = await import(process.argv[1])
+    console.log('imported')
+    const [{ publicKey, sign }, message] = [createSigner(new Uint8Array(32)), Uint8Array.of(1)]
+    console.log(verifySignature({ publicKey, message, signature: sign(message) }))`
+  const args = [
+    '--input-type=module',
+    '-e',
+    program,
+    import.meta.resolve('../../../src/crypto/native/library.ts'),
+  ]
+  assert.match(execFileSync(process.execPath, args, { encoding: 'utf8' }), /^imported\nloading\n.*true/)
 })
 
 test('a list of signatures gets the verdicts of the strict vectors', () => {

@@ -3,7 +3,7 @@ import { createHash } from 'node:crypto'
 import { describe, test } from 'node:test'
 import { ED25519_TORSION_SUBGROUP, ed25519 } from '@noble/curves/ed25519.js'
 import * as portable from '../../../src/crypto/index.ts'
-import { group } from '../../../src/crypto/native/group.ts'
+import { loadGroup } from '../../../src/crypto/native/group.ts'
 import * as native from '../../../src/crypto/native/index.ts'
 import type { VrfPublicKey } from '../../../src/types/index.ts'
 import { fc } from '../../support/fast-check.ts'
@@ -164,7 +164,7 @@ function sha512(...parts: readonly Uint8Array[]): Uint8Array {
 }
 
 describe('the native half', () => {
-  const curve = group ?? assert.fail('libsodium can be loaded where the tests run')
+  const curve = loadGroup() ?? assert.fail('libsodium can be loaded where the tests run')
   const seed = fc.uint8Array({ minLength: 32, maxLength: 32 })
   const alpha = fc.uint8Array({ maxLength: 80 })
 
