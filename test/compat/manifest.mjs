@@ -6,6 +6,7 @@
 //   clonesHead   the test sees only committed files, so a run with uncommitted inputs is not recorded
 //   apt          Debian packages, which .ci/compat installs
 //   pip, conda   pinned packages of PyPI and conda-forge, which the runner installs in a cache folder
+//   npm          pinned packages, which the test installs in its own project
 //
 // Go, Rust, Maven, a JDK and ev-node's testapp have to be installed already. The tests themselves pin the libraries that they build with.
 
@@ -48,6 +49,30 @@ export const compatTests = {
   install: {
     inputs: [...packaging, 'config/npm', 'config/systemd', 'docs/run/install.md'],
     clonesHead: true,
+  },
+  platforms: {
+    inputs: [
+      'package.json',
+      'scripts/bundle.mjs',
+      'scripts/commonjs.mjs',
+      'scripts/manifest.mjs',
+      'src/crypto/native',
+      'src/crypto/portable/library.ts',
+      'src/testing',
+      'test/compat/platforms',
+    ],
+    npm: [
+      'node-22@npm:node@22.18.0',
+      'node-24@npm:node@24.24.0',
+      'bun@1.5.0',
+      'deno@2.9.6',
+      '@yarnpkg/cli-dist@4.19.0',
+      'vitest@5.1.2',
+      'jest@30.5.2',
+      '@vercel/nft@1.11.23',
+      'esbuild@0.28.2',
+      'vite@8.4.6',
+    ],
   },
   prometheus: { inputs: [...monitoring, 'docs/reference/metrics.md'], apt: ['prometheus'] },
   schemathesis: {
