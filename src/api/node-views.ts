@@ -202,6 +202,8 @@ export type LogLevel = (typeof logLevels)[number]
 
 /** Node state that only the operator may see. */
 export interface OperatorView {
+  /** Multiaddrs at which peers can dial this node. */
+  readonly p2pAddresses: readonly string[]
   readonly alarms: readonly AlarmView[]
   /** Validators and bootstrap peers whose last dial failed. */
   readonly unreachable: readonly {

@@ -1,4 +1,5 @@
-// CSV (RFC 4180) whose text stays text in a spreadsheet.
+// CSV whose text stays text in a spreadsheet. Lines end with LF, like all output: a CR would stick to the last column
+// in shell tools.
 
 /** Spreadsheets ignore the quotes around a cell. They run one that looks like a formula, and convert one that looks like a
  *  number, a Boolean or a date: `=1+1`, `007`, `true`, `mar-1`. */

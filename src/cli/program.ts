@@ -11,41 +11,59 @@ import type { Terminal } from './terminal.ts'
 import { TerminalCommand } from './terminal-command.ts'
 import { mistakeIn, normalizeArguments } from './typed-words.ts'
 
-/** In `--help` order. Only the invoked command is loaded, because loading all of them doubles the startup time. */
-const commands = {
-  devnet: async () => (await import('./commands/devnet.ts')).addDevnetCommand,
-  send: async () => (await import('./commands/send.ts')).addSendCommand,
-  'sender-key': async () => (await import('./commands/sender-key.ts')).addSenderKeyCommand,
-  status: async () => (await import('./commands/status.ts')).addStatusCommand,
-  message: async () => (await import('./commands/message.ts')).addMessageCommand,
-  block: async () => (await import('./commands/block.ts')).addBlockCommand,
-  pool: async () => (await import('./commands/pool.ts')).addPoolCommand,
-  follow: async () => (await import('./commands/follow.ts')).addFollowCommand,
-  open: async () => (await import('./commands/open.ts')).addOpenCommand,
-  proof: async () => (await import('./commands/proof.ts')).addProofCommand,
-  verify: async () => (await import('./commands/verify.ts')).addVerifyCommand,
-  attest: async () => (await import('./commands/attest.ts')).addAttestCommand,
-  checkpoint: async () => (await import('./commands/checkpoint.ts')).addCheckpointCommand,
-  account: async () => (await import('./commands/account.ts')).addAccountCommand,
-  usage: async () => (await import('./commands/usage.ts')).addUsageCommand,
-  keys: async () => (await import('./commands/keys.ts')).addKeysCommand,
-  genesis: async () => (await import('./commands/genesis.ts')).addGenesisCommand,
-  init: async () => (await import('./commands/init.ts')).addInitCommand,
-  validators: async () => (await import('./commands/validators.ts')).addValidatorsCommand,
-  testnet: async () => (await import('./commands/testnet.ts')).addTestnetCommand,
-  start: async () => (await import('./commands/start.ts')).addStartCommand,
-  accounts: async () => (await import('./commands/accounts.ts')).addAccountsCommand,
-  check: async () => (await import('./commands/check.ts')).addCheckCommand,
-  inspect: async () => (await import('./commands/inspect.ts')).addInspectCommand,
-  signer: async () => (await import('./commands/signer.ts')).addSignerCommand,
-  'blob-proxy': async () => (await import('./commands/blob-proxy.ts')).addBlobProxyCommand,
-  move: async () => (await import('./commands/move.ts')).addMoveCommand,
-  signing: async () => (await import('./commands/signing.ts')).addSigningCommand,
-  fork: async () => (await import('./commands/fork.ts')).addForkCommand,
-  debug: async () => (await import('./commands/debug.ts')).addDebugCommand,
-  bench: async () => (await import('./commands/bench.ts')).addBenchCommand,
-  simulate: async () => (await import('./commands/simulate.ts')).addSimulateCommand,
-  completion: async () => (await import('./commands/completion.ts')).addCompletionCommand,
+type AddCommand = (program: Command, context: Context) => void
+
+/** By their headings in `--help`. Only the invoked command is loaded, because loading all of them doubles the startup time. */
+const commands: Record<string, Record<string, () => Promise<AddCommand>>> = {
+  'Try it on this machine:': {
+    devnet: async () => (await import('./commands/devnet.ts')).addDevnetCommand,
+    testnet: async () => (await import('./commands/testnet.ts')).addTestnetCommand,
+  },
+  'Send and read messages:': {
+    send: async () => (await import('./commands/send.ts')).addSendCommand,
+    'sender-key': async () => (await import('./commands/sender-key.ts')).addSenderKeyCommand,
+    follow: async () => (await import('./commands/follow.ts')).addFollowCommand,
+    message: async () => (await import('./commands/message.ts')).addMessageCommand,
+    block: async () => (await import('./commands/block.ts')).addBlockCommand,
+    pool: async () => (await import('./commands/pool.ts')).addPoolCommand,
+    open: async () => (await import('./commands/open.ts')).addOpenCommand,
+  },
+  'Prove and verify:': {
+    proof: async () => (await import('./commands/proof.ts')).addProofCommand,
+    verify: async () => (await import('./commands/verify.ts')).addVerifyCommand,
+    checkpoint: async () => (await import('./commands/checkpoint.ts')).addCheckpointCommand,
+    attest: async () => (await import('./commands/attest.ts')).addAttestCommand,
+  },
+  'Launch or join a network:': {
+    keys: async () => (await import('./commands/keys.ts')).addKeysCommand,
+    genesis: async () => (await import('./commands/genesis.ts')).addGenesisCommand,
+    init: async () => (await import('./commands/init.ts')).addInitCommand,
+    validators: async () => (await import('./commands/validators.ts')).addValidatorsCommand,
+  },
+  'Run a node:': {
+    start: async () => (await import('./commands/start.ts')).addStartCommand,
+    status: async () => (await import('./commands/status.ts')).addStatusCommand,
+    signer: async () => (await import('./commands/signer.ts')).addSignerCommand,
+    'blob-proxy': async () => (await import('./commands/blob-proxy.ts')).addBlobProxyCommand,
+  },
+  'Accounts and billing:': {
+    accounts: async () => (await import('./commands/accounts.ts')).addAccountsCommand,
+    account: async () => (await import('./commands/account.ts')).addAccountCommand,
+    usage: async () => (await import('./commands/usage.ts')).addUsageCommand,
+  },
+  'Maintain and repair a node:': {
+    check: async () => (await import('./commands/check.ts')).addCheckCommand,
+    inspect: async () => (await import('./commands/inspect.ts')).addInspectCommand,
+    move: async () => (await import('./commands/move.ts')).addMoveCommand,
+    signing: async () => (await import('./commands/signing.ts')).addSigningCommand,
+    fork: async () => (await import('./commands/fork.ts')).addForkCommand,
+    debug: async () => (await import('./commands/debug.ts')).addDebugCommand,
+  },
+  'Tools:': {
+    bench: async () => (await import('./commands/bench.ts')).addBenchCommand,
+    simulate: async () => (await import('./commands/simulate.ts')).addSimulateCommand,
+    completion: async () => (await import('./commands/completion.ts')).addCompletionCommand,
+  },
 }
 
 /** Runs `diseq` with these arguments and resolves with its exit code. Never throws. */
@@ -87,7 +105,6 @@ export async function makeProgram(context: Context, called?: string): Promise<Co
     'A distributed message sequencer: one verifiable order of messages for parties that do not trust each other.',
   )
   program.version(softwareVersion(), '-v, --version', 'print the version')
-  program.helpCommand('help [command]', 'show help for a command')
   program.helpOption('-h, --help', 'show this help')
   program.exitOverride()
   program.configureOutput({
@@ -106,11 +123,17 @@ export async function makeProgram(context: Context, called?: string): Promise<Co
     if (typeof home === 'string') terminal.onExit?.(keepOwner(home))
     return loadCredentials(command, terminal, () => defaultNode(terminal.env))
   })
-  const all = Object.entries(commands)
+  const all = Object.entries(commands).flatMap(([heading, group]) =>
+    Object.entries(group).map(([name, load]) => ({ heading, name, load })),
+  )
   // Shell completion needs all commands.
-  const own = all.filter(([name]) => name === called && name !== 'completion')
-  const loaded = await Promise.all((own.length > 0 ? own : all).map(([, load]) => load()))
-  for (const add of loaded) add(program, context)
+  const own = all.filter(({ name }) => name === called && name !== 'completion')
+  const loaded = await Promise.all(
+    (own.length > 0 ? own : all).map(async ({ heading, load }) => ({ heading, add: await load() })),
+  )
+  for (const { heading, add } of loaded) add(program.commandsGroup(heading), context)
+  // It joins the last group.
+  program.helpCommand('help [command]', 'show help for a command')
   addCredentialOptions(program)
   return program
 }

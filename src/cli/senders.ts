@@ -1,5 +1,5 @@
-// Formats the sender of a signed message. Sender columns and fields are only ever appended, so `data` keeps its
-// meaning.
+// Formats the sender of a signed message. Sender columns and fields are only ever appended, so the others keep their
+// positions.
 import {
   type Client,
   parseSenders,
@@ -41,6 +41,11 @@ export function senderColumns(verdict: SenderVerdict | undefined): string {
   if (verdict === undefined) return ''
   if (verdict.ok) return `  from ${verdict.sender.slice(0, shownDigits)}…  ${formatData(verdict.content)}`
   return verdict.reason === 'not-signed' ? '' : `  no sender: ${verdict.detail}`
+}
+
+/** A message's data and sender. The start of a valid signature's envelope says nothing, so a word takes its column. */
+export function dataColumns(data: Uint8Array, verdict: SenderVerdict | undefined): string {
+  return `${verdict?.ok ? 'signed' : formatData(data)}${senderColumns(verdict)}`
 }
 
 /** Table rows for a message's sender; none for an unsigned message. */
@@ -86,7 +91,7 @@ export function shownOf(
   const columns =
     verdict.ok && senderName !== undefined
       ? `${formatText(senderName)}  ${formatData(verdict.content)}`
-      : `${formatData(data)}${senderColumns(verdict)}`
+      : dataColumns(data, verdict)
   return {
     columns,
     fields: { ...senderFields(verdict), senderName },

@@ -180,6 +180,8 @@ export interface NetworkOptions extends PeerPolicy {
   readonly announce?: readonly string[]
   /** Multiaddrs of bootstrap peers, with or without `/p2p/<id>`, or `/dnsaddr/<name>`. */
   readonly bootstrap?: readonly string[]
+  /** The release that this node announces to its peers. */
+  readonly version?: string
   readonly handler: NetworkHandler
   /** Whether the two payloads of evidence conflict. If unset, only their signatures are checked. */
   readonly convicts?: (evidence: Evidence) => boolean
@@ -249,6 +251,8 @@ export interface PeerInfo {
   readonly direction: 'inbound' | 'outbound'
   /** Round-trip time of the last ping or request. */
   readonly latencyMs?: number
+  /** The release that it claims to run: null if it names none, undefined until it is identified. */
+  readonly version?: string | null | undefined
   /** Gossip score: 0 is good, negative is bad. */
   readonly score: number
   /** Number of invalid frames and responses. */

@@ -46,6 +46,25 @@ test('follow prints each message once, though the node it asks stops', async (co
   )
 })
 
+test('send, follow and status find the node of a home, and status --check fails once the chain halts', async (context) => {
+  const { testnet, running, stop } = await aLocalNetwork(context, { validators: 2 })
+  const home = ['--home', testnet.nodes[1].home]
+  assert.equal((await run('send', ...home, '--wait', 'at home')).code, 0)
+  assert.deepEqual((await run('follow', ...home, '--raw', '--from', '1', '--count', '1')).out, ['at home'])
+  await waitFor('both versions are known', async () =>
+    /^versions +\S+: node0, node1$/m.test((await run('status', ...home)).out.join('\n')),
+  )
+  const { code, out } = await run('status', ...home, '--check')
+  assert.equal(code, 0)
+  assert(out.join('\n').includes(running(1).p2pAddresses[0]))
+  await stop(0)
+  await waitFor(
+    'the halt is noticed',
+    async () => (await run('status', ...home, '--check', '--json')).code === 1,
+  )
+  assert.equal((await run('status', ...home)).code, 0)
+})
+
 test('pool shows what waits; debug dump gathers all but keys; inspect looks at a stopped node', async (context) => {
   const { first, homes, folder, stop, finalize } = await aNetwork(context)
   const [home = ''] = homes

@@ -5,6 +5,7 @@ import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Answers, PeerStatus, RequestName } from '../../src/codec/index.ts'
 import { Network, type NetworkHandler } from '../../src/network/index.ts'
+import { softwareVersion } from '../../src/node/version.ts'
 import type { BlockId, Genesis, PeerId } from '../../src/types/index.ts'
 import { aMessage } from '../support/chain-builder.ts'
 import { assertOneSequence, type BlockSummary, heightOf, isSettled, sighting } from '../support/chains.ts'
@@ -41,6 +42,13 @@ testWithReleases(
       await waitFor(`node ${validator} leads`, sighting(first, 1, isLedByIt))
     }
 
+    const versionsAt = async (node: NodeProcess) =>
+      (await (await fetch(`${node.url}/v1/validators`)).json()).validators
+        .map(({ version }) => version)
+        .join()
+    const own = softwareVersion()
+    await waitFor('the new nodes are told apart', async () => (await versionsAt(third)) === `,,${own},${own}`)
+
     // Each comes back when only the two of the other release have the blocks that it missed. Meanwhile every block
     // needs the votes of all three others.
     for (const [late, other, giver] of [
@@ -65,6 +73,10 @@ testWithReleases(
       const height = await heightOf(third)
       await waitFor('it goes on with its home', async () => (await heightOf(node)) >= height + 3)
     }
+    await waitFor(
+      'all are seen to be new',
+      async () => (await versionsAt(third)) === Array(4).fill(own).join(),
+    )
     await load.stop()
     await waitFor('all have all', () => isSettled(network.nodes, 1))
     await assertOneSequence(network.nodes, load.accepted)

@@ -336,6 +336,7 @@ export class FakeNode implements ApiPorts {
     const { logLevel } = this
     return {
       alarms: [alarm],
+      p2pAddresses: ['/ip4/192.0.2.1/tcp/9080'],
       unreachable: [peer],
       refused: [],
       disk: { freeBytes: 1, daysLeft: 2.5 },

@@ -28,6 +28,7 @@ export function registerOperatorRoutes(scope: FastifyInstance, context: ApiConte
         'The operator view.',
         objectOf({
           alarms: listOf(objectOf({ name: text, problem: text, remedy: text })),
+          p2pAddresses: listOf(text, { description: 'Multiaddrs at which peers can dial this node.' }),
           unreachable: listOf(
             objectOf({ peerId: nullable(text), validator: nullable(u32), address: text, reason: text }),
             { description: 'Validators and bootstrap peers whose last dial failed.' },

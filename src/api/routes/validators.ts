@@ -95,8 +95,8 @@ async function validatorsAt(ports: ApiPorts, height: number): Promise<object> {
     quorum,
     recentBlocks,
     validators: set.validators.map((validator, index) => {
-      const { signing, missedVotes, lastSignedHeight, delays } = validators[index] ?? noActivity
-      return { index, ...validator, signing, missedVotes, lastSignedHeight, delays }
+      const { signing, missedVotes, lastSignedHeight, delays, version } = validators[index] ?? noActivity
+      return { index, ...validator, signing, missedVotes, lastSignedHeight, delays, version }
     }),
     height,
     from,

@@ -289,6 +289,11 @@ const validator = objectOf(
       ...nullable(integer),
       description: 'The latest of these blocks that carries its signature.',
     },
+    version: {
+      ...nullable(text),
+      description:
+        'The release that it claims to run; null for 0.4.0 or older. Absent without a direct connection to it.',
+    },
     delays: objectOf(
       {
         isSlow: { type: 'boolean', description: 'Whether it is much slower than the other validators.' },
@@ -303,7 +308,7 @@ const validator = objectOf(
       { description: 'Present if this node is a validator, and has measured it in the last five minutes.' },
     ),
   },
-  { optional: ['delays'] },
+  { optional: ['version', 'delays'] },
 )
 
 const warning = objectOf({

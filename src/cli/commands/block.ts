@@ -3,9 +3,9 @@ import type { Command } from 'commander'
 import { type BlockReply, Client, toBase64 } from '../../client/index.ts'
 import { type CommonOptions, type Context, heightArgument, newCommand } from '../command.ts'
 import { Failure } from '../errors.ts'
-import { formatData, formatNamespace, formatTime, plural, table } from '../format.ts'
+import { formatNamespace, formatTime, plural, table } from '../format.ts'
 import { absenceHint, findLatest, httpOf, type NodesOption, nodesOf, nodesOption } from '../read-nodes.ts'
-import { senderColumns, senderFields, sendersOf } from '../senders.ts'
+import { dataColumns, senderFields, sendersOf } from '../senders.ts'
 
 type Options = CommonOptions & NodesOption
 
@@ -39,7 +39,7 @@ async function printBlock(height: number | 'latest', options: Options, { termina
   for (const [at, { index, id, namespace, data }] of block.messages.entries()) {
     const namespaceColumn = formatNamespace(namespace)
     terminal.print(
-      `  ${String(index).padStart(4)}  ${id}${namespaceColumn}  ${formatData(data)}${senderColumns(senders[at])}`,
+      `  ${String(index).padStart(4)}  ${id}${namespaceColumn}  ${dataColumns(data, senders[at])}`,
     )
   }
 }

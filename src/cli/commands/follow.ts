@@ -19,6 +19,7 @@ import {
 } from '../command.ts'
 import { UsageError } from '../errors.ts'
 import { formatClock, formatNamespace, formatRaw, formatText, formatTime } from '../format.ts'
+import { addHomeOfNode } from '../home-node.ts'
 import {
   type NamespaceOptions,
   namespaceOption,
@@ -33,7 +34,7 @@ import { reportUnready } from '../unready-notes.ts'
 import { followLight, type LightFollowOptions } from './follow/light-follow.ts'
 
 interface Options extends CommonOptions {
-  readonly node?: readonly string[]
+  readonly node?: string | readonly string[]
   readonly selected: Selected | undefined
   readonly senders?: string
   readonly from?: number
@@ -52,7 +53,9 @@ interface Options extends CommonOptions {
 }
 
 export function addFollowCommand(program: Command, context: Context): void {
-  const command = newCommand(program, 'follow', 'print each message as it becomes final, until interrupted')
+  const command = addHomeOfNode(
+    newCommand(program, 'follow', 'print each message as it becomes final, until interrupted'),
+  )
   noteIdleOptions(command, context, { evidence: ['light'] })
   command
     .option(
@@ -122,7 +125,7 @@ export function addFollowCommand(program: Command, context: Context): void {
 async function follow(options: Options, { terminal }: Context): Promise<void> {
   checkOptions(options, terminal)
   const { selected, count } = options
-  const nodes = options.node ?? [defaultNode(terminal.env)]
+  const nodes = [options.node ?? defaultNode(terminal.env)].flat()
   const filter = new SenderFilter(options.senders === undefined ? undefined : readSenders(options.senders))
   const controller = new AbortController()
   const { signal } = controller

@@ -2,6 +2,7 @@
 import type { Command } from 'commander'
 import { genesisToJson, makeGenesis } from '../../home/genesis.ts'
 import { readSentFile } from '../../home/sent-json.ts'
+import { notesOn } from '../../membership/genesis-notes.ts'
 import { genesisParameters, type WantedParameter } from '../../membership/parameters.ts'
 import type { FaultModel } from '../../types/index.ts'
 import { type CommonOptions, type Context, deltaOption, faultModelOption, newCommand } from '../command.ts'
@@ -47,6 +48,7 @@ function printGenesis(
   terminal.note(
     `Created the genesis file of "${chain}" with ${plural(records.length, 'validator')}. Genesis hash: ${genesis.hash}`,
   )
+  for (const line of notesOn(genesis)) terminal.note(line)
   terminal.note(
     'Every operator needs this exact file: compare the hash, then run "diseq init --genesis FILE".',
   )

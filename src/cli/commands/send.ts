@@ -14,6 +14,7 @@ import {
 } from '../command.ts'
 import { exitCodes, UsageError } from '../errors.ts'
 import { formatText, plural } from '../format.ts'
+import { addHomeOfNode } from '../home-node.ts'
 import type { Terminal } from '../terminal.ts'
 import { reportUnready } from '../unready-notes.ts'
 import { InputPosition } from './send/input-position.ts'
@@ -21,7 +22,7 @@ import { arrivalsOf, groupsOf } from './send/message-input.ts'
 import { Named, RetryingClient } from './send/retrying-client.ts'
 
 interface Options extends CommonOptions {
-  readonly node?: readonly string[]
+  readonly node?: string | readonly string[]
   readonly fanout?: number
   readonly spread?: true
   readonly namespace?: string
@@ -43,7 +44,7 @@ const manyMessages = 1_000
 const u32Max = 0xffff_ffff
 
 export function addSendCommand(program: Command, context: Context): void {
-  const command = newCommand(program, 'send', 'submit messages, and print their ids')
+  const command = addHomeOfNode(newCommand(program, 'send', 'submit messages, and print their ids'))
   noteIdleOptions(command, context, {
     waitTimeout: ['wait'],
     genesis: ['sign', 'opensAt'],
@@ -109,7 +110,7 @@ export function addSendCommand(program: Command, context: Context): void {
 
 async function send(data: readonly string[], options: Options, context: Context): Promise<void> {
   const { terminal } = context
-  const nodes = options.node ?? [defaultNode(terminal.env)]
+  const nodes = [options.node ?? defaultNode(terminal.env)].flat()
   const { fanout = 1, sign, opensAt } = options
   if (fanout > new Set(nodes).size)
     throw new UsageError(`--fanout ${fanout}: pass at least ${fanout} distinct addresses with --node`)

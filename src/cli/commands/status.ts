@@ -2,13 +2,23 @@
 import type { Command } from 'commander'
 import { Client, type NodeStatus } from '../../client/index.ts'
 import { type CommonOptions, type Context, newCommand, nodeOption } from '../command.ts'
+import { exitCodes } from '../errors.ts'
 import { formatBytes, formatText, formatTime, plural, table } from '../format.ts'
 import { addHomeOfNode } from '../home-node.ts'
 
 interface Options extends CommonOptions {
   readonly node: string
+  readonly check?: true
 }
-type Refused = readonly { readonly peerId: string; readonly host: string; readonly time: number }[]
+interface Details {
+  readonly refused?: readonly { readonly peerId: string; readonly host: string; readonly time: number }[]
+  readonly p2pAddresses?: readonly string[]
+  readonly validators?: readonly {
+    readonly name: string
+    readonly power: number
+    readonly version?: string | null
+  }[]
+}
 type Row = readonly [string, string]
 
 /** A running node responds within milliseconds, so a hung node can be reported quickly. */
@@ -18,28 +28,33 @@ const refusedShown = 3
 export function addStatusCommand(program: Command, context: Context): void {
   addHomeOfNode(newCommand(program, 'status', 'show the health of the network and the status of a node'))
     .addOption(nodeOption())
+    .option('--check', 'exit with 1 if the chain is halted or the node is not ready')
     .action((options: Options) => printStatus(options, context))
 }
 
-async function printStatus({ node, json }: Options, { terminal }: Context): Promise<void> {
+async function printStatus({ node, json, check }: Options, context: Context): Promise<void> {
+  const { terminal } = context
   const status = await new Client({ nodes: [node], timeoutMs }).status()
+  if (check && (!status.isReady || status.health?.state === 'halted')) context.exitCode = exitCodes.failed
   if (json) {
     terminal.print(JSON.stringify(status))
     return
   }
   for (const line of headlinesOf(status)) terminal.print(line)
-  terminal.print(table(rowsOf(status, status.permissioned === true ? await refusedBy(node) : [])))
+  const [operator, set] = await Promise.all([
+    detailsAt(node, '/v1/operator'),
+    detailsAt(node, '/v1/validators'),
+  ])
+  terminal.print(table(rowsOf(status, { ...operator, ...set })))
 }
 
-/** Recently refused peers. The route only answers local requests, so any failure is treated as an empty list. */
-async function refusedBy(node: string): Promise<Refused> {
+/** Empty after any failure: the operator's route answers only local requests, and earlier releases lack it. */
+async function detailsAt(node: string, path: string): Promise<Details> {
   try {
-    const reply = await fetch(`${node.replace(/\/$/, '')}/v1/operator`, {
-      signal: AbortSignal.timeout(timeoutMs),
-    })
-    return ((await reply.json()) as { refused?: Refused }).refused?.slice(0, refusedShown) ?? []
+    const reply = await fetch(`${node.replace(/\/$/, '')}${path}`, { signal: AbortSignal.timeout(timeoutMs) })
+    return (await reply.json()) as Details
   } catch {
-    return []
+    return {}
   }
 }
 
@@ -52,7 +67,8 @@ export function headlinesOf({ health, alarms = [] }: NodeStatus): readonly strin
 }
 
 /** Human-readable labels and values. */
-export function rowsOf(status: NodeStatus, refused: Refused = []): Row[] {
+export function rowsOf(status: NodeStatus, details: Details = {}): Row[] {
+  const { refused = [], p2pAddresses = [], validators = [] } = details
   const { validator, signing, membership, warnings = [], finalHeight, firstHeight = 1, synchrony } = status
   const role = validator === null ? 'follower (non-voting)' : `validator ${validator}`
   const ready = status.isReady ? 'ready' : `not ready: ${status.reason ?? 'starting'}`
@@ -69,20 +85,37 @@ export function rowsOf(status: NodeStatus, refused: Refused = []): Row[] {
     ['pool', `${status.pool.messageCount} messages, ${formatBytes(status.pool.sizeBytes)}`],
     ['peers', String(status.peerCount)],
     ...(status.allows === undefined ? [] : [['allows', allowsText(status.allows)] as const]),
-    ...refused.map(
-      ({ peerId, host, time }): Row => ['refused', `${peerId} from ${host}, ${formatTime(time)}`],
-    ),
+    ...refused
+      .slice(0, refusedShown)
+      .map(({ peerId, host, time }): Row => ['refused', `${peerId} from ${host}, ${formatTime(time)}`]),
     ['chain', status.chainId],
     ...rowIf(status.faultModel !== undefined, 'rules', rulesText(status)),
+    ...rowIf(
+      validators.some(({ version }) => version !== undefined),
+      'versions',
+      versionsText(validators),
+    ),
     ['genesis', status.genesisHash],
     ['final block', status.finalBlockId],
     ['state root', status.stateRoot],
     ['peer id', status.peerId],
+    ...p2pAddresses.map((address): Row => ['address', address]),
   ]
 }
 
 function rowIf(isShown: boolean, label: string, value = ''): readonly Row[] {
   return isShown ? [[label, value]] : []
+}
+
+/** The validators by the release that they run. */
+function versionsText(validators: NonNullable<Details['validators']>): string {
+  const active = validators.filter(({ power }) => power > 0)
+  const byVersion = Map.groupBy(active, ({ version }) =>
+    version === null ? '0.4.0 or older' : (version ?? 'not connected'),
+  )
+  return [...byVersion]
+    .map(([version, group]) => `${version}: ${group.map(({ name }) => name).join(', ')}`)
+    .join('; ')
 }
 
 function allowsText({ validators, listedPeers }: NonNullable<NodeStatus['allows']>): string {

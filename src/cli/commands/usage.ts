@@ -33,12 +33,20 @@ export function addUsageCommand(program: Command, context: Context): void {
     )
     .option('--prefix <text>', 'the namespaces that start with this; repeatable', collect)
     .addOption(month.argParser(monthOption).conflicts(['since', 'until']))
-    .option('--since <time>', 'only blocks at or after this time, such as 2030-01-31T12:00:00Z', timeOption)
-    .option('--until <time>', 'only blocks before this time', timeOption)
+    .option(
+      '--since <time>',
+      'only blocks at or after this time, such as 2030-01-31T12:00:00Z; a date means its start in UTC',
+      timeOrDateOption,
+    )
+    .option('--until <time>', 'only blocks before this time', timeOrDateOption)
     .option('--from <height>', 'the first block to count', height)
     .option('--to <height>', 'the last block to count', height)
     .addOption(new Option('--csv', 'print CSV, with a row for each namespace').conflicts('json'))
     .action((options: Options) => printUsage(options, context))
+}
+
+function timeOrDateOption(text: string): number {
+  return timeOption(text.trim().replace(/^\d{4}-\d\d-\d\d$/, '$&T00:00Z'))
 }
 
 function monthOption(text: string): NonNullable<Options['month']> {

@@ -12,6 +12,7 @@ export interface LiveView extends Omit<ProgressView, 'phaseMs' | 'connected'> {
 
 export interface ValidatorReply extends client.ValidatorReply {
   readonly lastSignedHeight?: number | null
+  readonly version?: string | null
   readonly delays?: DelaysView
 }
 

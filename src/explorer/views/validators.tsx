@@ -59,6 +59,7 @@ export function ValidatorsView({ to }: { to?: number }) {
           columns={[
             'Name',
             'Peer id?',
+            'Version?',
             '>Power?',
             'Status',
             '>Led?',
@@ -76,6 +77,7 @@ export function ValidatorsView({ to }: { to?: number }) {
               <td class="extra quiet">
                 <Hash of={validator.peerId} />
               </td>
+              <td class="extra">{validator.version === null ? '≤ 0.4.0' : (validator.version ?? '–')}</td>
               <td class="extra number">{validator.power}</td>
               <td>
                 <Status validator={validator} isOnline={isOnline(validator.index)} />

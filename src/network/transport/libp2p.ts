@@ -41,6 +41,7 @@ export interface NodeOptions {
   readonly isHidden?: boolean
   /** Advertised in the node's user agent. */
   readonly guards?: () => Guards
+  readonly version?: string | undefined
   /** Peers that are forwarded all gossip. */
   readonly listed?: ReadonlySet<string>
   /** Records the addresses on which the node listens. */
@@ -179,6 +180,6 @@ export async function createNode(options: NodeOptions): Promise<Libp2pNode> {
     },
   })
   ignoreStreamProtocols(node)
-  if (options.guards !== undefined) announceGuards(node.services.identify, options.guards)
+  if (options.guards !== undefined) announceGuards(node.services.identify, options.guards, options.version)
   return node
 }

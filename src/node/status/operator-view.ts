@@ -29,5 +29,12 @@ export function operatorView(
     ...rest,
   }))
   const { alarms } = ports.status()
-  return { alarms, unreachable, refused, disk: disk.forecast, logLevel: (log.level ?? 'info') as LogLevel }
+  return {
+    p2pAddresses: network.addresses(),
+    alarms,
+    unreachable,
+    refused,
+    disk: disk.forecast,
+    logLevel: (log.level ?? 'info') as LogLevel,
+  }
 }

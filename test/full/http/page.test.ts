@@ -8,6 +8,7 @@ import { encodeAnswer, encodeCall } from '../../../src/codec/index.ts'
 import { makeHome } from '../../../src/home/home.ts'
 import { refusalMessages } from '../../../src/proofs/refusal-messages.ts'
 import { senderOfSeed, signMessage, trustGenesis, VerifiedClient } from '../../../src/index.ts'
+import { softwareVersion } from '../../../src/node/version.ts'
 import { aLyingNode } from '../../support/bad-input/lying-node.ts'
 import { aLocalNetwork, startLocalNode } from '../../support/local-network.ts'
 import { aBrowser, noBrowser } from '../../support/programs/browser.ts'
@@ -89,6 +90,15 @@ test('the explorer', { skip: noBrowser }, async (t) => {
     await page.reload()
     await statOf(page, 'Namespaces').getByText('2 messages').waitFor()
     await seen(page, 'Healthy')
+    const gap = await page
+      .locator('a.block .quiet')
+      .first()
+      .evaluate(({ children: [finality, age] }) => {
+        finality.textContent = '325 ms'
+        age.textContent = '59 minutes ago'
+        return age.getBoundingClientRect().left - finality.getBoundingClientRect().right
+      })
+    assert(gap >= 8, `a card's times are ${gap} pixels apart`)
     await seen(page, /(Finality|Idle).* All validators online\./)
     await page.close()
   })
@@ -406,6 +416,7 @@ test('the explorer', { skip: noBrowser }, async (t) => {
   await t.test('validators, the pool and the comparison have their views', async () => {
     const page = await open('#/validators')
     await statOf(page, 'Quorum').getByText('3 of 4').waitFor()
+    await page.getByRole('cell', { name: softwareVersion(), exact: true }).nth(3).waitFor()
     await seen(page, 'No validator is known to have double-signed.')
     await page.goto(`${node}/#/pool`)
     await seen(page, 'The pool is empty.')

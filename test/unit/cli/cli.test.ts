@@ -58,6 +58,8 @@ test('help is a result; a call without a command shows it and is wrong', async (
     assert.match(help.out, new RegExp(`^  ${name} `, 'm'))
     assert.equal((await run([name, '--help'])).code, 0)
   }
+  assert.match(help.out, /^Run a node:\n {2}start /m)
+  assert.doesNotMatch(help.out, /^Commands:/m)
   assert.equal((await run([])).code, 2)
 })
 
@@ -212,6 +214,12 @@ test('operators make a network out of their records', async () => {
 
   const genesis = await run(['genesis', '--chain', 'pair', '--validator', ...files])
   assert.equal(genesis.code, 0)
+  assert.match(genesis.err, /tolerates 0 faulty\.\nWarning: the chain halts if a or b fails/)
+  assert.match(genesis.err, /--set protocol=4, or later by a change request that every validator signs/)
+  assert.match(genesis.err, /--set eraBlocks=N, or later by a change request\./)
+  const choices = ['--fault-model', 'synchronous', '--delta-ms', '1000', '--set', 'protocol=4']
+  const fixed = await run(['genesis', '--chain', 'pair', '--validator', ...files, ...choices])
+  assert.match(fixed.err, /all parameters\.\nEras, .* --set eraBlocks=N\.\n/)
   const genesisFile = join(scratch, 'genesis.json')
   writeFileSync(genesisFile, `${genesis.out}\n`)
 

@@ -54,7 +54,7 @@ await node.makeBlock()
 node.finalise()
 const base64 = (bytes: Uint8Array | string) => Buffer.from(bytes).toString('base64')
 const dataColumn = `0x${Buffer.from(original.data).toString('hex').slice(0, 57)}…`
-const annasColumns = `  ${dataColumn}  from ${anna.slice(0, 32)}…  "sell"`
+const annasColumns = `  from ${anna.slice(0, 32)}…  "sell"`
 const follows = [
   ['follow', '--namespace', 'orders', '--from', '1'],
   ['follow', '--namespace', 'orders', '--light', '--genesis', genesis],
@@ -80,7 +80,8 @@ test('follow, block and verify keep the data column, and append the sender', asy
   ]) {
     const { out, err } = await run(...args)
     const [plain = '', , signed = '', copy = ''] = out.split('\n').slice(-4)
-    assert(plain.endsWith('  "anna sells all"') && signed.endsWith(annasColumns), `${args}: ${out}${err}`)
+    const columns = `  ${args[0] === 'verify' ? dataColumn : 'signed'}${annasColumns}`
+    assert(plain.endsWith('  "anna sells all"') && signed.endsWith(columns), `${args}: ${out}${err}`)
     assert(
       copy.endsWith(`${dataColumn}  no sender: its signature is not valid for this message on this chain`),
       copy,

@@ -30,6 +30,14 @@ test('status says of a validator that is ready and signs nothing that it does no
   assert.deepEqual(rowOf('voting key', {}), [], 'a node of an earlier version does not tell')
 })
 
+test('status groups the validators by the release that they run', () => {
+  const versions = { anna: '0.5.0', ben: null, cleo: '0.5.0', dan: undefined }
+  const validators = Object.entries(versions).map(([name, version]) => ({ name, version, power: 1 }))
+  const rows = rowsOf(status, { validators: [...validators, { name: 'former', power: 0 }] })
+  assert.equal(new Map(rows).get('versions'), '0.5.0: anna, cleo; 0.4.0 or older: ben; not connected: dan')
+  assert.deepEqual(rowOf('versions', {}), [], 'a node of an earlier version does not tell')
+})
+
 test('status begins with how the network is, and with the remedy of each alarm', () => {
   const health = { state: 'weak', sentence: 'Idle. node3 has been offline for 40 s.' } as const
   const alarms = [{ name: 'DiseqClockOff', problem: 'the clock is wrong', remedy: 'synchronize it with NTP' }]

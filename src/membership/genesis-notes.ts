@@ -1,0 +1,40 @@
+// What the operators should know about a genesis file before they launch: what it tolerates, and what is hard to change.
+import { rulesOf } from '../codec/index.ts'
+import { protocolOfSpans } from '../sequencing/index.ts'
+import type { Genesis } from '../types/index.ts'
+
+/** One line for each topic. */
+export function notesOn(genesis: Genesis): string[] {
+  return [...toleranceOf(genesis), ...lastingChoicesOf(genesis)]
+}
+
+function toleranceOf(genesis: Genesis): string[] {
+  const { powerTotal, quorum, faultyMax } = rulesOf(genesis).thresholds
+  const summary = `Quorum: ${quorum} of ${powerTotal} voting power; tolerates ${faultyMax} faulty.`
+  const needed = genesis.validators.filter(({ power }) => power > faultyMax).map(({ name }) => name)
+  if (needed.length === 0) return [summary]
+  const fewest = genesis.faultModel === 'byzantine' ? 4 : 3
+  return [
+    summary,
+    `Warning: the chain halts if ${needed.join(' or ')} fails. Tolerating any one failure takes ${fewest} validators of equal power.`,
+  ]
+}
+
+function lastingChoicesOf({ faultModel, protocol = 1, eraBlocks = 0 }: Genesis): string[] {
+  const isFixed = faultModel === 'synchronous'
+  // Raising the protocol takes every validator, and eras need version 2.
+  const later = (isUpgrade: boolean) =>
+    isFixed ? '' : `, or later by a change request${isUpgrade ? ' that every validator signs' : ''}`
+  const lines = [
+    `Permanent: the chain id and the fault model (${faultModel})${isFixed ? ', and in this model the validators and all parameters' : ''}.`,
+  ]
+  if (protocol < protocolOfSpans)
+    lines.push(
+      `Namespace summaries, which shorten the proofs of a quiet namespace, are off. Enable them with --set protocol=${protocolOfSpans}${later(true)}.`,
+    )
+  if (eraBlocks === 0)
+    lines.push(
+      `Eras, which pruning requires, are off. Enable them with --set eraBlocks=N${later(protocol === 1)}.`,
+    )
+  return lines
+}
