@@ -130,4 +130,9 @@ export default [
     patch: { file: 'storage/level.ts', from: 'await values.setUnlistedAside(copies)', to: 'void values' },
     killedBy: 'a value file is kept if LevelDB has lost',
   },
+  {
+    name: 'outdated-signing-number-salvaged',
+    patch: { file: 'storage/old-database.ts', from: 'found, this.#newestSigningNumber)', to: 'found)' },
+    killedBy: 'the signing number is the latest one, even if an older table has a higher file number',
+  },
 ] satisfies Mutant[]

@@ -1,0 +1,19 @@
+// What outside input may cost a node.
+import type { Mutant } from '../index.ts'
+
+export default [
+  {
+    name: 'body-pieces-never-joined',
+    patch: { file: 'util/byte-collector.ts', from: 'count * pieceOverheadBytes + ', to: '' },
+    killedBy: 'a request to the blob API in one-byte chunks costs little more than its bytes',
+  },
+  {
+    name: 'span-jumps-ignore-max-bytes',
+    patch: {
+      file: 'node/status/span-jumps.ts',
+      from: 'let { roomBytes } = limit',
+      to: 'let roomBytes = Infinity',
+    },
+    killedBy: 'ends a proof soon after maxBytes',
+  },
+] satisfies Mutant[]
