@@ -30,7 +30,7 @@ from contextlib import ExitStack, contextmanager, suppress
 from datetime import datetime, timedelta
 from decimal import Decimal
 from functools import lru_cache, partial, reduce
-from time import monotonic, sleep
+from time import monotonic
 from urllib.parse import unquote_to_bytes, urlencode, urlsplit
 
 
@@ -1313,6 +1313,8 @@ def content_text(digits):
 
 
 # --- The consumer (docs/protocol.md, section 10) ------------------------------------------------------------------
+# It is written as coroutines, which the package `diseq` runs on its own connections. asyncio and urllib are imported late,
+# so that the offline commands load no network code.
 
 PAGE_BLOCKS = 200
 HEDGE_SECONDS, POLL_SECONDS, TIMEOUT_SECONDS = 1, 0.5, 30
@@ -1320,9 +1322,10 @@ HEDGE_SECONDS, POLL_SECONDS, TIMEOUT_SECONDS = 1, 0.5, 30
 DEMOTION_SECONDS = INVALID_SECONDS = 30
 # How long to wait for nodes that are catching up, and for nodes that lack a trusted block without knowing it.
 CATCH_UP_SECONDS, LAG_SECONDS = 10, 3
-# How long one node holds a request for the next block, how long a node keeps the first turn, and how long the search for
-# the latest block waits for nodes that are overloaded.
-HOLD_SECONDS, TURN_SECONDS, OVERLOAD_SECONDS = 2, 10, 60
+# How long one node holds a request for the next block, and how often the others are asked meanwhile.
+HOLD_SECONDS, CROSS_CHECK_SECONDS = 20, 10
+# How long a node keeps the first turn, and how long the search for the latest block waits for nodes that are overloaded.
+TURN_SECONDS, OVERLOAD_SECONDS = 10, 60
 # How long a token that has stopped working may take to be replaced, in its file and on the node.
 ROTATION_SECONDS = 5
 MAX_REPLY_BYTES = 64 * 2**20
@@ -1339,6 +1342,62 @@ Report = namedtuple('Report', 'node first height behind')
 
 class Yielded(Exception):
     """Ends a download that is no longer needed, or that only competes with another one for the line."""
+
+
+class Misconfigured(Refused):
+    """The node's address leads to a TLS failure or a redirect."""
+
+
+def is_permanent(refusal: Refused) -> bool:
+    """Whether a retry at the same node cannot help."""
+    return isinstance(refusal, Misconfigured) or refusal.args[0] in PERMANENT
+
+
+def unreachable(error, route: str = '') -> Refused:
+    """The refusal for a failed connection. A TLS connection that is merely cut may work the next time."""
+    causes = 'CERTIFICATE|UNKNOWN_CA|HANDSHAKE_FAILURE|UNRECOGNIZED_NAME|VERSION|PROTOCOL|RECORD_LAYER_FAILURE'
+    is_tls = re.search(r'\[SSL: \w*(%s)' % causes, str(error))
+    hint = '; check the scheme of its URL, and its certificate' if is_tls else ''
+    return (Misconfigured if is_tls else Refused)('unreachable', printable(route + (str(error) or type(error).__name__) + hint))
+
+
+async def sleep(seconds: float) -> None:
+    import asyncio
+
+    await asyncio.sleep(seconds)
+
+
+async def stop(tasks: list) -> None:
+    """Cancels tasks whose outcome no longer matters, and waits until they have ended."""
+    import asyncio
+
+    for task in tasks:
+        task.cancel()
+    await asyncio.gather(*tasks, return_exceptions=True)
+
+
+async def in_thread(work, *arguments):
+    """Like asyncio.to_thread, whose threads delay the exit, and which fails once the main thread has ended."""
+    import asyncio
+    from concurrent.futures import Future
+
+    result = Future()
+    result.set_running_or_notify_cancel()
+
+    def run() -> None:
+        try:
+            result.set_result(work(*arguments))
+        except Exception as error:
+            result.set_exception(error)
+
+    try:
+        threading.Thread(target=run, daemon=True).start()
+    except RuntimeError:  # Python 3.12.1 starts no thread in `atexit`.
+        run()
+    waiting = asyncio.wrap_future(result)
+    # The thread may fail after the caller has been cancelled.
+    waiting.add_done_callback(lambda done: done.cancelled() or done.exception())
+    return await waiting
 
 
 class Paging:
@@ -1364,8 +1423,8 @@ class Attempt:
 
     FLOWING_BYTES_PER_SECOND, ADVANTAGE, TRIAL_SECONDS, MEMORY_SECONDS = 2_000, 4, 0.5, 120
 
-    def __init__(self, node: 'Node', running: list, over: threading.Event, hold_seconds: float) -> None:
-        self.node, self.running, self.over, self.hold_seconds = node, running, over, hold_seconds
+    def __init__(self, node: 'Node', running: list, hold_seconds: float) -> None:
+        self.node, self.running, self.hold_seconds, self.task = node, running, hold_seconds, None
         self.size, self.started_at, self.heard_at, self.last_rate, self.trial = 0, math.inf, -math.inf, 0, None
 
     def rate(self) -> float:
@@ -1387,7 +1446,7 @@ class Attempt:
     def heard(self, size: int) -> None:
         """Records a part of a response. Raises Yielded."""
         now = monotonic()
-        if self.over.is_set():
+        if self.task.done():
             raise Yielded
         if now - self.heard_at > 1:
             self.started_at = now
@@ -1410,19 +1469,39 @@ class Attempt:
 Response = namedtuple('Response', 'status headers body seconds')
 
 
-def read_body(reply, on_bytes) -> tuple:
-    """The decompressed body, and how long it took. The socket's timeout limits only silence, so a body that lasts for
-    ten timeouts also needs 1 kB/s."""
-    unzip = zlib.decompressobj(31) if reply.headers.get('content-encoding') == 'gzip' else None
-    body, started_at = bytearray(), monotonic()
-    while part := reply.read1(2**16):
-        body += unzip.decompress(part, MAX_REPLY_BYTES + 1 - len(body)) if unzip else part
-        demand(len(body) <= MAX_REPLY_BYTES, 'bad-reply', 'its response is larger than 64 MiB')
-        is_steady = monotonic() - started_at <= 10 * TIMEOUT_SECONDS + len(body) / 1_000
+class Body:
+    """Collects and decompresses a response. A timeout limits only silence, so a body that lasts for ten timeouts also
+    needs 1 kB/s."""
+
+    def __init__(self, status: int, headers, attempt) -> None:
+        self.status, self.headers, self.attempt = status, headers, attempt if status == 200 else None
+        self.unzip = zlib.decompressobj(31) if headers.get('content-encoding') == 'gzip' else None
+        self.data, self.started_at = bytearray(), monotonic()
+
+    def add(self, part: bytes) -> None:
+        self.data += self.unzip.decompress(part, MAX_REPLY_BYTES + 1 - len(self.data)) if self.unzip else part
+        demand(len(self.data) <= MAX_REPLY_BYTES, 'bad-reply', 'its response is larger than 64 MiB')
+        is_steady = monotonic() - self.started_at <= 10 * TIMEOUT_SECONDS + len(self.data) / 1_000
         demand(is_steady, 'unreachable', 'it sends its response at less than 1 kB/s')
-        on_bytes(len(part))
-    demand(not reply.length and (unzip is None or unzip.eof), 'unreachable', 'response interrupted')
-    return bytes(body), monotonic() - started_at
+        if self.attempt:
+            self.attempt.heard(len(part))
+
+    def end(self) -> Response:
+        demand(self.unzip is None or self.unzip.eof, 'unreachable', 'response interrupted')
+        return Response(self.status, self.headers, bytes(self.data), monotonic() - self.started_at)
+
+
+def proxy_of(url: str):
+    """The proxy that the environment names for a URL, or None. A proxy cannot reach this machine's loopback."""
+    from ipaddress import ip_address
+    from urllib.request import getproxies, proxy_bypass
+
+    parts = urlsplit(url)
+    with suppress(ValueError):
+        if ip_address(parts.hostname).is_loopback or ip_address(parts.hostname).is_unspecified:
+            return None
+    is_direct = ('.%s' % parts.hostname).rstrip('.').endswith('.localhost') or proxy_bypass(parts.netloc)
+    return None if is_direct else getproxies().get(parts.scheme)
 
 
 def is_not_there(body: bytes) -> bool:
@@ -1457,31 +1536,54 @@ class Node:
         """Whether several nodes share the address, behind a load balancer."""
         return self.has_changed and self.streak < 32
 
-    def exchange(self, path: str, query: dict, attempt) -> Response:
-        # Imported late, so that the offline commands load no network code.
+    async def exchange(self, path: str, query: dict, attempt) -> Response:
+        return await in_thread(self.download, path, query, attempt)
+
+    def download(self, path: str, query: dict, attempt) -> Response:
         from http.client import HTTPException
-        from urllib.request import HTTPError, Request, urlopen
+        from urllib.request import HTTPError, ProxyHandler, Request, build_opener
 
-        headers = {'cache-control': 'max-age=0', 'accept-encoding': 'gzip'}
-        request = Request(('%s/v1/%s?%s' % (self.url, path, urlencode(query))).rstrip('?'), headers=headers)
-        if self.authorization:
-            request.add_unredirected_header('authorization', self.authorization)
+        headers = {'cache-control': 'max-age=0', 'accept-encoding': 'gzip', 'user-agent': 'diseq-verify'}
+        url, route = ('%s/v1/%s?%s' % (self.url, path, urlencode(query))).rstrip('?'), ''
         try:
+            request, proxy = Request(url, headers=headers), proxy_of(url)
+            route = 'through the proxy %s: ' % proxy.rpartition('@')[2] if proxy else ''
+            if self.authorization:
+                request.add_unredirected_header('authorization', self.authorization)
             try:
-                reply, on_bytes = urlopen(request, timeout=TIMEOUT_SECONDS + query.get('waitMs', 0) / 1_000), attempt and attempt.heard
+                opener = build_opener(ProxyHandler(None if proxy else {}))
+                reply = opener.open(request, timeout=TIMEOUT_SECONDS + query.get('waitMs', 0) / 1_000)
             except HTTPError as error:
-                reply, on_bytes = error, None
+                reply = error
             with reply:
-                return Response(reply.getcode(), reply.headers, *read_body(reply, on_bytes or (lambda size: None)))
+                status = reply.getcode()
+                if status == 401 and self.authorization and reply.geturl() != url:
+                    raise Misconfigured('denied', 'it redirects to %s, which gets no credentials: use that address' % printable(reply.geturl()))
+                is_from_proxy = proxy and status >= 400 and 'diseq-node' not in reply.headers
+                demand(not is_from_proxy or status not in (407, 502, 503, 504), 'unreachable', route + 'HTTP %d' % status)
+                body = Body(status, reply.headers, attempt)
+                while part := reply.read1(2**16):
+                    body.add(part)
+                demand(not reply.length, 'unreachable', 'response interrupted')
+                return body.end()
         except (OSError, HTTPException, ValueError, zlib.error) as error:
-            raise Refused('unreachable', printable(str(getattr(error, 'reason', error)))) from None
+            cause = getattr(error, 'reason', None)
+            raise unreachable(cause if isinstance(cause, Exception) else error, route) from error
 
-    def admitted(self, exchange) -> Response:
+    async def compute(self, size: int, work, *arguments):
+        """Checks about `size` bytes. The package does that in a thread, because its event loop has other work."""
+        return work(*arguments)
+
+    def token_hint(self, status: int) -> str:
+        """For a user who gave a token that was not sent."""
+        return '; the token file has no line for this URL' if status == 401 and self.reread_token and not self.authorization else ''
+
+    async def admitted(self, exchange) -> Response:
         """Repeats `exchange()` after a rotation. The old token stays in use until it is refused, because the file may
         have the new one before the node does."""
         deadline = None
         while True:
-            used, response = self.authorization, exchange()
+            used, response = self.authorization, await exchange()
             if response.status != 401 or not self.reread_token:
                 self.is_admitted = self.is_admitted or response.status < 300
                 return response
@@ -1492,12 +1594,12 @@ class Node:
                 if monotonic() >= deadline:
                     self.is_admitted = False
                     return response
-                sleep(POLL_SECONDS)
+                await sleep(POLL_SECONDS)
 
-    def request(self, path: str, query: dict, attempt=None) -> Response:
+    async def request(self, path: str, query: dict, attempt=None) -> Response:
         """Repeats a request for a pruned block while another node behind the address may have it."""
         for repeats in range(17):
-            response = self.admitted(partial(self.exchange, path, query, attempt))
+            response = await self.admitted(partial(self.exchange, path, query, attempt))
             node_id = response.headers.get('diseq-node')
             if repeats and response.status == 200:
                 self.id, self.streak, self.has_changed = node_id, 1, True
@@ -1508,25 +1610,25 @@ class Node:
                 break
         return response
 
-    def value_of(self, trust: Trust, path: str, query: dict, response: Response):
+    async def value_of(self, trust: Trust, path: str, query: dict, response: Response):
         """The parsed response; None if the node has no such thing."""
         status, own = response.status, trust.hash.hex()
         demand(response.headers.get('diseq-genesis-hash', own) == own, 'other-chain', 'it has another genesis')
         demand(status != 410, 'pruned', 'it no longer has block %s' % query.get('from'))
-        demand(status not in (401, 403), 'denied', 'HTTP %d' % status)
+        demand(status not in (401, 403), 'denied', 'HTTP %d%s' % (status, self.token_hint(status)))
         if status in (429, 503) and re.fullmatch('[0-9]{1,9}', response.headers.get('retry-after', '')):
             self.paused_until = monotonic() + min(int(response.headers['retry-after']), 30)
         demand(status < 500 and status != 429, 'unreachable', 'HTTP %d' % status)
         demand(status in (200, 404), 'bad-reply', 'HTTP %d' % status)
         why = 'it has no route /v1/%s: it is not a DISEQ node, runs another version, or is behind a misconfigured proxy' % path
         demand(status == 200 or is_not_there(response.body), 'bad-reply', why)
-        return parse_json(response.body.decode(errors='replace')) if status == 200 else None
+        return await self.compute(len(response.body), parse_json, response.body.decode(errors='replace')) if status == 200 else None
 
-    def get(self, trust, path, **query):
+    async def get(self, trust, path, **query):
         """As `value_of`."""
-        return self.value_of(trust, path, query, self.request(path, query))
+        return await self.value_of(trust, path, query, await self.request(path, query))
 
-    def page(self, trust, namespace, first, last, attempt=None, paging=None):
+    async def page(self, trust, namespace, first, last, attempt=None, paging=None):
         """The verified blocks from `first` to at most `last`; None if the node has none. `trust` has a checkpoint."""
         is_older = monotonic() < self.older_until
         bound = min(last, first + paging.max_blocks - 1) if paging and is_older else last
@@ -1538,15 +1640,15 @@ class Node:
         query = {'namespace': namespace, 'from': first, **query}
         if paging and not is_older:
             query.update(maxBytes=paging.max_bytes, **{'waitMs': round(1_000 * attempt.hold_seconds)} if attempt.hold_seconds else {})
-        response = self.request(path, query, attempt)
+        response = await self.request(path, query, attempt)
         if response.status == 400 and 'maxBytes' in query:
             self.older_until = monotonic() + 600
-            return self.page(trust, namespace, first, last, attempt, paging)
-        proof = self.value_of(trust, path, query, response)
+            return await self.page(trust, namespace, first, last, attempt, paging)
+        proof = await self.value_of(trust, path, query, response)
         if proof is None:
             return None
         kind, name, headers, *_ = fields(proof, ['type', 'namespace', 'headers', 'finalization', 'blocks'])
-        headers = [decode_header(base64_of(each)) for each in list_of(headers, 10_000)]
+        headers = await self.compute(100 * len(list_of(headers, 10_000)), list, map(decode_header, map(base64_of, headers)))
         is_asked = kind == wanted and name == namespace and headers and headers[0]['height'] == first
         demand(is_asked and headers[-1]['height'] <= last, 'other-range', 'it is not the proof that was requested')
         demand(first > trust.checkpoint['height'] + 1 or headers[0]['time'] > trust.checkpoint['time'], 'time-goes-back')
@@ -1556,25 +1658,25 @@ class Node:
         while trust.newest.hash != end['nextValidatorsHash'] or any(
             each['validatorsHash'] != trust.set_at(max(first, each['height'])).hash for each in headers
         ):
-            chain = self.get(trust, 'validators/sets', after=max(trust.newest.start - 1, trust.checkpoint['height']))
+            chain = await self.get(trust, 'validators/sets', after=max(trust.newest.start - 1, trust.checkpoint['height']))
             demand(chain is not None, 'other-validators', 'it cannot prove the validator sets up to block %d' % end['height'])
             links = list_of(fields(chain, ['type', 'links'])[1], 1_000)
-            trust = follow_links(trust, [each for each in links if height_of_link(each) <= end['height']], 0)
-        return Page(trust, read_blocks(trust, proof))
+            trust = await self.compute(math.inf, follow_links, trust, [each for each in links if height_of_link(each) <= end['height']], 0)
+        return Page(trust, await self.compute(len(response.body), read_blocks, trust, proof))
 
-    def report(self, trust: Trust) -> Report:
-        status = self.get(trust, 'status')
+    async def report(self, trust: Trust) -> Report:
+        status = await self.get(trust, 'status')
         demand(has(status, 'finalHeight'), 'bad-reply', 'it does not report its height')
         first, height = (integer_of(status.get(name, 1), MAX_INTEGER) for name in ['firstHeight', 'finalHeight'])
         is_behind = status.get('reasonCode') == 'catching-up'
         return Report(self, first, height, printable(str(status.get('reason'))) if is_behind else '')
 
-    def proven_height(self, anchor: Trust, namespace: str, report: Report) -> int:
+    async def proven_height(self, anchor: Trust, namespace: str, report: Report) -> int:
         """The last block that the node proves, which may be above the one that it reports. A height below the anchor is
         taken as reported."""
         block = anchor.checkpoint
         height, first = None, max(report.height, report.first, block['height'] + 1)
-        while page := self.page(anchor, namespace, first, first + PAGE_BLOCKS - 1):
+        while page := await self.page(anchor, namespace, first, first + PAGE_BLOCKS - 1):
             height = page.blocks[-1].height
             if height < first + PAGE_BLOCKS - 1:
                 break
@@ -1582,25 +1684,25 @@ class Node:
         if height is not None:
             return height
         demand(report.height <= block['height'], 'bad-reply', 'it cannot prove the final height that it reports')
-        proof = self.get(anchor, 'headers', **{'from': block['height'], 'limit': 1}) if block['height'] else None
+        proof = await self.get(anchor, 'headers', **{'from': block['height'], 'limit': 1}) if block['height'] else None
         if proof is None:
             return min(report.height, max(0, block['height'] - 1))
         ids = [H(base64_of(each)) for each in list_of(fields(proof, ['type', 'headers', 'finalization'])[1], 1)]
         demand(ids == [block['id']], 'other-history', 'its block %d is not the trusted one' % block['height'])
         return block['height']
 
-    def demand_links(self, given: Trust, anchor: Trust) -> bool:
+    async def demand_links(self, given: Trust, anchor: Trust) -> bool:
         """Whether the node's links lead from the checkpoint's validator set to that of a later anchor (R2). False if it
         does not have that block yet."""
         height = anchor.checkpoint['height']
         while given.newest.hash != anchor.newest.hash:
-            chain = self.get(given, 'validators/sets', after=max(given.newest.start - 1, given.checkpoint['height']))
+            chain = await self.get(given, 'validators/sets', after=max(given.newest.start - 1, given.checkpoint['height']))
             links = list_of(fields(chain, ['type', 'links'])[1], 1_000) if chain else []
             links = [each for each in links if height_of_link(each) <= height]
-            if not links and self.get(given, 'headers', **{'from': height, 'limit': 1}) is None:
+            if not links and await self.get(given, 'headers', **{'from': height, 'limit': 1}) is None:
                 return False
             demand(links, 'other-validators', 'it cannot prove the validator set that follows block %d' % height)
-            given = follow_links(given, links, 0)
+            given = await self.compute(math.inf, follow_links, given, links, 0)
         return True
 
 
@@ -1671,9 +1773,11 @@ class Failover:
         # Until no node has had an answer, a held request would only delay the one to a node that is further ahead.
         self.is_live = False
 
-    def first_answer(self, ask):
+    async def first_answer(self, ask):
         """Polls until `ask(attempt)` has an answer. Gives up only if no node can help."""
-        results, running, errors, over, invalid_since = queue.SimpleQueue(), [], {}, threading.Event(), math.inf
+        import asyncio
+
+        running, errors, invalid_since = [], {}, math.inf
         # From time to time the next node is asked first, because this one may be slow. It may be behind, so it does not hold.
         newcomer = None
         if monotonic() - self.turn_since >= TURN_SECONDS and len(self.nodes) > 1:
@@ -1688,45 +1792,53 @@ class Failover:
                         continue
                     # If all nodes held a request, all would send the page.
                     may_hold = self.is_live and node is not newcomer and not any(each.hold_seconds for each in running)
-                    attempt = Attempt(node, running, over, HOLD_SECONDS if may_hold else 0)
+                    attempt = Attempt(node, running, HOLD_SECONDS if may_hold else 0)
                     running.append(attempt)
                     errors.pop(node, None)
-                    threading.Thread(target=self.run, args=[ask, attempt, results], daemon=True).start()
-                    if (answer := self.collect(results, running, errors, HEDGE_SECONDS, attempt)) is not None:
+                    attempt.task = asyncio.create_task(self.run(ask, attempt))
+                    if (answer := await self.collect(running, errors, HEDGE_SECONDS, attempt)) is not None:
                         return answer
                 is_first_lull = not self.is_live and len(errors) + len(running) < len(nodes)
                 self.is_live, newcomer = self.is_live or is_first_lull, None
-                if (answer := self.collect(results, running, errors, 0 if is_first_lull else POLL_SECONDS)) is not None:
+                if (answer := await self.collect(running, errors, 0 if is_first_lull else POLL_SECONDS)) is not None:
                     return answer
                 invalid_since = self.demand_hope(errors, invalid_since)
+                holder = next((each for each in running if each.hold_seconds), None)
+                if holder and (answer := await self.collect(running, errors, CROSS_CHECK_SECONDS, holder)) is not None:
+                    return answer
         finally:
-            over.set()
+            await stop([each.task for each in running])
 
     @staticmethod
-    def run(ask, attempt: Attempt, results: queue.SimpleQueue) -> None:
+    async def run(ask, attempt: Attempt):
+        """The answer, a refusal, or None."""
         try:
             while True:
-                asked_at, answer = monotonic(), ask(attempt)
+                asked_at, answer = monotonic(), await ask(attempt)
                 # A node that does not wait is polled.
-                has_held = 0 < attempt.hold_seconds / 2 <= monotonic() - asked_at
-                if answer is not None or not has_held or attempt.over.is_set():
-                    return results.put((attempt, answer))
-        except Exception as error:
-            results.put((attempt, None if isinstance(error, Yielded) else error))
+                has_held = attempt.hold_seconds and monotonic() - asked_at >= HEDGE_SECONDS
+                if answer is not None or not has_held:
+                    return answer
+        except Yielded:
+            return None
+        except Refused as refusal:
+            return refusal
 
-    def collect(self, results: queue.SimpleQueue, running: list, errors: dict, seconds: float, awaited=None):
+    async def collect(self, running: list, errors: dict, seconds: float, awaited=None):
         """The answer that arrives within this time, and before the awaited attempt ends; otherwise None."""
+        import asyncio
+
         deadline = monotonic() + seconds
         while awaited is None or awaited in running:
-            try:
-                attempt, result = results.get(timeout=max(0, deadline - monotonic()))
-            except queue.Empty:
+            left, tasks = max(0, deadline - monotonic()), [each.task for each in running]
+            await (asyncio.wait(tasks, timeout=left, return_when=asyncio.FIRST_COMPLETED) if tasks else sleep(left))
+            attempt = next((each for each in running if each.task.done()), None)
+            if attempt is None:
                 break
+            result = attempt.task.result()
             if isinstance(result, Refused):
                 errors[attempt.node], attempt.node.failed_at = result, monotonic()
                 self.on_failure(attempt.node.url, result)
-            elif isinstance(result, Exception):
-                raise result
             elif result is not None:
                 for loser in running[: running.index(attempt)]:
                     loser.node.failed_at = monotonic()
@@ -1737,59 +1849,54 @@ class Failover:
 
     def demand_hope(self, errors: dict, invalid_since: float) -> float:
         """Raises once no node can help. Returns since when all of them have sent only invalid responses."""
-        reasons = {error.args[0] for error in errors.values()}
+        reasons = {error.args[0] for error in errors.values() if not is_permanent(error)}
         if len(errors) < len(self.nodes) or reasons & {'unreachable', 'behind'}:
             return math.inf
         invalid_since = min(invalid_since, monotonic())
         # Another node behind the same address may have a pruned block.
-        is_final = reasons <= PERMANENT and not any(error.args[0] == 'pruned' and node.is_balanced() for node, error in errors.items())
+        is_final = not reasons and not any(error.args[0] == 'pruned' and node.is_balanced() for node, error in errors.items())
         if is_final or monotonic() - invalid_since >= INVALID_SECONDS:
             with naming('every node failed'), naming(self.nodes[0].url):
                 raise errors[self.nodes[0]]
         return invalid_since
 
 
-def survey(nodes: list, trust: Trust) -> tuple:
+async def survey(nodes: list, trust: Trust) -> tuple:
     """The nodes' reports, and the other nodes' refusals by node. After the first report, the others have a second."""
-    results, reports, deadline = queue.SimpleQueue(), [], None
+    import asyncio
+
+    tasks, reports, deadline = {asyncio.create_task(node.report(trust)): node for node in nodes}, [], None
     errors = {node: Refused('unreachable', 'it did not respond in time') for node in nodes}
-
-    def attempt(node: Node) -> None:
-        try:
-            results.put((node, node.report(trust)))
-        except Exception as error:
-            results.put((node, error))
-
-    for node in nodes:
-        threading.Thread(target=attempt, args=[node], daemon=True).start()
-    with suppress(queue.Empty):
-        for _ in nodes:
-            node, result = results.get(timeout=deadline and max(0, deadline - monotonic()))
-            if isinstance(result, Report):
-                deadline = deadline or monotonic() + HEDGE_SECONDS
-                reports.append(result)
-                del errors[node]
-            elif isinstance(result, Refused):
-                errors[node] = result
-            else:
-                raise result
+    try:
+        while tasks and (deadline is None or monotonic() < deadline):
+            await asyncio.wait(tasks, timeout=deadline and deadline - monotonic(), return_when=asyncio.FIRST_COMPLETED)
+            for task in [each for each in tasks if each.done()]:
+                node = tasks.pop(task)
+                try:
+                    reports.append(task.result())
+                    deadline = deadline or monotonic() + HEDGE_SECONDS
+                    del errors[node]
+                except Refused as refusal:
+                    errors[node] = refusal
+    finally:
+        await stop(list(tasks))
     return reports, errors
 
 
-def latest_height(nodes: list, anchor: Trust, namespace: str, known: Pin, on_failure) -> int:
+async def latest_height(nodes: list, anchor: Trust, namespace: str, known: Pin, on_failure) -> int:
     """The latest block that any node can prove (N7). Waits while the nodes are catching up or lack the known block."""
     started = monotonic()
     while True:
-        (claims, errors), reports = survey(nodes, anchor), []
+        (claims, errors), reports = await survey(nodes, anchor), []
         for claim in sorted(claims, key=lambda each: -each.height):
             try:
                 is_lower = any(each.height >= claim.height for each in reports)
-                reports.append(claim if is_lower else claim._replace(height=claim.node.proven_height(anchor, namespace, claim)))
+                reports.append(claim if is_lower else claim._replace(height=await claim.node.proven_height(anchor, namespace, claim)))
             except Refused as refusal:
                 errors[claim.node] = refusal
         paused_until = min((node.paused_until for node in nodes if node.paused_until > monotonic()), default=None)
         if not reports and paused_until and monotonic() - started < OVERLOAD_SECONDS:
-            sleep(max(0, paused_until - monotonic()))
+            await sleep(max(0, paused_until - monotonic()))
             continue
         if not reports:
             with naming('every node failed'), naming(nodes[0].url):
@@ -1806,7 +1913,7 @@ def latest_height(nodes: list, anchor: Trust, namespace: str, known: Pin, on_fai
         except Refused:
             if monotonic() - started >= (CATCH_UP_SECONDS if top.behind else LAG_SECONDS):
                 raise
-        sleep(POLL_SECONDS)
+        await sleep(POLL_SECONDS)
 
 
 def demand_reached(report: Report, known: Pin) -> None:
@@ -1819,11 +1926,11 @@ def watching_lag(trust: Trust, known: Pin):
     current = set()
 
     def wrap(ask):
-        def watched(attempt: Attempt):
-            node, answer, report = attempt.node, ask(attempt), None
+        async def watched(attempt: Attempt):
+            node, answer, report = attempt.node, await ask(attempt), None
             if answer is None and known.height and node not in current:
                 with suppress(Refused):
-                    report = node.report(trust)
+                    report = await node.report(trust)
             if report:
                 demand_reached(report, known)
             current.add(node)
@@ -1890,12 +1997,12 @@ def demand_consistent(cursor: dict, anchor: Trust, given: Trust) -> None:
         demand(anchor.newest.number > given.newest.number, 'other-history', why)
 
 
-def tied_page(attempt: Attempt, anchor: Trust, namespace: str, start: int, last, pins: list, paging: Paging):
+async def tied_page(attempt: Attempt, anchor: Trust, namespace: str, start: int, last, pins: list, paging: Paging):
     """The node's next page, and the ends of the pages that link it to the pins; None if it lacks any of them. Former
     validators could have signed the page, so it counts only with those links (N4)."""
     stops = [pin.height for pin in pins if not pin.is_passable or anchor.newest.protocol >= PROTOCOL_OF_SPANS]
     # Pages that are read twice must end at the same blocks both times.
-    page = attempt.node.page(anchor, namespace, start, min([last, *stops]), attempt, None if pins else paging)
+    page = await attempt.node.page(anchor, namespace, start, min([last, *stops]), attempt, None if pins else paging)
     if page is None:
         return None
     later, ends = page, []
@@ -1903,7 +2010,7 @@ def tied_page(attempt: Attempt, anchor: Trust, namespace: str, start: int, last,
         while later.blocks[-1].height < pin.height:
             end = later.blocks[-1].header
             after = later.trust.with_checkpoint(later.trust.checkpoint_at(end))
-            later = attempt.node.page(after, namespace, end['height'] + 1, pin.height, attempt)
+            later = await attempt.node.page(after, namespace, end['height'] + 1, pin.height, attempt)
             if later is None:
                 return None
             ends.append(Pin(later.blocks[-1].height, later.blocks[-1].header['id'], pin.source))
@@ -1912,45 +2019,107 @@ def tied_page(attempt: Attempt, anchor: Trust, namespace: str, start: int, last,
     return page, ends
 
 
+class Consumer:
+    """Reads a namespace page by page: `next_page`, then all of its `items`. Nothing runs between these calls. The
+    arguments are those of `consume`."""
+
+    def __init__(self, trust, nodes, namespace, cursor, first, last, senders, checkpoint, on_failure) -> None:
+        demand(nodes, 'malformed', 'expected at least one node')
+        self.given = given = None if checkpoint is None else trust.with_checkpoint(checkpoint)
+        with naming('namespace'):
+            namespace_of(namespace)
+        cursor = start_cursor(trust, namespace, first, checkpoint) if cursor is None else cursor
+        with naming('cursor'):
+            demand_cursor(trust, namespace, cursor)
+            self.cursor, self.anchor = with_pin(cursor), trust.with_checkpoint(cursor['checkpoint'])
+            if given:
+                demand_consistent(self.cursor, self.anchor, given)
+        self.trust, self.namespace, self.last, self.senders = trust, namespace, last, senders
+        self.known = known_block(self.cursor, given)
+        self.watched, self.failover, self.paging = watching_lag(trust, self.known), Failover(nodes, on_failure), Paging()
+        # The first page must lead through all pins. The ends of the pages in between are then trusted too, the nearest last.
+        self.start, self.pins, self.ahead = None, [], []
+
+    async def begin(self) -> None:
+        given, anchor, cursor, failover = self.given, self.anchor, self.cursor, self.failover
+        newest = given if given and given.checkpoint['height'] > anchor.checkpoint['height'] else anchor
+        if self.last == 'latest':
+            self.last = await latest_height(failover.nodes, newest, self.namespace, self.known, failover.on_failure)
+
+        async def ask_links(attempt: Attempt):
+            return await attempt.node.demand_links(given, anchor) or None
+
+        if given and given.checkpoint['height'] < anchor.checkpoint['height'] and cursor['next']['height'] <= self.last:
+            await failover.first_answer(self.watched(ask_links))
+        self.start = max(cursor['from'], anchor.checkpoint['height'] + 1)
+        if newest.checkpoint['height'] < self.start:
+            self.anchor = newest
+        self.pins = [pin for pin in pins_of(cursor, given) if pin.height >= self.start]
+
+    async def next_page(self):
+        """None after the last block."""
+        if self.start is None:
+            await self.begin()
+        if self.cursor['next']['height'] > self.last:
+            return None
+
+        def ask(attempt: Attempt):
+            return tied_page(attempt, self.anchor, self.namespace, self.start, self.last, self.pins, self.paging)
+
+        page, ends = await self.failover.first_answer(self.watched(ask))
+        self.ahead += reversed(ends)
+        self.pins = [self.ahead.pop()] if self.ahead else []
+        return page
+
+    def items(self, page: Page):
+        for item in items_of(page, self.cursor, self.senders):
+            self.cursor = item['cursor']
+            yield {**item, 'cursor': copy.deepcopy(self.cursor)}
+        checkpoint = self.cursor['checkpoint']
+        self.anchor, self.start = self.trust.with_checkpoint(checkpoint), checkpoint['height'] + 1
+
+
 def consume(trust, nodes, namespace, cursor=None, first=1, last=math.inf, senders=None, checkpoint=None, on_failure=None):
     """Yields the items of a namespace as dicts, like `consume` of diseq/light. Store each item's cursor in the same
     transaction as its effects. `trust` is from read_genesis, `senders` from read_senders; `nodes` are URLs or Nodes;
     `cursor` and `checkpoint` are parsed JSON; `last` is a height or 'latest'. Raises Refused."""
-    nodes = [each if isinstance(each, Node) else Node(each) for each in nodes]
-    demand(nodes, 'malformed', 'expected at least one node')
-    on_failure = on_failure or (lambda url, refusal: None)
-    given = None if checkpoint is None else trust.with_checkpoint(checkpoint)
-    with naming('namespace'):
-        namespace_of(namespace)
-    cursor = start_cursor(trust, namespace, first, checkpoint) if cursor is None else cursor
-    with naming('cursor'):
-        demand_cursor(trust, namespace, cursor)
-        cursor, anchor = with_pin(cursor), trust.with_checkpoint(cursor['checkpoint'])
-        if given:
-            demand_consistent(cursor, anchor, given)
-    known = known_block(cursor, given)
-    watched, failover, paging = watching_lag(trust, known), Failover(nodes, on_failure), Paging()
-    newest = given if given and given.checkpoint['height'] > anchor.checkpoint['height'] else anchor
-    if last == 'latest':
-        last = latest_height(nodes, newest, namespace, known, on_failure)
-    if given and given.checkpoint['height'] < anchor.checkpoint['height'] and cursor['next']['height'] <= last:
-        failover.first_answer(watched(lambda attempt, own=anchor: attempt.node.demand_links(given, own) or None))
-    start = max(cursor['from'], anchor.checkpoint['height'] + 1)
-    if newest.checkpoint['height'] < start:
-        anchor = newest
-    # The first page must lead through all pins. The ends of the pages in between are then trusted too, the nearest last.
-    pins, ahead = [pin for pin in pins_of(cursor, given) if pin.height >= start], []
+    import asyncio
 
-    while cursor['next']['height'] <= last:
-        # The arguments are bound now, because a slow node's thread outlives the round.
-        ask = partial(tied_page, anchor=anchor, namespace=namespace, start=start, last=last, pins=pins, paging=paging)
-        page, ends = failover.first_answer(watched(ask))
-        ahead += reversed(ends)
-        pins = [ahead.pop()] if ahead else []
-        for item in items_of(page, cursor, senders):
-            cursor = item['cursor']
-            yield copy.deepcopy(item)
-        anchor, start = trust.with_checkpoint(cursor['checkpoint']), cursor['checkpoint']['height'] + 1
+    nodes, failures = [each if isinstance(each, Node) else Node(each) for each in nodes], queue.SimpleQueue()
+    consumer = Consumer(trust, nodes, namespace, cursor, first, last, senders, checkpoint, lambda *failure: failures.put(failure))
+
+    def next_page():
+        # In a thread, because this one may be running an event loop already.
+        loop = asyncio.new_event_loop()
+        task = loop.create_task(consumer.next_page())
+        task.add_done_callback(lambda _: (loop.stop(), failures.put(None)))
+        thread = threading.Thread(target=loop.run_forever, daemon=True)
+        thread.start()
+        try:
+            for failure in iter(failures.get, None):
+                if on_failure:
+                    on_failure(*failure)
+        finally:
+            loop.call_soon_threadsafe(task.cancel)
+            thread.join()
+            loop.close()
+        return task.result()
+
+    while page := next_page():
+        yield from consumer.items(page)
+
+
+def once_a_minute(report):
+    """An `on_failure` that reports a node's failure at most once a minute, and a permanent one only once."""
+    quiet_until = {}
+
+    def on_failure(url: str, refusal: Refused) -> None:
+        key = url, refusal.args[0], is_permanent(refusal)
+        if monotonic() >= quiet_until.get(key, -math.inf):
+            quiet_until[key] = math.inf if is_permanent(refusal) else monotonic() + 60
+            report(url, refusal)
+
+    return on_failure
 
 
 def items_of(page, cursor, senders):
@@ -1999,12 +2168,10 @@ def run_follow(arguments):
     parser.add_argument('--to', dest='last', type=height_or_latest, default=math.inf, metavar='HEIGHT', help='stop after this block, or "latest"')
     options = parser.parse_args(arguments)
     demand_file_names(options, 'genesis', 'cursor', 'senders', 'checkpoint', 'token_file')
-    reported = {}
 
+    @once_a_minute
     def report(url, refusal):
-        if monotonic() - reported.get((url, refusal.args[0]), -math.inf) >= 60:
-            reported[url, refusal.args[0]] = monotonic()
-            print('diseq-verify: %s' % ': '.join(part for part in [url, *refusal.args] if part), file=sys.stderr)
+        print('diseq-verify: %s' % ': '.join(part for part in [url, *refusal.args] if part), file=sys.stderr)
 
     def read_object(text):
         value = parse_json(text)
@@ -2168,7 +2335,8 @@ def run_verify(genesis, *paths):
     print(json.dumps(read_file(paths[-1], lambda text: verify(trust, text))))
 
 
-def main(arguments):
+def main(arguments=None):
+    arguments = sys.argv[1:] if arguments is None else arguments
     sys.stdout.reconfigure(errors='backslashreplace')
     try:
         if arguments[:1] == ['audit']:
@@ -2195,4 +2363,4 @@ def main(arguments):
 
 
 if __name__ == '__main__':
-    sys.exit(main(sys.argv[1:]))
+    sys.exit(main())

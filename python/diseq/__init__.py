@@ -1,8 +1,11 @@
 """Send, sign, wait for, consume and verify the messages of a DISEQ network. docs/guides/python.md is the guide."""
 
+from ._async_client import AsyncClient
 from ._client import Client
 from ._errors import (
+    AbortedError,
     BusyError,
+    DeadlineError,
     DeniedError,
     Error,
     NotSequencedError,
@@ -17,9 +20,12 @@ from ._signing import Sender
 from ._verify import Trust
 
 __all__ = [
+    'AbortedError',
+    'AsyncClient',
     'BusyError',
     'Client',
     'Cursor',
+    'DeadlineError',
     'DeniedError',
     'Entry',
     'Error',

@@ -1,11 +1,12 @@
 """The package's errors. Programs branch on the class and on `code`; the message is a sentence for people."""
 
+import copy
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 
 from diseq_verify import Refused
 
-from ._messages import Sent
+from ._messages import Message, Sent
 
 
 class Error(Exception):
@@ -13,6 +14,14 @@ class Error(Exception):
 
     sent: Sequence[Sent] = ()
     """After `send_many`: the messages that were accepted. Continue with the one at index `len(sent)`."""
+    unsent: Sequence[Message] = ()
+    """The messages that the call had taken, and that no node has acknowledged."""
+    may_become_final = False
+    """Whether a node may have stored some of `unsent`; after a wait, whether its messages may still become final."""
+    # A retry at the same node cannot help.
+    _is_permanent = False
+    # No byte of the request has left this machine.
+    _is_undelivered = False
 
     def __init__(self, message: str, *, code: str = '', node: str | None = None, status: int | None = None) -> None:
         super().__init__(message)
@@ -55,6 +64,29 @@ class WaitTimeoutError(Error, TimeoutError):
     """A message is not final yet. It may still become final."""
 
 
+class DeadlineError(UnavailableError, WaitTimeoutError):
+    """The call's `timeout` passed before a node responded."""
+
+
+class AbortedError(Error):
+    """The client was closed during the call."""
+
+
+def timed_out(timeout: float) -> Error:
+    return DeadlineError(f'no node responded within the timeout of {timeout:g} s', code='timeout')
+
+
+def aborted() -> Error:
+    return AbortedError('the client was closed', code='aborted')
+
+
+def copy_of(error: Error) -> Error:
+    """For one of several calls that failed together. Each describes its own messages, and has its own traceback."""
+    own = copy.copy(error)
+    own.__cause__ = error.__cause__
+    return own
+
+
 _CLASS_OF_REASON: dict[str, type[Error]] = {
     'unreachable': UnavailableError,
     'behind': UnavailableError,
@@ -76,7 +108,17 @@ def checking(node: str | None = None) -> Iterator[None]:
     except Refused as refusal:
         reason = refusal.args[0]
         kind = _CLASS_OF_REASON.get(reason, VerificationError)
-        raise kind(sentence_of(refusal, node or '', *refusal.args), code=reason, node=node) from None
+        raise kind(sentence_of(refusal, node or '', *refusal.args), code=reason, node=node) from refusal.__cause__
+
+
+@contextmanager
+def waiting() -> Iterator[None]:
+    """Records on the error that ends a wait, of whatever class, whether the messages may still become final."""
+    try:
+        yield
+    except BaseException as error:
+        vars(error)['may_become_final'] = not isinstance(error, NotSequencedError)
+        raise
 
 
 @contextmanager

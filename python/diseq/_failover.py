@@ -1,21 +1,22 @@
 """Chooses among a client's nodes: stays with one until it fails, and retries while any may recover."""
 
+import asyncio
 import logging
 import math
-import queue
-import threading
 import time
-from collections.abc import Callable, Iterator, Sequence
-from contextlib import AbstractContextManager, nullcontext, suppress
+from collections.abc import Awaitable, Callable, Iterator, Sequence
+from dataclasses import dataclass
 from enum import IntEnum
-from typing import TypeGuard, TypeVar
+from typing import Any, TypeGuard, TypeVar
 
+from diseq_verify import Response, printable, stop
+
+from ._background import log
 from ._errors import BusyError, DeniedError, Error, RefusedError, UnavailableError, VerificationError
-from ._node import Node, Reply, Request
+from ._node import Node, Request
+from ._tasks import Sharing
 
 T = TypeVar('T')
-
-log = logging.getLogger('diseq')
 
 POLL_SECONDS = 0.25
 # A node is probed after this much silence, and has this long to respond.
@@ -32,103 +33,166 @@ class _Health(IntEnum):
     READY = 2
 
 
+@dataclass
+class Patience:
+    """Until when a call retries. These and all other times are those of `time.monotonic`."""
+
+    until: float
+    for_quota_until: float = -math.inf
+
+
+class RoundError(Exception):
+    """No node has succeeded."""
+
+    def __init__(self, errors: Sequence[Error]) -> None:
+        self.errors, self.at = errors, time.monotonic()
+        self.most_telling = min(errors, key=_rank)
+
+
 class Failover:
+    """Has no state that belongs to an event loop, so all threads and forks of a program may share it."""
+
     def __init__(self, nodes: Sequence[Node], *, busy_timeout: float, genesis_hash: str | None) -> None:
         self.nodes = list(nodes)
-        """In failover order. The list is replaced, never changed, so threads may iterate over it."""
+        """In failover order. The list is replaced, never changed, so calls may iterate over it."""
         self.busy_timeout = busy_timeout
-        # Without a genesis file, that of the first node to respond.
-        self._genesis_hash = genesis_hash
+        self.genesis_hash = genesis_hash
+        """Without a genesis file, that of the first node to respond."""
         self._has_answered = False
+        self._reported: set[tuple[str | None, str]] = set()
+        self._probes = Sharing()
 
-    def run(
-        self,
-        action: Callable[[Node], T],
-        *,
-        lock: AbstractContextManager[object] | None = None,
-        last: Sequence[Node] = (),
-        timeout: float = math.inf,
-        quota_timeout: float = 0,
+    def patience(self, deadline: float = math.inf, quota_timeout: float = 0) -> Patience:
+        now = time.monotonic()
+        return Patience(min(now + self.busy_timeout, deadline), min(now + quota_timeout, deadline))
+
+    async def run(
+        self, action: Callable[[Node], Awaitable[T]], *, last: Sequence[Node] = (), deadline: float = math.inf
     ) -> T:
-        """The result of the first node at which `action` succeeds. Raises the most telling Error.
-
-        Holds `lock` except while it pauses. Tries the nodes of `last` after the others. Retries for `busy_timeout` but
-        at most `timeout`, and waits for a quota until `quota_timeout` if that is later.
-        """
-        started = time.monotonic()
-        deadline = started + min(self.busy_timeout, timeout)
+        """Repeats rounds for `busy_timeout`, but not beyond `deadline`. Raises the most telling Error."""
+        patience = self.patience(deadline)
         while True:
-            errors: list[Error] = []
-            with lock or nullcontext():
-                for node in dict.fromkeys([*(each for each in self.nodes if each not in last), *last]):
-                    try:
-                        return action(node)
-                    except Error as error:
-                        if is_invalid(error):
-                            raise
-                        errors.append(error)
-                        if _is_short_pause(error, deadline):
-                            break
-                        self.failed(node, error)
-            now = time.monotonic()
-            pauses = [error.retry_after for error in errors if _is_over_quota(error)]
-            pauses = [pause for pause in pauses if now + pause <= started + quota_timeout]
-            if pauses:
-                deadline = now + min(*pauses, _MAX_PAUSE_SECONDS) + self.busy_timeout
-            pauses += [pause for pause in self._pauses_after(errors) if pause < deadline - now]
-            if not pauses:
-                raise min(errors, key=_rank)
-            time.sleep(max(POLL_SECONDS, min(*pauses, _MAX_PAUSE_SECONDS)))
+            try:
+                return await self.round(action, patience, last=last)
+            except RoundError as error:
+                failure = error
+            retry_at = self.retry_time(failure, patience)
+            if retry_at is None:
+                raise failure.most_telling
+            await asyncio.sleep(retry_at - time.monotonic())
 
-    def failed(self, node: Node, error: Error) -> None:
-        # A node that lacks something is only behind.
-        if error.status != 404:
-            log.info('%s', error)
-            node.failures += 1
-            self.nodes = sorted(self.nodes, key=lambda each: each is node)
+    async def round(self, action: Callable[[Node], Awaitable[T]], patience: Patience, last: Sequence[Node] = ()) -> T:
+        """The result of the first node at which `action` succeeds. Tries the nodes of `last` after the others."""
+        errors: list[Error] = []
+        for node in dict.fromkeys([*(each for each in self.nodes if each not in last), *last]):
+            try:
+                result = await action(node)
+            except Error as error:
+                if is_invalid(error):
+                    raise RoundError([error]) from None
+                errors.append(error)
+                if _is_short_pause(error, patience.until):
+                    break
+                # A node that lacks something is only behind.
+                if error.status != 404:
+                    log(logging.INFO, str(error))
+                    self._demote(node)
+            else:
+                self._report(errors)
+                return result
+        raise RoundError(errors)
+
+    def retry_time(self, failure: RoundError, patience: Patience) -> float | None:
+        """When the next round is due, or None if the call gives up. Waiting for a quota costs no patience."""
+        pauses = [error.retry_after for error in failure.errors if _is_over_quota(error)]
+        pauses = [pause for pause in pauses if failure.at + pause <= patience.for_quota_until]
+        if pauses:
+            patience.until = failure.at + min(*pauses, _MAX_PAUSE_SECONDS) + self.busy_timeout
+        pauses += [pause for pause in self._pauses_after(failure.errors) if failure.at + pause < patience.until]
+        if not pauses:
+            return None
+        self._report(failure.errors)
+        return failure.at + max(POLL_SECONDS, min(*pauses, _MAX_PAUSE_SECONDS))
 
     def prefer(self, node: Node) -> None:
         self.nodes = sorted(self.nodes, key=lambda each: each is not node)
 
-    def call(self, node: Node, request: Request) -> Reply:
-        """One request, which is abandoned if the node is frozen or stalled while another one is not."""
-        reply = node.call(request) if len(self.nodes) == 1 else self._call_watched(node, request)
-        self._has_answered = True
-        self._genesis_hash = self._genesis_hash or reply.genesis_hash
-        if reply.genesis_hash not in (None, self._genesis_hash):
-            genesis = f'it has genesis {reply.genesis_hash}, not {self._genesis_hash}'
-            raise VerificationError(
-                f'{node.url} belongs to another network: {genesis}', code='other-chain', node=node.url
-            )
-        return reply
+    async def call(self, node: Node, request: Request) -> dict[str, Any]:
+        """The JSON of a successful response. Raises Error."""
+        return node.body_of(request, await self.respond(node, request))
 
-    def _call_watched(self, node: Node, request: Request) -> Reply:
-        results: queue.SimpleQueue[Reply | Exception] = queue.SimpleQueue()
+    async def respond(self, node: Node, request: Request) -> Response:
+        """Any response that is not from another chain. Raises Error."""
+        started = time.monotonic()
+        try:
+            response = await (node.respond(request) if len(self.nodes) == 1 else self._respond_watched(node, request))
+        except asyncio.CancelledError:
+            # Otherwise, calls with short deadlines would all go to a frozen node.
+            if time.monotonic() - started > request.hold_seconds + POLL_SECONDS:
+                self._demote(node)
+            raise
+        genesis_hash = response.headers.get('diseq-genesis-hash')
+        self.genesis_hash = self.genesis_hash or genesis_hash
+        if genesis_hash not in (None, self.genesis_hash):
+            why = printable(f'belongs to another network: it has genesis {genesis_hash}, not {self.genesis_hash}')
+            error = VerificationError(f'{node.url} {why}', code='other-chain', node=node.url)
+            error._is_permanent = True
+            raise error
+        self._has_answered = self._has_answered or response.status < 300
+        return response
 
-        def work() -> None:
-            try:
-                results.put(node.call(request))
-            except Exception as error:
-                results.put(error)
+    async def _respond_watched(self, node: Node, request: Request) -> Response:
+        """Abandons the request if the node is frozen or stalled while another one is not."""
+        task = asyncio.create_task(node.respond(request))
+        tasks: list[asyncio.Task[Any]] = [task]
+        try:
+            await asyncio.wait(tasks, timeout=_SILENCE_SECONDS)
+            if not task.done():
+                tasks.append(asyncio.create_task(self._await_failure(node)))
+                await asyncio.wait(tasks, return_when=asyncio.FIRST_COMPLETED)
+            if task.done():
+                return task.result()
+            raise UnavailableError(f'{node.url} {tasks[1].result()}', code='unreachable', node=node.url)
+        finally:
+            await stop(tasks)
 
-        threading.Thread(target=work, daemon=True).start()
+    async def _await_failure(self, node: Node) -> str:
+        # Only a comparison shows that the node is at fault, and not the line or the whole network.
         while True:
-            with suppress(queue.Empty):
-                result = results.get(timeout=_SILENCE_SECONDS)
-                if isinstance(result, Exception):
-                    raise result
-                return result
-            # Only a comparison shows that the node is at fault, and not the line or the whole network.
-            own = _probe(node, if_refused=_Health.READY)
-            others = (_probe(each, if_refused=_Health.SILENT) for each in self.nodes if each is not node)
-            if own < _Health.READY and any(other > own for other in others) and results.empty():
-                why = 'has stopped responding' if own is _Health.SILENT else 'is not ready, and does not respond'
-                raise UnavailableError(f'{node.url} {why}', code='unreachable', node=node.url)
+            own = await self._health_of(node, if_refused=_Health.READY)
+            for other in self.nodes if own < _Health.READY else ():
+                if other is not node and await self._health_of(other, if_refused=_Health.SILENT) > own:
+                    return 'has stopped responding' if own is _Health.SILENT else 'is not ready, and does not respond'
+            await asyncio.sleep(_SILENCE_SECONDS)
+
+    async def _health_of(self, node: Node, *, if_refused: _Health) -> _Health:
+        request = Request('status', timeout=_PROBE_SECONDS)
+        try:
+            response = await self._probes.join(node, lambda: node.respond(request))
+            status = node.body_of(request, response)
+        except Error as error:
+            return _Health.SILENT if error.code == 'unreachable' else if_refused
+        if response.headers.get('diseq-genesis-hash') not in (None, self.genesis_hash) and self.genesis_hash:
+            return _Health.SILENT
+        return _Health.NOT_READY if status.get('isReady') is False else _Health.READY
+
+    def _demote(self, node: Node) -> None:
+        node.failures += 1
+        self.nodes = sorted(self.nodes, key=lambda each: each is node)
+
+    def _report(self, errors: Sequence[Error]) -> None:
+        """Warns once of each error that cannot heal, and that the call does not raise."""
+        for error in errors:
+            if error._is_permanent and (error.node, error.code) not in self._reported:
+                self._reported.add((error.node, error.code))
+                log(logging.WARNING, str(error))
 
     def _pauses_after(self, errors: Sequence[Error]) -> Iterator[float]:
         """When each node that is worth waiting for may have recovered."""
         # An address that has never worked is probably wrong, and one node's refusal is probably that of all.
-        may_restart = self._has_answered and all(isinstance(error, UnavailableError) for error in errors)
+        may_restart = self._has_answered and all(
+            isinstance(error, UnavailableError) or error.code == 'other-chain' for error in errors
+        )
         for error in errors:
             if isinstance(error, BusyError) and error.code != 'no-validator':
                 yield error.retry_after
@@ -142,7 +206,7 @@ def is_invalid(error: Error) -> bool:
 
 
 def _is_down(error: Error) -> bool:
-    return error.code == 'unreachable' or error.status in (502, 503, 504)
+    return not error._is_permanent and (error.code == 'unreachable' or error.status in (502, 503, 504))
 
 
 def _is_over_quota(error: Error) -> TypeGuard[BusyError]:
@@ -158,11 +222,3 @@ def _is_short_pause(error: Error, deadline: float) -> bool:
 def _rank(error: Error) -> tuple[bool, bool, bool]:
     """A wrong network is permanent, so it comes first. Then come the errors of nodes that did respond."""
     return error.code != 'other-chain', not isinstance(error, BusyError), _is_down(error)
-
-
-def _probe(node: Node, *, if_refused: _Health) -> _Health:
-    try:
-        status = node.call(Request('status', timeout=_PROBE_SECONDS)).body
-    except Error as error:
-        return _Health.SILENT if error.code == 'unreachable' else if_refused
-    return _Health.NOT_READY if status.get('isReady') is False else _Health.READY

@@ -2,10 +2,11 @@
 
 import base64
 import hashlib
+import re
 import struct
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
-from functools import cached_property
+from itertools import takewhile
 
 MAX_REQUEST_MESSAGES = 10_000
 # nginx rejects more than 1 MiB by default.
@@ -34,10 +35,14 @@ class Message:
         if self.expires_at is not None:
             _require_integer('expires_at', self.expires_at, bits=53)
 
-    @cached_property
+    @property
     def id(self) -> str:
         """64 hex digits."""
-        return hashlib.sha256(encode(self)).hexdigest()
+        # Before Python 3.12, `cached_property` takes a global lock, which a fork or a signal handler may find held.
+        known: str | None = self.__dict__.get('id')
+        if known is None:
+            known = self.__dict__['id'] = hashlib.sha256(encode(self)).hexdigest()
+        return known
 
 
 @dataclass(frozen=True)
@@ -101,20 +106,35 @@ def size_of(message: Message) -> int:
     return len(message.data) * 4 // 3 + len(name) * (2 if name.isprintable() and name.isascii() else 12) + 84
 
 
+class Room:
+    """What still fits into one request. Its first message always does."""
+
+    def __init__(self, count: int = MAX_REQUEST_MESSAGES) -> None:
+        self._count, self._bytes = count, MAX_REQUEST_BYTES
+
+    def take(self, message: Message) -> bool:
+        size = size_of(message)
+        if self._count == 0 or (size > self._bytes and self._bytes < MAX_REQUEST_BYTES):
+            return False
+        self._count -= 1
+        self._bytes -= size
+        return True
+
+
 def in_requests(messages: Iterable[Message]) -> Iterator[list[Message]]:
-    """Consecutive lists that each fit one request. If the source raises, the messages before that come first."""
-    request: list[Message] = []
-    size = 0
-    try:
-        for message in map(require_message, messages):
-            if request and (len(request) == MAX_REQUEST_MESSAGES or size + size_of(message) > MAX_REQUEST_BYTES):
-                yield request
-                request, size = [], 0
-            request.append(message)
-            size += size_of(message)
-    except Exception:
-        if request:
-            yield request
-        raise
-    if request:
+    """Consecutive lists that each fit one request."""
+    rest = list(messages)
+    while request := list(takewhile(Room().take, rest)):
+        del rest[: len(request)]
         yield request
+
+
+def id_of(message: Position | Sent | Message | str) -> str:
+    if isinstance(message, Position | Sent | Message):
+        return message.id
+    if not isinstance(message, str):
+        raise TypeError(f'expected a message or its id, got {type(message).__name__}')
+    digits = message.strip().lower().removeprefix('0x')
+    if not re.fullmatch('[0-9a-f]{64}', digits):
+        raise ValueError(f'expected a message id of 64 hex digits, got {message!r}')
+    return digits

@@ -4,27 +4,36 @@ import json
 import math
 import os
 import ssl
+import threading
 import time
-import weakref
 import zlib
-from collections import deque
-from collections.abc import Callable, Mapping
+from asyncio import TimeoutError as AsyncTimeoutError
+from collections.abc import AsyncIterator, Callable, Mapping
 from contextlib import suppress
 from dataclasses import dataclass, field
 from email.utils import parsedate_to_datetime
 from functools import partial
-from http.client import HTTPConnection, HTTPException, HTTPSConnection
-from typing import Any
+from typing import Any, TypeVar
 from urllib.parse import quote, urlencode, urlsplit
 
-import diseq_verify
-from diseq_verify import Refused, Response
+import aiohttp
+from aiohttp.http import HttpProcessingError
+from yarl import URL
 
+import diseq_verify
+from diseq_verify import Misconfigured, Refused, Response
+
+from ._connections import Connections
 from ._errors import BusyError, DeniedError, Error, RefusedError, UnavailableError
 
-# Servers close idle connections after a few seconds, and a request that meets the close fails.
-_IDLE_SECONDS = 1
+T = TypeVar('T')
+
 _UPLOAD_BYTES_PER_SECOND = 12_500
+_UPLOAD_PART_BYTES = 2**20
+# Checking this much takes a few milliseconds.
+_MAX_INLINE_BYTES = 8_192
+# Each thread that computes delays the event loop by a switch interval, so they take turns. A fork gets a new lock.
+_turn_of_process: dict[int, threading.Lock] = {}
 
 
 @dataclass(frozen=True)
@@ -36,15 +45,15 @@ class Request:
     """The JSON of a POST."""
     node_id: str | None = None
     """Any other node behind the address refuses the request with 412."""
+    genesis_hash: str | None = None
+    """A node of another chain refuses the request with 409. Release 0.4.0 does not."""
     timeout: float = math.inf
     """Applies if it is shorter than the client's."""
 
-
-@dataclass(frozen=True)
-class Reply:
-    body: dict[str, Any]
-    node_id: str | None
-    genesis_hash: str | None
+    @property
+    def hold_seconds(self) -> float:
+        """How long the node may wait before it responds."""
+        return float(self.query.get('waitMs', 0)) / 1_000
 
 
 class Node(diseq_verify.Node):
@@ -54,25 +63,37 @@ class Node(diseq_verify.Node):
         super().__init__(url, token)  # type: ignore[no-untyped-call]
         self.failures = 0
         """A node that has failed may have lost its messages."""
-        self._timeout, self._tls, self._address = timeout, tls, urlsplit(self.url)
-        # Each with the time until which it may be reused, and its process, because a fork shares sockets.
-        self._idle: deque[tuple[HTTPConnection, float, int]] = deque()
-        weakref.finalize(self, _close_all, self._idle)
+        address = urlsplit(self.url)
+        self.connections = Connections(tls() if address.scheme == 'https' else None)
+        self._timeout, self._origin, self._path = timeout, URL(f'{address.scheme}://{address.netloc}'), address.path
 
-    def close(self) -> None:
-        _close_all(self._idle)
-
-    def exchange(self, path: str, query: dict[str, Any], attempt: Any) -> Response:
+    async def exchange(self, path: str, query: dict[str, Any], attempt: Any) -> Response:
         """Called by the verifier's consumer."""
-        return self._exchange(Request(path, query), attempt.heard if attempt else None)
+        response = await self._exchange(Request(path, query), attempt)
+        if 300 <= response.status < 400:
+            raise Misconfigured('bad-reply', f'it {_redirection_of(response)}')
+        return response
 
-    def call(self, request: Request) -> Reply:
-        """The node's successful response. Raises Error."""
+    async def compute(self, size: int, work: Callable[..., T], *arguments: object) -> T:
+        def in_turn() -> T:
+            with _turn_of_process.setdefault(os.getpid(), threading.Lock()):
+                return work(*arguments)
+
+        return work(*arguments) if size <= _MAX_INLINE_BYTES else await diseq_verify.in_thread(in_turn)
+
+    async def respond(self, request: Request) -> Response:
+        """Any HTTP response. Raises UnavailableError."""
         try:
-            response = self.admitted(partial(self._exchange, request))
+            return await self.admitted(partial(self._exchange, request))
         except Refused as refusal:
             reason, detail = refusal.args
-            raise UnavailableError(f'{self.url} is unavailable: {detail}', code=reason, node=self.url) from None
+            error = UnavailableError(f'{self.url} is unavailable: {detail}', code=reason, node=self.url)
+            error._is_permanent = diseq_verify.is_permanent(refusal)
+            error._is_undelivered = isinstance(refusal.__cause__, aiohttp.ClientConnectorError)
+            raise error from refusal.__cause__
+
+    def body_of(self, request: Request, response: Response) -> dict[str, Any]:
+        """The JSON of a successful response. Raises Error."""
         body = None
         with suppress(ValueError, RecursionError):
             body = json.loads(response.body)
@@ -80,73 +101,89 @@ class Node(diseq_verify.Node):
             raise self._error_of(request, response, body if isinstance(body, dict) else {})
         if not isinstance(body, dict):
             raise self.bad_reply()
-        return Reply(body, response.headers.get('diseq-node'), response.headers.get('diseq-genesis-hash'))
+        return body
 
     def bad_reply(self, why: str = 'does not respond like a DISEQ node') -> Error:
         return UnavailableError(f'{self.url} {why}', code='bad-reply', node=self.url)
 
-    def _exchange(self, request: Request, on_bytes: Callable[[int], None] | None = None) -> Response:
+    async def _exchange(self, request: Request, attempt: Any = None) -> Response:
         body = None if request.body is None else json.dumps(request.body, separators=(',', ':')).encode()
         headers = {
             'accept': 'application/json',
             'accept-encoding': 'gzip',
             'cache-control': 'max-age=0',
             'content-type': body and 'application/json',
+            'content-length': body and str(len(body)),
+            'user-agent': 'diseq-python',
             'authorization': self.authorization,
             'diseq-node': request.node_id,
+            'diseq-genesis-hash': request.genesis_hash,
         }
-        target = quote(f'{self._address.path}/v1/{request.path}', safe='/%?&=:+*')
+        target = quote(f'{self._path}/v1/{request.path}', safe='/%?&=:+*')
         target += f'{"&" if "?" in target else "?"}{urlencode(request.query, doseq=True)}' if request.query else ''
-        timeout = min(request.timeout, self._timeout) + float(request.query.get('waitMs', 0)) / 1_000
-        connection = self._connection(timeout + len(body or b'') / _UPLOAD_BYTES_PER_SECOND)
+        # Timers take no infinite timeout. aiohttp notices no silence during an upload, so that gets a total.
+        silence = min(request.timeout, self._timeout, 1e6)
+        read = silence + request.hold_seconds + len(body or b'') / _UPLOAD_BYTES_PER_SECOND
+        total = silence + read if body else None
         try:
-            if connection.sock is None:
-                connection.connect()
-            # A server that refuses a large request may respond and close before it has read all of it.
-            with suppress(BrokenPipeError, ConnectionResetError):
-                given = {name: value for name, value in headers.items() if value}
-                connection.request('GET' if body is None else 'POST', target, body, given)
-            with connection.getresponse() as reply:
-                heard = on_bytes if on_bytes and reply.status == 200 else lambda size: None
-                response = Response(reply.status, reply.headers, *diseq_verify.read_body(reply, heard))
-        except BaseException as error:
-            connection.close()
-            if isinstance(error, OSError | HTTPException | UnicodeError | zlib.error):
-                raise Refused('unreachable', diseq_verify.printable(str(error))) from None
-            raise
-        self._idle.append((connection, time.monotonic() + _IDLE_SECONDS, os.getpid()))
-        return response
-
-    def _connection(self, timeout: float) -> HTTPConnection:
-        # Sockets take no infinite timeout.
-        timeout = min(timeout, 1e6)
-        with suppress(IndexError):
-            while True:
-                connection, until, process = self._idle.popleft()
-                if connection.sock and time.monotonic() < until and process == os.getpid():
-                    connection.sock.settimeout(timeout)
-                    return connection
-                connection.close()
-        if self._address.scheme == 'https':
-            return HTTPSConnection(self._address.netloc, timeout=timeout, context=self._tls())
-        return HTTPConnection(self._address.netloc, timeout=timeout)
+            async with (
+                self.connections.session() as session,
+                session.request(
+                    'GET' if body is None else 'POST',
+                    URL(f'{self._origin}'.rstrip('/') + target, encoded=True),
+                    data=_in_parts(body) if body and len(body) > _UPLOAD_PART_BYTES else body,
+                    headers={name: value for name, value in headers.items() if value},
+                    timeout=aiohttp.ClientTimeout(total, connect=silence, sock_read=read, ceil_threshold=math.inf),
+                    allow_redirects=False,
+                ) as reply,
+            ):
+                return await _read(reply, attempt)
+        except AsyncTimeoutError as error:
+            raise Refused('unreachable', 'timed out') from error
+        except (OSError, aiohttp.ClientError, HttpProcessingError, UnicodeError, zlib.error) as error:
+            cause = error.__cause__ if isinstance(error.__cause__, ssl.SSLError) else error
+            raise diseq_verify.unreachable(cause) from error
 
     def _error_of(self, request: Request, response: Response, problem: dict[str, Any]) -> Error:
         status = response.status
         if 300 <= status < 400:
-            location = diseq_verify.printable(response.headers.get('location', 'another address'))
-            return self.bad_reply(f'redirects to {location}: use that address')
+            error = self.bad_reply(_redirection_of(response))
+            error._is_permanent = True
+            return error
         if status == 404 and not diseq_verify.is_not_there(response.body):
             causes = 'it is not a DISEQ node, runs another version, or is behind a misconfigured proxy'
             return self.bad_reply(f'has no route /v1/{request.path}: {causes}')
         kind: type[Error] = UnavailableError if status >= 500 or status == 408 else RefusedError
         kind = {401: DeniedError, 403: DeniedError, 429: BusyError, 503: BusyError}.get(status, kind)
         code = str(problem.get('type', '')).removeprefix('urn:diseq:problem:')
-        detail = diseq_verify.printable(str(problem.get('detail') or f'HTTP {status}'))
+        detail = diseq_verify.printable(str(problem.get('detail') or f'HTTP {status}')) + self.token_hint(status)
         error = kind(f'{self.url} responded: {detail}', code=code, node=self.url, status=status)
+        error._is_permanent = isinstance(error, DeniedError)
         if isinstance(error, BusyError):
             error.retry_after = _seconds_of(response.headers.get('retry-after', ''))
         return error
+
+
+async def _read(reply: aiohttp.ClientResponse, attempt: Any) -> Response:
+    body = diseq_verify.Body(reply.status, reply.headers, attempt)
+    try:
+        while part := await reply.content.readany():
+            body.add(part)
+    except aiohttp.ClientError:
+        # The status of a refusal counts even if a reset follows it.
+        if not 400 <= reply.status < 500:
+            raise
+    return body.end()
+
+
+async def _in_parts(body: bytes) -> AsyncIterator[bytes]:
+    for at in range(0, len(body), _UPLOAD_PART_BYTES):
+        yield body[at : at + _UPLOAD_PART_BYTES]
+
+
+def _redirection_of(response: Response) -> str:
+    location = diseq_verify.printable(response.headers.get('location', 'another address'))
+    return f'redirects to {location}: use that address'
 
 
 def _seconds_of(retry_after: str) -> float:
@@ -155,9 +192,3 @@ def _seconds_of(retry_after: str) -> float:
     with suppress(ValueError, OverflowError):
         return max(0, parsedate_to_datetime(retry_after).timestamp() - time.time())
     return BusyError.retry_after
-
-
-def _close_all(idle: deque[tuple[HTTPConnection, float, int]]) -> None:
-    with suppress(IndexError):
-        while True:
-            idle.pop()[0].close()

@@ -1,219 +1,239 @@
-"""Sends messages in order, also across a failover (docs/protocol.md, rule O5).
+"""The queue of one event loop's submissions. They share requests, and one request is under way at a time."""
 
-A node preserves the order of the messages that it acknowledges. The client adds one rule: before a node gets a new
-request, it gets every earlier acknowledged message that may still be pending. Each node then holds a prefix of the same
-sequence, so it does not matter whose batches reach a block first.
-"""
-
+import asyncio
 import math
-import threading
 import time
-from collections import OrderedDict, defaultdict, deque
-from collections.abc import Iterable, Sequence
-from dataclasses import dataclass, field
-from itertools import groupby
-from typing import Any
+from collections.abc import Iterable
+from itertools import takewhile
 
-from ._errors import BusyError, Error, RefusedError, UnavailableError
-from ._failover import POLL_SECONDS, Failover, is_invalid
-from ._messages import MAX_REQUEST_MESSAGES, Message, Sent, in_requests, size_of, to_json
-from ._node import Node, Reply, Request
+from diseq_verify import stop
 
-# A message that is not final after this time is looked up on another node.
-OVERDUE_SECONDS = 5
-OPEN_STATES = ('pending', 'unknown')
+from ._errors import Error, RefusedError, UnavailableError, aborted, copy_of, timed_out
+from ._failover import POLL_SECONDS, Failover, RoundError
+from ._messages import Message, Room, Sent
+from ._node import Node
+from ._order import Order, OtherNodeError
+from ._submission import Stream, Submission
 
-_MAX_LOG_BYTES, _BYTES_PER_RECORD = 32 * 2**20, 400
-_MAX_EVICTED_NAMESPACES = 10_000
-# Gives a lower bound on an era's duration.
-_MIN_BLOCK_SECONDS = 0.005
+# How long a source has to fill a request.
+LINGER_SECONDS = 0.1
+# How long `close` and Ctrl-C wait for messages that a healthy node is about to acknowledge.
+GRACE_SECONDS = 0.5
 
+# How often one attempt follows a load balancer to another node.
+_MAX_MOVES = 8
 
-@dataclass(frozen=True)
-class _Record:
-    message: Message
-    group: tuple[str, ...] | None
-    """The ids of its atomic group."""
-    at: float
-
-
-class _Log:
-    """Acknowledged messages that may be pending, oldest first, in bounded memory."""
-
-    def __init__(self) -> None:
-        self.records: OrderedDict[str, _Record] = OrderedDict()
-        self.evicted: OrderedDict[str | None, str] = OrderedDict()
-        """The last evicted message of each namespace. Once it is final, so are those before it."""
-        self._size = 0
-
-    def add(self, record: _Record) -> None:
-        if self.records.setdefault(record.message.id, record) is record:
-            self._size += size_of(record.message) + _BYTES_PER_RECORD
-        while self._size > _MAX_LOG_BYTES:
-            oldest = next(iter(self.records.values())).message
-            self.discard(oldest.id)
-            self.evicted[oldest.namespace] = oldest.id
-            self.evicted.move_to_end(oldest.namespace)
-            if len(self.evicted) > _MAX_EVICTED_NAMESPACES:
-                self.evicted.popitem(last=False)
-
-    def discard(self, message_id: str) -> None:
-        if record := self.records.pop(message_id, None):
-            self._size -= size_of(record.message) + _BYTES_PER_RECORD
-
-
-@dataclass
-class _Affinity:
-    """The node behind an address that acknowledged the latest messages. A load balancer may have others."""
-
-    node_id: str | None = None
-    ids: deque[str] = field(default_factory=lambda: deque(maxlen=MAX_REQUEST_MESSAGES))
+_Parts = list[tuple[Submission, list[Message]]]
 
 
 class Outbox:
-    def __init__(self, failover: Failover) -> None:
-        self._failover = failover
-        # Allows one unacknowledged request at a time, and guards the fields below.
-        self._lock = threading.Lock()
-        self._log = _Log()
-        # The node that has the whole log, and its count of failures at the time.
-        self._holder: tuple[Node, int] | None = None
-        self._affinities: defaultdict[Node, _Affinity] = defaultdict(_Affinity)
-        # Final messages leave the log at the next send, so that a wait never needs the lock for them.
-        self._settled: deque[str] = deque(maxlen=_MAX_LOG_BYTES // _BYTES_PER_RECORD)
+    def __init__(self, failover: Failover, order: Order, loop: asyncio.AbstractEventLoop) -> None:
+        self._failover, self._order, self._loop = failover, order, loop
+        # Every submission that has not ended, with the timer of its deadline.
+        self._running: dict[Submission, asyncio.TimerHandle | None] = {}
+        # Those that have messages to send now, in order.
+        self._queue: dict[Submission, None] = {}
+        self._pump: asyncio.Task[None] | None = None
+        self._last_request: _Parts = []
+        # Keeps a wait's resends apart from new messages. No caller waits for it beyond its deadline.
+        self._turn = asyncio.Lock()
 
-    def send(self, messages: Sequence[Message], *, is_group: bool = False, quota_timeout: float = 0) -> list[Sent]:
-        """Sends one request. Raises Error."""
-        ids = tuple(message.id for message in messages)
-        is_repeated = False
+    async def send(self, submission: Submission) -> list[Sent]:
+        """Sends all that the submission has, and ends it. Cancellation withdraws what no request has taken."""
+        submission.is_complete = True
+        await self.flush(submission)
+        self.end(submission)
+        return submission.sent
 
-        def deliver(node: Node) -> list[Sent]:
-            nonlocal is_repeated
-            while self._settled:
-                self._log.discard(self._settled.popleft())
-            if self._holder != (node, node.failures):
-                self._catch_up(node)
-                self._holder = node, node.failures
+    async def flush(self, submission: Submission) -> None:
+        submission.due_count = len(submission.sent) + len(submission.unsent)
+        await self._await_sent(submission, submission.due_count)
+
+    async def room(self, stream: Stream) -> None:
+        await self._await_sent(stream, stream.awaited_count)
+
+    async def salvage(self, stream: Stream, cause: BaseException) -> None:
+        """Sends what a source gave before it raised `cause`. After an interruption, it tries only briefly."""
+        if stream.has_ended:
+            return
+        timer = None if isinstance(cause, Exception) else self._loop.call_later(GRACE_SECONDS, self.end, stream)
+        try:
+            await self.send(stream)
+        except Error:
+            if timer is None:
+                raise
+        finally:
+            if timer:
+                timer.cancel()
+
+    def advance(self, submission: Submission) -> None:
+        """Queues the submission's messages, now or once it has had time for more."""
+        if submission.has_ended:
+            return
+        if submission not in self._running:
+            left = submission.deadline - time.monotonic()
+            self._running[submission] = (
+                self._loop.call_later(left, self._expire, submission) if left < math.inf else None
+            )
+        if len(submission.sent) < submission.due_count:
+            self._enqueue(submission)
+        elif submission.unsent and submission.linger is None and submission not in self._queue:
+            submission.linger = self._loop.call_later(LINGER_SECONDS, self._enqueue, submission)
+
+    def end(self, submission: Submission, error: Exception | None = None) -> None:
+        """A request that has taken its messages continues only for the sake of other submissions."""
+        if submission.has_ended:
+            return
+        submission.error, submission.has_ended = error, True
+        for timer in self._running.pop(submission, None), submission.linger:
+            if timer:
+                timer.cancel()
+        if submission in self._queue:
+            del self._queue[submission]
+            if self._pump and not self._queue:
+                self._pump.cancel()
+                self._pump = None
+        submission.wake()
+        if submission.on_end:
+            submission.on_end()
+
+    async def close(self) -> None:
+        running = list(self._running)
+        for submission in running:
+            self._enqueue(submission)
+        if pump := self._pump:
+            await asyncio.wait([pump], timeout=GRACE_SECONDS)
+        for submission in running:
+            if submission.unsent or not submission.is_complete:
+                self.end(submission, aborted())
+        await stop([pump] if pump and pump is not self._pump else [])
+
+    async def resend_lost(self, node: Node, ids: Iterable[str], asked_at: float) -> None:
+        async with self._turn:
+            await self._order.resend_lost(node, ids, asked_at)
+
+    async def _await_sent(self, submission: Submission, count: int) -> None:
+        self.advance(submission)
+        while len(submission.sent) < count and not submission.has_ended:
+            submission.waiter = self._loop.create_future()
             try:
-                reply = self._post(node, messages, is_group=is_group, is_repeated=is_repeated)
-            except UnavailableError as error:
-                is_repeated = is_repeated or error.status != 429
+                await submission.waiter
+            except asyncio.CancelledError:
+                self.end(submission)
                 raise
-            for message in messages:
-                self._log.add(_Record(message, ids if is_group else None, time.time()))
-            listed = reply.body.get('duplicates')
-            duplicates = set(map(str, listed)) if isinstance(listed, list) and not is_repeated else set()
-            return [Sent(each, str(at) in duplicates) for at, each in enumerate(ids)]
+        if submission.error:
+            raise submission.error
 
-        return self._failover.run(deliver, lock=self._lock, quota_timeout=quota_timeout)
+    def _expire(self, submission: Submission) -> None:
+        self.end(submission, timed_out(submission.timeout))
 
-    def states(
-        self, node: Node, ids: Sequence[str], wait: float = 0, deadline: float = math.inf
-    ) -> dict[str, dict[str, Any]]:
-        """What the node knows of these messages. It may wait for `wait` seconds until all are settled.
+    def _enqueue(self, submission: Submission) -> None:
+        if submission.linger:
+            submission.linger.cancel()
+            submission.linger = None
+        if submission.unsent and submission not in self._queue:
+            submission.patience = self._failover.patience(submission.deadline, submission.quota_timeout)
+            self._queue[submission] = None
+            if self._pump is None:
+                self._pump = self._loop.create_task(self._send_all())
 
-        At `deadline` the node has another second to respond.
-        """
-        found: dict[str, dict[str, Any]] = {}
-        until = min(time.monotonic() + wait, deadline)
-        for at in range(0, len(ids), MAX_REQUEST_MESSAGES):
-            part = list(ids[at : at + MAX_REQUEST_MESSAGES])
-            query = {'waitMs': max(0, round(1_000 * (until - time.monotonic())))}
-            request = Request('messages/states', query, {'ids': part}, timeout=1 + deadline - until)
-            states = self._failover.call(node, request).body.get('messages')
-            if not isinstance(states, list) or [_id_of_state(each) for each in states] != part:
-                raise node.bad_reply()
-            found.update(zip(part, states, strict=True))
-        self._settled.extend(each for each, state in found.items() if state['state'] not in OPEN_STATES)
-        return found
-
-    def resend_lost(self, node: Node, ids: Iterable[str]) -> None:
-        """Catches a node up that does not know these messages. If it is ready, it also gets the next ones."""
-        with self._lock:
-            if any(each in self._log.records for each in ids) and self._catch_up(node).get('isReady') is not False:
-                self._holder = node, node.failures
-                self._failover.prefer(node)
-
-    def _catch_up(self, node: Node) -> dict[str, Any]:
-        """Gives the node every message of the log that can still become final. Returns its status."""
-        # This also keeps messages away from a node of another network.
-        status = self._failover.call(node, Request('status')).body
-        heights = [status.get(name) or 0 for name in ('finalHeight', 'firstHeight', 'eraBlocks')]
-        if not all(isinstance(each, int) for each in heights):
-            raise node.bad_reply()
-        final_height, first_height, era_blocks = heights
-        # A node that has pruned an era no longer knows its messages, and would sequence them again (E4).
-        known_since = time.time() - era_blocks * _MIN_BLOCK_SECONDS if first_height > 1 and era_blocks else 0
-
-        def is_due(record: _Record) -> bool:
-            state, expires_at = states[record.message.id]['state'], record.message.expires_at
-            is_open = state == 'pending' or (state == 'unknown' and record.at >= known_since)
-            return is_open and (expires_at is None or expires_at > final_height)
-
+    async def _send_all(self) -> None:
         try:
-            self._await_pending(node, list(self._log.evicted.values()), wait=0)
-            states = self.states(node, list(self._log.records))
-            for group, records in groupby(filter(is_due, self._log.records.values()), lambda each: each.group):
-                messages = [each.message for each in records]
-                is_whole = group is not None and len(group) == len(messages)
-                for request in [messages] if is_whole else in_requests(messages):
-                    self._resend(node, request, is_group=is_whole)
-        except RefusedError as error:
-            # The refusal concerns earlier messages, so another node may still accept the new ones.
-            if is_invalid(error):
-                raise UnavailableError(str(error), code=error.code, node=node.url, status=error.status) from error
+            # Calls that begin in this turn of the loop join the request, even if tasks start eagerly.
+            await asyncio.sleep(0)
+            while self._queue:
+                self._last_request = []
+                try:
+                    async with self._turn:
+                        await self._failover.round(self._deliver, next(iter(self._queue)).patience)
+                except RoundError as failure:
+                    await self._recover(failure)
+        except Exception as error:
+            self._fail_all(error)
+        finally:
+            if self._pump is asyncio.current_task():
+                self._pump = None
+                # Only if somebody else has cancelled this task.
+                self._fail_all(aborted())
+
+    async def _deliver(self, node: Node) -> None:
+        move = None
+        for _ in range(_MAX_MOVES):
+            try:
+                await self._order.prepare(node, move)
+                return await self._post()
+            except OtherNodeError as error:
+                move = error
+        assert move is not None
+        raise move
+
+    async def _post(self) -> None:
+        parts = self._last_request = self._next_request()
+        messages = [message for _, part in parts for message in part]
+        first = parts[0][0]
+        for submission, part in parts:
+            submission.posted_count = len(part)
+        try:
+            duplicates = await self._order.post(
+                messages, is_group=first.is_group, is_repeated=first.delivered_count > 0
+            )
+        except Error as error:
+            may_be_stored = isinstance(error, UnavailableError) and error.status != 429 and not error._is_undelivered
+            for submission, part in parts:
+                submission.delivered_count = max(submission.delivered_count, len(part) * may_be_stored)
+                submission.posted_count = 0
             raise
-        return status
+        start = 0
+        for submission, part in parts:
+            if not submission.has_ended:
+                submission.acknowledge(len(part), duplicates, start)
+                # A long submission takes turns with the others.
+                del self._queue[submission]
+                self.advance(submission)
+            start += len(part)
 
-    def _resend(self, node: Node, messages: Sequence[Message], *, is_group: bool) -> None:
-        """One message that is no longer valid fails its whole request, so bisection finds and drops it."""
-        try:
-            self._post(node, messages, is_group=is_group, is_repeated=True)
-        except RefusedError as error:
-            if error.status in (413, 422) and len(messages) > 1 and not is_group:
-                half = len(messages) // 2
-                self._resend(node, messages[:half], is_group=False)
-                self._resend(node, messages[half:], is_group=False)
-            elif error.status != 422:
-                raise
+    def _next_request(self) -> _Parts:
+        first = next(iter(self._queue))
+        if first.is_group:
+            return [(first, first.unsent[:])]
+        parts: _Parts = []
+        room = Room(first.max_messages)
+        for submission in self._queue:
+            if submission.is_group or len(parts) == first.max_submissions:
+                break
+            waiting = submission.unsent[: first.max_messages + 1]
+            part = list(takewhile(room.take, waiting))
+            if part:
+                parts.append((submission, part))
+            if len(part) < len(waiting):
+                break
+        return parts
 
-    def _post(self, node: Node, messages: Sequence[Message], *, is_group: bool, is_repeated: bool) -> Reply:
-        affinity, ids = self._affinities[node], [message.id for message in messages]
-        query, body = {'group': 'true'} if is_group else {}, [to_json(message) for message in messages]
-        try:
-            reply = self._failover.call(node, Request('messages', query, body, affinity.node_id))
-        except RefusedError as error:
-            if error.status == 412 and affinity.node_id:
-                self._await_pending(node, list(affinity.ids), wait=OVERDUE_SECONDS)
-                del self._affinities[node]
-                return self._post(node, messages, is_group=is_group, is_repeated=is_repeated)
-            # A node refuses a group that is pending in another node's batch, but accepts it once that is final.
-            if error.status == 409 and is_group and is_repeated:
-                raise _still_pending(node) from error
-            raise
-        if reply.body.get('ids') != ids:
-            raise node.bad_reply('acknowledged other messages than it was sent')
-        affinity.node_id = reply.node_id
-        affinity.ids.extend(ids)
-        return reply
+    async def _recover(self, failure: RoundError) -> None:
+        """Pauses until the next round. Meanwhile, each submission gives up when its own patience would run out."""
+        error, parts = failure.most_telling, self._last_request
+        if isinstance(error, RefusedError) and error.status != 401 and parts:
+            return self._bisect(error, parts)
+        while True:
+            times = {each: self._failover.retry_time(failure, each.patience) for each in self._queue}
+            for submission in [each for each, at in times.items() if at is None]:
+                self.end(submission, copy_of(error))
+            left = min(filter(None, times.values()), default=0) - time.monotonic()
+            if left <= 0:
+                return None
+            await asyncio.sleep(min(left, POLL_SECONDS))
 
-    def _await_pending(self, node: Node, ids: Sequence[str], *, wait: float) -> None:
-        """Raises BusyError while one is pending. One that is still unknown after `wait` is lost, and not awaited."""
-        if any(each['state'] == 'pending' for each in self.states(node, ids, wait).values()):
-            raise _still_pending(node)
+    def _bisect(self, error: Error, parts: _Parts) -> None:
+        """One message fails its whole request. Those before it are still sent, and so are other calls' after it."""
+        first, messages = parts[0]
+        if len(parts) > 1:
+            for submission, _ in parts:
+                submission.max_submissions = len(parts) // 2
+        elif len(messages) > 1 and not first.is_group and error.status in (403, 413, 422):
+            first.max_messages = len(messages) // 2
+        else:
+            self.end(first, error)
 
-
-def _id_of_state(state: object) -> object:
-    """None unless the state is well-formed."""
-    match state:
-        case {'state': 'final', 'id': found, 'height': int(), 'index': int()}:
-            return found
-        case {'state': str(name), 'id': found} if name != 'final':
-            return found
-    return None
-
-
-def _still_pending(node: Node) -> Error:
-    error = BusyError(f'{node.url} has earlier messages of this client pending', code='busy', node=node.url)
-    error.retry_after = POLL_SECONDS
-    return error
+    def _fail_all(self, error: Exception) -> None:
+        for submission in list(self._queue):
+            self.end(submission, copy_of(error) if isinstance(error, Error) else error)

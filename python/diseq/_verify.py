@@ -2,7 +2,6 @@
 
 import json
 import os
-import sys
 from collections.abc import Mapping
 from typing import Any
 
@@ -51,8 +50,3 @@ class Trust:
         """
         with checking():
             return dict(diseq_verify.verify(self._anchor, text_of(proof)))
-
-
-def main() -> int:
-    """The command `diseq-verify`."""
-    return int(diseq_verify.main(sys.argv[1:]))

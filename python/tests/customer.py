@@ -1,5 +1,6 @@
 """A customer's service, which test/full/python-package.test.ts disturbs until it closes standard input."""
 
+import asyncio
 import os
 import sys
 import traceback
@@ -40,20 +41,35 @@ def read(namespace: str) -> list[bytes]:
     return texts
 
 
+async def read_async(namespace: str) -> list[bytes]:
+    texts = []
+    async with diseq.AsyncClient(nodes, trust=diseq.Trust(genesis), token_file=token_file) as own:
+        async for item in own.consume(namespace):
+            if isinstance(item, diseq.Entry):
+                texts.append(item.content)
+                if item.content == b'last':
+                    break
+        signed = await own.sign(diseq.Message(b'receipt', 'acme/c'), sender)
+        await own.proof(await own.wait(await own.send(signed)))
+    return texts
+
+
 def exit_if_failed(future: Future[list[bytes]]) -> None:
     if error := future.exception():
         traceback.print_exception(error)
         os._exit(1)
 
 
-with ThreadPoolExecutor(4) as pool:
+with ThreadPoolExecutor(5) as pool:
     namespaces = ['acme/a', 'acme/ü &?']
     writers, readers = ([pool.submit(job, each) for each in namespaces] for job in (write, read))
-    for future in writers + readers:
+    async_reader = pool.submit(asyncio.run, read_async(namespaces[1]))
+    for future in [*writers, *readers, async_reader]:
         future.add_done_callback(exit_if_failed)
     sys.stdin.read()
     is_done.set()
     check.assertEqual([each.result() for each in writers], [each.result() for each in readers])
+    check.assertEqual(async_reader.result(), writers[1].result())
 
 messages = [diseq.Message(b'%d' % at, 'bolt/a' if at == 3 else 'acme/b') for at in range(5)]
 with check.assertRaisesRegex(diseq.DeniedError, 'may not write to namespace "bolt/a"') as caught:

@@ -1,45 +1,114 @@
-"""Lets TypeScript tests call clients (test/support/writers/clients.ts): a line of JSON for each call and result."""
+"""Lets the conformance suite call `Client` or `AsyncClient`. test/conformance/README.md describes the protocol."""
 
+import asyncio
+import ctypes
 import json
+import logging
+import math
 import sys
 import threading
-from dataclasses import asdict
-from functools import cache
+from collections.abc import Callable
 from typing import Any
 
 import diseq
 
+Call = dict[str, Any]
+
+OUTCOMES = {
+    KeyboardInterrupt: 'aborted',
+    asyncio.CancelledError: 'aborted',
+    diseq.WaitTimeoutError: 'timeout',
+    diseq.BusyError: 'busy',
+    diseq.UnavailableError: 'unavailable',
+    diseq.DeniedError: 'denied',
+    diseq.RefusedError: 'refused',
+}
 output = threading.Lock()
 
 
-@cache
-def client_of(options: str) -> diseq.Client:
-    return diseq.Client(**json.loads(options))
-
-
-def message_of(fields: dict[str, Any]) -> diseq.Message:
-    return diseq.Message(fields['text'].encode(), expires_at=fields.get('expiresAt'))
-
-
-def call(client: diseq.Client, method: str, argument: Any) -> object:
-    if method == 'wait':
-        return asdict(client.wait(argument['id'], timeout=argument['timeoutMs'] / 1_000))
-    if method == 'send':
-        return [asdict(client.send(message_of(argument[0])))]
-    if method == 'send_many':
-        return [asdict(each) for each in client.send_many(map(message_of, argument), quota_timeout=0)]
-    return [asdict(each) for each in client.send_group(map(message_of, argument))]
-
-
-def serve(number: int, options: str, method: str, argument: Any) -> None:
-    try:
-        result = {'value': call(client_of(options), method, argument)}
-    except Exception as error:
-        result = {'error': type(error).__name__, 'message': repr(error)}
+def write(line: object) -> None:
     with output:
-        print(json.dumps({'number': number, **result}), flush=True)
+        print(json.dumps(line), flush=True)
+
+
+class Warnings(logging.Handler):
+    def emit(self, record: logging.LogRecord) -> None:
+        write({'warning': record.getMessage()})
+
+
+def begin(client: Any, call: Call) -> Any:
+    messages = [
+        diseq.Message(each['text'].encode(), expires_at=each.get('expiresAt')) for each in call.get('messages', [])
+    ]
+    timeout = call.get('timeoutMs', math.inf) / 1_000
+    return {
+        'send': lambda: client.send(messages[0], timeout=timeout),
+        'sendMany': lambda: client.send_many(messages, quota_timeout=0, timeout=timeout),
+        'sendGroup': lambda: client.send_group(messages, timeout=timeout),
+        'wait': lambda: client.wait(call['name'], timeout=timeout),
+        'consume': lambda: client.consume(call['name']),
+    }[call['method']]()
+
+
+def finish(call: Call, result: object) -> None:
+    if isinstance(result, BaseException):
+        outcome = next((name for kind, name in OUTCOMES.items() if isinstance(result, kind)), None)
+        details = {'error': repr(result), 'mayBecomeFinal': getattr(result, 'may_become_final', None)}
+        write({'id': call['id'], 'outcome': outcome or getattr(result, 'code', 'crash'), **details})
+    else:
+        all_sent = result if isinstance(result, list) else [result]
+        is_duplicate = any(isinstance(each, diseq.Sent) and each.is_duplicate for each in all_sent)
+        write({'id': call['id'], 'outcome': 'duplicate' if is_duplicate else 'ok'})
+
+
+def in_thread(client: diseq.Client, call: Call) -> Callable[[], object]:
+    """Returns a function that raises KeyboardInterrupt in the call's thread, as Ctrl-C does in the main one."""
+    has_ended = threading.Event()
+
+    def run() -> None:
+        try:
+            result = list(begin(client, call)) if call['method'] == 'consume' else begin(client, call)
+        except BaseException as error:
+            result = error
+        has_ended.set()
+        finish(call, result)
+
+    thread = threading.Thread(target=run, daemon=True)
+    thread.start()
+    arguments = ctypes.c_ulong(thread.ident), ctypes.py_object(KeyboardInterrupt)
+    return lambda: has_ended.is_set() or ctypes.pythonapi.PyThreadState_SetAsyncExc(*arguments)
+
+
+def in_task(client: diseq.AsyncClient, call: Call) -> Callable[[], object]:
+    async def run() -> None:
+        try:
+            started = begin(client, call)
+            result = [each async for each in started] if call['method'] == 'consume' else await started
+        except BaseException as error:
+            result = error
+        finish(call, result)
+
+    return asyncio.create_task(run()).cancel
+
+
+async def main(kind: type) -> None:
+    logging.getLogger('diseq').addHandler(Warnings())
+    clients, cancels = {}, {}
+    while line := await asyncio.to_thread(sys.stdin.readline):
+        call = json.loads(line)
+        if 'cancel' in call:
+            cancels.pop(call['cancel'])()
+            continue
+        if call['client'] not in clients:
+            settings = call['settings']
+            clients[call['client']] = kind(
+                settings['nodes'],
+                trust=diseq.Trust(settings['genesis']) if 'genesis' in settings else None,
+                timeout=settings['silenceMs'] / 1_000,
+                busy_timeout=settings['busyTimeoutMs'] / 1_000,
+            )
+        cancels[call['id']] = (in_thread if kind is diseq.Client else in_task)(clients[call['client']], call)
 
 
 if __name__ == '__main__':
-    for line in sys.stdin:
-        threading.Thread(target=serve, args=json.loads(line), daemon=True).start()
+    asyncio.run(main(getattr(diseq, sys.argv[1])))

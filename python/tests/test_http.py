@@ -1,20 +1,28 @@
 """Responses that a proxy, another service or a faulty node may give."""
 
 import json
+import math
+import os
 import tempfile
 import threading
 import unittest
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
+from unittest import mock
 
 from test_offline import VECTORS
 
 import diseq
+import diseq_verify
 from diseq import Client, Message, Trust
 
 Response = tuple[int, dict[str, str], object]
 MESSAGE = Message(b'a')
+
+
+def follow(node: object, last: object = 'latest') -> Iterator[object]:
+    return diseq_verify.consume(diseq_verify.read_genesis(json.dumps(VECTORS['genesis'])), [node], 'log', last=last)
 
 
 class Http(unittest.TestCase):
@@ -29,6 +37,9 @@ class Http(unittest.TestCase):
                     self.send_header(name, value)
                 self.end_headers()
                 self.wfile.write(body if isinstance(body, bytes) else json.dumps(body).encode())
+
+            def log_message(self, *_: object) -> None:
+                pass
 
             def do_POST(self) -> None:
                 if int(self.headers['content-length']) < 1_000_000:
@@ -45,7 +56,7 @@ class Http(unittest.TestCase):
         cases: dict[str, Response] = {
             'does not respond like a DISEQ node': (200, {}, b'<html>'),
             'acknowledged other messages': (200, {}, {'ids': ['0' * 64]}),
-            'has no route /v1/status': (404, {}, b'<html>'),
+            'has no route /v1/messages': (404, {}, b'<html>'),
             'redirects to https://node.example.org: use': (301, {'location': 'https://node.example.org'}, b''),
             'responded: HTTP 502': (502, {}, b'<html>'),
         }
@@ -60,12 +71,39 @@ class Http(unittest.TestCase):
         with self.assertRaisesRegex(diseq.RefusedError, 'HTTP 413'):
             Client(url, busy_timeout=0).send(Message(bytes(20_000_000)))
 
-    def test_a_node_of_another_network_gets_no_message(self) -> None:
-        methods: list[str] = []
-        url = self.serve(lambda request: methods.append(request.command) or (200, {'diseq-genesis-hash': 'ab'}, {}))
-        with self.assertRaisesRegex(diseq.VerificationError, 'belongs to another network'):
-            Client(url, trust=Trust(VECTORS['genesis'])).send(MESSAGE)
-        self.assertEqual(methods, ['GET'])
+    def test_every_request_names_the_client(self) -> None:
+        agents: list[str] = []
+        url = self.serve(lambda request: agents.append(request.headers['user-agent']) or (403, {}, {}))
+        self.assertRaises(diseq.DeniedError, Client(url).get, '/v1/status')
+        self.assertRaises(diseq_verify.Refused, next, follow(url))
+        self.assertEqual(agents, ['diseq-python', 'diseq-verify'])
+
+    def test_the_verifier_uses_a_proxy_only_for_other_machines_and_names_it(self) -> None:
+        proxied: list[str] = []
+        proxy = self.serve(lambda request: proxied.append(request.path) or (503, {}, b'<html>'))
+        node = self.serve(lambda _: (403, {}, {}))
+        with mock.patch.dict(os.environ, http_proxy=proxy.replace('//', '//anna:secret@'), no_proxy='', NO_PROXY=''):
+            for url in node, node.replace('127.0.0.1', 'localhost'):
+                self.assertRaisesRegex(diseq_verify.Refused, 'denied', next, follow(url))
+            with self.assertRaisesRegex(diseq_verify.Refused, f'through the proxy {proxy[7:]}: HTTP 503'):
+                next(follow('http://node.invalid'))
+        self.assertEqual(proxied, ['http://node.invalid/v1/status'])
+
+    def test_the_verifier_names_a_wrong_scheme_and_a_redirect_that_loses_the_token(self) -> None:
+        target = self.serve(lambda _: (401, {}, {}))
+        url = self.serve(lambda _: (307, {'location': target}, b''))
+        node = diseq_verify.Node(url, 'secret')
+        self.assertRaisesRegex(diseq_verify.Refused, 'redirects to', next, follow(node, last=math.inf))
+        with self.assertRaisesRegex(diseq_verify.Refused, 'check the scheme'):
+            next(follow(url.replace('http', 'https'), last=math.inf))
+
+    def test_a_token_file_without_the_url_is_named(self) -> None:
+        folder = tempfile.TemporaryDirectory()
+        self.addCleanup(folder.cleanup)
+        url, path = self.serve(lambda _: (401, {}, {})), Path(folder.name, 'tokens')
+        path.write_text(f'{url.replace("127.0.0.1", "localhost")} secret')
+        with self.assertRaisesRegex(diseq.DeniedError, 'the token file has no line for this URL'):
+            Client(url, token_file=path).get('/v1/status')
 
     def test_an_expiry_needs_a_proven_height(self) -> None:
         url = self.serve(lambda _: (200, {}, {'finalHeight': 10**9, 'to': 10**9}))

@@ -1,11 +1,11 @@
 """Messages, keys, proofs and arguments, without a network."""
 
 import base64
+import inspect
 import json
 import pickle
 import tempfile
 import unittest
-from collections.abc import Iterator
 from pathlib import Path
 
 from cryptography.hazmat.primitives.asymmetric import ec
@@ -64,6 +64,21 @@ class Offline(unittest.TestCase):
         # Process pools pickle errors.
         self.assertEqual(pickle.loads(pickle.dumps(caught.exception)).code, 'other-type')
 
+    def test_the_package_has_the_license_of_the_project(self) -> None:
+        folder = Path(__file__).parents[1]
+        self.assertEqual((folder / 'LICENSE').read_text(), (folder.parent / 'LICENSE').read_text())
+
+    def test_both_clients_take_the_same_arguments(self) -> None:
+        def methods_of(kind: type) -> dict[str, object]:
+            found = inspect.getmembers(kind, inspect.isfunction)
+            return {
+                name: [(each.name, each.kind, each.default) for each in inspect.signature(method).parameters.values()]
+                for name, method in found
+                if name == '__init__' or not name.startswith('_')
+            }
+
+        self.assertEqual(methods_of(Client), methods_of(diseq.AsyncClient))
+
     def test_a_message_copies_its_buffer(self) -> None:
         buffer = bytearray(b'a')
         message = Message(buffer)
@@ -76,15 +91,6 @@ class Offline(unittest.TestCase):
             request = next(in_requests([Message(b'a', namespace, 2**32 - 1, 2**53 - 1)] * 10_000))
             body = json.dumps([to_json(each) for each in request], separators=(',', ':'))
             self.assertLessEqual(len(body), MAX_REQUEST_BYTES)
-
-    def test_the_messages_before_an_error_of_the_source_are_sent(self) -> None:
-        def source() -> Iterator[Message]:
-            yield Message(b'a')
-            raise KeyError
-
-        requests = in_requests(source())
-        self.assertEqual(next(requests), [Message(b'a')])
-        self.assertRaises(KeyError, next, requests)
 
     def test_invalid_arguments_get_one_sentence_without_secrets(self) -> None:
         trust = Trust(VECTORS['genesis'])
@@ -115,6 +121,7 @@ class Offline(unittest.TestCase):
             'first and last: expected block heights': lambda: client.consume('a', last='last'),
             'expected a diseq.Message, got bytes': lambda: client.send(b'a'),
             'expected a message id of 64 hex digits': lambda: client.wait('ab'),
+            'timeout: expected a number': lambda: client.send(Message(b''), timeout=-1),
             'path: expected a route that starts with /v1/': lambda: client.get('status'),
         }
         for sentence, call in cases.items():

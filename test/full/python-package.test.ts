@@ -1,7 +1,7 @@
 // What Python users get: the package, installed as its guide says, on real nodes. Needs the package registry.
 import assert from 'node:assert/strict'
 import { spawnSync } from 'node:child_process'
-import { cpSync, existsSync, readdirSync, writeFileSync } from 'node:fs'
+import { cpSync, existsSync, globSync, readdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { pathToFileURL } from 'node:url'
@@ -41,23 +41,35 @@ test('the Python package', { skip: lacksPythonClient() || lacksRegistry() }, asy
     await run(t, tool('mypy'), ['--cache-dir', tempDir(t)], pythonFolder)
   })
 
-  await t.test('becomes a wheel from a git URL, which installs with its types and its command', async (t) => {
-    const [repository, wheels, target] = [tempDir(t), tempDir(t), tempDir(t)]
-    cpSync(pythonFolder, join(repository, 'python'), { recursive: true })
-    const author = ['-c', 'user.name=Test', '-c', 'user.email=test@example.org', '-c', 'commit.gpgsign=false']
-    for (const args of [['init'], ['add', '.'], [...author, 'commit', '-m', 'Add the package']])
-      await run(t, 'git', args, repository)
-    const url = `git+${pathToFileURL(repository)}#subdirectory=python`
-    await run(t, tool('pip'), ['wheel', '--no-deps', url], wheels)
-    const [wheel = ''] = readdirSync(wheels)
-    assert.match(wheel, /^diseq-[\d.]+-py3-none-any\.whl$/)
-    await run(t, tool('pip'), ['install', '--no-deps', '--target', target, wheel], wheels)
-    const installed = readdirSync(target).filter((name) => !/dist-info|pycache/.test(name))
-    assert.deepEqual(installed.sort(), ['bin', 'diseq', 'diseq_verify.py'])
-    for (const file of ['diseq/py.typed', 'bin/diseq-verify']) assert.ok(existsSync(join(target, file)), file)
-    const imported = await run(t, tool('python'), ['-c', 'import diseq; print(diseq.__file__)'], target)
-    assert.ok(imported.includes(target), imported)
-  })
+  await t.test(
+    'becomes a wheel from a git URL, which installs with its types, license and command',
+    async (t) => {
+      const [repository, wheels, target] = [tempDir(t), tempDir(t), tempDir(t)]
+      cpSync(pythonFolder, join(repository, 'python'), { recursive: true })
+      const author = [
+        '-c',
+        'user.name=Test',
+        '-c',
+        'user.email=test@example.org',
+        '-c',
+        'commit.gpgsign=false',
+      ]
+      for (const args of [['init'], ['add', '.'], [...author, 'commit', '-m', 'Add the package']])
+        await run(t, 'git', args, repository)
+      const url = `git+${pathToFileURL(repository)}#subdirectory=python`
+      await run(t, tool('pip'), ['wheel', '--no-deps', url], wheels)
+      const [wheel = ''] = readdirSync(wheels)
+      assert.match(wheel, /^diseq-[\d.]+-py3-none-any\.whl$/)
+      await run(t, tool('pip'), ['install', '--no-deps', '--target', target, wheel], wheels)
+      const installed = readdirSync(target).filter((name) => !/dist-info|pycache/.test(name))
+      assert.deepEqual(installed.sort(), ['bin', 'diseq', 'diseq_verify.py'])
+      for (const file of ['diseq/py.typed', 'bin/diseq-verify'])
+        assert.ok(existsSync(join(target, file)), file)
+      assert.equal(globSync('*.dist-info/licenses/LICENSE', { cwd: target }).length, 1)
+      const imported = await run(t, tool('python'), ['-c', 'import diseq; print(diseq.__file__)'], target)
+      assert.ok(imported.includes(target), imported)
+    },
+  )
 })
 
 /** Runs python/tests/customer.py and `diseq-verify follow`, with a different token for each node. */

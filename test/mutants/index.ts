@@ -21,9 +21,11 @@ export const mutants: readonly Mutant[] = (
 ).flatMap((area) => area.default)
 
 const testRoot = join(import.meta.dirname, '..')
+/** Has the titles of conformance.test.ts. */
+const cases = join(testRoot, 'conformance/cases.yaml')
 const testFiles = globSync('{unit,protocol,simulation,full/cpu}/**/*.test.ts', { cwd: testRoot })
   .map((file) => join(testRoot, file))
-  .map((path) => ({ path, text: readFileSync(path, 'utf8') }))
+  .map((path) => ({ path, text: readFileSync(path.endsWith('conformance.test.ts') ? cases : path, 'utf8') }))
 
 /** Path of the file with the test that kills a mutant. @throws Error unless exactly one file has its title. */
 export function testFileOf({ name, killedBy }: Mutant): string {

@@ -1,21 +1,21 @@
 // Mutants of the Python client, and of the description from which other languages generate theirs.
 import type { Mutant } from '../index.ts'
 
-const outbox = '../python/diseq/_outbox.py'
+const order = '../python/diseq/_order.py'
 
 export default [
   {
     name: 'python-failover-resends-nothing',
     patch: {
-      file: outbox,
-      from: 'if self._holder != (node, node.failures):',
+      file: order,
+      from: 'if self._holder is None or self._holder[:2] != (node, node.failures):',
       to: 'if self._holder is None:',
     },
     killedBy: 'a node that failed gets everything again when the client returns to it',
   },
   {
     name: 'python-ignores-load-balancer',
-    patch: { file: outbox, from: 'affinity.node_id = reply.node_id', to: 'pass' },
+    patch: { file: order, from: "holder._replace(id=response.headers.get('diseq-node'))", to: 'holder' },
     killedBy: 'another node behind a load balancer gets a message only when the earlier ones are final',
   },
   {

@@ -1,9 +1,9 @@
 // Programs that a machine of the manual has installed: `diseq` and `npx diseq` from this checkout, and `scp`, which knows
 // the other machines by their names.
-import { chmodSync, mkdirSync, writeFileSync } from 'node:fs'
+import { chmodSync, existsSync, mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { commandFile, quickImports } from '../command.ts'
-import { pythonVerifier } from '../python.ts'
+import { cachedPython, pythonVerifier } from '../python.ts'
 
 /** `folder`: holds a folder for each machine. `preload`: a module that `diseq` imports first. Returns the folder of the
  *  programs. */
@@ -21,6 +21,7 @@ export NODE_OPTIONS="$NODE_OPTIONS "'${quickImports}'
 [ ! -e .release ] || exec node .release/src/cli/main.ts "$@"
 exec node ${preload === undefined ? '' : `--import '${preload.href}'`} '${commandFile}' "$@"`,
     'diseq-verify': `exec '${pythonVerifier}' "$@"`,
+    ...(existsSync(cachedPython) && { python3: `exec '${cachedPython}' "$@"` }),
     npx: 'exec "$@"',
     npm: `case "$1" in
   start) shift; [ "$1" != -- ] || shift; exec diseq devnet "$@" ;;

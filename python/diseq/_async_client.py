@@ -1,0 +1,280 @@
+"""The client for asyncio. The blocking client is a face of it."""
+
+import asyncio
+import math
+import os
+import secrets
+import ssl
+import time
+from collections.abc import AsyncGenerator, AsyncIterable, Iterable, Iterator, Mapping
+from dataclasses import replace
+from functools import cache, partial
+from typing import Any, Literal
+
+import diseq_verify
+
+from ._errors import reading_arguments, waiting
+from ._failover import POLL_SECONDS, Failover
+from ._items import Cursor, Item
+from ._messages import MAX_REQUEST_MESSAGES, Message, Position, Sent, id_of, require_message
+from ._node import Node, Request
+from ._order import Order
+from ._outbox import LINGER_SECONDS, Outbox
+from ._proofs import Proofs
+from ._reading import Reading
+from ._session import Session
+from ._signing import Sender
+from ._submission import Stream, Submission
+from ._tasks import require_timeout
+from ._verify import Trust
+
+# How long a call computes before it lets the event loop's other tasks run.
+_SLICE_SECONDS = 0.002
+_SLICE_MESSAGES = 500
+
+
+class AsyncClient:
+    """A connection to a network, for asyncio. Create one and share it between tasks. Durations are in seconds.
+
+    nodes: a URL or several, in failover order; or a mapping from each URL to its token.
+    trust: required by `sign`, `proof` and `consume`.
+    token: an account's token, for a single node.
+    token_file: one token, or a line `URL TOKEN` for each node. It is reread after a rotation.
+    timeout: how long a node may be silent. A call's own `timeout` limits the whole call instead.
+    busy_timeout: how long to retry while nodes are busy, or are down after one has responded.
+    ssl_context: for a client certificate or a private authority.
+    """
+
+    def __init__(
+        self,
+        nodes: str | Iterable[str] | Mapping[str, str],
+        *,
+        trust: Trust | None = None,
+        token: str | None = None,
+        token_file: str | os.PathLike[str] | None = None,
+        timeout: float = 30,
+        busy_timeout: float = 60,
+        ssl_context: ssl.SSLContext | None = None,
+    ) -> None:
+        urls = [nodes] if isinstance(nodes, str) else list(dict.fromkeys(nodes))
+        if not urls or not all(isinstance(url, str) for url in urls):
+            raise ValueError('nodes: expected at least one URL, such as http://127.0.0.1:8080')
+        if not (timeout > 0 and busy_timeout >= 0):
+            raise ValueError('timeout must be positive, and busy_timeout not negative')
+        if trust is not None and not isinstance(trust, Trust):
+            raise TypeError('trust: expected diseq.Trust(genesis)')
+        if isinstance(nodes, Mapping) + (token is not None) + (token_file is not None) > 1:
+            raise ValueError('pass only one of token, token_file and a mapping of URLs to tokens')
+        if token_file == '':
+            raise ValueError('token_file: expected a file name')
+        # Loading the system's certificates is slow.
+        make = partial(Node, timeout=timeout, tls=cache(lambda: ssl_context or ssl.create_default_context()))
+        with reading_arguments():
+            self._nodes: list[Node] = (
+                [diseq_verify.nodes_with_tokens([url], nodes[url] or '', None, make)[0] for url in urls]
+                if isinstance(nodes, Mapping)
+                else diseq_verify.nodes_with_tokens(urls, token or '', token_file and os.fspath(token_file), make)
+            )
+        genesis_hash = trust.genesis_hash if trust else None
+        self._failover = Failover(self._nodes, busy_timeout=busy_timeout, genesis_hash=genesis_hash)
+        self._proofs = Proofs(self._failover, trust) if trust else None
+        self._sessions: dict[asyncio.AbstractEventLoop, Session] = {}
+        self._close_count = 0
+
+    async def __aenter__(self) -> 'AsyncClient':
+        return self
+
+    async def __aexit__(self, *_: object) -> None:
+        await self.close()
+
+    async def close(self) -> None:
+        """Ends the running calls with AbortedError, and closes the connections. A later call opens new ones.
+
+        Messages that are under way get half a second. A consumer without `last` ends without an error.
+        """
+        self._close_count += 1
+        await self._session().close()
+
+    async def send(self, message: Message, *, timeout: float = math.inf) -> Sent:
+        """Returns once the message is on a node's disk. It becomes final after the earlier ones of its namespace."""
+        with Submission([require_message(message)], timeout) as submission:
+            return (await self._session().outbox.send(submission))[0]
+
+    async def send_many(
+        self,
+        messages: Iterable[Message] | AsyncIterable[Message],
+        *,
+        quota_timeout: float = math.inf,
+        timeout: float = math.inf,
+    ) -> list[Sent]:
+        """Sends any number of messages in order, as they come, and stops at the first that fails.
+
+        Each request waits for the account's quota for up to `quota_timeout`, or `busy_timeout` if that is longer.
+        """
+        outbox = self._session().outbox
+        with Stream(timeout, quota_timeout, outbox.advance) as stream:
+            outbox.advance(stream)
+            try:
+                if isinstance(messages, AsyncIterable):
+                    await _feed_async(outbox, stream, messages)
+                else:
+                    await _feed(outbox, stream, messages)
+                return await outbox.send(stream)
+            except BaseException as error:
+                await outbox.salvage(stream, error)
+                raise
+
+    async def send_group(self, messages: Iterable[Message], *, timeout: float = math.inf) -> list[Sent]:
+        """Sends messages atomically: one block has all of them, adjacent and in this order, or none has any."""
+        with Submission([require_message(each) for each in messages], timeout, is_group=True) as submission:
+            return await self._session().outbox.send(submission)
+
+    async def wait(self, message: Sent | Message | str, *, timeout: float = 60) -> Position:
+        """The position of a message or id, once a node reports it as final. Resends it if its node has lost it.
+
+        Raises WaitTimeoutError, or NotSequencedError if it can no longer become final.
+        """
+        return (await self.wait_many([message], timeout=timeout))[0]
+
+    async def wait_many(self, messages: Iterable[Sent | Message | str], *, timeout: float = 60) -> list[Position]:
+        """As `wait`, for all of the messages."""
+        require_timeout(timeout)
+        ids, session = [id_of(each) for each in messages], self._session()
+        # The last lookup ends at the timeout, and its response takes time. A timeout of 0 still allows one.
+        grace = max(POLL_SECONDS, 1 - timeout) + len(ids) / MAX_REQUEST_MESSAGES
+        with waiting():
+            return await session.calls.run(session.positions_of(ids, timeout), timeout, grace=grace)
+
+    async def sign(self, message: Message, sender: Sender, *, timeout: float = math.inf) -> Message:
+        """The signed message. To retry, send the result again: signing again makes a second message.
+
+        A message without `expires_at` gets that of `expiry`, and a random timestamp unless it has one.
+        """
+        trust = self._require_proofs('sign').trust
+        if require_message(message).expires_at is None:
+            message = with_expiry(message, await self.expiry(timeout=timeout))
+        return sender.sign(message, trust)
+
+    async def expiry(self, *, timeout: float = math.inf) -> int:
+        """An `expires_at` for a signed message: 4,096 above a final height.
+
+        That height is proven, or a node could inflate it, withhold the message, and submit it much later.
+        """
+        proofs = self._require_proofs('expiry')
+        require_timeout(timeout)
+        return proofs.recent_expiry() or await self._session().calls.run(proofs.expiry(), timeout)
+
+    async def proof(self, message: Position | Sent | Message | str, *, timeout: float = math.inf) -> dict[str, Any]:
+        """The verified proof of a final message, as JSON that anybody can check with the genesis file.
+
+        Given a Position, it proves that position. Raises RefusedError if no node has the message as final.
+        """
+        proofs, position = self._require_proofs('proof'), message if isinstance(message, Position) else None
+        require_timeout(timeout)
+        return await self._session().calls.run(proofs.of_message(id_of(message), position), timeout)
+
+    def consume(
+        self,
+        namespace: str,
+        *,
+        cursor: Cursor | None = None,
+        first: int = 1,
+        last: int | Literal['latest'] | None = None,
+        senders: str | os.PathLike[str] | None = None,
+    ) -> AsyncGenerator[Item, None]:
+        """Yields a namespace's messages, verified and without gaps. Store each item's cursor with its effects.
+
+        Starts after `cursor`, or else at block `first`. Ends after block `last`, or else waits for more until `close`.
+        `senders` is the path of a list of senders; the messages of all others are then `Skipped`.
+        """
+        reading = self._reading(namespace, cursor, first, last, senders)
+
+        async def items() -> AsyncGenerator[Item, None]:
+            while page := await self._next_page(reading):
+                pause_at = time.monotonic() + _SLICE_SECONDS
+                for item in page:
+                    yield item
+                    if time.monotonic() >= pause_at:
+                        await asyncio.sleep(0)
+                        pause_at = time.monotonic() + _SLICE_SECONDS
+
+        return items()
+
+    async def get(
+        self, path: str, params: Mapping[str, object] | None = None, *, timeout: float = math.inf
+    ) -> dict[str, Any]:
+        """The unverified JSON of any route, such as `/v1/status`, with the client's tokens and failover."""
+        if not path.startswith('/v1/'):
+            raise ValueError(f'path: expected a route that starts with /v1/, got {path!r}')
+        require_timeout(timeout)
+        given = {name: value for name, value in (params or {}).items() if value is not None}
+        query = {name: str(value).lower() if isinstance(value, bool) else value for name, value in given.items()}
+        ask = partial(self._failover.call, request=Request(path.removeprefix('/v1/'), query))
+        return await self._session().calls.run(self._failover.run(ask), timeout)
+
+    def _session(self, loop: asyncio.AbstractEventLoop | None = None) -> Session:
+        """A forked child has another loop, and starts afresh. A loop that follows a closed one continues its order."""
+        loop = loop or asyncio.get_running_loop()
+        if session := self._sessions.get(loop):
+            return session
+        ended = [self._sessions.pop(each, None) for each in list(self._sessions) if each.is_closed()]
+        order = next((each.order for each in ended if each), Order(self._failover))
+        return self._sessions.setdefault(loop, Session(self._failover, order, loop))
+
+    def _reading(
+        self,
+        namespace: str,
+        cursor: Cursor | None,
+        first: int,
+        last: int | Literal['latest'] | None,
+        senders: str | os.PathLike[str] | None,
+    ) -> Reading:
+        trust = self._require_proofs('consume').trust
+        return Reading(trust, self._nodes, lambda: self._close_count, namespace, cursor, first, last, senders)
+
+    async def _next_page(self, reading: Reading) -> Iterator[Item] | None:
+        return await reading.next_page(self._session().calls)
+
+    def _require_proofs(self, method: str) -> Proofs:
+        if self._proofs is None:
+            raise ValueError(f'{method} needs the genesis file: pass trust=diseq.Trust(genesis) to Client')
+        return self._proofs
+
+
+def with_expiry(message: Message, expires_at: int) -> Message:
+    return replace(message, expires_at=expires_at, timestamp=message.timestamp or secrets.randbits(32))
+
+
+async def _feed(outbox: Outbox, stream: Stream, messages: Iterable[Message]) -> None:
+    taken_at = time.monotonic()
+    for message in messages:
+        must_wait = stream.put(message)
+        # This source blocks the event loop, so what it gave must be sent before it is asked again.
+        if time.monotonic() - taken_at >= LINGER_SECONDS and not isinstance(messages, list | tuple):
+            await outbox.flush(stream)
+            taken_at = time.monotonic()
+        elif must_wait:
+            await outbox.room(stream)
+            taken_at = time.monotonic()
+        elif stream.count % _SLICE_MESSAGES == 0:
+            await asyncio.sleep(0)
+
+
+async def _feed_async(outbox: Outbox, stream: Stream, messages: AsyncIterable[Message]) -> None:
+    """In a task, so that an error, the deadline or `close` also ends a wait for the source."""
+
+    async def feed() -> None:
+        async for message in messages:
+            if stream.put(message):
+                await outbox.room(stream)
+            elif stream.count % _SLICE_MESSAGES == 0:
+                await asyncio.sleep(0)
+
+    task = asyncio.create_task(feed())
+    stream.on_end = task.cancel
+    try:
+        await asyncio.wait([task])
+        if not stream.has_ended:
+            task.result()
+    finally:
+        await diseq_verify.stop([task])

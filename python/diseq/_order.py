@@ -1,0 +1,207 @@
+"""Keeps messages in order across a failover (docs/protocol.md, rule O5).
+
+A node preserves the order of the messages that it acknowledges. The client adds one rule: before a node gets a new
+request, it gets every earlier acknowledged message that may still be pending. Each node then holds a prefix of the same
+sequence, so it does not matter whose batches reach a block first. A load balancer may have several nodes at one
+address, so every request names the node that it is meant for.
+"""
+
+import time
+from collections import OrderedDict
+from collections.abc import Iterable, Sequence
+from itertools import groupby
+from typing import Any, NamedTuple
+
+from ._errors import BusyError, Error, RefusedError, UnavailableError
+from ._failover import POLL_SECONDS, Failover, is_invalid
+from ._messages import MAX_REQUEST_MESSAGES, Message, in_requests, size_of, to_json
+from ._node import Node, Request
+from ._states import OPEN_STATES, OVERDUE_SECONDS, States, states_of
+
+_MAX_LOG_BYTES, _BYTES_PER_RECORD = 32 * 2**20, 400
+_MAX_EVICTED_NAMESPACES = 10_000
+_MAX_BALANCED_NODES = 16
+# Gives a lower bound on an era's duration.
+_MIN_BLOCK_SECONDS = 0.005
+
+
+class _Record(NamedTuple):
+    message: Message
+    group: tuple[str, ...] | None
+    """The ids of its atomic group."""
+    at: float
+    size: int
+
+
+class _Log:
+    """Acknowledged messages that may be pending, oldest first, in bounded memory."""
+
+    def __init__(self) -> None:
+        self.records: OrderedDict[str, _Record] = OrderedDict()
+        self.evicted: OrderedDict[str | None, str] = OrderedDict()
+        """The last evicted message of each namespace. Once it is final, so are those before it."""
+        self._size = 0
+
+    def add(self, messages: Sequence[Message], ids: Sequence[str], *, is_group: bool) -> None:
+        group, now = tuple(ids) if is_group else None, time.time()
+        for message, message_id in zip(messages, ids, strict=True):
+            if message_id not in self.records:
+                record = self.records[message_id] = _Record(message, group, now, size_of(message) + _BYTES_PER_RECORD)
+                self._size += record.size
+        while self._size > _MAX_LOG_BYTES:
+            message_id, oldest = self.records.popitem(last=False)
+            self._size -= oldest.size
+            self.evicted[oldest.message.namespace] = message_id
+            self.evicted.move_to_end(oldest.message.namespace)
+            if len(self.evicted) > _MAX_EVICTED_NAMESPACES:
+                self.evicted.popitem(last=False)
+
+    def discard(self, message_id: str) -> None:
+        if record := self.records.pop(message_id, None):
+            self._size -= record.size
+
+
+class _Holder(NamedTuple):
+    """The node that has the whole log."""
+
+    node: Node
+    failures: int
+    """Those of its address, when it got the log."""
+    id: str | None
+
+
+class OtherNodeError(BusyError):
+    """The address leads to another node now. It has stored nothing."""
+
+    retry_after = 0
+    node_id: str | None = None
+
+
+class Order:
+    """Its methods that post must not run concurrently."""
+
+    def __init__(self, failover: Failover) -> None:
+        self._failover, self._log = failover, _Log()
+        self._holder: _Holder | None = None
+        self._caught_up_at: dict[Node, float] = {}
+
+    async def prepare(self, node: Node, move: OtherNodeError | None = None) -> None:
+        """Makes the node at this address the holder. `move` is what `post` has just raised."""
+        if move:
+            self._holder = None
+            # The former node is probably alive, and waiting for its messages costs no quota.
+            await self._await_pending(node, list(self._log.records)[-MAX_REQUEST_MESSAGES:], OVERDUE_SECONDS)
+        if self._holder is None or self._holder[:2] != (node, node.failures):
+            self._holder, _ = await self._catch_up(node, move.node_id if move else None)
+
+    async def post(self, messages: Sequence[Message], *, is_group: bool, is_repeated: bool) -> set[str]:
+        """Sends one request to the holder. Returns the indexes of the duplicates, as text. Raises Error."""
+        assert self._holder is not None
+        ids = [message.id for message in messages]
+        body, self._holder = await self._post(self._holder, messages, ids, is_group=is_group, is_repeated=is_repeated)
+        self._log.add(messages, ids, is_group=is_group)
+        listed = body.get('duplicates')
+        return set(map(str, listed)) if isinstance(listed, list) else set()
+
+    def note(self, states: States) -> None:
+        """Settled messages need no resend."""
+        for message_id, state in states.items():
+            if state['state'] not in OPEN_STATES:
+                self._log.discard(message_id)
+
+    async def resend_lost(self, node: Node, ids: Iterable[str], asked_at: float) -> None:
+        """Catches up a node that did not know these messages. If it is ready, it also gets the next ones."""
+        if self._caught_up_at.get(node, 0) < asked_at and any(each in self._log.records for each in ids):
+            holder, status = await self._catch_up(node)
+            if status.get('isReady') is not False:
+                self._holder = holder
+                self._failover.prefer(node)
+
+    async def _catch_up(self, node: Node, node_id: str | None = None) -> tuple[_Holder, dict[str, Any]]:
+        """Gives the node every message of the log that can still become final. Also returns its status."""
+        failover, failures, has_log = self._failover, node.failures, bool(self._log.records or self._log.evicted)
+        if not has_log and failover.genesis_hash is None and len(failover.nodes) == 1:
+            return _Holder(node, failures, node_id), {}
+        # Any response shows the chain and the node's id, and so keeps messages away from a node of another network.
+        response = await failover.respond(node, Request('status'))
+        holder = _Holder(node, failures, node_id or response.headers.get('diseq-node'))
+        if not has_log:
+            return holder, {}
+        status = node.body_of(Request('status'), response)
+        try:
+            await self._await_pending(node, list(self._log.evicted.values()), 0)
+            for group, records in groupby(await self._due_at(node, status), lambda each: each.group):
+                messages = [each.message for each in records]
+                is_whole = group is not None and len(group) == len(messages)
+                for request in [messages] if is_whole else in_requests(messages):
+                    await self._resend(holder, request, is_group=is_whole)
+        except RefusedError as error:
+            # The refusal concerns earlier messages, so another node may still accept the new ones.
+            if is_invalid(error):
+                raise UnavailableError(str(error), code=error.code, node=node.url, status=error.status) from error
+            raise
+        self._caught_up_at[node] = time.monotonic()
+        return holder, status
+
+    async def _due_at(self, node: Node, status: dict[str, Any]) -> list[_Record]:
+        heights = [status.get(name) or 0 for name in ('finalHeight', 'firstHeight', 'eraBlocks')]
+        if not all(isinstance(each, int) for each in heights):
+            raise node.bad_reply()
+        final_height, first_height, era_blocks = heights
+        # A node that has pruned an era no longer knows its messages, and would sequence them again (E4).
+        known_since = time.time() - era_blocks * _MIN_BLOCK_SECONDS if first_height > 1 and era_blocks else 0
+        states = await states_of(self._failover, node, list(self._log.records))
+        self.note(states)
+        return [
+            record
+            for message_id, record in self._log.records.items()
+            if states[message_id]['state'] == 'pending' or record.at >= known_since
+            if record.message.expires_at is None or record.message.expires_at > final_height
+        ]
+
+    async def _resend(self, holder: _Holder, messages: Sequence[Message], *, is_group: bool) -> None:
+        """One message that is no longer valid fails its whole request, so bisection finds and drops it."""
+        try:
+            await self._post(holder, messages, [each.id for each in messages], is_group=is_group, is_repeated=True)
+        except RefusedError as error:
+            if error.status in (413, 422) and len(messages) > 1 and not is_group:
+                half = len(messages) // 2
+                await self._resend(holder, messages[:half], is_group=False)
+                await self._resend(holder, messages[half:], is_group=False)
+            elif error.status != 422:
+                raise
+
+    async def _post(
+        self, holder: _Holder, messages: Sequence[Message], ids: list[str], *, is_group: bool, is_repeated: bool
+    ) -> tuple[dict[str, Any], _Holder]:
+        node, query = holder.node, {'group': 'true'} if is_group else {}
+        request = Request('messages', query, list(map(to_json, messages)), holder.id, self._failover.genesis_hash)
+        # A balancer that takes its nodes in turn gets back to the holder before it repeats another one.
+        others: set[str | None] = set()
+        while (response := await self._failover.respond(node, request)).status == 412 and holder.id:
+            other = response.headers.get('diseq-node')
+            if other in others or len(others) == _MAX_BALANCED_NODES:
+                moved = OtherNodeError(f'{node.url} leads to another node now', code='other-node', node=node.url)
+                moved.node_id, moved._is_undelivered = other, True
+                raise moved
+            others.add(other)
+        # A node refuses a group that is pending in another node's batch, but accepts it once that is final.
+        if response.status == 409 and is_group and is_repeated:
+            raise _still_pending(node)
+        body = node.body_of(request, response)
+        if body.get('ids') != ids:
+            raise node.bad_reply('acknowledged other messages than it was sent')
+        return body, holder._replace(id=response.headers.get('diseq-node'))
+
+    async def _await_pending(self, node: Node, ids: Sequence[str], seconds: float) -> None:
+        """Raises BusyError if one is still pending after this time."""
+        states = await states_of(self._failover, node, ids, time.monotonic() + seconds)
+        self.note(states)
+        if any(each['state'] == 'pending' for each in states.values()):
+            raise _still_pending(node)
+
+
+def _still_pending(node: Node) -> Error:
+    error = BusyError(f'{node.url} has earlier messages of this client pending', code='busy', node=node.url)
+    error.retry_after = POLL_SECONDS
+    return error

@@ -1,0 +1,74 @@
+"""What the client asks a node to prove: a message's position, and a height from which to count an expiry."""
+
+import math
+import time
+from typing import Any
+
+import diseq_verify
+
+from ._errors import VerificationError, checking
+from ._failover import Failover
+from ._messages import Position
+from ._node import Node, Request
+from ._tasks import Sharing
+from ._verify import Trust, text_of
+
+# Half of the window in which a signed message counts.
+_SIGNED_LIFE_BLOCKS = 4_096
+_EXPIRY_CACHE_SECONDS = 1
+
+
+class Proofs:
+    def __init__(self, failover: Failover, trust: Trust) -> None:
+        self.trust, self._failover, self._sharing = trust, failover, Sharing()
+        self._expiry, self._expiry_until = 0, -math.inf
+
+    def recent_expiry(self) -> int | None:
+        return self._expiry if time.monotonic() < self._expiry_until else None
+
+    async def expiry(self) -> int:
+        return self.recent_expiry() or await self._sharing.join('expiry', self._find_expiry)
+
+    async def of_message(self, message_id: str, position: Position | None) -> dict[str, Any]:
+        query: dict[str, object] = {'sets': 'true'}
+        expected: dict[str, object] = {'id': message_id}
+        if position:
+            query['height'] = position.height
+            expected.update(height=position.height, index=position.index)
+
+        async def ask(node: Node) -> dict[str, Any]:
+            proof, proven = await self._proven(node, Request(f'messages/{message_id}/proof', query), 'finality-proof')
+            if any(proven[name] != value for name, value in expected.items()):
+                why = f'proves message {proven["id"]} at {proven["height"]}/{proven["index"]} instead'
+                raise VerificationError(f'{node.url} {why}', code='other-message', node=node.url)
+            return proof
+
+        return await self._failover.run(ask)
+
+    async def _find_expiry(self) -> int:
+        heights: list[int] = []
+        asked: list[Node] = []
+
+        async def ask(node: Node) -> bool:
+            status = await self._failover.call(node, Request('status'))
+            height = status.get('finalHeight')
+            request = Request('headers', {'from': height, 'limit': 1, 'sets': 'true'})
+            heights.append(0 if height == 0 else (await self._proven(node, request, 'header-chain'))[1]['to'])
+            asked.append(node)
+            return status.get('isReady') is not False
+
+        # A node that is catching up may lag by more than a message's life, so the others are asked too.
+        for _ in self._failover.nodes:
+            if await self._failover.run(ask, last=asked):
+                break
+        self._expiry = max(heights) + _SIGNED_LIFE_BLOCKS
+        self._expiry_until = time.monotonic() + _EXPIRY_CACHE_SECONDS
+        return self._expiry
+
+    async def _proven(self, node: Node, request: Request, kind: str) -> tuple[dict[str, Any], dict[str, Any]]:
+        """A node's proof, and what it proves."""
+        proof = await self._failover.call(node, request)
+        with checking(node.url):
+            diseq_verify.demand(proof.get('type') == f'diseq/1/{kind}', 'other-type')
+            text = text_of(proof)
+            return proof, await node.compute(len(text), diseq_verify.verify, self.trust._anchor, text)

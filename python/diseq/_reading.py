@@ -1,0 +1,79 @@
+"""One run of `consume`, on top of the verifier's consumer."""
+
+import logging
+import math
+import os
+from collections.abc import Callable, Iterator
+from functools import partial
+from typing import Any, Literal
+
+import diseq_verify
+
+from ._background import log
+from ._errors import AbortedError, aborted, checking, reading_arguments, sentence_of
+from ._items import Cursor, Item, item_of
+from ._messages import require_namespace
+from ._node import Node
+from ._tasks import Calls
+from ._verify import Trust
+
+
+class Reading:
+    """Nothing runs between two pages, so the next one may be read on another event loop, as after a fork."""
+
+    def __init__(
+        self,
+        trust: Trust,
+        nodes: list[Node],
+        close_count: Callable[[], int],
+        namespace: str,
+        cursor: Cursor | None,
+        first: int,
+        last: int | Literal['latest'] | None,
+        senders: str | os.PathLike[str] | None,
+    ) -> None:
+        require_namespace(namespace)
+        if not isinstance(first, int) or first < 0 or not (last in (None, 'latest') or isinstance(last, int)):
+            raise ValueError("first and last: expected block heights; last may also be 'latest'")
+        if not isinstance(cursor, dict | None):
+            raise TypeError(f"cursor: expected an item's cursor, got {type(cursor).__name__}; JSON needs json.loads")
+        with reading_arguments():
+            listed = None if senders is None else diseq_verify.read_file(os.fspath(senders), diseq_verify.read_senders)
+        arguments = cursor, first, math.inf if last is None else last, listed, trust._checkpoint
+        warn = diseq_verify.once_a_minute(_warn)
+        self._start = partial(diseq_verify.Consumer, trust._genesis, nodes, namespace, *arguments, warn)
+        self._consumer: Any = None
+        self._is_endless, self._close_count, self._closes_before = last is None, close_count, close_count()
+
+    async def next_page(self, calls: Calls) -> Iterator[Item] | None:
+        """Its items are checked as they are taken, by the thread that takes them. None at the end."""
+        with checking():
+            if self._consumer is None:
+                self._consumer = self._start()
+                # A range may be read after the `with` block of its client.
+                if not self._is_endless:
+                    self._closes_before = self._close_count()
+            try:
+                page = None if self._is_stopped() else await calls.run(self._consumer.next_page())
+            except AbortedError:
+                if not self._is_endless:
+                    raise
+                return None
+        return self._items_of(page) if page else None
+
+    def _items_of(self, page: object) -> Iterator[Item]:
+        for item in self._consumer.items(page):
+            if self._is_stopped():
+                return
+            yield item_of(item)
+
+    def _is_stopped(self) -> bool:
+        """A range raises instead, because a quiet end would pass for its whole content."""
+        is_closed = self._close_count() != self._closes_before
+        if is_closed and not self._is_endless:
+            raise aborted()
+        return is_closed
+
+
+def _warn(url: str, refusal: diseq_verify.Refused) -> None:
+    log(logging.WARNING, f'{url}: {sentence_of(refusal, *refusal.args)}')

@@ -1,0 +1,65 @@
+"""The part of a client that belongs to one event loop: its running calls, and the order of their messages."""
+
+import asyncio
+import itertools
+import time
+from typing import Any
+
+from diseq_verify import printable
+
+from ._errors import NotSequencedError, WaitTimeoutError
+from ._failover import POLL_SECONDS, Failover
+from ._messages import Position
+from ._node import Node
+from ._order import Order
+from ._outbox import Outbox
+from ._states import OPEN_STATES, OVERDUE_SECONDS, Lookups, States
+from ._tasks import Calls
+
+
+class Session:
+    def __init__(self, failover: Failover, order: Order, loop: asyncio.AbstractEventLoop) -> None:
+        self.order, self.calls, self.outbox = order, Calls(), Outbox(failover, order, loop)
+        self._failover, self._lookups = failover, Lookups(failover)
+
+    async def close(self) -> None:
+        await self.calls.abort()
+        await self.outbox.close()
+        for node in self._failover.nodes:
+            await node.connections.close()
+
+    async def positions_of(self, ids: list[str], timeout: float) -> list[Position]:
+        """Waits until the messages are final, and resends those that a node has lost."""
+        deadline = time.monotonic() + timeout
+        positions: dict[str, Position] = {}
+        turns = itertools.count()
+        # A node that leaves messages pending may be cut off, so each of the others gets a turn before it does again.
+        asked: list[Node] = []
+
+        async def poll(node: Node) -> States:
+            if next(turns):
+                asked_at = time.monotonic()
+                states = await self._lookups.states_of(node, pending)
+                if lost := [each for each, state in states.items() if state['state'] == 'unknown']:
+                    await self.outbox.resend_lost(node, lost, asked_at)
+            asked[:] = [*(each for each in asked if each is not node), node]
+            return await self._lookups.states_of(node, pending, min(time.monotonic() + OVERDUE_SECONDS, deadline))
+
+        while pending := [each for each in dict.fromkeys(ids) if each not in positions]:
+            polled_at = time.monotonic()
+            states = await self._failover.run(poll, last=asked, deadline=deadline)
+            self.order.note(states)
+            positions.update((each, _position_of(s)) for each, s in states.items() if s['state'] not in OPEN_STATES)
+            if late := next((each for each in pending if each not in positions), None):
+                if time.monotonic() >= deadline:
+                    why = f'is not final after {timeout:g} s: it is {states[late]["state"]}'
+                    raise WaitTimeoutError(f'message {late} {why}', code='timeout')
+                await asyncio.sleep(min(polled_at + POLL_SECONDS, deadline) - time.monotonic())
+        return [positions[each] for each in ids]
+
+
+def _position_of(state: dict[str, Any]) -> Position:
+    if state['state'] != 'final':
+        reason = f': {state["reason"]}' if 'reason' in state else ''
+        raise NotSequencedError(printable(f'message {state["id"]} is {state["state"]}{reason}'), code=state['state'])
+    return Position(state['height'], state['index'], state['id'])

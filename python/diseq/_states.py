@@ -1,0 +1,95 @@
+"""Asks a node for the states of messages."""
+
+import asyncio
+import time
+from collections.abc import Sequence
+from dataclasses import dataclass, field
+from typing import Any
+
+from ._failover import POLL_SECONDS, Failover
+from ._messages import MAX_REQUEST_MESSAGES
+from ._node import Node, Request
+from ._tasks import Sharing
+
+States = dict[str, dict[str, Any]]
+"""By message id."""
+
+# A message that is not final after this time is looked up on another node.
+OVERDUE_SECONDS = 5
+OPEN_STATES = ('pending', 'unknown')
+
+# While one lookup is open, the next waits this long for company.
+_GATHER_SECONDS = 0.005
+
+
+async def states_of(failover: Failover, node: Node, ids: Sequence[str], until: float = 0) -> States:
+    """The node may wait until `until` for all of the messages to settle."""
+    found: States = {}
+    for at in range(0, len(ids), MAX_REQUEST_MESSAGES):
+        part = list(ids[at : at + MAX_REQUEST_MESSAGES])
+        query = {'waitMs': max(0, round(1_000 * (until - time.monotonic())))}
+        states = (await failover.call(node, Request('messages/states', query, {'ids': part}))).get('messages')
+        if not isinstance(states, list) or [_id_of_state(each) for each in states] != part:
+            raise node.bad_reply()
+        found.update(zip(part, states, strict=True))
+    return found
+
+
+@dataclass(eq=False)
+class _Lookup:
+    until: float
+    ids: dict[str, None] = field(default_factory=dict)
+    callers: int = 0
+
+
+class Lookups:
+    """Merges the lookups that the calls of one event loop start at about the same time."""
+
+    def __init__(self, failover: Failover) -> None:
+        self._failover, self._sharing = failover, Sharing()
+        # By node, and by whether it is to wait.
+        self._gathering: dict[tuple[Node, bool], _Lookup] = {}
+        self._open_count = 0
+
+    async def states_of(self, node: Node, ids: Sequence[str], until: float = 0) -> States:
+        found: States = {}
+        while True:
+            asked_at = time.monotonic()
+            states, is_shared = await self._join(node, ids, until)
+            found.update((each, states[each]) for each in ids)
+            ids = [each for each in ids if found[each]['state'] in OPEN_STATES]
+            if not (ids and is_shared and time.monotonic() < until):
+                return found
+            await asyncio.sleep(min(asked_at + POLL_SECONDS, until) - time.monotonic())
+
+    async def _join(self, node: Node, ids: Sequence[str], until: float) -> tuple[States, bool]:
+        key = node, until > time.monotonic()
+        lookup = self._gathering.setdefault(key, _Lookup(until))
+        # A node waits for all messages of a request, so one that is stuck must not hold up other calls for long.
+        lookup.until = min(lookup.until, until, time.monotonic() + POLL_SECONDS) if lookup.callers else until
+        lookup.callers += 1
+        lookup.ids.update(dict.fromkeys(ids))
+
+        async def ask() -> States:
+            try:
+                await asyncio.sleep(_GATHER_SECONDS if self._open_count else 0)
+            finally:
+                if self._gathering.get(key) is lookup:
+                    del self._gathering[key]
+            self._open_count += 1
+            try:
+                return await states_of(self._failover, node, list(lookup.ids), lookup.until)
+            finally:
+                self._open_count -= 1
+
+        return await self._sharing.join(lookup, ask), lookup.callers > 1
+
+
+def _id_of_state(state: object) -> object:
+    """None unless the state is well-formed."""
+    match state:
+        case {'state': 'final', 'id': found, 'height': int(), 'index': int()}:
+            return found
+        case {'state': str(name), 'id': found} if name != 'final':
+            return found
+    return None

@@ -1,0 +1,102 @@
+"""The messages of one call of `send`, `send_many` or `send_group`, on their way from the caller to a node."""
+
+import asyncio
+import time
+from collections.abc import Callable
+from contextlib import suppress
+from typing import TypeVar
+
+from ._errors import Error
+from ._failover import Patience
+from ._messages import MAX_REQUEST_MESSAGES, Message, Room, Sent, require_message
+from ._tasks import require_timeout
+
+S = TypeVar('S', bound='Submission')
+
+
+class Submission:
+    """The caller's thread may `put` messages while the outbox sends earlier ones. Each field has one writer, except
+    `unsent`, to which the caller only appends, and from whose start the outbox only removes."""
+
+    patience: Patience
+    """For its next request."""
+    error: Exception | None = None
+    is_complete = False
+    """The caller adds no more messages."""
+    has_ended = False
+    delivered_count = 0
+    """How many of `unsent` a node may have stored without acknowledging them."""
+    posted_count = 0
+    """How many of `unsent` are in the request that is under way."""
+    max_messages = MAX_REQUEST_MESSAGES
+    """In a request that it begins. A refusal halves this or `max_submissions`, to find the message at fault."""
+    max_submissions = MAX_REQUEST_MESSAGES
+    linger: asyncio.TimerHandle | None = None
+    waiter: asyncio.Future[None] | None = None
+    on_end: Callable[[], object] | None = None
+
+    def __init__(self, messages: list[Message], timeout: float, *, is_group: bool = False) -> None:
+        self.unsent, self.is_group = messages, is_group
+        self.sent: list[Sent] = []
+        self.timeout, self.deadline = timeout, time.monotonic() + require_timeout(timeout)
+        self.quota_timeout = 0.0
+        self.due_count = len(messages)
+        """How many of its messages go out without waiting for more."""
+
+    def acknowledge(self, count: int, duplicates: set[str], start: int) -> None:
+        """For its first `count` unsent messages, which were at `start` in their request."""
+        # A repeated message may be a duplicate only of its own first attempt.
+        self.sent += [
+            Sent(message.id, bool(duplicates) and at >= self.delivered_count and str(start + at) in duplicates)
+            for at, message in enumerate(self.unsent[:count])
+        ]
+        del self.unsent[:count]
+        self.delivered_count, self.posted_count = max(0, self.delivered_count - count), 0
+        self.max_submissions = MAX_REQUEST_MESSAGES
+        self.wake()
+
+    def wake(self) -> None:
+        if self.waiter and not self.waiter.done():
+            self.waiter.set_result(None)
+
+    def __enter__(self: S) -> S:
+        return self
+
+    def __exit__(self, _kind: object, error: BaseException | None, _traceback: object) -> None:
+        """Records on the error that ends the call, of whatever class, what became of the messages."""
+        if error is None:
+            return
+        unsent, may_become_final = self.unsent[:], bool(self.delivered_count or self.posted_count)
+        vars(error).update(sent=self.sent, unsent=unsent, may_become_final=may_become_final)
+        if unsent and not isinstance(error, Error):
+            fate = 'may still become final' if may_become_final else 'were withdrawn'
+            # Python 3.10 has no notes.
+            with suppress(AttributeError):
+                note = f'diseq: {len(self.sent)} messages were sent; the next {len(unsent)} (`unsent`) {fate}'
+                error.add_note(note)  # type: ignore[attr-defined,unused-ignore]
+
+
+class Stream(Submission):
+    """A submission whose messages come from a source, one by one."""
+
+    def __init__(self, timeout: float, quota_timeout: float, on_first: Callable[['Stream'], object]) -> None:
+        super().__init__([], timeout)
+        self.quota_timeout, self._on_first = quota_timeout, on_first
+        self.count = 0
+        self.awaited_count = 0
+        """The source pauses until this many are sent, so it is at most two requests ahead."""
+        self._room = Room()
+
+    def put(self, message: Message) -> bool:
+        """Returns whether the caller must await `Outbox.room` now."""
+        # This also spreads the hashing over time.
+        _ = require_message(message).id
+        is_full = not self._room.take(message)
+        if is_full:
+            self.awaited_count, self.due_count, self._room = self.due_count, self.count, Room()
+            self._room.take(message)
+        self.unsent.append(message)
+        self.count += 1
+        if len(self.unsent) == 1:
+            self._on_first(self)
+        return is_full or self.has_ended

@@ -1,0 +1,91 @@
+"""A node that acknowledges messages, reports them as final, and has no block for a consumer."""
+
+import base64
+import json
+import threading
+import time
+import unittest
+from collections.abc import Callable
+from contextlib import suppress
+from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+
+from diseq import Message
+
+# Only a failing test waits this long. It is below the client's own timeouts.
+PATIENCE_SECONDS = 20
+
+
+def wait_for(condition: Callable[[], object]) -> None:
+    deadline = time.monotonic() + PATIENCE_SECONDS
+    while not condition():
+        assert time.monotonic() < deadline, 'timed out'
+        time.sleep(0.01)
+
+
+class FakeNode(ThreadingHTTPServer):
+    request_queue_size = 128
+
+    def __init__(self, test: unittest.TestCase) -> None:
+        super().__init__(('127.0.0.1', 0), _Handler)
+        self.url = f'http://127.0.0.1:{self.server_port}'
+        self.writes: list[list[bytes]] = []
+        self.lookups: list[list[str]] = []
+        self.final: set[str] = set()
+        self.held_count = 0
+        self.is_open = threading.Event()
+        """While it is clear, writes are stored but not acknowledged."""
+        self.is_open.set()
+        self.has_stopped = threading.Event()
+        threading.Thread(target=self.serve_forever, args=[0.01]).start()
+        for cleanup in self.server_close, self.shutdown, self.has_stopped.set, self.is_open.set:
+            test.addCleanup(cleanup)
+
+    @property
+    def stored(self) -> list[bytes]:
+        return [data for write in self.writes for data in write]
+
+
+class _Handler(BaseHTTPRequestHandler):
+    server: FakeNode
+    protocol_version = 'HTTP/1.1'
+    disable_nagle_algorithm = True
+
+    def handle(self) -> None:
+        with suppress(ConnectionError):
+            super().handle()
+
+    def log_message(self, *_: object) -> None:
+        pass
+
+    def do_GET(self) -> None:
+        if self.path == '/v1/status':
+            return self.respond(200, {'finalHeight': 0})
+        if 'waitMs' in self.path:
+            self.hold(self.server.has_stopped)
+        return self.respond(404, {'type': 'urn:diseq:problem:not-found'})
+
+    def do_POST(self) -> None:
+        node, body = self.server, json.loads(self.rfile.read(int(self.headers['content-length'])))
+        if 'states' in self.path:
+            node.lookups.append(body['ids'])
+            if not node.final.issuperset(body['ids']):
+                self.hold(node.has_stopped, int(self.path.partition('waitMs=')[2]) / 1_000)
+            states = [{'id': each, 'state': 'final' if each in node.final else 'unknown'} for each in body['ids']]
+            return self.respond(200, {'messages': [{**each, 'height': 1, 'index': 0} for each in states]})
+        node.writes.append(write := [base64.b64decode(each['data']) for each in body])
+        ids = [Message(data).id for data in write]
+        if not node.is_open.is_set():
+            self.hold(node.is_open)
+        node.final.update(ids)
+        return self.respond(202, {'ids': ids})
+
+    def hold(self, until: threading.Event, seconds: float | None = None) -> None:
+        self.server.held_count += 1
+        until.wait(seconds)
+
+    def respond(self, status: int, body: object) -> None:
+        data = json.dumps(body).encode()
+        self.send_response_only(status)
+        self.send_header('content-length', str(len(data)))
+        self.end_headers()
+        self.wfile.write(data)

@@ -1,0 +1,114 @@
+"""Tasks, sources, cancellation and `close`, in asyncio."""
+
+import asyncio
+import itertools
+import unittest
+from collections.abc import AsyncIterator, Callable, Iterator
+
+from fake_node import PATIENCE_SECONDS, FakeNode, wait_for
+from test_offline import VECTORS
+
+import diseq
+from diseq import AsyncClient, Message, Trust
+
+A, B = Message(b'a'), Message(b'b')
+MANY = [Message(b'%d' % number) for number in range(256)]
+
+
+async def until(condition: Callable[[], object]) -> None:
+    await asyncio.to_thread(wait_for, condition)
+
+
+async def stalling() -> AsyncIterator[Message]:
+    yield A
+    await asyncio.Event().wait()
+
+
+class Async(unittest.IsolatedAsyncioTestCase):
+    async def asyncSetUp(self) -> None:
+        self.node = FakeNode(self)
+        self.client = AsyncClient(self.node.url, trust=Trust(VECTORS['genesis']))
+        self.tasks_before = len(asyncio.all_tasks())
+
+    async def asyncTearDown(self) -> None:
+        await self.client.close()
+        await until(lambda loop=asyncio.get_running_loop(): len(asyncio.all_tasks(loop)) == self.tasks_before)  # noqa: B008
+
+    async def test_tasks_share_requests_and_keep_their_order(self) -> None:
+        send = self.client.send
+        first, sent, last = await asyncio.gather(send(A), self.client.send_many(MANY), send(B))
+        self.assertEqual(self.node.writes, [[each.data for each in [A, *MANY, B]]])
+        self.assertEqual([each.id for each in [first, *sent, last]], [each.id for each in [A, *MANY, B]])
+
+    async def test_waits_share_a_request_and_a_lost_message_delays_no_other(self) -> None:
+        await self.client.send_many(MANY)
+        lost = asyncio.create_task(self.client.wait(A))
+        positions = await asyncio.gather(*(self.client.wait(each, timeout=4) for each in MANY))
+        self.assertEqual([each.id for each in positions], [each.id for each in MANY])
+        self.assertEqual([len(ids) for ids in self.node.lookups if ids != [A.id]], [257])
+        lost.cancel()
+
+    async def test_a_source_is_at_most_two_requests_ahead_and_the_error_lists_what_it_gave(self) -> None:
+        numbers = itertools.count()
+        self.node.is_open.clear()
+        with self.assertRaises(diseq.DeadlineError) as caught:
+            await self.client.send_many((Message(b'%300000d' % each) for each in numbers), timeout=1)
+        self.assertEqual([int(each.data) for each in caught.exception.unsent], list(range(next(numbers))))
+        self.assertLessEqual(len(caught.exception.unsent), 5)
+
+    async def test_a_slow_source_is_sent_as_it_comes(self) -> None:
+        async def source() -> AsyncIterator[Message]:
+            for count, message in enumerate([A, B], 1):
+                yield message
+                await until(lambda count=count: len(self.node.stored) == count)
+
+        self.assertEqual(len(await self.client.send_many(source())), 2)
+
+    async def test_the_messages_before_an_error_of_the_source_are_sent(self) -> None:
+        def source() -> Iterator[Message]:
+            yield A
+            raise KeyError
+
+        async def async_source() -> AsyncIterator[Message]:
+            for message in source():
+                yield message
+
+        for each in source(), async_source():
+            with self.assertRaises(KeyError) as caught:
+                await self.client.send_many(each)
+            self.assertEqual(([each.id for each in caught.exception.sent], caught.exception.unsent), ([A.id], []))
+
+    async def test_close_ends_every_wait_and_leaves_the_client_usable(self) -> None:
+        async def read(**options: int) -> list[diseq.Item]:
+            return [each async for each in self.client.consume('log', **options)]
+
+        client = self.client
+        self.node.is_open.clear()
+        first = asyncio.create_task(client.send(A))
+        await until(lambda: self.node.held_count)
+        calls = first, client.send_many(stalling()), client.wait(B), read(last=9), read()
+        results = asyncio.gather(*calls, return_exceptions=True)
+        await until(lambda: self.node.held_count >= 4)
+        await client.close()
+        *errors, items = await asyncio.wait_for(results, PATIENCE_SECONDS)
+        self.assertEqual([type(each) for each in errors], [diseq.AbortedError] * 4)
+        self.assertEqual([each.may_become_final for each in errors], [True, False, True, False])
+        self.assertEqual((errors[1].unsent, items), ([A], []))
+        self.node.is_open.set()
+        await client.send(B)
+
+    async def test_cancellation_ends_a_wait_for_the_source(self) -> None:
+        task = asyncio.create_task(self.client.send_many(stalling()))
+        await until(lambda: self.node.final)
+        task.cancel()
+        with self.assertRaises(asyncio.CancelledError):
+            await task
+
+
+class Loops(unittest.TestCase):
+    def test_a_client_outlives_its_event_loop(self) -> None:
+        node = FakeNode(self)
+        client = AsyncClient(node.url)
+        for message in A, B:
+            asyncio.run(client.send(message))
+        self.assertEqual(node.stored, [b'a', b'b'])

@@ -1,0 +1,150 @@
+"""The blocking client in whole programs: with threads, forks, signals, log handlers and finalizers."""
+
+import json
+import signal
+import subprocess
+import sys
+import unittest
+from textwrap import dedent
+
+from fake_node import PATIENCE_SECONDS, FakeNode, wait_for
+from test_offline import VECTORS
+
+PRELUDE = """
+import atexit, gc, logging, multiprocessing, os, signal, sys, threading, time, warnings
+import diseq
+from diseq import Message
+warnings.filterwarnings('ignore', '.*multi-threaded')
+signal.signal(signal.SIGINT, signal.default_int_handler)
+client = diseq.Client(sys.argv[1], trust=diseq.Trust(sys.argv[2]))
+def send(text):
+    client.send(Message(text.encode()))
+"""
+
+
+class Programs(unittest.TestCase):
+    def setUp(self) -> None:
+        self.node = FakeNode(self)
+
+    def start(self, code: str) -> None:
+        # With a name, so that the program also needs the resolver.
+        arguments = self.node.url.replace('127.0.0.1', 'localhost'), json.dumps(VECTORS['genesis'])
+        command = [sys.executable, '-uB', '-Xdev', '-c', PRELUDE + dedent(code), *arguments]
+        self.program = subprocess.Popen(command, stdin=-1, stdout=-1, stderr=-1, text=True)
+        self.addCleanup(self.program.kill)
+
+    def finish(self, text: str = '') -> str:
+        """Expects a clean exit, also without a warning of an unclosed resource."""
+        out, err = self.program.communicate(text, timeout=PATIENCE_SECONDS)
+        # The development mode reports slow callbacks.
+        problems = [line for line in err.splitlines() if not line.startswith('Executing <')]
+        self.assertEqual((self.program.returncode, problems), (0, []), err)
+        return out
+
+    def test_a_child_that_is_forked_during_a_send_works_and_leaves_its_parent_alone(self) -> None:
+        self.node.is_open.clear()
+        self.start("""
+            thread = threading.Thread(target=send, args=['thread'])
+            thread.start()
+            input()
+            if os.fork() == 0:
+                send('child')
+                sys.exit()
+            assert os.wait()[1] == 0
+            thread.join()
+            send('parent')
+        """)
+        wait_for(lambda: self.node.held_count == 1)
+        print(file=self.program.stdin, flush=True)
+        wait_for(lambda: self.node.held_count == 2)
+        self.node.is_open.set()
+        self.finish()
+        self.assertEqual(self.node.stored, [b'thread', b'child', b'parent'])
+
+    def test_a_signal_handler_sends_during_a_send(self) -> None:
+        self.node.is_open.clear()
+        self.start("""
+            signal.signal(signal.SIGTERM, lambda *_: (print('handling'), send('handler')))
+            send('main')
+        """)
+        wait_for(lambda: self.node.held_count)
+        self.program.terminate()
+        self.program.stdout.readline()
+        self.node.is_open.set()
+        self.finish()
+        self.assertEqual(self.node.stored, [b'main', b'handler'])
+
+    def test_close_in_a_signal_handler_ends_a_consumer(self) -> None:
+        self.start("""
+            signal.signal(signal.SIGTERM, lambda *_: client.close())
+            print(list(client.consume('log')))
+        """)
+        wait_for(lambda: self.node.held_count)
+        self.program.terminate()
+        self.assertEqual(self.finish(), '[]\n')
+
+    def test_ctrl_c_says_what_an_import_has_sent_and_what_not(self) -> None:
+        self.start("""
+            try:
+                client.send_many(Message(line.strip()) for line in sys.stdin.buffer)
+            except KeyboardInterrupt as error:
+                print(len(error.sent), [each.data for each in error.unsent], error.may_become_final)
+        """)
+        print('a', file=self.program.stdin, flush=True)
+        wait_for(lambda: self.node.final)
+        self.node.is_open.clear()
+        print('b', file=self.program.stdin, flush=True)
+        wait_for(lambda: self.node.held_count)
+        self.program.send_signal(signal.SIGINT)
+        self.assertEqual(self.program.stdout.readline(), "1 [b'b'] True\n")
+        self.finish()
+
+    def test_a_source_a_log_handler_and_a_finalizer_use_the_client(self) -> None:
+        self.start("""
+            class Shipper(logging.Handler):
+                def emit(self, record):
+                    send('log')
+            logging.getLogger('diseq').addHandler(Shipper())
+            logging.getLogger('diseq').setLevel(logging.INFO)
+            client = diseq.Client([sys.argv[1].replace('http', 'https'), sys.argv[1]])
+
+            def source():
+                send('source')
+                yield Message(b'item')
+            client.send_many(source())
+
+            def on_collection(*_):
+                if threading.current_thread().name == 'diseq':
+                    gc.callbacks.clear()
+                    send('finalizer')
+            gc.callbacks.append(on_collection)
+            gc.set_threshold(1)
+            send('last')
+        """)
+        self.finish()
+        self.assertEqual(set(self.node.stored), {b'log', b'source', b'item', b'finalizer', b'last'})
+
+    def test_a_client_is_first_used_after_the_main_thread_has_ended(self) -> None:
+        refusing = 'threading.Thread.start = lambda _: exec("raise RuntimeError")'
+        for code in [
+            "atexit.register(send, 'late')",
+            "threading.Thread(target=lambda: (threading.main_thread().join(), send('late'))).start()",
+            # As in Python 3.12.1.
+            f"{refusing}; atexit.register(send, 'late')",
+        ]:
+            with self.subTest(code):
+                self.node.writes.clear()
+                self.start(code)
+                self.finish()
+                self.assertEqual(self.node.stored, [b'late'])
+
+    def test_threads_do_not_wait_out_each_others_timeouts(self) -> None:
+        self.node.is_open.clear()
+        self.start("""
+            from concurrent.futures import ThreadPoolExecutor
+            client = diseq.Client(sys.argv[1], timeout=1, busy_timeout=0)
+            with ThreadPoolExecutor(40) as pool:
+                calls = [pool.submit(send, str(number)) for number in range(40)]
+            print({type(each.exception()).__name__ for each in calls})
+        """)
+        self.assertEqual(self.finish(), "{'UnavailableError'}\n")

@@ -1,0 +1,422 @@
+# What every DISEQ client does when nodes fail. README.md explains the steps; the rules are those of docs/protocol.md.
+
+Ordering and failover:
+  - title: when a node $name, the next one first gets what is not final, and the client stays there
+    each:
+      is down: down
+      is frozen: frozen
+      has a stalled disk: stalled
+      denies access: denies
+      fails internally: { status: 500, code: internal }
+      reaches no validator: { status: 503, code: no-validator }
+      has no quota for an hour: { status: 429, code: over-quota, retryAfter: 3600 }
+    steps:
+      - send: [m1, m2, m3]
+      - { finalize: a, count: 1 }
+      - set: { a: { fault: $value } }
+      - { send: m4, maxMs: 15000 }
+      - set: { a: { fault: null } }
+      - send: m5
+      - expect: { a: { requests: [m1, m2, m3] }, b: { requests: [m2 m3, m4, m5] }, c: { requests: [] } }
+
+  - title: a client stays with a node that is only slow
+    steps:
+      - set: { a: { fault: slow } }
+      - send: m1
+      - expect: { a: { requests: [m1] }, b: { requests: [] }, c: { requests: [] } }
+
+  - title: a message whose reply is lost is final once, and is not reported as a duplicate
+    steps:
+      - send: m1
+      - { send: m1, gives: duplicate }
+      - set: { a: { fault: loses-reply }, b: { heard: [m2] } }
+      - send: [m2, m3]
+      - finalize: b
+      - finalize: a
+      - expect: { chain: [m1, m2, m3] }
+
+  - title: a node that failed gets everything again when the client returns to it
+    client: { nodes: [a, b] }
+    steps:
+      - send: m1
+      - set: { a: { fault: down } }
+      - send: m2
+      - set: { a: { fault: null, queue: [] }, b: { fault: down } }
+      - send: m3
+      - expect: { a: { queue: [m1, m2, m3] } }
+
+  - title: a failover resends no message that has expired, or that a pruned node may have sequenced
+    steps:
+      - sendMany: [{ text: expired, expiresAt: 9 }, { text: timely, expiresAt: 10 }, heard]
+      - set: { a: { fault: down }, b: { status: { finalHeight: 9 } } }
+      - send: new
+      - expect: { b: { queue: [timely, heard, new] } }
+      # An era of 5 ms.
+      - set: { b: { fault: frozen }, c: { heard: [heard], status: { finalHeight: 9, firstHeight: 2, eraBlocks: 1 } } }
+      - send: last
+      - expect: { c: { queue: [heard, last] } }
+
+  - title: a group is resent as a group, once the next node no longer has it pending
+    steps:
+      - sendGroup: [m1, m2]
+      - send: m3
+      - sendGroup: [m4, m5]
+      - set: { a: { fault: down }, b: { heard: [m1, m2] } }
+      - { on: b refuses, do: [{ finalize: a, count: 2 }] }
+      - send: m6
+      - finalize: b
+      - expect: { b: { lastRequests: [m3, '[m4 m5]', m6] }, chain: [m1, m2, m3, m4, m5, m6] }
+
+  - title: messages that are too old to resend are awaited first
+    steps:
+      - send: [{ text: m1, bytes: 9000000 }, { text: m2, bytes: 9000000 }, { text: m3, bytes: 9000000 }]
+      - set: { a: { fault: down }, b: { heard: [m1] } }
+      - { on: b is asked, time: 3, do: [{ finalize: a, count: 1 }] }
+      - send: m4
+      - finalize: b
+      - expect: { chain: [m1, m2, m3, m4] }
+
+  - title: an invalid message goes to no other node, and ends an import after the messages before it
+    steps:
+      - { send: invalid, gives: refused }
+      - { sendMany: [m1, m2, m3, invalid, m4], gives: refused }
+      - expect: { a: { queue: [m1, m2, m3] }, b: { queue: [] }, c: { queue: [] } }
+
+  - title: an import keeps its order in requests below a proxy's limit
+    steps:
+      - sendMany:
+          - { text: m1, bytes: 300000 }
+          - { text: m2, bytes: 300000 }
+          - { text: m3, bytes: 300000 }
+          - { text: m4, bytes: 300000 }
+          - { text: m5, bytes: 300000 }
+      - expect: { a: { queue: [m1, m2, m3, m4, m5], largestRequest: 2 } }
+
+  - title: a client waits as long as a $name node asks it to
+    client: { nodes: [a] }
+    each:
+      full: &full { status: 503, code: pool-full, retryAfter: 1 }
+      throttling: { status: 429, code: over-quota, retryAfter: 1 }
+    steps:
+      - set: { a: { fault: $value } }
+      - { on: a refuses, do: [set: { a: { fault: null } }] }
+      - { send: m1, minMs: 990 }
+      - expect: { a: { requests: [m1] } }
+
+  - title: a call fails with the cause that all nodes have in common, and a later one succeeds
+    client: { busyTimeoutMs: 0 }
+    steps:
+      - set: { all: { fault: down } }
+      - { send: m1, gives: unavailable }
+      - set: { all: { fault: denies } }
+      - { send: m1, gives: denied }
+      - set: { all: { fault: *full } }
+      - { send: m1, gives: busy }
+      - set: { all: { fault: { status: 429, code: over-quota, retryAfter: 9 } } }
+      - { send: m1, gives: busy }
+      - set: { b: { fault: null } }
+      - send: m1
+
+  - title: a refusal is reported without waiting for another node that is down
+    client: { nodes: [a, b], busyTimeoutMs: 600000 }
+    steps:
+      - send: m1
+      - set: { a: { fault: down }, b: { fault: denies } }
+      - { send: m2, gives: denied }
+
+  - title: a client outlasts a restart of its only node, but does not wait for one that it never reached
+    client: { nodes: [a] }
+    steps:
+      - set: { a: { fault: down } }
+      - { send: m1, gives: unavailable }
+      - set: { a: { fault: null } }
+      - send: m1
+      - set: { a: { fault: down } }
+      - { on: a closes, time: 3, do: [set: { a: { fault: null } }] }
+      - send: m2
+      - finalize: a
+      - expect: { chain: [m1, m2] }
+
+  - title: another node behind a load balancer gets a message only when the earlier ones are final
+    client: { nodes: [balancer] }
+    steps:
+      - send: [m1, m2]
+      - balancer: [b]
+      - set: { b: { heard: [m1, m2] } }
+      - { on: b is asked, do: [finalize: a] }
+      - send: m3
+      - finalize: b
+      - expect: { chain: [m1, m2, m3], b: { requests: [m3] } }
+
+  - title: a wait resends to another node when the first $name
+    each: { drops messages: drops, is cut off: null }
+    steps:
+      - set: { a: { fault: $value }, b: { fault: down }, c: { isFinalizing: true } }
+      - send: [m1, m2]
+      - wait: m2
+      - set: { c: { isFinalizing: false } }
+      - send: m3
+      - expect: { chain: [m1, m2], c: { queue: [m3] } }
+
+  - title: a wait does not move the client to a node that is not ready
+    client: { nodes: [a, b] }
+    steps:
+      - set: { b: { status: { isReady: false } } }
+      - send: m1
+      - { wait: m1, timeoutMs: 7000, gives: timeout }
+      - send: m2
+      - expect: { a: { requests: [m1, m2] }, b: { requests: [m1] } }
+
+  - title: acknowledged messages keep their order through random failures, whichever node wins a block
+    client: { busyTimeoutMs: 0 }
+    steps:
+      - { sendAtRandom: 150, faults: [down, *full, loses-reply, denies, null, null, null] }
+
+  - title: concurrent calls share requests, and an invalid message fails only its own call
+    steps:
+      - set: { a: { fault: holds } }
+      - { send: m1, as: first }
+      - until: { a: { openCount: 1 } }
+      - { send: m2, as: second }
+      - { send: invalid, as: third }
+      - { send: m3, as: fourth }
+      - pauseMs: 300
+      - set: { a: { fault: null } }
+      - await: first
+      - await: second
+      - { await: third, gives: refused }
+      - await: fourth
+      - expect: { a: { stored: [m1, m2, m3] }, b: { stored: [] } }
+
+  - title: a response that $name is no acknowledgement
+    client: { nodes: [a], busyTimeoutMs: 0 }
+    each:
+      is a web page: { status: 200, body: <html> }
+      names other messages: { status: 202, body: '{"ids":["00"]}' }
+      is a proxy's 404: { status: 404, body: <html> }
+      is a proxy's 502: { status: 502, body: <html> }
+    steps:
+      - set: { a: { fault: $value } }
+      - { send: m1, gives: [unavailable, refused] }
+
+One chain:
+  - title: a $name node of another chain gets no message, and is reported once
+    client: { hasGenesis: true }
+    each: &releases { current: false, '0.4.0': true }
+    steps:
+      - set: { a: { isForeign: true, ignoresChain: $value } }
+      - send: [m1, m2]
+      - expect: { a: { stored: [] }, b: { stored: [m1, m2] }, warnings: 1 }
+
+  - title: a client stays on the first chain that it has seen, past a $name node of another
+    each: *releases
+    steps:
+      - send: m1
+      - set: { a: { fault: down }, b: { isForeign: true, ignoresChain: $value } }
+      - send: m2
+      - expect: { b: { stored: [] }, c: { queue: [m1, m2] } }
+
+  - title: a node that restarts on another chain gets no message, $name
+    client: { nodes: [a] }
+    each:
+      with the same key: { isForeign: true }
+      as release 0.4.0 with a new key: { isForeign: true, ignoresChain: true, id: new }
+    steps:
+      - send: m1
+      - set: { a: $value }
+      - { send: m2, gives: other-chain, maxMs: 15000 }
+      - expect: { a: { stored: [m1] } }
+
+  - title: a $name node of another chain gets no message through a load balancer
+    client: { nodes: [balancer, c], hasGenesis: true }
+    each: *releases
+    steps:
+      - balancer: [a, b]
+      - set: { b: { isForeign: true, ignoresChain: $value } }
+      - send: [m1, m2]
+      - expect: { b: { stored: [] } }
+
+  - title: a wait does not take another chain's word for finality
+    client: { nodes: [a], hasGenesis: true }
+    steps:
+      - send: m1
+      - finalize: a
+      - set: { a: { isForeign: true } }
+      - { wait: m1, gives: other-chain }
+
+  - title: a client sends through a proxy that closes the status route
+    client: { hasGenesis: true }
+    steps:
+      - set: { all: { isStatusClosed: true } }
+      - send: m1
+      - expect: { a: { stored: [m1] } }
+
+Deadlines and cancellation:
+  - title: a send to a frozen node ends at its deadline, and may still become final
+    client: { nodes: [a] }
+    steps:
+      - send: m1
+      - set: { a: { fault: frozen } }
+      - { send: m2, timeoutMs: 2000, gives: timeout, mayBecomeFinal: true, minMs: 1990, maxMs: 15000 }
+      - until: { a: { openCount: 0 } }
+
+  - title: a wait ends at its deadline when the node $name
+    client: { nodes: [a], busyTimeoutMs: 600000 }
+    each: { is frozen: frozen, is down: down, is overloaded: overloaded }
+    steps:
+      - send: m1
+      - set: { a: { fault: $value } }
+      - { wait: m1, timeoutMs: 1500, gives: [timeout, busy, unavailable], mayBecomeFinal: true, maxMs: 15000 }
+      - until: { a: { openCount: 0 } }
+
+  - title: a queued call has its own deadline, and its message is withdrawn
+    client: { nodes: [a] }
+    steps:
+      - set: { a: { fault: holds } }
+      - { send: m1, as: first }
+      - until: { a: { openCount: 1 } }
+      - { send: m2, timeoutMs: 500, gives: timeout, mayBecomeFinal: false, maxMs: 15000 }
+      - set: { a: { fault: null } }
+      - await: first
+      - send: m3
+      - expect: { a: { requests: [m1, m3] } }
+
+  - title: a cancelled call leaves no request open, and says whether its message may become final
+    client: { nodes: [a] }
+    steps:
+      - set: { a: { fault: holds } }
+      - { send: m1, as: first }
+      - until: { a: { openCount: 1 } }
+      - { send: m2, as: second }
+      - pauseMs: 300
+      - { cancel: second, gives: aborted, mayBecomeFinal: false }
+      - { cancel: first, gives: aborted, mayBecomeFinal: true }
+      - until: { a: { openCount: 0 } }
+      - set: { a: { fault: null } }
+      - send: m3
+      - expect: { a: { stored: [m1, m3] } }
+
+  - title: a cancelled call does not end the one behind it
+    client: { nodes: [a] }
+    steps:
+      - set: { a: { fault: holds } }
+      - { send: m1, as: first }
+      - until: { a: { openCount: 1 } }
+      - { send: m2, as: second }
+      - pauseMs: 300
+      - { cancel: first, gives: aborted, mayBecomeFinal: true }
+      - set: { a: { fault: null } }
+      - await: second
+
+  - title: a call that is cancelled during a pause sends nothing more
+    client: { nodes: [a] }
+    steps:
+      - set: { a: { fault: { status: 429, code: over-quota, retryAfter: 15 } } }
+      - { send: m1, as: first }
+      - until: { a: { refusedCount: 1 } }
+      - { cancel: first, gives: aborted }
+      - set: { a: { fault: null } }
+      - send: m2
+      - expect: { a: { stored: [m2] } }
+
+  - title: a cancelled $name leaves no request open
+    client: { nodes: [a], hasGenesis: true }
+    each: { wait: { wait: m1, as: call }, consumer: { consume: log, as: call } }
+    steps:
+      - send: m1
+      - $value
+      - until: { a: { openCount: 1 } }
+      - { cancel: call, gives: aborted }
+      - until: { a: { openCount: 0 } }
+
+Dead connections:
+  - title: after silence, a client with $name uses a new connection
+    client: { nodes: $value, silenceMs: 2000 }
+    each: { one address: [a], two addresses: [a, b] }
+    steps:
+      - send: m1
+      - deafen: connections
+      - { send: m2, maxMs: 19000 }
+      - send: m3
+
+Order behind a load balancer:
+  - title: a message does not overtake one that was resent through a load balancer
+    client: { nodes: [a, balancer] }
+    steps:
+      - send: m1
+      - balancer: [b]
+      - set: { a: { fault: down } }
+      - { on: b accepts, do: [balancer: [c], set: { c: { heard: [m1] } }] }
+      - { on: c is asked, do: [{ finalize: b, count: 1 }] }
+      - send: [m2, m3]
+      - finalize: c
+      - finalize: b
+      - expect: { chain: [m1, m2, m3] }
+
+  - title: a message does not overtake one whose node has left the load balancer
+    client: { nodes: [balancer] }
+    steps:
+      - send: m1
+      - balancer: [b]
+      - send: m2
+      - finalize: b
+      - finalize: a
+      - expect: { chain: [m1, m2] }
+
+  - title: messages keep their order through a load balancer that takes its nodes in turn
+    client: { nodes: [balancer] }
+    steps:
+      - balancer: [a, b, c]
+      - set: { all: { isFinalizing: true } }
+      - send: [m1, m2, m3, m4]
+      - finalize: c
+      - finalize: b
+      - finalize: a
+      - expect: { chain: [m1, m2, m3, m4] }
+
+Errors that cannot heal:
+  - title: $name ends a send and a consumer with its cause
+    client: { nodes: [$value.node], hasGenesis: true, busyTimeoutMs: 600000 }
+    each: &permanent
+      the wrong scheme: { node: https, a: {}, gives: unavailable, says: SSL|TLS|https }
+      a redirect that loses the token: { node: a, a: { fault: redirects }, gives: [unavailable, denied], says: redirect }
+      a denial: { node: a, a: { fault: denies }, gives: denied, says: 403|forbidden }
+      another chain: { node: a, a: { isForeign: true }, gives: other-chain, says: genesis|chain|network }
+    steps:
+      - set: { a: $value.a }
+      - { send: m1, gives: $value.gives, says: $value.says, maxMs: 15000 }
+      - { consume: log, gives: $value.gives, says: $value.says, maxMs: 15000 }
+
+  - title: $name is reported once while another node helps a sender
+    client: { nodes: [$value.node, b], hasGenesis: true }
+    each: *permanent
+    steps:
+      - set: { a: $value.a }
+      - send: m1
+      - set: { b: { fault: { status: 503, code: not-ready, retryAfter: 1 } } }
+      - { on: b refuses, time: 2, do: [set: { b: { fault: null } }] }
+      - send: m2
+      - expect: { warnings: 1 }
+
+  - title: $name is reported once while another node helps a consumer
+    client: { nodes: [$value.node, b], hasGenesis: true }
+    each: *permanent
+    steps:
+      - set: { a: $value.a }
+      - { consume: log, as: consumer }
+      - until: { b: { openCount: 1 } }
+      - pauseMs: 2000
+      - { cancel: consumer, gives: aborted }
+      - expect: { warnings: 1 }
+
+Waiting:
+  - title: an idle consumer with $name has one long poll open, and rarely asks anything else
+    client: { nodes: $value, hasGenesis: true }
+    each: { one node: [a], three nodes: [a, b, c] }
+    steps:
+      - { consume: log, as: consumer }
+      - until: { longPolls: [20000] }
+      - pauseMs: 2000
+      - { pauseMs: 5000, maxRequests: 3 }
+      - until: { longPolls: [20000] }
+      - { cancel: consumer, gives: aborted }

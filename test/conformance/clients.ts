@@ -1,0 +1,129 @@
+// The clients behind one interface: TypeScript's in this process, and any other through a driver program (README.md).
+import assert from 'node:assert/strict'
+import { EventEmitter, once } from 'node:events'
+import { cpSync, readFileSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { createInterface } from 'node:readline'
+import { Client, ClientError, isDenied } from '../../src/client/index.ts'
+import { consume } from '../../src/light/index.ts'
+import { applyPatch, type Patch } from '../mutants/patch.ts'
+import { clientPython, pythonFolder } from '../support/python.ts'
+import { defer, tempDir, type TestScope } from '../support/scope.ts'
+import { childEnvironment, spawn } from '../support/spawn.ts'
+import { type Message, trust } from './model-network.ts'
+
+export interface Settings {
+  /** Each URL with its token. */
+  readonly nodes: Readonly<Record<string, string>>
+  readonly busyTimeoutMs: number
+  /** How long a node may be silent. */
+  readonly silenceMs: number
+  readonly genesis?: object
+}
+
+export interface Call {
+  readonly method: 'send' | 'sendMany' | 'sendGroup' | 'wait' | 'consume'
+  readonly messages?: readonly Message[]
+  /** The id to wait for, or the namespace to consume. */
+  readonly name?: string
+  readonly timeoutMs?: number
+}
+
+export interface Result {
+  /** "ok", "duplicate" if any message was one, or the kind of failure. */
+  readonly outcome: string
+  readonly error?: string
+  readonly mayBecomeFinal?: boolean
+}
+
+export interface Tested {
+  call(call: Call, signal: AbortSignal): Promise<Result>
+  /** May include those of other clients. */
+  readonly warnings: readonly string[]
+}
+
+export type Connect = (settings: Settings) => Tested
+
+export const typeScript: Connect = ({ nodes, busyTimeoutMs, silenceMs, genesis }) => {
+  const warnings: string[] = []
+  const options = {
+    nodes: Object.entries(nodes).map(([url, token]) => ({ url, token })),
+    busyTimeoutMs,
+    timeoutMs: silenceMs,
+    onFailure: ({ message }: Error) => warnings.push(message),
+  }
+  const client = new Client({ ...options, ...(genesis && { genesisHash: trust.genesis.hash }) })
+  const run = async ({ method, messages = [], name = '', timeoutMs }: Call, signal: AbortSignal) => {
+    const all = messages.map(({ text, ...rest }) => ({ data: Buffer.from(text), ...rest }))
+    if (method === 'send' || method === 'sendGroup')
+      return client.send(all, { isGroup: method === 'sendGroup', signal, timeoutMs })
+    if (method === 'sendMany')
+      return (await Array.fromAsync(client.sendMany(all.map((each) => [each])))).flat()
+    if (method === 'wait') assert.equal((await client.wait(name, { signal, timeoutMs })).state, 'final')
+    else await Array.fromAsync(consume({ ...options, trust, namespace: name, signal }))
+    return []
+  }
+  const call: Tested['call'] = (call, signal) =>
+    run(call, signal).then((states) => {
+      const isDuplicate = states.some((state) => state.isDuplicate)
+      return { outcome: call.method === 'consume' ? 'aborted' : isDuplicate ? 'duplicate' : 'ok' }
+    }, resultOf)
+  return { call, warnings }
+}
+
+function resultOf(error: unknown): Result {
+  if (!(error instanceof ClientError)) throw error
+  const own = ['busy', 'refused', 'timeout', 'aborted', 'other-chain'].includes(error.code)
+  const outcome = isDenied(error) ? 'denied' : own ? error.code : 'unavailable'
+  return { outcome, error: error.message, mayBecomeFinal: error.mayBecomeFinal }
+}
+
+/** Starts one process for all clients, when the first is needed, because that takes longer than most cases. */
+export function driven(scope: TestScope, command: () => readonly string[], env = childEnvironment): Connect {
+  const [results, warnings] = [new EventEmitter().setMaxListeners(0), [] as string[]]
+  // Registers the scope's hook now, because inside a test it would belong to that test.
+  defer(scope, () => undefined)
+  const start = () => {
+    const [program = '', ...args] = command()
+    const child = spawn(scope, program, args, { env })
+    createInterface(child.process.stdout ?? assert.fail()).on('line', (line) => {
+      const { id, warning, ...result } = JSON.parse(line)
+      if (warning === undefined) results.emit(String(id), result)
+      else warnings.push(warning)
+    })
+    const write = (line: object) => child.process.stdin?.write(`${JSON.stringify(line)}\n`)
+    return { write, ended: child.ended.then(() => [{ outcome: 'exit', error: child.err }]) }
+  }
+  let driver: ReturnType<typeof start> | undefined
+  let count = 0
+  return (settings) => {
+    driver ??= start()
+    const [{ write, ended }, client] = [driver, count++]
+    const call: Tested['call'] = async (call, signal) => {
+      const id = count++
+      write({ id, client, settings, ...call })
+      signal.addEventListener('abort', () => write({ cancel: id }))
+      return (await Promise.race([once(results, String(id)), ended]))[0]
+    }
+    return { call, warnings }
+  }
+}
+
+export function python(scope: TestScope, name: 'Client' | 'AsyncClient'): Connect {
+  const command = () => [clientPython() ?? '', '-B', join(pythonFolder, 'tests/driver.py'), name]
+  return driven(scope, command, { ...childEnvironment, PYTHONPATH: patchedSources(scope) })
+}
+
+/** The loader of mutants patches only modules, so Python gets a patched copy. */
+function patchedSources(test: TestScope): string {
+  const all: Patch[] = JSON.parse(process.env.TEST_PATCHES ?? '[]')
+  const patches = all.filter(({ file }) => file.startsWith('../python/'))
+  if (patches.length === 0) return pythonFolder
+  const folder = join(tempDir(test), 'python')
+  cpSync(pythonFolder, folder, { recursive: true })
+  for (const patch of patches) {
+    const path = join(folder, patch.file)
+    writeFileSync(path, applyPatch(readFileSync(path, 'utf8'), patch))
+  }
+  return folder
+}

@@ -1,0 +1,193 @@
+// Reads cases.yaml, and plays a case with one client on a model network. README.md describes the steps.
+import assert from 'node:assert/strict'
+import { readFileSync } from 'node:fs'
+import { setTimeout as pause } from 'node:timers/promises'
+import { isDeepStrictEqual } from 'node:util'
+import { parse } from 'yaml'
+import { Random } from '../support/random.ts'
+import { defer, type TestScope } from '../support/scope.ts'
+import { testSeed } from '../support/seed.ts'
+import { waitFor } from '../support/wait.ts'
+import type { Call, Connect, Result, Tested } from './clients.ts'
+import { type Fault, genesis, idOf, type Message, ModelNetwork } from './model-network.ts'
+
+type Text = string | (Message & { readonly bytes?: number })
+type Fields = Readonly<Record<string, unknown>>
+
+/** Its first field names its kind. */
+interface Step extends Fields {
+  readonly as?: string
+  readonly timeoutMs?: number
+  readonly gives?: string | readonly string[]
+  readonly says?: string
+  readonly mayBecomeFinal?: boolean
+  readonly minMs?: number
+  readonly maxMs?: number
+  readonly maxRequests?: number
+  readonly count?: number
+  readonly time?: number
+  readonly do?: readonly Step[]
+  readonly faults?: readonly (Fault | null)[]
+}
+
+interface Case {
+  readonly section: string
+  readonly title: string
+  readonly client?: {
+    readonly nodes?: readonly string[]
+    readonly busyTimeoutMs?: number
+    readonly silenceMs?: number
+    readonly hasGenesis?: boolean
+  }
+  readonly steps: readonly Step[]
+}
+
+const sections: Record<string, (Case & { each?: Fields })[]> = parse(
+  readFileSync(new URL('cases.yaml', import.meta.url), 'utf8'),
+)
+
+export const cases: readonly Case[] = Object.entries(sections).flatMap(([section, all]) =>
+  all.flatMap(({ each = { '': null }, ...rest }) =>
+    Object.entries(each).map(([name, value]) => ({
+      ...JSON.parse(JSON.stringify(rest), (_, found) => {
+        const [isVariable, field] = (typeof found === 'string' && /^\$value(?:\.(\w+))?$/.exec(found)) || []
+        return isVariable ? (field ? value[field] : value) : found
+      }),
+      section,
+      title: rest.title.replace('$name', name),
+    })),
+  ),
+)
+
+export async function play(test: TestScope, { client = {}, steps }: Case, connect: Connect): Promise<void> {
+  const { nodes = ['a', 'b', 'c'], busyTimeoutMs = 20_000, silenceMs = 30_000, hasGenesis } = client
+  const network = new ModelNetwork()
+  await network.listen(test)
+  const tokens = Object.fromEntries(nodes.map((name) => [network.urlOf(name), `token-of-${name}`]))
+  const tested = connect({ nodes: tokens, busyTimeoutMs, silenceMs, ...(hasGenesis && { genesis }) })
+  const stage = new Stage(network, tested)
+  defer(test, () => stage.cancelAll())
+  for (const step of structuredClone(steps)) await stage.run(step)
+}
+
+function messageOf(text: Text): Message {
+  const { bytes = 0, ...message } = typeof text === 'string' ? { text } : text
+  return { ...message, text: message.text.padEnd(bytes) }
+}
+
+class Stage {
+  readonly #network: ModelNetwork
+  readonly #client: Tested
+  readonly #calls = new Map<
+    unknown,
+    { readonly result: Promise<Result>; readonly control: AbortController }
+  >()
+
+  constructor(network: ModelNetwork, client: Tested) {
+    this.#network = network
+    this.#client = client
+  }
+
+  cancelAll(): void {
+    for (const { control } of this.#calls.values()) control.abort()
+  }
+
+  /** Steps that only change the network take effect before this returns. */
+  run(step: Step): unknown {
+    const [kind, value] = Object.entries(step)[0] as [string, never]
+    const network = this.#network
+    const kinds: Record<string, (value: never) => unknown> = {
+      send: async (texts: Text | Text[]) => {
+        for (const text of [texts].flat())
+          await this.#call(step, { method: 'send', messages: [messageOf(text)] })
+      },
+      sendMany: (texts: Text[]) => this.#call(step, { method: 'sendMany', messages: texts.map(messageOf) }),
+      sendGroup: (texts: Text[]) => this.#call(step, { method: 'sendGroup', messages: texts.map(messageOf) }),
+      wait: (text: Text) => this.#call(step, { method: 'wait', name: idOf(messageOf(text)) }),
+      consume: (name: string) => this.#call(step, { method: 'consume', name }),
+      sendAtRandom: (count: number) => this.#sendAtRandom(count, step.faults ?? []),
+      await: (name: string) => this.#check(step, name),
+      cancel: (name: string) => {
+        this.#calls.get(name)?.control.abort()
+        return this.#check({ maxMs: 10_000, ...step }, name)
+      },
+      set: (changes: Record<string, Fields>) => {
+        for (const node of Object.values(network.nodes)) Object.assign(node, changes.all, changes[node.name])
+        network.emit('change')
+      },
+      finalize: (name: string) => network.finalize(network.nodes[name], step.count),
+      balancer: (balanced: string[]) => Object.assign(network, { balanced }),
+      deafen: () => network.deafen(),
+      on: (event: string) => {
+        let count = 0
+        network.on(event, () => ++count === (step.time ?? 1) && step.do?.map((each) => this.run(each)))
+      },
+      pauseMs: async (ms: number) => {
+        const before = network.requestCount
+        await pause(ms)
+        const count = network.requestCount - before
+        assert.ok(count <= (step.maxRequests ?? Infinity), `${count} requests in ${ms} ms`)
+      },
+      expect: (wanted: Fields) => assert.deepEqual(this.#observe(wanted), wanted),
+      // The limit is below that of a request, which would otherwise end by itself.
+      until: (wanted: Fields) =>
+        waitFor('a state', () => isDeepStrictEqual(this.#observe(wanted), wanted), {
+          timeoutMs: 15_000,
+        }).catch(() => assert.deepEqual(this.#observe(wanted), wanted)),
+    }
+    return (kinds[kind] ?? assert.fail(`there is no step "${kind}"`))(value)
+  }
+
+  async #call(step: Step, call: Call): Promise<void> {
+    const control = new AbortController()
+    const startedAt = performance.now()
+    const result = this.#client.call({ ...call, timeoutMs: step.timeoutMs }, control.signal)
+    this.#calls.set(step.as ?? step, { result, control })
+    if (step.as === undefined) await this.#check(step, step, startedAt)
+  }
+
+  async #check(step: Step, name: unknown, startedAt = performance.now()): Promise<void> {
+    const { gives = 'ok', says = '', mayBecomeFinal, minMs = 0, maxMs = 60_000 } = step
+    const late = pause<Result>(maxMs, { outcome: `nothing within ${maxMs} ms` }, { ref: false })
+    const result = await Promise.race([this.#calls.get(name)?.result ?? assert.fail(`no call ${name}`), late])
+    const what = `${JSON.stringify(step)} gave ${JSON.stringify(result)}`
+    assert.ok([gives].flat().includes(result.outcome), what)
+    assert.ok(new RegExp(says, 'i').test(result.error ?? '') && !result.error?.includes('token-of'), what)
+    assert.ok(mayBecomeFinal === undefined || result.mayBecomeFinal === mayBecomeFinal, what)
+    assert.ok(performance.now() - startedAt >= minMs, `${what} too early`)
+  }
+
+  /** The present values of the fields that `wanted` has. */
+  #observe(wanted: Fields): Fields {
+    const { chain, longPolls, nodes, host } = this.#network
+    const warnings = this.#client.warnings.filter((text) => text.includes(`${host}/`)).length
+    const pick = (all: object, fields: object) =>
+      Object.fromEntries(
+        Object.entries(fields).map(([name, inner]) => [
+          name,
+          name in nodes ? pick(nodes[name], inner) : all[name],
+        ]),
+      )
+    return pick({ chain, longPolls, warnings }, wanted)
+  }
+
+  async #sendAtRandom(count: number, faults: readonly (Fault | null)[]): Promise<void> {
+    const [network, random] = [this.#network, new Random(testSeed)]
+    const nodes = Object.values(network.nodes)
+    const anyNode = () => random.pick(nodes) ?? assert.fail()
+    const acknowledged: string[] = []
+    for (let step = 0; step < count; step++) {
+      if (random.chance(0.5)) anyNode().fault = random.pick(faults) ?? null
+      if (random.chance(0.4)) network.finalize(anyNode(), random.below(4))
+      const call = { method: 'send', messages: [{ text: `m${step}` }] } as const
+      const { outcome } = await this.#client.call(call, new AbortController().signal)
+      if (outcome === 'ok' || outcome === 'duplicate') acknowledged.push(`m${step}`)
+    }
+    for (const node of random.shuffled(nodes)) network.finalize(node)
+    assert.ok(acknowledged.length > count / 3)
+    assert.deepEqual(
+      network.chain.filter((name) => acknowledged.includes(name)),
+      acknowledged,
+    )
+  }
+}

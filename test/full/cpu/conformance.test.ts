@@ -1,0 +1,23 @@
+// The cases of test/conformance/cases.yaml, with every client.
+import { after, describe, test } from 'node:test'
+import { driven, python, typeScript } from '../../conformance/clients.ts'
+import { cases, play } from '../../conformance/play.ts'
+import { lacksPythonClient } from '../../support/python.ts'
+
+const driver = process.env.CONFORMANCE_DRIVER
+const clients = driver
+  ? { [driver]: driven({ after }, () => ['sh', '-c', `exec ${driver}`]) }
+  : {
+      TypeScript: typeScript,
+      'Python Client': python({ after }, 'Client'),
+      'Python AsyncClient': python({ after }, 'AsyncClient'),
+    }
+
+describe('conformance', { concurrency: 24 }, () => {
+  for (const each of cases)
+    for (const [name, connect] of Object.entries(clients)) {
+      const skip = name.startsWith('Python') && lacksPythonClient()
+      if (name === 'TypeScript' && each.section !== 'Ordering and failover') continue
+      test(`${name}: ${each.title}`, { skip, timeout: 120_000 }, (t) => play(t, each, connect))
+    }
+})
