@@ -6,12 +6,14 @@ import { integerOption } from '../src/cli/command.ts'
 import { startDiseq } from './application/diseq.ts'
 import { startNats } from './application/nats.ts'
 import { programs } from './application/programs.ts'
+import { pythonPrograms, runPython } from './application/python.ts'
 import type { System } from './application/system.ts'
 import { DelayProxy } from './compare/delay-proxy.ts'
 import { findNats } from './compare/nats.ts'
 
 interface Options {
   readonly nats: string
+  readonly python?: readonly string[]
   readonly warmUp: number
   readonly duration: number
   readonly delay: number
@@ -22,6 +24,7 @@ interface Options {
 const options = new Command('bench:application')
   .description('measure typical programs on four validators, and on NATS JetStream')
   .option('--nats <path>', 'its program', 'nats-server')
+  .option('--python <paths...>', 'also run the Python programs, with the package that each interpreter has')
   .option(
     '--warm-up <seconds>',
     'time at full load before measuring',
@@ -65,16 +68,49 @@ async function measure(system: System): Promise<void> {
     arraysRate ??= rate
     const median = latenciesMs.sort((a, b) => a - b)[latenciesMs.length >> 1]
     const cpu = end.cpu.map((seconds, each) => Math.round((1e6 * (seconds - (start.cpu[each] ?? 0))) / count))
-    const share = `${((100 * rate) / arraysRate).toFixed(1)}%`
-    console.log(
-      `| ${[system.name, name, Math.round(rate), share, median?.toFixed(1) ?? '', ...cpu].join(' | ')} |`,
-    )
+    printRow([system.name, name], rate, arraysRate, median, cpu)
   }
+}
+
+/** The interpreters take turns at each program, so that two releases meet the same network. Shares are of `send_many`. */
+async function measurePython(system: System): Promise<void> {
+  const { clientArguments } = system
+  if (clientArguments === undefined) return
+  const offered = new Map(options.python?.map((python) => [python, pythonPrograms(python)]))
+  const names = [...new Set([...offered.values()].flat())]
+  const manyRates = new Map<string, number>()
+  let topic = 0
+  for (const name of names.filter((name, at) => at === 0 || `Python ${name}`.match(options.only ?? '')))
+    for (const [python, own] of offered) {
+      if (!own.includes(name)) continue
+      let nodesCpu = 0
+      const args = [name, `python${topic++}`, String(options.duration), ...clientArguments]
+      const { count, seconds, cpuSeconds, medianMs, note } = await runPython(python, args, () => {
+        nodesCpu = cpuOf(system)[0]
+      })
+      const cpu = [cpuOf(system)[0] - nodesCpu, cpuSeconds].map((each) => Math.round((1e6 * each) / count))
+      const rate = count / seconds
+      if (!manyRates.has(python)) manyRates.set(python, rate)
+      printRow([python, note ? `${name}: ${note}` : name], rate, manyRates.get(python) ?? rate, medianMs, cpu)
+    }
+}
+
+function printRow(
+  names: readonly string[],
+  rate: number,
+  arraysRate: number,
+  medianMs: number | undefined,
+  cpu: readonly number[],
+): void {
+  const share = `${((100 * rate) / arraysRate).toFixed(1)}%`
+  console.log(`| ${[...names, Math.round(rate), share, medianMs?.toFixed(1) ?? '', ...cpu].join(' | ')} |`)
 }
 
 async function run(start: () => Promise<System>): Promise<void> {
   const system = await start()
-  await measure(system).finally(() => system.stop())
+  await measure(system)
+    .then(() => measurePython(system))
+    .finally(() => system.stop())
 }
 
 console.log('| system | program | messages/s | of arrays | p50 ms | µs CPU, nodes | µs CPU, client |')

@@ -49,5 +49,6 @@ export async function startDiseq(options: {
       },
     }
   }
-  return { name: 'diseq', processes: network.processes, connect, stop: () => network.stop() }
+  const clientArguments = [genesisToJson(network.genesis), ...nodes]
+  return { name: 'diseq', processes: network.processes, clientArguments, connect, stop: () => network.stop() }
 }

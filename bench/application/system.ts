@@ -4,6 +4,8 @@ import type { MeasuredProcess } from '../../src/bench/index.ts'
 export interface System {
   readonly name: string
   readonly processes: readonly MeasuredProcess[]
+  /** For a client in another process: the genesis file's text, then the nodes. Only DISEQ has them. */
+  readonly clientArguments?: readonly string[]
   /** A client with default settings and all nodes. */
   connect(): Promise<Connection>
   stop(): Promise<void>
