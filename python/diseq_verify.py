@@ -1322,7 +1322,7 @@ HEDGE_SECONDS, POLL_SECONDS, TIMEOUT_SECONDS = 1, 0.5, 30
 DEMOTION_SECONDS = INVALID_SECONDS = 30
 # How long to wait for nodes that are catching up, and for nodes that lack a trusted block without knowing it.
 CATCH_UP_SECONDS, LAG_SECONDS = 10, 3
-# How long one node holds a request for the next block, and how often the others are asked meanwhile.
+# How long one node holds a request for the next block, and the longest pause in asking the others meanwhile.
 HOLD_SECONDS, CROSS_CHECK_SECONDS = 20, 10
 # How long a node keeps the first turn, and how long the search for the latest block waits for nodes that are overloaded.
 TURN_SECONDS, OVERLOAD_SECONDS = 10, 60
@@ -1777,7 +1777,7 @@ class Failover:
         """Polls until `ask(attempt)` has an answer. Gives up only if no node can help."""
         import asyncio
 
-        running, errors, invalid_since = [], {}, math.inf
+        running, errors, invalid_since, started = [], {}, math.inf, monotonic()
         # From time to time the next node is asked first, because this one may be slow. It may be behind, so it does not hold.
         newcomer = None
         if monotonic() - self.turn_since >= TURN_SECONDS and len(self.nodes) > 1:
@@ -1804,7 +1804,9 @@ class Failover:
                     return answer
                 invalid_since = self.demand_hope(errors, invalid_since)
                 holder = next((each for each in running if each.hold_seconds), None)
-                if holder and (answer := await self.collect(running, errors, CROSS_CHECK_SECONDS, holder)) is not None:
+                # The holder may be cut off. The longer the chain has been idle, the less likely that is the reason.
+                pause = min((monotonic() - started) / 4, CROSS_CHECK_SECONDS)
+                if holder and (answer := await self.collect(running, errors, pause, holder)) is not None:
                     return answer
         finally:
             await stop([each.task for each in running])

@@ -6,6 +6,7 @@ that may call the client and wait for the thread. So even its log records are em
 """
 
 import asyncio
+import gc
 import logging
 import os
 import selectors
@@ -66,6 +67,8 @@ class Background:
         try:
             threading.Thread(target=self._serve, name='diseq', daemon=True).start()
         except RuntimeError:
+            if threading.main_thread().is_alive():
+                raise
             # Python 3.12.1 starts no thread in `atexit`, so the callers take turns at running the loop.
             self._without_thread = threading.Lock()
 
@@ -103,6 +106,8 @@ class Background:
             try:
                 _thread.running, seconds = self, 0
                 self.loop.run_until_complete(asyncio.sleep(0.005))
+                # The process is exiting. As with a daemon thread, its open connections need no finalizers.
+                gc.freeze()
             finally:
                 _thread.running = None
                 self._without_thread.release()

@@ -39,6 +39,8 @@ class Reading:
             raise TypeError(f"cursor: expected an item's cursor, got {type(cursor).__name__}; JSON needs json.loads")
         with reading_arguments():
             listed = None if senders is None else diseq_verify.read_file(os.fspath(senders), diseq_verify.read_senders)
+        if namespace.endswith('*') and not (cursor and cursor.get('number') != 1):
+            log(logging.WARNING, f'{namespace!r} is read as a name, not as a pattern')
         arguments = cursor, first, math.inf if last is None else last, listed, trust._checkpoint
         warn = diseq_verify.once_a_minute(_warn)
         self._start = partial(diseq_verify.Consumer, trust._genesis, nodes, namespace, *arguments, warn)

@@ -89,13 +89,21 @@ class Http(unittest.TestCase):
                 next(follow('http://node.invalid'))
         self.assertEqual(proxied, ['http://node.invalid/v1/status'])
 
-    def test_the_verifier_names_a_wrong_scheme_and_a_redirect_that_loses_the_token(self) -> None:
+    def test_a_consumer_ends_at_a_wrong_scheme_and_a_redirect_that_loses_the_token(self) -> None:
         target = self.serve(lambda _: (401, {}, {}))
         url = self.serve(lambda _: (307, {'location': target}, b''))
         node = diseq_verify.Node(url, 'secret')
         self.assertRaisesRegex(diseq_verify.Refused, 'redirects to', next, follow(node, last=math.inf))
         with self.assertRaisesRegex(diseq_verify.Refused, 'check the scheme'):
             next(follow(url.replace('http', 'https'), last=math.inf))
+        for address, cause in (url, 'redirects to'), (url.replace('http', 'https'), 'check the scheme'):
+            with self.assertRaisesRegex(diseq.UnavailableError, cause):
+                next(Client(address, trust=Trust(VECTORS['genesis'])).consume('log'))
+
+    def test_a_namespace_that_looks_like_a_pattern_gets_a_warning(self) -> None:
+        with self.assertLogs('diseq', 'WARNING') as logs:
+            Client('http://127.0.0.1:1', trust=Trust(VECTORS['genesis'])).consume('orders/*')
+        self.assertIn("'orders/*' is read as a name", logs.output[0])
 
     def test_a_token_file_without_the_url_is_named(self) -> None:
         folder = tempfile.TemporaryDirectory()

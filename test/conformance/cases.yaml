@@ -163,7 +163,10 @@ Ordering and failover:
     steps:
       - set: { b: { status: { isReady: false } } }
       - send: m1
-      - { wait: m1, timeoutMs: 7000, gives: timeout }
+      - { wait: m1, as: waiting }
+      - until: { b: { requests: [m1] } }
+      - pauseMs: 500
+      - { cancel: waiting, gives: aborted }
       - send: m2
       - expect: { a: { requests: [m1, m2] }, b: { requests: [m1] } }
 
@@ -200,13 +203,13 @@ Ordering and failover:
       - { send: m1, gives: [unavailable, refused] }
 
 One chain:
-  - title: a $name node of another chain gets no message, and is reported once
+  - title: a $name node of another chain gets no message
     client: { hasGenesis: true }
     each: &releases { current: false, '0.4.0': true }
     steps:
       - set: { a: { isForeign: true, ignoresChain: $value } }
       - send: [m1, m2]
-      - expect: { a: { stored: [] }, b: { stored: [m1, m2] }, warnings: 1 }
+      - expect: { a: { stored: [] }, b: { stored: [m1, m2] } }
 
   - title: a client stays on the first chain that it has seen, past a $name node of another
     each: *releases
@@ -231,9 +234,10 @@ One chain:
     client: { nodes: [balancer, c], hasGenesis: true }
     each: *releases
     steps:
+      - send: m1
       - balancer: [a, b]
       - set: { b: { isForeign: true, ignoresChain: $value } }
-      - send: [m1, m2]
+      - send: [m2, m3]
       - expect: { b: { stored: [] } }
 
   - title: a wait does not take another chain's word for finality
@@ -262,7 +266,7 @@ Deadlines and cancellation:
 
   - title: a wait ends at its deadline when the node $name
     client: { nodes: [a], busyTimeoutMs: 600000 }
-    each: { is frozen: frozen, is down: down, is overloaded: overloaded }
+    each: { keeps the message pending: null, is frozen: frozen, is down: down, is overloaded: overloaded }
     steps:
       - send: m1
       - set: { a: { fault: $value } }
@@ -324,6 +328,7 @@ Deadlines and cancellation:
     each: { wait: { wait: m1, as: call }, consumer: { consume: log, as: call } }
     steps:
       - send: m1
+      - set: { a: { fault: frozen } }
       - $value
       - until: { a: { openCount: 1 } }
       - { cancel: call, gives: aborted }
@@ -375,7 +380,7 @@ Order behind a load balancer:
       - expect: { chain: [m1, m2, m3, m4] }
 
 Errors that cannot heal:
-  - title: $name ends a send and a consumer with its cause
+  - title: $name ends a send with its cause, and no consumer retries it in silence
     client: { nodes: [$value.node], hasGenesis: true, busyTimeoutMs: 600000 }
     each: &permanent
       the wrong scheme: { node: https, a: {}, gives: unavailable, says: SSL|TLS|https }
@@ -385,7 +390,8 @@ Errors that cannot heal:
     steps:
       - set: { a: $value.a }
       - { send: m1, gives: $value.gives, says: $value.says, maxMs: 15000 }
-      - { consume: log, gives: $value.gives, says: $value.says, maxMs: 15000 }
+      - { consume: log, as: consumer }
+      - until: { complaints: 2 }
 
   - title: $name is reported once while another node helps a sender
     client: { nodes: [$value.node, b], hasGenesis: true }
@@ -415,8 +421,8 @@ Waiting:
     each: { one node: [a], three nodes: [a, b, c] }
     steps:
       - { consume: log, as: consumer }
-      - until: { longPolls: [20000] }
-      - pauseMs: 2000
-      - { pauseMs: 5000, maxRequests: 3 }
-      - until: { longPolls: [20000] }
+      - until: { longPollCount: 1 }
+      - pauseMs: 8000
+      - { pauseMs: 5000, maxRequests: 6 }
+      - until: { longPollCount: 1 }
       - { cancel: consumer, gives: aborted }

@@ -44,13 +44,15 @@ export interface Tested {
 
 export type Connect = (settings: Settings) => Tested
 
+/** Without a callback, the TypeScript client prints them. */
+const printed: string[] = []
+console.warn = (text) => printed.push(text)
+
 export const typeScript: Connect = ({ nodes, busyTimeoutMs, silenceMs, genesis }) => {
-  const warnings: string[] = []
   const options = {
     nodes: Object.entries(nodes).map(([url, token]) => ({ url, token })),
     busyTimeoutMs,
     timeoutMs: silenceMs,
-    onFailure: ({ message }: Error) => warnings.push(message),
   }
   const client = new Client({ ...options, ...(genesis && { genesisHash: trust.genesis.hash }) })
   const run = async ({ method, messages = [], name = '', timeoutMs }: Call, signal: AbortSignal) => {
@@ -68,7 +70,7 @@ export const typeScript: Connect = ({ nodes, busyTimeoutMs, silenceMs, genesis }
       const isDuplicate = states.some((state) => state.isDuplicate)
       return { outcome: call.method === 'consume' ? 'aborted' : isDuplicate ? 'duplicate' : 'ok' }
     }, resultOf)
-  return { call, warnings }
+  return { call, warnings: printed }
 }
 
 function resultOf(error: unknown): Result {

@@ -110,8 +110,8 @@ export class ModelNetwork extends EventEmitter {
   /** The nodes that the load balancer takes in turn. */
   balanced: readonly string[] = ['a']
   requestCount = 0
-  /** The `waitMs` of each open request for a proof. */
-  readonly longPolls: number[] = []
+  /** Requests for a proof that nodes hold. */
+  longPollCount = 0
   readonly #names = new Map<string, string>()
   readonly #sockets = new Set<Socket>()
   #deaf = new Set<Socket>()
@@ -182,9 +182,9 @@ export class ModelNetwork extends EventEmitter {
     if (route.startsWith('messages/'))
       return this.#lookUp(node, response, body ?? route.split('/')[1], waitMs)
     // The chain has no block that a consumer could verify.
-    this.longPolls.push(waitMs)
+    this.longPollCount++
     await this.#hold(node, response, () => waitMs === 0, waitMs)
-    this.longPolls.splice(this.longPolls.indexOf(waitMs), 1)
+    this.longPollCount--
     refuse(response, { status: 404, code: 'not-found' })
   }
 

@@ -31,7 +31,6 @@ interface Step extends Fields {
 }
 
 interface Case {
-  readonly section: string
   readonly title: string
   readonly client?: {
     readonly nodes?: readonly string[]
@@ -46,14 +45,13 @@ const sections: Record<string, (Case & { each?: Fields })[]> = parse(
   readFileSync(new URL('cases.yaml', import.meta.url), 'utf8'),
 )
 
-export const cases: readonly Case[] = Object.entries(sections).flatMap(([section, all]) =>
+export const cases: readonly Case[] = Object.values(sections).flatMap((all) =>
   all.flatMap(({ each = { '': null }, ...rest }) =>
     Object.entries(each).map(([name, value]) => ({
       ...JSON.parse(JSON.stringify(rest), (_, found) => {
         const [isVariable, field] = (typeof found === 'string' && /^\$value(?:\.(\w+))?$/.exec(found)) || []
         return isVariable ? (field ? value[field] : value) : found
       }),
-      section,
       title: rest.title.replace('$name', name),
     })),
   ),
@@ -82,6 +80,8 @@ class Stage {
     unknown,
     { readonly result: Promise<Result>; readonly control: AbortController }
   >()
+
+  #errorCount = 0
 
   constructor(network: ModelNetwork, client: Tested) {
     this.#network = network
@@ -142,6 +142,7 @@ class Stage {
     const control = new AbortController()
     const startedAt = performance.now()
     const result = this.#client.call({ ...call, timeoutMs: step.timeoutMs }, control.signal)
+    void result.then(({ error }) => error && this.#errorCount++)
     this.#calls.set(step.as ?? step, { result, control })
     if (step.as === undefined) await this.#check(step, step, startedAt)
   }
@@ -159,7 +160,7 @@ class Stage {
 
   /** The present values of the fields that `wanted` has. */
   #observe(wanted: Fields): Fields {
-    const { chain, longPolls, nodes, host } = this.#network
+    const { chain, longPollCount, nodes, host } = this.#network
     const warnings = this.#client.warnings.filter((text) => text.includes(`${host}/`)).length
     const pick = (all: object, fields: object) =>
       Object.fromEntries(
@@ -168,7 +169,7 @@ class Stage {
           name in nodes ? pick(nodes[name], inner) : all[name],
         ]),
       )
-    return pick({ chain, longPolls, warnings }, wanted)
+    return pick({ chain, longPollCount, warnings, complaints: warnings + this.#errorCount }, wanted)
   }
 
   async #sendAtRandom(count: number, faults: readonly (Fault | null)[]): Promise<void> {

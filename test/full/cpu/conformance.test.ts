@@ -17,7 +17,6 @@ describe('conformance', { concurrency: 24 }, () => {
   for (const each of cases)
     for (const [name, connect] of Object.entries(clients)) {
       const skip = name.startsWith('Python') && lacksPythonClient()
-      if (name === 'TypeScript' && each.section !== 'Ordering and failover') continue
       test(`${name}: ${each.title}`, { skip, timeout: 120_000 }, (t) => play(t, each, connect))
     }
 })
