@@ -1,7 +1,8 @@
 // Where a consumer without a cursor starts: at a height, after the latest block, or at a time.
 import { ClientError, isPermanent } from '../client/core/errors.ts'
-import { httpOptionsOf } from '../client/core/options.ts'
+import { type HttpOptions, httpOptionsOf } from '../client/core/options.ts'
 import { type Cancellable, cancellable, retry } from '../client/core/retries.ts'
+import { survey } from '../client/reading/latest.ts'
 import { checkpointAt, trustCheckpoint } from '../proofs/index.ts'
 import { type Cursor, knownBlockOf, type Position } from './cursor.ts'
 import { anchorBefore, anchorOf, provenLatest } from './heights.ts'
@@ -37,12 +38,24 @@ export async function firstPosition(
     const verdict = trustCheckpoint({ trust, checkpoint })
     return verdict.ok ? { cursor, trust: verdict.trust } : start
   }
-  const isEndless = options.to !== 'latest'
-  const pauseAfter = (error: ClientError) =>
-    isEndless && !isPermanent(error) && error.code !== 'bad-proof' ? retryMs : undefined
-  return retry(http, search, pauseAfter, Infinity).catch((error: unknown) =>
-    error instanceof ClientError && http.signal?.aborted ? undefined : Promise.reject(error),
+  const pauseAfter = (error: ClientError) => (isHopeless(error) ? undefined : retryMs)
+  const attempt = () => search().catch(async (error: unknown) => Promise.reject(await mildest(http, error)))
+  return (options.to === 'latest' ? search() : retry(http, attempt, pauseAfter, Infinity)).catch(
+    (error: unknown) =>
+      error instanceof ClientError && http.signal?.aborted ? undefined : Promise.reject(error),
   )
+}
+
+function isHopeless(error: ClientError): boolean {
+  return isPermanent(error) || error.code === 'bad-proof'
+}
+
+/** One faulty node must not stop a consumer while the others are down, so the error of one of those takes its place. */
+async function mildest(http: HttpOptions, error: unknown): Promise<unknown> {
+  if (!(error instanceof ClientError) || !isHopeless(error)) return error
+  const down = (await survey(http)).errors.find((each) => !isHopeless(each))
+  if (down !== undefined) http.endpoints.reports.tolerate([error])
+  return down ?? error
 }
 
 /** Until the first message, moves a cursor's start past a page's blocks from before a time. */

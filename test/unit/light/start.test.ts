@@ -108,3 +108,28 @@ test('a skipped message has its id, and its sender if the signature is valid', a
   )
   for (const { number, id } of skipped) assert.equal(id, ids.get(number))
 })
+
+test("a node of another chain does not stop the search for the start while the chain's own is down", async () => {
+  const node = await aNode(4, ['a'])
+  const { fetch } = optionsOf(node)
+  for (const start of [{ from: 'latest' }, { since: Date.now() }] as const) {
+    const reported = []
+    const options = optionsOf(node, {
+      ...start,
+      nodes: ['http://a', 'http://foreign'],
+      fetch: async (url, init) => {
+        if (String(url).startsWith('http://foreign'))
+          return Response.json({}, { headers: { 'diseq-genesis-hash': 'b'.repeat(64) } })
+        if (!reported.includes('unreachable')) throw new TypeError('fetch failed')
+        return fetch(url, init)
+      },
+      onFailure: ({ code }) => reported.push(code),
+    })
+    for await (const item of consume(options)) {
+      assert.equal(textOf(item), 'progress 1 lag 0')
+      break
+    }
+    assert.deepEqual(reported.slice(0, 2), ['other-chain', 'unreachable'])
+    await assert.rejects(consume({ ...options, nodes: ['http://foreign'] }).next(), { code: 'other-chain' })
+  }
+})
