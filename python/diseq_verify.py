@@ -27,7 +27,7 @@ import zlib
 import unicodedata
 from collections import Counter, namedtuple
 from contextlib import ExitStack, contextmanager, suppress
-from datetime import datetime, timedelta
+from datetime import datetime, timedelta, timezone
 from decimal import Decimal
 from functools import lru_cache, partial, reduce
 from time import monotonic
@@ -1186,7 +1186,11 @@ def judge_sender(trust, senders, encoded, height):
         verdict = verify_sender(trust, encoded, height)
     except Refused as refusal:
         return {'reason': refusal.args[0]}
-    if senders is None:
+    return listed_verdict(verdict, senders, height)
+
+
+def listed_verdict(verdict: dict, senders, height: int) -> dict:
+    if senders is None or 'reason' in verdict:
         return verdict
     for listed in senders.get(verdict['sender'], []):
         if listed.first <= height <= listed.last:
@@ -1253,7 +1257,7 @@ class Audit:
 
 
 def run_audit(arguments):
-    parser = argparse.ArgumentParser(prog='diseq-verify audit', description=Audit.__doc__.replace('Follows', 'Checks'))
+    parser = parser_of('audit', Audit.__doc__.replace('Follows', 'Checks'))
     parser.add_argument('exports', nargs='+', metavar='EXPORT', help='files with one proof per line, oldest first')
     parser.add_argument('--genesis', required=True, metavar='FILE', help='the genesis file, from a trusted source')
     parser.add_argument('--namespace', required=True, metavar='NAME', help='the namespace that the export must be of')
@@ -1331,8 +1335,8 @@ ROTATION_SECONDS = 5
 MAX_REPLY_BYTES = 64 * 2**20
 PERMANENT = {'pruned', 'denied', 'other-chain', 'other-history'}
 
-# `trust` has the validator set after each block.
-Page = namedtuple('Page', 'trust blocks')
+# `trust` has the validator set after each block. `lag` counts the node's later blocks, unless it is too old to say.
+Page = namedtuple('Page', 'trust blocks lag', defaults=[None])
 # A trusted block that earlier ones must lead to. `source` says what it is, for errors. A page that has every header may
 # continue after a passable one.
 Pin = namedtuple('Pin', 'height id source is_passable', defaults=[False])
@@ -1662,7 +1666,9 @@ class Node:
             demand(chain is not None, 'other-validators', 'it cannot prove the validator sets up to block %d' % end['height'])
             links = list_of(fields(chain, ['type', 'links'])[1], 1_000)
             trust = await self.compute(math.inf, follow_links, trust, [each for each in links if height_of_link(each) <= end['height']], 0)
-        return Page(trust, await self.compute(len(response.body), read_blocks, trust, proof))
+        final = response.headers.get('diseq-final-height', '')
+        lag = max(0, int(final) - end['height']) if re.fullmatch('[0-9]{1,15}', final) else None
+        return Page(trust, await self.compute(len(response.body), read_blocks, trust, proof), lag)
 
     async def report(self, trust: Trust) -> Report:
         status = await self.get(trust, 'status')
@@ -1690,6 +1696,23 @@ class Node:
         ids = [H(base64_of(each)) for each in list_of(fields(proof, ['type', 'headers', 'finalization'])[1], 1)]
         demand(ids == [block['id']], 'other-history', 'its block %d is not the trusted one' % block['height'])
         return block['height']
+
+    async def anchor_before(self, anchor: Trust, namespace: str, first: int, since: int, limit) -> Trust:
+        """Trusts the node's last block, up to `limit`, that is below `first` or earlier than `since`; or else the anchor.
+        Searches backwards from its latest block."""
+        report = await self.report(anchor)
+        high = min(report.height, limit, math.inf if since else first - 1)
+        low, step = max(anchor.checkpoint['height'] + 1, report.first, min(first - 1, high)), 1
+        while low <= high:
+            middle, step = max(high + 1 - step, (low + high + 1) // 2), 2 * step
+            page = await self.page(anchor, namespace, middle, middle)
+            demand(page, 'bad-reply', 'it cannot prove the final height that it reports')
+            if middle < first or page.blocks[-1].time < since:
+                anchor, low = anchor.with_checkpoint(page.trust.checkpoint_at(page.blocks[-1].header)), middle + 1
+            else:
+                high = middle - 1
+        demand(report.first <= max(first, anchor.checkpoint['height'] + 1), 'pruned', 'it has no block from before the start')
+        return anchor
 
     async def demand_links(self, given: Trust, anchor: Trust) -> bool:
         """Whether the node's links lead from the checkpoint's validator set to that of a later anchor (R2). False if it
@@ -1771,13 +1794,15 @@ class Failover:
         self.nodes, self.on_failure = nodes, on_failure
         self.turn, self.turn_since = 0, monotonic()
         # Until no node has had an answer, a held request would only delay the one to a node that is further ahead.
-        self.is_live = False
+        self.is_live = self.has_had_nothing = False
 
-    async def first_answer(self, ask):
-        """Polls until `ask(attempt)` has an answer. Gives up only if no node can help."""
+    async def first_answer(self, ask, if_caught_up=None):
+        """Polls until `ask(attempt)` has an answer. Gives up only if no node can help. Returns `if_caught_up`, if that is
+        given, the first time that no node has one."""
         import asyncio
 
         running, errors, invalid_since, started = [], {}, math.inf, monotonic()
+        self.has_had_nothing = False
         # From time to time the next node is asked first, because this one may be slow. It may be behind, so it does not hold.
         newcomer = None
         if monotonic() - self.turn_since >= TURN_SECONDS and len(self.nodes) > 1:
@@ -1798,10 +1823,12 @@ class Failover:
                     attempt.task = asyncio.create_task(self.run(ask, attempt))
                     if (answer := await self.collect(running, errors, HEDGE_SECONDS, attempt)) is not None:
                         return answer
-                is_first_lull = not self.is_live and len(errors) + len(running) < len(nodes)
+                is_first_lull = not self.is_live and self.has_had_nothing and not Attempt.flowing(running)
                 self.is_live, newcomer = self.is_live or is_first_lull, None
                 if (answer := await self.collect(running, errors, 0 if is_first_lull else POLL_SECONDS)) is not None:
                     return answer
+                if is_first_lull and if_caught_up:
+                    return if_caught_up
                 invalid_since = self.demand_hope(errors, invalid_since)
                 holder = next((each for each in running if each.hold_seconds), None)
                 # The holder may be cut off. The longer the chain has been idle, the less likely that is the reason.
@@ -1811,12 +1838,12 @@ class Failover:
         finally:
             await stop([each.task for each in running])
 
-    @staticmethod
-    async def run(ask, attempt: Attempt):
+    async def run(self, ask, attempt: Attempt):
         """The answer, a refusal, or None."""
         try:
             while True:
                 asked_at, answer = monotonic(), await ask(attempt)
+                self.has_had_nothing = self.has_had_nothing or answer is None
                 # A node that does not wait is polled.
                 has_held = attempt.hold_seconds and monotonic() - asked_at >= HEDGE_SECONDS
                 if answer is not None or not has_held:
@@ -1951,6 +1978,16 @@ def start_cursor(trust, namespace, first, checkpoint):
     return {'type': 'diseq/1/cursor', 'namespace': namespace, **position, 'checkpoint': checkpoint}
 
 
+def time_of(since) -> int:
+    """Milliseconds since the Unix epoch, from these or from a datetime with a time zone. Raises ValueError."""
+    if isinstance(since, datetime) and since.utcoffset() is not None:
+        return max(0, (since - datetime(1970, 1, 1, tzinfo=timezone.utc)) // timedelta(milliseconds=1))
+    # Anything else before 2001 or after 2286 is more likely seconds or a date.
+    if type(since) is int and (since == 0 or 10**12 <= since < 10**13):
+        return since
+    raise ValueError('since: expected a time with a time zone, or milliseconds since the Unix epoch')
+
+
 def demand_cursor(trust, namespace, cursor):
     names = ['type', 'namespace', 'from', 'number', 'next', 'checkpoint'] + ['pin'] * has(cursor, 'pin')
     kind, name, first, number, following, own, *pin = fields(cursor, names)
@@ -2025,28 +2062,65 @@ class Consumer:
     """Reads a namespace page by page: `next_page`, then all of its `items`. Nothing runs between these calls. The
     arguments are those of `consume`."""
 
-    def __init__(self, trust, nodes, namespace, cursor, first, last, senders, checkpoint, on_failure) -> None:
+    def __init__(self, trust, nodes, namespace, cursor, first, last, senders, checkpoint, on_failure, since=None) -> None:
         demand(nodes, 'malformed', 'expected at least one node')
         self.given = given = None if checkpoint is None else trust.with_checkpoint(checkpoint)
         with naming('namespace'):
             namespace_of(namespace)
-        cursor = start_cursor(trust, namespace, first, checkpoint) if cursor is None else cursor
+        # `begin` finds such a start, and moves the cursor there.
+        self.starts_latest, self.since = cursor is None and first == 'latest', time_of(since or 0) * (cursor is None)
+        cursor = start_cursor(trust, namespace, 1 if self.starts_latest else first, checkpoint) if cursor is None else cursor
         with naming('cursor'):
             demand_cursor(trust, namespace, cursor)
             self.cursor, self.anchor = with_pin(cursor), trust.with_checkpoint(cursor['checkpoint'])
             if given:
                 demand_consistent(self.cursor, self.anchor, given)
         self.trust, self.namespace, self.last, self.senders = trust, namespace, last, senders
-        self.known = known_block(self.cursor, given)
+        self.ends_latest, self.known = last == 'latest', known_block(self.cursor, given)
         self.watched, self.failover, self.paging = watching_lag(trust, self.known), Failover(nodes, on_failure), Paging()
         # The first page must lead through all pins. The ends of the pages in between are then trusted too, the nearest last.
         self.start, self.pins, self.ahead = None, [], []
+        # The lag in the last progress item.
+        self.lag = None
+
+    def newest(self) -> Trust:
+        return self.given if self.given and self.given.checkpoint['height'] > self.anchor.checkpoint['height'] else self.anchor
+
+    async def latest(self) -> int:
+        return await latest_height(self.failover.nodes, self.newest(), self.namespace, self.known, self.failover.on_failure)
+
+    async def latest_once_reachable(self) -> int:
+        while True:
+            # Waits and gives up by the rules for a page.
+            await self.failover.first_answer(lambda attempt: attempt.node.report(self.trust))
+            try:
+                return await self.latest()
+            except Refused as refusal:
+                if refusal.args[0] not in ('unreachable', 'behind'):
+                    raise
+                self.failover.on_failure(refusal.places[-1], refusal)
+            await sleep(POLL_SECONDS)
+
+    async def find_start(self) -> None:
+        """Moves a new cursor past the latest block, or close to a time. `items` skips what is still too early."""
+        first = self.cursor['from']
+        if self.starts_latest:
+            first = 1 + (self.last if self.ends_latest else await self.latest_once_reachable())
+        trusted = self.given and self.given.checkpoint
+        is_before = trusted and (trusted['height'] < first or trusted['time'] < self.since)
+        # A later checkpoint is no anchor for the search, but the consumer links the result to it.
+        anchor, limit = (self.given, math.inf) if is_before else (self.anchor, trusted['height'] - 1 if trusted else math.inf)
+        found = await self.failover.first_answer(lambda each: each.node.anchor_before(anchor, self.namespace, first, self.since, limit))
+        checkpoint = found.checkpoint_at(found.checkpoint)
+        self.cursor = start_cursor(self.trust, self.namespace, max(first, checkpoint['height'] + 1), checkpoint)
+        self.anchor = self.trust.with_checkpoint(checkpoint)
 
     async def begin(self) -> None:
-        given, anchor, cursor, failover = self.given, self.anchor, self.cursor, self.failover
-        newest = given if given and given.checkpoint['height'] > anchor.checkpoint['height'] else anchor
-        if self.last == 'latest':
-            self.last = await latest_height(failover.nodes, newest, self.namespace, self.known, failover.on_failure)
+        if self.ends_latest:
+            self.last = await self.latest()
+        if self.starts_latest or self.since:
+            await self.find_start()
+        given, anchor, cursor, failover, newest = self.given, self.anchor, self.cursor, self.failover, self.newest()
 
         async def ask_links(attempt: Attempt):
             return await attempt.node.demand_links(given, anchor) or None
@@ -2059,7 +2133,7 @@ class Consumer:
         self.pins = [pin for pin in pins_of(cursor, given) if pin.height >= self.start]
 
     async def next_page(self):
-        """None after the last block."""
+        """None after the last block. A page without blocks says that the consumer has caught up."""
         if self.start is None:
             await self.begin()
         if self.cursor['next']['height'] > self.last:
@@ -2068,27 +2142,36 @@ class Consumer:
         def ask(attempt: Attempt):
             return tied_page(attempt, self.anchor, self.namespace, self.start, self.last, self.pins, self.paging)
 
-        page, ends = await self.failover.first_answer(self.watched(ask))
+        page, ends = await self.failover.first_answer(self.watched(ask), self.lag != 0 and (Page(self.anchor, [], 0), []))
+        if not page.blocks:
+            return page
         self.ahead += reversed(ends)
         self.pins = [self.ahead.pop()] if self.ahead else []
         return page
 
     def items(self, page: Page):
+        early = max((each.height for each in page.blocks if each.time < self.since), default=0)
+        if self.cursor['number'] == 1 and early >= self.cursor['from']:
+            self.cursor = {**self.cursor, 'from': early + 1, 'next': {'height': early + 1, 'index': 0}}
         for item in items_of(page, self.cursor, self.senders):
-            self.cursor = item['cursor']
-            yield {**item, 'cursor': copy.deepcopy(self.cursor)}
-        checkpoint = self.cursor['checkpoint']
-        self.anchor, self.start = self.trust.with_checkpoint(checkpoint), checkpoint['height'] + 1
+            self.cursor, self.lag = item['cursor'], page.lag
+            # A cursor cannot record a start that is still to come, so there is no progress until then.
+            if self.cursor['number'] > 1 or self.since <= time_of(datetime.now(timezone.utc)):
+                yield {**item, 'cursor': copy.deepcopy(self.cursor)}
+        if page.blocks:
+            checkpoint = self.cursor['checkpoint']
+            self.anchor, self.start = self.trust.with_checkpoint(checkpoint), checkpoint['height'] + 1
 
 
-def consume(trust, nodes, namespace, cursor=None, first=1, last=math.inf, senders=None, checkpoint=None, on_failure=None):
+def consume(trust, nodes, namespace, cursor=None, first=1, last=math.inf, senders=None, checkpoint=None, on_failure=None, since=None):
     """Yields the items of a namespace as dicts, like `consume` of diseq/light. Store each item's cursor in the same
     transaction as its effects. `trust` is from read_genesis, `senders` from read_senders; `nodes` are URLs or Nodes;
-    `cursor` and `checkpoint` are parsed JSON; `last` is a height or 'latest'. Raises Refused."""
+    `cursor` and `checkpoint` are parsed JSON; `first` and `last` are heights or 'latest'; `since` is as for time_of.
+    Raises Refused."""
     import asyncio
 
     nodes, failures = [each if isinstance(each, Node) else Node(each) for each in nodes], queue.SimpleQueue()
-    consumer = Consumer(trust, nodes, namespace, cursor, first, last, senders, checkpoint, lambda *failure: failures.put(failure))
+    consumer = Consumer(trust, nodes, namespace, cursor, first, last, senders, checkpoint, lambda *failure: failures.put(failure), since)
 
     def next_page():
         # In a thread, because this one may be running an event loop already.
@@ -2127,15 +2210,18 @@ def once_a_minute(report):
 def items_of(page, cursor, senders):
     """The items of a page that follow the cursor. The page may begin earlier."""
     trust, unread = page.trust, (cursor['next']['height'], cursor['next']['index'])
+    height, time = cursor['checkpoint']['height'], cursor['checkpoint']['time']
     for height, time, messages, header, closing in page.blocks:
         checkpoint = trust.checkpoint_at(header) if header else cursor['checkpoint']
         for index, encoded, message in messages:
             if (height, index) < unread:
                 continue
-            verdict = judge_sender(trust, senders, encoded, height)
+            unlisted = judge_sender(trust, None, encoded, height)
+            verdict = listed_verdict(unlisted, senders, height)
             item = {'number': cursor['number'], 'height': height, 'index': index}
             if 'reason' in verdict and senders is not None:
-                item = {'kind': 'skipped', **item, **verdict}
+                sender = {'sender': unlisted['sender']} if 'sender' in unlisted else {}
+                item = {'kind': 'skipped', **item, 'id': message['id'].hex(), **sender, **verdict}
             else:
                 signed = {} if 'reason' in verdict else {**verdict, 'content': bytes.fromhex(verdict['content'])}
                 item = {'kind': 'message', **item, 'time': time, **message, 'id': message['id'].hex(), **signed}
@@ -2148,16 +2234,24 @@ def items_of(page, cursor, senders):
         cursor = {**cursor, 'checkpoint': checkpoint}
     if cursor['next']['height'] <= height:
         cursor['next'] = {'height': height + 1, 'index': 0}
-    yield {'kind': 'progress', 'height': height, 'time': time, 'cursor': with_pin(cursor)}
+    lag = {} if page.lag is None else {'lag': page.lag}
+    yield {'kind': 'progress', 'height': height, 'time': time, **lag, 'cursor': with_pin(cursor)}
 
 
 def height_or_latest(text: str):
     return text if text == 'latest' else int(text)
 
 
+def time_option(text: str) -> int:
+    try:
+        return time_of(int(text) if text.isdigit() else datetime.fromisoformat(re.sub('[Zz]$', '+00:00', text)))
+    except ValueError:
+        raise argparse.ArgumentTypeError('expected a time such as 2030-01-31T12:00:00Z, or milliseconds since the Unix epoch') from None
+
+
 def run_follow(arguments):
     description = 'Prints the items of a namespace as JSON, like "diseq follow --light --items", verified and without gaps.'
-    parser = argparse.ArgumentParser(prog='diseq-verify follow', description=description)
+    parser = parser_of('follow', description)
     parser.add_argument('--genesis', required=True, metavar='FILE', help='the genesis file, from a trusted source')
     parser.add_argument('--namespace', required=True, metavar='NAME')
     parser.add_argument('--node', required=True, action='append', metavar='URL', help='repeat it to fail over between nodes')
@@ -2166,7 +2260,8 @@ def run_follow(arguments):
     parser.add_argument('--cursor', metavar='FILE', help='resume from this file if it exists, and update it after each page')
     parser.add_argument('--senders', metavar='FILE', help='skip the messages of all other senders')
     parser.add_argument('--checkpoint', metavar='FILE', help='a block to trust ("diseq checkpoint")')
-    parser.add_argument('--from', dest='first', type=int, default=1, metavar='HEIGHT', help='without a cursor: the first block')
+    parser.add_argument('--from', dest='first', type=height_or_latest, default=1, metavar='HEIGHT', help='without a cursor: the first block, or after the "latest"')
+    parser.add_argument('--since', type=time_option, metavar='TIME', help='without a cursor: start at this time, such as 2030-01-31T12:00:00Z')
     parser.add_argument('--to', dest='last', type=height_or_latest, default=math.inf, metavar='HEIGHT', help='stop after this block, or "latest"')
     options = parser.parse_args(arguments)
     demand_file_names(options, 'genesis', 'cursor', 'senders', 'checkpoint', 'token_file')
@@ -2188,7 +2283,7 @@ def run_follow(arguments):
         file = options.cursor and stack.enter_context(CursorFile(options.cursor))
         cursor = read_file(options.cursor, read_object) if file and os.path.lexists(options.cursor) else None
         start = '\n' if ends_within_line(1) else ''
-        for item in consume(trust, nodes, options.namespace, cursor, options.first, options.last, senders, checkpoint, report):
+        for item in consume(trust, nodes, options.namespace, cursor, options.first, options.last, senders, checkpoint, report, options.since):
             write_whole(1, start + json.dumps(item, separators=(',', ':'), default=base64_text) + '\n')
             if start:
                 print('diseq-verify: standard output ended with an incomplete line, which is left in place', file=sys.stderr)
@@ -2290,6 +2385,22 @@ def open_text(path):
             yield io.TextIOWrapper(file, 'utf-16' if is_utf16 else 'utf-8-sig')
         except UnicodeError:
             raise Refused('malformed', 'not a text file') from None
+
+
+def parser_of(command: str, description: str) -> argparse.ArgumentParser:
+    """A parser that says when an option's value replaces an earlier one."""
+    given = {}
+
+    class Store(argparse.Action):
+        def __call__(self, parser, options, value, flag=None) -> None:
+            if given.get(self.dest, value) != value:
+                print('diseq-verify: %s is given more than once; the last value is used' % flag, file=sys.stderr)
+            given[self.dest] = value
+            setattr(options, self.dest, value)
+
+    parser = argparse.ArgumentParser(prog='diseq-verify ' + command, description=description)
+    parser.register('action', None, Store)
+    return parser
 
 
 def demand_file_names(options, *names):

@@ -8,6 +8,7 @@ import ssl
 import time
 from collections.abc import AsyncGenerator, AsyncIterable, Iterable, Iterator, Mapping
 from dataclasses import replace
+from datetime import datetime
 from functools import cache, partial
 from typing import Any, Literal
 
@@ -178,16 +179,18 @@ class AsyncClient:
         namespace: str,
         *,
         cursor: Cursor | None = None,
-        first: int = 1,
+        first: int | Literal['latest'] = 1,
+        since: datetime | int | None = None,
         last: int | Literal['latest'] | None = None,
         senders: str | os.PathLike[str] | None = None,
     ) -> AsyncGenerator[Item, None]:
         """Yields a namespace's messages, verified and without gaps. Store each item's cursor with its effects.
 
-        Starts after `cursor`, or else at block `first`. Ends after block `last`, or else waits for more until `close`.
+        Starts after `cursor`; or else at block `first`, after the `'latest'` one, or at the time `since`, which is a
+        datetime with a time zone or an item's `time`. Ends after block `last`, or else waits for more until `close`.
         `senders` is the path of a list of senders; the messages of all others are then `Skipped`.
         """
-        reading = self._reading(namespace, cursor, first, last, senders)
+        reading = self._reading(namespace, cursor, first, since, last, senders)
 
         async def items() -> AsyncGenerator[Item, None]:
             while page := await self._next_page(reading):
@@ -225,12 +228,13 @@ class AsyncClient:
         self,
         namespace: str,
         cursor: Cursor | None,
-        first: int,
+        first: int | Literal['latest'],
+        since: datetime | int | None,
         last: int | Literal['latest'] | None,
         senders: str | os.PathLike[str] | None,
     ) -> Reading:
         trust = self._require_proofs('consume').trust
-        return Reading(trust, self._nodes, lambda: self._close_count, namespace, cursor, first, last, senders)
+        return Reading(trust, self._nodes, lambda: self._close_count, namespace, cursor, first, since, last, senders)
 
     async def _next_page(self, reading: Reading) -> Iterator[Item] | None:
         return await reading.next_page(self._session().calls)

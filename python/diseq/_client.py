@@ -4,6 +4,7 @@ import math
 import os
 import ssl
 from collections.abc import Iterable, Iterator, Mapping
+from datetime import datetime
 from typing import Any, Literal
 
 from ._async_client import AsyncClient, with_expiry
@@ -137,16 +138,18 @@ class Client:
         namespace: str,
         *,
         cursor: Cursor | None = None,
-        first: int = 1,
+        first: int | Literal['latest'] = 1,
+        since: datetime | int | None = None,
         last: int | Literal['latest'] | None = None,
         senders: str | os.PathLike[str] | None = None,
     ) -> Iterator[Item]:
         """Yields a namespace's messages, verified and without gaps. Store each item's cursor with its effects.
 
-        Starts after `cursor`, or else at block `first`. Ends after block `last`, or else waits for more until `close`.
+        Starts after `cursor`; or else at block `first`, after the `'latest'` one, or at the time `since`, which is a
+        datetime with a time zone or an item's `time`. Ends after block `last`, or else waits for more until `close`.
         `senders` is the path of a list of senders; the messages of all others are then `Skipped`.
         """
-        reading = self._core._reading(namespace, cursor, first, last, senders)
+        reading = self._core._reading(namespace, cursor, first, since, last, senders)
 
         def items() -> Iterator[Item]:
             while page := background().run(self._core._next_page(reading)):

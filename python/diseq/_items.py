@@ -41,6 +41,10 @@ class Skipped:
     index: int
     reason: str
     cursor: Cursor = field(repr=False)
+    # Programs construct, match and compare items by the fields above.
+    id: str = field(default='', kw_only=True, compare=False)
+    sender: str | None = field(default=None, kw_only=True, compare=False)
+    """The public key, if the message is validly signed."""
 
 
 @dataclass(frozen=True)
@@ -50,6 +54,8 @@ class Progress:
     height: int
     time: int
     cursor: Cursor = field(repr=False)
+    lag: int | None = field(default=None, kw_only=True, compare=False)
+    """How many later blocks the node reports; 0 once the consumer has caught up. Older nodes give None until then."""
 
 
 Item = Entry | Skipped | Progress
@@ -58,9 +64,10 @@ Item = Entry | Skipped | Progress
 def item_of(item: dict[str, Any]) -> Item:
     """Converts an item of the verifier."""
     if item['kind'] == 'progress':
-        return Progress(item['height'], item['time'], item['cursor'])
+        return Progress(item['height'], item['time'], item['cursor'], lag=item.get('lag'))
     if item['kind'] == 'skipped':
-        return Skipped(item['number'], item['height'], item['index'], item['reason'], item['cursor'])
+        position = item['number'], item['height'], item['index']
+        return Skipped(*position, item['reason'], item['cursor'], id=item['id'], sender=item.get('sender'))
     same = ('number', 'height', 'index', 'time', 'id', 'namespace', 'data', 'timestamp', 'cursor')
     return Entry(
         **{name: item[name] for name in same},

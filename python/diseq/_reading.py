@@ -4,6 +4,7 @@ import logging
 import math
 import os
 from collections.abc import Callable, Iterator
+from datetime import datetime
 from functools import partial
 from typing import Any, Literal
 
@@ -28,13 +29,16 @@ class Reading:
         close_count: Callable[[], int],
         namespace: str,
         cursor: Cursor | None,
-        first: int,
+        first: int | Literal['latest'],
+        since: datetime | int | None,
         last: int | Literal['latest'] | None,
         senders: str | os.PathLike[str] | None,
     ) -> None:
         require_namespace(namespace)
-        if not isinstance(first, int) or first < 0 or not (last in (None, 'latest') or isinstance(last, int)):
-            raise ValueError("first and last: expected block heights; last may also be 'latest'")
+        is_first_valid = first == 'latest' or (isinstance(first, int) and first >= 0)
+        if not is_first_valid or not (last in (None, 'latest') or isinstance(last, int)):
+            raise ValueError("first and last: expected block heights, or 'latest'")
+        since = diseq_verify.time_of(since or 0)
         if not isinstance(cursor, dict | None):
             raise TypeError(f"cursor: expected an item's cursor, got {type(cursor).__name__}; JSON needs json.loads")
         with reading_arguments():
@@ -43,7 +47,7 @@ class Reading:
             log(logging.WARNING, f'{namespace!r} is read as a name, not as a pattern')
         arguments = cursor, first, math.inf if last is None else last, listed, trust._checkpoint
         warn = diseq_verify.once_a_minute(_warn)
-        self._start = partial(diseq_verify.Consumer, trust._genesis, nodes, namespace, *arguments, warn)
+        self._start = partial(diseq_verify.Consumer, trust._genesis, nodes, namespace, *arguments, warn, since)
         self._consumer: Any = None
         self._is_endless, self._close_count, self._closes_before = last is None, close_count, close_count()
 

@@ -93,7 +93,7 @@ class Async(unittest.IsolatedAsyncioTestCase):
         *errors, items = await asyncio.wait_for(results, PATIENCE_SECONDS)
         self.assertEqual([type(each) for each in errors], [diseq.AbortedError] * 4)
         self.assertEqual([each.may_become_final for each in errors], [True, False, True, False])
-        self.assertEqual((errors[1].unsent, items), ([A], []))
+        self.assertEqual((errors[1].unsent, [each.lag for each in items]), ([A], [0]))
         self.node.is_open.set()
         await client.send(B)
 

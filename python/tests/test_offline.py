@@ -6,6 +6,7 @@ import json
 import pickle
 import tempfile
 import unittest
+from datetime import datetime
 from pathlib import Path
 
 from cryptography.hazmat.primitives.asymmetric import ec
@@ -14,6 +15,7 @@ from cryptography.hazmat.primitives.serialization import Encoding, NoEncryption,
 
 import diseq
 from diseq import Client, Message, Sender, Trust
+from diseq._items import item_of
 from diseq._messages import MAX_REQUEST_BYTES, encode, in_requests, to_json
 
 VECTORS = json.loads((Path(__file__).parents[2] / 'test/vectors/signed-messages.json').read_bytes())
@@ -119,6 +121,8 @@ class Offline(unittest.TestCase):
             'consume needs the genesis file': lambda: Client(URLS).consume('a'),
             "cursor: expected an item's cursor, got str": lambda: client.consume('a', cursor='{}'),
             'first and last: expected block heights': lambda: client.consume('a', last='last'),
+            'since: expected a time with a time zone': lambda: client.consume('a', since=datetime(2030, 1, 31)),
+            'or milliseconds since the Unix epoch': lambda: client.consume('a', since=1_896_091_200),
             'expected a diseq.Message, got bytes': lambda: client.send(b'a'),
             'expected a message id of 64 hex digits': lambda: client.wait('ab'),
             'timeout: expected a number': lambda: client.send(Message(b''), timeout=-1),
@@ -129,3 +133,12 @@ class Offline(unittest.TestCase):
                 with self.assertRaisesRegex((TypeError, ValueError), sentence) as caught:
                     call()
                 self.assertNotIn('secret', str(caught.exception))
+
+    def test_items_are_constructed_matched_and_compared_by_their_released_fields(self) -> None:
+        position = {'number': 1, 'height': 2, 'index': 3, 'cursor': {}}
+        skipped = item_of({'kind': 'skipped', **position, 'reason': 'unlisted', 'id': 'ab', 'sender': 'cd'})
+        progress = item_of({'kind': 'progress', 'height': 2, 'time': 5, 'lag': 7, 'cursor': {}})
+        self.assertEqual((skipped.id, skipped.sender, progress.lag), ('ab', 'cd', 7))
+        self.assertEqual((skipped, progress), (diseq.Skipped(1, 2, 3, 'unlisted', {}), diseq.Progress(2, 5, {})))
+        self.assertEqual(diseq.Skipped.__match_args__, ('number', 'height', 'index', 'reason', 'cursor'))
+        self.assertEqual(diseq.Progress.__match_args__, ('height', 'time', 'cursor'))

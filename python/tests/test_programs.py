@@ -77,11 +77,11 @@ class Programs(unittest.TestCase):
     def test_close_in_a_signal_handler_ends_a_consumer(self) -> None:
         self.start("""
             signal.signal(signal.SIGTERM, lambda *_: client.close())
-            print(list(client.consume('log')))
+            print([each.lag for each in client.consume('log')])
         """)
         wait_for(lambda: self.node.held_count)
         self.program.terminate()
-        self.assertEqual(self.finish(), '[]\n')
+        self.assertEqual(self.finish(), '[0]\n')
 
     def test_ctrl_c_says_what_an_import_has_sent_and_what_not(self) -> None:
         self.start("""

@@ -11,7 +11,8 @@ import { logChain, sendersText } from '../../support/consuming.ts'
 import { chainOf } from '../../support/proven-chain.ts'
 import { lacksPython, pythonVerifier } from '../../support/python.ts'
 import { tempDir } from '../../support/scope.ts'
-import { runProgram } from '../../support/spawn.ts'
+import { runProgram, spawn } from '../../support/spawn.ts'
+import { waitFor } from '../../support/wait.ts'
 
 const skip = lacksPython()
 const chain = await logChain()
@@ -30,13 +31,16 @@ const fetch = fetchOf({
   'http://forged': shortPages(new ChainNode(await chainOf(Array(7).fill(['log'])))),
 })
 
+let lateRefusals = 2
 /** The first segment of a path selects the node. */
 const server = createServer(async ({ url, headers }, response) => {
   if (url.startsWith('/frozen')) return
+  if (url.startsWith('/late') && lateRefusals-- > 0) return response.writeHead(502).end()
   if (url.startsWith('/junk')) return response.end('{"type":[],"links":1}')
   if (url.startsWith('/locked') && headers.authorization !== `Basic ${btoa('ann:p@ss')}`)
     return response.writeHead(401).end()
-  const reply = await fetch(`http:/${url.replace('/locked', '/good')}`)
+  const reply = await fetch(`http:/${url.replace(/^\/(locked|older|late)/, '/good')}`)
+  if (url.startsWith('/older')) reply.headers.delete('diseq-final-height')
   response.writeHead(reply.status, Object.fromEntries(reply.headers)).end(await reply.text())
 }).listen(0, '127.0.0.1')
 await once(server, 'listening')
@@ -48,7 +52,8 @@ function file(name: string, content: unknown): string {
   writeFileSync(join(scratch, name), typeof content === 'string' ? content : JSON.stringify(content))
   return join(scratch, name)
 }
-const usual = ['follow', '--genesis', file('genesis', chain.genesisText), '--namespace', 'log', '--to', '7']
+const endless = ['follow', '--genesis', file('genesis', chain.genesisText), '--namespace', 'log']
+const usual = [...endless, '--to', '7']
 
 async function follow(t: TestContext, nodes: string[], ...args: string[]) {
   const all = [pythonVerifier, ...usual, ...nodes.flatMap((name) => ['--node', urlOf(name)]), ...args]
@@ -83,6 +88,60 @@ test('Python yields the same items and cursors, from the start and from every cu
     assert.deepEqual(rest.items, await expected({ senders: sendersText, cursor }), rest.err)
     assert.deepEqual(JSON.parse(readFileSync(path, 'utf8')), items.at(-1).cursor)
   }
+})
+
+test('Python starts at the same block for a time, also before or after a checkpoint', { skip }, async (t) => {
+  const items = await expected()
+  const times = [...new Set(items.map(({ time }) => time))]
+  for (const since of [times[0], times[1] + 1, times.at(-1), 9e12])
+    assert.deepEqual((await follow(t, ['good'], '--since', `${since}`)).items, await expected({ since }))
+  const since = new Date(times[2]).toISOString()
+  const rest = await expected({ since })
+  assert.equal(rest[0].number, 1)
+  for (const { cursor } of [items[2], items.at(-1)]) {
+    const checkpoint = ['--checkpoint', file('checkpoint', cursor.checkpoint)]
+    const { items, err } = await follow(t, ['pruned', 'good'], '--since', since, ...checkpoint)
+    assert.deepEqual(items, rest, err)
+  }
+  const late = await follow(t, ['good'], '--since', since, '--from', '6')
+  assert.deepEqual(late.items, await expected({ since, from: 6 }))
+  for (const bad of ['2030-01-31T12:00:00', '1896091200']) {
+    const { code, err } = await follow(t, ['good'], '--since', bad)
+    assert.match(err, /--since: expected a time such as/)
+    assert.equal(code, 2)
+  }
+})
+
+test('Python says when it has caught up: after the latest block, after a restart, and with an older node', {
+  skip,
+}, async (t) => {
+  const untilCaughtUp = async (node: string, ...args: string[]) => {
+    const child = spawn(t, 'python3', [pythonVerifier, ...endless, '--node', urlOf(node), ...args])
+    await waitFor('it has caught up', () => /"lag":0.*\n/.test(child.out) || !child.isRunning)
+    child.process.kill()
+    assert.equal(await child.ended, 'SIGTERM', child.err)
+    return child.out.match(/.+/g).map((line) => JSON.parse(line))
+  }
+  for await (const item of consume({
+    trust: chain.trust,
+    nodes: ['http://good'],
+    fetch,
+    namespace: 'log',
+    from: 'latest',
+  })) {
+    assert.deepEqual(await untilCaughtUp('late', '--from', 'latest'), [item])
+    break
+  }
+  const items = await expected()
+  const resumed = ['--cursor', file('cursor', items.at(-1).cursor), '--from', 'latest']
+  assert.deepEqual(await untilCaughtUp('good', ...resumed), items.slice(-1))
+  assert.deepEqual(await untilCaughtUp('older'), [...items.map(({ lag: _, ...item }) => item), items.at(-1)])
+})
+
+test('Python says which value of a repeated option it uses', { skip }, async (t) => {
+  const { items, err } = await follow(t, ['good', 'good'], '--to', '3', '--namespace', 'log')
+  assert.equal(items.at(-1).height, 3)
+  assert.equal(err, 'diseq-verify: --to is given more than once; the last value is used\n')
 })
 
 test('Python leaves nodes that are frozen, omit a message, send junk or have pruned', { skip }, async (t) => {
