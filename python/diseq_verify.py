@@ -642,6 +642,7 @@ def verify_finality(trust, proof):
 
 
 NAMESPACE_PROOF, SPAN_PROOF = 'diseq/1/namespace-proof', 'diseq/1/span-proof'
+SELECTION_PROOF, MAX_PATTERNS = 'diseq/1/selection-proof', 32
 
 # A block with all its messages of a namespace. `header` is None inside a jump.
 # `closing` is the header after a jump, which commits to the messages of the jump's blocks.
@@ -666,6 +667,16 @@ def verify_spans(trust, text):
     return verify(trust, text, {SPAN_PROOF: verifier})
 
 
+def verify_selection(trust, proof):
+    blocks = read_blocks(trust, proof)
+    shown = [
+        {'height': block.height, 'time': block.time, 'messages': [[each.index, each.message['id'].hex(), each.message['namespace']] for each in block.messages]}
+        for block in blocks
+        if block.messages
+    ]
+    return {'namespaces': proof['namespaces'], **range_of(trust, blocks), 'blocks': shown}
+
+
 def range_of(trust, blocks):
     return {'from': blocks[0].height, 'to': blocks[-1].height, **untied(trust, blocks[-1].height)}
 
@@ -675,28 +686,49 @@ def ids_of(block):
 
 
 def read_blocks(trust, proof, checkpoint=None):
-    """The blocks of a namespace proof or a span proof that have a header or messages. No jump may cover `checkpoint`."""
-    kind, namespace, headers, finalization, contents = fields(proof, ['type', 'namespace', 'headers', 'finalization', 'blocks'])
-    namespace_of(namespace)
-    headers, blocks = (read_unlinked_headers if kind == SPAN_PROOF else read_headers)(trust, headers), []
+    """The blocks of a namespace, span or selection proof that have a header or messages. No jump may cover `checkpoint`."""
+    kind, subject, headers, finalization, contents = parts_of(proof)
+    if kind == SELECTION_PROOF:
+        demand(selection_of(subject) == subject, 'malformed', 'namespaces is not canonical')
+    else:
+        namespace_of(subject)
+    has_jumps = kind in (SPAN_PROOF, SELECTION_PROOF)
+    headers, blocks = (read_unlinked_headers if has_jumps else read_headers)(trust, headers), []
     demand(len(list_of(contents, 10_000)) == len(headers), 'malformed', 'not a content for each header')
     for header, following, content in zip(headers, [*headers[1:], None], contents):
-        if kind == SPAN_PROOF and following and has(content, 'summary'):
+        if has_jumps and following and has(content, 'summary'):
             demand_jump(trust, checkpoint or trust.checkpoint, header, following)
-            blocks += [each._replace(closing=following) for each in read_jump(trust, namespace, header, following, content)]
+            blocks += [each._replace(closing=following) for each in read_jump(trust, subject, header, following, content)]
             continue
-        if kind == SPAN_PROOF and following:
+        if has_jumps and following:
             demand_child(header, following)
-        messages = []
-        if has(content, 'messages'):
-            position, items, path = fields(content, ['position', 'messages', 'path'])
-            messages, root = read_messages(trust, namespace, list_of(items, header['messageCount']))
-            demand(has_leaves(header, [leaf_of(namespace, len(messages), root)], position, path), 'not-in-namespaces')
-        else:
-            demand_absent(header, namespace, content)
-        blocks.append(Block(header['height'], header['time'], messages, header))
+        blocks.append(Block(header['height'], header['time'], read_block(trust, subject, header, content), header))
     read_finality(trust, finalization, headers[-1])
     return blocks
+
+
+def parts_of(proof) -> list:
+    """The second is the proof's subject: a namespace, or a selection as a list."""
+    subject = 'namespaces' if has(proof, 'type') and proof['type'] == SELECTION_PROOF else 'namespace'
+    return fields(proof, ['type', subject, 'headers', 'finalization', 'blocks'])
+
+
+def read_block(trust, subject, header, content) -> list:
+    """The subject's messages in one block."""
+
+    def open_leaf(namespace, items):
+        messages, root = read_messages(trust, namespace, list_of(items, header['messageCount']))
+        return leaf_of(namespace, len(messages), root), [Block(header['height'], header['time'], messages)]
+
+    if isinstance(subject, list):
+        return [each for block in read_runs(subject, header, content, 'messages', open_leaf) for each in block.messages]
+    if not has(content, 'messages'):
+        demand_absent(header, subject, content)
+        return []
+    position, items, path = fields(content, ['position', 'messages', 'path'])
+    leaf, (block,) = open_leaf(subject, items)
+    demand(has_leaves(header, [leaf], position, path), 'not-in-namespaces')
+    return block.messages
 
 
 def has(value, name):
@@ -744,34 +776,111 @@ def demand_absent(tree, namespace, content):
     demand(has_leaves(tree, leaves, position - before, path) if count else not path, 'other-neighbours')
 
 
-def read_jump(trust, namespace, header, following, content):
+def read_jump(trust, subject, header, following, content):
     """The jump's own block, and the later ones before `following` that have messages."""
-    row, blocks = dict(content), [Block(header['height'], header['time'], [], header)]
+    row = dict(content)
     level, size, root, position, path = fields(row.pop('summary'), ['level', 'size', 'root', 'position', 'path'])
     table = {'namespaceCount': integer_of(size), 'namespacesRoot': hex_of(root, 32)}
     link = H(header['id'] + struct.pack('>I', size) + table['namespacesRoot'])
     demand(has_leaves(following, [leaf_of('diseq/span/%d' % within(level, 1, 5), 0, link)], position, path), 'other-summary')
 
-    def digest_of(value, depth):
+    def digest_of(namespace, value, depth, blocks):
         if isinstance(value, list) and depth > 0:
             demand(2 <= len(value) <= 16, 'malformed', 'expected 2 to 16 entries')
-            return reduce(lambda digest, part: H(b'\1' + digest + part), [digest_of(each, depth - 1) for each in value])
+            return reduce(lambda digest, part: H(b'\1' + digest + part), [digest_of(namespace, each, depth - 1, blocks) for each in value])
         height, time, items = fields(value, ['height', 'time', 'messages'])
         place = struct.pack('>QQ', integer_of(height, MAX_INTEGER), integer_of(time, MAX_INTEGER))
         messages, messages_root = read_messages(trust, namespace, list_of(items, math.inf))
         blocks.append(Block(height, time, messages))
         return H(b'\0' + place + struct.pack('>I', len(messages)) + messages_root)
 
-    if 'entries' in row:
-        position, path, entries = fields(row, ['position', 'path', 'entries'])
-        leaf = leaf_of(namespace, 0, digest_of(entries, 5))
-        if blocks[1][:2] == blocks[0][:2]:
-            blocks[:2] = [blocks[1]._replace(header=header)]
+    def with_own(blocks):
+        own = Block(header['height'], header['time'], [], header)
+        blocks = [blocks[0]._replace(header=header), *blocks[1:]] if blocks and blocks[0][:2] == own[:2] else [own, *blocks]
         order = [*blocks, (following['height'], following['time'])]
         demand(all(a[0] < b[0] and a[1] < b[1] for a, b in zip(order, order[1:])), 'out-of-order')
-        demand(has_leaves(table, [leaf], position, path), 'not-in-namespaces')
+        return blocks
+
+    def open_row(namespace, entries):
+        blocks = []
+        leaf = leaf_of(namespace, 0, digest_of(namespace, entries, 5, blocks))
+        with_own(blocks)
+        return leaf, blocks
+
+    if isinstance(subject, list):
+        return with_own(read_runs(subject, table, row, 'entries', open_row))
+    if 'entries' not in row:
+        demand_absent(table, subject, row)
+        return with_own([])
+    position, path, entries = fields(row, ['position', 'path', 'entries'])
+    leaf, blocks = open_row(subject, entries)
+    demand(has_leaves(table, [leaf], position, path), 'not-in-namespaces')
+    return with_own(blocks)
+
+
+def stem_of(pattern: str) -> str:
+    return pattern.removesuffix('*')
+
+
+def side_of(pattern: str, name: str) -> int:
+    """0 if the name matches; otherwise -1 if it sorts before all names that do, and 1 if after them. Strings compare by
+    code point, which is the order of their UTF-8."""
+    stem = stem_of(pattern)
+    return 0 if stem != pattern and name.startswith(stem) else (name > stem) - (name < stem)
+
+
+def selection_of(patterns) -> list:
+    """The canonical form of a list of names, in which a final `*` matches any rest."""
+    is_list = isinstance(patterns, (list, tuple)) and 1 <= len(patterns) <= MAX_PATTERNS
+    demand(is_list, 'malformed', 'expected a list of 1 to %d names or patterns' % MAX_PATTERNS)
+    for each in patterns:
+        if each != '*':
+            namespace_of(stem_of(each) if isinstance(each, str) else each)
+    selection = []
+    # A prefix then comes right before the patterns that it covers.
+    for each in sorted(patterns, key=lambda each: (stem_of(each), each == stem_of(each))):
+        if not selection or side_of(selection[-1], stem_of(each)):
+            selection.append(each)
+    return selection
+
+
+def read_runs(selection: list, tree, content, field: str, open_leaf) -> list:
+    """The blocks with messages in one step of a selection proof. `open_leaf(namespace, leaf[field])` returns a matching
+    leaf's bytes and blocks."""
+    (runs,) = fields(content, ['runs'])
+    demand(len(list_of(runs, len(selection))) == len(selection), 'malformed', 'not a run for each pattern')
+    merged = {}
+    for part in [part for pattern, run in zip(selection, runs) for part in read_run(pattern, tree, run, field, open_leaf)]:
+        time, messages = merged.setdefault(part.height, (part.time, {}))
+        demand(time == part.time and all(each.index not in messages for each in part.messages), 'out-of-order')
+        messages.update((each.index, each) for each in part.messages)
+    return [Block(height, time, [messages[at] for at in sorted(messages)]) for height, (time, messages) in sorted(merged.items())]
+
+
+def read_run(pattern: str, tree, run, field: str, open_leaf) -> list:
+    position, items, path = fields(run, ['position', 'leaves', 'path'])
+    # A path does not prove the size of its tree, so that never comes from the run.
+    position, size = integer_of(position), tree['namespaceCount']
+    sides, leaves, blocks = [], [], []
+    for each in list_of(items, size):
+        name, *_ = fields(each, ['namespace', field] if has(each, field) else ['namespace', 'count', 'root'])
+        sides.append(side_of(pattern, namespace_of(name)))
+        if field in each:
+            demand(sides[-1] == 0, 'other-namespace')
+            leaf, own = open_leaf(name, each[field])
+            blocks += own
+        else:
+            leaf = leaf_of(name, integer_of(each['count']), hex_of(each['root'], 32))
+            # In a block's tree, count 0 marks the leaf of a span, which has no messages to show. In a table every row has it.
+            demand(sides[-1] != 0 or (field == 'messages' and each['count'] == 0), 'not-between')
+        leaves.append(leaf)
+    has_before, has_after = sides[:1] == [-1], sides[-1:] == [1]
+    if pattern == stem_of(pattern) and 0 in sides:
+        is_enclosed = len(sides) == 1
     else:
-        demand_absent(table, namespace, row)
+        is_enclosed = (has_before or position == 0) and (has_after or position + len(sides) == size)
+    demand(is_enclosed and sides.count(0) + has_before + has_after == len(sides), 'not-between')
+    demand(has_leaves(tree, leaves, position, path) if size else not path_of(path), 'not-in-namespaces')
     return blocks
 
 
@@ -1041,6 +1150,7 @@ def verify_sets(trust, proof):
 VERIFIERS = {
     'diseq/1/finality-proof': verify_finality,
     NAMESPACE_PROOF: verify_namespace,
+    SELECTION_PROOF: verify_selection,
     'diseq/1/trie-proof': verify_trie,
     'diseq/1/trie-range-proof': verify_trie,
     'diseq/1/header-chain': verify_header_chain,
@@ -1217,7 +1327,7 @@ def count_text(counts):
 
 
 class Audit:
-    """Follows consecutive proofs of one namespace, as `diseq proof --namespace NAME --to latest` exports them."""
+    """Follows consecutive proofs of a namespace or a selection, as `diseq proof --namespace NAME --to latest` exports them."""
 
     def __init__(self, trust, namespace, first=1, checkpoint=None, senders=None):
         self.trust, self.namespace, self.first, self.checkpoint = trust, namespace, first, checkpoint
@@ -1225,10 +1335,10 @@ class Audit:
 
     def add(self, text):
         proof = parse_json(text)
-        is_export = has(proof, 'type') and proof['type'] in (NAMESPACE_PROOF, SPAN_PROOF)
+        is_export = has(proof, 'type') and proof['type'] in (NAMESPACE_PROOF, SPAN_PROOF, SELECTION_PROOF)
         demand(is_export, 'other-type', 'expected the output of "diseq proof --namespace"')
         trust, blocks = verify(self.trust, text, {proof['type']: lambda known, bare: (known, read_blocks(known, bare, self.checkpoint))})
-        demand(proof['namespace'] == self.namespace, 'other-namespace', 'it is of %s' % quoted(proof['namespace']))
+        demand_subject(subject_in(proof), self.namespace)
         height, due = blocks[0].height, self.last['height'] + 1 if self.last else self.first
         demand(height <= due, 'incomplete', 'block %d is missing' % due)
         demand(height == due, 'out-of-order', 'expected block %d, not %d' % (due, height))
@@ -1243,6 +1353,8 @@ class Audit:
 
     def add_entry(self, block, index, encoded, message):
         entry = {'height': block.height, 'index': index, 'time': block.time, 'id': message['id'].hex()}
+        if isinstance(self.namespace, list):
+            entry['namespace'] = message['namespace']
         verdict = judge_sender(self.trust, self.senders, encoded, block.height)
         if 'reason' in verdict:
             self.reasons[verdict['reason']] += 1
@@ -1256,21 +1368,63 @@ class Audit:
         demand(pinned >= self.first, 'incomplete', 'the checkpoint is older than the export')
 
 
+def subject_of(namespace=None, namespaces=None):
+    """What a reader reads: a namespace, or a selection as a list. A selection of one exact name is that namespace."""
+    if namespaces is None:
+        return namespace
+    with naming('namespaces'):
+        demand(namespace is None, 'malformed', 'give either this argument or namespace')
+        first, *others = selection = selection_of(namespaces)
+    return selection if others or first != stem_of(first) else first
+
+
+def subject_in(value: dict):
+    """The subject of a valid proof or cursor."""
+    return subject_of(namespaces=value['namespaces']) if 'namespaces' in value else value['namespace']
+
+
+def demand_subject(found, wanted) -> None:
+    def text_of_subject(subject) -> str:
+        return '[%s]' % ', '.join(map(quoted, subject)) if isinstance(subject, list) else quoted(str(subject))
+
+    if found != wanted:
+        other = ', not of %s' % text_of_subject(wanted) if list in (type(found), type(wanted)) else ''
+        raise Refused('other-namespace', 'it is of %s%s' % (text_of_subject(found), other))
+
+
+def add_subject_options(parser, description: str) -> None:
+    parser.add_argument('--namespace', action='append', default=[], metavar='NAME', help=description + '; if repeated, the same as --namespaces')
+    parser.add_argument('--namespaces', action='append', default=[], metavar='PATTERN', help='a name, in which a final "*" matches any rest; repeat it for several')
+
+
+def subject_options(parser, options) -> dict:
+    """A --namespace on its own is a name even if it ends in `*`, because names may."""
+    if not options.namespace and not options.namespaces:
+        parser.error('the following arguments are required: --namespace or --namespaces')
+    if not options.namespaces and len(set(options.namespace)) == 1:
+        return {'namespace': options.namespace[0]}
+    try:
+        return {'namespaces': selection_of(options.namespace + options.namespaces)}
+    except Refused as refusal:
+        parser.error('--namespaces: %s' % refusal.args[1])
+
+
 def run_audit(arguments):
     parser = parser_of('audit', Audit.__doc__.replace('Follows', 'Checks'))
     parser.add_argument('exports', nargs='+', metavar='EXPORT', help='files with one proof per line, oldest first')
     parser.add_argument('--genesis', required=True, metavar='FILE', help='the genesis file, from a trusted source')
-    parser.add_argument('--namespace', required=True, metavar='NAME', help='the namespace that the export must be of')
+    add_subject_options(parser, 'the namespace that the export must be of')
     parser.add_argument('--senders', metavar='FILE', help='list only these senders: a public key and a name per line')
     parser.add_argument('--checkpoint', metavar='FILE', help='a block that the export must contain ("diseq checkpoint")')
     parser.add_argument('--from', dest='first', type=int, default=1, metavar='HEIGHT', help='its first block (default: 1)')
     parser.add_argument('--json', action='store_true', help='print a line of JSON per entry, with the content in hex')
     options = parser.parse_args(arguments)
+    subject = subject_of(**subject_options(parser, options))
     demand_file_names(options, 'genesis', 'senders', 'checkpoint')
     trust = read_file(options.genesis, read_genesis)
     senders = options.senders and read_file(options.senders, read_senders)
     checkpoint = options.checkpoint and read_file(options.checkpoint, lambda text: read_checkpoint(trust, text))
-    audit = Audit(trust, options.namespace, options.first, checkpoint, senders)
+    audit = Audit(trust, subject, options.first, checkpoint, senders)
     for path in options.exports:
         with open_text(path) as file:
             for number, line in enumerate(file, 1):
@@ -1281,8 +1435,9 @@ def run_audit(arguments):
 
     for each in audit.entries:
         name = each.get('senderName') or each['sender'] or '(%s)' % SKIP_WORDS[each['reason']].replace('with a ', '')
-        columns = (time_text(each['time']), each['height'], each['index'], printable(name), content_text(each['content']))
-        print(json.dumps(each) if options.json else '%s  %d/%d  %s  %s' % columns)
+        namespace = ' [%s]' % printable(each['namespace']) if 'namespace' in each else ''
+        columns = (time_text(each['time']), each['height'], each['index'], namespace, printable(name), content_text(each['content']))
+        print(json.dumps(each) if options.json else '%s  %d/%d%s  %s  %s' % columns)
     notes = ['OK: nothing is missing from block %d to block %d (%s). Entries: %d.'
              % (audit.first, audit.last['height'], time_text(audit.last['time']), len(audit.entries))]  # fmt: skip
     if audit.reasons:
@@ -1333,7 +1488,7 @@ TURN_SECONDS, OVERLOAD_SECONDS = 10, 60
 # How long a token that has stopped working may take to be replaced, in its file and on the node.
 ROTATION_SECONDS = 5
 MAX_REPLY_BYTES = 64 * 2**20
-PERMANENT = {'pruned', 'denied', 'other-chain', 'other-history'}
+PERMANENT = {'pruned', 'denied', 'other-chain', 'other-history', 'too-old'}
 
 # `trust` has the validator set after each block. `lag` counts the node's later blocks, unless it is too old to say.
 Page = namedtuple('Page', 'trust blocks lag', defaults=[None])
@@ -1517,6 +1672,11 @@ def is_not_there(body: bytes) -> bool:
     return False
 
 
+def may_jump(trust: Trust, subject) -> bool:
+    """Whether a page may lack headers. One of a selection may also reach a set of protocol 4 that is not known yet."""
+    return isinstance(subject, list) or trust.newest.protocol >= PROTOCOL_OF_SPANS
+
+
 class Node:
     """An untrusted node. Its URL may have USER:PASSWORD@, which no error shows."""
 
@@ -1548,7 +1708,7 @@ class Node:
         from urllib.request import HTTPError, ProxyHandler, Request, build_opener
 
         headers = {'cache-control': 'max-age=0', 'accept-encoding': 'gzip', 'user-agent': 'diseq-verify'}
-        url, route = ('%s/v1/%s?%s' % (self.url, path, urlencode(query))).rstrip('?'), ''
+        url, route = ('%s/v1/%s?%s' % (self.url, path, urlencode(query, True))).rstrip('?'), ''
         try:
             request, proxy = Request(url, headers=headers), proxy_of(url)
             route = 'through the proxy %s: ' % proxy.rpartition('@')[2] if proxy else ''
@@ -1624,6 +1784,8 @@ class Node:
             self.paused_until = monotonic() + min(int(response.headers['retry-after']), 30)
         demand(status < 500 and status != 429, 'unreachable', 'HTTP %d' % status)
         demand(status in (200, 404), 'bad-reply', 'HTTP %d' % status)
+        is_too_old = path == 'selection-proofs' and status == 404 and b'There is no such route' in response.body
+        demand(not is_too_old, 'too-old', 'it is too old to prove several namespaces or a pattern; upgrade it')
         why = 'it has no route /v1/%s: it is not a DISEQ node, runs another version, or is behind a misconfigured proxy' % path
         demand(status == 200 or is_not_there(response.body), 'bad-reply', why)
         return await self.compute(len(response.body), parse_json, response.body.decode(errors='replace')) if status == 200 else None
@@ -1636,11 +1798,12 @@ class Node:
         """The verified blocks from `first` to at most `last`; None if the node has none. `trust` has a checkpoint."""
         is_older = monotonic() < self.older_until
         bound = min(last, first + paging.max_blocks - 1) if paging and is_older else last
-        if trust.newest.protocol < PROTOCOL_OF_SPANS:
+        if not may_jump(trust, namespace):
             last = min(last, first + PAGE_BLOCKS - 1)
             wanted, path, query = NAMESPACE_PROOF, 'namespace-proofs', {'limit': min(last, bound) - first + 1}
         else:
-            wanted, path, query = SPAN_PROOF, 'span-proofs', {} if bound == math.inf else {'to': bound}
+            wanted, path = (SELECTION_PROOF, 'selection-proofs') if isinstance(namespace, list) else (SPAN_PROOF, 'span-proofs')
+            query = {} if bound == math.inf else {'to': bound}
         query = {'namespace': namespace, 'from': first, **query}
         if paging and not is_older:
             query.update(maxBytes=paging.max_bytes, **{'waitMs': round(1_000 * attempt.hold_seconds)} if attempt.hold_seconds else {})
@@ -1651,7 +1814,7 @@ class Node:
         proof = await self.value_of(trust, path, query, response)
         if proof is None:
             return None
-        kind, name, headers, *_ = fields(proof, ['type', 'namespace', 'headers', 'finalization', 'blocks'])
+        kind, name, headers, *_ = parts_of(proof)
         headers = await self.compute(100 * len(list_of(headers, 10_000)), list, map(decode_header, map(base64_of, headers)))
         is_asked = kind == wanted and name == namespace and headers and headers[0]['height'] == first
         demand(is_asked and headers[-1]['height'] <= last, 'other-range', 'it is not the proof that was requested')
@@ -1882,8 +2045,8 @@ class Failover:
         if len(errors) < len(self.nodes) or reasons & {'unreachable', 'behind'}:
             return math.inf
         invalid_since = min(invalid_since, monotonic())
-        # Another node behind the same address may have a pruned block.
-        is_final = not reasons and not any(error.args[0] == 'pruned' and node.is_balanced() for node, error in errors.items())
+        # Another node behind the same address may have a pruned block, or a later release.
+        is_final = not reasons and not any(error.args[0] in ('pruned', 'too-old') and node.is_balanced() for node, error in errors.items())
         if is_final or monotonic() - invalid_since >= INVALID_SECONDS:
             with naming('every node failed'), naming(self.nodes[0].url):
                 raise errors[self.nodes[0]]
@@ -1975,7 +2138,8 @@ def start_cursor(trust, namespace, first, checkpoint):
     if checkpoint is None or checkpoint['height'] >= first:
         checkpoint = trust.checkpoint_at({'height': 0, 'id': trust.hash, 'time': trust.genesis['time']})
     position = {'from': first, 'number': 1, 'next': {'height': first, 'index': 0}}
-    return {'type': 'diseq/1/cursor', 'namespace': namespace, **position, 'checkpoint': checkpoint}
+    subject = {'namespace': '', 'namespaces': namespace} if isinstance(namespace, list) else {'namespace': namespace}
+    return {'type': 'diseq/1/cursor', **subject, **position, 'checkpoint': checkpoint}
 
 
 def time_of(since) -> int:
@@ -1990,12 +2154,13 @@ def time_of(since) -> int:
 
 def demand_cursor(trust, namespace, cursor):
     names = ['type', 'namespace', 'from', 'number', 'next', 'checkpoint'] + ['pin'] * has(cursor, 'pin')
-    kind, name, first, number, following, own, *pin = fields(cursor, names)
+    kind, name, first, number, following, own, *pin = fields(cursor, names + ['namespaces'] * has(cursor, 'namespaces'))[: len(names)]
+    demand(name == '' or 'namespaces' not in cursor, 'malformed', 'it has both a namespace and a selection')
     demand(kind == 'diseq/1/cursor', 'other-type')
     anchor = trust.with_checkpoint(own).checkpoint
     first, number, height, _ = (integer_of(each, MAX_INTEGER) for each in [first, number, *fields(following, ['height', 'index'])])
     demand(1 <= first <= height and number >= 1 and anchor['height'] < height, 'malformed', 'its position was changed')
-    demand(name == namespace, 'other-namespace', 'it is of %s' % quoted(str(name)))
+    demand_subject(subject_in(cursor), namespace)
     for pin_height, pin_id in (fields(each, ['height', 'id']) for each in pin):
         integer_of(pin_height, MAX_INTEGER)
         hex_of(pin_id, 32)
@@ -2039,7 +2204,7 @@ def demand_consistent(cursor: dict, anchor: Trust, given: Trust) -> None:
 async def tied_page(attempt: Attempt, anchor: Trust, namespace: str, start: int, last, pins: list, paging: Paging):
     """The node's next page, and the ends of the pages that link it to the pins; None if it lacks any of them. Former
     validators could have signed the page, so it counts only with those links (N4)."""
-    stops = [pin.height for pin in pins if not pin.is_passable or anchor.newest.protocol >= PROTOCOL_OF_SPANS]
+    stops = [pin.height for pin in pins if not pin.is_passable or may_jump(anchor, namespace)]
     # Pages that are read twice must end at the same blocks both times.
     page = await attempt.node.page(anchor, namespace, start, min([last, *stops]), attempt, None if pins else paging)
     if page is None:
@@ -2060,13 +2225,14 @@ async def tied_page(attempt: Attempt, anchor: Trust, namespace: str, start: int,
 
 class Consumer:
     """Reads a namespace page by page: `next_page`, then all of its `items`. Nothing runs between these calls. The
-    arguments are those of `consume`."""
+    arguments are those of `consume`, and `namespace` may be a list from `subject_of`."""
 
     def __init__(self, trust, nodes, namespace, cursor, first, last, senders, checkpoint, on_failure, since=None) -> None:
         demand(nodes, 'malformed', 'expected at least one node')
         self.given = given = None if checkpoint is None else trust.with_checkpoint(checkpoint)
-        with naming('namespace'):
-            namespace_of(namespace)
+        if not isinstance(namespace, list):
+            with naming('namespace'):
+                namespace_of(namespace)
         # `begin` finds such a start, and moves the cursor there.
         self.starts_latest, self.since = cursor is None and first == 'latest', time_of(since or 0) * (cursor is None)
         cursor = start_cursor(trust, namespace, 1 if self.starts_latest else first, checkpoint) if cursor is None else cursor
@@ -2080,6 +2246,8 @@ class Consumer:
         self.watched, self.failover, self.paging = watching_lag(trust, self.known), Failover(nodes, on_failure), Paging()
         # The first page must lead through all pins. The ends of the pages in between are then trusted too, the nearest last.
         self.start, self.pins, self.ahead = None, [], []
+        # A name may end in `*`, but one without messages was probably meant as a pattern.
+        self.may_be_mistaken = isinstance(namespace, str) and namespace.endswith('*') and cursor['number'] == 1
         # The lag in the last progress item.
         self.lag = None
 
@@ -2143,6 +2311,10 @@ class Consumer:
             return tied_page(attempt, self.anchor, self.namespace, self.start, self.last, self.pins, self.paging)
 
         page, ends = await self.failover.first_answer(self.watched(ask), self.lag != 0 and (Page(self.anchor, [], 0), []))
+        if self.may_be_mistaken and not any(block.messages for block in page.blocks):
+            why = '%s is read as a name, and has no messages so far; for a pattern, use "namespaces"' % quoted(self.namespace)
+            self.failover.on_failure(self.failover.nodes[self.failover.turn].url, Refused('no-pattern', why))
+        self.may_be_mistaken = False
         if not page.blocks:
             return page
         self.ahead += reversed(ends)
@@ -2163,13 +2335,16 @@ class Consumer:
             self.anchor, self.start = self.trust.with_checkpoint(checkpoint), checkpoint['height'] + 1
 
 
-def consume(trust, nodes, namespace, cursor=None, first=1, last=math.inf, senders=None, checkpoint=None, on_failure=None, since=None):
+def consume(trust, nodes, namespace=None, cursor=None, first=1, last=math.inf, senders=None, checkpoint=None, on_failure=None, since=None, *, namespaces=None):
     """Yields the items of a namespace as dicts, like `consume` of diseq/light. Store each item's cursor in the same
     transaction as its effects. `trust` is from read_genesis, `senders` from read_senders; `nodes` are URLs or Nodes;
     `cursor` and `checkpoint` are parsed JSON; `first` and `last` are heights or 'latest'; `since` is as for time_of.
-    Raises Refused."""
+    Instead of `namespace`, `namespaces` lists names in which a final `*` matches any rest. Raises Refused."""
     import asyncio
 
+    with naming('namespace'):
+        demand(not isinstance(namespace, list), 'malformed', 'expected one name; pass a list as "namespaces"')
+    namespace = subject_of(namespace, namespaces)
     nodes, failures = [each if isinstance(each, Node) else Node(each) for each in nodes], queue.SimpleQueue()
     consumer = Consumer(trust, nodes, namespace, cursor, first, last, senders, checkpoint, lambda *failure: failures.put(failure), since)
 
@@ -2221,7 +2396,7 @@ def items_of(page, cursor, senders):
             item = {'number': cursor['number'], 'height': height, 'index': index}
             if 'reason' in verdict and senders is not None:
                 sender = {'sender': unlisted['sender']} if 'sender' in unlisted else {}
-                item = {'kind': 'skipped', **item, 'id': message['id'].hex(), **sender, **verdict}
+                item = {'kind': 'skipped', **item, 'id': message['id'].hex(), 'namespace': message['namespace'], **sender, **verdict}
             else:
                 signed = {} if 'reason' in verdict else {**verdict, 'content': bytes.fromhex(verdict['content'])}
                 item = {'kind': 'message', **item, 'time': time, **message, 'id': message['id'].hex(), **signed}
@@ -2253,7 +2428,7 @@ def run_follow(arguments):
     description = 'Prints the items of a namespace as JSON, like "diseq follow --light --items", verified and without gaps.'
     parser = parser_of('follow', description)
     parser.add_argument('--genesis', required=True, metavar='FILE', help='the genesis file, from a trusted source')
-    parser.add_argument('--namespace', required=True, metavar='NAME')
+    add_subject_options(parser, 'the namespace to read')
     parser.add_argument('--node', required=True, action='append', metavar='URL', help='repeat it to fail over between nodes')
     tokens = 'lines of "URL TOKEN", reread after a rotation (DISEQ_TOKEN_FILE); or set DISEQ_TOKEN for one node'
     parser.add_argument('--token-file', default=os.environ.get('DISEQ_TOKEN_FILE') or None, metavar='FILE', help=tokens)
@@ -2264,6 +2439,7 @@ def run_follow(arguments):
     parser.add_argument('--since', type=time_option, metavar='TIME', help='without a cursor: start at this time, such as 2030-01-31T12:00:00Z')
     parser.add_argument('--to', dest='last', type=height_or_latest, default=math.inf, metavar='HEIGHT', help='stop after this block, or "latest"')
     options = parser.parse_args(arguments)
+    subject = subject_options(parser, options)
     demand_file_names(options, 'genesis', 'cursor', 'senders', 'checkpoint', 'token_file')
 
     @once_a_minute
@@ -2283,7 +2459,8 @@ def run_follow(arguments):
         file = options.cursor and stack.enter_context(CursorFile(options.cursor))
         cursor = read_file(options.cursor, read_object) if file and os.path.lexists(options.cursor) else None
         start = '\n' if ends_within_line(1) else ''
-        for item in consume(trust, nodes, options.namespace, cursor, options.first, options.last, senders, checkpoint, report, options.since):
+        arguments = cursor, options.first, options.last, senders, checkpoint, report, options.since
+        for item in consume(trust, nodes, subject.get('namespace'), *arguments, namespaces=subject.get('namespaces')):
             write_whole(1, start + json.dumps(item, separators=(',', ':'), default=base64_text) + '\n')
             if start:
                 print('diseq-verify: standard output ended with an incomplete line, which is left in place', file=sys.stderr)

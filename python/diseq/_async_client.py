@@ -6,7 +6,7 @@ import os
 import secrets
 import ssl
 import time
-from collections.abc import AsyncGenerator, AsyncIterable, Iterable, Iterator, Mapping
+from collections.abc import AsyncGenerator, AsyncIterable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from datetime import datetime
 from functools import cache, partial
@@ -22,7 +22,7 @@ from ._node import Node, Request
 from ._order import Order
 from ._outbox import LINGER_SECONDS, Outbox
 from ._proofs import Proofs
-from ._reading import Reading
+from ._reading import Reading, subject_of
 from ._session import Session
 from ._signing import Sender
 from ._submission import Stream, Submission
@@ -176,8 +176,9 @@ class AsyncClient:
 
     def consume(
         self,
-        namespace: str,
+        namespace: str | None = None,
         *,
+        namespaces: Sequence[str] | None = None,
         cursor: Cursor | None = None,
         first: int | Literal['latest'] = 1,
         since: datetime | int | None = None,
@@ -186,11 +187,14 @@ class AsyncClient:
     ) -> AsyncGenerator[Item, None]:
         """Yields a namespace's messages, verified and without gaps. Store each item's cursor with its effects.
 
+        Instead of `namespace`, `namespaces` selects several in the chain's order: up to 32 names, in which a final `*`
+        matches any rest.
+
         Starts after `cursor`; or else at block `first`, after the `'latest'` one, or at the time `since`, which is a
         datetime with a time zone or an item's `time`. Ends after block `last`, or else waits for more until `close`.
         `senders` is the path of a list of senders; the messages of all others are then `Skipped`.
         """
-        reading = self._reading(namespace, cursor, first, since, last, senders)
+        reading = self._reading(subject_of(namespace, namespaces), cursor, first, since, last, senders)
 
         async def items() -> AsyncGenerator[Item, None]:
             while page := await self._next_page(reading):
@@ -226,7 +230,7 @@ class AsyncClient:
 
     def _reading(
         self,
-        namespace: str,
+        subject: str | list[str],
         cursor: Cursor | None,
         first: int | Literal['latest'],
         since: datetime | int | None,
@@ -234,7 +238,7 @@ class AsyncClient:
         senders: str | os.PathLike[str] | None,
     ) -> Reading:
         trust = self._require_proofs('consume').trust
-        return Reading(trust, self._nodes, lambda: self._close_count, namespace, cursor, first, since, last, senders)
+        return Reading(trust, self._nodes, lambda: self._close_count, subject, cursor, first, since, last, senders)
 
     async def _next_page(self, reading: Reading) -> Iterator[Item] | None:
         return await reading.next_page(self._session().calls)

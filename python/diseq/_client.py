@@ -3,7 +3,7 @@
 import math
 import os
 import ssl
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from datetime import datetime
 from typing import Any, Literal
 
@@ -12,6 +12,7 @@ from ._background import background
 from ._errors import waiting
 from ._items import Cursor, Item
 from ._messages import Message, Position, Sent, require_message
+from ._reading import subject_of
 from ._signing import Sender
 from ._submission import Stream, Submission
 from ._verify import Trust
@@ -135,8 +136,9 @@ class Client:
 
     def consume(
         self,
-        namespace: str,
+        namespace: str | None = None,
         *,
+        namespaces: Sequence[str] | None = None,
         cursor: Cursor | None = None,
         first: int | Literal['latest'] = 1,
         since: datetime | int | None = None,
@@ -145,11 +147,14 @@ class Client:
     ) -> Iterator[Item]:
         """Yields a namespace's messages, verified and without gaps. Store each item's cursor with its effects.
 
+        Instead of `namespace`, `namespaces` selects several in the chain's order: up to 32 names, in which a final `*`
+        matches any rest.
+
         Starts after `cursor`; or else at block `first`, after the `'latest'` one, or at the time `since`, which is a
         datetime with a time zone or an item's `time`. Ends after block `last`, or else waits for more until `close`.
         `senders` is the path of a list of senders; the messages of all others are then `Skipped`.
         """
-        reading = self._core._reading(namespace, cursor, first, since, last, senders)
+        reading = self._core._reading(subject_of(namespace, namespaces), cursor, first, since, last, senders)
 
         def items() -> Iterator[Item]:
             while page := background().run(self._core._next_page(reading)):

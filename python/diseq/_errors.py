@@ -93,6 +93,7 @@ _CLASS_OF_REASON: dict[str, type[Error]] = {
     'bad-reply': UnavailableError,
     'denied': DeniedError,
     'pruned': RefusedError,
+    'too-old': RefusedError,
 }
 
 

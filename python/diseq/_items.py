@@ -12,7 +12,7 @@ class Entry:
     """The next message of the namespace."""
 
     number: int
-    """Counts the namespace's messages from 1, without gaps."""
+    """Counts the selected messages from 1, without gaps."""
     height: int
     index: int
     time: int
@@ -43,6 +43,7 @@ class Skipped:
     cursor: Cursor = field(repr=False)
     # Programs construct, match and compare items by the fields above.
     id: str = field(default='', kw_only=True, compare=False)
+    namespace: str = field(default='', kw_only=True, compare=False)
     sender: str | None = field(default=None, kw_only=True, compare=False)
     """The public key, if the message is validly signed."""
 
@@ -67,7 +68,8 @@ def item_of(item: dict[str, Any]) -> Item:
         return Progress(item['height'], item['time'], item['cursor'], lag=item.get('lag'))
     if item['kind'] == 'skipped':
         position = item['number'], item['height'], item['index']
-        return Skipped(*position, item['reason'], item['cursor'], id=item['id'], sender=item.get('sender'))
+        message = {'id': item['id'], 'namespace': item['namespace'], 'sender': item.get('sender')}
+        return Skipped(*position, item['reason'], item['cursor'], **message)
     same = ('number', 'height', 'index', 'time', 'id', 'namespace', 'data', 'timestamp', 'cursor')
     return Entry(
         **{name: item[name] for name in same},

@@ -3,7 +3,7 @@
 import logging
 import math
 import os
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from datetime import datetime
 from functools import partial
 from typing import Any, Literal
@@ -19,6 +19,17 @@ from ._tasks import Calls
 from ._verify import Trust
 
 
+def subject_of(namespace: str | None, namespaces: Sequence[str] | None) -> str | list[str]:
+    """A namespace, or a selection in its canonical form."""
+    if namespaces is None:
+        require_namespace(namespace)
+    elif isinstance(namespaces, str | bytes):
+        raise TypeError(f'namespaces: expected a list of names, got {type(namespaces).__name__}')
+    with reading_arguments():
+        subject: str | list[str] = diseq_verify.subject_of(namespace, None if namespaces is None else list(namespaces))
+    return subject
+
+
 class Reading:
     """Nothing runs between two pages, so the next one may be read on another event loop, as after a fork."""
 
@@ -27,14 +38,13 @@ class Reading:
         trust: Trust,
         nodes: list[Node],
         close_count: Callable[[], int],
-        namespace: str,
+        subject: str | list[str],
         cursor: Cursor | None,
         first: int | Literal['latest'],
         since: datetime | int | None,
         last: int | Literal['latest'] | None,
         senders: str | os.PathLike[str] | None,
     ) -> None:
-        require_namespace(namespace)
         is_first_valid = first == 'latest' or (isinstance(first, int) and first >= 0)
         if not is_first_valid or not (last in (None, 'latest') or isinstance(last, int)):
             raise ValueError("first and last: expected block heights, or 'latest'")
@@ -43,11 +53,9 @@ class Reading:
             raise TypeError(f"cursor: expected an item's cursor, got {type(cursor).__name__}; JSON needs json.loads")
         with reading_arguments():
             listed = None if senders is None else diseq_verify.read_file(os.fspath(senders), diseq_verify.read_senders)
-        if namespace.endswith('*') and not (cursor and cursor.get('number') != 1):
-            log(logging.WARNING, f'{namespace!r} is read as a name, not as a pattern')
         arguments = cursor, first, math.inf if last is None else last, listed, trust._checkpoint
         warn = diseq_verify.once_a_minute(_warn)
-        self._start = partial(diseq_verify.Consumer, trust._genesis, nodes, namespace, *arguments, warn, since)
+        self._start = partial(diseq_verify.Consumer, trust._genesis, nodes, subject, *arguments, warn, since)
         self._consumer: Any = None
         self._is_endless, self._close_count, self._closes_before = last is None, close_count, close_count()
 

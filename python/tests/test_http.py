@@ -100,11 +100,6 @@ class Http(unittest.TestCase):
             with self.assertRaisesRegex(diseq.UnavailableError, cause):
                 next(Client(address, trust=Trust(VECTORS['genesis'])).consume('log'))
 
-    def test_a_namespace_that_looks_like_a_pattern_gets_a_warning(self) -> None:
-        with self.assertLogs('diseq', 'WARNING') as logs:
-            Client('http://127.0.0.1:1', trust=Trust(VECTORS['genesis'])).consume('orders/*')
-        self.assertIn("'orders/*' is read as a name", logs.output[0])
-
     def test_a_token_file_without_the_url_is_named(self) -> None:
         folder = tempfile.TemporaryDirectory()
         self.addCleanup(folder.cleanup)
