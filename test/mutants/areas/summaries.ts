@@ -31,4 +31,32 @@ export default [
     patch: { file: 'proofs/make.ts', from: 'nested?.digest !== row.root', to: 'nested === undefined' },
     killedBy: 'NS8, NS9: span proofs yield',
   },
+  {
+    name: 'table-row-passes-for-a-span-leaf',
+    patch: {
+      file: 'proofs/runs.ts',
+      from: "field === 'messages' && leaf.count === 0",
+      to: 'leaf.count === 0',
+    },
+    killedBy: 'NS11: whatever a selection proof is changed to',
+  },
+  {
+    name: 'run-starts-anywhere',
+    patch: { file: 'proofs/runs.ts', from: '(hasBefore || position === 0)', to: 'true' },
+    killedBy: 'NS11: whatever a selection proof is changed to',
+  },
+  {
+    name: 'run-ends-anywhere',
+    patch: { file: 'proofs/runs.ts', from: '(hasAfter || position + sides.length === size)', to: 'true' },
+    killedBy: 'NS11: whatever a selection proof is changed to',
+  },
+  {
+    name: 'prefix-needs-no-neighbors',
+    patch: {
+      file: 'proofs/runs.ts',
+      from: '!pattern.isPrefix && matchCount > 0',
+      to: 'matchCount > 0 && sides.length === 1',
+    },
+    killedBy: 'NS11: whatever a selection proof is changed to',
+  },
 ] satisfies Mutant[]

@@ -70,15 +70,26 @@ class Table {
     const isThere = this.rows[position]?.name.equals(name) === true
     const first = isThere ? position : Math.max(0, position - 1)
     const shown = this.rows.slice(first, position + 1)
-    const siblings = this.tree.siblings(first, first + shown.length - 1)
-    const path = siblings.sort((a, b) => a.level - b.level).map(({ root }) => hex(root))
-    const neighbours = shown.map(({ name, count, root }) => ({
-      namespace: String(name),
-      count,
-      root: hex(root),
-    }))
-    return isThere ? { position, path } : { position, neighbours, path }
+    const path = this.pathOf(first, shown.length)
+    return isThere ? { position, path } : { position, neighbours: shown.map(rowJson), path }
   }
+
+  pathOf(first: number, count: number): string[] {
+    const siblings = this.tree.siblings(first, first + count - 1)
+    return siblings.sort((a, b) => a.level - b.level).map(({ root }) => hex(root))
+  }
+}
+
+function rowJson({ name, count, root }: Row) {
+  return { namespace: String(name), count, root: hex(root) }
+}
+
+/** The tree of one step, from which any run can be built. */
+export interface StepTree {
+  readonly summary: object | undefined
+  /** `open` is missing for the leaf of a span. */
+  readonly leaves: readonly { readonly closed: ReturnType<typeof rowJson>; readonly open?: object }[]
+  readonly pathOf: (first: number, count: number) => string[]
 }
 
 export interface SpanChainOptions {
@@ -149,6 +160,28 @@ export class SpanChain {
       if (isLast) return { type: 'diseq/1/span-proof', namespace, headers, finalization, blocks }
       height = span?.end ?? height + 1
     }
+  }
+
+  /** The headers that `prove` takes, and the tree of each step. */
+  trees(from: number, to: number, levels = 5) {
+    const { headers, finalization, blocks } = this.prove('none', from, to, { levels })
+    let height = from
+    const trees = blocks.map(({ summary }: { summary?: { level: number } }): StepTree => {
+      const own = height
+      const span = this.#spans.find(({ first, level }) => first === own && level === summary?.level)
+      const table = span?.table ?? this.#block(own).table
+      height = span?.end ?? own + 1
+      const leaves = table.rows.map(rowJson).map((closed) => {
+        const { namespace, count } = closed
+        if (span !== undefined)
+          return { closed, open: { namespace, entries: this.#entries(namespace, span)[0] } }
+        return count === 0
+          ? { closed }
+          : { closed, open: { namespace, messages: this.#shown(own, namespace) } }
+      })
+      return { summary, leaves, pathOf: (first, count) => table.pathOf(first, count) }
+    })
+    return { headers, finalization, trees }
   }
 
   final(height: number, isSigned = true) {
