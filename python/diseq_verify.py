@@ -1482,7 +1482,7 @@ DEMOTION_SECONDS = INVALID_SECONDS = 30
 # How long to wait for nodes that are catching up, and for nodes that lack a trusted block without knowing it.
 CATCH_UP_SECONDS, LAG_SECONDS = 10, 3
 # How long one node holds a request for the next block, and the longest pause in asking the others meanwhile.
-HOLD_SECONDS, CROSS_CHECK_SECONDS = 20, 10
+HOLD_SECONDS = CROSS_CHECK_SECONDS = 10
 # How long a node keeps the first turn, and how long the search for the latest block waits for nodes that are overloaded.
 TURN_SECONDS, OVERLOAD_SECONDS = 10, 60
 # How long a token that has stopped working may take to be replaced, in its file and on the node.

@@ -10,9 +10,12 @@ import gc
 import logging
 import os
 import selectors
+import sys
 import threading
 from collections import deque
+from collections.abc import Callable
 from contextlib import suppress
+from functools import partial
 from queue import Empty, SimpleQueue
 from typing import TypeVar
 
@@ -25,7 +28,6 @@ _logger = logging.getLogger('diseq')
 
 # A signal that reaches another thread does not interrupt a wait, so waits are short.
 _WAKE_SECONDS = 0.25
-_UNWIND_SECONDS = 0.25
 
 
 class _ThreadState(threading.local):
@@ -34,9 +36,9 @@ class _ThreadState(threading.local):
 
 
 _thread = _ThreadState()
-# By process and by the loop of the calling thread, if any. A child keeps its parent's, whose finalizers would close
-# connections that the parent still uses.
-_backgrounds: dict[tuple[int, 'Background | None'], 'Background'] = {}
+# By process, the loop of the calling thread if any, and whether Python is shutting down.
+# A child keeps its parent's, whose finalizers would close connections that the parent still uses.
+_backgrounds: dict[tuple[int, 'Background | None', bool], 'Background'] = {}
 
 
 def log(level: int, text: str) -> None:
@@ -48,7 +50,7 @@ def log(level: int, text: str) -> None:
 
 def background() -> 'Background':
     """The garbage collector may run a finalizer on the loop's own thread. If that calls the client, it gets another."""
-    key = os.getpid(), _thread.running
+    key = os.getpid(), _thread.running, sys.is_finalizing()
     if key not in _backgrounds:
         new = Background()
         if _backgrounds.setdefault(key, new) is not new:
@@ -63,45 +65,53 @@ class Background:
         self.loop = asyncio.SelectorEventLoop(poll())
         self.records: deque[tuple[int, str]] = deque(maxlen=1_000)
         self._process = os.getpid()
-        self._without_thread: threading.Lock | None = None
+        # Python runs no other thread during its last finalizers, and 3.12.1 starts none in `atexit`. The callers then
+        # take turns at running the loop.
+        self._without_thread = None if not sys.is_finalizing() and self._start_thread() else threading.Lock()
+
+    def run(self, work: Work[T]) -> T:
+        """Blocks until the work has ended. An interruption, such as Ctrl-C, cancels it."""
+        tasks: list[asyncio.Task[T]] = []
+
+        def start(on_end: Callable[[], object]) -> None:
+            tasks.append(self.loop.create_task(work))
+            tasks[0].add_done_callback(ignore_outcome)
+            tasks[0].add_done_callback(lambda _: on_end())
+
+        self.block(start, lambda: [each.cancel() for each in tasks])
+        return tasks[0].result()
+
+    def block(self, start: Callable[[Callable[[], object]], object], cancel: Callable[[], object]) -> None:
+        """Runs `start` on the loop, and waits until that calls its argument. An interruption runs `cancel` there."""
+        ended: SimpleQueue[None] = SimpleQueue()
+        try:
+            self.loop.call_soon_threadsafe(start, partial(ended.put, None))
+            while not self._has_ended(ended):
+                self._emit_records()
+                if os.getpid() != self._process:
+                    raise AbortedError('the process was forked during the call', code='aborted')
+        except BaseException:
+            self.loop.call_soon_threadsafe(cancel)
+            self._has_ended(ended)
+            raise
+        self._emit_records()
+
+    def _start_thread(self) -> bool:
         try:
             threading.Thread(target=self._serve, name='diseq', daemon=True).start()
         except RuntimeError:
             if threading.main_thread().is_alive():
                 raise
-            # Python 3.12.1 starts no thread in `atexit`, so the callers take turns at running the loop.
-            self._without_thread = threading.Lock()
-
-    def run(self, work: Work[T]) -> T:
-        """Blocks until the work has ended. An interruption, such as Ctrl-C, cancels it."""
-        ended: SimpleQueue[asyncio.Task[T]] = SimpleQueue()
-        tasks: list[asyncio.Task[T]] = []
-
-        def start() -> None:
-            tasks.append(self.loop.create_task(work))
-            tasks[0].add_done_callback(ended.put)
-
-        task = None
-        try:
-            self.loop.call_soon_threadsafe(start)
-            while (task := self._next(ended, _WAKE_SECONDS)) is None:
-                self._emit_records()
-                if os.getpid() != self._process:
-                    raise AbortedError('the process was forked during the call', code='aborted')
-        except BaseException:
-            self.loop.call_soon_threadsafe(lambda: [each.cancel() for each in tasks])
-            if task := task or self._next(ended, _UNWIND_SECONDS):
-                ignore_outcome(task)
-            raise
-        self._emit_records()
-        return task.result()
+            return False
+        return True
 
     def _serve(self) -> None:
         _thread.running = self
         self.loop.run_forever()
         self.loop.close()
 
-    def _next(self, ended: SimpleQueue[asyncio.Task[T]], seconds: float) -> asyncio.Task[T] | None:
+    def _has_ended(self, ended: SimpleQueue[None]) -> bool:
+        seconds = _WAKE_SECONDS
         if self._without_thread and self._without_thread.acquire(blocking=False):
             try:
                 _thread.running, seconds = self, 0
@@ -112,8 +122,9 @@ class Background:
                 _thread.running = None
                 self._without_thread.release()
         with suppress(Empty):
-            return ended.get(timeout=seconds)
-        return None
+            ended.get(timeout=seconds)
+            return True
+        return False
 
     def _emit_records(self) -> None:
         # A handler that sends its records with the client would otherwise never finish while a node fails.

@@ -3,7 +3,8 @@
 import math
 import os
 import ssl
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+import sys
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from datetime import datetime
 from typing import Any, Literal
 
@@ -62,7 +63,9 @@ class Client:
 
         Messages that are under way get half a second. A consumer without `last` ends without an error.
         """
-        background().run(self._core.close())
+        # No other call can be running by then.
+        if not sys.is_finalizing():
+            background().run(self._core.close())
 
     def send(self, message: Message, *, timeout: float = math.inf) -> Sent:
         """Returns once the message is on a node's disk. It becomes final after the earlier ones of its namespace."""
@@ -170,5 +173,14 @@ class Client:
 
     def _send(self, submission: Submission) -> list[Sent]:
         thread = background()
+        outbox = self._core._session(thread.loop).outbox
+
+        def start(on_end: Callable[[], object]) -> None:
+            submission.on_end = on_end
+            outbox.complete(submission)
+
         with submission:
-            return thread.run(self._core._session(thread.loop).outbox.send(submission))
+            thread.block(start, lambda: outbox.end(submission))
+            if submission.error:
+                raise submission.error
+        return submission.sent

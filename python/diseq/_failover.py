@@ -3,6 +3,7 @@
 import asyncio
 import logging
 import math
+import sys
 import time
 from collections.abc import Awaitable, Callable, Iterator, Sequence
 from dataclasses import dataclass
@@ -15,6 +16,11 @@ from ._background import log
 from ._errors import BusyError, DeniedError, Error, RefusedError, UnavailableError, VerificationError
 from ._node import Node, Request
 from ._tasks import Sharing
+
+if sys.version_info >= (3, 11):
+    from asyncio import timeout
+else:
+    from async_timeout import timeout
 
 T = TypeVar('T')
 
@@ -143,18 +149,24 @@ class Failover:
 
     async def _respond_watched(self, node: Node, request: Request) -> Response:
         """Abandons the request if the node is frozen or stalled while another one is not."""
-        task = asyncio.create_task(node.respond(request))
-        tasks: list[asyncio.Task[Any]] = [task]
+        loop = asyncio.get_running_loop()
+        watch: list[asyncio.Task[str]] = []
+
+        async def abandon_if_failed() -> str:
+            why = await self._await_failure(node)
+            limit.reschedule(loop.time())
+            return why
+
+        timer = loop.call_later(_SILENCE_SECONDS, lambda: watch.append(loop.create_task(abandon_if_failed())))
         try:
-            await asyncio.wait(tasks, timeout=_SILENCE_SECONDS)
-            if not task.done():
-                tasks.append(asyncio.create_task(self._await_failure(node)))
-                await asyncio.wait(tasks, return_when=asyncio.FIRST_COMPLETED)
-            if task.done():
-                return task.result()
-            raise UnavailableError(f'{node.url} {tasks[1].result()}', code='unreachable', node=node.url)
+            async with timeout(None) as limit:
+                return await node.respond(request)
+        except asyncio.TimeoutError:
+            raise UnavailableError(f'{node.url} {watch[0].result()}', code='unreachable', node=node.url) from None
         finally:
-            await stop(tasks)
+            timer.cancel()
+            if watch:
+                await stop(watch)
 
     async def _await_failure(self, node: Node) -> str:
         # Only a comparison shows that the node is at fault, and not the line or the whole network.

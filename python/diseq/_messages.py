@@ -95,9 +95,14 @@ def encode(message: Message) -> bytes:
 
 
 def to_json(message: Message) -> dict[str, object]:
-    fields = {'namespace': message.namespace, 'timestamp': message.timestamp or None, 'expiresAt': message.expires_at}
-    given = {name: value for name, value in fields.items() if value is not None}
-    return {'data': base64.b64encode(message.data).decode(), **given}
+    fields: dict[str, object] = {'data': base64.b64encode(message.data).decode()}
+    if message.namespace is not None:
+        fields['namespace'] = message.namespace
+    if message.timestamp:
+        fields['timestamp'] = message.timestamp
+    if message.expires_at is not None:
+        fields['expiresAt'] = message.expires_at
+    return fields
 
 
 def size_of(message: Message) -> int:

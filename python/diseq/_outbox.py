@@ -40,16 +40,22 @@ class Outbox:
 
     async def send(self, submission: Submission) -> list[Sent]:
         """Sends all that the submission has, and ends it. Cancellation withdraws what no request has taken."""
-        submission.is_complete = True
-        await self.flush(submission)
-        self.end(submission)
+        self.complete(submission)
+        await self._await_sent(submission, math.inf)
         return submission.sent
+
+    def complete(self, submission: Submission) -> None:
+        """Like `send`, for a caller that waits for `on_end`."""
+        submission.is_complete, submission.due_count = True, len(submission.sent) + len(submission.unsent)
+        self.advance(submission)
 
     async def flush(self, submission: Submission) -> None:
         submission.due_count = len(submission.sent) + len(submission.unsent)
+        self.advance(submission)
         await self._await_sent(submission, submission.due_count)
 
     async def room(self, stream: Stream) -> None:
+        self.advance(stream)
         await self._await_sent(stream, stream.awaited_count)
 
     async def salvage(self, stream: Stream, cause: BaseException) -> None:
@@ -68,7 +74,8 @@ class Outbox:
 
     def advance(self, submission: Submission) -> None:
         """Queues the submission's messages, now or once it has had time for more."""
-        if submission.has_ended:
+        if submission.has_ended or (submission.is_complete and not submission.unsent):
+            self.end(submission)
             return
         if submission not in self._running:
             left = submission.deadline - time.monotonic()
@@ -85,9 +92,10 @@ class Outbox:
         if submission.has_ended:
             return
         submission.error, submission.has_ended = error, True
-        for timer in self._running.pop(submission, None), submission.linger:
-            if timer:
-                timer.cancel()
+        if timer := self._running.pop(submission, None):
+            timer.cancel()
+        if submission.linger:
+            submission.linger.cancel()
         if submission in self._queue:
             del self._queue[submission]
             if self._pump and not self._queue:
@@ -104,16 +112,14 @@ class Outbox:
         if pump := self._pump:
             await asyncio.wait([pump], timeout=GRACE_SECONDS)
         for submission in running:
-            if submission.unsent or not submission.is_complete:
-                self.end(submission, aborted())
+            self.end(submission, aborted())
         await stop([pump] if pump and pump is not self._pump else [])
 
     async def resend_lost(self, node: Node, ids: Iterable[str], asked_at: float) -> None:
         async with self._turn:
             await self._order.resend_lost(node, ids, asked_at)
 
-    async def _await_sent(self, submission: Submission, count: int) -> None:
-        self.advance(submission)
+    async def _await_sent(self, submission: Submission, count: float) -> None:
         while len(submission.sent) < count and not submission.has_ended:
             submission.waiter = self._loop.create_future()
             try:
@@ -135,12 +141,11 @@ class Outbox:
             submission.patience = self._failover.patience(submission.deadline, submission.quota_timeout)
             self._queue[submission] = None
             if self._pump is None:
-                self._pump = self._loop.create_task(self._send_all())
+                # Not by the loop's factory, which may start it eagerly, before other calls of this turn can join.
+                self._pump = asyncio.Task(self._send_all(), loop=self._loop)
 
     async def _send_all(self) -> None:
         try:
-            # Calls that begin in this turn of the loop join the request, even if tasks start eagerly.
-            await asyncio.sleep(0)
             while self._queue:
                 self._last_request = []
                 try:
@@ -190,6 +195,7 @@ class Outbox:
                 # A long submission takes turns with the others.
                 del self._queue[submission]
                 self.advance(submission)
+                submission.wake()
             start += len(part)
 
     def _next_request(self) -> _Parts:

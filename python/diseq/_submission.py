@@ -45,15 +45,13 @@ class Submission:
 
     def acknowledge(self, count: int, duplicates: set[str], start: int) -> None:
         """For its first `count` unsent messages, which were at `start` in their request."""
-        # A repeated message may be a duplicate only of its own first attempt.
-        self.sent += [
-            Sent(message.id, bool(duplicates) and at >= self.delivered_count and str(start + at) in duplicates)
-            for at, message in enumerate(self.unsent[:count])
-        ]
+        for at in range(count):
+            # A repeated message may be a duplicate only of its own first attempt.
+            is_duplicate = bool(duplicates) and at >= self.delivered_count and str(start + at) in duplicates
+            self.sent.append(Sent(self.unsent[at].id, is_duplicate))
         del self.unsent[:count]
         self.delivered_count, self.posted_count = max(0, self.delivered_count - count), 0
         self.max_submissions = MAX_REQUEST_MESSAGES
-        self.wake()
 
     def wake(self) -> None:
         if self.waiter and not self.waiter.done():

@@ -138,6 +138,18 @@ class Programs(unittest.TestCase):
                 self.finish()
                 self.assertEqual(self.node.stored, [b'late'])
 
+    def test_a_finalizer_sends_after_all_threads_have_stopped(self) -> None:
+        self.start("""
+            class Service:
+                def __del__(self, client=client, last=Message(b'last')):
+                    client.send(last)
+                    client.close()
+            send('first')
+            service = Service()
+        """)
+        self.finish()
+        self.assertEqual(self.node.stored, [b'first', b'last'])
+
     def test_threads_do_not_wait_out_each_others_timeouts(self) -> None:
         self.node.is_open.clear()
         self.start("""
