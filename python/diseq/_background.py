@@ -9,6 +9,7 @@ import asyncio
 import gc
 import logging
 import os
+import queue
 import selectors
 import sys
 import threading
@@ -16,7 +17,6 @@ from collections import deque
 from collections.abc import Callable
 from contextlib import suppress
 from functools import partial
-from queue import Empty, SimpleQueue
 from typing import TypeVar
 
 from ._errors import AbortedError
@@ -30,44 +30,45 @@ _logger = logging.getLogger('diseq')
 _WAKE_SECONDS = 0.25
 
 
-class _ThreadState(threading.local):
-    running: 'Background | None' = None
-    is_logging = False
-
-
-_thread = _ThreadState()
+# Threads are told apart by `_this_thread`, and `queue` is used by its full name, because gevent may patch both modules
+# after this one has been imported.
+_loop_of_thread: dict[tuple[int, int], 'Background'] = {}
+_logging_threads: set[tuple[int, int]] = set()
 # By process, the loop of the calling thread if any, and whether Python is shutting down.
 # A child keeps its parent's, whose finalizers would close connections that the parent still uses.
-_backgrounds: dict[tuple[int, 'Background | None', bool], 'Background'] = {}
+_Key = tuple[int, 'Background | None', bool]
+_backgrounds: dict[_Key, 'Background'] = {}
+
+
+def _this_thread() -> tuple[int, int]:
+    return os.getpid(), threading.get_ident()
 
 
 def log(level: int, text: str) -> None:
-    if _thread.running:
-        _thread.running.records.append((level, text))
+    if running := _loop_of_thread.get(_this_thread()):
+        running.records.append((level, text))
     else:
         _logger.log(level, '%s', text)
 
 
 def background() -> 'Background':
     """The garbage collector may run a finalizer on the loop's own thread. If that calls the client, it gets another."""
-    key = os.getpid(), _thread.running, sys.is_finalizing()
-    if key not in _backgrounds:
-        new = Background()
-        if _backgrounds.setdefault(key, new) is not new:
-            new.loop.call_soon_threadsafe(new.loop.stop)
-    return _backgrounds[key]
+    key = os.getpid(), _loop_of_thread.get(_this_thread()), sys.is_finalizing()
+    return _backgrounds.get(key) or _backgrounds.setdefault(key, Background(key))
 
 
 class Background:
-    def __init__(self) -> None:
+    def __init__(self, key: _Key) -> None:
         # A fork shares an epoll instance with its parent. `poll` has no state in the kernel.
         poll = getattr(selectors, 'PollSelector', selectors.SelectSelector)
         self.loop = asyncio.SelectorEventLoop(poll())
         self.records: deque[tuple[int, str]] = deque(maxlen=1_000)
-        self._process = os.getpid()
+        self._key, self._process = key, os.getpid()
         # Python runs no other thread during its last finalizers, and 3.12.1 starts none in `atexit`. The callers then
         # take turns at running the loop.
-        self._without_thread = None if not sys.is_finalizing() and self._start_thread() else threading.Lock()
+        self._without_thread: threading.Lock | None = None
+        if sys.is_finalizing() or not self._start_thread():
+            self._without_thread = threading.Lock()
 
     def run(self, work: Work[T]) -> T:
         """Blocks until the work has ended. An interruption, such as Ctrl-C, cancels it."""
@@ -83,7 +84,7 @@ class Background:
 
     def block(self, start: Callable[[Callable[[], object]], object], cancel: Callable[[], object]) -> None:
         """Runs `start` on the loop, and waits until that calls its argument. An interruption runs `cancel` there."""
-        ended: SimpleQueue[None] = SimpleQueue()
+        ended: queue.SimpleQueue[None] = queue.SimpleQueue()
         try:
             self.loop.call_soon_threadsafe(start, partial(ended.put, None))
             while not self._has_ended(ended):
@@ -106,33 +107,35 @@ class Background:
         return True
 
     def _serve(self) -> None:
-        _thread.running = self
-        self.loop.run_forever()
+        # Several callers may have made one at the same time.
+        if _backgrounds.setdefault(self._key, self) is self:
+            _loop_of_thread[_this_thread()] = self
+            self.loop.run_forever()
         self.loop.close()
 
-    def _has_ended(self, ended: SimpleQueue[None]) -> bool:
+    def _has_ended(self, ended: 'queue.SimpleQueue[None]') -> bool:
         seconds = _WAKE_SECONDS
         if self._without_thread and self._without_thread.acquire(blocking=False):
             try:
-                _thread.running, seconds = self, 0
+                _loop_of_thread[_this_thread()], seconds = self, 0
                 self.loop.run_until_complete(asyncio.sleep(0.005))
                 # The process is exiting. As with a daemon thread, its open connections need no finalizers.
                 gc.freeze()
             finally:
-                _thread.running = None
+                del _loop_of_thread[_this_thread()]
                 self._without_thread.release()
-        with suppress(Empty):
+        with suppress(queue.Empty):
             ended.get(timeout=seconds)
             return True
         return False
 
     def _emit_records(self) -> None:
         # A handler that sends its records with the client would otherwise never finish while a node fails.
-        if self.records and not _thread.is_logging:
+        if self.records and _this_thread() not in _logging_threads:
             try:
-                _thread.is_logging = True
+                _logging_threads.add(_this_thread())
                 with suppress(IndexError):
                     for _ in range(len(self.records)):
                         log(*self.records.popleft())
             finally:
-                _thread.is_logging = False
+                _logging_threads.discard(_this_thread())
