@@ -17,11 +17,6 @@ from ._errors import BusyError, DeniedError, Error, RefusedError, UnavailableErr
 from ._node import Node, Request
 from ._tasks import Sharing
 
-if sys.version_info >= (3, 11):
-    from asyncio import timeout
-else:
-    from async_timeout import timeout
-
 T = TypeVar('T')
 
 POLL_SECONDS = 0.25
@@ -149,19 +144,22 @@ class Failover:
 
     async def _respond_watched(self, node: Node, request: Request) -> Response:
         """Abandons the request if the node is frozen or stalled while another one is not."""
-        loop = asyncio.get_running_loop()
+        loop, caller = asyncio.get_running_loop(), asyncio.current_task()
+        assert caller is not None
         watch: list[asyncio.Task[str]] = []
 
         async def abandon_if_failed() -> str:
             why = await self._await_failure(node)
-            limit.reschedule(loop.time())
+            caller.cancel()
             return why
 
         timer = loop.call_later(_SILENCE_SECONDS, lambda: watch.append(loop.create_task(abandon_if_failed())))
         try:
-            async with timeout(None) as limit:
-                return await node.respond(request)
-        except asyncio.TimeoutError:
+            return await node.respond(request)
+        except asyncio.CancelledError:
+            is_abandoned = watch and watch[0].done() and not watch[0].cancelled()
+            if not is_abandoned or (sys.version_info >= (3, 11) and caller.uncancel()):
+                raise
             raise UnavailableError(f'{node.url} {watch[0].result()}', code='unreachable', node=node.url) from None
         finally:
             timer.cancel()
