@@ -135,7 +135,7 @@ class Offline(unittest.TestCase):
                 self.assertNotIn('secret', str(caught.exception))
 
     def test_items_are_constructed_matched_and_compared_by_their_released_fields(self) -> None:
-        position = {'number': 1, 'height': 2, 'index': 3, 'cursor': {}}
+        position = {'number': 1, 'height': 2, 'index': 3, 'namespace': 'log', 'cursor': {}}
         skipped = item_of({'kind': 'skipped', **position, 'reason': 'unlisted', 'id': 'ab', 'sender': 'cd'})
         progress = item_of({'kind': 'progress', 'height': 2, 'time': 5, 'lag': 7, 'cursor': {}})
         self.assertEqual((skipped.id, skipped.sender, progress.lag), ('ab', 'cd', 7))
