@@ -89,7 +89,7 @@ export default [
   {
     name: 'late-download-not-hedged',
     patch: { file: 'sync/race.ts', from: 'const isLate = dueMs <= nowMs &&', to: 'const isLate = false &&' },
-    killedBy: 'state sync is not held up by slow peers',
+    killedBy: 'a source that stalls is hedged',
   },
   {
     name: 'other-sources-never-tried',

@@ -1,6 +1,7 @@
 // How downloads choose their source. Peers are 100 ms away, and time is virtual.
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
+import { Race, Sources } from '../../../src/sync/index.ts'
 import { isLong } from '../../support/extent.ts'
 import { type Manner, VirtualPeers } from '../../support/virtual-peers.ts'
 import { batchFetching, blockSync, type Download, repair, stateSync } from './downloads.ts'
@@ -98,6 +99,26 @@ test('a peer that pads its replies and answers ever later cannot stretch the wai
   const download = await repair(8_000, 40)
   const { tookMs } = await run(download, [healthy])
   atMost(1.5, (await run(download, [creeping(), healthy])).tookMs, tookMs, 'time')
+})
+
+test('a source that stalls is hedged although trials are paused', async () => {
+  const world = new VirtualPeers([healthy, healthy])
+  const sources = new Sources({ clock: world.clock, roundTripMs: () => world.roundTripMs })
+  const hedged = Promise.withResolvers<void>()
+  const peers = [...world.manners.keys()]
+  const race = new Race(sources, {
+    candidates: () => peers,
+    async request(transfer) {
+      if (transfer.peer !== peers[0]) hedged.resolve()
+      for (let sentMs = 0; sentMs < 500; sentMs += 10)
+        await world.sleep(10).then(() => transfer.onBytes(10_000))
+      await world.sleep(60_000)
+    },
+  })
+  sources.pauseTrials(60_000)
+  race.advance()
+  const tookMs = await world.timeOf(hedged.promise)
+  assert.ok(tookMs > 500 && tookMs <= 500 + 2 * world.roundTripMs, `${tookMs} ms`)
 })
 
 test('block sync gets 256 small blocks per request, so distance does not halve its rate', async () => {
