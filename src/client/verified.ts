@@ -224,13 +224,14 @@ export class VerifiedClient {
   }
 
   /** Signs a message. Unless it has them, it gets a `timestamp` of its own, so that equal messages all count, and the
-   *  `expiresAt` of `expiry`. To retry, send the result again: signing again makes a second message.
+   *  `expiresAt` of `expiry`. To retry, send the result again: signing again makes a second message. Its `id` is that of
+   *  the consumer's item.
    *  @throws as `expiry` and `signMessage` */
   async sign(
     message: OutgoingMessage,
     sender: MessageSender,
     call?: Cancellable,
-  ): ReturnType<typeof signMessage> {
+  ): Promise<OutgoingMessage & { timestamp: number; expiresAt: number; id: MessageId }> {
     checkMessage(message)
     // The caller may reuse its buffer meanwhile.
     const own = {
@@ -239,7 +240,8 @@ export class VerifiedClient {
       timestamp: message.timestamp ?? this.#nonce++ >>> 0,
     }
     const expiresAt = own.expiresAt ?? (await this.#recentExpiry(call?.signal))
-    return signMessage({ trust: this.trust, sender, message: { ...own, expiresAt } })
+    const signed = await signMessage({ trust: this.trust, sender, message: { ...own, expiresAt } })
+    return { ...signed, id: idOf(signed, this.trust.sha256) }
   }
 
   /** Fetches the validator set changes that its nodes can prove, and resolves with the updated `trust`. Nodes that fail

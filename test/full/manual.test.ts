@@ -2,7 +2,7 @@
 // the order of a network's life, by people with a machine each. procedures/ has all other procedures.
 import { test } from 'node:test'
 import { Manual } from '../support/manual/manual.ts'
-import { lacksPythonClient } from '../support/python.ts'
+import { lacksPython } from '../support/python.ts'
 
 // python-package.test.ts follows the whole README, whose Python program needs the package registry.
 test('the README does what it says', async (t) => {
@@ -28,7 +28,7 @@ test('programs of the manual send, follow and verify, and the simulator runs', a
 })
 
 test('two companies keep an audit log, and an auditor checks it', {
-  skip: lacksPythonClient(),
+  skip: lacksPython(),
 }, async (t) => {
   const manual = await Manual.open(t, { people: ['reader'] })
   await manual.follow('docs/guides/audit-log.md')

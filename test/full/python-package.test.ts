@@ -25,6 +25,9 @@ test('the Python package', { skip: lacksPythonClient() || lacksRegistry() }, asy
     await manual.follow('README.md')
     await manual.follow('docs/guides/python.md')
   })
+  await t.test('keeps the ledger of the guide to a replicated application', () =>
+    manual.follow('docs/guides/replicated-application.md'),
+  )
   await reader.close()
 
   await t.test('passes the test in the guide to testing', () =>

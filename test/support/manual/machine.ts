@@ -9,13 +9,15 @@ import { waitFor } from '../wait.ts'
 import { missingLines } from './output.ts'
 import { root } from './steps.ts'
 
-/** Ports 8080 to 8084 and 9080 to 9084 of the manual, and 7070 of a signer or 26650 of a blob proxy. */
+/** Ports 8080 to 8084 and 9080 to 9084 of the manual, and 7070 of a signer or 26650 of a blob proxy. The
+ *  ledger's 7071 to 7073 share those that a network of four leaves free. */
 export const portsOfMachine = 11
 /** Commands that run until Ctrl-C, and the line by which they say that they do. */
 const lasting: readonly (readonly [RegExp, RegExp])[] = [
   [/^(npm start|(npx )?diseq devnet)\b/, /^Final blocks/m],
   [/^((npx )?diseq start|systemctl enable --now diseq)\b/, /^Running: /m],
   [/^(npx )?diseq (signer|blob-proxy)\b/, /^Running: /m],
+  [/^\S+ (node )?examples\/ledger\//, /^Caught up/m],
   [/^(npx )?diseq follow (?!.*--(count|to)\b)/, /^/],
 ]
 
@@ -86,6 +88,7 @@ export class Machine {
       .replace(/(?<=\/tcp\/)908([0-3])\b/g, own(4))
       .replace(/(?<=127\.0\.0\.1:)8084\b/g, String(this.#basePort + 9))
       .replace(/(?<=\/tcp\/)9084\b/g, String(this.#basePort + 10))
+      .replace(/(?<=127\.0\.0\.1:|--port )707([1-3])\b/g, own(7))
       .replace(/(?<=:)(7070|26650)\b/g, String(this.#basePort + 8))
       .replace(
         /http:\/\/127\.0\.0\.1:(2665[89]|2666[01])\b/g,

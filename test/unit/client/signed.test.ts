@@ -16,6 +16,7 @@ import {
   defaultLimits,
   encodeMessage,
   hexToBytes,
+  messageIdOf,
 } from '../../../src/codec/index.ts'
 import { trustGenesis } from '../../../src/proofs/index.ts'
 import { isInItsTime, oldestThatCounts } from '../../../src/sequencing/eras.ts'
@@ -144,10 +145,8 @@ test('sign gives equal messages their own nonces and one proven expiry, and keep
     assert.equal(message.expiresAt, 4_097)
     assert.equal(verifySignedMessage({ trust: chain.trust, message, height: 2 }).sender, sender.publicKey)
   }
-  assert.deepEqual(
-    await client.sign(order, sender),
-    await signMessage({ trust: chain.trust, sender, message: order }),
-  )
+  const same = await signMessage({ trust: chain.trust, sender, message: order })
+  assert.deepEqual(await client.sign(order, sender), { ...same, id: messageIdOf(same, chain.trust.sha256) })
 })
 
 test('a key file loads in one call, as text or bytes, and a mistake does not quote it', () => {

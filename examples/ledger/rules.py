@@ -1,0 +1,49 @@
+"""The ledger's rules: a deterministic function of the state and one message. rules.ts has the same ones."""
+
+import re
+from sqlite3 import Connection
+
+from diseq import Entry
+
+NAMESPACES = ['ledger/members', 'ledger/payments/*']
+CREDIT_LIMIT = 1_000
+
+
+def apply(db: Connection, entry: Entry) -> str:
+    """Applies a message and returns its outcome. Anyone can send any bytes, so no message may make it raise."""
+    member = db.execute('SELECT name FROM members WHERE key = ?', [entry.sender]).fetchone()
+    if member is None:
+        return 'not a member'
+    # Latin-1 decodes any bytes, and the same way in every language.
+    text = f'{entry.namespace} {entry.content.decode("latin1")}'
+    if match := re.fullmatch('ledger/members ((admit|remove) ([a-z]{1,16}) ([0-9a-f]{64}))', text):
+        return vote(db, member[0], *match.groups())
+    if match := re.fullmatch('ledger/payments/([A-Z]{3}) pay ([a-z]{1,16}) ([1-9][0-9]{0,8})', text):
+        return pay(db, member[0], match[1], match[2], int(match[3]))
+    return 'malformed'
+
+
+def vote(db: Connection, voter: str, motion: str, verb: str, name: str, key: str) -> str:
+    """A motion passes once more than half of the current members have voted for it."""
+    db.execute('INSERT OR IGNORE INTO votes VALUES (?, ?)', [motion, voter])
+    members = db.execute('SELECT DISTINCT name FROM members').fetchall()
+    votes = db.execute('SELECT 1 FROM votes WHERE motion = ? AND name IN (SELECT name FROM members)', [motion])
+    if 2 * len(votes.fetchall()) <= len(members):
+        return 'voted'
+    db.execute('DELETE FROM votes WHERE motion = ?', [motion])
+    if verb == 'admit':
+        db.execute('REPLACE INTO members VALUES (?, ?)', [key, name])
+    else:
+        db.execute('DELETE FROM members WHERE key = ? AND name = ?', [key, name])
+    return 'passed'
+
+
+def pay(db: Connection, payer: str, currency: str, payee: str, amount: int) -> str:
+    if db.execute('SELECT 1 FROM members WHERE name = ?', [payee]).fetchone() is None:
+        return 'unknown payee'
+    balance = db.execute('SELECT amount FROM balances WHERE currency = ? AND name = ?', [currency, payer]).fetchone()
+    if (balance[0] if balance else 0) - amount < -CREDIT_LIMIT:
+        return 'over the limit'
+    add = 'INSERT INTO balances VALUES (?, ?, ?) ON CONFLICT DO UPDATE SET amount = amount + excluded.amount'
+    db.executemany(add, [(currency, payer, -amount), (currency, payee, amount)])
+    return 'paid'

@@ -1,0 +1,55 @@
+// The ledger's rules: a deterministic function of the state and one message. rules.py has the same ones.
+import type { DatabaseSync } from 'node:sqlite'
+import type { MessageItem } from 'diseq'
+
+export const namespaces = ['ledger/members', 'ledger/payments/*']
+const creditLimit = 1_000
+
+/** Applies a message and returns its outcome. Anyone can send any bytes, so no message may make it throw. */
+export function apply(db: DatabaseSync, { namespace, sender, content }: MessageItem): string {
+  const member = db.prepare('SELECT name FROM members WHERE key = ?').get(sender ?? '')
+  if (member === undefined || content === undefined) return 'not a member'
+  // Latin-1 decodes any bytes, and the same way in every language.
+  const text = `${namespace} ${Buffer.from(content).toString('latin1')}`
+  const [, motion, verb, name, key] =
+    /^ledger\/members ((admit|remove) ([a-z]{1,16}) ([0-9a-f]{64}))$/.exec(text) ?? []
+  if (motion && verb && name && key) return vote(db, String(member.name), { motion, verb, name, key })
+  const [, currency, payee, amount] =
+    /^ledger\/payments\/([A-Z]{3}) pay ([a-z]{1,16}) ([1-9][0-9]{0,8})$/.exec(text) ?? []
+  if (currency && payee) return pay(db, String(member.name), { currency, payee, amount: Number(amount) })
+  return 'malformed'
+}
+
+/** A motion passes once more than half of the current members have voted for it. */
+function vote(
+  db: DatabaseSync,
+  voter: string,
+  { motion, verb, name, key }: { motion: string; verb: string; name: string; key: string },
+): string {
+  db.prepare('INSERT OR IGNORE INTO votes VALUES (?, ?)').run(motion, voter)
+  const members = db.prepare('SELECT DISTINCT name FROM members').all()
+  const votes = db.prepare('SELECT 1 FROM votes WHERE motion = ? AND name IN (SELECT name FROM members)')
+  if (2 * votes.all(motion).length <= members.length) return 'voted'
+  db.prepare('DELETE FROM votes WHERE motion = ?').run(motion)
+  if (verb === 'admit') db.prepare('REPLACE INTO members VALUES (?, ?)').run(key, name)
+  else db.prepare('DELETE FROM members WHERE key = ? AND name = ?').run(key, name)
+  return 'passed'
+}
+
+function pay(
+  db: DatabaseSync,
+  payer: string,
+  { currency, payee, amount }: { currency: string; payee: string; amount: number },
+): string {
+  if (db.prepare('SELECT 1 FROM members WHERE name = ?').get(payee) === undefined) return 'unknown payee'
+  const balance = db
+    .prepare('SELECT amount FROM balances WHERE currency = ? AND name = ?')
+    .get(currency, payer)
+  if (Number(balance?.amount ?? 0) - amount < -creditLimit) return 'over the limit'
+  const add = db.prepare(
+    'INSERT INTO balances VALUES (?, ?, ?) ON CONFLICT DO UPDATE SET amount = amount + excluded.amount',
+  )
+  add.run(currency, payer, -amount)
+  add.run(currency, payee, amount)
+  return 'paid'
+}
