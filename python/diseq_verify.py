@@ -2258,14 +2258,15 @@ class Consumer:
         return await latest_height(self.failover.nodes, self.newest(), self.namespace, self.known, self.failover.on_failure)
 
     async def latest_once_reachable(self) -> int:
+        async def prove(attempt: Attempt) -> int:
+            return await attempt.node.proven_height(self.newest(), self.namespace, await attempt.node.report(self.trust))
+
         while True:
-            # Waits and gives up by the rules for a page.
-            await self.failover.first_answer(lambda attempt: attempt.node.report(self.trust))
+            # Waits and gives up by the rules for a page, so that one faulty node cannot stop the consumer.
+            await self.failover.first_answer(prove)
             try:
                 return await self.latest()
             except Refused as refusal:
-                if refusal.args[0] not in ('unreachable', 'behind'):
-                    raise
                 self.failover.on_failure(refusal.places[-1], refusal)
             await sleep(POLL_SECONDS)
 

@@ -35,11 +35,12 @@ let lateRefusals = 2
 /** The first segment of a path selects the node. */
 const server = createServer(async ({ url, headers }, response) => {
   if (url.startsWith('/frozen')) return
+  if (url === '/boasting/v1/status') return response.end('{"finalHeight":99}')
   if (url.startsWith('/late') && lateRefusals-- > 0) return response.writeHead(502).end()
   if (url.startsWith('/junk')) return response.end('{"type":[],"links":1}')
   if (url.startsWith('/locked') && headers.authorization !== `Basic ${btoa('ann:p@ss')}`)
     return response.writeHead(401).end()
-  const reply = await fetch(`http:/${url.replace(/^\/(locked|older|late)/, '/good')}`)
+  const reply = await fetch(`http:/${url.replace(/^\/(locked|older|late|boasting)/, '/good')}`)
   if (url.startsWith('/older')) reply.headers.delete('diseq-final-height')
   response.writeHead(reply.status, Object.fromEntries(reply.headers)).end(await reply.text())
 }).listen(0, '127.0.0.1')
@@ -129,7 +130,7 @@ test('Python says when it has caught up: after the latest block, after a restart
     namespace: 'log',
     from: 'latest',
   })) {
-    assert.deepEqual(await untilCaughtUp('late', '--from', 'latest'), [item])
+    assert.deepEqual(await untilCaughtUp('boasting', '--node', urlOf('late'), '--from', 'latest'), [item])
     break
   }
   const items = await expected()
