@@ -2223,6 +2223,13 @@ async def tied_page(attempt: Attempt, anchor: Trust, namespace: str, start: int,
     return page, ends
 
 
+def copy_of(value):
+    """Of parsed JSON. It is several times faster than copy.deepcopy, and runs for every item."""
+    if isinstance(value, dict):
+        return {name: copy_of(each) if isinstance(each, (dict, list)) else each for name, each in value.items()}
+    return [copy_of(each) for each in value] if isinstance(value, list) else value
+
+
 class Consumer:
     """Reads a namespace page by page: `next_page`, then all of its `items`. Nothing runs between these calls. The
     arguments are those of `consume`, and `namespace` may be a list from `subject_of`."""
@@ -2330,7 +2337,7 @@ class Consumer:
             self.cursor, self.lag = item['cursor'], page.lag
             # A cursor cannot record a start that is still to come, so there is no progress until then.
             if self.cursor['number'] > 1 or self.since <= time_of(datetime.now(timezone.utc)):
-                yield {**item, 'cursor': copy.deepcopy(self.cursor)}
+                yield {**item, 'cursor': copy_of(self.cursor)}
         if page.blocks:
             checkpoint = self.cursor['checkpoint']
             self.anchor, self.start = self.trust.with_checkpoint(checkpoint), checkpoint['height'] + 1
