@@ -44,7 +44,7 @@ export interface ApiContext {
   readonly pending: PendingReaders
   /** Undefined if there is no limit. */
   readonly limiter: RateLimiter | undefined
-  /** The same limit again for the routes that consumers follow, so that they cannot use up a writer's (protocol C6). */
+  /** The same limit again for the routes that consumers follow, so that they cannot use up a writer's (protocol CL6). */
   readonly followLimiter: RateLimiter | undefined
 }
 

@@ -33,7 +33,7 @@ export interface BlobServerOptions {
    *  visitor's machine. */
   readonly corsOrigins: readonly string[]
   readonly onFailure: OnFailure
-  /** A POST that names another chain in its diseq-genesis-hash header is refused (protocol C1). */
+  /** A POST that names another chain in its diseq-genesis-hash header is refused (protocol CL1). */
   readonly genesisHash?: string
   readonly accounts?: Accounts | undefined
   /** Shared by all servers of a node. Absent: the server has its own. */

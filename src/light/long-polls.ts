@@ -1,4 +1,4 @@
-// How a reader waits for the next block (protocol C6). One node at a time holds a request; if all did, all would send the
+// How a reader waits for the next block (protocol CL6). One node at a time holds a request; if all did, all would send the
 // page. That node may be frozen or behind, so the others are polled too. The longer a reader has been idle, the less often it
 // does either: an active reader fails over within a second, and an idle one costs next to nothing.
 import { hedgeMs } from '../client/core/endpoints.ts'

@@ -54,7 +54,7 @@ export function fetchWithCertificate({ cert, key, ca }: ClientCertificate): type
   }
 }
 
-/** A client names a new pool when its connections may be dead (protocol C3). */
+/** A client names a new pool when its connections may be dead (protocol CL3). */
 function closeIdle({ freeSockets }: Agent): void {
   for (const socket of Object.values(freeSockets).flat()) socket?.destroy()
 }

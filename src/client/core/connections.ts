@@ -1,4 +1,4 @@
-// The connections to an origin (protocol C3). `fetch` pools them out of sight. After a NAT or a load balancer has lost its
+// The connections to an origin (protocol CL3). `fetch` pools them out of sight. After a NAT or a load balancer has lost its
 // state, every pooled connection is dead, and nothing but silence shows that. So a request that meets silence or a reset
 // retires the whole pool.
 //

@@ -1,4 +1,4 @@
-// Everything that a client knows about its nodes: the chain that they must be on (protocol C1), their health, and the order
+// Everything that a client knows about its nodes: the chain that they must be on (protocol CL1), their health, and the order
 // in which to ask them. An endpoint is an address. Several nodes may share one behind a load balancer.
 import { Balancers } from './balancers.ts'
 import type { LostTrials } from './downloads.ts'

@@ -1,4 +1,4 @@
-// Reports the failures that a client works around, so that none is retried in silence (protocol C5).
+// Reports the failures that a client works around, so that none is retried in silence (protocol CL5).
 import { type ClientError, isDenied, isPruned } from './errors.ts'
 import { isMisconfigured } from './unreachable.ts'
 

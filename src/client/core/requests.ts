@@ -69,7 +69,7 @@ export function requireValid(error: ClientError): void {
   if (isInvalid(error)) throw error
 }
 
-/** Repeats an attempt at one node while that is busy, and once on a new connection (protocol C3).
+/** Repeats an attempt at one node while that is busy, and once on a new connection (protocol CL3).
  *  @param onThrottled called before each retry of a request that the node has no room or quota for. It may throw. */
 export function whileBusy<T>(http: OneNode, attempt: () => Promise<T>, onThrottled?: () => void): Promise<T> {
   const onLiveConnection = () =>

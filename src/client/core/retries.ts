@@ -1,4 +1,4 @@
-// A call's deadline, and every pause between its attempts (protocol C2). Loops nest: a wait polls, and each poll retries a
+// A call's deadline, and every pause between its attempts (protocol CL2). Loops nest: a wait polls, and each poll retries a
 // busy node. A loop has a limit of its own, but all loops of a call share its deadline and its signal.
 import { timerMaxMs } from './durations.ts'
 import { Cancelled, ClientError, cancelled, DiskStalled, deadlinePassed } from './errors.ts'

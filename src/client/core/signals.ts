@@ -1,4 +1,4 @@
-// Abort signals: how they pass from a call to its requests and pauses (protocol C2).
+// Abort signals: how they pass from a call to its requests and pauses (protocol CL2).
 import { timerMaxMs } from './durations.ts'
 
 type Signal = AbortSignal | undefined

@@ -13,7 +13,7 @@ import { isLagging } from './latest.ts'
 
 /** Nodes send something at least every 15 seconds. */
 const patience = { timeoutMs: 45_000, isHeld: false, isEndless: true }
-/** The longer a stream has had no block, the less often its node is probed (protocol C6). */
+/** The longer a stream has had no block, the less often its node is probed (protocol CL6). */
 const probes = { idleShare: 1 / 4, maxMs: 10_000 }
 
 export type StreamUpdate =

@@ -1,4 +1,4 @@
-// The way of a client's messages to one node (protocol O5 and C4). Every message is posted through a lane, whether it is
+// The way of a client's messages to one node (protocol O5 and CL4). Every message is posted through a lane, whether it is
 // new or resent.
 //
 // What a lane knows holds for a node, not for its address, which a load balancer may give to several. So once a node has
@@ -126,7 +126,7 @@ export class Lane {
   }
 
   /** A node of release 0.4.0 and of another chain may take over the address at any time. So even where any of the chain's
-   *  nodes would do, a request names the one that was there last, until that shows a load balancer (protocol C1). */
+   *  nodes would do, a request names the one that was there last, until that shows a load balancer (protocol CL1). */
   async #submit(http: OneNode, submission: Submission): Promise<Acknowledgement> {
     if (this.#nodeId !== undefined || this.#isShared) return submitTo(http, submission, this.#nodeId)
     try {
@@ -139,7 +139,7 @@ export class Lane {
   }
 }
 
-/** A node of release 0.4.0 ignores the chain that a request names, so it must show its own first (protocol C1). Any
+/** A node of release 0.4.0 ignores the chain that a request names, so it must show its own first (protocol CL1). Any
  *  status will do: a proxy may allow only writes. @throws ClientError */
 async function identify(http: OneNode): Promise<void> {
   const { endpoints, node } = http

@@ -1,4 +1,4 @@
-// What only the runtime decides about a client's connections (protocol C3): pools, HTTP/2, proxies and redirects. Each client
+// What only the runtime decides about a client's connections (protocol CL3): pools, HTTP/2, proxies and redirects. Each client
 // runs in a process of its own, which has its own pools and trusts the test's certificate.
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'

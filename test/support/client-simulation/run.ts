@@ -138,7 +138,7 @@ async function watchIdle({ context, reader: { plan, program } }: Cast): Promise<
   const before = program.network.requestCount
   await context.clock.sleep(idle.forMs)
   const count = program.network.requestCount - before
-  // A short timeout shortens the long poll (protocol C6).
+  // A short timeout shortens the long poll (protocol CL6).
   const holdMs = plan.kind === 'stream' ? Infinity : Math.max(2_000, plan.timeoutMs / 3)
   if (count > idle.forMs / holdMs + idle.requestsMax)
     program.violate('idle', `${count} requests in ${idle.forMs} ms without a block`)

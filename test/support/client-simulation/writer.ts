@@ -8,7 +8,7 @@ import type { World } from './world.ts'
 
 type SendStep = Extract<Step, { readonly namespace: string }>
 
-/** A wait asks at least once, and gives that request this long (protocol C2). */
+/** A wait asks at least once, and gives that request this long (protocol CL2). */
 const waitMinMs = 500
 
 export class Writer {

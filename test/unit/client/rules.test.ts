@@ -1,4 +1,4 @@
-// The client's rules (protocol C1, C2, C4 and C5), case by case. The client's simulation combines them.
+// The client's rules (protocol CL1, CL2, CL4 and CL5), case by case. The client's simulation combines them.
 import assert from 'node:assert/strict'
 import { getEventListeners } from 'node:events'
 import { describe, test } from 'node:test'
