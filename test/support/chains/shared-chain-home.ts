@@ -11,20 +11,28 @@ import { there } from '../proven-chain.ts'
 
 /** Each block has one message of 100 bytes, in one of 20 busy namespaces, or `entryCount` times in `quiet`. Resolves with
  *  the node's HTTP port. */
-export async function writeSharedChain(
+export function writeSharedChain(home: string, blockCount: number, entryCount: number): Promise<number> {
+  const every = Math.floor(blockCount / entryCount)
+  return writeChain(home, blockCount, (height) => [
+    height % every === every >> 1 ? 'quiet' : `tenant-${height % 20}`,
+  ])
+}
+
+/** As `writeSharedChain`. @param namesAt the namespace of each message in a block. */
+export async function writeChain(
   home: string,
   blockCount: number,
-  entryCount: number,
+  namesAt: (height: number) => readonly string[],
 ): Promise<number> {
   const level = await LevelStore.open(homePaths(home).database)
   // A write to LevelDB for each block would take most of the time.
   const store = Object.assign(new MemoryStore(), { pages: level.pages })
   const options = { store, validatorCount: 1, rules: { protocol: 4 }, checkpointRule: defaultCheckpointRule }
   const builder = await ChainBuilder.create(options)
-  const every = Math.floor(blockCount / entryCount)
   for (let height = 1; height <= blockCount; height++) {
-    const namespace = height % every === every >> 1 ? 'quiet' : `tenant-${height % 20}`
-    await builder.addBlock({ messages: [aMessage(String(height).padEnd(100), { namespace })] })
+    const textOf = (index: number) => `${height}${index === 0 ? '' : `/${index}`}`.padEnd(100)
+    const messages = namesAt(height).map((namespace, index) => aMessage(textOf(index), { namespace }))
+    await builder.addBlock({ messages })
   }
   const entries = await Array.fromAsync(store.iterate({ gte: Uint8Array.of(), lt: Uint8Array.of(255, 255) }))
   const puts = entries.map(([key, value]) => ({ type: 'put', key, value }) as const)
