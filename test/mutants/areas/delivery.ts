@@ -108,7 +108,7 @@ export default [
       from: 'transfer.firstBytesMs === undefined) {',
       to: 'transfer.startMs < 0) {',
     },
-    killedBy: 'cannot stretch the wait for a repair',
+    killedBy: 'always finishes just after the hedge',
   },
   {
     name: 'slow-holder-asked-first',

@@ -121,6 +121,28 @@ test('a source that stalls is hedged although trials are paused', async () => {
   assert.ok(tookMs > 500 && tookMs <= 500 + 2 * world.roundTripMs, `${tookMs} ms`)
 })
 
+test('a source that always finishes just after the hedge is given no more time', async () => {
+  const world = new VirtualPeers([healthy, healthy])
+  const sources = new Sources({ clock: world.clock, roundTripMs: () => world.roundTripMs })
+  const peers = [...world.manners.keys()]
+  for (let round = 0; round < 5; round++) {
+    const [hedged, done] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()]
+    const race: Race = new Race(sources, {
+      candidates: () => peers,
+      async request(transfer) {
+        if (transfer.peer !== peers[0]) hedged.resolve()
+        await hedged.promise
+        await world.sleep(transfer.peer === peers[0] ? 40 : world.roundTripMs)
+        transfer.onRecord(100_000)
+        race.end(transfer)
+        done.resolve()
+      },
+    })
+    race.advance()
+    atMost(2, await world.timeOf(done.promise), world.roundTripMs, `round ${round}`)
+  }
+})
+
 test('block sync gets 256 small blocks per request, so distance does not halve its rate', async () => {
   const download = blockSync({ blockCount: 2_112, blockBytes: 1_200, applyMs: 1 })
   const fast = [{ bytesPerMs: () => 10 * rate }]
