@@ -10,8 +10,10 @@ export {
   type Item,
   type MessageItem,
   type ProgressItem,
+  type ProvenSelection,
   PrunedError,
   type SelectionOptions,
   type SkippedItem,
+  verifySelection,
 } from './light/index.ts'
 export * from './proofs/index.ts'

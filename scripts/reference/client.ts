@@ -35,7 +35,8 @@ export function clientReference(): string {
     const classes = found.filter(({ kind, name }) => kind === 'class' && !name.endsWith('Error'))
     // The other functions of light are those of verify.
     const functions = found.filter(
-      ({ kind, name }) => kind === 'function' && (folder !== 'light' || name === 'consume'),
+      ({ kind, name }) =>
+        kind === 'function' && (folder !== 'light' || ['consume', 'verifySelection'].includes(name)),
     )
     const results = found.filter(({ name }) => resultTypes.test(name))
     const options = found.filter(({ kind, name }) => kind === 'interface' && name.endsWith('Options'))

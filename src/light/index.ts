@@ -1,5 +1,7 @@
 // `diseq/light`: reads a namespace, or follows a network's headers, without trusting any of its nodes.
 export { genesisBlock, type TrustedBlock, trustCheckpoint, trustGenesis } from '../proofs/index.ts'
+// Only a reader of several namespaces needs this, so `diseq/verify` stays small without it.
+export { type ProvenSelection, verifySelection } from '../proofs/runs.ts'
 export {
   type ConsumeOptions,
   consume,

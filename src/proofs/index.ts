@@ -16,7 +16,6 @@ export {
 export { isOutgrown } from './old-keys.ts'
 export { encodeReceiptBody, type ProvenReceipt, type ReceiptBody, verifyReceipt } from './receipt.ts'
 export type { Refusal, Refused, Verdict } from './refusals.ts'
-export { type ProvenSelection, verifySelection } from './runs.ts'
 export { checkpointAt, type ProvenSets, trustCheckpoint, verifySets } from './sets.ts'
 export { asSpans, type ProvenSpans, type SpanBlock, verifySpans } from './spans.ts'
 export { dataKey, type ProvenKey, type ProvenKeyInRange, verifyTrie, verifyTrieRange } from './trie.ts'

@@ -10,9 +10,9 @@ import {
   type Trust,
   trustOfProof,
   verifyProof,
-  verifySelection,
   verifySpans,
 } from '../../proofs/index.ts'
+import { verifySelection } from '../../proofs/runs.ts'
 import { isOtherGenesis, refusalMessages } from '../../proofs/refusal-messages.ts'
 import { type CommonOptions, type Context, newCommand } from '../command.ts'
 import { exitCodes } from '../errors.ts'

@@ -2,7 +2,6 @@
 import {
   type ProvenHeaders,
   type ProvenNamespace,
-  type ProvenSelection,
   type ProvenSpans,
   type RangeClaim,
   type Refused,
@@ -12,9 +11,9 @@ import {
   type Verdict,
   verifyHeaders,
   verifyNamespace,
-  verifySelection,
   verifySpans,
 } from '../../proofs/index.ts'
+import { type ProvenSelection, verifySelection } from '../../proofs/runs.ts'
 import { ClientError } from '../core/errors.ts'
 import type { Reply } from '../core/exchange.ts'
 import type { OneNode } from '../core/options.ts'

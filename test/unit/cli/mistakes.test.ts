@@ -146,7 +146,10 @@ test('an option that does nothing is named, and the command runs', async () => {
   const id = 'ab'.repeat(32)
   for (const [args, sentence] of [
     [['send', 'x', '--wait-timeout', '5'], '--wait-timeout has no effect without --wait.'],
-    [['proof', id, '--blocks', '2'], '--blocks has no effect without --namespace or --headers.'],
+    [
+      ['proof', id, '--blocks', '2'],
+      '--blocks has no effect without --namespace or --namespaces or --headers.',
+    ],
     [['proof', '--namespace', 'x', '--height', '1', '--trie'], '--trie has no effect without a message id.'],
   ] as const) {
     const { code, err } = await run(...args, '--node', 'http://127.0.0.1:9')

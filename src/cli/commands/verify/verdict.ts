@@ -5,10 +5,10 @@ import {
   asSpans,
   type FinalBlockHeader,
   type Proven as OfAnyType,
-  type ProvenSelection,
   type ProvenSpans,
   type Trust,
 } from '../../../proofs/index.ts'
+import type { ProvenSelection } from '../../../proofs/runs.ts'
 import type { Message } from '../../../types/index.ts'
 import { formatData, formatNamespace, formatText, formatTime, plural, table } from '../../format.ts'
 import { senderColumns, senderFields, senderRows } from '../../senders.ts'
