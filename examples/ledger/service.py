@@ -68,7 +68,7 @@ async def handle(http: web.BaseRequest) -> web.Response:
     try:
         status, text = await respond(http)
     except diseq.Error as error:
-        status, text = 503, str(error)
+        status, text = 413 if error.status == 413 else 503, str(error)
     return web.Response(status=status, text=f'{text}\n')
 
 

@@ -6,7 +6,15 @@ import type { AddressInfo } from 'node:net'
 import { DatabaseSync } from 'node:sqlite'
 import { buffer } from 'node:stream/consumers'
 import { parseArgs } from 'node:util'
-import { Client, consume, type MessageItem, senderOfKey, trustGenesis, VerifiedClient } from 'diseq'
+import {
+  Client,
+  type ClientError,
+  consume,
+  type MessageItem,
+  senderOfKey,
+  trustGenesis,
+  VerifiedClient,
+} from 'diseq'
 import { apply, namespaces } from './rules.ts'
 
 const { values } = parseArgs({
@@ -76,7 +84,9 @@ async function respond(http: IncomingMessage): Promise<[status: number, text: st
 }
 
 const server = createServer(async (http, response) => {
-  const [status, text] = await respond(http).catch((error: Error) => [503, error.message] as const)
+  const [status, text] = await respond(http).catch(
+    ({ status, message }: ClientError) => [status === 413 ? 413 : 503, message] as const,
+  )
   response.writeHead(status).end(`${text}\n`)
 })
 

@@ -67,6 +67,8 @@ test('three replicas of the ledger agree, and apply each request once, although 
     assert.equal(await put(name, path, `script${at}`, body), `200 ${outcome}`, `step ${at}`)
   assert.match(await put('cask', 'members', 'script0', 'other'), /^422 /)
   assert.match(await put('acme', 'members', 'script1', 'other'), /^422 /)
+  for (const name of ['acme', 'cask'])
+    assert.match(await put(name, 'members', 'large', 'x'.repeat(300_000)), /^413 /)
 
   const balances = { acme: 0, bolt: 0, cask: 0 }
   const [rounds, paymentsPerRound] = [isLong ? 30 : 3, 12]
