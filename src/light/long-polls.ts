@@ -15,6 +15,7 @@ export class LongPolls {
   /** Until no node has had a page, a held request would only delay the one to a node that is further ahead. */
   #isStarted = false
   #onStart: ((isFirst: true) => void) | undefined
+  readonly #resumed = Promise.withResolvers<void>()
   #activeAtMs = performance.now()
   /** While a node holds a request for the current page. */
   #hold: AbortController | undefined
@@ -25,12 +26,18 @@ export class LongPolls {
     this.#holdMaxMs = Math.min(holdMs.max, timeoutMs / 3)
   }
 
-  /** Call when no node has had a page. @returns whether this is the first time. */
-  start(): boolean {
-    const wasStarted = this.#isStarted
+  /** Call when no node has had a page. Resolves to whether this is the first time, and then only after `resume`: nothing
+   *  may go on polling for a reader that never asks for its next item. */
+  async start(): Promise<boolean> {
+    if (this.#isStarted) return false
     this.#isStarted = true
     this.#onStart?.(true)
-    return !wasStarted
+    await this.#resumed.promise
+    return true
+  }
+
+  resume(): void {
+    this.#resumed.resolve()
   }
 
   /** Whether the first call of `start` comes before a page's result. */

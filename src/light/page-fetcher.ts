@@ -159,7 +159,7 @@ export class PageFetcher {
       giveUp,
       patience,
       isPauseSkipped,
-    }: Polling & Pick<Race, 'patience'> & { readonly isPauseSkipped?: () => boolean },
+    }: Polling & Pick<Race, 'patience'> & { readonly isPauseSkipped?: () => Promise<boolean> },
   ): Promise<T | undefined> {
     const { nodes, endpoints } = this.http
     const unlessPaused: PageReader<T> = (http) =>
@@ -170,7 +170,7 @@ export class PageFetcher {
       betweenRounds: async ({ errors, hasNothing }, over) => {
         const error = giveUp(errors.length === new Set(nodes).size ? errors : [])
         if (error !== undefined) throw error
-        if (!(hasNothing && isPauseSkipped?.()))
+        if (!(hasNothing && (await isPauseSkipped?.())))
           await pause({ ...this.http, signal: over }, this.#pollMs, errors)
       },
     })
@@ -227,7 +227,10 @@ export class PageFetcher {
           this.#checkedNode = undefined
         }
         const polled = this.poll(this.#checked(polls.readerOf(readHeld)), polling)
-        if (await polls.startsBefore(polled)) yield undefined
+        if (await polls.startsBefore(polled)) {
+          yield undefined
+          polls.resume()
+        }
         const page = await polled
         if (page !== undefined) {
           if (!isQuiet?.(page)) polls.noteActivity()

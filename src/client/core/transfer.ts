@@ -47,6 +47,11 @@ export class Transfer {
     this.#unlink = onAbort(http.signal, () => this.#controller.abort(http.signal?.reason))
   }
 
+  /** Aborts at the call's signal, and after too long a silence. */
+  get signal(): AbortSignal {
+    return this.#controller.signal
+  }
+
   /** Resolves at the response's headers. @throws ClientError */
   async start(path: string, init: RequestInit): Promise<Response> {
     const { node, endpoints } = this.#http
@@ -117,7 +122,7 @@ export class Transfer {
   #errorOf(cause: unknown): ClientError {
     const { node, signal } = this.#http
     if (cause instanceof ClientError && cause !== signal?.reason) return cause
-    if (signal?.aborted) {
+    if (signal?.aborted && !this.#isSilent) {
       this.#noteAbandoned()
       return cancelled(node, signal)
     }

@@ -4,7 +4,7 @@ import { errorOfReply, maxReplyBytes, replyOf, tooLarge } from '../core/exchange
 import { at, type HttpOptions, type OneNode } from '../core/options.ts'
 import { untilFrozen } from '../core/probes.ts'
 import { fromAnyNode } from '../core/requests.ts'
-import { childOf } from '../core/signals.ts'
+import { childOf, onAbort } from '../core/signals.ts'
 import { chainHeader, nodeIdHeader, suspicionMs, Transfer } from '../core/transfer.ts'
 import { unreachable } from '../core/unreachable.ts'
 import { type FollowedBlock, followedFromJson } from '../json/replies.ts'
@@ -56,6 +56,8 @@ export async function* readUpdates(
     const opened = await fromAnyNode(own, async () => {
       transfer?.close()
       transfer = new Transfer(own, patience)
+      // A caller that has stopped reading takes no chunk either, so this also ends a stream that was left open.
+      onAbort(transfer.signal, () => stop.abort(new Error(`silent for ${patience.timeoutMs / 1000} s`)))
       const response = await transfer.start(path, { headers: { accept: 'text/event-stream' } })
       const refusal = response.ok ? undefined : await replyOf(node, transfer, response)
       // A proxy's own response would be the same again.
@@ -75,9 +77,7 @@ export async function* readUpdates(
         yield* meaningOf(event, node)
       }
   } catch (error) {
-    if (signal.aborted) throw unreachable(node, signal.reason)
-    const isSilent = error instanceof ClientError && error.code === 'timeout'
-    throw isSilent ? unreachable(node, new Error(`silent for ${patience.timeoutMs / 1000} s`)) : error
+    throw signal.aborted ? unreachable(node, signal.reason) : error
   } finally {
     stop.abort()
     transfer?.close()

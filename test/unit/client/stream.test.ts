@@ -259,6 +259,20 @@ test('a node that accepts the connection and never answers is said to be silent'
   await assert.rejects(client.stream().next(), { message: 'http://a is unreachable (silent for 45 s)' })
 })
 
+test('a stream that its caller has left open ends after that silence, and leaves no timer', async (t) => {
+  t.mock.timers.enable({ apis: ['setTimeout'] })
+  const [started, cleared] = ['setTimeout', 'clearTimeout'].map(
+    (name) => t.mock.method(globalThis, name).mock,
+  )
+  const body = new ReadableStream({ start: (controller) => controller.enqueue(Buffer.from(block(1))) })
+  await new Client({ nodes: ['http://a'], fetch: async () => new Response(body) }).stream().next()
+  t.mock.timers.tick(45_000)
+  const ended = cleared.calls.map((call) => call.arguments[0])
+  const left = started.calls.filter((call) => call.arguments[1] > 45_000 && !ended.includes(call.result))
+  t.mock.restoreAll()
+  assert.deepEqual(left, [])
+})
+
 test('a stream takes positions and times as `read` does, and throws for anything else', async () => {
   const read = (options) =>
     Array.fromAsync(aClient({ 'http://a': [block(5) + block(6)] }).client.stream({ to: '6', ...options }))

@@ -82,6 +82,18 @@ test('progress shows the lag, and a resumed consumer on an idle chain says that 
   }
 })
 
+test('a consumer that has said so makes no request until it is asked for its next item', async () => {
+  const node = await aNode(3, [])
+  const { fetch } = optionsOf(node)
+  const urls = []
+  const items = consume(optionsOf(node, { fetch: (url, init) => urls.push(url) && fetch(url, init) }))
+  assert.equal(textOf((await items.next()).value), 'progress 0 lag 0')
+  await node.makeBlock([entry('a')])
+  assert.equal(urls.length, 1)
+  assert.equal(textOf((await items.next()).value), '1 a')
+  await items.return()
+})
+
 test('with a node that does not name its height, progress has a lag only once there is nothing more', async () => {
   const node = await aNode(3, ['a'])
   const { fetch } = optionsOf(node)
