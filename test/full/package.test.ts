@@ -1,7 +1,7 @@
 // What users get: the packed package, installed outside the checkout. Needs the package registry.
 import assert from 'node:assert/strict'
 import { spawnSync } from 'node:child_process'
-import { cpSync, existsSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
+import { cpSync, existsSync, globSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { dirname, join } from 'node:path'
 import { before, test } from 'node:test'
@@ -220,7 +220,7 @@ test('browser entry points import nothing bundled, and programs compile with Typ
   timeout: 600_000,
 }, () => {
   for (const room of ['client', 'ethereum', 'light', 'proofs', 'sealed'])
-    for (const file of readdirSync(join(shipped, 'dist', room)))
+    for (const file of globSync('**/*.*', { cwd: join(shipped, 'dist', room) }))
       assert.doesNotMatch(
         readFileSync(join(shipped, 'dist', room, file), 'utf8'),
         /bundled\//,

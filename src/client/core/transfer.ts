@@ -25,7 +25,7 @@ export class Transfer {
   readonly #controller = new AbortController()
   readonly #silence: Silence
   readonly #isHeld: boolean
-  readonly #unlink: () => void
+  readonly #removeListener: () => void
   /** The endpoint's state at the start. */
   readonly #before: Pick<Endpoint, 'heardAtMs' | 'isConnected'>
   #connections: Connections
@@ -44,7 +44,7 @@ export class Transfer {
       this.#isSilent = true
       this.#controller.abort()
     })
-    this.#unlink = onAbort(http.signal, () => this.#controller.abort(http.signal?.reason))
+    this.#removeListener = onAbort(http.signal, () => this.#controller.abort(http.signal?.reason))
   }
 
   /** Aborts at the call's signal, and after too long a silence. */
@@ -102,7 +102,7 @@ export class Transfer {
 
   close(): void {
     this.#silence.end()
-    this.#unlink()
+    this.#removeListener()
   }
 
   async #fetch(url: string, init: RequestInit, mayFallBack = true): Promise<Response> {
