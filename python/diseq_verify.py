@@ -1448,7 +1448,7 @@ def run_audit(arguments):
     elif audit.last['height'] > checkpoint['height']:
         notes.append('The blocks after the checkpoint, block %d, rest on the signatures of the validators since.' % checkpoint['height'])
     sys.stdout.flush()
-    print('\n'.join(notes), file=sys.stderr)
+    print('\n'.join(options.notes + notes), file=sys.stderr)
 
 
 def time_text(ms):
@@ -2447,6 +2447,8 @@ def run_follow(arguments):
     parser.add_argument('--since', type=time_option, metavar='TIME', help='without a cursor: start at this time, such as 2030-01-31T12:00:00Z')
     parser.add_argument('--to', dest='last', type=height_or_latest, default=math.inf, metavar='HEIGHT', help='stop after this block, or "latest"')
     options = parser.parse_args(arguments)
+    for note in options.notes:
+        print(note, file=sys.stderr)
     subject = subject_options(parser, options)
     demand_file_names(options, 'genesis', 'cursor', 'senders', 'checkpoint', 'token_file')
 
@@ -2573,18 +2575,19 @@ def open_text(path):
 
 
 def parser_of(command: str, description: str) -> argparse.ArgumentParser:
-    """A parser that says when an option's value replaces an earlier one."""
+    """A parser whose result has `notes` of the options whose value has replaced an earlier one."""
     given = {}
 
     class Store(argparse.Action):
         def __call__(self, parser, options, value, flag=None) -> None:
             if given.get(self.dest, value) != value:
-                print('diseq-verify: %s is given more than once; the last value is used' % flag, file=sys.stderr)
+                options.notes.append('diseq-verify: %s is given more than once; the last value is used' % flag)
             given[self.dest] = value
             setattr(options, self.dest, value)
 
     parser = argparse.ArgumentParser(prog='diseq-verify ' + command, description=description)
     parser.register('action', None, Store)
+    parser.set_defaults(notes=[])
     return parser
 
 
