@@ -13,8 +13,10 @@ export function onAbort(signal: Signal, listener: () => void): () => void {
   // As in `fetch`, a program may pass null for none.
   if (!signal || signal.aborted) return () => undefined
   const listeners = listenersOf.get(signal) ?? new Set()
-  listenersOf.set(signal, listeners.add(listener))
-  signal.addEventListener('abort', notify, { once: true })
+  if (listeners.add(listener).size === 1) {
+    listenersOf.set(signal, listeners)
+    signal.addEventListener('abort', notify, { once: true })
+  }
   return () => {
     if (listeners.delete(listener) && listeners.size === 0) signal.removeEventListener('abort', notify)
   }
@@ -43,6 +45,7 @@ export async function whileAnyWants<T>(
   run: (signal: Signal) => Promise<T>,
 ): Promise<T> {
   if (signals.includes(undefined)) return run(undefined)
+  if (signals.every((signal) => signal === signals[0])) return run(signals[0])
   const shared = new AbortController()
   let count = signals.length
   const removers = signals.map((signal) =>

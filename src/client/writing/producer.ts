@@ -6,7 +6,7 @@
 // or throttled.
 import { Cancelled, cancelled, ClientError, OverQuota } from '../core/errors.ts'
 import type { HttpOptions } from '../core/options.ts'
-import { unlessAborted } from '../core/signals.ts'
+import { onAbort } from '../core/signals.ts'
 import type { OutgoingMessage } from '../json/replies.ts'
 import { type Acceptance, Call, type CallOptions, type OrderKey } from './call.ts'
 import type { Outbox } from './outbox.ts'
@@ -57,14 +57,16 @@ export class Producer {
     this.#bufferBytes += copiedBytes
     if (this.#outbox.isSpread) void this.#sendInOrder([call], [])
     else this.#enqueue(call)
+    const { signal } = options
+    const removeListener = onAbort(signal, () =>
+      call.reject(cancelled(this.#http.endpoints.writeOrder[0] ?? '', signal as AbortSignal)),
+    )
     try {
-      return await unlessAborted(call.accepted, options.signal, (signal) =>
-        cancelled(this.#http.endpoints.writeOrder[0] ?? '', signal),
-      )
+      return await call.accepted
     } catch (error) {
-      call.reject(error)
       throw call.explain(error)
     } finally {
+      removeListener()
       this.#bufferBytes -= copiedBytes
     }
   }
