@@ -1,6 +1,6 @@
 // Asks all of a client's nodes at once, without waiting long for one that hangs.
 import { hedgeMs } from './endpoints.ts'
-import { ClientError, cancelled } from './errors.ts'
+import { Cancelled, ClientError, cancelled } from './errors.ts'
 import { at, type HttpOptions, type OneNode } from './options.ts'
 import { childOf, sleep } from './signals.ts'
 
@@ -50,9 +50,10 @@ export async function askAll<T>(
     }
   }
   const results = await Promise.all([...new Set(http.nodes)].map(attempt))
-  if (http.signal?.aborted) throw cancelled(http.nodes[0] ?? '', http.signal)
   const errors = results.filter((result) => result instanceof ClientError)
-  if (errors.length < results.length) endpoints.reports.tolerate(errors)
+  if (errors.length < results.length || http.signal?.aborted)
+    endpoints.reports.tolerate(errors.filter((error) => !(error instanceof Cancelled)))
+  if (http.signal?.aborted) throw cancelled(http.nodes[0] ?? '', http.signal)
   return {
     answers: results.flatMap((result) => (result instanceof ClientError ? [] : [result.answer])),
     errors,

@@ -76,7 +76,9 @@ export class Outbox {
       )
     } catch (error) {
       // That the client's own nodes are down explains less than that the others are of another network.
-      throw (isDown(error) && errors.find(({ code }) => code === 'other-chain')) || error
+      const foreign = isDown(error) ? errors.find(({ code }) => code === 'other-chain') : undefined
+      if (foreign !== undefined) http.endpoints.reports.tolerate([error as ClientError])
+      throw foreign ?? error
     }
   }
 

@@ -11,6 +11,7 @@ import { maxMessagesPerRequest, mergedBytesMax, type Submission } from './submis
 
 /** Assumed minimum block interval, which gives a lower bound on an era's duration. */
 const blockMinMs = 5
+const statusRepeatsMax = 8
 
 type Post = (submission: Submission) => Promise<void>
 
@@ -52,7 +53,7 @@ export async function resend(
   const resent = new Set<Entry>()
   const unsettled = sent.filter(({ ids }) => ids.some((id) => open.has(id)))
   if (unsettled.length === 0) return resent
-  const { finalHeight = 0, firstHeight = 1, eraBlocks = 0, nodeId } = await statusOf(http)
+  const { finalHeight = 0, firstHeight = 1, eraBlocks = 0, nodeId } = await statusOfAny(http, nodeIds)
   // A node that has pruned an era no longer knows its messages, so resending them would sequence them twice (E4).
   const mayBePruned = firstHeight > 1 || [...nodeIds].some((other) => other !== nodeId)
   const knownSinceMs = mayBePruned && eraBlocks > 0 ? http.now() - eraBlocks * blockMinMs : -Infinity
@@ -78,6 +79,14 @@ export async function statusOf(
 ): Promise<Partial<NodeStatus> & { readonly nodeId: string | undefined }> {
   const { body, nodeId } = await requestJson(http, { path: '/v1/status' })
   return { ...(body as Partial<NodeStatus> | null), nodeId }
+}
+
+/** Behind a load balancer, only the status of the node that has looked messages up says what its "unknown" is worth. */
+async function statusOfAny(http: OneNode, nodeIds: Lookup['nodeIds']): ReturnType<typeof statusOf> {
+  for (let repeats = 0; ; repeats++) {
+    const status = await statusOf(http)
+    if (nodeIds.has(status.nodeId) || repeats === statusRepeatsMax) return status
+  }
 }
 
 function append(parts: Part[], message: string): void {
