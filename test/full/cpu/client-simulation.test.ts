@@ -18,6 +18,11 @@ test('a simulated client keeps every rule under random faults', async () => {
   }
 })
 
+test('a simulated client keeps the rules with the seeds that once broke one', async () => {
+  for (const seed of [21_113, 21_537, 21_583, 21_594])
+    assert.equal((await run(generateScenario(seed))).violation, undefined, `seed ${seed}`)
+})
+
 test('a seed repeats a simulated client event by event', async () => {
   const traces: [string[], string[]] = [[], []]
   for (const trace of traces) await run(generateScenario(testSeed), { onTrace: (line) => trace.push(line) })
@@ -72,12 +77,15 @@ test('a simulated client replaces a dead HTTP/2 connection', async () => {
 })
 
 test('a simulated client keeps its order when it fails over to a load balancer', async () => {
-  for (const node of [1, 2])
+  // The fault shows only if the resend and the next message reach the right nodes.
+  for (let seed = 1; seed <= 16; seed++)
     await passes({
+      seed,
+      balancer: { nodes: [1, 2], balancing: 'random' },
       writer: { addresses: ['node0', 'balancer'], steps: [send(3_100), send(5_000), send(5_001)] },
       faults: [
         { kind: 'partition', node: 0, atMs: 3_000, forMs: 8_000 },
-        { kind: 'lag', node, atMs: 3_000, forMs: 8_000 },
+        { kind: 'lag', node: 1, atMs: 3_000, forMs: 8_000 },
         { kind: 'crash', node: 0, atMs: 4_000, forMs: 6_000 },
       ],
     })

@@ -44,8 +44,10 @@ export class SimulatedFetch {
     for (let redirects = 0; redirects <= redirectsMax; redirects++) {
       const path = url.pathname + url.search
       const request = { method, path, headers: { ...headers }, body: body?.toString() }
-      const response = await this.#exchange(url.origin, request, init)
-      if (redirects === 0) this.heard.add(url.origin)
+      // The client knows only the address that it has asked, not where that redirects to.
+      const response = await this.#exchange(url.origin, request, init).finally(() => {
+        if (redirects === 0 && !init.signal?.aborted) this.heard.add(url.origin)
+      })
       const location = response.headers.get('location')
       if (location === null || init.redirect === 'manual')
         return Object.defineProperties(response, {
@@ -100,7 +102,6 @@ export class SimulatedFetch {
       end: () => close() && body?.close(),
       fail: (code) => {
         close()
-        this.heard.add(origin)
         trace(code)
         const cause = Object.assign(new Error(code), { code })
         fail(new TypeError(body === undefined ? 'fetch failed' : 'terminated', { cause }))
