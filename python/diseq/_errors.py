@@ -1,6 +1,7 @@
 """The package's errors. Programs branch on the class and on `code`; the message is a sentence for people."""
 
 import copy
+import socket
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 
@@ -31,6 +32,12 @@ class Error(Exception):
         """The node's URL, without credentials."""
         self.status = status
         """The HTTP status, if there was a response."""
+
+    @property
+    def _is_lasting(self) -> bool:
+        """Whether somebody probably has to change something. A retry may still help: a name can return."""
+        is_unknown_host = getattr(self.__cause__, 'errno', None) == socket.EAI_NONAME
+        return self._is_permanent or is_unknown_host or self.code == 'bad-reply' or isinstance(self, VerificationError)
 
 
 class UnavailableError(Error):

@@ -193,7 +193,7 @@ class Failover:
     def _report(self, errors: Sequence[Error]) -> None:
         """Warns once of each error that cannot heal, and that the call does not raise."""
         for error in errors:
-            if error._is_permanent and (error.node, error.code) not in self._reported:
+            if error._is_lasting and (error.node, error.code) not in self._reported:
                 self._reported.add((error.node, error.code))
                 log(logging.WARNING, str(error))
 

@@ -3,6 +3,7 @@
 import json
 import math
 import os
+import socket
 import tempfile
 import threading
 import unittest
@@ -65,6 +66,17 @@ class Http(unittest.TestCase):
             with self.subTest(sentence), self.assertRaisesRegex(diseq.UnavailableError, sentence) as caught:
                 Client(url).send(MESSAGE)
             self.assertNotIn('secret', str(caught.exception))
+
+    def test_an_unknown_host_and_another_service_get_one_warning_while_a_node_helps(self) -> None:
+        def resolve(host: str, *rest: object, real: Callable[..., object] = socket.getaddrinfo) -> object:
+            if host == 'node.invalid':
+                raise socket.gaierror(socket.EAI_NONAME, 'unknown name')
+            return real(host, *rest)
+
+        page, node = self.serve(lambda _: (200, {}, b'<html>')), self.serve(lambda _: (200, {}, {}))
+        with mock.patch('socket.getaddrinfo', resolve), self.assertLogs('diseq', 'WARNING') as logs:
+            Client(['http://node.invalid', page, node]).get('/v1/status')
+        self.assertRegex('\n'.join(logs.output), r'^.*node.invalid .*unknown name.*\n.*not respond like a DISEQ node$')
 
     def test_a_refusal_is_read_although_the_upload_was_cut_off(self) -> None:
         url = self.serve(lambda request: (413 if request.command == 'POST' else 200, {}, {}))
