@@ -4,13 +4,14 @@ import asyncio
 import math
 import time
 from collections.abc import Iterable
+from dataclasses import dataclass
 from itertools import takewhile
 
 from diseq_verify import stop
 
 from ._errors import Error, RefusedError, UnavailableError, aborted, copy_of, timed_out
 from ._failover import POLL_SECONDS, Failover, RoundError
-from ._messages import Message, Room, Sent
+from ._messages import Message, Room, Sent, size_of
 from ._node import Node
 from ._order import Order, OtherNodeError
 from ._submission import Stream, Submission
@@ -26,6 +27,16 @@ _MAX_MOVES = 8
 _Parts = list[tuple[Submission, list[Message]]]
 
 
+@dataclass
+class _Parked:
+    """Imports that wait for the quota, and the later submissions that must not overtake them. All others go on."""
+
+    submissions: list[Submission]
+    namespaces: set[str | None]
+    failure: RoundError
+    timer: asyncio.TimerHandle
+
+
 class Outbox:
     def __init__(self, failover: Failover, order: Order, loop: asyncio.AbstractEventLoop) -> None:
         self._failover, self._order, self._loop = failover, order, loop
@@ -33,6 +44,7 @@ class Outbox:
         self._running: dict[Submission, asyncio.TimerHandle | None] = {}
         # Those that have messages to send now, in order.
         self._queue: dict[Submission, None] = {}
+        self._parked: _Parked | None = None
         self._pump: asyncio.Task[None] | None = None
         self._last_request: _Parts = []
         # Keeps a wait's resends apart from new messages. No caller waits for it beyond its deadline.
@@ -101,6 +113,10 @@ class Outbox:
             if self._pump and not self._queue:
                 self._pump.cancel()
                 self._pump = None
+        elif self._parked and submission in self._parked.submissions:
+            self._parked.submissions.remove(submission)
+            if submission.quota_timeout:
+                self._unpark()
         submission.wake()
         if submission.on_end:
             submission.on_end()
@@ -137,12 +153,20 @@ class Outbox:
         if submission.linger:
             submission.linger.cancel()
             submission.linger = None
-        if submission.unsent and submission not in self._queue:
-            submission.patience = self._failover.patience(submission.deadline, submission.quota_timeout)
-            self._queue[submission] = None
-            if self._pump is None:
-                # Not by the loop's factory, which may start it eagerly, before other calls of this turn can join.
-                self._pump = asyncio.Task(self._send_all(), loop=self._loop)
+        parked = self._parked
+        if not submission.unsent or submission in self._queue or (parked and submission in parked.submissions):
+            return
+        submission.patience = self._failover.patience(submission.deadline, submission.quota_timeout)
+        if parked and not parked.namespaces.isdisjoint(submission.namespaces):
+            self._park_one(parked, submission)
+        else:
+            self._push(submission)
+
+    def _push(self, submission: Submission) -> None:
+        self._queue[submission] = None
+        if self._pump is None:
+            # Not by the loop's factory, which may start it eagerly, before other calls of this turn can join.
+            self._pump = asyncio.Task(self._send_all(), loop=self._loop)
 
     async def _send_all(self) -> None:
         try:
@@ -220,6 +244,11 @@ class Outbox:
         error, parts = failure.most_telling, self._last_request
         if isinstance(error, RefusedError) and error.status != 401 and parts:
             return self._bisect(error, parts)
+        imports = {each: sum(map(size_of, part)) for each, part in parts if each.quota_timeout and not each.has_ended}
+        if error.code == 'over-quota' and imports:
+            largest = max(imports, key=imports.__getitem__)
+            if retry_at := self._failover.retry_time(failure, largest.patience):
+                return self._park(largest, failure, retry_at)
         while True:
             times = {each: self._failover.retry_time(failure, each.patience) for each in self._queue}
             for submission in [each for each, at in times.items() if at is None]:
@@ -228,6 +257,37 @@ class Outbox:
             if left <= 0:
                 return None
             await asyncio.sleep(min(left, POLL_SECONDS))
+
+    def _park(self, first: Submission, failure: RoundError, retry_at: float) -> None:
+        """A node lets smaller writes pass one that waits for the quota, so the queue does too, in other namespaces."""
+        earlier, delay = self._parked, retry_at - time.monotonic()
+        if earlier:
+            earlier.timer.cancel()
+            delay = min(delay, earlier.timer.when() - self._loop.time())
+        parked = self._parked = _Parked([], first.namespaces, failure, self._loop.call_later(delay, self._unpark))
+        queued = list(self._queue)
+        for submission in queued[queued.index(first) :]:
+            if not parked.namespaces.isdisjoint(submission.namespaces):
+                del self._queue[submission]
+                self._park_one(parked, submission)
+        # Nothing in the queue had to follow these, but they may have to follow something in it.
+        if earlier:
+            parked.submissions += earlier.submissions
+            parked.namespaces |= earlier.namespaces
+
+    def _park_one(self, parked: _Parked, submission: Submission) -> None:
+        if self._failover.retry_time(parked.failure, submission.patience) is None:
+            self.end(submission, copy_of(parked.failure.most_telling))
+        else:
+            parked.submissions.append(submission)
+            parked.namespaces |= submission.namespaces
+
+    def _unpark(self) -> None:
+        if parked := self._parked:
+            self._parked = None
+            parked.timer.cancel()
+            for submission in parked.submissions:
+                self._push(submission)
 
     def _bisect(self, error: Error, parts: _Parts) -> None:
         """One message fails its whole request. Those before it are still sent, and so are other calls' after it."""

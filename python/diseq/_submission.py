@@ -43,6 +43,10 @@ class Submission:
         self.due_count = len(messages)
         """How many of its messages go out without waiting for more."""
 
+    @property
+    def namespaces(self) -> set[str | None]:
+        return {each.namespace for each in self.unsent}
+
     def acknowledge(self, count: int, duplicates: set[str], start: int) -> None:
         """For its first `count` unsent messages, which were at `start` in their request."""
         for at in range(count):

@@ -2,6 +2,7 @@
 
 import base64
 import json
+import math
 import threading
 import time
 import unittest
@@ -29,9 +30,13 @@ class FakeNode(ThreadingHTTPServer):
         super().__init__(('127.0.0.1', 0), _Handler)
         self.url = f'http://127.0.0.1:{self.server_port}'
         self.writes: list[list[bytes]] = []
-        self.lookups: list[list[str]] = []
+        self.lookups: list[tuple[list[str], int]] = []
+        """The ids and `waitMs` of each."""
         self.final: set[str] = set()
         self.held_count = 0
+        self.quota_bytes = math.inf
+        """A write with more data is refused, and its client is told to return after `retry_after` seconds."""
+        self.retry_after, self.refused_count = 3_600, 0
         self.is_open = threading.Event()
         """While it is clear, writes are stored but not acknowledged."""
         self.is_open.set()
@@ -67,13 +72,18 @@ class _Handler(BaseHTTPRequestHandler):
     def do_POST(self) -> None:
         node, body = self.server, json.loads(self.rfile.read(int(self.headers['content-length'])))
         if 'states' in self.path:
-            node.lookups.append(body['ids'])
+            wait_ms = int(self.path.partition('waitMs=')[2])
+            node.lookups.append((body['ids'], wait_ms))
             if not node.final.issuperset(body['ids']):
-                self.hold(node.has_stopped, int(self.path.partition('waitMs=')[2]) / 1_000)
+                self.hold(node.has_stopped, wait_ms / 1_000)
             states = [{'id': each, 'state': 'final' if each in node.final else 'unknown'} for each in body['ids']]
             return self.respond(200, {'messages': [{**each, 'height': 1, 'index': 0} for each in states]})
-        node.writes.append(write := [base64.b64decode(each['data']) for each in body])
-        ids = [Message(data).id for data in write]
+        write = [base64.b64decode(each['data']) for each in body]
+        if sum(map(len, write)) > node.quota_bytes:
+            node.refused_count += 1
+            return self.respond(429, {'type': 'urn:diseq:problem:over-quota'})
+        node.writes.append(write)
+        ids = [Message(data, each.get('namespace')).id for data, each in zip(write, body, strict=True)]
         if not node.is_open.is_set():
             self.hold(node.is_open)
         node.final.update(ids)
@@ -87,5 +97,7 @@ class _Handler(BaseHTTPRequestHandler):
         data = json.dumps(body).encode()
         self.send_response_only(status)
         self.send_header('content-length', str(len(data)))
+        if status == 429:
+            self.send_header('retry-after', str(self.server.retry_after))
         self.end_headers()
         self.wfile.write(data)

@@ -43,9 +43,10 @@ class Async(unittest.IsolatedAsyncioTestCase):
     async def test_waits_share_a_request_and_a_lost_message_delays_no_other(self) -> None:
         await self.client.send_many(MANY)
         lost = asyncio.create_task(self.client.wait(A))
-        positions = await asyncio.gather(*(self.client.wait(each, timeout=4) for each in MANY))
+        positions = await asyncio.gather(*(self.client.wait(each) for each in MANY))
         self.assertEqual([each.id for each in positions], [each.id for each in MANY])
-        self.assertEqual([len(ids) for ids in self.node.lookups if ids != [A.id]], [257])
+        shared = [(len(ids), wait_ms <= 250) for ids, wait_ms in self.node.lookups if ids != [A.id]]
+        self.assertEqual(shared, [(257, True)])
         lost.cancel()
 
     async def test_a_source_is_at_most_two_requests_ahead_and_the_error_lists_what_it_gave(self) -> None:
@@ -103,6 +104,29 @@ class Async(unittest.IsolatedAsyncioTestCase):
         task.cancel()
         with self.assertRaises(asyncio.CancelledError):
             await task
+
+    async def test_an_import_that_waits_for_its_quota_holds_up_only_its_own_namespaces(self) -> None:
+        self.node.quota_bytes, send = 5, self.client.send
+        waiting = asyncio.create_task(self.client.send_many([Message(b'import', 'log')]))
+        await asyncio.gather(send(A), send(B))
+        await send(Message(b'c', 'other'))
+        with self.assertRaises(diseq.BusyError):
+            await send(Message(b'd', 'log'))
+        self.assertEqual((self.node.stored, self.node.refused_count), ([b'a', b'b', b'c'], 1))
+        behind = asyncio.create_task(self.client.send_many([Message(b'e', 'log')]))
+        await send(Message(b'f'))
+        waiting.cancel()
+        await asyncio.wait_for(behind, PATIENCE_SECONDS)
+        self.assertEqual(self.node.stored[3:], [b'f', b'e'])
+
+    async def test_the_calls_behind_such_an_import_keep_their_order(self) -> None:
+        self.node.quota_bytes, self.node.retry_after = 5, 0
+        calls = [Message(b'import', 'x')], [Message(b'a', 'x'), Message(b'b', 'y')], [Message(b'c', 'y')]
+        done = asyncio.gather(*map(self.client.send_many, calls[:2]), self.client.send_group(calls[2]))
+        await until(lambda: self.node.refused_count >= 2)
+        self.node.quota_bytes = 99
+        await asyncio.wait_for(done, PATIENCE_SECONDS)
+        self.assertEqual(self.node.stored, [b'import', b'a', b'b', b'c'])
 
 
 class Loops(unittest.TestCase):
