@@ -336,7 +336,7 @@ Deadlines and cancellation:
 
 Dead connections:
   - title: after silence, a client with $name uses a new connection
-    client: { nodes: $value, silenceMs: 2000 }
+    client: { nodes: $value, silenceMs: 5000 }
     each: { one address: [a], two addresses: [a, b] }
     steps:
       - send: m1

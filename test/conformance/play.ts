@@ -80,12 +80,14 @@ class Stage {
     unknown,
     { readonly result: Promise<Result>; readonly control: AbortController }
   >()
-
+  /** An earlier case may have had the same port. */
+  readonly #earlierWarnings: number
   #errorCount = 0
 
   constructor(network: ModelNetwork, client: Tested) {
     this.#network = network
     this.#client = client
+    this.#earlierWarnings = client.warnings.length
   }
 
   cancelAll(): void {
@@ -161,7 +163,9 @@ class Stage {
   /** The present values of the fields that `wanted` has. */
   #observe(wanted: Fields): Fields {
     const { chain, longPollCount, nodes, host } = this.#network
-    const warnings = this.#client.warnings.filter((text) => text.includes(`${host}/`)).length
+    const warnings = this.#client.warnings
+      .slice(this.#earlierWarnings)
+      .filter((text) => text.includes(`${host}/`)).length
     const pick = (all: object, fields: object) =>
       Object.fromEntries(
         Object.entries(fields).map(([name, inner]) => [

@@ -24,7 +24,7 @@ export class Line {
     for (let at = 0; at < body.length && !response.destroyed; at += step) {
       const part = body.subarray(at, at + step)
       this.#freeAtMs = Math.max(this.#freeAtMs, performance.now()) + part.length / this.#bytesPerMs
-      await sleep(this.#freeAtMs - performance.now())
+      await sleep(Math.max(0, this.#freeAtMs - performance.now()))
       this.bytes += part.length
       response.write(part)
     }

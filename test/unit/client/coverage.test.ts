@@ -30,11 +30,11 @@ const { trust } = nodes['http://healthy'].chain
 
 /** Options of a client whose pauses take no real time. */
 function over(...names: string[]) {
-  const clock = { ms: 0 }
+  let nowMs = 0
   const sleep = async (ms: number) => {
-    clock.ms += ms
+    nowMs += ms
   }
-  return { nodes: names.map((name) => `http://${name}`), fetch, trust, clock, now: () => clock.ms, sleep }
+  return { nodes: names.map((name) => `http://${name}`), fetch, trust, now: () => nowMs, sleep }
 }
 const heightsOf = async (all) => (await Array.fromAsync(all, ({ height }) => height)).join(' ')
 const read = (options, range = {}) => heightsOf(new Client(options).read('log', range)).catch(String)
@@ -71,7 +71,7 @@ test('a read waits 3 s for a block that no node knows of, and busyTimeoutMs for 
   ]) {
     const options = over(name)
     assert.match(await read(options, range), cause)
-    assert.equal(options.clock.ms, waitedMs)
+    assert.equal(options.now(), waitedMs)
   }
 })
 

@@ -95,7 +95,9 @@ describe('one chain', () => {
   })
 
   for (const options of [{ fanout: 2 }, { isSpread: true }])
-    test(`the first node decides the chain with ${Object.keys(options)}, although another is faster`, async () => {
+    test(`the first node decides the chain with ${Object.keys(options)}, although another is faster`, async (t) => {
+      // After a real second, the client would ask the other node too.
+      t.mock.timers.enable({ apis: ['setTimeout'] })
       const [a, b] = [aNode('a'), aNode('b', other)]
       a.fault = () => turn().then(turn)
       const { client } = clientOf({ a, b }, options)
@@ -113,7 +115,9 @@ describe('one chain', () => {
 })
 
 describe('one deadline and one signal', () => {
-  test('a wait ends at its deadline, although a busy node would be retried for longer', async () => {
+  test('a wait ends at its deadline, although a busy node would be retried for longer', async (t) => {
+    // Only the client's own clock may reach the deadline.
+    t.mock.timers.enable({ apis: ['setTimeout'] })
     const a = aNode('a')
     const { client, now } = clientOf({ a })
     a.fault = ({ pathname }) => (pathname === '/v1/messages' ? undefined : busy())
