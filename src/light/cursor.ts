@@ -53,7 +53,7 @@ export function subjectOf(given: { readonly namespace?: unknown; readonly namesp
   throw new RangeError(`namespace: expected 1 to ${maxNamespaceBytes} bytes of UTF-8`)
 }
 
-export function describeSubject({ namespace, namespaces }: Subject): string {
+function describeSubject({ namespace, namespaces }: Subject): string {
   return namespaces === undefined
     ? `the namespace ${JSON.stringify(namespace)}`
     : `the selection ${JSON.stringify(namespaces)}`

@@ -167,10 +167,10 @@ export class PageFetcher {
     const race = firstAnswer({ ...this.http, signal }, unlessPaused, {
       patience,
       onFailure: this.#onFailure,
-      betweenRounds: async ({ errors, hasNothing }, over) => {
+      betweenRounds: async ({ errors, hasNothing, isFlowing }, over) => {
         const error = giveUp(errors.length === new Set(nodes).size ? errors : [])
         if (error !== undefined) throw error
-        if (!(hasNothing && (await isPauseSkipped?.())))
+        if (!(hasNothing && !isFlowing && (await isPauseSkipped?.())))
           await pause({ ...this.http, signal: over }, this.#pollMs, errors)
       },
     })

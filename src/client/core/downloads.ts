@@ -47,6 +47,11 @@ export class Downloads {
     this.#lostTrials = lostTrials
   }
 
+  /** Whether a node is sending its answer. */
+  get isFlowing(): boolean {
+    return this.#flowing().length > 0
+  }
+
   /** Runs a node's part of the read when the line has room for it, and again if it had to yield. */
   async run<T>(
     node: string,

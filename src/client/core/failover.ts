@@ -16,7 +16,12 @@ export interface Race {
   readonly onFailure?: ((error: ClientError) => void) | undefined
   /** Makes the race poll: it is called after each round without an answer, and may pause or throw. A node that is still
    *  working on an earlier round is not asked again, and can still win. */
-  readonly betweenRounds?: ((outcome: Outcome<never>, signal: AbortSignal) => Promise<void>) | undefined
+  readonly betweenRounds?: ((round: Round, signal: AbortSignal) => Promise<void>) | undefined
+}
+
+interface Round extends Outcome<never> {
+  /** Whether a node is still sending its answer. */
+  readonly isFlowing: boolean
 }
 
 export interface Outcome<T> {
@@ -87,7 +92,8 @@ export async function firstAnswer<T>(
       if (running.size === nodes.length) await sleep(hedgeMs, running.values().next().value?.signal)
       for (const node of nodes)
         if (!running.has(node) && !race.signal.aborted) await patience(node, start(node))
-      if (!race.signal.aborted) await betweenRounds?.(outcome(), race.signal)
+      if (!race.signal.aborted)
+        await betweenRounds?.({ ...outcome(), isFlowing: downloads.isFlowing }, race.signal)
     } while (betweenRounds !== undefined && !race.signal.aborted)
     // A slow node may be the only one with an answer. A frozen one is awaited only if no other has responded.
     while (running.size > 0 && !outcome().hasNothing && !race.signal.aborted)

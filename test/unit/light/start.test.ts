@@ -1,6 +1,7 @@
 // Where a consumer starts, and how it shows that it has caught up.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { setImmediate } from 'node:timers/promises'
 import { type ConsumeOptions, consume } from '../../../src/light/index.ts'
 import { aMessage } from '../../support/chain-builder.ts'
 import { ChainNode, fetchOf } from '../../support/chain-node.ts'
@@ -106,6 +107,34 @@ test('with a node that does not name its height, progress has a lag only once th
   for await (const item of consume(optionsOf(node, { fetch: older })))
     if (texts.push(textOf(item)) === 3) break
   assert.deepEqual(texts, ['1 a', 'progress 1 lag undefined', 'progress 1 lag 0'])
+})
+
+test('a consumer has not caught up while one node has nothing and the page of another is arriving', async (t) => {
+  const node = await aNode(3, ['a'])
+  const behind = new LiveNode(await provenChain({ validatorCount: 1, rules: { protocol: 3 } }))
+  const fetch = fetchOf({ 'http://a': node, 'http://behind': behind })
+  const paused = Promise.withResolvers<void>()
+  async function* slowly(response: Response) {
+    yield Buffer.alloc(10_000, ' ')
+    await setImmediate()
+    t.mock.timers.tick(1_000)
+    await paused.promise
+    yield await response.bytes()
+  }
+  t.mock.method(performance, 'now', () => 0)
+  t.mock.timers.enable({ apis: ['setTimeout'] })
+  const items = consume(
+    optionsOf(node, {
+      nodes: ['http://a', 'http://behind'],
+      fetch: async (url, init) => {
+        const response = await fetch(url, init)
+        return response.ok ? new Response(ReadableStream.from(slowly(response)), response) : response
+      },
+      sleep: () => setImmediate(paused.resolve()),
+    }),
+  )
+  assert.equal(textOf((await items.next()).value), '1 a')
+  await items.return()
 })
 
 test('a skipped message has its id, and its sender if the signature is valid', async () => {
