@@ -1,7 +1,13 @@
 // Implements `negotiateFully: false`, which libp2p documents and ignores: it awaits the peer's confirmation of every
 // stream's protocol, so a request would take two round trips. Here the stream is writable at once, and the confirmation
 // is checked when it arrives. The bytes are those of multistream-select, so the peer needs no patch.
-import type { CreateStreamOptions, Stream, StreamMessageEvent, StreamMuxer } from '@libp2p/interface'
+import {
+  type CreateStreamOptions,
+  type Stream,
+  type StreamMessageEvent,
+  type StreamMuxer,
+  UnsupportedProtocolError,
+} from '@libp2p/interface'
 import { encode } from 'it-length-prefixed'
 
 type Chunk = StreamMessageEvent['data']
@@ -32,7 +38,7 @@ function propose(stream: Stream, protocol: string): void {
   stream.onData = (data) => {
     const length = Math.min(unconfirmed.length, data.byteLength)
     if (!unconfirmed.subarray(0, length).equals(data.subarray(0, length)))
-      return stream.abort(new Error(`the peer does not support ${protocol}`))
+      return stream.abort(new UnsupportedProtocolError(`the peer does not support ${protocol}`))
     unconfirmed = unconfirmed.subarray(length)
     if (unconfirmed.length === 0) stream.onData = onData
     if (length < data.byteLength) onData(data.subarray(length))

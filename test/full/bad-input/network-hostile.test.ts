@@ -36,10 +36,10 @@ function victim(): TestNode {
 }
 
 /** A libp2p node that follows no rules. */
-async function anOutsider(index: number): Promise<Libp2pNode> {
+async function anOutsider(index: number, listen: string[] = []): Promise<Libp2pNode> {
   const node = await createNode({
     identitySeed: seedOf(index, 9),
-    listen: [],
+    listen,
     announce: [],
     maxConnections: 10,
     pingIntervalMs: 10_000,
@@ -172,4 +172,21 @@ test('a peer that speaks none of the protocols does not stay', async (t) => {
   await cutOff(outsider)
   assert.ok(disconnected() > before)
   await assertUnharmed('after an outsider')
+})
+
+test('a peer whose greetings break off is dialled again soon, and is not taken for another network', async (t) => {
+  const peer = await anOutsider(5, ['/ip4/127.0.0.1/tcp/0'])
+  defer(t, () => peer.stop())
+  await peer.handle(`/diseq/${chain.genesis.chainId}/status/1`, (stream) => stream.abort(new Error('busy')))
+  const { network, handler } = aNode(chain, 6, {
+    identitySeed: seedOf(6, 9),
+    bootstrap: peer.getMultiaddrs().map(String),
+    settings: { redialMaxMs: 300 },
+  })
+  defer(t, () => network.stop())
+  await network.start()
+  await waitFor('it gives up', () => network.counters().disconnected_no_greeting)
+  const { dials = 0 } = network.counters()
+  await waitFor('it dials again', () => (network.counters().dials ?? 0) > dials, { timeoutMs: 45_000 })
+  assert.ok(!handler.lines.some((line) => line.includes('another network')))
 })
