@@ -62,6 +62,11 @@ export class Holders {
     })
   }
 
+  hasFailed(peer: PeerId): boolean {
+    const { failedAtMs = Number.NEGATIVE_INFINITY } = this.#known.get(peer) ?? {}
+    return failedAtMs > this.clock.elapsedMs() - memoryMs
+  }
+
   /** A peer gets one request at a time. */
   onAsked(peer: PeerId): void {
     this.#busy.add(peer)
@@ -120,12 +125,9 @@ export class HedgedFetch {
     const { clock } = this.#holders
     this.#cancelTimer()
     const peers = this.#holders.ranked(this.#wanted.candidates())
-    const last = [...this.#running.values()].at(-1)
-    const waitedMs = last === undefined ? Number.POSITIVE_INFINITY : clock.elapsedMs() - last.askedMs
     const maxMs = this.#wanted.waitMaxMs?.() ?? Number.POSITIVE_INFINITY
-    const leftMs = this.#holders
-      .waitsMs(peers, Math.max(0, this.#running.size - 1))
-      .map((waitMs) => Math.min(waitMs, maxMs) - waitedMs)
+    const waitsMs = this.#holders.waitsMs(peers, Math.max(0, this.#running.size - 1))
+    const leftMs = peers.map((peer, at) => Math.min(waitsMs[at] ?? 0, maxMs) - this.#waitedMs(peer))
     const due = peers[leftMs.findIndex((ms) => ms <= 0)]
     if (due !== undefined) {
       this.#ask(due)
@@ -135,14 +137,25 @@ export class HedgedFetch {
     }
   }
 
-  /** Cancels all requests. Call when the data has arrived, by whatever route, or is no longer wanted. */
-  cancel(): void {
+  /** Cancels all requests. Call when the data has arrived, by whatever route, or is no longer wanted.
+   *  @param winner the peer whose reply brought the data. */
+  cancel(winner?: PeerId): void {
     this.#cancelTimer()
+    if (winner !== undefined) this.#overtakeWith(winner)
     for (const [peer, { abort, isOvertaken }] of this.#running) {
-      // Otherwise a silent peer would rank above one that said at once that it lacks the data.
-      this.#release(peer, isOvertaken)
+      // A silent peer must not keep its rank. Nor may a quick empty reply discredit the peer that was sending the data.
+      this.#release(peer, isOvertaken && peer !== winner)
       abort.abort()
     }
+  }
+
+  /** The time since the last request that this peer has to wait for. One that has failed is asked while it is the only
+   *  known holder, and must not then delay a better one. */
+  #waitedMs(peer: PeerId): number {
+    const holders = this.#holders
+    const [, last] =
+      [...this.#running].findLast(([asked]) => holders.hasFailed(peer) || !holders.hasFailed(asked)) ?? []
+    return last === undefined ? Number.POSITIVE_INFINITY : holders.clock.elapsedMs() - last.askedMs
   }
 
   #ask(peer: PeerId): void {
@@ -152,14 +165,18 @@ export class HedgedFetch {
     const watch = { signal: abort.signal, onBytes: () => undefined }
     void this.#wanted.request(peer, watch).then((isAnswered) => {
       if (abort.signal.aborted) return
-      for (const [earlier, request] of this.#running) {
-        if (earlier === peer) break
-        request.isOvertaken = true
-      }
+      this.#overtakeWith(peer)
       this.#release(peer, !isAnswered)
       this.advance()
       if (this.#running.size === 0) this.#wanted.onIdle?.()
     })
+  }
+
+  #overtakeWith(peer: PeerId): void {
+    for (const [earlier, request] of this.#running) {
+      if (earlier === peer) return
+      request.isOvertaken = true
+    }
   }
 
   #release(peer: PeerId, hasFailed: boolean): void {

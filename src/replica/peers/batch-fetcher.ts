@@ -126,12 +126,12 @@ export class BatchFetcher {
     for (const { requests } of this.#fetches.values()) requests.cancel()
   }
 
-  #settle(id: BatchId): void {
+  #settle(id: BatchId, sender?: PeerId): void {
     const fetch = this.#fetches.get(id)
     this.#wants.delete(id)
     this.#fetches.delete(id)
     fetch?.missing.delete(id)
-    if (fetch?.missing.size === 0) fetch.requests.cancel()
+    if (fetch?.missing.size === 0) fetch.requests.cancel(sender)
   }
 
   #scheduleRound(delayMs: number): void {
@@ -220,7 +220,7 @@ export class BatchFetcher {
       // Accept a batch even if its height has ended. Otherwise it could never arrive when heights are shorter than a
       // round trip.
       const needed = batches.filter(({ id }) => missing.has(id))
-      for (const { id } of needed) this.#settle(id)
+      for (const { id } of needed) this.#settle(id, peerId)
       for (const batch of needed) if (!this.#isStopped) onBatch(batch, peer)
     } catch (error) {
       logFailure(log, { peer: peerId, error }, 'a request for batches failed')

@@ -140,7 +140,7 @@ export class BlockFetcher {
     )
     if (block !== undefined) {
       wanted.received = block
-      wanted.requests.cancel()
+      wanted.requests.cancel(peer)
       wanted.onReceived?.(block)
     }
     for (const frame of frames) onFrame(frame, from)
