@@ -20,8 +20,9 @@ from ._tasks import Sharing
 T = TypeVar('T')
 
 POLL_SECONDS = 0.25
-# A node is probed after this much silence, and has this long to respond.
-_SILENCE_SECONDS, _PROBE_SECONDS = 0.6, 0.8
+# A node is probed after this much silence. It counts as frozen if it has not responded by the time that another node has,
+# which is asked later by the head start. So a slow link or a busy client makes no node look frozen.
+_SILENCE_SECONDS, _HEAD_START_SECONDS, _PROBE_SECONDS = 0.6, 0.8, 5
 # A node that asks for a longer pause is left, because another may have room or quota.
 _SHORT_PAUSE_SECONDS = 2
 # An operator may raise a quota, so a long pause is cut short.
@@ -167,13 +168,29 @@ class Failover:
                 await stop(watch)
 
     async def _await_failure(self, node: Node) -> str:
-        # Only a comparison shows that the node is at fault, and not the line or the whole network.
-        while True:
-            own = await self._health_of(node, if_refused=_Health.READY)
-            for other in self.nodes if own < _Health.READY else ():
-                if other is not node and await self._health_of(other, if_refused=_Health.SILENT) > own:
-                    return 'has stopped responding' if own is _Health.SILENT else 'is not ready, and does not respond'
+        while (why := await self._compare_with_others(node)) is None:
             await asyncio.sleep(_SILENCE_SECONDS)
+        return why
+
+    async def _compare_with_others(self, node: Node) -> str | None:
+        """Only a comparison shows that the node is at fault, and not the link, this process or the whole network."""
+        own = asyncio.create_task(self._health_of(node, if_refused=_Health.READY))
+        others: list[asyncio.Task[_Health]] = []
+
+        def own_health() -> _Health:
+            return own.result() if own.done() else _Health.SILENT
+
+        try:
+            await asyncio.wait([own], timeout=_HEAD_START_SECONDS)
+            for other in self.nodes if own_health() < _Health.READY else ():
+                if other is not node:
+                    others.append(asyncio.create_task(self._health_of(other, if_refused=_Health.SILENT)))
+            for response in asyncio.as_completed(others):
+                if await response > own_health():
+                    return 'is not ready, and does not respond' if own_health() else 'has stopped responding'
+            return None
+        finally:
+            await stop([own, *others])
 
     async def _health_of(self, node: Node, *, if_refused: _Health) -> _Health:
         request = Request('status', timeout=_PROBE_SECONDS)

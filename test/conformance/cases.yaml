@@ -68,9 +68,12 @@ Ordering and failover:
       - expect: { b: { lastRequests: [m3, '[m4 m5]', m6] }, chain: [m1, m2, m3, m4, m5, m6] }
 
   - title: messages that are too old to resend are awaited first
+    client: { nodes: [a, b] }
+    isLarge: true
     steps:
+      - set: { b: { fault: down } }
       - send: [{ text: m1, bytes: 9000000 }, { text: m2, bytes: 9000000 }, { text: m3, bytes: 9000000 }]
-      - set: { a: { fault: down }, b: { heard: [m1] } }
+      - set: { a: { fault: down }, b: { fault: null, heard: [m1] } }
       - { on: b is asked, time: 3, do: [{ finalize: a, count: 1 }] }
       - send: m4
       - finalize: b

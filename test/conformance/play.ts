@@ -32,6 +32,8 @@ interface Step extends Fields {
 
 interface Case {
   readonly title: string
+  /** Its messages can keep the model nodes busy for so long that they would look frozen in other cases. */
+  readonly isLarge?: boolean
   readonly client?: {
     readonly nodes?: readonly string[]
     readonly busyTimeoutMs?: number

@@ -13,10 +13,13 @@ const clients = driver
       'Python AsyncClient': python({ after }, 'AsyncClient'),
     }
 
-describe('conformance', { concurrency: 24 }, () => {
-  for (const each of cases)
+function playAll(some: typeof cases): void {
+  for (const each of some)
     for (const [name, connect] of Object.entries(clients)) {
       const skip = name.startsWith('Python') && lacksPythonClient()
       test(`${name}: ${each.title}`, { skip, timeout: 120_000 }, (t) => play(t, each, connect))
     }
-})
+}
+
+describe('conformance', { concurrency: 24 }, () => playAll(cases.filter(({ isLarge }) => !isLarge)))
+describe('conformance with large messages', () => playAll(cases.filter(({ isLarge }) => isLarge)))
