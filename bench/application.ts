@@ -10,6 +10,7 @@ import { pythonPrograms, runPython } from './application/python.ts'
 import type { System } from './application/system.ts'
 import { DelayProxy } from './compare/delay-proxy.ts'
 import { findNats } from './compare/nats.ts'
+import './steal-time.ts'
 
 interface Options {
   readonly nats: string

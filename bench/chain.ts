@@ -19,6 +19,7 @@ import { homePaths, makeHome } from '../src/home/home.ts'
 import { LevelStore } from '../src/storage/index.ts'
 import { defaultCheckpointRule } from '../src/trie/index.ts'
 import { builderTimeMs, ChainBuilder } from '../test/support/chain-builder.ts'
+import './steal-time.ts'
 
 const { values } = parseArgs({
   options: {

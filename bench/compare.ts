@@ -53,6 +53,7 @@ interface Options {
   readonly prefill: number
   readonly sync?: number
   readonly oneCore?: true
+  readonly coreEach?: true
   readonly delay: number
   readonly bandwidth?: number
   readonly tcp?: LinkOptions['tcp']
@@ -142,6 +143,11 @@ function makeProgram(): Command {
       count(1, 3_600),
     )
     .option('--one-core', 'give each system, and the load generator with it, one core')
+    .addOption(
+      new Option('--core-each', 'keep each validator on a core of its own; needs --peers cometbft').conflicts(
+        'oneCore',
+      ),
+    )
     .option(
       '--delay <ms>',
       'one-way delay between validators, added by a TCP proxy or the links of --bandwidth; needs --peers cometbft',
@@ -212,6 +218,9 @@ function checkOptions(options: Options): void {
     throw new UsageError('--tcp needs --bandwidth')
   if (hasOthers && options.validators !== usualValidators)
     throw new UsageError('--validators works only with --peers cometbft')
+  if (hasOthers && options.coreEach) throw new UsageError('--core-each works only with --peers cometbft')
+  if (options.coreEach && options.validators > cpus().length)
+    throw new UsageError(`--core-each allows at most ${cpus().length} validators on this machine`)
   checkFault(options, { hasOthers })
 }
 
@@ -233,7 +242,7 @@ function checkFault(options: Options, { hasOthers }: { readonly hasOthers: boole
 function findPeer(name: PeerName, options: Options): Found {
   switch (name) {
     case 'cometbft':
-      return findCometbft(options.cometbft, options.validators)
+      return findCometbft(options.cometbft, options.validators, options.coreEach)
     case 'nats':
       return findNats(options.nats)
     case 'etcd':

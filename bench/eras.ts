@@ -19,6 +19,7 @@ import { keptAt } from '../src/sequencing/index.ts'
 import type { Message } from '../src/types/index.ts'
 import type { ChainBuilder } from '../test/support/chain-builder.ts'
 import { makeEraHome } from '../test/support/era-home.ts'
+import './steal-time.ts'
 
 const { values } = parseArgs({
   options: {

@@ -14,6 +14,7 @@ import { applyHeapSettings } from '../src/cli/heap-settings.ts'
 import { LevelStore } from '../src/storage/index.ts'
 import { defaultCheckpointRule } from '../src/trie/index.ts'
 import { ChainBuilder } from '../test/support/chain-builder.ts'
+import './steal-time.ts'
 
 const { values } = parseArgs({
   options: {

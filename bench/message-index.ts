@@ -14,6 +14,7 @@ import { LevelStore } from '../src/storage/index.ts'
 import { entriesOfBlock } from '../src/storage/message-index/entries.ts'
 import { MessageIndex } from '../src/storage/message-index/message-index.ts'
 import type { MessageId } from '../src/types/index.ts'
+import './steal-time.ts'
 
 const { values } = parseArgs({
   options: {

@@ -10,6 +10,7 @@ import { ChainStore, LevelStore, NamespaceIndex } from '../src/storage/index.ts'
 import { allSegments } from '../src/storage/namespaces/records.ts'
 import { FakeNode } from '../test/support/api-node.ts'
 import { aBatch, aMessage, genesis, next } from '../test/unit/storage/chain-fixture.ts'
+import './steal-time.ts'
 
 const blockCount = Number(process.argv[2] ?? 100_000)
 const quietEvery = Math.floor(blockCount / 100)

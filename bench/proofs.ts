@@ -5,6 +5,7 @@ import { type Trust, trustGenesis, verifyProof } from '../src/proofs/index.ts'
 import { thresholdsOf } from '../src/quorum/index.ts'
 import type { Message } from '../src/types/index.ts'
 import { provenChain, there } from '../test/support/proven-chain.ts'
+import './steal-time.ts'
 
 const blockMessages = 1_000
 const namespaces = 50

@@ -10,6 +10,7 @@ import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { isMainThread, Worker, workerData } from 'node:worker_threads'
 import { Client } from '../src/client/index.ts'
+import './steal-time.ts'
 import { newestHeaderOf } from '../src/proofs/attach-sets.ts'
 
 const [consumerCount = 200, messageCount = 20_000, messageBytes = 200] = process.argv.slice(2).map(Number)

@@ -8,6 +8,7 @@ import { genesisToJson } from '../src/codec/index.ts'
 import { type Trust, trustGenesis } from '../src/proofs/index.ts'
 import { followRounds, seal } from '../src/sealed/index.ts'
 import { TestNetwork } from '../test/support/processes.ts'
+import './steal-time.ts'
 
 const everyMs = 1_000
 const warmUpRounds = 5

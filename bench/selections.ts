@@ -14,6 +14,7 @@ import { consume, type Item, trustGenesis } from '../src/light/index.ts'
 import type { Trust } from '../src/proofs/index.ts'
 import { writeChain } from '../test/support/chains/shared-chain-home.ts'
 import { commandFile } from '../test/support/command.ts'
+import './steal-time.ts'
 
 interface Served {
   readonly nodes: string[]

@@ -12,6 +12,7 @@ import { homePaths } from '../src/home/home.ts'
 import { writeSharedChain } from '../test/support/chains/shared-chain-home.ts'
 import { commandFile } from '../test/support/command.ts'
 import { pythonVerifier } from '../test/support/python.ts'
+import './steal-time.ts'
 
 const blockCount = Number(process.argv[2] ?? 100_000)
 const entryCount = 100

@@ -6,6 +6,7 @@ import { parseArgs } from 'node:util'
 import { sha256 } from '../src/crypto/native/hash.ts'
 import { createBranchHasher, insertGroup, LeafGroup, StoredTrie, TriePages } from '../src/trie/index.ts'
 import { MemoryPageLog } from '../test/support/memory-store.ts'
+import './steal-time.ts'
 
 const DATA_BYTES = 200
 

@@ -30,6 +30,7 @@ import { blobNamespace, blobOf } from '../test/support/blob-client.ts'
 import { fixedSets } from '../test/support/fixed-sets.ts'
 import { verifyOn } from '../test/support/set-changes.ts'
 import { aBlockId, aChain } from '../test/unit/network/signed-frames.ts'
+import './steal-time.ts'
 
 interface Cost {
   readonly entryPoint: string

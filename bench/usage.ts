@@ -11,6 +11,7 @@ import type { Sources } from '../src/node/status/namespace-view.ts'
 import { usagePorts } from '../src/node/status/usage-view.ts'
 import { type ChainStore, LevelStore, NamespaceIndex } from '../src/storage/index.ts'
 import { FakeNode } from '../test/support/api-node.ts'
+import './steal-time.ts'
 
 const blockCount = Number(process.argv[2] ?? 3_000_000)
 /** Customers write in turn. Each has this many namespaces, which also take turns. */

@@ -12,6 +12,7 @@ import {
   TcpLinks,
   tcpSettings,
 } from './compare/tcp-links.ts'
+import './steal-time.ts'
 
 /** Batches of 256 kB before each vote. The first bursts find a new connection's congestion window. */
 const bursts = [0, 1, 8, 8, 1, 8]

@@ -15,7 +15,12 @@ export async function startDiseq(options: {
   const library: typeof import('../../src/index.ts') = await import(built('index.js').href)
   const { consume }: typeof import('../../src/light/index.ts') = await import(built('light/index.js').href)
   const main = fileURLToPath(built('cli/main.js'))
-  const network = await BenchNetwork.start({ ...options, validators: 4, env: process.env, main })
+  const network = await BenchNetwork.start({
+    ...options,
+    validators: 4,
+    env: process.env,
+    mainOf: () => main,
+  })
   const nodes = network.addresses
   const trusted = library.trustGenesis(genesisToJson(network.genesis))
   if (!trusted.ok) throw new Error(trusted.reason)

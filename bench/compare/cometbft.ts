@@ -6,6 +6,7 @@ import { Failure } from '../../src/cli/errors.ts'
 import { CometbftTarget } from './cometbft-target.ts'
 import type { Found, JoiningNode, PortTo, RunningContender, Syncing } from './contender.ts'
 import { applyFault, type Fault, launcherOf } from './fault.ts'
+import { onOwnCore } from './one-core.ts'
 import { jsonFrom, outputOf, PeerProcesses } from './peer-processes.ts'
 import { changeToml, type TomlChanges } from './toml.ts'
 
@@ -13,7 +14,7 @@ const host = '127.0.0.1'
 /** Blocks that its route returns at a time. */
 const pageBlocks = 20
 
-export function findCometbft(program: string, validators: number): Found {
+export function findCometbft(program: string, validators: number, coreEach = false): Found {
   const version = outputOf(program, ['version'])
   if (version === undefined)
     return { absent: `cometbft: cannot run "${program}" (choose another with --cometbft PATH)` }
@@ -21,7 +22,7 @@ export function findCometbft(program: string, validators: number): Found {
     contender: {
       name: 'cometbft',
       description: `CometBFT ${version}, kvstore in its process, ${validators} validators, tuned (no commit time-out, no empty blocks, no recheck, no index, transactions gossiped to three peers, p2p rates raised, packets sent within 10 ms, gossip sleep ${gossipSleepMs(validators)} ms)`,
-      start: (portTo, fault) => startNetwork(program, validators, { portTo, fault }),
+      start: (portTo, fault) => startNetwork(program, validators, { portTo, fault, coreEach }),
     },
   }
 }
@@ -79,14 +80,19 @@ export function cometbftChanges(node: {
 async function startNetwork(
   program: string,
   validators: number,
-  { portTo, fault }: { readonly portTo: PortTo; readonly fault: Fault | undefined },
+  {
+    portTo,
+    fault,
+    coreEach,
+  }: { readonly portTo: PortTo; readonly fault: Fault | undefined; readonly coreEach: boolean },
 ): Promise<RunningContender> {
   const processes = new PeerProcesses('cometbft')
   try {
     const basePort = await freePorts(2 * validators)
     const { homes, peers } = await makeHomes(program, processes.folder, { validators, basePort, portTo })
     for (const [index, home] of homes.entries()) {
-      const [command = program, ...args] = [...launcherOf(fault, index), program, 'start', '--home', home]
+      const launcher = [...(coreEach ? onOwnCore(index) : []), ...launcherOf(fault, index)]
+      const [command = program, ...args] = [...launcher, program, 'start', '--home', home]
       processes.start(`node${index}`, command, args)
     }
     const nodes = homes.map((_, index) => `http://${host}:${basePort + index}`)

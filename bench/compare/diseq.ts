@@ -6,12 +6,21 @@ import { BenchNetwork } from '../../src/cli/commands/bench/bench-network.ts'
 import { Failure } from '../../src/cli/errors.ts'
 import type { Contender, Form, JoiningNode } from './contender.ts'
 import { applyFault, launcherOf } from './fault.ts'
+import { onOwnCore } from './one-core.ts'
 import { jsonFrom } from './peer-processes.ts'
 
 /** The built program, as users install it. From its sources a node starts a second later. */
 const main = fileURLToPath(new URL('../../dist/cli/main.js', import.meta.url))
 
-export function diseqContender({ form, validators }: { form: Form; validators: number }): Contender {
+export function diseqContender({
+  form,
+  validators,
+  coreEach = false,
+}: {
+  form: Form
+  validators: number
+  coreEach?: boolean
+}): Contender {
   return {
     name: 'diseq',
     description: `${validators} validators, byzantine mode, defaults of a local network; messages by HTTP, final blocks from the stream of the last node`,
@@ -21,9 +30,9 @@ export function diseqContender({ form, validators }: { form: Form; validators: n
         validators,
         profileTo: undefined,
         env: process.env,
-        main,
+        mainOf: () => main,
         portTo,
-        launcherOf: (index) => launcherOf(fault, index),
+        launcherOf: (index) => [...(coreEach ? onOwnCore(index) : []), ...launcherOf(fault, index)],
       })
       const { nodes, processes } = applyFault(fault, {
         nodes: network.addresses,

@@ -13,6 +13,11 @@ export function keepToOneCore(program = 'taskset'): void {
   run(program, ['-a', '-c', '-p', core, String(process.pid)])
 }
 
+/** The command under which the validator with this index gets a core to itself. */
+export function onOwnCore(index: number): string[] {
+  return ['taskset', '-c', String(index)]
+}
+
 function run(program: string, args: readonly string[]): string {
   const { status, stdout, stderr, error } = spawnSync(program, args, { encoding: 'utf8' })
   if (error !== undefined)

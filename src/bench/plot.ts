@@ -2,9 +2,9 @@
 // axes.
 import type { StageFigures } from './stage.ts'
 
-const width = 760
+const width = 800
 const height = 460
-const margin = { left: 70, right: 150, top: 30, bottom: 55 }
+const margin = { left: 70, right: 190, top: 30, bottom: 55 }
 const colours = ['#1b6ca8', '#c44536', '#3a7d44', '#7b5ea7']
 
 interface Point {

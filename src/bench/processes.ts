@@ -29,6 +29,31 @@ export function usageOf(pid: number): Usage | undefined {
   }
 }
 
+/** Ticks of all cores since boot. */
+export interface MachineTime {
+  readonly total: number
+  /** Ticks in which a core had work, but the hypervisor ran another machine. */
+  readonly stolen: number
+}
+
+export function machineTime(): MachineTime | undefined {
+  try {
+    // The eighth field is the steal time, and the later ones are contained in the first two.
+    const ticks = readFileSync('/proc/stat', 'latin1').split(/\s+/, 9).slice(1).map(Number)
+    return { total: ticks.reduce((sum, each) => sum + each, 0), stolen: ticks[7] ?? 0 }
+  } catch {
+    return undefined
+  }
+}
+
+/** The share of the time between two readings that was stolen. A few percent can double a median latency. */
+export function stealShareOf(
+  start: MachineTime | undefined,
+  end: MachineTime | undefined,
+): number | undefined {
+  return start && end && (end.stolen - start.stolen) / Math.max(1, end.total - start.total)
+}
+
 /** Total bytes sent over loopback since boot. */
 export function loopbackBytes(): number | undefined {
   try {

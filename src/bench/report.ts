@@ -29,6 +29,7 @@ const columns: readonly [string, (figures: StageFigures) => string][] = [
   ['failed', ({ failedRequests }) => String(failedRequests)],
   ['missing', ({ missing }) => String(missing)],
   ['doubled', ({ doubled }) => String(doubled)],
+  ['steal %', ({ stealShare }) => (stealShare === undefined ? '' : (100 * stealShare).toFixed(1))],
 ]
 
 /** The node metric that counts synced (fsync) writes. */

@@ -2,7 +2,14 @@
 import { setTimeout as pause } from 'node:timers/promises'
 import { Following } from './following.ts'
 import { Offer } from './offer.ts'
-import { loopbackBytes, type Usage, usageOf } from './processes.ts'
+import {
+  loopbackBytes,
+  type MachineTime,
+  machineTime,
+  stealShareOf,
+  type Usage,
+  usageOf,
+} from './processes.ts'
 import { quantile, Tally } from './tally.ts'
 import type { Target } from './target.ts'
 import type { Workload } from './workload.ts'
@@ -56,6 +63,8 @@ export interface StageFigures {
   readonly generatorCpuShare: number
   readonly cpuMicrosPerMessage: number
   readonly loopbackBytesPerMessage: number | undefined
+  /** The machine's steal time, as a fraction of all its cores' time. */
+  readonly stealShare: number | undefined
   /** Deltas of the target's own counters over the measured period. */
   readonly counters: Readonly<Record<string, number>>
 }
@@ -143,6 +152,7 @@ export async function runStage(
       start.loopback === undefined || end.loopback === undefined
         ? undefined
         : (end.loopback - start.loopback) / Math.max(1, finalCount),
+    stealShare: stealShareOf(start.machine, end.machine),
     counters: grown(start.counters, end.counters),
   }
 }
@@ -152,6 +162,7 @@ interface Snapshot {
   readonly usage: ReadonlyMap<number, Usage>
   readonly ownCpuSeconds: number
   readonly loopback: number | undefined
+  readonly machine: MachineTime | undefined
   readonly blocks: number
   readonly bytes: number
   readonly counters: Readonly<Record<string, number>>
@@ -170,6 +181,7 @@ async function snapshot(target: Target, seen: { blocks: number; bytes: number })
     usage,
     ownCpuSeconds: (user + system) / 1e6,
     loopback: loopbackBytes(),
+    machine: machineTime(),
     ...seen,
     counters,
   }
