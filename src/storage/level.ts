@@ -1,4 +1,5 @@
-// The on-disk store: LevelDB (leveldb/), with large values (values/) and the trie's pages (pages/) in separate files.
+// The on-disk store: LevelDB (leveldb/), with large values (values/), the trie's pages (pages/) and the latest signing
+// number (signing/number-file.ts) in separate files.
 import { join } from 'node:path'
 import { lostValue } from './checksummed.ts'
 import { ReadFailure, StorageError } from './errors.ts'
@@ -16,6 +17,7 @@ import {
 import { type Finding, inspectFiles } from './leveldb/inspection.ts'
 import { pagesDirectory } from './pages/page-bytes.ts'
 import { PageFiles } from './pages/page-files.ts'
+import { NumberFile } from './signing/number-file.ts'
 import { firstListKey } from './values/references.ts'
 import { type ReferenceStore, ValueFiles } from './values/value-files.ts'
 import { WriteGuard } from './write-guard.ts'
@@ -42,6 +44,7 @@ export class LevelStore implements KeyValueStore {
   readonly #database: Database
   readonly #copies: Copies
   readonly #values: ValueFiles
+  readonly #number: NumberFile
   readonly #guard: WriteGuard
   /** Resolves when all writes so far have settled. */
   #written: Promise<unknown> = Promise.resolve()
@@ -66,6 +69,7 @@ export class LevelStore implements KeyValueStore {
       readonly pages: PageFiles
       readonly copies: Copies
       readonly values: ValueFiles
+      readonly number: NumberFile
       readonly guard: WriteGuard
       readonly findings: readonly Finding[]
       readonly hasLostWrites: boolean
@@ -76,6 +80,7 @@ export class LevelStore implements KeyValueStore {
     this.pages = options.pages
     this.#copies = options.copies
     this.#values = options.values
+    this.#number = options.number
     this.findings = options.findings
     this.hasLostWrites = options.hasLostWrites
     this.#guard = options.guard
@@ -103,8 +108,9 @@ export class LevelStore implements KeyValueStore {
       const values = await ValueFiles.open(join(directory, 'values'), copies, fileBytesMax)
       if (isNew || found.findings.some(({ droppedBytes }) => droppedBytes !== undefined))
         await values.setUnlistedAside(copies)
+      const number = await NumberFile.open(directory)
       const pages = await PageFiles.open(pagesDirectory(directory), { guard })
-      return new LevelStore(database, { directory, pages, copies, values, guard, ...found })
+      return new LevelStore(database, { directory, pages, copies, values, number, guard, ...found })
     } catch (error) {
       await database.close()
       throw openFailure(error, directory)
@@ -125,7 +131,7 @@ export class LevelStore implements KeyValueStore {
   get(key: Uint8Array): Uint8Array | undefined {
     this.#assertOpen()
     try {
-      return this.#valueOf(key, this.#copies.get(key))
+      return this.#number.newest(key, this.#valueOf(key, this.#copies.get(key)))
     } catch (error) {
       throw this.#readFailure(error)
     }
@@ -146,8 +152,14 @@ export class LevelStore implements KeyValueStore {
     this.#assertOpen()
     if (this.#isClosing) throw new StorageError('closed', 'the store is closed')
     this.#guard.assertWhole()
+    const all = [...operations]
+    try {
+      if (!sync && this.#number.tryWrite(all)) return
+    } catch (error) {
+      throw this.#guard.fail(writeFailure(error))
+    }
     this.#hasWritten = true
-    const diverted = this.#values.divert([...operations])
+    const diverted = this.#values.divert(all)
     const writing = this.#write(diverted.operations, { sync, appended: diverted.appended })
     if (diverted.hasNewFile === true) this.#sweep()
     await writing
@@ -336,6 +348,7 @@ export class LevelStore implements KeyValueStore {
     await this.#written
     await this.#values.close()
     await this.pages.close()
+    this.#number.close()
     // Closed last, because it holds the home lock.
     await this.#database.close()
   }

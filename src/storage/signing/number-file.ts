@@ -1,0 +1,59 @@
+// Keeps the signing number between two synced writes of the database, in a file beside LevelDB's. The number must outlive
+// the process as soon as a signature is sent, but needs no fsync. Overwriting twelve bytes in the page cache takes
+// microseconds, whereas a write to LevelDB wakes another thread, three times for each block.
+//
+// The database's next write repeats the number, so a file that is missing, outdated or damaged is simply ignored.
+import { closeSync, constants, openSync, writeSync } from 'node:fs'
+import { join } from 'node:path'
+import { checksumFault } from '../checksummed.ts'
+import type { WriteOperation } from '../key-value.ts'
+import { metaKeys } from '../keys.ts'
+import { readIfThere } from '../whole-file.ts'
+
+const key = metaKeys.signingNumber
+
+export class NumberFile {
+  readonly #path: string
+  #value: Uint8Array | undefined
+  #descriptor: number | undefined
+
+  private constructor(path: string, value: Uint8Array | undefined) {
+    this.#path = path
+    this.#value = value
+  }
+
+  /** Creates nothing before the first write. */
+  static async open(directory: string): Promise<NumberFile> {
+    const path = join(directory, 'signing-number')
+    const value = await readIfThere(path)
+    return new NumberFile(path, value && checksumFault(key, value) === undefined ? value : undefined)
+  }
+
+  /** The value of a key, given the one in LevelDB. Damage there is not hidden, so that it gets repaired. */
+  newest(wanted: Uint8Array, stored: Uint8Array | undefined): Uint8Array | undefined {
+    if (this.#value === undefined || !isNumberKey(wanted)) return stored
+    if (stored === undefined) return this.#value
+    // Numbers are big-endian.
+    return checksumFault(key, stored) === undefined && Buffer.compare(this.#value, stored) > 0
+      ? this.#value
+      : stored
+  }
+
+  /** Performs an unsynced write if it has nothing but the signing number. Returns whether it has. */
+  tryWrite([operation, ...others]: readonly WriteOperation[]): boolean {
+    if (operation?.type !== 'put' || others.length > 0 || !isNumberKey(operation.key)) return false
+    this.#descriptor ??= openSync(this.#path, constants.O_WRONLY | constants.O_CREAT, 0o600)
+    writeSync(this.#descriptor, operation.value, 0, operation.value.length, 0)
+    this.#value = operation.value
+    return true
+  }
+
+  close(): void {
+    if (this.#descriptor !== undefined) closeSync(this.#descriptor)
+    this.#descriptor = undefined
+  }
+}
+
+function isNumberKey(other: Uint8Array): boolean {
+  return other.length === key.length && Buffer.compare(other, key) === 0
+}

@@ -1,0 +1,37 @@
+import assert from 'node:assert/strict'
+import { cpSync, rmSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { test } from 'node:test'
+import { LevelStore, readSigningNumber } from '../../../../src/storage/index.ts'
+import { ChainBuilder } from '../../../support/chain-builder.ts'
+import { defer, tempDir } from '../../../support/scope.ts'
+
+/** The number that a start finds if the process dies now, after `change` to its file. */
+async function numberAfterCrash(t, folder: string, change = (_file: string) => {}): Promise<number> {
+  const copy = tempDir(t)
+  cpSync(folder, copy, { recursive: true })
+  change(join(copy, 'signing-number'))
+  const level = await LevelStore.open(copy)
+  const number = readSigningNumber(level)
+  await level.close()
+  return number
+}
+
+test('the signing number outlives the process at once, and its file is needed only until the next save', async (t) => {
+  const folder = tempDir(t)
+  const level = await LevelStore.open(folder)
+  defer(t, () => level.close())
+  const chain = await ChainBuilder.create({ store: level })
+  const losses = [rmSync, (file: string) => writeFileSync(file, Buffer.alloc(12, 0xff))]
+  await chain.store.noteSigningNumber(3, { sync: true })
+
+  void chain.store.noteSigningNumber(256)
+  assert.equal(await numberAfterCrash(t, folder), 256)
+  for (const lose of losses) assert.equal(await numberAfterCrash(t, folder, lose), 3)
+
+  await chain.addBlock()
+  for (const lose of losses) assert.equal(await numberAfterCrash(t, folder, lose), 256)
+
+  await chain.store.noteSigningNumber(257, { sync: true })
+  assert.equal(await numberAfterCrash(t, folder), 257)
+})
