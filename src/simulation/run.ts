@@ -135,6 +135,7 @@ class Run {
       {
         log,
         waitsFromMs: scenario.checksWaits === true ? scenario.healMs : undefined,
+        overtakingMaxMs: scenario.overtakingMaxMs,
         timely: timelyValidatorsOf(scenario),
       },
     )

@@ -222,6 +222,8 @@ export interface Scenario {
   readonly links?: readonly (readonly number[])[]
   /** After `healMs`, only load delays a message, so every wait is bounded (checks/waits.ts). */
   readonly checksWaits?: boolean
+  /** For a run without faults: how long after its acknowledgement a message may be overtaken (checks/fairness.ts). */
+  readonly overtakingMaxMs?: number
   /** Random faults may leave nothing to check, as when every client meets a crashed node. In a script that is an
    *  error. */
   readonly mayBeVacuous?: boolean

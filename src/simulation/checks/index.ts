@@ -10,6 +10,7 @@ import { BoundsCheck } from './bounds.ts'
 import { ContentCheck } from './content.ts'
 import { DurabilityCheck, type Sender } from './durability.ts'
 import type { CheckContext, FinalEvent, Frame } from './context.ts'
+import { FairnessCheck } from './fairness.ts'
 import { JustificationCheck } from './justification.ts'
 import { OrderCheck } from './order.ts'
 import { DeliveryCheck } from './delivery.ts'
@@ -51,6 +52,8 @@ interface ChecksOptions {
   readonly log: SignatureLog
   /** When the bounds on waiting time start to apply; undefined disables that check. */
   readonly waitsFromMs: number | undefined
+  /** The bound of fair order; undefined disables that check. */
+  readonly overtakingMaxMs?: number | undefined
   /** The nodes to which the synchronous model's delay bound applies. */
   readonly timely: readonly number[]
 }
@@ -62,6 +65,7 @@ export class Checks {
   readonly #authenticity: AuthenticityCheck
   readonly #timeliness: TimelinessCheck
   readonly #order: OrderCheck
+  readonly #fairness: FairnessCheck | undefined
   readonly #waits: WaitCheck | undefined
   readonly #signatures: SignatureCheck
   readonly #content: ContentCheck
@@ -76,7 +80,10 @@ export class Checks {
   #heightsUnderFaults = 0
   #messages = 0
 
-  constructor(given: Omit<CheckContext, 'sets'>, { log, waitsFromMs, timely }: ChecksOptions) {
+  constructor(
+    given: Omit<CheckContext, 'sets'>,
+    { log, waitsFromMs, overtakingMaxMs, timely }: ChecksOptions,
+  ) {
     this.#sets = new SetTracker(given.genesis, given.report)
     const context = { ...given, sets: this.#sets }
     this.#context = context
@@ -93,6 +100,7 @@ export class Checks {
     this.#authenticity = new AuthenticityCheck(context, { sets: this.#sets, log })
     this.#timeliness = new TimelinessCheck(context, timely)
     this.#order = new OrderCheck(context)
+    this.#fairness = overtakingMaxMs === undefined ? undefined : new FairnessCheck(context, overtakingMaxMs)
     this.#waits = waitsFromMs === undefined ? undefined : new WaitCheck(context, waitsFromMs)
   }
 
@@ -137,6 +145,7 @@ export class Checks {
     this.#sets.onBlock(event)
     this.promises.onBlock(event)
     this.#order.onBlock(event, moment)
+    this.#fairness?.onBlock(event)
     this.#waits?.onBlock(event)
     this.#justification.onBlock(event.height, moment)
     this.#views.onBlock(event, moment)
@@ -166,8 +175,10 @@ export class Checks {
   onRequest(request: ClientRequest): () => void {
     this.promises.onRequest(request)
     const onAcknowledged = this.#order.onRequest(request)
+    const onTimed = this.#fairness?.onRequest(request)
     return () => {
       onAcknowledged()
+      onTimed?.()
       this.promises.onAccepted(request)
       this.#waits?.onAccepted(request)
     }
