@@ -74,6 +74,7 @@ export function inspectHome(home: string): Promise<HomeView> {
     const final = await store.readFinal(store.tip.height)
     const header = final?.block.header
     const pool = await store.loadPool()
+    const logged = (await store.loadLog()).flatMap(({ messages }) => messages)
     return {
       genesis,
       hasSigner,
@@ -86,8 +87,9 @@ export function inspectHome(home: string): Promise<HomeView> {
       },
       pool: {
         batchCount: pool.length,
-        messageCount: pool.flatMap(({ batch }) => batch.messages).filter((message) => !isTrailer(message))
-          .length,
+        messageCount:
+          logged.length +
+          pool.flatMap(({ batch }) => batch.messages).filter((message) => !isTrailer(message)).length,
         sizeBytes: pool.reduce((total, { batch }) => total + batch.bytes.length, 0),
       },
       caught: [...new Set((await store.loadEvidence()).map(({ validator }) => validator))],

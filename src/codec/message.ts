@@ -82,12 +82,28 @@ export function encodeBatchBody(
   }
   if (messages.filter(isReserved).length > 1)
     throw new RangeError('a batch holds at most one reserved message')
-  const writer = new ByteWriter(4096).hex(author, 32).u32(messages.length)
-  for (const message of messages) writeMessage(writer, message, message.lastHeight)
+  const writer = new ByteWriter(4096).hex(author, 32)
+  writeMessages(writer, messages)
   const bytes = writer.finish()
   if (bytes.length > limits.maxBatchBytes)
     throw new RangeError(`a batch has at most ${limits.maxBatchBytes} bytes`)
   return bytes
+}
+
+/** Writes the number of messages, and each as it appears in a batch. */
+export function writeMessages(writer: ByteWriter, messages: readonly Message[]): void {
+  writer.u32(messages.length)
+  for (const message of messages) writeMessage(writer, message, message.lastHeight)
+}
+
+/** Reads what `writeMessages` wrote. Their number is limited only by the bytes. */
+export function readMessages(
+  reader: ByteReader,
+  limits: ProtocolLimits,
+  hashHex: Sha256Hex,
+): SequencedMessage[] {
+  const size = { count: reader.u32(), maxCount: Number.POSITIVE_INFINITY, itemBytes: minMessageBytes }
+  return reader.list(size, () => readWithId(reader, limits, hashHex))
 }
 
 /** Decodes a batch from its signed bytes. Keeps the signature without checking it.

@@ -11,6 +11,7 @@
 import { isReserved, isTrailer, predecessorsOf } from '../codec/index.ts'
 import type { Batch, BatchId, Height, Message, MessageId, PublicKey, TimeMs } from '../types/index.ts'
 import { type Holder, LiveMessages } from './live-messages.ts'
+import { LoggedMessages } from './logged-messages.ts'
 import {
   type Charge,
   type Origin,
@@ -68,8 +69,8 @@ interface PooledBatch {
   readonly isPinned: boolean
   /** The batch's predecessors that are still in the pool. All were received before the batch. */
   readonly after: readonly BatchId[]
-  /** True for a batch of this node that other nodes must not see: a draft, or one that had no room for a trailer and
-   *  still has predecessors in the pool. */
+  /** True for a batch of this node that other nodes must not see, because it has predecessors in the pool that it does
+   *  not name. */
   readonly isWithheld: boolean
 }
 
@@ -108,7 +109,11 @@ const noMessages: ReadonlySet<MessageId> = new Set()
 
 /** Bytes that a batch counts against the pool's limit. */
 export function chargeOf(batch: Pick<Batch, 'bytes' | 'messages'>): number {
-  return batchOverheadBytes + batch.bytes.length + messageOverheadBytes * batch.messages.length
+  return chargeFor(batch.messages.length, batch.bytes.length)
+}
+
+function chargeFor(messageCount: number, sizeBytes: number): number {
+  return batchOverheadBytes + sizeBytes + messageOverheadBytes * messageCount
 }
 
 /** The namespaces in which these messages need FIFO order. "No namespace" counts as one; reserved ones are exempt. */
@@ -123,14 +128,14 @@ function isGroup({ messages, messageIds }: Batch, ids: readonly MessageId[]): bo
 }
 
 export class Mempool {
+  readonly logged = new LoggedMessages()
   readonly #entries = new Map<BatchId, Entry>()
   /** Receive times of `#entries`, ascending if `#isHeldInOrder`. */
   readonly #held = new Map<BatchId, TimeMs>()
   readonly #live: LiveMessages<Entry>
   readonly #shares: Shares
-  /** The newest pinned batch of each namespace. Drafts are newer than all others, and are replaced together. */
-  readonly #tails = { batches: new Map<Namespace, BatchId>(), drafts: new Map<Namespace, BatchId>() }
-  readonly #drafts = new Map<BatchId, Batch>()
+  /** The newest pinned batch of each namespace. */
+  readonly #tails = new Map<Namespace, BatchId>()
   /** Batches without a live message, which stay only until their predecessors have left the pool. */
   readonly #spent = new Set<Entry>()
   readonly #refused: Record<RefusalReason, number> = {
@@ -175,22 +180,19 @@ export class Mempool {
    *  @param deadMessages the batch's messages that are in the chain or invalid in their reserved namespace; the pool
    *  detects expiry itself. The caller must list every final message, or that message would never leave the pool.
    *  @param isPinned whether this node has promised to keep the batch: true for a batch acknowledged with 202, also
-   *  after a restart.
-   *  @param isDraft whether it is a pinned batch that this node will replace before it publishes the messages (O6). */
+   *  after a restart. */
   add({
     batch,
     receivedAt,
     from,
     deadMessages = noMessages,
     isPinned,
-    isDraft = false,
   }: {
     readonly batch: Batch
     readonly receivedAt: TimeMs
     readonly from: Origin
     readonly deadMessages?: ReadonlySet<MessageId>
     readonly isPinned: boolean
-    readonly isDraft?: boolean
   }): AddResult {
     if (this.#entries.has(batch.id)) {
       if (isPinned) this.pin(batch.id)
@@ -205,12 +207,9 @@ export class Mempool {
     const named = new Set(declared)
     const undeclared = isPinned ? this.tailsOf(batch.messages).filter((id) => !named.has(id)) : []
     const after = [...named, ...undeclared]
-    // Drafts may come faster than one a millisecond. No commitment lists them, so their trailers alone order them.
-    const earliestAfter = (id: BatchId) =>
-      (this.#held.get(id) ?? 0) + (this.#drafts.has(id) && named.has(id) ? 0 : 1)
     const entry: Entry = {
       batch,
-      receivedAt: after.reduce((time, id) => Math.max(time, earliestAfter(id)), receivedAt),
+      receivedAt: after.reduce((time, id) => Math.max(time, (this.#held.get(id) ?? 0) + 1), receivedAt),
       charge: admission.charge,
       isPinned: false,
       liveCount: 0,
@@ -221,7 +220,6 @@ export class Mempool {
     }
     this.#live.addBatch(entry, live)
     this.#insert(entry)
-    if (isDraft) this.#drafts.set(batch.id, batch)
     if (isPinned) this.pin(batch.id)
     return { kind: 'added' }
   }
@@ -234,24 +232,18 @@ export class Mempool {
 
   /** The newest pinned batch of a namespace. */
   tailOf(namespace: Namespace): BatchId | undefined {
-    return this.#tails.drafts.get(namespace) ?? this.#tails.batches.get(namespace)
-  }
-
-  /** This node's drafts, oldest first. */
-  get drafts(): ReadonlyMap<BatchId, Batch> {
-    return this.#drafts
+    return this.#tails.get(namespace)
   }
 
   /** Whether the quotas would admit another node's batch now. */
   hasRoomFor(batch: Batch, from: Origin): boolean {
-    const admission = this.#shares.admit({
-      author: batch.author,
-      from,
-      bytes: chargeOf(batch),
-      isPinned: false,
-    })
-    if (admission.kind === 'admitted') this.#shares.release(admission.charge)
-    return admission.kind === 'admitted'
+    return this.#shares.wouldAdmit({ author: batch.author, from, bytes: chargeOf(batch), isPinned: false })
+  }
+
+  /** Whether the quotas would admit a batch of this node now, with so many messages of this total size. */
+  hasRoomForOwn(author: PublicKey, { count, sizeBytes }: { count: number; sizeBytes: number }): boolean {
+    const bytes = chargeFor(count, sizeBytes)
+    return this.#shares.wouldAdmit({ author, from: { kind: 'local' }, bytes, isPinned: true })
   }
 
   /** Removes a batch that its author is replacing. */
@@ -267,7 +259,7 @@ export class Mempool {
     if (entry.isPinned) return true
     entry.isPinned = true
     entry.namespaces = namespacesOf(entry.batch.messages)
-    for (const namespace of entry.namespaces) this.#tailsFor(batchId).set(namespace, batchId)
+    for (const namespace of entry.namespaces) this.#tails.set(namespace, batchId)
     this.#countPinned(entry, 1)
     return true
   }
@@ -296,6 +288,7 @@ export class Mempool {
       const entry = this.#entries.get(batchId)
       if (entry !== undefined) leave(entry)
     }
+    this.logged.settle(messageIds, nextHeight)
     kill(messageIds)
     kill(invalid)
     noteSpent(this.#live.advanceTo(nextHeight))
@@ -341,11 +334,13 @@ export class Mempool {
 
   /** Dry run of `settle`: the pending messages whose last copy would expire. */
   expiredWith({ messageIds, nextHeight, invalid = [] }: Settlement): MessageId[] {
-    const expiring = [...this.#live.expiringBy(nextHeight)]
-    const others = new Set(expiring.length === 0 ? [] : [...messageIds, ...invalid])
-    return expiring
-      .filter(([id, entries]) => !others.has(id) && entries.length === [...this.#live.holdersOf(id)].length)
+    const pooled = [...this.#live.expiringBy(nextHeight)]
+      .filter(([id, entries]) => entries.length === [...this.#live.holdersOf(id)].length)
       .map(([id]) => id)
+      .filter((id) => !this.logged.has(id))
+    const expiring = [...pooled, ...this.logged.expiringBy(nextHeight)]
+    const others = new Set(expiring.length === 0 ? [] : [...messageIds, ...invalid])
+    return expiring.filter((id) => !others.has(id))
   }
 
   /** The pool's batches and their receive times. This is a live view: read it before the next change. */
@@ -365,18 +360,18 @@ export class Mempool {
   /** Whether this node must not publish the batch yet. See `PooledBatch.isWithheld`. */
   isWithheld(batchId: BatchId): boolean {
     const undeclared = this.#entries.get(batchId)?.undeclared ?? []
-    return this.#drafts.has(batchId) || undeclared.some((id) => this.#entries.has(id))
+    return undeclared.some((id) => this.#entries.has(id))
   }
 
-  /** Whether a pooled batch has the message and the next block could include it. */
+  /** Whether a pooled batch or the log has the message, and the next block could include it. */
   hasMessage(id: MessageId): boolean {
-    return this.#live.has(id)
+    return this.#live.has(id) || this.logged.has(id)
   }
 
-  /** Like `hasMessage`, for pinned batches only. */
+  /** Like `hasMessage`, for the log and pinned batches only. */
   pinnedHasMessage(id: MessageId): boolean {
     for (const entry of this.#live.holdersOf(id)) if (entry.isPinned) return true
-    return false
+    return this.logged.has(id)
   }
 
   /** Whether the pool has a pinned batch of this author with exactly these messages. */
@@ -432,7 +427,7 @@ export class Mempool {
     return {
       batches: this.#entries.size,
       pinnedBatches: this.#pinnedCount,
-      messages: this.#live.count,
+      messages: this.#live.count + this.logged.all().filter(({ id }) => !this.#live.has(id)).length,
       bytes: this.#chargedBytes,
       parts: this.#shares.parts(),
       refused: { ...this.#refused },
@@ -459,17 +454,11 @@ export class Mempool {
     this.#entries.delete(entry.batch.id)
     this.#held.delete(entry.batch.id)
     this.#spent.delete(entry)
-    const tails = this.#tailsFor(entry.batch.id)
     for (const namespace of entry.namespaces)
-      if (tails.get(namespace) === entry.batch.id) tails.delete(namespace)
-    this.#drafts.delete(entry.batch.id)
+      if (this.#tails.get(namespace) === entry.batch.id) this.#tails.delete(namespace)
     this.#shares.release(entry.charge)
     this.#chargedBytes -= entry.charge.bytes
     if (entry.isPinned) this.#countPinned(entry, -1)
-  }
-
-  #tailsFor(batchId: BatchId): Map<Namespace, BatchId> {
-    return this.#drafts.has(batchId) ? this.#tails.drafts : this.#tails.batches
   }
 
   #countPinned({ charge }: Entry, sign: 1 | -1): void {

@@ -183,6 +183,12 @@ export class Shares {
     return this.#admitToShared(arrival)
   }
 
+  wouldAdmit(arrival: Arrival): boolean {
+    const admission = this.admit(arrival)
+    if (admission.kind === 'admitted') this.release(admission.charge)
+    return admission.kind === 'admitted'
+  }
+
   release({ bytes, accounts }: Charge): void {
     for (const account of accounts) {
       account.remove(bytes)

@@ -37,6 +37,7 @@ import { PoolAdmission } from './pool/pool-admission.ts'
 import { PoolWork } from './pool/pool-work.ts'
 import { Renewal } from './pool/renewal.ts'
 import { Submissions } from './pool/submission.ts'
+import { SubmissionLog } from './pool/submission-log.ts'
 import type { ConnectedPeer } from './ports.ts'
 import { loadHeight } from './restart.ts'
 import { nativeSchemes, createSignedVerifier } from './signature-schemes.ts'
@@ -146,9 +147,20 @@ function createPoolParts(options: ReplicaOptions, common: CommonParts) {
   const orphans = new Orphans({ mempool, batches })
   const admission = new PoolAdmission({ ...validation, mempool, orphans, batches, core, poolWork, onFatal })
   const lease = new Lease({ mempool, head })
-  const isBlockComing = () => hasQuorumCommitted(core)
-  const own = new OwnBatches({ keys, mempool, lease, head, clock, transport, isBlockComing })
-  const renewal = new Renewal({ head, store, mempool, admission, own, lease })
+  const own = new OwnBatches({
+    keys,
+    mempool,
+    admission,
+    lease,
+    head,
+    clock,
+    transport,
+    isBlockComing: () => hasQuorumCommitted(core),
+    maxBytes: settings.batchMaxBytes,
+    backlogMaxMs: settings.backlogMaxMs,
+  })
+  const renewal = new Renewal({ head, store, mempool, own, lease })
+  const submissionLog = new SubmissionLog({ keys, mempool, store, batches, own, clock })
   const submissions = new Submissions({
     ...validation,
     keys,
@@ -156,16 +168,13 @@ function createPoolParts(options: ReplicaOptions, common: CommonParts) {
     blockPace,
     onFatal,
     own,
-    admission,
+    submissionLog,
     batches,
-    isBlockUnderWay: () => core.context.voters.self !== undefined && core.commitments.size > 0,
     validatorCount: () => core.context.leaders.length,
-    maxDelayMs: settings.batchMaxDelayMs,
-    maxBytes: settings.batchMaxBytes,
-    backlogMaxMs: settings.backlogMaxMs,
+    spacingMinMs: settings.batchMaxDelayMs,
   })
   const evidence = new EvidenceReports({ genesis, store, head, submissions, transport, log, onFatal })
-  return { poolWork, admission, own, renewal, submissions, evidence }
+  return { poolWork, admission, own, renewal, submissionLog, submissions, evidence }
 }
 
 /** Second stage: nodes fetch batches that gossip lost, and build a block from the batches that validators list. */

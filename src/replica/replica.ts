@@ -201,10 +201,10 @@ export class Replica {
     const { store, log, oldBlocks, signing } = this.#options
     const { evidence, poolWork, driver, gossipRepair, own, handover, recovery, sync, synchrony } = this.#parts
     const { height } = this.head.state
-    const pooled = await store.loadPool()
+    const [pooled, logged] = [await store.loadPool(), await store.loadLog()]
     this.#savedFrames = await store.loadFrames(height + 1)
     const { restored, listed } = heightFrom(this.#options, height + 1, this.#savedFrames)
-    await restorePool({ ...this.#parts, pooled, commitments: listed, frames: this.#savedFrames })
+    await restorePool({ ...this.#parts, pooled, logged, commitments: listed, frames: this.#savedFrames })
     evidence.restore(await store.loadEvidence())
     // D3: a power loss may have dropped the number, and the record's signatures are about to be sent again.
     if (signing?.answersLater !== true) await store.noteSigningNumber(signing?.number ?? 0)
@@ -266,7 +266,7 @@ export class Replica {
 
   /** Expected wait for a new message; undefined if the next block or two will drain the pool. */
   get expectedWaitMs(): number | undefined {
-    return this.#parts.submissions.expectedWaitMs
+    return this.#parts.own.expectedWaitMs
   }
 
   submit(
@@ -389,8 +389,7 @@ export class Replica {
     const { renewal, batches, admission, own, handover } = this.#parts
     const event = { ...appended, removedBatches: [...appended.removedBatches, ...renewal.renewIfDue()] }
     batches.collect().catch(onFatal)
-    const { blockPace, fetcher, missing, links, awaited, driver, submissions, evidence, poolWork } =
-      this.#parts
+    const { blockPace, fetcher, missing, links, awaited, driver, evidence, poolWork } = this.#parts
     const batchIds = event.final.batches.map(({ id }) => id)
     signing?.onFinal(event)
     blockPace.onFinal(clock.elapsedMs())
@@ -402,7 +401,6 @@ export class Replica {
     awaited.poll()
     links.offerFinalization()
     this.attesting.lists.onFinal()
-    submissions.onFinal(batchIds.length)
     admission.onFinal([...batchIds, ...appended.removedBatches])
     own.onFinal()
     handover.onFinal(event.final.batches)

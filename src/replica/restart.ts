@@ -17,6 +17,7 @@ import {
   type ChainStore,
   corrupted,
   type HeightFrame,
+  type LogEntry,
   type PoolBatch,
   type RecordedSignature,
 } from '../storage/index.ts'
@@ -35,6 +36,7 @@ import type { HeldBatches } from './blocks/held-batches.ts'
 import { StoredSummaries } from './blocks/stored-summaries.ts'
 import type { PoolAdmission } from './pool/pool-admission.ts'
 import type { Renewal } from './pool/renewal.ts'
+import type { SubmissionLog } from './pool/submission-log.ts'
 import { type Keys, trusted, type Verifier } from './ports.ts'
 import { ValidatorSets, storedRules } from './validator-sets.ts'
 import { nativeSchemes, type Schemes } from './signature-schemes.ts'
@@ -171,24 +173,27 @@ export function heightFrom(
   }
 }
 
-/** Restores the saved pool, and the batches that this validator's signatures depend on. Deletes the others. */
+/** Restores the saved pool and log, and the batches that this validator's signatures depend on. Deletes the others. */
 export async function restorePool(options: {
   readonly pooled: readonly PoolBatch[]
+  readonly logged: readonly LogEntry[]
   /** This validator's commitments, from `loadHeight`, whose batches others may still request. */
   readonly commitments: readonly PoolCommitment[]
   /** The saved frames. A block's batches are among those that its commitments list. */
   readonly frames?: readonly HeightFrame[]
-  readonly batches: Pick<HeldBatches, 'restore' | 'get' | 'keep' | 'collect'>
+  readonly batches: Pick<HeldBatches, 'restore' | 'get' | 'keep' | 'removeLogEntries' | 'collect'>
+  readonly submissionLog: Pick<SubmissionLog, 'restore'>
   readonly admission: Pick<PoolAdmission, 'offer'>
   readonly renewal: Pick<Renewal, 'restore' | 'renewIfDue'>
 }): Promise<void> {
-  const { commitments, frames = [], batches, admission, renewal } = options
+  const { logged, commitments, frames = [], batches, submissionLog, admission, renewal } = options
   batches.restore(options.pooled)
   const ofBlocks = frames.flatMap((frame) => (frame.kind === 'block' ? frame.block.commitments : []))
   for (const { height, entries } of [...commitments, ...ofBlocks])
     for (const batch of entries.flatMap(({ batchId }) => batches.get(batchId) ?? []))
       batches.keep(batch, height)
-  const pooled = await renewal.restore(predecessorsFirst(options.pooled))
+  const ofLog = submissionLog.restore(logged)
+  const pooled = await renewal.restore([...predecessorsFirst(options.pooled), ...ofLog])
   const from = { kind: 'restored' } as const
   await Promise.all(
     pooled.map(({ batch, receivedAt, pinned }) =>
@@ -196,6 +201,8 @@ export async function restorePool(options: {
     ),
   )
   renewal.renewIfDue()
+  for (const { batch } of ofLog) batches.keep(batch)
+  batches.removeLogEntries(logged.map(({ number }) => number))
   await batches.collect()
 }
 

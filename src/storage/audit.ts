@@ -15,10 +15,11 @@ import {
   frameKey,
   type KeyKind,
   metaKeys,
-  numberOfRefusalOrderKey,
+  numberOfKey,
   oldestFormat,
   poolBatchKey,
 } from './keys.ts'
+import { openLogEntry } from './log-entries.ts'
 import { indexKinds } from './message-index/audit.ts'
 import { peersInDatabase } from './peers.ts'
 import { decodeNumber, decodePoolBatch, decodeVersion } from './records.ts'
@@ -88,8 +89,7 @@ class Audit {
     const fault = this.#faultOf(entry, kindOf(key))
     if (fault !== undefined) this.#options.onProblem(`${describeKey(key)}: ${fault}`)
     // A damaged entry still occupies its number in the refusal order, so remember the number even after a fault.
-    if (stored !== undefined && kindOf(key) === 'refusalOrder')
-      this.#lastRefusal = numberOfRefusalOrderKey(key)
+    if (stored !== undefined && kindOf(key) === 'refusalOrder') this.#lastRefusal = numberOfKey(key)
   }
 
   #faultOf(entry: JoinedEntry, kind: KeyKind | undefined): string | undefined {
@@ -101,6 +101,7 @@ class Audit {
       case 'poolBatch':
       case 'frame':
       case 'evidence':
+      case 'logEntry':
       case 'refusal':
       case 'refusalOrder':
         return stored === undefined ? undefined : this.#faultOfChecksummed(kind, key, stored)
@@ -225,6 +226,8 @@ class Audit {
         const { validator, height } = evidence.value
         return faultOfKey(key, evidenceKey(validator, height)) ?? signatures.faultOfEvidence(evidence.value)
       }
+      case 'logEntry':
+        return void openLogEntry(key, checksummed, context.limits)
       case 'refusal':
         return this.#faultOfRefusal(key)
       case 'refusalOrder':
@@ -247,7 +250,7 @@ class Audit {
 
   #faultOfRefusalOrder(key: Uint8Array): string | undefined {
     const { stored } = this.#options
-    const number = numberOfRefusalOrderKey(key)
+    const number = numberOfKey(key)
     if (this.#lastRefusal !== undefined && number !== this.#lastRefusal + 1)
       return `follows number ${this.#lastRefusal}: the entries in between are missing`
     const id = readRefusalOrder(stored, number)

@@ -32,7 +32,8 @@ import { begin, checkFormat, checkGenesis, readFormat } from './format.ts'
 import { FrameIndex, type HeightFrame, openFrame, putFrame } from './frames.ts'
 import { describeKey } from './key-names.ts'
 import type { KeyValueStore, WriteOperation } from './key-value.ts'
-import { allOf, formatVersion, heightOfKey, metaKeys, poolBatchKey } from './keys.ts'
+import { allOf, formatVersion, heightOfKey, logEntryKey, metaKeys, poolBatchKey } from './keys.ts'
+import { type LogEntry, openLogEntry, putLogEntry } from './log-entries.ts'
 import { entriesOfBlock } from './message-index/entries.ts'
 import type { MessageIndex } from './message-index/message-index.ts'
 import { migrateIndex } from './message-index/migration.ts'
@@ -68,6 +69,9 @@ export interface Step {
   /** New mempool batches, or known ones whose `pinned` changed. */
   readonly batches?: readonly PoolBatch[]
   readonly removedPoolBatches?: readonly BatchId[]
+  readonly logEntries?: readonly LogEntry[]
+  /** The numbers of log entries. */
+  readonly removedLogEntries?: readonly number[]
   readonly frames?: readonly HeightFrame[]
   readonly evidence?: readonly Evidence[]
 }
@@ -149,6 +153,7 @@ export class ChainStore extends RepairingChain {
     const { trieCheckpoint } = metaKeys
     const ranges = [
       ['pool', allOf('poolBatch')],
+      ['pool', allOf('logEntry')],
       ['pool', allOf('frame')],
       ['trie', { gte: trieCheckpoint, lt: Uint8Array.of(...trieCheckpoint, 0) }],
     ] as const
@@ -180,6 +185,9 @@ export class ChainStore extends RepairingChain {
       operations.push(putJoined(poolBatchKey(batch.id), head, encodeStoredBatch(batch)))
     }
     for (const id of step.removedPoolBatches ?? []) operations.push({ type: 'del', key: poolBatchKey(id) })
+    for (const entry of step.logEntries ?? []) operations.push(putLogEntry(entry))
+    for (const number of step.removedLogEntries ?? [])
+      operations.push({ type: 'del', key: logEntryKey(number) })
     const frames = (step.frames ?? []).map(putFrame)
     const evidence = this.#evidence.fresh(step.evidence ?? [])
     operations.push(...this.#evidence.operationsFor(evidence))
@@ -298,6 +306,12 @@ export class ChainStore extends RepairingChain {
     const heights = await this.batchHeights(pool.map(({ batch }) => batch.id))
     const pending = pool.filter((_, at) => heights[at] === undefined)
     return pending.sort((a, b) => a.receivedAt - b.receivedAt || (a.batch.id < b.batch.id ? -1 : 1))
+  }
+
+  /** The submission log, oldest first. */
+  async loadLog(): Promise<LogEntry[]> {
+    const entries = await Array.fromAsync(this.store.iterate(allOf('logEntry')))
+    return entries.map(([key, value]) => openLogEntry(key, value, this.context.limits))
   }
 
   /** Saved consensus frames at or above `height`. */

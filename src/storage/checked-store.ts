@@ -24,6 +24,7 @@ type SealedKind =
   | 'poolBatch'
   | 'frame'
   | 'evidence'
+  | 'logEntry'
   | 'refusal'
   | 'refusalOrder'
   | 'messageFilter'

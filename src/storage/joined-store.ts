@@ -20,7 +20,11 @@ export async function carryToJoined({
   const into = await ChainStore.open({ store: joined, genesis })
   const from = await ChainStore.open({ store: old, genesis, isReadOnly: true })
   if (into.tip.height <= from.tip.height) return false
-  await into.saveStep({ evidence: await from.loadEvidence(), batches: await from.loadPool() })
+  await into.saveStep({
+    evidence: await from.loadEvidence(),
+    batches: await from.loadPool(),
+    logEntries: await from.loadLog(),
+  })
   await into.noteSigningNumber(from.signingNumber, { sync: true })
   return true
 }

@@ -39,6 +39,7 @@ const fields: Record<Exclude<KeyKind, 'meta'>, readonly (readonly [name: string,
     ['validator', 2],
     ['height', 8],
   ],
+  logEntry: [['number', 8]],
   refusal: [['message', 32]],
   refusalOrder: [['number', 8]],
   indexPage: [

@@ -2,9 +2,10 @@
 // iteration is in height order; ids are 32 raw bytes.
 import type { BatchId, BlockId, Height, MessageId, ValidatorIndex, View } from '../types/index.ts'
 
-/** The format that this code writes. Format 8 keeps the message index in sorted runs (message-index/) and large values
- *  in files (value-files.ts). Format 7 added a checksum to every value (checked-store.ts). */
-export const formatVersion = 8
+/** The format that this code writes. Format 9 adds the submission log, whose messages an older release would lose.
+ *  Format 8 keeps the message index in sorted runs (message-index/) and large values in files (value-files.ts). Format 7
+ *  added a checksum to every value (checked-store.ts). */
+export const formatVersion = 9
 /** The oldest format that this code reads. Format 6 is format 5 plus the key kinds that appear with a chain's first
  *  validator set change. */
 export const oldestFormat = 5
@@ -61,6 +62,8 @@ export const kinds = {
   frame: 0x31,
   /** validator u16 · height u64 → encoded evidence; checksummed. */
   evidence: 0x32,
+  /** number u64 → receivedAt u64 · count u32 · messages as in a batch: an entry of the submission log; checksummed. */
+  logEntry: 0x33,
   /** message id → number u64 · state u8 · height u64 · reason (UTF-8), for a message that can never be in the chain;
    *  checksummed. */
   refusal: 0x40,
@@ -209,13 +212,15 @@ export function refusalKey(id: MessageId): Uint8Array {
 }
 
 export function refusalOrderKey(number: number): Uint8Array {
-  const key = newKey(kinds.refusalOrder, 8)
-  writeU64(key, 1, number)
-  return key
+  return numberKey(kinds.refusalOrder, number)
 }
 
-/** The number in a key of `refusalOrderKey`. */
-export function numberOfRefusalOrderKey(key: Uint8Array): number {
+export function logEntryKey(number: number): Uint8Array {
+  return numberKey(kinds.logEntry, number)
+}
+
+/** The number in a key of `refusalOrderKey` or `logEntryKey`. */
+export function numberOfKey(key: Uint8Array): number {
   return readU64(key, 1)
 }
 
@@ -226,6 +231,12 @@ export function allOf(kind: KeyKind): { gte: Uint8Array; lt: Uint8Array } {
 
 function metaKey(name: string): Uint8Array {
   return Uint8Array.from([kinds.meta, ...Buffer.from(name, 'ascii')])
+}
+
+function numberKey(kind: number, number: number): Uint8Array {
+  const key = newKey(kind, 8)
+  writeU64(key, 1, number)
+  return key
 }
 
 function idKey(kind: number, id: string): Uint8Array {

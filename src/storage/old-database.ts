@@ -24,6 +24,7 @@ import type { KeyValueStore } from './key-value.ts'
 import { allOf, heightKey, metaKeys } from './keys.ts'
 import { LevelStore } from './level.ts'
 import { salvage } from './leveldb/salvage.ts'
+import { openLogEntry } from './log-entries.ts'
 import { decodeFirstHeight } from './pruning.ts'
 import { decodePoolBatch, type Tip } from './records.ts'
 import { storedHeight } from './stored-block.ts'
@@ -181,6 +182,12 @@ export class OldDatabase extends ChainReader {
       }
     })
     await save()
+    await this.#orLost(async () => {
+      for await (const [key, value] of this.store.iterate(allOf('logEntry'))) {
+        const entry = await this.#orLost(async () => openLogEntry(key, value, this.context.limits))
+        if (entry !== undefined) await into.saveStep({ logEntries: [entry] })
+      }
+    })
     await this.#orLost(async () => {
       for await (const [key, value] of this.store.iterate(allOf('frame'))) {
         const frame = await this.#orLost(async () => openFrame(key, value, this.context))

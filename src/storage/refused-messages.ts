@@ -3,7 +3,7 @@
 import type { MessageId } from '../types/index.ts'
 import { putChecksummed, stripChecksum } from './checksummed.ts'
 import type { KeyValueStore, WriteOperation } from './key-value.ts'
-import { allOf, numberOfRefusalOrderKey, refusalKey, refusalOrderKey } from './keys.ts'
+import { allOf, numberOfKey, refusalKey, refusalOrderKey } from './keys.ts'
 import {
   decodeHash,
   decodeRefusal,
@@ -99,7 +99,7 @@ export function readRefusal(store: KeyValueStore, id: MessageId): NumberedRefusa
 
 async function numberAtEnd(store: KeyValueStore, reverse: boolean): Promise<number | undefined> {
   for await (const [key] of store.iterate({ ...allOf('refusalOrder'), reverse, limit: 1 })) {
-    return numberOfRefusalOrderKey(key)
+    return numberOfKey(key)
   }
   return undefined
 }

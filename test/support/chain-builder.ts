@@ -14,6 +14,7 @@ import {
   type FinalBlock,
   peerIdOf,
   withHashes,
+  messageIdOf,
 } from '../../src/codec/index.ts'
 import { leaderOf } from '../../src/consensus/index.ts'
 import {
@@ -33,7 +34,12 @@ import { openTrie } from '../../src/replica/blocks/open-trie.ts'
 import { ValidatorSets } from '../../src/replica/index.ts'
 import { nativeSchemes, createSignedVerifier } from '../../src/replica/signature-schemes.ts'
 import { makeEvidence, messageOfEvidence } from '../../src/sequencing/index.ts'
-import { ChainStore, defaultPartMessages, type KeyValueStore } from '../../src/storage/index.ts'
+import {
+  ChainStore,
+  defaultPartMessages,
+  type KeyValueStore,
+  type LogEntry,
+} from '../../src/storage/index.ts'
 import type { CheckpointRule, LocalStateTrie } from '../../src/trie/index.ts'
 import type {
   Batch,
@@ -326,6 +332,12 @@ export class ChainBuilder {
   #keysOf(validator: ValidatorIndex): NodeKeys {
     return at(this.keys, validator)
   }
+}
+
+/** An entry of the submission log with one message. */
+export function aLogEntry(text: string): LogEntry {
+  const message = { data: new TextEncoder().encode(text), timestamp: 0 }
+  return { number: 1, receivedAt: 5, messages: [{ id: messageIdOf(message, sha256), message }] }
 }
 
 /** A message with this text as its data. */

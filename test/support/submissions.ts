@@ -11,6 +11,7 @@ import { OwnBatches } from '../../src/replica/pool/own-batches.ts'
 import { PoolAdmission } from '../../src/replica/pool/pool-admission.ts'
 import { Renewal } from '../../src/replica/pool/renewal.ts'
 import { Submissions } from '../../src/replica/pool/submission.ts'
+import { SubmissionLog } from '../../src/replica/pool/submission-log.ts'
 import { restorePool } from '../../src/replica/restart.ts'
 import { lastHeightOf } from '../../src/sequencing/index.ts'
 import type { Batch, PublicKey } from '../../src/types/index.ts'
@@ -76,10 +77,9 @@ export async function aPoolNode({ chain, maxPoolBytes = 2 ** 30, ...overrides }:
       signBatch: (bytes: Uint8Array) =>
         signer.sign(signingInput({ kind: 'batch', genesisHash: genesis.hash, bytes })),
     },
-    maxDelayMs: 0,
+    spacingMinMs: 0,
     backlogMaxMs: 4_000,
     blockPace: { intervalMs: 0 },
-    isBlockUnderWay: () => false,
     isBlockComing: () => false,
     validatorCount: () => 4,
     maxBytes: 100_000,
@@ -91,11 +91,13 @@ export async function aPoolNode({ chain, maxPoolBytes = 2 ** 30, ...overrides }:
   }
   const lease = new Lease(base)
   const admission = new PoolAdmission(base as never)
-  const own = new OwnBatches({ ...base, lease })
-  const parts = { ...base, lease, admission, own }
+  const own = new OwnBatches({ ...base, lease, admission })
+  const submissionLog = new SubmissionLog({ ...base, own })
+  const parts = { ...base, lease, admission, own, submissionLog }
   const renewal = new Renewal(parts as never)
   const submissions = new Submissions(parts as never)
-  await restorePool({ ...parts, renewal, pooled: await store.loadPool(), commitments: [] })
+  const [pooled, logged] = [await store.loadPool(), await store.loadLog()]
+  await restorePool({ ...parts, renewal, pooled, logged, commitments: [] })
   own.start()
 
   /** Makes a block final, and tells the parts as the replica does. */
@@ -111,7 +113,6 @@ export async function aPoolNode({ chain, maxPoolBytes = 2 ** 30, ...overrides }:
     batches.settle(event.height)
     renewal.renewIfDue()
     await batches.collect()
-    submissions.onFinal(batchIds.length)
     admission.onFinal([...batchIds, ...removed])
     own.onFinal()
     await turn()

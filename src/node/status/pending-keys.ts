@@ -5,7 +5,7 @@ import { isTrailer } from '../../codec/index.ts'
 import { toHex } from '../../crypto/native/index.ts'
 import type { Mempool } from '../../mempool/index.ts'
 import { type Hasher, keyOf } from '../../trie/index.ts'
-import type { Batch, BatchId } from '../../types/index.ts'
+import type { Batch, BatchId, Message } from '../../types/index.ts'
 
 /** The maps hold one entry per pending message, so the mempool's limits bound them. */
 export class PendingKeys {
@@ -16,8 +16,8 @@ export class PendingKeys {
   readonly #keysOf = new Map<BatchId, ReadonlySet<string>>()
   /** For each key, the number of batches containing a message with it. */
   readonly #counts = new Map<string, number>()
-  /** Nothing announces drafts, which leave the pool within a fraction of a second. */
-  readonly #draftKeys = new WeakMap<Batch, ReadonlySet<string>>()
+  /** Nothing announces logged messages, which are in a batch within a fraction of a second. */
+  readonly #loggedKeys = new WeakMap<Message, string>()
 
   /** Afterwards, call `add` and `remove` as batches enter and leave the pool. */
   constructor(mempool: Mempool, hash: Hasher) {
@@ -50,10 +50,10 @@ export class PendingKeys {
     this.#new.clear()
     const wanted = toHex(key)
     if (this.#counts.has(wanted)) return true
-    return [...this.#mempool.drafts.values()].some((draft) => {
-      const keys = this.#draftKeys.get(draft) ?? this.#keysIn(draft)
-      this.#draftKeys.set(draft, keys)
-      return keys.has(wanted)
+    return this.#mempool.logged.all().some(({ message }) => {
+      const logged = this.#loggedKeys.get(message) ?? toHex(keyOf(message.data, this.#hash))
+      this.#loggedKeys.set(message, logged)
+      return logged === wanted
     })
   }
 

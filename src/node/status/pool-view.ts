@@ -46,6 +46,8 @@ function poolView({ replica, poolMaxBytes }: PoolOptions, limit = Number.POSITIV
     }
     if (messages.length >= limit) break
   }
+  for (const logged of mempool.logged.all())
+    if (messages.length < limit && !seen.has(logged.id)) messages.push({ ...logged, listedBy: [] })
   const { messages: messageCount, bytes } = mempool.stats()
   const wait = expectedWaitMs === undefined ? null : Math.round(expectedWaitMs)
   return { messageCount, sizeBytes: bytes, maxBytes: poolMaxBytes, expectedWaitMs: wait, messages }

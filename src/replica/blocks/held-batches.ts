@@ -6,6 +6,8 @@
 // - a block of the current height needs it; or
 // - a signature of this validator depends on it, and that signature's height is not final. Peers may request a listed
 //   batch until then, even if it has left the mempool. If all its listers dropped it, no one could build the block.
+//
+// One write is under way at a time, so they land in order. All that becomes due meanwhile shares the next.
 import type { Mempool } from '../../mempool/index.ts'
 import type { ChainStore, HeightFrame, PoolBatch } from '../../storage/index.ts'
 import type { Batch, BatchId, Height } from '../../types/index.ts'
@@ -35,12 +37,13 @@ export class HeldBatches {
   readonly #needed = new Set<BatchId>()
   /** The batches that must be on disk after the next write. */
   readonly #due = new Set<Entry>()
-  /** Drafts on disk whose replacements are due, and those whose replacements are on disk too. */
-  readonly #superseded: BatchId[] = []
-  readonly #obsolete: BatchId[] = []
-  /** Resolves when all writes so far have completed. */
-  #written: Promise<void> = Promise.resolve()
-  #deletionCount = 0
+  /** The rest of the next write. */
+  readonly #frames: HeightFrame[] = []
+  readonly #removed = new Set<BatchId>()
+  readonly #removedLogEntries: number[] = []
+  /** The write under way, and the one that waits for it. A failed write stays here, and fails all later ones. */
+  #writing: Promise<void> | undefined
+  #waiting: Promise<void> | undefined
 
   constructor(options: HeldBatchesOptions) {
     this.#options = options
@@ -88,25 +91,21 @@ export class HeldBatches {
     this.#due.add(entry)
   }
 
-  /** Call with drafts that have left the pool, after `keep` for the batches that replace them. A later write deletes
-   *  them, so that a merge costs no write of its own and delays no other. */
-  supersede(ids: readonly BatchId[]): void {
-    for (const entry of ids.flatMap((id) => this.#entries.get(id) ?? [])) {
-      this.#drop(entry)
-      if (entry.disk !== 'absent') this.#superseded.push(entry.batch.id)
-    }
+  /** Has the next write delete these entries of the submission log (O6). Call after `keep` for the batches that replace
+   *  them. */
+  removeLogEntries(numbers: readonly number[]): void {
+    this.#removedLogEntries.push(...numbers)
   }
 
   /** Resolves when these frames and every kept batch are on disk. They share one fsynced write. */
   save(frames: readonly HeightFrame[] = []): Promise<void> {
-    return this.#write(frames, [])
+    this.#frames.push(...frames)
+    return this.#write()
   }
 
   /** Call before a block's write, which atomically moves its batches from the saved pool to the chain. A batch that is
    *  not on disk yet cannot rely on that write, which may complete after a signature is sent. */
   moveToChain(ids: readonly BatchId[]): void {
-    // A write that waits for a deletion may save a batch after the block's write, so `collect` must delete it again.
-    if (this.#deletionCount > 0) return
     for (const entry of ids.map((id) => this.#entries.get(id)))
       if (entry !== undefined && entry.disk !== 'absent') entry.disk = 'chain'
   }
@@ -119,13 +118,12 @@ export class HeldBatches {
 
   /** Like `save`, and in the same write deletes every batch that has no reason left. Call after each block. */
   collect(): Promise<void> {
-    const removed: BatchId[] = []
     for (const entry of this.#entries.values()) {
       if (this.#hasReason(entry)) continue
       this.#drop(entry)
-      if (entry.disk === 'saved' || entry.disk === 'pinned') removed.push(entry.batch.id)
+      if (entry.disk === 'saved' || entry.disk === 'pinned') this.#removed.add(entry.batch.id)
     }
-    return this.#write([], removed)
+    return this.#write()
   }
 
   #hasReason({ batch: { id }, holds, untilHeight }: Entry): boolean {
@@ -143,8 +141,37 @@ export class HeldBatches {
     this.#due.delete(entry)
   }
 
-  #write(frames: readonly HeightFrame[], removed: readonly BatchId[]): Promise<void> {
-    const { mempool, store, clock } = this.#options
+  #write(): Promise<void> {
+    if (this.#waiting !== undefined) return this.#waiting
+    if (this.#writing === undefined) return this.#startWrite()
+    this.#waiting = this.#writing.then(() => {
+      this.#waiting = undefined
+      return this.#startWrite()
+    })
+    return this.#waiting
+  }
+
+  #startWrite(): Promise<void> {
+    const batches = this.#takeDue()
+    // A batch may have been kept again since it was removed.
+    for (const { batch } of batches) this.#removed.delete(batch.id)
+    const step = {
+      batches,
+      removedPoolBatches: [...this.#removed],
+      removedLogEntries: this.#removedLogEntries.splice(0),
+      frames: this.#frames.splice(0),
+    }
+    this.#removed.clear()
+    if (Object.values(step).every(({ length }) => length === 0)) return Promise.resolve()
+    this.#writing = this.#options.store.saveStep(step).then(() => {
+      this.#writing = undefined
+    })
+    return this.#writing
+  }
+
+  /** The due batches that are not yet on disk as they should be. */
+  #takeDue(): PoolBatch[] {
+    const { mempool, clock } = this.#options
     const batches: PoolBatch[] = []
     for (const entry of this.#due) {
       const { batch, disk } = entry
@@ -154,19 +181,6 @@ export class HeldBatches {
       batches.push({ batch, receivedAt: mempool.held().get(batch.id) ?? clock.nowMs(), pinned })
     }
     this.#due.clear()
-    if (frames.length + batches.length + removed.length === 0) return this.#written
-    const superseded = this.#superseded.splice(0)
-    // Nothing writes these again, unless they are held again.
-    const obsolete = this.#obsolete.splice(0).filter((id) => !this.#entries.has(id))
-    // Writes run concurrently and may land in any order, so none may overlap another deletion.
-    const deletions = Math.sign(removed.length)
-    this.#deletionCount += deletions
-    const write = () => store.saveStep({ frames, batches, removedPoolBatches: [...removed, ...obsolete] })
-    const writing = this.#deletionCount > 0 ? this.#written.then(write) : write()
-    this.#written = Promise.all([this.#written, writing]).then(() => {
-      this.#deletionCount -= deletions
-      this.#obsolete.push(...superseded)
-    })
-    return this.#written
+    return batches
   }
 }

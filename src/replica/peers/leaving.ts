@@ -36,14 +36,14 @@ export function leavingOf({
   readonly keys: Pick<Keys, 'votingKey'>
   readonly head: Pick<ChainHead, 'state'>
   readonly heights: Pick<PeerHeights, 'powerAt' | 'knownFinal'>
-  readonly mempool: Pick<Mempool, 'stats'>
+  readonly mempool: Pick<Mempool, 'stats' | 'logged'>
 }): Leaving | undefined {
   const from = sets.leftAt(keys.votingKey)
   // Until then it votes like any other validator.
   if (from === undefined || head.state.height + 1 < from) return undefined
   const power = heights.powerAt(from - 1)
   const needed = sets.newest.thresholds.faultyMax + 1
-  const waiting = mempool.stats().pinnedBatches
+  const waiting = mempool.stats().pinnedBatches + Math.sign(mempool.logged.count)
   const behind = Math.max(0, heights.knownFinal - head.state.height)
   const isNeeded = power < needed || waiting > 0 || behind > behindMax
   return { from, power, needed, waiting, behind, mayStop: !isNeeded }

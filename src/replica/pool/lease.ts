@@ -3,9 +3,11 @@
 // that no message can outlive an earlier message and overtake it.
 import type { Mempool } from '../../mempool/index.ts'
 import { lastHeightOf } from '../../sequencing/index.ts'
-import type { Height, Message } from '../../types/index.ts'
+import type { Height } from '../../types/index.ts'
 import type { ChainHead } from '../blocks/chain-head.ts'
 import { latestExpiry } from './expiry.ts'
+import { needsOwnBatch } from './packing.ts'
+import { fitsBatch, leasedSizeOf, type Pending } from './prepared.ts'
 
 export interface LeaseOptions {
   readonly mempool: Pick<Mempool, 'inOrder' | 'pinnedBytes'>
@@ -34,14 +36,18 @@ export class Lease {
     return this.#end
   }
 
-  /** Applies the lease to those messages of a new batch that have a last height. */
-  apply(messages: readonly Message[]): Message[] {
-    if (this.#options.head.state.set.eraBlocks === 0) return [...messages]
+  /** Gives the messages of a new batch the lease. A message or group from before the chain had eras may have no room for
+   *  it, and is then left as it is: blocks can include it until the first era starts (E3). */
+  apply(items: readonly Pending[]): readonly Pending[] {
+    const { eraBlocks, limits } = this.#options.head.state.set
+    if (eraBlocks === 0 || items.some((item) => needsOwnBatch(item, limits))) return items
     const end = this.#currentEnd()
-    return messages.map((message) => {
-      const lastHeight = Math.min(message.expiresAt ?? end, end)
-      return (message.lastHeight ?? lastHeight) === lastHeight ? message : { ...message, lastHeight }
+    const leased = items.map((item) => {
+      const lastHeight = Math.min(item.message.expiresAt ?? end, end)
+      if (item.message.lastHeight === lastHeight) return item
+      return { ...item, message: { ...item.message, lastHeight }, sizeBytes: leasedSizeOf(item) }
     })
+    return fitsBatch(leased, limits) ? leased : items
   }
 
   #currentEnd(): Height {

@@ -4,23 +4,41 @@
 // nodes to stop waiting for them (O4). All state derives from the pool, so a restart loses nothing.
 import { decodeBatch, encodeBatchBody, predecessorsOf, releaseOf, trailerOf } from '../../codec/index.ts'
 import { sha256, sha256Hex } from '../../crypto/native/index.ts'
-import type { Mempool } from '../../mempool/index.ts'
-import type { Batch, BatchId, Height, Message, ProtocolLimits } from '../../types/index.ts'
+import type { AddResult, Mempool } from '../../mempool/index.ts'
+import type { Batch, BatchId, Height, Message, ProtocolLimits, TimeMs } from '../../types/index.ts'
 import type { ChainHead } from '../blocks/chain-head.ts'
 import type { Clock, Keys, Transport } from '../ports.ts'
+import { Backlog } from './backlog.ts'
 import type { Lease } from './lease.ts'
-import { fitsBatch, itemsOf, type Pending } from './prepared.ts'
+import { pack } from './packing.ts'
+import type { PoolAdmission } from './pool-admission.ts'
+import { fitsBatch, itemsOf, type Pending, poolFull, type SubmitRefusal } from './prepared.ts'
 import { WaitingShares } from './waiting-shares.ts'
 
 export interface OwnBatchesOptions {
   readonly keys: Pick<Keys, 'nodeKey' | 'signBatch'>
   readonly mempool: Mempool
+  readonly admission: Pick<PoolAdmission, 'addOwn'>
   readonly lease: Pick<Lease, 'apply'>
   readonly head: Pick<ChainHead, 'state'>
   readonly clock: Clock
   readonly transport: Pick<Transport, 'publish'>
   /** Whether a quorum has committed to the next block. */
   readonly isBlockComing: () => boolean
+  /** The configured size of a full batch. */
+  readonly maxBytes: number
+  /** Maximum expected time until a block includes a new message. Above this limit, new messages are refused with
+   *  `pool-full`. */
+  readonly backlogMaxMs: number
+}
+
+interface Addition {
+  /** The receive time of messages that this node has already acknowledged. The pool's quotas then do not apply. */
+  readonly acceptedAt?: TimeMs
+  /** The batch that had these messages until now. */
+  readonly replaces?: BatchId
+  /** How long the batch may wait to share a packet with the next outgoing frame. */
+  readonly withinMs?: number
 }
 
 const releaseEveryMs = 500
@@ -30,8 +48,11 @@ const usualWaitBlocks = 2
 const longestWaitTicks = 20
 
 export class OwnBatches {
-  readonly shares = new WaitingShares()
   readonly #options: OwnBatchesOptions
+  readonly shares = new WaitingShares()
+  readonly #backlog: Backlog
+  /** Total bytes of this node's batches that blocks had removed from the pool, as of the last block. */
+  #goneBytes = 0
   readonly #withheld = new Set<BatchId>()
   /** Batches that had no pending predecessor at the last timer tick, with the final height at which each was first
    *  seen so, or last released. */
@@ -43,6 +64,7 @@ export class OwnBatches {
 
   constructor(options: OwnBatchesOptions) {
     this.#options = options
+    this.#backlog = new Backlog(options.backlogMaxMs)
     this.#nonce = options.clock.nowMs()
   }
 
@@ -60,35 +82,83 @@ export class OwnBatches {
     this.#cancelTimer?.()
   }
 
-  /** Signs a batch that follows this node's pending batches in the same namespaces. Add the batch to the pool before
-   *  making the next one. If a trailer does not fit, the pool withholds the batch until its predecessors are gone. */
-  make(items: readonly Pending[]): Batch {
-    const messages = this.#options.lease.apply(items.map(({ message }) => message))
-    const after = this.#options.mempool.tailsOf(messages)
-    if (after.length > 0 && fitsBatch(items, this.#limits, after.length)) messages.push(trailerOf(after))
-    return this.#sign(messages)
+  /** The size at which a batch is full. */
+  get fullBytes(): number {
+    return Math.min(this.#options.maxBytes, this.#limits.maxBatchBytes)
   }
 
-  /** Gossips a pooled batch, immediately or once it is no longer withheld.
-   *  @param withinMs how long the batch may wait to share a packet with the next outgoing message. */
-  publish(batch: Batch, withinMs = 0): void {
-    const { mempool, transport } = this.#options
-    if (mempool.isWithheld(batch.id)) this.#withheld.add(batch.id)
-    else transport.publish({ kind: 'batch', batch }, withinMs)
-    this.#startTimer()
+  /** Expected wait for a new message; undefined if the next block or two will drain the pool. */
+  get expectedWaitMs(): number | undefined {
+    return this.#backlog.waitMsOf(this.#options.mempool.pinnedBytes)
+  }
+
+  /** Why a client's messages must wait for the backlog to shrink; undefined if they need not. Above the limit, namespaces
+   *  with few pending messages may still submit, up to twice the limit. */
+  backlogRefusal(items: readonly Pending[]): SubmitRefusal | undefined {
+    const { pinnedBytes } = this.#options.mempool
+    const { maxBytes } = this.#backlog
+    const hasRoom =
+      pinnedBytes <= maxBytes || (pinnedBytes <= 2 * maxBytes && this.shares.haveRoomFor(items, maxBytes))
+    return hasRoom ? undefined : poolFull(`backlog of ${pinnedBytes} bytes, limit ${Math.round(maxBytes)}`)
+  }
+
+  /** The messages of each batch. `add` each before taking the next. */
+  pack(items: readonly Pending[]): Iterable<Pending[]> {
+    const { mempool } = this.#options
+    const isBacklogged =
+      this.expectedWaitMs !== undefined || 2 * mempool.pinnedBytes >= this.#limits.maxBlockBytes
+    const lists = isBacklogged ? this.shares.separate(items, this.fullBytes) : [items]
+    return pack(lists, { limits: this.#limits, targetBytes: this.fullBytes, mempool })
+  }
+
+  /** Signs a batch that follows this node's pending batches in the same namespaces, adds it to the pool and publishes it.
+   *  The next write saves it: a batch has to be on disk only before this node acknowledges or lists it. If a trailer does
+   *  not fit, the pool withholds the batch until its predecessors are gone. */
+  add(items: readonly Pending[], { acceptedAt, replaces, withinMs = 0 }: Addition = {}): AddResult {
+    const { lease, mempool, admission } = this.#options
+    const leased = lease.apply(items)
+    const messages = leased.map(({ message }) => message)
+    const after = mempool.tailsOf(messages)
+    if (after.length > 0 && fitsBatch(leased, this.#limits, after.length)) messages.push(trailerOf(after))
+    const batch = this.#sign(messages)
+    const result = admission.addOwn(batch, acceptedAt)
+    if (result.kind === 'refused') return result
+    if (replaces === undefined) this.shares.add(batch, leased)
+    else this.shares.replace(replaces, batch.id)
+    this.#publish(batch, withinMs)
+    return result
+  }
+
+  /** A batch of messages from the last run, to be restored with the saved pool. They keep their last heights, and the
+   *  pool withholds the batch until its predecessors are gone. */
+  signSaved(items: readonly Pending[]): Batch {
+    return this.#sign(items.map(({ message }) => message))
   }
 
   /** Call when a block is final and its batches have left the pool. */
   onFinal(): void {
-    const { mempool } = this.#options
+    const { mempool, clock } = this.#options
+    const { pinnedBytes, pinnedGoneBytes } = mempool
+    // An accepted message has drained even if the block took it from another node's batch.
+    const takenBytes = pinnedGoneBytes - this.#goneBytes
+    this.#goneBytes = pinnedGoneBytes
+    this.#backlog.onBlock({ nowMs: clock.elapsedMs(), takenBytes, waitingBytes: pinnedBytes })
     this.#ticksSinceFinal = 0
     this.shares.settle((id) => mempool.isPinned(id))
     for (const id of this.#withheld) {
       if (mempool.isWithheld(id)) continue
       this.#withheld.delete(id)
       const batch = mempool.get(id)
-      if (batch !== undefined) this.publish(batch)
+      if (batch !== undefined) this.#publish(batch)
     }
+  }
+
+  /** Gossips a pooled batch, immediately or once it is no longer withheld. */
+  #publish(batch: Batch, withinMs = 0): void {
+    const { mempool, transport } = this.#options
+    if (mempool.isWithheld(batch.id)) this.#withheld.add(batch.id)
+    else transport.publish({ kind: 'batch', batch }, withinMs)
+    this.#startTimer()
   }
 
   get #limits(): ProtocolLimits {

@@ -6,10 +6,15 @@ import type { Mempool } from '../../mempool/index.ts'
 import type { BatchId, ProtocolLimits } from '../../types/index.ts'
 import { leasedSizeOf, type Pending } from './prepared.ts'
 
+/** A reserved message (one in a `diseq/` namespace) shares no batch, because a batch may hold only one reserved message,
+ *  and a trailer is reserved too. Nor does a message that is too large for a last height, which would keep the others
+ *  from being renewed. */
+export function needsOwnBatch(item: Pending, limits: ProtocolLimits): boolean {
+  return isReserved(item.message) || leasedSizeOf(item) > limits.maxMessageBytes
+}
+
 /** Yields the messages of each batch, in order. Add each batch to the pool before taking the next, because it may be
- *  the next one's predecessor. An atomic group of messages always gets its own batch. So does a reserved message (one
- *  in a `diseq/` namespace), because a batch may hold only one reserved message, and a trailer is reserved too. So
- *  does a message that is too large for a last height, which would keep the others from being renewed.
+ *  the next one's predecessor. An atomic group of messages always gets its own batch.
  *  @param lists the messages to pack. Messages from different lists never share a batch.
  *  @param targetBytes size at which a batch is full. */
 export function* pack(
@@ -27,10 +32,9 @@ export function* pack(
   let batch: Pending[] = []
   let after = new Set<BatchId>()
   let sizeBytes = batchOverheadBytes
-  const isAlone = (item: Pending) => isReserved(item.message) || leasedSizeOf(item) > limits.maxMessageBytes
   const hasRoomFor = (item: Pending, first: Pending) => {
     if (item.group !== undefined || first.group !== undefined) return item.group === first.group
-    if (isAlone(item) || isAlone(first)) return false
+    if (needsOwnBatch(item, limits) || needsOwnBatch(first, limits)) return false
     const tail = mempool.tailOf(item.message.namespace)
     const predecessors = after.size + (tail === undefined || after.has(tail) ? 0 : 1)
     const trailer = predecessors === 0 ? 0 : trailerBytes(predecessors)

@@ -71,7 +71,7 @@ export class PoolAdmission {
     return this.#droppedCount
   }
 
-  /** Calls `listener` with all batches that enter the pool from now on, except drafts. */
+  /** Calls `listener` with all batches that enter the pool from now on. */
   onAdded(listener: (ids: readonly BatchId[]) => void): void {
     this.#listeners.add(listener)
   }
@@ -110,22 +110,18 @@ export class PoolAdmission {
 
   /** Adds one of this node's batches synchronously, and pins it so that the pool keeps it. The next write saves it.
    *  None of the batch's messages may be in the chain.
-   *  @param replacedAt the receive time of a batch that replaces others. Quotas then do not apply. */
-  addOwn(
-    batch: Batch,
-    { replacedAt, isDraft = false }: { readonly replacedAt?: TimeMs; readonly isDraft?: boolean } = {},
-  ): AddResult {
+   *  @param acceptedAt the receive time of messages that this node has already acknowledged. Quotas then do not apply. */
+  addOwn(batch: Batch, acceptedAt?: TimeMs): AddResult {
     const { mempool, clock } = this.#options
     const result = mempool.add({
       batch,
-      receivedAt: replacedAt ?? clock.nowMs(),
-      from: { kind: replacedAt === undefined ? 'local' : 'restored' },
+      receivedAt: acceptedAt ?? clock.nowMs(),
+      from: { kind: acceptedAt === undefined ? 'local' : 'restored' },
       deadMessages: new Set(this.#invalidReserved([batch])),
       isPinned: true,
-      isDraft,
     })
     if (result.kind !== 'refused') this.#options.batches.keep(batch)
-    if (result.kind === 'added' && !isDraft) this.#announce([batch.id])
+    if (result.kind === 'added') this.#announce([batch.id])
     return result
   }
 

@@ -3,7 +3,7 @@
 import { batchOverheadBytes, encodeMessage, trailerBytes } from '../../codec/index.ts'
 import { sha256Hex } from '../../crypto/native/index.ts'
 import { checkReservedMessage, isInItsTime, isReserved } from '../../sequencing/index.ts'
-import type { Batch, Message, MessageId, ProtocolLimits } from '../../types/index.ts'
+import type { Batch, Message, MessageId, ProtocolLimits, SequencedMessage } from '../../types/index.ts'
 import { type AdmissionContext, nextBlockOf } from './next-block.ts'
 
 export type SubmitRefusal = {
@@ -50,8 +50,16 @@ export function itemsOf({ messages, messageIds }: Batch): Pending[] {
   return messageIds.flatMap((id, at) => {
     const message = messages[at]
     if (message === undefined || isReserved(message)) return []
-    return { id, message, sizeBytes: sizeOf(message, encodeMessage(message)) }
+    return pendingOf({ id, message })
   })
+}
+
+export function pendingOf({ id, message }: SequencedMessage): Pending {
+  return { id, message, sizeBytes: sizeOf(message, encodeMessage(message)) }
+}
+
+export function sizeOfAll(items: readonly Pending[]): number {
+  return items.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0)
 }
 
 function sizeOf({ lastHeight }: Message, encoded: Uint8Array): number {
@@ -114,7 +122,7 @@ function refusalOf(message: Message, index: number, options: CheckOptions): Subm
  *  @param predecessors number of batches that the trailer names. */
 export function fitsBatch(items: readonly Pending[], limits: ProtocolLimits, predecessors = 0): boolean {
   const trailer = predecessors === 0 ? 0 : trailerBytes(predecessors)
-  const sizeBytes = items.reduce((sum, item) => sum + item.sizeBytes, batchOverheadBytes + trailer)
+  const sizeBytes = batchOverheadBytes + sizeOfAll(items) + trailer
   const count = items.length + Math.sign(predecessors)
   return (
     count <= limits.maxBatchMessages && sizeBytes <= limits.maxBatchBytes && trailer <= limits.maxMessageBytes

@@ -7,19 +7,17 @@ import type { Mempool } from '../../mempool/index.ts'
 import { mark } from '../../util/marks.ts'
 import { lastHeightOf } from '../../sequencing/index.ts'
 import type { ChainStore, PoolBatch } from '../../storage/index.ts'
-import type { BatchId, Height, Message, MessageId } from '../../types/index.ts'
+import type { BatchId, Message, MessageId } from '../../types/index.ts'
 import type { ChainHead } from '../blocks/chain-head.ts'
 import type { Lease } from './lease.ts'
 import type { OwnBatches } from './own-batches.ts'
-import type { PoolAdmission } from './pool-admission.ts'
-import { fitsBatch, itemsOf, leasedSizeOf, type Pending } from './prepared.ts'
+import { itemsOf } from './prepared.ts'
 
 export interface RenewalOptions {
   readonly head: Pick<ChainHead, 'state'>
   readonly store: Pick<ChainStore, 'messagePositions'>
   readonly mempool: Mempool
-  readonly admission: Pick<PoolAdmission, 'addOwn'>
-  readonly own: Pick<OwnBatches, 'make' | 'publish' | 'shares'>
+  readonly own: Pick<OwnBatches, 'add'>
   readonly lease: Pick<Lease, 'isEnding' | 'reset'>
 }
 
@@ -73,30 +71,12 @@ export class Renewal {
   /** Replaces each `old` batch with one that has its `pending` messages. A batch is never split, because it may be an
    *  atomic group. The next `HeldBatches.collect` makes the change on disk, in one write. */
   #replace(old: readonly Pick<PoolBatch, 'batch' | 'receivedAt'>[], pending: Set<MessageId>): void {
-    const { admission, own, lease } = this.#options
-    const end = lease.reset()
-    for (const { batch: replaced, receivedAt } of old) {
-      const items = itemsOf(replaced).filter(({ id }) => pending.delete(id))
-      if (items.length === 0) continue
-      const batch = own.make(this.#leased(items, end))
-      if (admission.addOwn(batch, { replacedAt: receivedAt }).kind === 'refused') continue
-      own.shares.replace(replaced.id, batch.id)
-      own.publish(batch)
+    const { own, lease } = this.#options
+    lease.reset()
+    for (const { batch, receivedAt } of old) {
+      const items = itemsOf(batch).filter(({ id }) => pending.delete(id))
+      if (items.length > 0) own.add(items, { acceptedAt: receivedAt, replaces: batch.id })
     }
     if (old.length > 0) mark('pending messages got a later last height')
-  }
-
-  /** Gives the messages of a batch a new last height. A message or group from before the chain had eras may have no room
-   *  for it, and is then left as it is: blocks can include it until the first era starts (E3). */
-  #leased(items: readonly Pending[], lastHeight: Height): readonly Pending[] {
-    const { limits } = this.#options.head.state.set
-    const leased = items.map((item) => ({
-      ...item,
-      message: { ...item.message, lastHeight },
-      sizeBytes: leasedSizeOf(item),
-    }))
-    const fits =
-      fitsBatch(leased, limits) && leased.every(({ sizeBytes }) => sizeBytes <= limits.maxMessageBytes)
-    return fits ? leased : items
   }
 }

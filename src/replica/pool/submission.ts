@@ -1,19 +1,15 @@
 // Message submission: turns clients' messages into this node's own batches. A client gets HTTP 202 once its messages
 // are on this node's disk, which takes one write. Messages that arrive during a write share the next (group commit).
-// They are stored as a batch if one is due (batch-timer.ts), and otherwise as a draft (drafts.ts).
+// They are stored as a batch if one is due (batch-timer.ts), and otherwise in the log (submission-log.ts).
 import type { Mempool } from '../../mempool/index.ts'
-import { isReserved, oldestThatCounts } from '../../sequencing/index.ts'
+import { oldestThatCounts } from '../../sequencing/index.ts'
 import type { ChainStore, MessagePosition } from '../../storage/index.ts'
-import type { Batch, Message, MessageId, ProtocolLimits, TimeMs } from '../../types/index.ts'
+import type { Message, MessageId, ProtocolLimits } from '../../types/index.ts'
 import type { HeldBatches } from '../blocks/held-batches.ts'
 import type { Clock, Keys } from '../ports.ts'
-import { Backlog } from './backlog.ts'
 import { BatchTimer, type BatchTimerOptions } from './batch-timer.ts'
-import { Drafts } from './drafts.ts'
 import { expiring } from './expiry.ts'
 import type { OwnBatches } from './own-batches.ts'
-import { pack } from './packing.ts'
-import type { PoolAdmission } from './pool-admission.ts'
 import {
   accepted,
   type CheckOptions,
@@ -24,20 +20,18 @@ import {
   refused,
   type Submission,
   type SubmitRefusal,
+  sizeOfAll,
 } from './prepared.ts'
+import type { SubmissionLog } from './submission-log.ts'
 
 export interface SubmissionOptions extends CheckOptions, Omit<BatchTimerOptions, 'clock'> {
   readonly keys: Pick<Keys, 'nodeKey'>
   readonly store: ChainStore
   readonly mempool: Mempool
-  readonly admission: Pick<PoolAdmission, 'addOwn'>
   readonly clock: Clock
-  readonly maxBytes: number
-  /** Maximum expected time until a block includes a new message. Above this limit, new messages are refused with
-   *  `pool-full`. */
-  readonly backlogMaxMs: number
-  readonly own: Pick<OwnBatches, 'make' | 'publish' | 'shares'>
-  readonly batches: Pick<HeldBatches, 'save' | 'supersede'>
+  readonly own: Pick<OwnBatches, 'pack' | 'add' | 'fullBytes' | 'backlogRefusal'>
+  readonly submissionLog: SubmissionLog
+  readonly batches: Pick<HeldBatches, 'save'>
   readonly onFatal: (error: unknown) => void
 }
 
@@ -54,16 +48,10 @@ interface Waiter {
 const collectedMaxBytes = 32 * 1024 * 1024
 /** How long a batch may wait to be sent with a vote. */
 const voteMaxMs = 20
-/** From this size on, a batch of its own costs the network less than a draft costs this node. */
-const draftMax = { messages: 256, bytes: 64 * 1024 } as const
 
 export class Submissions {
   readonly #options: SubmissionOptions
-  readonly #backlog: Backlog
   readonly #timer: BatchTimer
-  readonly #drafts: Drafts
-  /** Total bytes of this node's accepted batches that blocks had removed from the pool, as of the last block. */
-  #goneBytes = 0
   #collected: Pending[] = []
   #collectedBytes = 0
   /** The requests waiting for each message, until its write completes. */
@@ -76,9 +64,7 @@ export class Submissions {
 
   constructor(options: SubmissionOptions) {
     this.#options = options
-    this.#backlog = new Backlog(options.backlogMaxMs)
-    this.#drafts = new Drafts(options)
-    this.#timer = new BatchTimer(options, () => this.#publishDrafts())
+    this.#timer = new BatchTimer(options, () => this.#publishLog())
   }
 
   /** Submits all messages or none, unless the pool fills up midway (`stored`). Resolves when each message is on this
@@ -132,8 +118,8 @@ export class Submissions {
     const name = ids.join()
     const underWay = this.#groups.get(name)
     if (underWay !== undefined) return (await underWay) ? accepted(ids, known) : this.#shareFull()
-    // A draft of these messages would pass for the group.
-    this.#publishDrafts()
+    // The checks below see only batches.
+    this.#publishLog()
     if (mempool.hasPinnedGroup(ids, keys.nodeKey)) return accepted(ids, known)
     // After a client's failover, another node's batch may hold the same group. Whichever batch a block includes, the
     // group stays whole.
@@ -159,31 +145,15 @@ export class Submissions {
     return isAccepted ? accepted(ids, new Set()) : this.#shareFull()
   }
 
-  /** Call when a block is final and the pool has been updated. An accepted message counts as drained from the backlog
-   *  even if the block took it from another node's batch. */
-  onFinal(batchCount: number): void {
-    const { mempool, clock } = this.#options
-    this.#timer.onFinal(batchCount)
-    const { pinnedBytes, pinnedGoneBytes } = mempool
-    const takenBytes = pinnedGoneBytes - this.#goneBytes
-    this.#goneBytes = pinnedGoneBytes
-    this.#backlog.onBlock({ nowMs: clock.elapsedMs(), takenBytes, waitingBytes: pinnedBytes })
-  }
-
-  /** Call when this validator starts to vote for a block. Drafted messages are sent with the vote, so that the other
+  /** Call when this validator starts to vote for a block. Logged messages are sent with the vote, so that the other
    *  validators have them in time for the next block. */
   onVote(): void {
-    if (this.#timer.joinsVote(this.#drafts.count)) this.#publishDrafts(voteMaxMs)
+    this.#publishLog(voteMaxMs)
   }
 
-  /** Call before the network stops. Drafted messages would otherwise wait until this node runs again. */
+  /** Call before the network stops. Logged messages would otherwise wait until this node runs again. */
   onStopping(): void {
-    this.#publishDrafts()
-  }
-
-  /** Expected wait for a new message; undefined if the next block or two will drain the pool. */
-  get expectedWaitMs(): number | undefined {
-    return this.#backlog.waitMsOf(this.#options.mempool.pinnedBytes)
+    this.#publishLog()
   }
 
   /** Refuses all waiting and future messages. */
@@ -218,21 +188,10 @@ export class Submissions {
     return this.#options.head.state.set.limits
   }
 
-  get #batchMaxBytes(): number {
-    return Math.min(this.#options.maxBytes, this.#limits.maxBatchBytes)
-  }
-
   #roomRefusal(items: readonly Pending[], from: 'client' | 'node'): SubmitRefusal | undefined {
-    const { pinnedBytes } = this.#options.mempool
-    const { maxBytes } = this.#backlog
-    // Above the limit, namespaces with few pending messages may still submit, up to twice the limit.
-    const hasRoom =
-      pinnedBytes <= maxBytes ||
-      (pinnedBytes <= 2 * maxBytes && this.#options.own.shares.haveRoomFor(items, maxBytes))
-    if (from === 'client' && !hasRoom)
-      return poolFull(`backlog of ${pinnedBytes} bytes, limit ${Math.round(maxBytes)}`)
-    const sizeBytes = items.reduce((sum, item) => sum + item.sizeBytes, 0)
-    const bytes = this.#collectedBytes + sizeBytes
+    const refusal = from === 'client' ? this.#options.own.backlogRefusal(items) : undefined
+    if (refusal !== undefined) return refusal
+    const bytes = this.#collectedBytes + sizeOfAll(items)
     if (!this.#isStopped && bytes <= collectedMaxBytes) return undefined
     return poolFull(`${bytes} bytes to write, limit ${collectedMaxBytes}`)
   }
@@ -249,7 +208,6 @@ export class Submissions {
     known: Set<MessageId>,
     rejected = new Set<MessageId>(),
   ): Promise<boolean> {
-    this.#timer.writer.onRequest(items[0]?.message.namespace)
     return new Promise((done) => {
       const waiter: Waiter = { known, remaining: items.length, rejected, done }
       for (const item of items) {
@@ -286,94 +244,62 @@ export class Submissions {
         items = await this.#newOf(items)
       }
       if (this.#isStopped) return
-      const isDraft = this.#isDraft(items)
-      if (!isDraft) this.#publishDrafts()
-      const accepted = this.#addBatches(items, isDraft)
-      if (isDraft) this.#planBatch()
-      else if (accepted.length > 0) this.#timer.onBatch()
-      const isSaved = this.#options.batches.save()
-      // Gossip need not wait for the write. The batch only has to be on disk before this node acknowledges it or lists
-      // it in a pool commitment.
-      for (const batch of isDraft ? [] : accepted) this.#options.own.publish(batch)
-      await isSaved
-      for (const batch of accepted) for (const id of batch.messageIds) this.#answer(id, true)
+      if (items.length === 0) return
+      for (const { id } of await this.#store(items)) this.#answer(id, true)
     } catch (error) {
       if (!this.#isStopped) this.#options.onFatal(error)
     } finally {
       this.#isFlushing = false
-      if (this.#collected.length === 0) this.#timer.writer.onAcknowledged()
       this.#scheduleFlush()
     }
   }
 
-  /** Groups and reserved messages never share a batch, so a draft would gain nothing. Messages that follow a draft
-   *  join it, even if a batch is due. */
-  #isDraft(items: readonly Pending[]): boolean {
-    const sizeBytes = items.reduce((sum, item) => sum + item.sizeBytes, 0)
-    if (items.length >= draftMax.messages || sizeBytes >= draftMax.bytes) return false
-    if (items.some(({ group, message }) => group !== undefined || isReserved(message))) return false
-    return this.#drafts.count > 0 || !this.#timer.isDue(items.length)
-  }
-
-  #planBatch(): void {
-    const { count, sizeBytes } = this.#drafts
-    if (sizeBytes >= this.#batchMaxBytes || this.#timer.isDue(count)) this.#publishDrafts()
-    else if (count > 0) this.#timer.plan(count)
+  /** Writes the messages to the log or as batches. Resolves to those that it has stored. */
+  async #store(items: readonly Pending[]): Promise<readonly Pending[]> {
+    const { submissionLog: log, own, batches } = this.#options
+    // A refused request will be retried, and later messages must not overtake it in the meantime.
+    const refusedIn = new Set<Message['namespace']>()
+    for (const { id, message } of items)
+      if (this.#waiters.get(id)?.every(({ rejected }) => rejected.size > 0)) refusedIn.add(message.namespace)
+    // Messages that follow logged ones join them, even if a batch is due, because one batch is cheaper than two.
+    if ((log.isEmpty && this.#timer.isDue) || refusedIn.size > 0 || !log.takes(items, this.#limits)) {
+      this.#publishLog()
+      const added = this.#addBatches(items, refusedIn)
+      await batches.save()
+      return added
+    }
+    const appended = log.append(items)
+    if (this.#timer.isDue || log.sizeBytes >= own.fullBytes) this.#publishLog()
+    else this.#timer.plan()
+    await appended
+    return items
   }
 
   /** @param withinMs how long the batches may wait to be sent with a vote. */
-  #publishDrafts(withinMs = 0): void {
-    if (this.#drafts.count === 0 || this.#isStopped) return
-    const { admission, own, clock, onFatal } = this.#options
+  #publishLog(withinMs = 0): void {
+    const { submissionLog: log, onFatal } = this.#options
+    if (log.isEmpty || this.#isStopped) return
     this.#timer.onBatch()
-    const replace = (items: readonly Pending[], notBefore: TimeMs) => {
-      const replacedAt = Math.max(clock.nowMs(), notBefore)
-      const added: Batch[] = []
-      for (const part of this.#packed(items)) {
-        const batch = own.make(part)
-        if (admission.addOwn(batch, { replacedAt }).kind === 'refused') continue
-        own.shares.add(batch, part)
-        own.publish(batch, withinMs)
-        added.push(batch)
-      }
-      return added
-    }
     try {
-      this.#drafts.merge(replace)
+      log.publish(withinMs)
     } catch (error) {
       onFatal(error)
     }
   }
 
-  /** The messages of each batch. Add each batch to the pool before taking the next. */
-  #packed(items: readonly Pending[], { isDraft = false } = {}): Iterable<Pending[]> {
-    const { mempool, own } = this.#options
-    const isBacklogged =
-      this.expectedWaitMs !== undefined || 2 * mempool.pinnedBytes >= this.#limits.maxBlockBytes
-    const lists = isBacklogged && !isDraft ? own.shares.separate(items, this.#batchMaxBytes) : [items]
-    return pack(lists, { limits: this.#limits, targetBytes: this.#batchMaxBytes, mempool })
-  }
-
-  /** Packs the messages into batches and adds those to the pool. For a message that ends up in no batch, answers the
-   *  waiting requests immediately. */
-  #addBatches(items: readonly Pending[], isDraft: boolean): Batch[] {
-    const { admission, own } = this.#options
-    const added: Batch[] = []
-    // A refused request will be retried, and later messages must not overtake it in the meantime.
-    const refusedIn = new Set<Message['namespace']>()
-    for (const { id, message } of items)
-      if (this.#waiters.get(id)?.every(({ rejected }) => rejected.size > 0)) refusedIn.add(message.namespace)
-    for (const part of this.#packed(items, { isDraft })) {
+  /** Returns the messages that are in batches now, and answers the requests that wait for the others.
+   *  @param refusedIn the namespaces in which no further message is accepted. */
+  #addBatches(items: readonly Pending[], refusedIn: Set<Message['namespace']>): Pending[] {
+    const { own } = this.#options
+    const added: Pending[][] = []
+    for (const part of own.pack(items)) {
       // Since the group was checked, the chain may have included one of its messages from another batch.
       const isWhole = part.length >= (part[0]?.group?.size ?? 0)
       let isAccepted = isWhole && !part.some(({ message }) => refusedIn.has(message.namespace))
       if (isAccepted) {
-        const batch = own.make(part)
-        const result = admission.addOwn(batch, { isDraft })
+        const result = own.add(part)
         if (result.kind !== 'refused') {
-          added.push(batch)
-          if (isDraft) this.#drafts.add(batch, part)
-          else own.shares.add(batch, part)
+          added.push(part)
           continue
         }
         isAccepted = result.reason === 'no-new-message'
@@ -383,7 +309,8 @@ export class Submissions {
         this.#answer(id, isAccepted)
       }
     }
-    return added
+    if (added.length > 0) this.#timer.onBatch()
+    return added.flat()
   }
 
   /** Returns the messages that are not in the chain, and acknowledges the rest. */

@@ -3,7 +3,7 @@
 // still submit if both the client and the namespace are below their fair shares. Shares per namespace alone would not
 // suffice, because a flood can use a new namespace for every message.
 //
-// `Submissions` also uses these counts to decide which messages get separate batches. Mixing namespaces can delay
+// `OwnBatches` also uses these counts to decide which messages get separate batches. Mixing namespaces can delay
 // messages, because a batch waits for this node's earlier batches in each of its namespaces.
 import { chargeOf } from '../../mempool/index.ts'
 import type { Batch, BatchId } from '../../types/index.ts'

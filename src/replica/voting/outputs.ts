@@ -81,7 +81,7 @@ export class Outputs {
           break
         case 'sign-vote':
           unsigned.push({ kind: 'vote', body: output.body })
-          if (this.#takesDrafts(output.body)) submissions.onVote()
+          if (this.#takesBatches(output.body)) submissions.onVote()
           break
         case 'sign-proposal':
           unsigned.push({ kind: 'proposal', proposal: output.proposal })
@@ -103,7 +103,7 @@ export class Outputs {
   }
 
   /** Whether batches that are sent with this vote are just in time for the next block. */
-  #takesDrafts({ kind }: Pick<Vote, 'kind'>): boolean {
+  #takesBatches({ kind }: Pick<Vote, 'kind'>): boolean {
     return kind === 'notarize' || (kind === 'finalize' && this.#options.timing?.isWorthwhile === true)
   }
 

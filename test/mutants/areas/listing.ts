@@ -173,7 +173,7 @@ export default [
   },
   {
     name: 'shares-lost-at-renewal',
-    patch: { file: 'replica/pool/renewal.ts', from: 'own.shares.replace(replaced.id, batch.id)', to: '' },
+    patch: { file: 'replica/pool/renewal.ts', from: ', replaces: batch.id', to: '' },
     killedBy: 'backlog still counts against its namespace and client',
   },
   {
@@ -259,7 +259,7 @@ export default [
     killedBy: 'a leader with batches for a whole block does not sign twice in a row',
   },
   {
-    name: 'drafts-miss-the-finalize-vote',
+    name: 'batches-miss-the-finalize-vote',
     patch: { file: 'replica/voting/outputs.ts', from: "(kind === 'finalize' &&", to: '(false &&' },
     killedBy: 'a leader of four lists its batches last',
   },

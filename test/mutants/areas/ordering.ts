@@ -96,7 +96,11 @@ export default [
   },
   {
     name: 'answered-before-disk',
-    patch: { file: 'replica/pool/submission.ts', from: 'await isSaved', to: 'void isSaved' },
+    patch: {
+      file: 'replica/pool/submission.ts',
+      from: 'await batches.save()',
+      to: 'void batches.save()',
+    },
     killedBy: 'a batch is announced while it is written, and acknowledged once it is on disk',
   },
   {

@@ -35,7 +35,11 @@ export default [
   })),
   {
     name: 'write-overlaps-deletion',
-    patch: { file: 'replica/blocks/held-batches.ts', from: 'this.#deletionCount > 0 ?', to: 'false ?' },
+    patch: {
+      file: 'replica/blocks/held-batches.ts',
+      from: 'if (this.#writing === undefined) return',
+      to: 'return',
+    },
     killedBy: 'a batch that is kept again during its deletion',
   },
   {

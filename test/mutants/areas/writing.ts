@@ -1,32 +1,46 @@
-// From `Client.send` to a published batch: the producer and drafts.
+// From `Client.send` to a published batch: the producer and the submission log.
 import type { Mutant } from '../index.ts'
 
 export default [
   {
-    name: 'drafts-deleted-before-their-batch',
+    name: 'log-emptied-before-its-batch-is-saved',
     patch: {
       file: 'replica/blocks/held-batches.ts',
-      from: 'this.#superseded.push(entry.batch.id)',
-      to: 'this.#due.size > 0 && this.#options.store.saveStep({ batches: [], removedPoolBatches: [entry.batch.id] })',
+      from: 'this.#removedLogEntries.push(...numbers)',
+      to: 'void this.#options.store.saveStep({ removedLogEntries: numbers })',
     },
     killedBy: 'after a power cut at any moment, every acknowledged message is restored',
   },
   {
-    name: 'batch-overtakes-drafts',
-    patch: { file: 'replica/pool/submission.ts', from: 'if (!isDraft) this.#publishDrafts()', to: '' },
-    killedBy: 'a vote, a group and a large request each publish the drafts first',
+    name: 'answered-before-the-append',
+    patch: { file: 'replica/pool/submission.ts', from: 'await appended', to: '' },
+    killedBy: 'after a power cut at any moment, every acknowledged message is restored',
   },
   {
-    name: 'draft-offered-to-others',
+    name: 'log-dropped-at-start',
+    patch: { file: 'replica/restart.ts', from: 'for (const { batch } of ofLog) batches.keep(batch)', to: '' },
+    killedBy: 'a start replaces the log with one batch',
+  },
+  {
+    name: 'batch-overtakes-log',
     patch: {
-      file: 'mempool/mempool.ts',
-      from: 'return this.#drafts.has(batchId) || undeclared',
-      to: 'return undeclared',
+      file: 'replica/pool/submission.ts',
+      from: 'this.#publishLog()\n      const added',
+      to: 'const added',
     },
-    killedBy: 'a draft is pending for clients, but is neither offered',
+    killedBy: 'a vote, a group and a large request each publish the log first',
   },
   {
-    name: 'merged-drafts-free-their-room',
+    name: 'log-ignores-the-quota',
+    patch: {
+      file: 'replica/pool/submission-log.ts',
+      from: 'return mempool.hasRoomForOwn(',
+      to: 'return true || mempool.hasRoomForOwn(',
+    },
+    killedBy: 'small requests fill the pool of a halted chain no further',
+  },
+  {
+    name: 'logged-messages-free-their-room',
     patch: {
       file: 'mempool/shares.ts',
       from: "return admission.kind === 'admitted' ? admission : charge(",
@@ -35,22 +49,22 @@ export default [
     killedBy: 'small requests fill the pool of a halted chain no further',
   },
   {
-    name: 'draft-passes-for-group',
+    name: 'log-passes-for-group',
     patch: {
       file: 'replica/pool/submission.ts',
-      from: 'for the group.\n    this.#publishDrafts()',
-      to: 'for the group.',
+      from: 'only batches.\n    this.#publishLog()',
+      to: 'only batches.',
     },
-    killedBy: 'a draft does not count as a group',
+    killedBy: 'logged messages do not count as a group',
   },
   {
-    name: 'drafts-kept-at-stop',
+    name: 'log-kept-at-stop',
     patch: {
       file: 'replica/pool/submission.ts',
-      from: 'onStopping(): void {\n    this.#publishDrafts()',
+      from: 'onStopping(): void {\n    this.#publishLog()',
       to: 'onStopping(): void {',
     },
-    killedBy: 'a node that stops publishes its drafts',
+    killedBy: 'a node that stops publishes its log',
   },
   {
     name: 'call-overtakes-side-queue',

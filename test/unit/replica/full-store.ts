@@ -11,7 +11,7 @@ import { encodePeers } from '../../../src/storage/peers.ts'
 import { nextPageId, type StoredPage } from '../../../src/trie/index.ts'
 import type { Block, PeerId } from '../../../src/types/index.ts'
 import { pieceOf } from '../../contract/page-log.ts'
-import { aMessage, ChainBuilder } from '../../support/chain-builder.ts'
+import { aLogEntry, aMessage, ChainBuilder } from '../../support/chain-builder.ts'
 import { MemoryStore } from '../../support/memory-store.ts'
 import { powerChange } from '../../support/power-change.ts'
 
@@ -40,6 +40,7 @@ export async function aFullStore(store: KeyValueStore, heightMax = 67): Promise<
   await chain.store.noteSigningNumber(3)
   await chain.store.saveStep({
     batches: pooled.map((batch, at) => ({ batch, receivedAt: 5, pinned: at === 1 })),
+    logEntries: [aLogEntry('logged')],
     frames: await framesOf(chain, height),
     evidence: [chain.evidence(3), chain.evidence(2)],
   })

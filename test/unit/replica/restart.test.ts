@@ -105,6 +105,8 @@ test('a restart keeps the batches of every own commitment and saved block until 
   const blockOf = (...commitments: object[]) => ({ kind: 'block', block: { commitments } })
   await restorePool({
     pooled: [...'abcdefg'].map((id) => ({ batch: { ...signed.batch(), id } })),
+    logged: [],
+    submissionLog: { restore: () => [] },
     commitments: [listing(5, 'a', 'b'), listing(6, 'c')],
     frames: [blockOf(listing(5, 'd'), listing(5, 'e')), { kind: 'certificate' }, blockOf(listing(5, 'f'))],
     batches,

@@ -14,7 +14,7 @@ import { Level } from 'level'
 import { ChainStore, LevelStore, OldDatabase, ReadFailure } from '../../../src/storage/index.ts'
 import { blockBatchKey, heightKey, metaKeys } from '../../../src/storage/keys.ts'
 import { Cursor } from '../../../src/storage/leveldb/cursor.ts'
-import type { ChainBuilder } from '../../support/chain-builder.ts'
+import { aLogEntry, type ChainBuilder } from '../../support/chain-builder.ts'
 import { MemoryStore } from '../../support/memory-store.ts'
 import { defer, tempDir } from '../../support/scope.ts'
 import { aFullStore } from '../replica/full-store.ts'
@@ -46,6 +46,7 @@ test('of a database with a damaged table the whole blocks can be read, and what 
   const fresh = await ChainStore.open({ store: new MemoryStore(), genesis: chain.genesis })
   assert.equal(await old.carryOver(fresh), 2)
   assert.deepEqual((await fresh.loadPool()).map(({ pinned }) => pinned).toSorted(), [false, true])
+  assert.deepEqual(await fresh.loadLog(), [aLogEntry('logged')])
   assert.equal((await fresh.loadEvidence()).length, 2)
   assert.equal(old.signingNumber, 3)
   await old.remove()

@@ -10,7 +10,7 @@ import { describeKey, kindOf } from '../../../src/storage/key-names.ts'
 import { kinds, metaKeys } from '../../../src/storage/keys.ts'
 import { encodePeers } from '../../../src/storage/peers.ts'
 import type { BatchId, BlockId, MessageId, PeerId } from '../../../src/types/index.ts'
-import { aMessage, ChainBuilder } from '../../support/chain-builder.ts'
+import { aLogEntry, aMessage, ChainBuilder } from '../../support/chain-builder.ts'
 import { MemoryStore } from '../../support/memory-store.ts'
 import { powerChange } from '../../support/power-change.ts'
 import { entriesOf } from '../replica/full-store.ts'
@@ -34,6 +34,7 @@ async function everyKind(disk: MemoryStore): Promise<ChainBuilder> {
   const vote = chain.vote(1, { kind: 'nullify', height: heightMax + 1, view: 0 })
   await chain.store.saveStep({
     batches: [{ batch: chain.batch([aMessage('pending')]), receivedAt: 5, pinned: true }],
+    logEntries: [aLogEntry('logged')],
     frames: [{ kind: 'vote', vote }],
     evidence: [chain.evidence(2)],
   })
@@ -87,6 +88,7 @@ function questionsTo(store: ChainStore): Record<string, () => unknown> {
     sets: () => store.readSets(),
     links: () => store.readSetLinks(0),
     pool: () => store.loadPool(),
+    log: () => store.loadLog(),
     frames: () => store.loadFrames(0),
     evidence: () => store.loadEvidence(),
     'trie checkpoint': () => store.readTrieCheckpoint(),
@@ -99,6 +101,7 @@ const wholeOf = (key: Uint8Array) => entries.find(([each]) => each === key)?.[1]
 /** The questions about records that a start discards if they are corrupt. */
 const discardable: Record<string, string> = {
   poolBatch: 'pool',
+  logEntry: 'log',
   frame: 'frames',
   'meta (trie-checkpoint)': 'trie checkpoint',
 }

@@ -6,7 +6,7 @@ import { test } from 'node:test'
 import { homePaths } from '../../../../src/home/home.ts'
 import { takeJoinedDatabase } from '../../../../src/node/history/joined-database.ts'
 import { ChainStore, LevelStore } from '../../../../src/storage/index.ts'
-import { aMessage, ChainBuilder } from '../../../support/chain-builder.ts'
+import { aLogEntry, aMessage, ChainBuilder } from '../../../support/chain-builder.ts'
 import { tempDir } from '../../../support/scope.ts'
 
 const quiet = () => undefined
@@ -22,6 +22,7 @@ test('messages, evidence and the last signature come along, and every interrupte
   const waiting = builder.batch([aMessage('waits')])
   await builder.store.saveStep({
     batches: [{ batch: waiting, receivedAt: 5, pinned: true }],
+    logEntries: [aLogEntry('logged')],
     evidence: [builder.evidence(1)],
   })
   await builder.store.noteSigningNumber(7)
@@ -69,6 +70,7 @@ test('messages, evidence and the last signature come along, and every interrupte
       (await store.loadPool()).map(({ batch }) => batch.id),
       [waiting.id],
     )
+    assert.deepEqual(await store.loadLog(), [aLogEntry('logged')])
     assert.equal((await store.loadEvidence()).length, 1)
     await level.close()
   }

@@ -9,7 +9,7 @@ function leaving({ power = 2, pinnedBatches = 0, knownFinal = 12 }) {
     keys: { votingKey: 'key' },
     head: { state: { height: 12 } },
     heights: { powerAt: () => power, knownFinal },
-    mempool: { stats: () => ({ pinnedBatches }) },
+    mempool: { stats: () => ({ pinnedBatches }), logged: { count: 0 } },
   })
 }
 

@@ -11,15 +11,14 @@ function spacingMs(validators: number, blockMs: number): number {
   const timer = new BatchTimer(
     {
       clock: { nowMs: () => 0, elapsedMs: () => 0, schedule },
-      maxDelayMs: 5,
+      spacingMinMs: 5,
       blockPace: { intervalMs: blockMs },
-      isBlockUnderWay: () => false,
       validatorCount: () => validators,
     },
     () => {},
   )
   timer.onBatch()
-  timer.plan(100)
+  timer.plan()
   return plannedMs
 }
 

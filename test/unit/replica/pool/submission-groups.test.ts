@@ -67,7 +67,7 @@ test('a group is refused where a block could take a part of it', async () => {
 })
 
 test('a group does not wait for messages to share its batch', async () => {
-  const node = await aPoolNode({ maxDelayMs: 1_000 })
+  const node = await aPoolNode({ spacingMinMs: 1_000 })
   for (const at of [0, 1, 2])
     void node.submissions
       .submitGroup([messageOf(at)])

@@ -24,10 +24,10 @@ test('a batch is announced while it is written, and acknowledged once it is on d
     happened.push(submission.kind)
   })
   while (!happened.includes('told')) await turn()
-  assert.deepEqual(happened, ['write begins', 'told'])
+  assert.deepEqual(happened, ['told', 'write begins'])
   written()
   await answer
-  assert.deepEqual(happened, ['write begins', 'told', 'written', 'accepted'])
+  assert.deepEqual(happened, ['told', 'write begins', 'written', 'accepted'])
 })
 
 test('says which messages add nothing: in the chain, in the pool, being written, or twice in one call', async () => {
@@ -60,7 +60,7 @@ test('a request that fills the pool midway says which of its new messages are st
 
 test('while the backlog is too long, clients are asked to retry; known messages and the node’s own are still accepted', async () => {
   const MiB = 1024 * 1024
-  const { submissions, mempool, clock } = await aPoolNode({ backlogMaxMs: 1_000 })
+  const { submissions, own, mempool, clock } = await aPoolNode({ backlogMaxMs: 1_000 })
   for (const name of ['pinnedBytes', 'pinnedGoneBytes'])
     Object.defineProperty(mempool, name, { value: 0, writable: true })
   let nowMs = 0
@@ -77,7 +77,7 @@ test('while the backlog is too long, clients are asked to retry; known messages 
     nowMs += 100
     mempool.pinnedBytes = waitingBytes
     mempool.pinnedGoneBytes += 50_000
-    submissions.onFinal(1)
+    own.onFinal()
   }
   for (let at = 0; at < 5; at++) block(10 * MiB)
   assert.equal((await submit()).kind, 'accepted', 'not measured long enough')
@@ -99,7 +99,7 @@ test('while the backlog is too long, clients are asked to retry; known messages 
 
 test('messages that reached the chain in another node’s batch count as taken', async () => {
   const sizeBytes = 100_000
-  const { submissions, mempool, clock } = await aPoolNode()
+  const { submissions, own, mempool, clock } = await aPoolNode()
   let nowMs = 0
   clock.elapsedMs = () => nowMs
   const batchOf = (number: number) =>
@@ -121,7 +121,7 @@ test('messages that reached the chain in another node’s batch count as taken',
     const messageIds = [0, 1, 2].map((at) => `message ${(height - 1) * 3 + at}` as string as MessageId)
     mempool.settle({ batchIds: [], messageIds, nextHeight: height + 1 })
     pool(3)
-    submissions.onFinal()
+    own.onFinal()
   }
   // Three mebibytes wait, and blocks take as much in a second.
   const message = { data: Uint8Array.of(1), timestamp: 0 }
@@ -134,7 +134,7 @@ async function makePaced(overrides: object = {}) {
   let timers: { atMs: number; action: () => void }[] = []
   const batches: Batch[] = []
   const { submissions } = await aPoolNode({
-    maxDelayMs: 5,
+    spacingMinMs: 5,
     blockPace: { intervalMs: 20 },
     clock: {
       nowMs: () => wallMs,
@@ -169,7 +169,6 @@ async function makePaced(overrides: object = {}) {
       void submissions.submit([{ data: Buffer.alloc(sizeBytes, number), timestamp: 0 }])
       await settle()
     },
-    final: (batchCount: number) => submissions.onFinal(batchCount),
     vote: async () => {
       submissions.onVote()
       await settle()
@@ -199,32 +198,24 @@ test('messages wait for each other for half of a block’s time after the last b
   )
 })
 
-test('under load messages wait for this validator’s vote and leave with it', async () => {
+test('waiting messages leave with this validator’s vote, or after half a block', async () => {
   const withinMs: unknown[] = []
   const publish = (_: object, within: number) => withinMs.push(within)
-  const { send, after, vote, final } = await makePaced({
-    isBlockUnderWay: () => true,
-    transport: { publish },
-  })
-  final(3)
+  const { send, after, vote } = await makePaced({ transport: { publish } })
   await vote()
   await send(0)
   await after(0)
   assert.deepEqual(withinMs, [0], 'the first after a pause goes at once')
   await send(1)
-  await after(15)
+  await after(5)
   assert.equal(withinMs.length, 1)
   await vote()
   assert.deepEqual(withinMs, [0, 20], 'it may wait for the vote')
   await send(2)
-  await after(24)
+  await after(9)
   assert.equal(withinMs.length, 2)
   await after(1)
-  assert.deepEqual(withinMs, [0, 20, 0], 'without a vote it goes after a quarter more than a block')
-  final(2)
-  await send(3)
-  await after(10)
-  assert.equal(withinMs.length, 4, 'where blocks are light it goes after half of one')
+  assert.deepEqual(withinMs, [0, 20, 0], 'without a vote it goes after half a block')
 })
 
 test('a client that sends one message after another does not make the next wait longer and longer', async () => {

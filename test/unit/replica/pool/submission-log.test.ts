@@ -23,45 +23,65 @@ async function aBusyNode(options = {}) {
   return node
 }
 
-test('each acknowledgement takes one write and no time, and the messages then share one batch', async (t) => {
-  const { submissions, store, published, clock, mempool } = await aBusyNode()
+test('each acknowledgement takes one write, no signature and no time, and the messages then share one batch', async (t) => {
+  const { submissions, store, published, clock, mempool, keys } = await aBusyNode()
+  const signatures = t.mock.method(keys, 'signBatch')
   const writes = t.mock.method(store, 'saveStep')
   for (let number = 1; number <= 20; number++) {
     const { ids } = await submissions.submit([messageOf(number)])
     assert.ok(mempool.hasMessage(ids[0]))
-    assert.equal((await store.loadPool()).length, number + 1)
+    assert.equal((await store.loadLog()).length, number)
   }
   assert.equal(published.length, 1)
   await clock.pass(50)
   assert.deepEqual(published.map(numbersIn), [[0], Array.from({ length: 20 }, (_, at) => at + 1)])
   assert.deepEqual(mempool.oldest(9)[1].after, [published[0].id])
-  assert.equal(writes.mock.callCount(), 20)
+  assert.deepEqual([writes.mock.callCount(), signatures.mock.callCount()], [20, 1])
 })
 
-test('later writes delete the drafts', async () => {
-  const { submissions, store, published, clock } = await aBusyNode()
+test('the write that saves the batch empties the log', async () => {
+  const { submissions, store, published, clock, batches } = await aBusyNode()
   for (const number of [1, 2]) await submissions.submit([messageOf(number)])
   await clock.pass(50)
-  for (const number of [3, 4]) await submissions.submitGroup([messageOf(number)])
+  await batches.save()
+  assert.deepEqual(await store.loadLog(), [])
   assert.deepEqual(
     (await store.loadPool()).map(({ batch }) => batch.id),
     published.map(({ id }) => id),
   )
 })
 
-test('a draft is pending for clients, but is neither offered to others nor work for consensus', async () => {
+test('a vote does not wait for an append, whose entry a later write deletes', async (t) => {
+  const { submissions, store, batches, published } = await aBusyNode()
+  const { promise: hasLanded, resolve: land } = Promise.withResolvers<void>()
+  const saveStep = store.saveStep.bind(store)
+  t.mock.method(store, 'saveStep', (step) =>
+    step.logEntries ? hasLanded.then(() => saveStep(step)) : saveStep(step),
+  )
+  const acknowledged = submissions.submit([messageOf(1)])
+  await turn()
+  submissions.onVote()
+  await batches.save()
+  assert.deepEqual(published.map(numbersIn), [[0], [1]])
+  land()
+  await acknowledged
+  await batches.collect()
+  assert.deepEqual(await store.loadLog(), [])
+})
+
+test('a logged message is pending for clients, but is no work for consensus', async () => {
   const { submissions, mempool, published, finalize } = await aBusyNode()
   const keys = new PendingKeys(mempool, sha256)
   await submissions.submit([messageOf(1)])
   await finalize({ batches: published })
   const inputs = []
   new PoolWork({ mempool, inputs: { add: (input) => inputs.push(input) } }).notify()
-  assert.deepEqual([inputs, mempool.oldest(9).map(({ isWithheld }) => isWithheld)], [[], [true]])
+  assert.deepEqual([inputs, mempool.oldest(9), mempool.stats().messages], [[], [], 1])
   assert.ok(keys.has(keyOf(messageOf(1).data, sha256)))
   assert.deepEqual((await submissions.submit([messageOf(1)])).duplicates, [0])
 })
 
-test('a vote, a group and a large request each publish the drafts first', async () => {
+test('a vote, a group and a large request each publish the log first', async () => {
   const large = Array.from({ length: 256 }, (_, at) => ({ ...messageOf(3), data: Uint8Array.of(at) }))
   for (const next of [(s) => s.onVote(), (s) => s.submitGroup([messageOf(3)]), (s) => s.submit(large)]) {
     const { submissions, published } = await aBusyNode()
@@ -71,12 +91,45 @@ test('a vote, a group and a large request each publish the drafts first', async 
   }
 })
 
-test("a drafted message that another node's batch makes final is not published", async () => {
+test("a logged message that another node's batch makes final is not published", async () => {
   const { submissions, published, clock, finalize } = await aBusyNode()
   await submissions.submit([messageOf(1), messageOf(2)])
   await finalize({ messages: [messageOf(1)] })
   await clock.pass(50)
   assert.deepEqual(published.map(numbersIn), [[0], [2]])
+})
+
+test('a logged message that expires is reported, and is not published', async () => {
+  const { submissions, mempool, published, clock, finalize } = await aBusyNode()
+  const { ids } = await submissions.submit([{ ...messageOf(1), expiresAt: 1 }, messageOf(2)])
+  assert.deepEqual((await finalize()).expired, [ids[0]])
+  assert.deepEqual(
+    ids.map((id) => mempool.hasMessage(id)),
+    [false, true],
+  )
+  await clock.pass(50)
+  assert.deepEqual(published.map(numbersIn), [[0], [2]])
+})
+
+test('a start replaces the log with one batch, which follows the saved ones', async () => {
+  const { submissions, chain, store, published } = await aBusyNode()
+  for (const number of [1, 2]) await submissions.submit([messageOf(number)])
+  for (let starts = 0; starts < 2; starts++) {
+    const pool = (await aPoolNode({ chain })).mempool.oldest(9)
+    assert.deepEqual(
+      pool.map(({ batch }) => numbersIn(batch)),
+      [[0], [1, 2]],
+    )
+    assert.deepEqual([pool[1].after, pool[1].isPinned, pool[1].isWithheld], [[published[0].id], true, true])
+    assert.deepEqual(await store.loadLog(), [])
+  }
+})
+
+test('a logged message that became final before a crash is not restored', async () => {
+  const { submissions, chain, finalize, published } = await aBusyNode()
+  await submissions.submit([messageOf(1)])
+  await finalize({ batches: published, messages: [messageOf(1)] })
+  assert.equal((await aPoolNode({ chain })).mempool.stats().batches, 0)
 })
 
 test('small requests fill the pool of a halted chain no further than large ones', async () => {
@@ -91,14 +144,14 @@ test('small requests fill the pool of a halted chain no further than large ones'
   assert.ok(mempool.stats().bytes < maxPoolBytes / 2, `${mempool.stats().bytes} bytes`)
 })
 
-test('a node that stops publishes its drafts', async () => {
+test('a node that stops publishes its log', async () => {
   const { submissions, published } = await aBusyNode()
   await submissions.submit([messageOf(1)])
   submissions.onStopping()
   assert.deepEqual(published.map(numbersIn), [[0], [1]])
 })
 
-test('a draft does not count as a group, because its messages get no batch of their own', async () => {
+test('logged messages do not count as a group, because they get no batch of their own', async () => {
   const { submissions } = await aBusyNode()
   const messages = [messageOf(1), messageOf(2)]
   for (const request of [messages, [messageOf(3)]]) await submissions.submit(request)
@@ -111,18 +164,22 @@ test('after a power cut at any moment, every acknowledged message is restored, b
   const run = fc.assert(
     fc.asyncProperty(fc.array(step, { maxLength: 40, size: 'max' }), async (steps) => {
       const disk = new Map()
+      const log = new Map()
       const writes = []
-      const saveStep = ({ batches, removedPoolBatches }) =>
+      const saveStep = ({ batches = [], removedPoolBatches = [], logEntries = [], removedLogEntries = [] }) =>
         new Promise((done) => {
           writes.push(() => {
             for (const saved of batches) disk.set(saved.batch.id, saved)
             for (const id of removedPoolBatches) disk.delete(id)
+            for (const entry of logEntries) log.set(entry.number, entry)
+            for (const number of removedLogEntries) log.delete(number)
             done()
           })
         })
       const loadPool = async () =>
         [...disk.values()].sort((a, b) => a.receivedAt - b.receivedAt || (a.batch.id < b.batch.id ? -1 : 1))
-      Object.assign(chain.store, { saveStep, loadPool })
+      const loadLog = async () => [...log.values()].sort((a, b) => a.number - b.number)
+      Object.assign(chain.store, { saveStep, loadPool, loadLog })
       const node = await aPoolNode({ chain, ...slow })
       const acknowledged = []
       for (const [number, [kind, choice]] of steps.entries()) {
@@ -151,26 +208,23 @@ test('after a power cut at any moment, every acknowledged message is restored, b
   await assert.doesNotReject(run)
 })
 
-/** Sends twelve requests whose writes take 1 ms each, votes, and returns how many messages are still drafted. */
-async function draftedAfterVote(t, { pauseMs, namespaceOf = () => 'a', isPaired = false }) {
-  const { submissions, store, clock, mempool } = await aBusyNode()
-  const saveStep = store.saveStep.bind(store)
-  t.mock.method(store, 'saveStep', (step) => clock.pass(1).then(() => saveStep(step)))
-  for (let number = 1; number <= 12; number++) {
-    const requests = [number, ...(isPaired ? [100 + number] : [])]
-    await Promise.all(requests.map((each) => submissions.submit([messageOf(each, namespaceOf(number))])))
-    await clock.pass(pauseMs)
+test('a batch is due half a block interval after the last, within the configured minimum and the cap', async () => {
+  const cases = [
+    [{ blockPace: { intervalMs: 60 } }, 30],
+    [{ blockPace: { intervalMs: 60 }, spacingMinMs: 70 }, 70],
+    [slow, 50],
+    [{ ...slow, validatorCount: () => 8 }, 100],
+  ] as const
+  for (const [options, dueMs] of cases) {
+    const { submissions, clock, published } = await aBusyNode(options)
+    await submissions.submit([messageOf(1)])
+    await clock.pass(dueMs - 1)
+    await submissions.submit([messageOf(2)])
+    assert.equal(published.length, 1)
+    await clock.pass(1)
+    assert.equal(published.length, 2)
+    await clock.pass(dueMs)
+    await submissions.submit([messageOf(3)])
+    assert.deepEqual(published.map(numbersIn), [[0], [1, 2], [3]])
   }
-  submissions.onVote()
-  const drafted = mempool.drafts.size
-  await clock.pass(125)
-  assert.equal(mempool.drafts.size, 0)
-  return drafted
-}
-
-test('only the drafts of a lone sequential writer stay behind a vote, and for at most 125 ms', async (t) => {
-  assert.equal(await draftedAfterVote(t, { pauseMs: 2 }), 12)
-  assert.equal(await draftedAfterVote(t, { pauseMs: 4 }), 0)
-  assert.equal(await draftedAfterVote(t, { pauseMs: 2, isPaired: true }), 0)
-  assert.equal(await draftedAfterVote(t, { pauseMs: 2, namespaceOf: (at) => (at === 9 ? 'b' : 'a') }), 0)
 })
