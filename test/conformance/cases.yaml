@@ -106,6 +106,13 @@ Ordering and failover:
       - { send: m1, minMs: 990 }
       - expect: { a: { requests: [m1] } }
 
+  - title: a client pauses even if a node asks it to wait for no time
+    client: { nodes: [a] }
+    steps:
+      - set: { a: { fault: { status: 503, code: pool-full, retryAfter: 0 } } }
+      - { on: a refuses, time: 3, do: [set: { a: { fault: null } }] }
+      - { send: m1, minMs: 700 }
+
   - title: a call fails with the cause that all nodes have in common, and a later one succeeds
     client: { busyTimeoutMs: 0 }
     steps:

@@ -24,7 +24,7 @@ import {
 import { firstAnswer } from './failover.ts'
 import { at, type HttpOptions, type OneNode } from './options.ts'
 import { untilFrozen } from './probes.ts'
-import { retry } from './retries.ts'
+import { pollMs, retry } from './retries.ts'
 
 export interface Request extends Exchange {
   /** Fallback path for older nodes that do not support `path`. */
@@ -135,9 +135,9 @@ export async function fromAnyNode<R extends Pick<Reply, 'status' | 'nodeId'>>(
   }
 }
 
-/** Parses Retry-After: seconds or an HTTP date. */
+/** Parses Retry-After: seconds or an HTTP date. Zero, or a date that this clock has passed, still means a pause. */
 function retryAfterMs(header: string | null): number {
   if (header === null) return retryAfterDefaultMs
   const ms = /^\d+$/.test(header) ? Number(header) * 1000 : Date.parse(header) - Date.now()
-  return Number.isFinite(ms) ? Math.max(ms, 0) : retryAfterDefaultMs
+  return Number.isFinite(ms) ? Math.max(ms, pollMs) : retryAfterDefaultMs
 }
