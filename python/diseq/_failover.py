@@ -20,8 +20,8 @@ from ._tasks import Sharing
 T = TypeVar('T')
 
 POLL_SECONDS = 0.25
-# A node is probed after this much silence. It counts as frozen if it has not responded by the time that another node has,
-# which is asked later by the head start. So a slow link or a busy client makes no node look frozen.
+# A node is probed after this much silence. It counts as frozen if it has not responded by the time that another node
+# has, which is asked later by the head start. So a slow link or a busy client makes no node look frozen.
 _SILENCE_SECONDS, _HEAD_START_SECONDS, _PROBE_SECONDS = 0.6, 0.8, 5
 # A node that asks for a longer pause is left, because another may have room or quota.
 _SHORT_PAUSE_SECONDS = 2
