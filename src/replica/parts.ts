@@ -148,6 +148,7 @@ function createPoolParts(options: ReplicaOptions, common: CommonParts) {
   const admission = new PoolAdmission({ ...validation, mempool, orphans, batches, core, poolWork, onFatal })
   const lease = new Lease({ mempool, head })
   const own = new OwnBatches({
+    genesis,
     keys,
     mempool,
     admission,
@@ -160,7 +161,7 @@ function createPoolParts(options: ReplicaOptions, common: CommonParts) {
     backlogMaxMs: settings.backlogMaxMs,
   })
   const renewal = new Renewal({ head, store, mempool, own, lease })
-  const submissionLog = new SubmissionLog({ keys, mempool, store, batches, own, clock })
+  const submissionLog = new SubmissionLog({ keys, mempool, store, batches, own, lease, clock })
   const submissions = new Submissions({
     ...validation,
     keys,

@@ -142,6 +142,8 @@ export class ChainStore extends RepairingChain {
         await store.write(putFormat(formatVersion), { sync: true })
       await migrateIndex(store, await chain.openIndex(options.partMessages), onMigration)
       await chain.#discardCorrupt()
+      // The last run may not have synced it.
+      if (chain.#signingNumber > 0) chain.#unsynced = [putSigningNumber(chain.#signingNumber)]
     }
     for await (const [key] of store.iterate(allOf('frame'))) chain.#frames.add(key)
     return chain
@@ -208,7 +210,7 @@ export class ChainStore extends RepairingChain {
   async noteSigningNumber(number: number, { sync } = { sync: false }): Promise<void> {
     if (number <= this.#signingNumber) return
     this.#signingNumber = number
-    const put = putChecksummed(metaKeys.signingNumber, encodeNumber(number))
+    const put = putSigningNumber(number)
     this.#unsynced = sync ? [] : [put]
     await this.store.write([put], { sync })
   }
@@ -348,6 +350,10 @@ export class ChainStore extends RepairingChain {
   async close(): Promise<void> {
     await this.store.close()
   }
+}
+
+function putSigningNumber(number: number): WriteOperation {
+  return putChecksummed(metaKeys.signingNumber, encodeNumber(number))
 }
 
 function checkpointOperations(checkpoint: NewCheckpoint | undefined): WriteOperation[] {

@@ -15,7 +15,7 @@ const sources = globSync('**/*.ts', {
 
 const destructive = [
   /(?<!function )\b(rm|rmdir|unlink|rename|f?truncate|writeFile|copyFile|cp|replaceFile|writeAll)(Sync)?\((?!1,)/,
-  /\bopen(Sync)?\(.*, 'w\+?'/,
+  /\bopen(Sync)?\(.*[,?] 'w\+?'/,
   /(?<!readonly )type: 'del'/,
 ]
 

@@ -2,10 +2,17 @@
 // trailer: a message that names the batch's predecessors, which are this node's newest pending batches in the same
 // namespaces (protocol O1). Once the predecessors have left the pool, this node publishes a release, which tells other
 // nodes to stop waiting for them (O4). All state derives from the pool, so a restart loses nothing.
-import { decodeBatch, encodeBatchBody, predecessorsOf, releaseOf, trailerOf } from '../../codec/index.ts'
+import {
+  decodeBatch,
+  decodingLimits,
+  encodeBatchBody,
+  predecessorsOf,
+  releaseOf,
+  trailerOf,
+} from '../../codec/index.ts'
 import { sha256, sha256Hex } from '../../crypto/native/index.ts'
 import type { AddResult, Mempool } from '../../mempool/index.ts'
-import type { Batch, BatchId, Height, Message, ProtocolLimits, TimeMs } from '../../types/index.ts'
+import type { Batch, BatchId, Genesis, Height, Message, ProtocolLimits, TimeMs } from '../../types/index.ts'
 import type { ChainHead } from '../blocks/chain-head.ts'
 import type { Clock, Keys, Transport } from '../ports.ts'
 import { Backlog } from './backlog.ts'
@@ -16,6 +23,7 @@ import { fitsBatch, itemsOf, type Pending, poolFull, type SubmitRefusal } from '
 import { WaitingShares } from './waiting-shares.ts'
 
 export interface OwnBatchesOptions {
+  readonly genesis: Genesis
   readonly keys: Pick<Keys, 'nodeKey' | 'signBatch'>
   readonly mempool: Mempool
   readonly admission: Pick<PoolAdmission, 'addOwn'>
@@ -213,8 +221,9 @@ export class OwnBatches {
   }
 
   #sign(messages: readonly Message[]): Batch {
-    const { keys } = this.#options
-    const limits = this.#limits
+    const { keys, genesis } = this.#options
+    // While a damaged database is rebuilt, pending messages may be within limits that its chain has not reached yet.
+    const { limits } = decodingLimits(genesis)
     const bytes = encodeBatchBody(keys.nodeKey, messages, limits)
     const decoded = decodeBatch({ bytes, signature: keys.signBatch(bytes) }, { limits, sha256, sha256Hex })
     if (!decoded.ok) throw new Error(`its own batch does not decode: ${decoded.reason}`)

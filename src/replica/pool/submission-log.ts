@@ -7,9 +7,10 @@ import { type ChainStore, type LogEntry, nextLogNumber, type PoolBatch } from '.
 import type { ProtocolLimits } from '../../types/index.ts'
 import type { HeldBatches } from '../blocks/held-batches.ts'
 import type { Clock, Keys } from '../ports.ts'
+import type { Lease } from './lease.ts'
 import type { OwnBatches } from './own-batches.ts'
 import { needsOwnBatch } from './packing.ts'
-import { type Pending, pendingOf, sizeOfAll } from './prepared.ts'
+import { fitsBatch, type Pending, pendingOf, sizeOfAll } from './prepared.ts'
 
 interface SubmissionLogOptions {
   readonly keys: Pick<Keys, 'nodeKey'>
@@ -17,6 +18,7 @@ interface SubmissionLogOptions {
   readonly store: Pick<ChainStore, 'saveStep'>
   readonly batches: Pick<HeldBatches, 'removeLogEntries'>
   readonly own: Pick<OwnBatches, 'pack' | 'add' | 'signSaved'>
+  readonly lease: Pick<Lease, 'apply'>
   readonly clock: Pick<Clock, 'nowMs'>
 }
 
@@ -48,7 +50,8 @@ export class SubmissionLog {
   takes(items: readonly Pending[], limits: ProtocolLimits): boolean {
     const { mempool, keys } = this.#options
     const sizeBytes = sizeOfAll(items)
-    if (items.length >= entryMax.messages || sizeBytes >= entryMax.bytes) return false
+    if (items.length >= entryMax.messages || sizeBytes >= entryMax.bytes || !fitsBatch(items, limits))
+      return false
     if (items.some((item) => item.group !== undefined || needsOwnBatch(item, limits))) return false
     const count = this.#items.length + items.length
     return mempool.hasRoomForOwn(keys.nodeKey, { count, sizeBytes: this.#sizeBytes + sizeBytes })
@@ -57,14 +60,14 @@ export class SubmissionLog {
   /** The messages are pending at once, and on disk when this resolves. Calls must not overlap. No vote waits for this
    *  write, and it waits for none of theirs. */
   async append(items: readonly Pending[]): Promise<void> {
-    const { mempool, store, batches, clock } = this.#options
+    const { mempool, store, batches, lease, clock } = this.#options
     const receivedAt = clock.nowMs()
     const number = nextLogNumber(this.#lastNumber, receivedAt)
     this.#lastNumber = number
     this.#items.push(...items)
     this.#sizeBytes += sizeOfAll(items)
     mempool.logged.add(items, receivedAt)
-    await store.saveStep({ logEntries: [{ number, receivedAt, messages: items }] })
+    await store.saveStep({ logEntries: [{ number, receivedAt, messages: lease.apply(items) }] })
     // A batch may have replaced the entry meanwhile. An earlier deletion could have landed before the entry did.
     if (this.isEmpty) batches.removeLogEntries([number])
     else this.#saved.push(number)

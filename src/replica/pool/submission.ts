@@ -105,7 +105,7 @@ export class Submissions {
     if ('kind' in prepared) return prepared
     const unfit = groupRefusal(prepared, this.#limits)
     if (unfit !== undefined) return unfit
-    const { keys, mempool } = this.#options
+    const { keys, mempool, batches } = this.#options
     const ids = prepared.map(({ id }) => id)
     const known = new Set(ids)
     const positions = await this.#positionsOf(ids)
@@ -120,7 +120,8 @@ export class Submissions {
     if (underWay !== undefined) return (await underWay) ? accepted(ids, known) : this.#shareFull()
     // The checks below see only batches.
     this.#publishLog()
-    if (mempool.hasPinnedGroup(ids, keys.nodeKey)) return accepted(ids, known)
+    // That batch may not be on disk yet.
+    if (mempool.hasPinnedGroup(ids, keys.nodeKey)) return batches.save().then(() => accepted(ids, known))
     // After a client's failover, another node's batch may hold the same group. Whichever batch a block includes, the
     // group stays whole.
     const isPendingAsGroup = mempool.holdsOnlyAsGroup(ids)

@@ -2,8 +2,8 @@
 // the process as soon as a signature is sent, but needs no fsync. Overwriting twelve bytes in the page cache takes
 // microseconds, whereas a write to LevelDB wakes another thread, three times for each block.
 //
-// The database's next write repeats the number, so a file that is missing, outdated or damaged is simply ignored.
-import { closeSync, constants, openSync, writeSync } from 'node:fs'
+// The database's next write repeats the number, so a file that is missing, outdated or fails its checksum is ignored.
+import { closeSync, openSync, writeSync } from 'node:fs'
 import { join } from 'node:path'
 import { checksumFault } from '../checksummed.ts'
 import type { WriteOperation } from '../key-value.ts'
@@ -42,7 +42,8 @@ export class NumberFile {
   /** Performs an unsynced write if it has nothing but the signing number. Returns whether it has. */
   tryWrite([operation, ...others]: readonly WriteOperation[]): boolean {
     if (operation?.type !== 'put' || others.length > 0 || !isNumberKey(operation.key)) return false
-    this.#descriptor ??= openSync(this.#path, constants.O_WRONLY | constants.O_CREAT, 0o600)
+    // A damaged file may be too long.
+    this.#descriptor ??= openSync(this.#path, this.#value === undefined ? 'w' : 'r+', 0o600)
     writeSync(this.#descriptor, operation.value, 0, operation.value.length, 0)
     this.#value = operation.value
     return true

@@ -200,13 +200,13 @@ describe('with eras', () => {
   const askForEras = (node) =>
     node.finalize({ messages: [powerChange(node.chain, [1], { protocol: 2, eraBlocks })] })
 
-  async function aNode() {
-    const node = await aPoolNode({ chain: await ChainBuilder.create({ validatorCount: 1 }) })
+  async function aNode(options = {}) {
+    const node = await aPoolNode({ chain: await ChainBuilder.create({ validatorCount: 1 }), ...options })
     await node.finalize()
     return node
   }
-  async function aNodeWithEras() {
-    const node = await aNode()
+  async function aNodeWithEras(options = {}) {
+    const node = await aNode(options)
     await askForEras(node)
     await node.finalize()
     return node
@@ -274,6 +274,15 @@ describe('with eras', () => {
     assert.equal(hasRoom(node, 'quiet', 'flooder'), false)
     for (const each of [node, await aPoolNode({ chain: node.chain })])
       assert.deepEqual([hasRoom(each, 'flood'), hasRoom(each, 'quiet')], [false, true])
+  })
+
+  test('a logged message has the lease of the pending ones, so that it cannot outlive them after a crash', async () => {
+    const node = await aNodeWithEras({ spacingMinMs: 1_000 })
+    await send(node, aMessage('first'))
+    for (let count = 0; count < eraBlocks / 4; count++) await node.finalize()
+    await send(node, aMessage('logged'))
+    const [{ messages }] = await node.store.loadLog()
+    assert.equal(messages[0].message.lastHeight, pendingOf(node)[0].messages[0].lastHeight)
   })
 
   test('a client’s own expiry is not extended', async () => {

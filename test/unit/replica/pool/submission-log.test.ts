@@ -7,7 +7,7 @@ import { sha256 } from '../../../../src/crypto/native/index.ts'
 import { PendingKeys } from '../../../../src/node/status/pending-keys.ts'
 import { PoolWork } from '../../../../src/replica/pool/pool-work.ts'
 import { keyOf } from '../../../../src/trie/index.ts'
-import { ChainBuilder } from '../../../support/chain-builder.ts'
+import { aLogEntry, ChainBuilder } from '../../../support/chain-builder.ts'
 import { fc } from '../../../support/fast-check.ts'
 import { aPoolNode } from '../../../support/submissions.ts'
 
@@ -130,6 +130,20 @@ test('a logged message that became final before a crash is not restored', async 
   await submissions.submit([messageOf(1)])
   await finalize({ batches: published, messages: [messageOf(1)] })
   assert.equal((await aPoolNode({ chain })).mempool.stats().batches, 0)
+})
+
+test('a start restores a message within limits that a rebuilt chain has not reached yet', async () => {
+  const chain = await ChainBuilder.create({ limits: { maxMessageBytes: 4_096 } })
+  await chain.store.saveStep({ logEntries: [aLogEntry('x'.repeat(5_000))] })
+  assert.equal((await aPoolNode({ chain })).mempool.stats().messages, 1)
+})
+
+test('a group that equals the log is acknowledged only once it is on disk', async () => {
+  const { submissions, store } = await aBusyNode()
+  const messages = [messageOf(1), messageOf(2)]
+  await submissions.submit(messages)
+  assert.equal((await submissions.submitGroup(messages)).kind, 'accepted')
+  assert.equal((await store.loadPool()).length, 2)
 })
 
 test('small requests fill the pool of a halted chain no further than large ones', async () => {

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { cpSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
-import { LevelStore, readSigningNumber } from '../../../../src/storage/index.ts'
+import { ChainStore, LevelStore, readSigningNumber } from '../../../../src/storage/index.ts'
 import { ChainBuilder } from '../../../support/chain-builder.ts'
 import { defer, tempDir } from '../../../support/scope.ts'
 
@@ -34,4 +34,18 @@ test('the signing number outlives the process at once, and its file is needed on
 
   await chain.store.noteSigningNumber(257, { sync: true })
   assert.equal(await numberAfterCrash(t, folder), 257)
+})
+
+test('a start replaces a damaged file, and the next start has the database repeat its number', async (t) => {
+  const folder = tempDir(t)
+  const { genesis } = await ChainBuilder.create()
+  const run = async (use: (store: ChainStore) => Promise<void>) => {
+    const store = await ChainStore.open({ store: await LevelStore.open(folder), genesis })
+    await use(store).finally(() => store.close())
+  }
+  await run((store) => store.noteSigningNumber(3, { sync: true }))
+  writeFileSync(join(folder, 'signing-number'), Buffer.alloc(40))
+  await run((store) => store.noteSigningNumber(9))
+  await run((store) => store.saveStep({ removedLogEntries: [1] }))
+  assert.equal(await numberAfterCrash(t, folder, rmSync), 9)
 })
