@@ -280,7 +280,7 @@ describe('with eras', () => {
     const node = await aNodeWithEras({ spacingMinMs: 1_000 })
     await send(node, aMessage('first'))
     for (let count = 0; count < eraBlocks / 4; count++) await node.finalize()
-    await send(node, aMessage('logged'))
+    await node.submissions.submit([aMessage('logged')])
     const [{ messages }] = await node.store.loadLog()
     assert.equal(messages[0].message.lastHeight, pendingOf(node)[0].messages[0].lastHeight)
   })
