@@ -110,7 +110,7 @@
 
 # --- Pace ---
 
-# Time to collect messages into the next batch after sending one. It grows with the block time, up to 50 ms
+# Time to collect messages into the next batch after sending one. It grows with the block time, up to 125 ms
 # for every four validators. Acknowledgements do not wait for it. (DISEQ_BATCH_MAX_DELAY_MS)
 #batchMaxDelayMs: 5
 

@@ -146,7 +146,7 @@ const options = {
   }),
   batchMaxDelayMs: option(integer({ min: 0, max: 10_000 }), 5, pace, {
     description:
-      'Time to collect messages into the next batch after sending one. It grows with the block time, up to 50 ms for every four validators. Acknowledgements do not wait for it.',
+      'Time to collect messages into the next batch after sending one. It grows with the block time, up to 125 ms for every four validators. Acknowledgements do not wait for it.',
   }),
   batchMaxBytes: option(integer({ min: 256, max: 3 * MiB }), 256 * 1024, pace, {
     description: 'Size at which a batch is sent immediately; capped by the limit in the genesis file.',

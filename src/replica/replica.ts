@@ -401,6 +401,7 @@ export class Replica {
     awaited.poll()
     links.offerFinalization()
     this.attesting.lists.onFinal()
+    this.#parts.submissions.onFinal()
     admission.onFinal([...batchIds, ...appended.removedBatches])
     own.onFinal()
     handover.onFinal(event.final.batches)

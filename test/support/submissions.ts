@@ -113,6 +113,7 @@ export async function aPoolNode({ chain, maxPoolBytes = 2 ** 30, ...overrides }:
     batches.settle(event.height)
     renewal.renewIfDue()
     await batches.collect()
+    submissions.onFinal()
     admission.onFinal([...batchIds, ...removed])
     own.onFinal()
     await turn()

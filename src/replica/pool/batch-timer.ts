@@ -3,6 +3,7 @@
 //
 // Every batch costs every node signature checks and writes, and more than a few per block gain nothing. A batch that
 // goes with a vote is final soonest, because it arrives just before the validators list their batches for the next block.
+import type { Mempool } from '../../mempool/index.ts'
 import type { BlockInterval, Clock } from '../ports.ts'
 
 export interface BatchTimerOptions {
@@ -11,11 +12,13 @@ export interface BatchTimerOptions {
   readonly spacingMinMs: number
   readonly blockPace: BlockInterval
   readonly validatorCount: () => number
+  readonly mempool: Pick<Mempool, 'pinnedBytes'>
 }
 
-/** The block interval of a mostly idle chain says nothing about its cost, so the time between batches has a cap. It grows
- *  with the validators beyond four, because every node processes the batches of all. */
-const spacingMax = { ms: 50, validators: 4 } as const
+/** The time between batches has a cap, which grows with the validators beyond four, because every node processes the
+ *  batches of all. A long interval means an idle chain if this node's batches are final, and otherwise slow blocks, which
+ *  more batches would slow further. */
+const spacingMax = { idleMs: 50, busyMs: 125, validators: 4 } as const
 
 export class BatchTimer {
   readonly #options: BatchTimerOptions
@@ -37,6 +40,13 @@ export class BatchTimer {
     this.#cancel ??= this.#options.clock.schedule(this.#leftMs, this.#onDue)
   }
 
+  /** Call when a block is final and the pool has been updated, which may bring the next batch forward. */
+  onFinal(): void {
+    if (this.#cancel === undefined) return
+    this.cancel()
+    this.plan()
+  }
+
   /** Call when a batch is made, for whatever reason. */
   onBatch(): void {
     this.cancel()
@@ -49,8 +59,9 @@ export class BatchTimer {
   }
 
   get #leftMs(): number {
-    const { clock, spacingMinMs, blockPace, validatorCount } = this.#options
-    const maxMs = spacingMax.ms * Math.max(1, validatorCount() / spacingMax.validators)
+    const { clock, spacingMinMs, blockPace, validatorCount, mempool } = this.#options
+    const capMs = mempool.pinnedBytes > 0 ? spacingMax.busyMs : spacingMax.idleMs
+    const maxMs = capMs * Math.max(1, validatorCount() / spacingMax.validators)
     const spacingMs = Math.max(spacingMinMs, Math.min(maxMs, blockPace.intervalMs / 2))
     return Math.max(0, this.#lastBatchMs + spacingMs - clock.elapsedMs())
   }

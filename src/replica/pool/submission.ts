@@ -24,7 +24,7 @@ import {
 } from './prepared.ts'
 import type { SubmissionLog } from './submission-log.ts'
 
-export interface SubmissionOptions extends CheckOptions, Omit<BatchTimerOptions, 'clock'> {
+export interface SubmissionOptions extends CheckOptions, Omit<BatchTimerOptions, 'clock' | 'mempool'> {
   readonly keys: Pick<Keys, 'nodeKey'>
   readonly store: ChainStore
   readonly mempool: Mempool
@@ -144,6 +144,11 @@ export class Submissions {
     const isAccepted = await isCollected
     this.#groups.delete(name)
     return isAccepted ? accepted(ids, new Set()) : this.#shareFull()
+  }
+
+  /** Call when a block is final and the pool has been updated. */
+  onFinal(): void {
+    this.#timer.onFinal()
   }
 
   /** Call when this validator starts to vote for a block. Logged messages are sent with the vote, so that the other

@@ -12,6 +12,7 @@ function spacingMs(validators: number, blockMs: number): number {
     {
       clock: { nowMs: () => 0, elapsedMs: () => 0, schedule },
       spacingMinMs: 5,
+      mempool: { pinnedBytes: 0 },
       blockPace: { intervalMs: blockMs },
       validatorCount: () => validators,
     },

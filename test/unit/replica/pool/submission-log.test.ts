@@ -33,7 +33,7 @@ test('each acknowledgement takes one write, no signature and no time, and the me
     assert.equal((await store.loadLog()).length, number)
   }
   assert.equal(published.length, 1)
-  await clock.pass(50)
+  await clock.pass(125)
   assert.deepEqual(published.map(numbersIn), [[0], Array.from({ length: 20 }, (_, at) => at + 1)])
   assert.deepEqual(mempool.oldest(9)[1].after, [published[0].id])
   assert.deepEqual([writes.mock.callCount(), signatures.mock.callCount()], [20, 1])
@@ -42,7 +42,7 @@ test('each acknowledgement takes one write, no signature and no time, and the me
 test('the write that saves the batch empties the log', async () => {
   const { submissions, store, published, clock, batches } = await aBusyNode()
   for (const number of [1, 2]) await submissions.submit([messageOf(number)])
-  await clock.pass(50)
+  await clock.pass(125)
   await batches.save()
   assert.deepEqual(await store.loadLog(), [])
   assert.deepEqual(
@@ -95,7 +95,7 @@ test("a logged message that another node's batch makes final is not published", 
   const { submissions, published, clock, finalize } = await aBusyNode()
   await submissions.submit([messageOf(1), messageOf(2)])
   await finalize({ messages: [messageOf(1)] })
-  await clock.pass(50)
+  await clock.pass(125)
   assert.deepEqual(published.map(numbersIn), [[0], [2]])
 })
 
@@ -107,7 +107,7 @@ test('a logged message that expires is reported, and is not published', async ()
     ids.map((id) => mempool.hasMessage(id)),
     [false, true],
   )
-  await clock.pass(50)
+  await clock.pass(125)
   assert.deepEqual(published.map(numbersIn), [[0], [2]])
 })
 
@@ -152,7 +152,7 @@ test('small requests fill the pool of a halted chain no further than large ones'
   let refusals = 0
   for (let number = 1; number <= 60; number++) {
     if ((await submissions.submit([messageOf(number)])).code === 'pool-full') refusals += 1
-    if (number % 2 === 0) await clock.pass(50)
+    if (number % 2 === 0) await clock.pass(125)
   }
   assert.ok(refusals > 0)
   assert.ok(mempool.stats().bytes < maxPoolBytes / 2, `${mempool.stats().bytes} bytes`)
@@ -199,7 +199,7 @@ test('after a power cut at any moment, every acknowledged message is restored, b
       for (const [number, [kind, choice]] of steps.entries()) {
         const message = messageOf(number, 'aab'[choice])
         if (kind === 'send') void node.submissions.submit([message]).then(() => acknowledged.push(message))
-        else if (kind === 'time') await node.clock.pass(30)
+        else if (kind === 'time') await node.clock.pass(70)
         else if (kind === 'land') writes.splice(choice % (writes.length || 1), 1)[0]?.()
         else {
           node.submissions.onVote()
@@ -226,8 +226,8 @@ test('a batch is due half a block interval after the last, within the configured
   const cases = [
     [{ blockPace: { intervalMs: 60 } }, 30],
     [{ blockPace: { intervalMs: 60 }, spacingMinMs: 70 }, 70],
-    [slow, 50],
-    [{ ...slow, validatorCount: () => 8 }, 100],
+    [slow, 125],
+    [{ ...slow, validatorCount: () => 8 }, 250],
   ] as const
   for (const [options, dueMs] of cases) {
     const { submissions, clock, published } = await aBusyNode(options)
@@ -241,4 +241,14 @@ test('a batch is due half a block interval after the last, within the configured
     await submissions.submit([messageOf(3)])
     assert.deepEqual(published.map(numbersIn), [[0], [1, 2], [3]])
   }
+})
+
+test('once its batches are final, a node takes a long interval for an idle chain, and waits less', async () => {
+  const { submissions, clock, published, finalize } = await aBusyNode()
+  await submissions.submit([messageOf(1)])
+  await finalize({ batches: published })
+  await clock.pass(49)
+  assert.equal(published.length, 1)
+  await clock.pass(1)
+  assert.equal(published.length, 2)
 })
