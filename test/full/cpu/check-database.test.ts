@@ -174,7 +174,7 @@ describe('checkDatabase', () => {
 
   it('names what is missing of the chain', async () => {
     const damaged = await copyOf(full)
-    const sealed = ['poolBatch', 'frame', 'evidence', 'refusal', 'refusalOrder']
+    const sealed = ['poolBatch', 'logEntry', 'frame', 'evidence', 'refusal', 'refusalOrder']
     const chosen = (await oneOfEachKind()).filter(
       (entry) =>
         !isOfBlocks(entry) &&
