@@ -85,6 +85,6 @@ test("a follower's messages become final no faster than its quota, and all of th
     batchCount += final.batches.length
     assert.ok(3_300 * batchCount <= 7_000 + 7 * atMs, `${batchCount} batches after ${atMs} ms`)
   }
-  await passes({ observers: 1, submissions: traffic(30, 100, [follower]) }, { ...options, onFinal })
+  await passes({ observers: 1, submissions: traffic(30, 150, [follower]) }, { ...options, onFinal })
   assert.ok(batchCount >= 30)
 })
