@@ -18,7 +18,6 @@ import { Listening } from './listening.ts'
 import { quietYamux } from '../patches/muxer.ts'
 import { decryptingJoined, noiseCrypto } from '../patches/noise-crypto.ts'
 import { readingQuietly } from '../patches/packet-lengths.ts'
-import { ignoreStreamProtocols } from '../patches/stream-protocols.ts'
 import { withoutTinyPieces } from '../patches/tiny-pieces.ts'
 import { announceGuards } from '../patches/user-agent.ts'
 import { sendWholePackets } from '../patches/whole-packets.ts'
@@ -179,7 +178,6 @@ export async function createNode(options: NodeOptions): Promise<Libp2pNode> {
       },
     },
   })
-  ignoreStreamProtocols(node)
   if (options.guards !== undefined) announceGuards(node.services.identify, options.guards, options.version)
   return node
 }

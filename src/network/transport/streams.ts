@@ -1,6 +1,5 @@
 // Length-prefixed records on libp2p streams, with backpressure in both directions. A stream's own iterator reads ahead
-// without a bound, and its `onDrain` waits only the first time and resolves immediately from then on, so this file uses
-// neither.
+// without a bound, so this file uses its events.
 import type { Stream, StreamCloseEvent, StreamMessageEvent } from '@libp2p/interface'
 import { encode } from 'it-length-prefixed'
 import { pipe } from 'it-pipe'
