@@ -1,18 +1,19 @@
 // The sources of an earlier release, taken from the repository's history.
 import { execFileSync, spawnSync } from 'node:child_process'
-import { existsSync, mkdirSync, readFileSync, symlinkSync } from 'node:fs'
+import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync } from 'node:fs'
+import { homedir } from 'node:os'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { fileURLToPath } from 'node:url'
-import { tempDir } from '../scope.ts'
 
 const root = fileURLToPath(new URL('../../..', import.meta.url))
+const cache = join(process.env.XDG_CACHE_HOME || join(homedir(), '.cache'), 'diseq-releases')
 
 /** The commits of the releases from which a network can upgrade to this checkout one node at a time, oldest first. */
 export const upgradableReleases = {
   '0.2.0': '123d01bf3617a2380bfb58c3ea5699fcf636bf53',
   '0.3.0': '4c3071f777ddbbc4f62529d673de202635778720',
-  '0.4.0': 'e7bfac14dd0582b89409285d91dd59baee755aee',
+  '0.4.0': '69c2212bfcec9df970e260801dcb1b8b06a1e3b8',
 }
 export const lastRelease = upgradableReleases['0.4.0']
 
@@ -45,31 +46,23 @@ export function testWithReleases(
   }
 }
 
-/** Unpacks the release that a commit was, with its dependencies, and returns its folder. It is removed with the process. */
+/** The folder of the release that a commit was, with its own dependencies. Tests share it, and must not change it. */
 export function unpackRelease(commit: string): string {
-  const folder = tempDir()
-  const archive = join(folder, 'release.tar')
-  execFileSync('git', ['archive', '--output', archive, commit, ':!test', ':!docs'], { cwd: root })
-  const release = join(folder, 'release')
-  mkdirSync(release)
-  execFileSync('tar', ['-xf', archive, '-C', release])
-  // Most releases have the dependencies of the one before.
-  if (hasDependenciesOf(release)) symlinkSync(join(root, 'node_modules'), join(release, 'node_modules'))
-  else execFileSync('npm', ['ci', '--ignore-scripts'], { cwd: release, stdio: 'inherit' })
-  return release
-}
-
-/** Whether this checkout has installed every package that a release imports, in the same version. */
-function hasDependenciesOf(release: string): boolean {
-  const manifestIn = (folder: string) => JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8'))
-  const { dependencies, devDependencies } = manifestIn(release)
-  const isInstalled = (name: string, version: unknown) => {
-    const folder = join(root, 'node_modules', name)
-    return existsSync(folder) && manifestIn(folder).version === version
+  const release = join(cache, commit)
+  if (existsSync(release)) return release
+  mkdirSync(cache, { recursive: true })
+  const unfinished = mkdtempSync(`${release}-`)
+  try {
+    const archive = join(unfinished, 'release.tar')
+    execFileSync('git', ['archive', '--output', archive, commit, ':!test', ':!docs'], { cwd: root })
+    execFileSync('tar', ['-xf', archive, '-C', unfinished])
+    rmSync(archive)
+    execFileSync('npm', ['ci', '--ignore-scripts'], { cwd: unfinished, stdio: 'inherit' })
+    renameSync(unfinished, release)
+  } catch (error) {
+    rmSync(unfinished, { recursive: true, force: true })
+    // Another test may have been faster.
+    if (!existsSync(release)) throw error
   }
-  const isImported = (name: string) =>
-    spawnSync('grep', ['-rqF', '-e', `'${name}'`, '-e', `'${name}/`, 'src'], { cwd: release }).status !== 1
-  return Object.entries({ ...dependencies, ...devDependencies }).every(
-    ([name, version]) => isInstalled(name, version) || !isImported(name),
-  )
+  return release
 }
