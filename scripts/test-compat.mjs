@@ -2,11 +2,11 @@
 // each one's inputs, and the commit, when it passes without a skip. `--print-apt` only prints the Debian packages that
 // they need.
 import { execFileSync, spawnSync } from 'node:child_process'
-import { createHash } from 'node:crypto'
 import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { homedir } from 'node:os'
 import { delimiter, join } from 'node:path'
 import { currentNode, root } from './paths.mjs'
+import { filesMatching, hashOf } from './test-inputs.mjs'
 import { TestRun } from './test-jobs.mjs'
 import { buildJob } from './tests.mjs'
 
@@ -35,13 +35,9 @@ export async function runCompat(args) {
   const openApi = outputOf(currentNode(), ['scripts/reference/openapi.ts'])
   const named = (names.length === 0 ? known : [...new Set(names)]).map((name) => {
     const file = `test/compat/${name}.test.ts`
-    return {
-      ...compatTests[name],
-      id: name,
-      name: file,
-      file,
-      hash: hashOf(file, compatTests[name], openApi),
-    }
+    const entry = compatTests[name]
+    const hash = hashOf(filesMatching([file, ...entry.inputs]), [entry, entry.usesOpenApi ? openApi : ''])
+    return { ...entry, id: name, name: file, file, hash }
   })
   const due = named.filter(({ id, hash }) => !args.includes('--changed') || record[id]?.inputs !== hash)
   const packagesOf = (kind) => [...new Set(due.flatMap((test) => test[kind] ?? []))]
@@ -83,22 +79,6 @@ export async function runCompat(args) {
 function describeCommit(commit) {
   const { status, stdout } = spawnSync('git', ['rev-list', '--count', `${commit}..HEAD`], { cwd: root })
   return `${commit}, ${status === 0 ? `${Number(stdout)} commits ago` : 'which is not in this history'}`
-}
-
-/** SHA-256 of a test's file, its entry in the manifest, and its inputs in the working tree. */
-function hashOf(file, entry, openApi) {
-  const filesOf = (pathspecs) =>
-    outputOf('git', ['ls-files', '-z', '--cached', '--others', '--exclude-standard', '--', ...pathspecs])
-      .split('\0')
-      .filter((path) => path !== '' && existsSync(join(root, path)))
-  // An input that was renamed would otherwise never trigger the test again.
-  const stale = entry.inputs.find((input) => !input.startsWith(':!') && filesOf([input]).length === 0)
-  if (stale !== undefined) throw new Error(`test/compat/manifest.mjs: no file matches the input ${stale}`)
-  const contents = filesOf([file, ...entry.inputs])
-    .sort()
-    .map((path) => [path, readFileSync(join(root, path), 'base64')])
-  const all = [entry, entry.usesOpenApi ? openApi : '', contents]
-  return createHash('sha256').update(JSON.stringify(all)).digest('hex')
 }
 
 /** Returns the folder of the installed programs, or undefined. */

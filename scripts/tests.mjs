@@ -5,11 +5,12 @@ import { availableParallelism } from 'node:os'
 import { join, posix, sep } from 'node:path'
 import { parseArgs } from 'node:util'
 import { root, toolPath } from './paths.mjs'
+import { areaInputs, areaOf, planAreas } from './test-areas.mjs'
 import { inGroups } from './test-groups.mjs'
+import { variesWithRun } from './test-inputs.mjs'
 import { TestRun } from './test-jobs.mjs'
 import { mutantInputs, mutantsFile, planMutants } from './test-mutants.mjs'
 import { cpuSecondsOf, recordTimes } from './test-times.mjs'
-import { variesWithRun } from './test-variation.mjs'
 
 const minuteMs = 60_000
 const biome = toolPath('@biomejs', 'biome', 'bin', 'biome')
@@ -28,7 +29,7 @@ const gateFolders = ['mutants', 'full', 'e2e', 'simulation', 'protocol', 'unit']
 const quickNetwork = 'test/e2e/original-client.test.ts'
 const quickUnitSeconds = 1
 /** These take minutes each. They start first, so that no core is idle at the end of a run. */
-const longJobs = /^test\/(mutants\/|(full|soak)\/(procedures\/|manual\.)|soak\/(damage|hostile|simulation\/))/
+const longJobs = /^test\/(mutants\/|(full|soak)\/(procedures\/|manual\.|simulation\/)|soak\/(damage|hostile))/
 /** This one runs 300 peers on one thread, which needs a core to itself. It runs last, alone. */
 const exclusiveJobs = /^test\/soak\/many-followers\./
 /** By the name of the npm script. */
@@ -46,6 +47,11 @@ function isQuickFile(file) {
   return file.startsWith('test/protocol/') || file === quickNetwork
 }
 
+/** A soak run leaves out only the tests that every gate runs, and in the same way. */
+export function isInSoak(file) {
+  return file.startsWith('test/soak/') || areaOf(file) !== undefined || variesWithRun(file)
+}
+
 /** The test files of an npm script, by their paths from the root. */
 export function filesOf(script) {
   const { folders, has = () => true } = tiers[script]
@@ -60,10 +66,12 @@ export function shardOf(jobs, shard) {
 }
 
 /** Runs the tests of an npm script, and returns the exit code.
- *  @param args path prefixes that select files, `--shard i/n`, and `--record`, which measures each file alone. */
+ *  @param args path prefixes that select files, `--shard i/n`, `--changed`, which leaves out the slow tests that have
+ *  passed with their inputs, and `--record`, which measures each file alone. */
 export async function runTests(script, args) {
   const { checks = [], isQuick = false, isLong = false } = tiers[script]
-  const options = { shard: { type: 'string', default: '1/1' }, record: { type: 'boolean' } }
+  const flag = { type: 'boolean' }
+  const options = { shard: { type: 'string', default: '1/1' }, changed: flag, record: flag }
   const { values, positionals } = parseArgs({ args, options, allowPositionals: true })
   const names = [...checks.map(({ name }) => name), ...filesOf(script)]
   const wanted = positionals.map((prefix) => posix.normalize(prefix))
@@ -72,21 +80,21 @@ export async function runTests(script, args) {
     console.error(`"npm run ${script}" has no test file whose path starts with ${unknown}.`)
     return 2
   }
-  const isInTier = (file) => !isLong || file.startsWith('test/soak/') || variesWithRun(file)
+  const isInTier = (file) => !isLong || isInSoak(file)
   const isWanted = (file) => wanted.some((each) => file.startsWith(each))
   const selected = names.filter(wanted.length === 0 ? isInTier : isWanted)
   const mutants = selected.includes(mutantsFile) ? planMutants(mutantInputs(), { all: isLong }) : undefined
-  if (mutants?.unchanged.length > 0) {
-    const { unchanged } = mutants
-    console.log(
-      `not run: ${unchanged.length} mutants that were killed with these inputs: ${unchanged.join(' ')}`,
+  const areas = planAreas(areaInputs(selected))
+  const unchanged = values.changed ? areas.unchanged : []
+  reportNotRun('mutants that were killed', mutants?.unchanged ?? [])
+  reportNotRun('test files that passed', unchanged)
+  const jobs = selected
+    .filter((name) => !unchanged.includes(name))
+    .flatMap((name) =>
+      name === mutantsFile
+        ? mutants.jobs
+        : (checks.find((check) => check.name === name) ?? { name, file: name }),
     )
-  }
-  const jobs = selected.flatMap((name) =>
-    name === mutantsFile
-      ? mutants.jobs
-      : (checks.find((check) => check.name === name) ?? { name, file: name }),
-  )
   const chosen = shardOf(jobs, values.shard)
 
   // Without the variable, test/support/seed.ts uses a fixed seed.
@@ -114,6 +122,7 @@ export async function runTests(script, args) {
     onResult: (job, result) => {
       measured.set(job.name, result.cpuSeconds)
       mutants?.onResult(job, result)
+      areas.onResult(job, result)
     },
   })
   for (const job of chosen.filter(isExclusive)) await run.runAlone(job)
@@ -121,6 +130,10 @@ export async function runTests(script, args) {
   return run.finish({
     afterFailure: seed === undefined ? undefined : `To repeat the run, set TEST_SEED=${seed}`,
   })
+}
+
+function reportNotRun(what, names) {
+  if (names.length > 0) console.log(`not run: ${names.length} ${what} with these inputs: ${names.join(' ')}`)
 }
 
 /** Test files in these folders of test/, by their path from the root. @throws if any test file belongs to no tier. */

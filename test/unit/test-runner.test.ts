@@ -1,11 +1,13 @@
 // The test runner must never report a failure, a crash or an empty file as green.
 import assert from 'node:assert/strict'
-import { writeFileSync } from 'node:fs'
+import { existsSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
+import { areaInputs, areaOf, planAreas } from '../../scripts/test-areas.mjs'
+import { filesMatching, withTestImports } from '../../scripts/test-inputs.mjs'
 import { mutantInputs, planMutants } from '../../scripts/test-mutants.mjs'
-import { variesWithRun } from '../../scripts/test-variation.mjs'
-import { filesOf, shardOf } from '../../scripts/tests.mjs'
+import { filesOf, isInSoak, shardOf } from '../../scripts/tests.mjs'
+import { areas } from '../full/areas.mjs'
 import { mutants } from '../mutants/index.ts'
 import { tempDir } from '../support/scope.ts'
 import { runProgram } from '../support/spawn.ts'
@@ -69,12 +71,45 @@ test('a file that never exits is stopped, and fails', async (t) => {
   assert.deepEqual([code, lastLine], [1, '0 passed, 1 failed, 0 skipped'])
 })
 
-test('a soak run repeats a test of the gate only if the seed or the extent reaches it', () => {
-  const files = ['full/crashes', 'full/joining', 'simulation/delivery', 'full/manual', 'full/package']
+test('a soak run has every test that a gate may leave out, and those that the seed or the extent reaches', () => {
+  const files = ['full/manual', 'full/package', 'full/joining', 'simulation/delivery', 'full/interop']
   assert.deepEqual(
-    files.map((file) => variesWithRun(`test/${file}.test.ts`)),
-    [true, true, true, false, false],
+    files.map((file) => isInSoak(`test/${file}.test.ts`)),
+    [true, true, true, true, false],
   )
+})
+
+test('the gate runs a slow test unless it passed without a skip, and with the same inputs', (t) => {
+  const recordFile = join(tempDir(t), 'passed.json')
+  const [a, b, c] = ['manual', 'package', 'signer'].map((name) => `test/full/${name}.test.ts`)
+  const run = (inputs: Record<string, string>, results = {}) => {
+    const { unchanged, onResult } = planAreas(inputs, recordFile)
+    for (const file in inputs) onResult({ file }, { failures: [], skipped: [], ...results[file] })
+    return unchanged
+  }
+  assert.deepEqual(run({ [a]: '1', [b]: '1' }), [])
+  const changed = { [a]: '1', [b]: '2', [c]: '1' }
+  assert.deepEqual(run(changed, { [a]: { failures: ['x'] }, [c]: { skipped: ['y'] } }), [a])
+  assert.deepEqual(run(changed), [b])
+  assert.deepEqual(run(changed), [a, b, c])
+})
+
+test('the inputs of a slow test include the helpers that it imports through others', () => {
+  assert.ok(withTestImports('test/full/manual.test.ts').includes('test/support/manual/steps.ts'))
+})
+
+test('each area names only tests and inputs that exist', {
+  skip: !existsSync(new URL('../../.git', import.meta.url)) && 'this is no Git checkout',
+}, () => {
+  const slow = filesOf('test:full').filter(areaOf)
+  for (const area of Object.values(areas))
+    for (const prefix of area.tests)
+      assert.ok(
+        slow.some((file) => file.startsWith(`test/full/${prefix}`) && areaOf(file) === area),
+        prefix,
+      )
+  assert.deepEqual(Object.keys(areaInputs(slow)).sort(), slow.sort())
+  assert.throws(() => filesMatching(['src/client', 'src/renamed']), /src\/renamed/)
 })
 
 test('npm test and test:full together run each file of the gate once', () => {
