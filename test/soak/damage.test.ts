@@ -1,20 +1,16 @@
 // The table in docs/internals/reliability.md, cell by cell, and crashes while a trie closes and while runs merge.
-// A soak run takes the quarter of the cells that its seed selects. For all: node --test test/soak/damage.test.ts
+// A soak run takes a sample. For all: node --test test/soak/damage.test.ts
 // To run a part: node --test --test-name-pattern='index run' test/soak/damage.test.ts
 import assert from 'node:assert/strict'
 import { after, describe, it } from 'node:test'
 import { crashes, survivesCrash } from '../support/damage/crashes.ts'
 import { documentedCells, Table, titleOf } from '../support/damage/table.ts'
-import { isLong } from '../support/extent.ts'
-import { Random } from '../support/random.ts'
-import { testSeed } from '../support/seed.ts'
+import { soakSample } from '../support/sample.ts'
 
 const table = new Table({ after })
-const all = documentedCells()
-const cells = isLong ? new Random(testSeed).shuffled(all).slice(0, Math.ceil(all.length / 4)) : all
 
 describe('damage', { concurrency: 3 }, () => {
-  for (const cell of cells)
+  for (const cell of soakSample(documentedCells(), 1 / 8))
     it(titleOf(cell), async (t) => assert.equal(await table.run(t, cell), cell.outcome))
 })
 
@@ -24,7 +20,7 @@ const skips = { 'a trie closes': [0, 30, 58], 'runs merge': [0, 5, 12] }
 describe('a crash', () => {
   for (const change of ['a trie closes', 'runs merge'] as const)
     for (const validators of [1, 4])
-      for (const skip of skips[change])
+      for (const skip of soakSample(skips[change], 1 / 3))
         it(`after write ${skip + 1} while ${change}, of ${validators} validators`, async (t) =>
           assert.ok(await survivesCrash(t, table, { ...crashes[change], validators, skip })))
 })

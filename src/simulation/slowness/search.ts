@@ -53,10 +53,13 @@ export function startingCases(seed: number): Record<string, Slowness> {
 }
 
 /** Yields the starting cases, and then `steps` variations. */
-export async function* searchSlowness(setup: Setup, steps: number): AsyncGenerator<Trial> {
+export async function* searchSlowness(
+  setup: Setup,
+  steps: number,
+  starts: readonly Slowness[] = Object.values(startingCases(setup.seed)),
+): AsyncGenerator<Trial> {
   const random = Random.stream(setup.seed, 'slowness search')
   const offline = await measureLatency(setup, { kind: 'offline' })
-  const starts = Object.values(startingCases(setup.seed))
   const trials: Trial[] = []
   for (let step = 0; step < starts.length + steps; step++) {
     const slowness = starts[step] ?? vary(random.pick(trials.slice(0, parentsMax)).slowness, setup, random)

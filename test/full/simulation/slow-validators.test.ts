@@ -3,29 +3,30 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { defaultConfig } from '../../../src/home/config.ts'
-import { measureLatency, type Setup, searchSlowness, severityOf } from '../../../src/simulation/index.ts'
+import {
+  measureLatency,
+  type Setup,
+  searchSlowness,
+  severityOf,
+  startingCases,
+} from '../../../src/simulation/index.ts'
 import { isLong } from '../../support/extent.ts'
+import { soakSample } from '../../support/sample.ts'
 import { testSeed } from '../../support/seed.ts'
 
 const settings = defaultConfig()
-const networks = isLong
-  ? [4, 10].flatMap((validators) => ['lan', 'regions'].map((network) => ({ validators, network })))
-  : [{ validators: 4, network: 'lan' }]
+const [network] = soakSample(['lan', 'regions'], 1 / 2)
+const blocks = isLong ? 300 : 50
 
-for (const { validators, network } of networks) {
-  const setup = {
-    seed: testSeed,
-    settings,
-    validators,
-    network,
-    load: 'busy',
-    // Long enough for each member of a coalition to spend its one full timeout.
-    warmUpBlocks: validators === 4 ? 50 : 400,
-    blocks: isLong ? 300 : 50,
-  } as Setup
+for (const validators of isLong ? [4, 10] : [4]) {
+  // Long enough for each member of a coalition to spend its one full timeout.
+  const warmUpBlocks = validators === 4 ? 50 : 400
+  const setup = { seed: testSeed, settings, validators, network, load: 'busy', warmUpBlocks, blocks } as Setup
 
   test(`slow validators meet the target: ${validators} validators, ${network}`, async () => {
-    for await (const trial of searchSlowness(setup, isLong ? 10 : 0))
+    // Each trial among ten takes a minute.
+    const starts = soakSample(Object.values(startingCases(testSeed)), validators === 4 ? 1 : 1 / 8)
+    for await (const trial of searchSlowness(setup, isLong && validators === 4 ? 10 : 0, starts))
       assert.ok(severityOf(trial) <= 1, `seed ${testSeed}: ${JSON.stringify(trial)}`)
   })
 

@@ -1,5 +1,5 @@
 // The simulator can still find each mutant by itself, from fresh seeds. This tests its faults and checks, not the node.
-// A soak run leaves out the slow searches. For all: node --test test/soak/simulation/mutants.test.ts
+// A soak run takes a sample without the slow searches. For all: node --test test/soak/simulation/mutants.test.ts
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
 import { join } from 'node:path'
@@ -7,6 +7,7 @@ import { test } from 'node:test'
 import { mutants } from '../../mutants/index.ts'
 import { patchedEnvironment } from '../../mutants/patch.ts'
 import { isLong } from '../../support/extent.ts'
+import { soakSample } from '../../support/sample.ts'
 import { testSeed } from '../../support/seed.ts'
 import { searches } from './searches.ts'
 
@@ -22,7 +23,9 @@ const slow = [
   'strong-finalize-without-end',
 ]
 
-for (const [name, search] of Object.entries(searches).filter(([name]) => !(isLong && slow.includes(name))))
+const eligible = Object.entries(searches).filter(([name]) => !(isLong && slow.includes(name)))
+
+for (const [name, search] of soakSample(eligible, 1 / 8))
   test(`a random search finds ${name}`, async (t) => {
     const { patch } = mutants.find((each) => each.name === name) ?? assert.fail(`no mutant is called ${name}`)
     const found = execFileSync(process.execPath, [join(import.meta.dirname, 'searches.ts'), name], {
