@@ -150,7 +150,7 @@ export class ChainStore extends RepairingChain {
   }
 
   /** Deletes damaged records that the node can do without: it fetches pending batches and votes from its peers again,
-   *  and rebuilds the trie from the blocks. */
+   *  and rebuilds the trie from the blocks. Messages that it had not published yet are lost. */
   async #discardCorrupt(): Promise<void> {
     const { trieCheckpoint } = metaKeys
     const ranges = [

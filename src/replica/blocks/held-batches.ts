@@ -94,7 +94,8 @@ export class HeldBatches {
   /** Has the next write delete these entries of the submission log (O6). Call after `keep` for the batches that replace
    *  them. */
   removeLogEntries(numbers: readonly number[]): void {
-    this.#removedLogEntries.push(...numbers)
+    // The log of a halted chain can have more entries than a call can have arguments.
+    for (const number of numbers) this.#removedLogEntries.push(number)
   }
 
   /** Resolves when these frames and every kept batch are on disk. They share one fsynced write. */

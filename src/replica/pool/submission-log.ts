@@ -85,8 +85,8 @@ export class SubmissionLog {
     batches.removeLogEntries(this.#saved.splice(0))
   }
 
-  /** Call at startup. Returns the batches that replace the log of the last run. They get the time of its newest entry, because no batch of these
-   *  messages can have been published earlier (`Renewal.restore`). */
+  /** Call at startup. Returns the batches that replace the log of the last run. They get the time of its newest entry, so
+   *  that `Renewal.restore` loses no message that is newer than the node's latest block. */
   restore(saved: readonly LogEntry[]): PoolBatch[] {
     const { own } = this.#options
     this.#lastNumber = saved.at(-1)?.number ?? 0

@@ -125,6 +125,14 @@ test('a start replaces the log with one batch, which follows the saved ones', as
   }
 })
 
+test('one write deletes a log that has grown through a long halt', async (t) => {
+  const { store, batches } = await aPoolNode()
+  const writes = t.mock.method(store, 'saveStep', async () => undefined)
+  batches.removeLogEntries(Array.from({ length: 1_000_000 }, (_, at) => at + 1))
+  await batches.collect()
+  assert.equal(writes.mock.calls[0].arguments[0].removedLogEntries.length, 1_000_000)
+})
+
 test('a logged message that became final before a crash is not restored', async () => {
   const { submissions, chain, finalize, published } = await aBusyNode()
   await submissions.submit([messageOf(1)])
