@@ -14,6 +14,7 @@ import {
 } from '../command.ts'
 import { exitCodes, UsageError } from '../errors.ts'
 import { formatText, plural } from '../format.ts'
+import { readTrust } from '../genesis-trust.ts'
 import { addHomeOfNode } from '../home-node.ts'
 import type { Terminal } from '../terminal.ts'
 import { reportUnready } from '../unready-notes.ts'
@@ -47,7 +48,6 @@ export function addSendCommand(program: Command, context: Context): void {
   const command = addHomeOfNode(newCommand(program, 'send', 'submit messages, and print their ids'))
   noteIdleOptions(command, context, {
     waitTimeout: ['wait'],
-    genesis: ['sign', 'opensAt'],
     checkpoint: ['opensAt'],
   })
   command
@@ -103,7 +103,7 @@ export function addSendCommand(program: Command, context: Context): void {
     .option('--checkpoint <file>', 'with --opens-at: take the validators from this trusted checkpoint')
     .option(
       '--genesis <file>',
-      "with --sign or --opens-at: the network's genesis file, from a trusted source",
+      'send only to the network of this trusted genesis file; required by --sign and --opens-at',
     )
     .action((data: readonly string[], options: Options) => send(data, options, context))
 }
@@ -114,7 +114,8 @@ async function send(data: readonly string[], options: Options, context: Context)
   const { fanout = 1, sign, opensAt } = options
   if (fanout > new Set(nodes).size)
     throw new UsageError(`--fanout ${fanout}: pass at least ${fanout} distinct addresses with --node`)
-  const client = new RetryingClient({ nodes, fanout, isSpread: options.spread === true })
+  const genesisHash = options.genesis === undefined ? undefined : readTrust(options.genesis).genesis.hash
+  const client = new RetryingClient({ nodes, fanout, genesisHash, isSpread: options.spread === true })
   const toMessage = messageMaker(options)
   const position = new InputPosition()
   const unsigned = groupsOf(

@@ -157,6 +157,18 @@ test('send --sign sends nothing that would count late, twice or on another chain
   assert.equal(node.submissions.length, before)
 })
 
+test('send --genesis passes over a node of another chain, with and without --sign', async (t) => {
+  const foreign = new ChainNode(await chainOf([], { chainId: 'another' }))
+  const { app } = serverOf(foreign)
+  t.after(() => app.close())
+  const first = ['--node', await app.listen({ host: '127.0.0.1', port: 0 })]
+  for (const signing of [[], ['--sign', annaKey]]) {
+    const before = node.submissions.length
+    const { code, err } = await run('send', '--genesis', genesis, ...signing, ...first, 'for this chain')
+    assert.deepEqual([code, foreign.submissions.length, node.submissions.length], [0, 0, before + 1], err)
+  }
+})
+
 const savedForms = (text: string) => [
   text.trimEnd(),
   `\ufeff${text.replaceAll('\n', '\r\n')}`,
