@@ -6,7 +6,7 @@ export default [
     name: 'log-emptied-before-its-batch-is-saved',
     patch: {
       file: 'replica/blocks/held-batches.ts',
-      from: 'this.#removedLogEntries.push(...numbers)',
+      from: 'for (const number of numbers) this.#removedLogEntries.push(number)',
       to: 'void this.#options.store.saveStep({ removedLogEntries: numbers })',
     },
     killedBy: 'after a power cut at any moment, every acknowledged message is restored',
