@@ -9,7 +9,7 @@ import { Faults, isReady } from './faults.ts'
 import { Finals } from './finals.ts'
 import type { Testbed } from './testbed.ts'
 import { Load } from './load.ts'
-import { type FaultKind, faultKinds, type Manifest } from './manifest.ts'
+import { type FaultKind, faultKinds, type Manifest, roundsInTime } from './manifest.ts'
 import { Watch } from './watch.ts'
 
 export interface Outcome {
@@ -61,13 +61,11 @@ export async function runCampaign(options: {
     await awaitProgress(testbed)
 
     const recoveries: number[] = []
+    const rounds: Manifest['rounds'][number][] = []
     const startedAt = performance.now()
-    for (const [at, round] of manifest.rounds.entries()) {
-      if (performance.now() - startedAt > 60_000 * manifest.minutes) {
-        note(`the ${manifest.minutes} minutes are over`)
-        break
-      }
+    for (const [at, round] of roundsInTime(manifest, () => performance.now() - startedAt)) {
       note(`round ${at + 1} of ${manifest.rounds.length}`)
+      rounds.push(round)
       await Promise.all(round.faults.map((fault) => faults.perform(fault)))
       await faults.heal()
       const healedAt = performance.now()
@@ -104,7 +102,6 @@ export async function runCampaign(options: {
 
     const leftOut = Object.fromEntries(testbed.missing)
     const counts = Object.fromEntries(faults.counts)
-    const rounds = manifest.rounds.slice(0, recoveries.length)
     checkSomethingHappened({ rounds, counts, leftOut, droppedPackets, blocks, load, watch })
     const sorted = recoveries.map((seconds) => Math.round(seconds * 10) / 10).sort((a, b) => a - b)
     return {

@@ -128,6 +128,18 @@ export function makeManifest({ seed, minutes, validators = 4 }: Shape): Manifest
   }
 }
 
+/** The rounds that fit a run's real time, with their numbers. On a slow machine they take longer than planned, so those
+ *  that may end the witness get only the first third of it. */
+export function* roundsInTime(
+  { rounds, minutes, witness }: Manifest,
+  elapsedMs: () => number,
+): Generator<[number, Manifest['rounds'][number]]> {
+  for (const [at, round] of rounds.entries()) {
+    const share = at < witness.sparedFromRound ? 1 / 3 : 1
+    if (elapsedMs() <= share * minutes * 60_000) yield [at, round]
+  }
+}
+
 interface Cast {
   readonly validators: number
   readonly witness: number

@@ -1,7 +1,14 @@
 // Rules that the plan of a hostile run keeps for every seed.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { type Fault, faultKinds, type Manifest, makeManifest, nodesOf } from '../../hostile/manifest.ts'
+import {
+  type Fault,
+  faultKinds,
+  type Manifest,
+  makeManifest,
+  nodesOf,
+  roundsInTime,
+} from '../../hostile/manifest.ts'
 
 const seeds = Array.from({ length: 200 }, (_, seed) => seed)
 const manifests = seeds.map((seed) => makeManifest({ seed, minutes: 4 }))
@@ -41,6 +48,18 @@ test('a round has at most one fault of a node itself', () => {
       assert.equal(new Set(nodes).size, nodes.length, `seed ${seed}, round ${at}`)
     }
   }
+})
+
+test('the witness is spared after a third of the real time, however slow the rounds are', () => {
+  const [manifest] = manifests
+  const run = (roundMs: number) => {
+    const done: number[] = []
+    for (const [at] of roundsInTime(manifest, () => done.length * roundMs)) done.push(at)
+    return done
+  }
+  const first = manifest.witness.sparedFromRound
+  assert.deepEqual(run(0), [...manifest.rounds.keys()])
+  assert.deepEqual(run(70_000), [0, 1, first, first + 1])
 })
 
 test('the process of the witness lives on in the last two thirds, and its database is never damaged', () => {
