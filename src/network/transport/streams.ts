@@ -259,8 +259,8 @@ async function* readChunks(stream: Stream): AsyncGenerator<Chunk> {
   const pauseIfWaiting = () => {
     if (waiting.length > 0 && stream.readStatus === 'readable') stream.pause()
   }
-  // `resume` delivers the buffered data first and reopens the sender's window afterwards, for good. So a pause during
-  // that call would stop the delivery but not the sender, and the buffer would overflow.
+  // `resume` delivers the buffered data, and then reopens the sender's window unless a listener has paused. Pausing only
+  // afterwards lets the next window travel while the reader works through this one.
   let isResuming = false
   const resume = () => {
     isResuming = true

@@ -162,15 +162,6 @@ export default [
     killedBy: 'a request takes one round trip',
   },
   {
-    name: 'resume-undoes-pause',
-    patch: {
-      file: 'network/transport/streams.ts',
-      from: 'if (!isResuming) pauseIfWaiting()',
-      to: 'pauseIfWaiting()',
-    },
-    killedBy: 'a slow reader holds the sender back',
-  },
-  {
     name: 'votes-stay-behind-batches',
     patch: {
       file: 'network/gossip/direct.ts',
