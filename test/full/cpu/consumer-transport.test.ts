@@ -86,6 +86,16 @@ describe('a live consumer', { timeout: 120_000 }, () => {
   })
 })
 
+// A second download is tried for a time, so it takes more bytes when other tests stall this thread.
+describe('a lone consumer', { timeout: 120_000 }, () => {
+  inBoth('with three nodes on a slow line downloads at most 1.2 times its data', async (read, t) => {
+    const line = new Line(80)
+    const { urls } = await aGateway(t, { a: { nodes, line }, b: { nodes, line }, c: { nodes, line } })
+    assert.deepEqual(await read({ urls }), all)
+    assert.ok(line.bytes < 1.2 * blockCount * blockBytes, `${line.bytes} bytes`)
+  })
+})
+
 describe('a consumer', { concurrency: 8, timeout: 120_000 }, () => {
   inBoth('starts with a small page, and downloads each block once', async (read, t) => {
     const line = new Line()
@@ -93,13 +103,6 @@ describe('a consumer', { concurrency: 8, timeout: 120_000 }, () => {
     assert.deepEqual(await read({ urls }), all)
     assert.deepEqual(startsOf(log).slice(0, 2), [1, 3])
     assert.ok(line.bytes < 1.05 * blockCount * blockBytes, `${line.bytes} bytes`)
-  })
-
-  inBoth('with three nodes on a slow line downloads at most 1.2 times its data', async (read, t) => {
-    const line = new Line(80)
-    const { urls } = await aGateway(t, { a: { nodes, line }, b: { nodes, line }, c: { nodes, line } })
-    assert.deepEqual(await read({ urls }), all)
-    assert.ok(line.bytes < 1.2 * blockCount * blockBytes, `${line.bytes} bytes`)
   })
 
   for (const [pace, bytesPerMs] of Object.entries({ slowly: 10, 'next to nothing': 0.1 }))
