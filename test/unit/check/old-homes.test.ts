@@ -1,6 +1,7 @@
 // Homes that released builds wrote open whole. Each fixture is from a network of four: one node was stopped, and later
 // killed with a message in its pool. The same build made the views and proofs. Format 5 is of 813448a, format 6 of 329b430,
-// where a validator had left and eras had begun, format 7 of 1479cd2, and format 8 of 123d01bf, with a value file.
+// where a validator had left and eras had begun, format 7 of 1479cd2, format 8 of 123d01bf, with a value file, and format 9 of
+// release 0.5.0, with a submission log.
 import assert from 'node:assert/strict'
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
@@ -35,6 +36,8 @@ interface OldHomes {
   /** Places of messages in several namespaces; the later ones are in the killed home only. */
   readonly messages: readonly { readonly id: MessageId; readonly height: number; readonly index: number }[]
   readonly later: OldHomes['messages']
+  /** The data of the messages in the killed home's submission log, in hex. */
+  readonly logged?: readonly string[]
   /** Ids and state roots of the stopped home's blocks. */
   readonly blocks?: readonly { readonly height: number; readonly id: string; readonly stateRoot: string }[]
   /** Proofs of the fourth message, with the trie, of namespace "alpha" in block 2, and of the validator sets. */
@@ -50,7 +53,7 @@ function unpack(t: TestContext, old: OldHomes, state: 'stopped' | 'killed'): str
   return home
 }
 
-for (const format of [5, 6, 7, 8]) {
+for (const format of [5, 6, 7, 8, 9]) {
   const packed = readFileSync(new URL(`../../data/homes-of-format-${format}.json.gz`, import.meta.url))
   const old = JSON.parse(gunzipSync(packed).toString()) as OldHomes
 
@@ -83,6 +86,11 @@ for (const format of [5, 6, 7, 8]) {
       assert.deepEqual(
         places,
         messages.map(({ height, index }) => ({ height, index })),
+      )
+      const logged = (await store.loadLog()).flatMap((entry) => entry.messages)
+      assert.deepEqual(
+        logged.map(({ message }) => Buffer.from(message.data).toString('hex')),
+        (state === 'killed' && old.logged) || [],
       )
       const peerFile = new PeerFile(paths.peers)
       await movePeers(level, peerFile)
