@@ -94,9 +94,10 @@ class Link {
 const headOf = (request: string, type = 'application/json'): string =>
   `${request} HTTP/1.1\r\nhost: a\r\ncontent-type: ${type}\r\ntransfer-encoding: chunked\r\n\r\n`
 
-/** JSON of this size, by whitespace before its last character. */
+/** JSON of this size, by whitespace before its last character. It passes through a buffer, because V8 would otherwise
+ *  allocate the text only when it is first read, during the measurement. */
 const padded = (json: string, sizeBytes: number): string =>
-  json.slice(0, -1).padEnd(sizeBytes - 1) + json.at(-1)
+  Buffer.from(json.slice(0, -1).padEnd(sizeBytes - 1) + json.at(-1)).toString()
 
 async function apiPort(t: TestContext, node = new FakeNode()): Promise<number> {
   const { server } = callsTo(t, { requestTimeoutMs: 3_600_000, streamedPauseMs: 3_600_000 }, node)
