@@ -1,7 +1,7 @@
 // Nodes of an earlier release and of this one make one network: operators upgrade theirs one after another.
 import assert from 'node:assert/strict'
 import { randomBytes } from 'node:crypto'
-import { writeFileSync } from 'node:fs'
+import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Answers, PeerStatus, RequestName } from '../../src/codec/index.ts'
 import { Network, type NetworkHandler } from '../../src/network/index.ts'
@@ -47,7 +47,13 @@ testWithReleases(
         .map(({ version }) => version)
         .join()
     const own = softwareVersion()
-    await waitFor('the new nodes are told apart', async () => (await versionsAt(third)) === `,,${own},${own}`)
+    const { version } = JSON.parse(readFileSync(join(release, 'package.json'), 'utf8'))
+    // Releases up to 0.4.0 do not name theirs.
+    const old = /^0\.[0-4]\./.test(version) ? '' : version
+    await waitFor(
+      'each release is seen',
+      async () => (await versionsAt(third)) === [old, old, own, own].join(),
+    )
 
     // Each comes back when only the two of the other release have the blocks that it missed. Meanwhile every block
     // needs the votes of all three others.
