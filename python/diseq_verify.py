@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# Generated from python/diseq/_verifier by python/tools/make_verifier.py. Do not edit.
 """Verifies DISEQ's proofs, by the rules of docs/reference/proofs.md. Needs only Python 3.9 or later.
 
     diseq-verify GENESIS PROOF       prints what the proof proves, as JSON
@@ -23,8 +24,8 @@ import stat
 import struct
 import sys
 import threading
-import zlib
 import unicodedata
+import zlib
 from collections import Counter, namedtuple
 from contextlib import ExitStack, contextmanager, suppress
 from datetime import datetime, timedelta, timezone
@@ -34,20 +35,9 @@ from time import monotonic
 from urllib.parse import unquote_to_bytes, urlencode, urlsplit
 
 
-class Refused(Exception):
-    """A check failed; the first argument is its name."""
+# --- ed25519 ---------------------------------------------------------------------------------------------------------
+# Ed25519 by the rule of the document (cofactorless, strict encodings).
 
-
-def demand(condition, reason, detail=''):
-    if not condition:
-        raise Refused(reason, detail)
-
-
-def H(data):
-    return hashlib.sha256(data).digest()
-
-
-# --- Ed25519 by the rule of the document (cofactorless, strict encodings) -----------------------------------------
 
 P = 2**255 - 19
 L = 2**252 + 27742317777372353535851937790883648493
@@ -143,7 +133,41 @@ def signature_holds(key, message, signature):
     return point_encode(point_add(point_mul(s, BASE), point_mul(k, negated))) == r
 
 
-# --- Strict JSON --------------------------------------------------------------------------------------------------
+# --- refusals --------------------------------------------------------------------------------------------------------
+# Failed checks, and text that is safe to show in them.
+
+
+class Refused(Exception):
+    """A check failed; the first argument is its name."""
+
+
+def demand(condition, reason, detail=''):
+    if not condition:
+        raise Refused(reason, detail)
+
+
+@contextmanager
+def naming(place):
+    """Adds a file or line to the refusals of the enclosed code."""
+    try:
+        yield
+    except Refused as refusal:
+        refusal.places = [place, *getattr(refusal, 'places', [])]
+        raise
+
+
+def printable(text):
+    """Control characters in an entry must not forge other lines of the report."""
+    return ''.join(each if each.isprintable() else each.encode('unicode_escape').decode() for each in text)
+
+
+def quoted(text):
+    return '"%s"' % printable(text.replace('\\', '\\\\').replace('"', '\\"'))
+
+
+# --- strict_json -----------------------------------------------------------------------------------------------------
+# Strict JSON.
+
 
 MAX_INTEGER = 2**53 - 1
 
@@ -232,7 +256,21 @@ def namespace_of(value):
     return value
 
 
-# --- Bytes --------------------------------------------------------------------------------------------------------
+def has(value, name):
+    return isinstance(value, dict) and name in value
+
+
+def within(value, least, most):
+    demand(is_integer(value, most) and value >= least, 'malformed', 'expected an integer from %d to %d' % (least, most))
+    return value
+
+
+# --- encodings -------------------------------------------------------------------------------------------------------
+# The bytes of messages, headers and validators.
+
+
+def H(data):
+    return hashlib.sha256(data).digest()
 
 
 class Reader:
@@ -311,6 +349,398 @@ def encode_validators(validators):
     return data
 
 
+# --- headers ---------------------------------------------------------------------------------------------------------
+# Final headers, and the rule of trust.
+# The anchor is the last verified block, or the checkpoint. A later block must be signed by the set that its parent
+# names, and an earlier one is tied to the anchor only by hash links.
+
+
+def demand_child(parent, header):
+    demand(header['height'] == parent['height'] + 1 and header['previousBlockId'] == parent['id'], 'broken-link')
+    demand(header['time'] > parent['time'], 'time-goes-back')
+    is_named = header['validatorsHash'] == parent['nextValidatorsHash']
+    demand(is_named, 'other-validators', 'block %d is not signed by the set that its parent names' % header['height'])
+
+
+def demand_checkpoint(checkpoint, header, reason='not-after-trusted'):
+    """Any list of headers that passes the checkpoint is thereby tied to it."""
+    if checkpoint and 0 <= header['height'] - checkpoint['height'] <= 1:
+        claimed = header['id' if header['height'] == checkpoint['height'] else 'previousBlockId']
+        demand(claimed == checkpoint['id'], reason, "block %d is not the checkpoint's" % checkpoint['height'])
+
+
+def demand_jump(trust, checkpoint, first, following):
+    """A set vouches only for its own blocks, and only a header can be compared with the checkpoint."""
+    demand(first['height'] < following['height'], 'broken-link')
+    demand(first['time'] < following['time'], 'time-goes-back')
+    is_one_term = trust.set_at(first['height']) is trust.set_at(following['height'])
+    demand(is_one_term and first['nextValidatorsHash'] == following['validatorsHash'], 'skips-set')
+    if checkpoint and first['height'] <= checkpoint['height'] < following['height']:
+        raise Refused('skips-trusted', 'a jump covers block %d; export with "diseq proof --checkpoint"' % checkpoint['height'])
+
+
+def untied(trust, height):
+    """Marks a block that is below the checkpoint, with no hash links to it."""
+    return {'isUntied': True} if trust.checkpoint and height < trust.checkpoint['height'] else {}
+
+
+def read_header(trust, value):
+    header = decode_header(base64_of(value))
+    demand(header['height'] >= 1, 'bad-header')
+    demand(header['chainId'] == trust.genesis['chainId'], 'other-chain')
+    known = trust.set_at(header['height'])
+    demand(known is not None and header['validatorsHash'] == known.hash, 'other-validators')
+    demand_checkpoint(trust.checkpoint, header)
+    return header
+
+
+def read_finality(trust, value, header):
+    reader = Reader(base64_of(value), 'bad-finalization')
+    demand(reader.number(1) == 3, 'bad-finalization', 'another kind')
+    height, view, block_id = reader.number(8), reader.number(4), reader.raw(32)
+    count = reader.number(2)
+    demand(count <= 256, 'bad-finalization')
+    signatures = [(reader.number(2), reader.raw(64)) for _ in range(count)]
+    reader.end()
+    signers = [validator for validator, _ in signatures]
+    demand(all(a < b for a, b in zip(signers, signers[1:])), 'bad-finalization', 'not ascending')
+    demand(height == header['height'], 'other-height')
+    demand(block_id == header['id'], 'other-block')
+    demand(view >= header['view'], 'early-view')
+    known = trust.set_at(height)
+    are_known = all(validator < len(known.powers) and known.powers[validator] > 0 for validator in signers)
+    demand(are_known, 'unknown-validator')
+    power = sum(known.powers[validator] for validator in signers)
+    demand(power >= known.quorum, 'no-quorum')
+    message = trust.signed('finalize', struct.pack('>BQI', 4, height, view) + block_id)
+    for validator, signature in signatures:
+        key = bytes.fromhex(known.validators[validator]['votingKey'])
+        demand(signature_holds(key, message, signature), 'bad-signature', 'of validator %d' % validator)
+    finality = {'signers': signers, 'power': power, 'view': view}
+    if trust.genesis['faultModel'] == 'synchronous':
+        finality['liarsNeeded'] = power - known.faulty
+    return finality
+
+
+def read_unlinked_headers(trust, value):
+    headers = [read_header(trust, each) for each in list_of(value, 10_000)]
+    demand(headers, 'malformed', 'no headers')
+    return headers
+
+
+def read_headers(trust, value):
+    headers = read_unlinked_headers(trust, value)
+    for before, after in zip(headers, headers[1:]):
+        demand_child(before, after)
+    return headers
+
+
+# --- subjects --------------------------------------------------------------------------------------------------------
+# What a reader reads: a namespace, or a selection of names and patterns.
+
+
+NAMESPACE_PROOF, SPAN_PROOF = 'diseq/1/namespace-proof', 'diseq/1/span-proof'
+SELECTION_PROOF, MAX_PATTERNS = 'diseq/1/selection-proof', 32
+
+
+def stem_of(pattern: str) -> str:
+    return pattern.removesuffix('*')
+
+
+def side_of(pattern: str, name: str) -> int:
+    """0 if the name matches; otherwise -1 if it sorts before all names that do, and 1 if after them. Strings compare by
+    code point, which is the order of their UTF-8."""
+    stem = stem_of(pattern)
+    return 0 if stem != pattern and name.startswith(stem) else (name > stem) - (name < stem)
+
+
+def selection_of(patterns) -> list:
+    """The canonical form of a list of names, in which a final `*` matches any rest."""
+    is_list = isinstance(patterns, (list, tuple)) and 1 <= len(patterns) <= MAX_PATTERNS
+    demand(is_list, 'malformed', 'expected a list of 1 to %d names or patterns' % MAX_PATTERNS)
+    for each in patterns:
+        if each != '*':
+            namespace_of(stem_of(each) if isinstance(each, str) else each)
+    selection = []
+    # A prefix then comes right before the patterns that it covers.
+    for each in sorted(patterns, key=lambda each: (stem_of(each), each == stem_of(each))):
+        if not selection or side_of(selection[-1], stem_of(each)):
+            selection.append(each)
+    return selection
+
+
+def subject_of(namespace=None, namespaces=None):
+    """What a reader reads: a namespace, or a selection as a list. A selection of one exact name is that namespace."""
+    if namespaces is None:
+        return namespace
+    with naming('namespaces'):
+        demand(namespace is None, 'malformed', 'give either this argument or namespace')
+        first, *others = selection = selection_of(namespaces)
+    return selection if others or first != stem_of(first) else first
+
+
+def subject_in(value: dict):
+    """The subject of a valid proof or cursor."""
+    return subject_of(namespaces=value['namespaces']) if 'namespaces' in value else value['namespace']
+
+
+def demand_subject(found, wanted) -> None:
+    def text_of_subject(subject) -> str:
+        return '[%s]' % ', '.join(map(quoted, subject)) if isinstance(subject, list) else quoted(str(subject))
+
+    if found != wanted:
+        other = ', not of %s' % text_of_subject(wanted) if list in (type(found), type(wanted)) else ''
+        raise Refused('other-namespace', 'it is of %s%s' % (text_of_subject(found), other))
+
+
+# --- trees -----------------------------------------------------------------------------------------------------------
+# Merkle trees.
+
+
+def leaf_hash(data):
+    return H(b'\0' + data)
+
+
+def levels_up(level):
+    pairs = [level[at : at + 2] for at in range(0, len(level), 2)]
+    return [H(b'\1' + pair[0] + pair[1]) if len(pair) == 2 else pair[0] for pair in pairs]
+
+
+def tree_root(leaves):
+    level = [leaf_hash(leaf) for leaf in leaves]
+    while len(level) > 1:
+        level = levels_up(level)
+    return level[0] if level else H(b'')
+
+
+def range_holds(root, leaves, index, size, path):
+    if not leaves or index + len(leaves) > size:
+        return False
+    level, first, last, rest = [leaf_hash(leaf) for leaf in leaves], index, size - 1, list(path)
+    while last > 0:
+        end = first + len(level) - 1
+        needs_left, needs_right = first % 2 == 1, end % 2 == 0 and end < last
+        if len(rest) < needs_left + needs_right:
+            return False
+        if needs_left:
+            level.insert(0, rest.pop(0))
+        if needs_right:
+            level.append(rest.pop(0))
+        level, first, last = levels_up(level), first // 2, last // 2
+    return not rest and level == [root]
+
+
+def path_of(value):
+    return [hex_of(each, 32) for each in list_of(value, 64)]
+
+
+# --- namespace_proofs ------------------------------------------------------------------------------------------------
+# Proofs of all messages of a namespace or a selection.
+
+
+# A block with all its messages of a namespace. `header` is None inside a jump.
+# `closing` is the header after a jump, which commits to the messages of the jump's blocks.
+Block = namedtuple('Block', 'height time messages header closing', defaults=[None, None])
+Entry = namedtuple('Entry', 'index encoded message')
+
+
+def verify_namespace(trust, proof):
+    demand(proof.get('type') == NAMESPACE_PROOF, 'other-type')
+    blocks = read_blocks(trust, proof)
+    return {**range_of(trust, blocks), 'messages': [ids_of(block) for block in blocks]}
+
+
+def verify_selection(trust, proof):
+    blocks = read_blocks(trust, proof)
+    shown = [
+        {'height': block.height, 'time': block.time, 'messages': [[each.index, each.message['id'].hex(), each.message['namespace']] for each in block.messages]}
+        for block in blocks
+        if block.messages
+    ]
+    return {'namespaces': proof['namespaces'], **range_of(trust, blocks), 'blocks': shown}
+
+
+def range_of(trust, blocks):
+    return {'from': blocks[0].height, 'to': blocks[-1].height, **untied(trust, blocks[-1].height)}
+
+
+def ids_of(block):
+    return [[each.index, each.message['id'].hex()] for each in block.messages]
+
+
+def read_blocks(trust, proof, checkpoint=None):
+    """The blocks of a namespace, span or selection proof that have a header or messages. No jump may cover `checkpoint`."""
+    kind, subject, headers, finalization, contents = parts_of(proof)
+    if kind == SELECTION_PROOF:
+        demand(selection_of(subject) == subject, 'malformed', 'namespaces is not canonical')
+    else:
+        namespace_of(subject)
+    has_jumps = kind in (SPAN_PROOF, SELECTION_PROOF)
+    headers, blocks = (read_unlinked_headers if has_jumps else read_headers)(trust, headers), []
+    demand(len(list_of(contents, 10_000)) == len(headers), 'malformed', 'not a content for each header')
+    for header, following, content in zip(headers, [*headers[1:], None], contents):
+        if has_jumps and following and has(content, 'summary'):
+            demand_jump(trust, checkpoint or trust.checkpoint, header, following)
+            blocks += [each._replace(closing=following) for each in read_jump(trust, subject, header, following, content)]
+            continue
+        if has_jumps and following:
+            demand_child(header, following)
+        blocks.append(Block(header['height'], header['time'], read_block(trust, subject, header, content), header))
+    read_finality(trust, finalization, headers[-1])
+    return blocks
+
+
+def parts_of(proof) -> list:
+    """The second is the proof's subject: a namespace, or a selection as a list."""
+    subject = 'namespaces' if has(proof, 'type') and proof['type'] == SELECTION_PROOF else 'namespace'
+    return fields(proof, ['type', subject, 'headers', 'finalization', 'blocks'])
+
+
+def read_block(trust, subject, header, content) -> list:
+    """The subject's messages in one block."""
+
+    def open_leaf(namespace, items):
+        messages, root = read_messages(trust, namespace, list_of(items, header['messageCount']))
+        return leaf_of(namespace, len(messages), root), [Block(header['height'], header['time'], messages)]
+
+    if isinstance(subject, list):
+        return [each for block in read_runs(subject, header, content, 'messages', open_leaf) for each in block.messages]
+    if not has(content, 'messages'):
+        demand_absent(header, subject, content)
+        return []
+    position, items, path = fields(content, ['position', 'messages', 'path'])
+    leaf, (block,) = open_leaf(subject, items)
+    demand(has_leaves(header, [leaf], position, path), 'not-in-namespaces')
+    return block.messages
+
+
+def leaf_of(namespace, count, root):
+    return text_bytes(namespace) + struct.pack('>I', count) + root
+
+
+def has_leaves(tree, leaves, position, path):
+    """`tree` is a header, or a span's table with the same two fields."""
+    return range_holds(tree['namespacesRoot'], leaves, integer_of(position), tree['namespaceCount'], path_of(path))
+
+
+def read_messages(trust, namespace, items):
+    """The messages of one block, and their root."""
+    demand(items, 'malformed', 'no messages')
+    before, entries = -1, []
+    for each in items:
+        index, data = fields(each, ['index', 'message'])
+        demand(integer_of(index) > before, 'out-of-order')
+        before, encoded = index, base64_of(data)
+        message = decode_message(encoded, trust.message_bytes)
+        demand(message['namespace'] == namespace, 'other-namespace')
+        entries.append(Entry(index, encoded, message))
+    return entries, tree_root([struct.pack('>I', each.index) + each.message['id'] for each in entries])
+
+
+def demand_absent(tree, namespace, content):
+    position, neighbours, path = fields(content, ['position', 'neighbours', 'path'])
+    integer_of(position)
+    path_of(path)
+    names, leaves = [], []
+    for each in list_of(neighbours, 2):
+        name, count, root = fields(each, ['namespace', 'count', 'root'])
+        names.append(namespace_of(name).encode())
+        leaves.append(leaf_of(name, integer_of(count), hex_of(root, 32)))
+    count, wanted = tree['namespaceCount'], namespace.encode()
+    before = 1 if position > 0 else 0
+    after = 1 if position < count else 0
+    demand(position <= count and len(names) == before + after, 'not-between')
+    demand(all(name < wanted for name in names[:before]), 'not-between')
+    demand(all(name > wanted for name in names[before:]), 'not-between')
+    demand(has_leaves(tree, leaves, position - before, path) if count else not path, 'other-neighbours')
+
+
+def read_jump(trust, subject, header, following, content):
+    """The jump's own block, and the later ones before `following` that have messages."""
+    row = dict(content)
+    level, size, root, position, path = fields(row.pop('summary'), ['level', 'size', 'root', 'position', 'path'])
+    table = {'namespaceCount': integer_of(size), 'namespacesRoot': hex_of(root, 32)}
+    link = H(header['id'] + struct.pack('>I', size) + table['namespacesRoot'])
+    demand(has_leaves(following, [leaf_of('diseq/span/%d' % within(level, 1, 5), 0, link)], position, path), 'other-summary')
+
+    def digest_of(namespace, value, depth, blocks):
+        if isinstance(value, list) and depth > 0:
+            demand(2 <= len(value) <= 16, 'malformed', 'expected 2 to 16 entries')
+            return reduce(lambda digest, part: H(b'\1' + digest + part), [digest_of(namespace, each, depth - 1, blocks) for each in value])
+        height, time, items = fields(value, ['height', 'time', 'messages'])
+        place = struct.pack('>QQ', integer_of(height, MAX_INTEGER), integer_of(time, MAX_INTEGER))
+        messages, messages_root = read_messages(trust, namespace, list_of(items, math.inf))
+        blocks.append(Block(height, time, messages))
+        return H(b'\0' + place + struct.pack('>I', len(messages)) + messages_root)
+
+    def with_own(blocks):
+        own = Block(header['height'], header['time'], [], header)
+        blocks = [blocks[0]._replace(header=header), *blocks[1:]] if blocks and blocks[0][:2] == own[:2] else [own, *blocks]
+        order = [*blocks, (following['height'], following['time'])]
+        demand(all(a[0] < b[0] and a[1] < b[1] for a, b in zip(order, order[1:])), 'out-of-order')
+        return blocks
+
+    def open_row(namespace, entries):
+        blocks = []
+        leaf = leaf_of(namespace, 0, digest_of(namespace, entries, 5, blocks))
+        with_own(blocks)
+        return leaf, blocks
+
+    if isinstance(subject, list):
+        return with_own(read_runs(subject, table, row, 'entries', open_row))
+    if 'entries' not in row:
+        demand_absent(table, subject, row)
+        return with_own([])
+    position, path, entries = fields(row, ['position', 'path', 'entries'])
+    leaf, blocks = open_row(subject, entries)
+    demand(has_leaves(table, [leaf], position, path), 'not-in-namespaces')
+    return with_own(blocks)
+
+
+def read_runs(selection: list, tree, content, field: str, open_leaf) -> list:
+    """The blocks with messages in one step of a selection proof. `open_leaf(namespace, leaf[field])` returns a matching
+    leaf's bytes and blocks."""
+    (runs,) = fields(content, ['runs'])
+    demand(len(list_of(runs, len(selection))) == len(selection), 'malformed', 'not a run for each pattern')
+    merged = {}
+    for part in [part for pattern, run in zip(selection, runs) for part in read_run(pattern, tree, run, field, open_leaf)]:
+        time, messages = merged.setdefault(part.height, (part.time, {}))
+        demand(time == part.time and all(each.index not in messages for each in part.messages), 'out-of-order')
+        messages.update((each.index, each) for each in part.messages)
+    return [Block(height, time, [messages[at] for at in sorted(messages)]) for height, (time, messages) in sorted(merged.items())]
+
+
+def read_run(pattern: str, tree, run, field: str, open_leaf) -> list:
+    position, items, path = fields(run, ['position', 'leaves', 'path'])
+    # A path does not prove the size of its tree, so that never comes from the run.
+    position, size = integer_of(position), tree['namespaceCount']
+    sides, leaves, blocks = [], [], []
+    for each in list_of(items, size):
+        name, *_ = fields(each, ['namespace', field] if has(each, field) else ['namespace', 'count', 'root'])
+        sides.append(side_of(pattern, namespace_of(name)))
+        if field in each:
+            demand(sides[-1] == 0, 'other-namespace')
+            leaf, own = open_leaf(name, each[field])
+            blocks += own
+        else:
+            leaf = leaf_of(name, integer_of(each['count']), hex_of(each['root'], 32))
+            # In a block's tree, count 0 marks the leaf of a span, which has no messages to show. In a table every row has it.
+            demand(sides[-1] != 0 or (field == 'messages' and each['count'] == 0), 'not-between')
+        leaves.append(leaf)
+    has_before, has_after = sides[:1] == [-1], sides[-1:] == [1]
+    if pattern == stem_of(pattern) and 0 in sides:
+        is_enclosed = len(sides) == 1
+    else:
+        is_enclosed = (has_before or position == 0) and (has_after or position + len(sides) == size)
+    demand(is_enclosed and sides.count(0) + has_before + has_after == len(sides), 'not-between')
+    demand(has_leaves(tree, leaves, position, path) if size else not path_of(path), 'not-in-namespaces')
+    return blocks
+
+
+# --- trust -----------------------------------------------------------------------------------------------------------
+# Genesis files, validator sets and checkpoints.
+
+
 LIMITS = [
     'maxMessageBytes', 'maxBatchBytes', 'maxBatchMessages', 'maxBlockBatches', 'maxBlockBytes', 'maxCommitmentEntries',
 ]  # fmt: skip
@@ -321,11 +751,6 @@ PROTOCOL = PROTOCOL_OF_SPANS = 4
 GENESIS_RULES = [('protocol', 2), ('eraBlocks', 4)]
 KEY_KINDS = ['votingKey', 'vrfKey', 'nodeKey']
 BASE58 = '123456789ABCDEFGHJKLMNPQRSTUVWXYZabcdefghijkmnopqrstuvwxyz'
-
-
-def within(value, least, most):
-    demand(is_integer(value, most) and value >= least, 'malformed', 'expected an integer from %d to %d' % (least, most))
-    return value
 
 
 def peer_id_of(node_key):
@@ -485,403 +910,65 @@ class Trust:
         return b'diseq/1/' + kind.encode() + b'\0' + self.hash + data
 
 
-# --- Trees --------------------------------------------------------------------------------------------------------
+def read_genesis(text):
+    try:
+        return Trust(parse_json(text))
+    except Refused as refusal:
+        details = [*getattr(refusal, 'places', []), *refusal.args[1:]]
+        raise Refused(refusal.args[0], 'not a valid genesis file', *details) from None
 
 
-def leaf_hash(data):
-    return H(b'\0' + data)
+def is_checkpoint(value):
+    return isinstance(value, dict) and value.get('type') == 'diseq/1/checkpoint'
 
 
-def levels_up(level):
-    pairs = [level[at : at + 2] for at in range(0, len(level), 2)]
-    return [H(b'\1' + pair[0] + pair[1]) if len(pair) == 2 else pair[0] for pair in pairs]
+def read_checkpoint(trust, text):
+    checkpoint = parse_json(text)
+    demand(is_checkpoint(checkpoint), 'other-type', 'expected the output of "diseq checkpoint"')
+    return trust.with_checkpoint(checkpoint).checkpoint
 
 
-def tree_root(leaves):
-    level = [leaf_hash(leaf) for leaf in leaves]
-    while len(level) > 1:
-        level = levels_up(level)
-    return level[0] if level else H(b'')
+# --- set_chains ------------------------------------------------------------------------------------------------------
+# Proofs of validator sets.
 
 
-def range_holds(root, leaves, index, size, path):
-    if not leaves or index + len(leaves) > size:
-        return False
-    level, first, last, rest = [leaf_hash(leaf) for leaf in leaves], index, size - 1, list(path)
-    while last > 0:
-        end = first + len(level) - 1
-        needs_left, needs_right = first % 2 == 1, end % 2 == 0 and end < last
-        if len(rest) < needs_left + needs_right:
-            return False
-        if needs_left:
-            level.insert(0, rest.pop(0))
-        if needs_right:
-            level.append(rest.pop(0))
-        level, first, last = levels_up(level), first // 2, last // 2
-    return not rest and level == [root]
+def read_sets(trust, proof):
+    """The trust with all sets of a set chain."""
+    _, links = fields(proof, ['type', 'links'])
+    return follow_links(trust, list_of(links, 1_000), 0)
 
 
-def path_of(value):
-    return [hex_of(each, 32) for each in list_of(value, 64)]
-
-
-# --- The rule of trust --------------------------------------------------------------------------------------------
-# The anchor is the last verified block, or the checkpoint. A later block must be signed by the set that its parent
-# names, and an earlier one is tied to the anchor only by hash links.
-
-
-def demand_child(parent, header):
-    demand(header['height'] == parent['height'] + 1 and header['previousBlockId'] == parent['id'], 'broken-link')
-    demand(header['time'] > parent['time'], 'time-goes-back')
-    is_named = header['validatorsHash'] == parent['nextValidatorsHash']
-    demand(is_named, 'other-validators', 'block %d is not signed by the set that its parent names' % header['height'])
-
-
-def demand_checkpoint(checkpoint, header, reason='not-after-trusted'):
-    """Any list of headers that passes the checkpoint is thereby tied to it."""
-    if checkpoint and 0 <= header['height'] - checkpoint['height'] <= 1:
-        claimed = header['id' if header['height'] == checkpoint['height'] else 'previousBlockId']
-        demand(claimed == checkpoint['id'], reason, "block %d is not the checkpoint's" % checkpoint['height'])
-
-
-def demand_jump(trust, checkpoint, first, following):
-    """A set vouches only for its own blocks, and only a header can be compared with the checkpoint."""
-    demand(first['height'] < following['height'], 'broken-link')
-    demand(first['time'] < following['time'], 'time-goes-back')
-    is_one_term = trust.set_at(first['height']) is trust.set_at(following['height'])
-    demand(is_one_term and first['nextValidatorsHash'] == following['validatorsHash'], 'skips-set')
-    if checkpoint and first['height'] <= checkpoint['height'] < following['height']:
-        raise Refused('skips-trusted', 'a jump covers block %d; export with "diseq proof --checkpoint"' % checkpoint['height'])
-
-
-def untied(trust, height):
-    """Marks a block that is below the checkpoint, with no hash links to it."""
-    return {'isUntied': True} if trust.checkpoint and height < trust.checkpoint['height'] else {}
-
-
-# --- Final headers ------------------------------------------------------------------------------------------------
-
-
-def read_header(trust, value):
-    header = decode_header(base64_of(value))
-    demand(header['height'] >= 1, 'bad-header')
-    demand(header['chainId'] == trust.genesis['chainId'], 'other-chain')
-    known = trust.set_at(header['height'])
-    demand(known is not None and header['validatorsHash'] == known.hash, 'other-validators')
-    demand_checkpoint(trust.checkpoint, header)
-    return header
-
-
-def read_finality(trust, value, header):
-    reader = Reader(base64_of(value), 'bad-finalization')
-    demand(reader.number(1) == 3, 'bad-finalization', 'another kind')
-    height, view, block_id = reader.number(8), reader.number(4), reader.raw(32)
-    count = reader.number(2)
-    demand(count <= 256, 'bad-finalization')
-    signatures = [(reader.number(2), reader.raw(64)) for _ in range(count)]
-    reader.end()
-    signers = [validator for validator, _ in signatures]
-    demand(all(a < b for a, b in zip(signers, signers[1:])), 'bad-finalization', 'not ascending')
-    demand(height == header['height'], 'other-height')
-    demand(block_id == header['id'], 'other-block')
-    demand(view >= header['view'], 'early-view')
-    known = trust.set_at(height)
-    are_known = all(validator < len(known.powers) and known.powers[validator] > 0 for validator in signers)
-    demand(are_known, 'unknown-validator')
-    power = sum(known.powers[validator] for validator in signers)
-    demand(power >= known.quorum, 'no-quorum')
-    message = trust.signed('finalize', struct.pack('>BQI', 4, height, view) + block_id)
-    for validator, signature in signatures:
-        key = bytes.fromhex(known.validators[validator]['votingKey'])
-        demand(signature_holds(key, message, signature), 'bad-signature', 'of validator %d' % validator)
-    finality = {'signers': signers, 'power': power, 'view': view}
-    if trust.genesis['faultModel'] == 'synchronous':
-        finality['liarsNeeded'] = power - known.faulty
-    return finality
-
-
-def read_unlinked_headers(trust, value):
-    headers = [read_header(trust, each) for each in list_of(value, 10_000)]
-    demand(headers, 'malformed', 'no headers')
-    return headers
-
-
-def read_headers(trust, value):
-    headers = read_unlinked_headers(trust, value)
-    for before, after in zip(headers, headers[1:]):
-        demand_child(before, after)
-    return headers
-
-
-# --- The proofs ---------------------------------------------------------------------------------------------------
-
-
-def verify_finality(trust, proof):
-    names = ['type', 'header', 'finalization', 'message', 'index', 'path']
-    has_trie = 'trie' in proof
-    fields(proof, names + (['trie'] if has_trie else []))
-    index, path = integer_of(proof['index']), path_of(proof['path'])
-    message = decode_message(base64_of(proof['message']), trust.message_bytes)
-    header = read_header(trust, proof['header'])
-    holds = range_holds(header['sequenceRoot'], [message['id']], index, header['messageCount'], path)
-    demand(holds, 'not-in-sequence')
-    finality = read_finality(trust, proof['finalization'], header)
-    proven = {
-        'id': message['id'].hex(), 'index': index, 'height': header['height'], 'time': header['time'],
-        'signers': finality['signers'], 'power': finality['power'], **untied(trust, header['height']),
-    }  # fmt: skip
-    if 'liarsNeeded' in finality:
-        proven['liarsNeeded'] = finality['liarsNeeded']
-    if has_trie:
-        demand(isinstance(proof['trie'], dict) and proof['trie'].get('type') == 'diseq/1/trie-proof', 'malformed')
-        trie = verify_trie(trust, proof['trie'])
-        demand(trie['key'] == key_of(message['data']).hex(), 'other-key')
-        demand(trie['data'] is not None, 'not-in-trie')
-        proven['trieHeight'], proven['trieStateHeight'] = trie['height'], trie['stateHeight']
-    return proven
-
-
-NAMESPACE_PROOF, SPAN_PROOF = 'diseq/1/namespace-proof', 'diseq/1/span-proof'
-SELECTION_PROOF, MAX_PATTERNS = 'diseq/1/selection-proof', 32
-
-# A block with all its messages of a namespace. `header` is None inside a jump.
-# `closing` is the header after a jump, which commits to the messages of the jump's blocks.
-Block = namedtuple('Block', 'height time messages header closing', defaults=[None, None])
-Entry = namedtuple('Entry', 'index encoded message')
-
-
-def verify_namespace(trust, proof):
-    demand(proof.get('type') == NAMESPACE_PROOF, 'other-type')
-    blocks = read_blocks(trust, proof)
-    return {**range_of(trust, blocks), 'messages': [ids_of(block) for block in blocks]}
-
-
-def verify_spans(trust, text):
-    """Like `verify`, for a span proof. `verify` refuses one, because its callers expect every block."""
-
-    def verifier(known, proof):
-        blocks = read_blocks(known, proof)
-        shown = [{'height': each.height, 'time': each.time, 'messages': ids_of(each)} for each in blocks if each.messages]
-        return {**range_of(known, blocks), 'blocks': shown}
-
-    return verify(trust, text, {SPAN_PROOF: verifier})
-
-
-def verify_selection(trust, proof):
-    blocks = read_blocks(trust, proof)
-    shown = [
-        {'height': block.height, 'time': block.time, 'messages': [[each.index, each.message['id'].hex(), each.message['namespace']] for each in block.messages]}
-        for block in blocks
-        if block.messages
-    ]
-    return {'namespaces': proof['namespaces'], **range_of(trust, blocks), 'blocks': shown}
-
-
-def range_of(trust, blocks):
-    return {'from': blocks[0].height, 'to': blocks[-1].height, **untied(trust, blocks[-1].height)}
-
-
-def ids_of(block):
-    return [[each.index, each.message['id'].hex()] for each in block.messages]
-
-
-def read_blocks(trust, proof, checkpoint=None):
-    """The blocks of a namespace, span or selection proof that have a header or messages. No jump may cover `checkpoint`."""
-    kind, subject, headers, finalization, contents = parts_of(proof)
-    if kind == SELECTION_PROOF:
-        demand(selection_of(subject) == subject, 'malformed', 'namespaces is not canonical')
-    else:
-        namespace_of(subject)
-    has_jumps = kind in (SPAN_PROOF, SELECTION_PROOF)
-    headers, blocks = (read_unlinked_headers if has_jumps else read_headers)(trust, headers), []
-    demand(len(list_of(contents, 10_000)) == len(headers), 'malformed', 'not a content for each header')
-    for header, following, content in zip(headers, [*headers[1:], None], contents):
-        if has_jumps and following and has(content, 'summary'):
-            demand_jump(trust, checkpoint or trust.checkpoint, header, following)
-            blocks += [each._replace(closing=following) for each in read_jump(trust, subject, header, following, content)]
+def follow_links(trust, links, start):
+    """The trust with the sets of these links. Those of heights before `start` are skipped."""
+    demand(links, 'malformed', 'no links')
+    for link in links:
+        encoded, finalization, following = fields(link, ['header', 'finalization', 'set'])
+        if 1 <= decode_header(base64_of(encoded))['height'] < start:
             continue
-        if has_jumps and following:
-            demand_child(header, following)
-        blocks.append(Block(header['height'], header['time'], read_block(trust, subject, header, content), header))
-    read_finality(trust, finalization, headers[-1])
-    return blocks
+        header, data = read_header(trust, encoded), base64_of(following)
+        demand(not untied(trust, header['height']), 'other-validators', 'before the checkpoint')
+        demand(trust.set_at(header['height']) is trust.newest, 'other-validators', 'an earlier set')
+        demand(header['nextValidatorsHash'] != header['validatorsHash'], 'other-set', 'no change')
+        demand(H(data) == header['nextValidatorsHash'], 'other-set')
+        content = decode_set(data)
+        read_finality(trust, finalization, header)
+        following = ValidatorSet(header['height'] + 1, *content, data, trust.genesis['faultModel'])
+        trust = trust.with_sets(trust.sets + [following])
+    return trust
 
 
-def parts_of(proof) -> list:
-    """The second is the proof's subject: a namespace, or a selection as a list."""
-    subject = 'namespaces' if has(proof, 'type') and proof['type'] == SELECTION_PROOF else 'namespace'
-    return fields(proof, ['type', subject, 'headers', 'finalization', 'blocks'])
+def verify_sets(trust, proof):
+    added = read_sets(trust, proof).sets[len(trust.sets) :]
+    names = {'from': 'start', 'number': 'number', 'powers': 'powers', 'quorum': 'quorum'}
+    return {'sets': [{name: getattr(each, field) for name, field in names.items()} for each in added]}
 
 
-def read_block(trust, subject, header, content) -> list:
-    """The subject's messages in one block."""
-
-    def open_leaf(namespace, items):
-        messages, root = read_messages(trust, namespace, list_of(items, header['messageCount']))
-        return leaf_of(namespace, len(messages), root), [Block(header['height'], header['time'], messages)]
-
-    if isinstance(subject, list):
-        return [each for block in read_runs(subject, header, content, 'messages', open_leaf) for each in block.messages]
-    if not has(content, 'messages'):
-        demand_absent(header, subject, content)
-        return []
-    position, items, path = fields(content, ['position', 'messages', 'path'])
-    leaf, (block,) = open_leaf(subject, items)
-    demand(has_leaves(header, [leaf], position, path), 'not-in-namespaces')
-    return block.messages
+def height_of_link(link):
+    return decode_header(base64_of(fields(link, ['header', 'finalization', 'set'])[0]))['height']
 
 
-def has(value, name):
-    return isinstance(value, dict) and name in value
-
-
-def leaf_of(namespace, count, root):
-    return text_bytes(namespace) + struct.pack('>I', count) + root
-
-
-def has_leaves(tree, leaves, position, path):
-    """`tree` is a header, or a span's table with the same two fields."""
-    return range_holds(tree['namespacesRoot'], leaves, integer_of(position), tree['namespaceCount'], path_of(path))
-
-
-def read_messages(trust, namespace, items):
-    """The messages of one block, and their root."""
-    demand(items, 'malformed', 'no messages')
-    before, entries = -1, []
-    for each in items:
-        index, data = fields(each, ['index', 'message'])
-        demand(integer_of(index) > before, 'out-of-order')
-        before, encoded = index, base64_of(data)
-        message = decode_message(encoded, trust.message_bytes)
-        demand(message['namespace'] == namespace, 'other-namespace')
-        entries.append(Entry(index, encoded, message))
-    return entries, tree_root([struct.pack('>I', each.index) + each.message['id'] for each in entries])
-
-
-def demand_absent(tree, namespace, content):
-    position, neighbours, path = fields(content, ['position', 'neighbours', 'path'])
-    integer_of(position)
-    path_of(path)
-    names, leaves = [], []
-    for each in list_of(neighbours, 2):
-        name, count, root = fields(each, ['namespace', 'count', 'root'])
-        names.append(namespace_of(name).encode())
-        leaves.append(leaf_of(name, integer_of(count), hex_of(root, 32)))
-    count, wanted = tree['namespaceCount'], namespace.encode()
-    before = 1 if position > 0 else 0
-    after = 1 if position < count else 0
-    demand(position <= count and len(names) == before + after, 'not-between')
-    demand(all(name < wanted for name in names[:before]), 'not-between')
-    demand(all(name > wanted for name in names[before:]), 'not-between')
-    demand(has_leaves(tree, leaves, position - before, path) if count else not path, 'other-neighbours')
-
-
-def read_jump(trust, subject, header, following, content):
-    """The jump's own block, and the later ones before `following` that have messages."""
-    row = dict(content)
-    level, size, root, position, path = fields(row.pop('summary'), ['level', 'size', 'root', 'position', 'path'])
-    table = {'namespaceCount': integer_of(size), 'namespacesRoot': hex_of(root, 32)}
-    link = H(header['id'] + struct.pack('>I', size) + table['namespacesRoot'])
-    demand(has_leaves(following, [leaf_of('diseq/span/%d' % within(level, 1, 5), 0, link)], position, path), 'other-summary')
-
-    def digest_of(namespace, value, depth, blocks):
-        if isinstance(value, list) and depth > 0:
-            demand(2 <= len(value) <= 16, 'malformed', 'expected 2 to 16 entries')
-            return reduce(lambda digest, part: H(b'\1' + digest + part), [digest_of(namespace, each, depth - 1, blocks) for each in value])
-        height, time, items = fields(value, ['height', 'time', 'messages'])
-        place = struct.pack('>QQ', integer_of(height, MAX_INTEGER), integer_of(time, MAX_INTEGER))
-        messages, messages_root = read_messages(trust, namespace, list_of(items, math.inf))
-        blocks.append(Block(height, time, messages))
-        return H(b'\0' + place + struct.pack('>I', len(messages)) + messages_root)
-
-    def with_own(blocks):
-        own = Block(header['height'], header['time'], [], header)
-        blocks = [blocks[0]._replace(header=header), *blocks[1:]] if blocks and blocks[0][:2] == own[:2] else [own, *blocks]
-        order = [*blocks, (following['height'], following['time'])]
-        demand(all(a[0] < b[0] and a[1] < b[1] for a, b in zip(order, order[1:])), 'out-of-order')
-        return blocks
-
-    def open_row(namespace, entries):
-        blocks = []
-        leaf = leaf_of(namespace, 0, digest_of(namespace, entries, 5, blocks))
-        with_own(blocks)
-        return leaf, blocks
-
-    if isinstance(subject, list):
-        return with_own(read_runs(subject, table, row, 'entries', open_row))
-    if 'entries' not in row:
-        demand_absent(table, subject, row)
-        return with_own([])
-    position, path, entries = fields(row, ['position', 'path', 'entries'])
-    leaf, blocks = open_row(subject, entries)
-    demand(has_leaves(table, [leaf], position, path), 'not-in-namespaces')
-    return with_own(blocks)
-
-
-def stem_of(pattern: str) -> str:
-    return pattern.removesuffix('*')
-
-
-def side_of(pattern: str, name: str) -> int:
-    """0 if the name matches; otherwise -1 if it sorts before all names that do, and 1 if after them. Strings compare by
-    code point, which is the order of their UTF-8."""
-    stem = stem_of(pattern)
-    return 0 if stem != pattern and name.startswith(stem) else (name > stem) - (name < stem)
-
-
-def selection_of(patterns) -> list:
-    """The canonical form of a list of names, in which a final `*` matches any rest."""
-    is_list = isinstance(patterns, (list, tuple)) and 1 <= len(patterns) <= MAX_PATTERNS
-    demand(is_list, 'malformed', 'expected a list of 1 to %d names or patterns' % MAX_PATTERNS)
-    for each in patterns:
-        if each != '*':
-            namespace_of(stem_of(each) if isinstance(each, str) else each)
-    selection = []
-    # A prefix then comes right before the patterns that it covers.
-    for each in sorted(patterns, key=lambda each: (stem_of(each), each == stem_of(each))):
-        if not selection or side_of(selection[-1], stem_of(each)):
-            selection.append(each)
-    return selection
-
-
-def read_runs(selection: list, tree, content, field: str, open_leaf) -> list:
-    """The blocks with messages in one step of a selection proof. `open_leaf(namespace, leaf[field])` returns a matching
-    leaf's bytes and blocks."""
-    (runs,) = fields(content, ['runs'])
-    demand(len(list_of(runs, len(selection))) == len(selection), 'malformed', 'not a run for each pattern')
-    merged = {}
-    for part in [part for pattern, run in zip(selection, runs) for part in read_run(pattern, tree, run, field, open_leaf)]:
-        time, messages = merged.setdefault(part.height, (part.time, {}))
-        demand(time == part.time and all(each.index not in messages for each in part.messages), 'out-of-order')
-        messages.update((each.index, each) for each in part.messages)
-    return [Block(height, time, [messages[at] for at in sorted(messages)]) for height, (time, messages) in sorted(merged.items())]
-
-
-def read_run(pattern: str, tree, run, field: str, open_leaf) -> list:
-    position, items, path = fields(run, ['position', 'leaves', 'path'])
-    # A path does not prove the size of its tree, so that never comes from the run.
-    position, size = integer_of(position), tree['namespaceCount']
-    sides, leaves, blocks = [], [], []
-    for each in list_of(items, size):
-        name, *_ = fields(each, ['namespace', field] if has(each, field) else ['namespace', 'count', 'root'])
-        sides.append(side_of(pattern, namespace_of(name)))
-        if field in each:
-            demand(sides[-1] == 0, 'other-namespace')
-            leaf, own = open_leaf(name, each[field])
-            blocks += own
-        else:
-            leaf = leaf_of(name, integer_of(each['count']), hex_of(each['root'], 32))
-            # In a block's tree, count 0 marks the leaf of a span, which has no messages to show. In a table every row has it.
-            demand(sides[-1] != 0 or (field == 'messages' and each['count'] == 0), 'not-between')
-        leaves.append(leaf)
-    has_before, has_after = sides[:1] == [-1], sides[-1:] == [1]
-    if pattern == stem_of(pattern) and 0 in sides:
-        is_enclosed = len(sides) == 1
-    else:
-        is_enclosed = (has_before or position == 0) and (has_after or position + len(sides) == size)
-    demand(is_enclosed and sides.count(0) + has_before + has_after == len(sides), 'not-between')
-    demand(has_leaves(tree, leaves, position, path) if size else not path_of(path), 'not-in-namespaces')
-    return blocks
+# --- trie_proofs -----------------------------------------------------------------------------------------------------
+# Proofs that a key is in the trie, or absent from it.
 
 
 def verify_trie(trust, proof):
@@ -1028,6 +1115,35 @@ def check_hash(node, data, wanted, reason):
     demand(node['hash'] == wanted, reason, 'its hash field is not its hash')
 
 
+# --- proofs ----------------------------------------------------------------------------------------------------------
+# The other proofs, and the choice of a verifier by type.
+
+
+def verify_finality(trust, proof):
+    names = ['type', 'header', 'finalization', 'message', 'index', 'path']
+    has_trie = 'trie' in proof
+    fields(proof, names + (['trie'] if has_trie else []))
+    index, path = integer_of(proof['index']), path_of(proof['path'])
+    message = decode_message(base64_of(proof['message']), trust.message_bytes)
+    header = read_header(trust, proof['header'])
+    holds = range_holds(header['sequenceRoot'], [message['id']], index, header['messageCount'], path)
+    demand(holds, 'not-in-sequence')
+    finality = read_finality(trust, proof['finalization'], header)
+    proven = {
+        'id': message['id'].hex(), 'index': index, 'height': header['height'], 'time': header['time'],
+        'signers': finality['signers'], 'power': finality['power'], **untied(trust, header['height']),
+    }  # fmt: skip
+    if 'liarsNeeded' in finality:
+        proven['liarsNeeded'] = finality['liarsNeeded']
+    if has_trie:
+        demand(isinstance(proof['trie'], dict) and proof['trie'].get('type') == 'diseq/1/trie-proof', 'malformed')
+        trie = verify_trie(trust, proof['trie'])
+        demand(trie['key'] == key_of(message['data']).hex(), 'other-key')
+        demand(trie['data'] is not None, 'not-in-trie')
+        proven['trieHeight'], proven['trieStateHeight'] = trie['height'], trie['stateHeight']
+    return proven
+
+
 def verify_header_chain(trust, proof):
     _, headers, finalization = fields(proof, ['type', 'headers', 'finalization'])
     headers = read_headers(trust, headers)
@@ -1116,37 +1232,6 @@ def verify_evidence(trust, proof):
     return {'validator': validator, 'height': a[1], 'conflict': conflict}
 
 
-def read_sets(trust, proof):
-    """The trust with all sets of a set chain."""
-    _, links = fields(proof, ['type', 'links'])
-    return follow_links(trust, list_of(links, 1_000), 0)
-
-
-def follow_links(trust, links, start):
-    """The trust with the sets of these links. Those of heights before `start` are skipped."""
-    demand(links, 'malformed', 'no links')
-    for link in links:
-        encoded, finalization, following = fields(link, ['header', 'finalization', 'set'])
-        if 1 <= decode_header(base64_of(encoded))['height'] < start:
-            continue
-        header, data = read_header(trust, encoded), base64_of(following)
-        demand(not untied(trust, header['height']), 'other-validators', 'before the checkpoint')
-        demand(trust.set_at(header['height']) is trust.newest, 'other-validators', 'an earlier set')
-        demand(header['nextValidatorsHash'] != header['validatorsHash'], 'other-set', 'no change')
-        demand(H(data) == header['nextValidatorsHash'], 'other-set')
-        content = decode_set(data)
-        read_finality(trust, finalization, header)
-        following = ValidatorSet(header['height'] + 1, *content, data, trust.genesis['faultModel'])
-        trust = trust.with_sets(trust.sets + [following])
-    return trust
-
-
-def verify_sets(trust, proof):
-    added = read_sets(trust, proof).sets[len(trust.sets) :]
-    names = {'from': 'start', 'number': 'number', 'powers': 'powers', 'quorum': 'quorum'}
-    return {'sets': [{name: getattr(each, field) for name, field in names.items()} for each in added]}
-
-
 VERIFIERS = {
     'diseq/1/finality-proof': verify_finality,
     NAMESPACE_PROOF: verify_namespace,
@@ -1181,6 +1266,17 @@ def verify(trust, text, verifiers=VERIFIERS):
         raise
 
 
+def verify_spans(trust, text):
+    """Like `verify`, for a span proof. `verify` refuses one, because its callers expect every block."""
+
+    def verifier(known, proof):
+        blocks = read_blocks(known, proof)
+        shown = [{'height': each.height, 'time': each.time, 'messages': ids_of(each)} for each in blocks if each.messages]
+        return {**range_of(known, blocks), 'blocks': shown}
+
+    return verify(trust, text, {SPAN_PROOF: verifier})
+
+
 def is_foreign(trust, final):
     """Whether this is a final header, and no signature of it is by a trusted validator on this chain."""
     if 'finalization' not in final:
@@ -1192,7 +1288,9 @@ def is_foreign(trust, final):
     return not any(at < len(keys) and signature_holds(keys[at], message, signature) for at, signature in signed)
 
 
-# --- Signed messages ----------------------------------------------------------------------------------------------
+# --- senders ---------------------------------------------------------------------------------------------------------
+# Signed messages, and lists of senders.
+# A line is rejected whenever ignoring a part of it could trust too much. test/vectors/senders.json has the cases.
 
 
 def verify_sender(trust, encoded, height):
@@ -1206,9 +1304,6 @@ def verify_sender(trust, encoded, height):
     demand(signature_holds(sender, trust.signed('message', sender + H(unsigned)), signature), 'bad-signature')
     return {'sender': sender.hex(), 'content': content.hex()}
 
-
-# --- Lists of senders ---------------------------------------------------------------------------------------------
-# A line is rejected whenever ignoring a part of it could trust too much. test/vectors/senders.json has the cases.
 
 HEX_KEY = re.compile(r'[(\[]?(?<![^\W_])(?:0x)?([0-9a-f]{64})(?![^\W_])[)\]]?', re.I)
 DECORATION = ' \t>*•|,;:="\'`“”„‘’<–—-'
@@ -1323,7 +1418,8 @@ def count_text(counts):
     return '%d message%s: %s' % (total, 's' * (total != 1), ', '.join(parts))
 
 
-# --- Audits -------------------------------------------------------------------------------------------------------
+# --- audit -----------------------------------------------------------------------------------------------------------
+# Checks that an export is complete.
 
 
 class Audit:
@@ -1368,112 +1464,76 @@ class Audit:
         demand(pinned >= self.first, 'incomplete', 'the checkpoint is older than the export')
 
 
-def subject_of(namespace=None, namespaces=None):
-    """What a reader reads: a namespace, or a selection as a list. A selection of one exact name is that namespace."""
-    if namespaces is None:
-        return namespace
-    with naming('namespaces'):
-        demand(namespace is None, 'malformed', 'give either this argument or namespace')
-        first, *others = selection = selection_of(namespaces)
-    return selection if others or first != stem_of(first) else first
+# --- cursors ---------------------------------------------------------------------------------------------------------
+# A consumer's position, and the blocks that it trusts.
 
 
-def subject_in(value: dict):
-    """The subject of a valid proof or cursor."""
-    return subject_of(namespaces=value['namespaces']) if 'namespaces' in value else value['namespace']
+# A trusted block that earlier ones must lead to. `source` says what it is, for errors. A page that has every header may
+# continue after a passable one.
+Pin = namedtuple('Pin', 'height id source is_passable', defaults=[False])
 
 
-def demand_subject(found, wanted) -> None:
-    def text_of_subject(subject) -> str:
-        return '[%s]' % ', '.join(map(quoted, subject)) if isinstance(subject, list) else quoted(str(subject))
-
-    if found != wanted:
-        other = ', not of %s' % text_of_subject(wanted) if list in (type(found), type(wanted)) else ''
-        raise Refused('other-namespace', 'it is of %s%s' % (text_of_subject(found), other))
-
-
-def add_subject_options(parser, description: str) -> None:
-    parser.add_argument('--namespace', action='append', default=[], metavar='NAME', help=description + '; if repeated, the same as --namespaces')
-    parser.add_argument('--namespaces', action='append', default=[], metavar='PATTERN', help='a name, in which a final "*" matches any rest; repeat it for several')
+def start_cursor(trust, namespace, first, checkpoint):
+    first = max(1, integer_of(first, MAX_INTEGER))
+    if checkpoint is None or checkpoint['height'] >= first:
+        checkpoint = trust.checkpoint_at({'height': 0, 'id': trust.hash, 'time': trust.genesis['time']})
+    position = {'from': first, 'number': 1, 'next': {'height': first, 'index': 0}}
+    subject = {'namespace': '', 'namespaces': namespace} if isinstance(namespace, list) else {'namespace': namespace}
+    return {'type': 'diseq/1/cursor', **subject, **position, 'checkpoint': checkpoint}
 
 
-def subject_options(parser, options) -> dict:
-    """A --namespace on its own is a name even if it ends in `*`, because names may."""
-    if not options.namespace and not options.namespaces:
-        parser.error('the following arguments are required: --namespace or --namespaces')
-    if not options.namespaces and len(set(options.namespace)) == 1:
-        return {'namespace': options.namespace[0]}
-    try:
-        return {'namespaces': selection_of(options.namespace + options.namespaces)}
-    except Refused as refusal:
-        parser.error('--namespaces: %s' % refusal.args[1])
+def demand_cursor(trust, namespace, cursor):
+    names = ['type', 'namespace', 'from', 'number', 'next', 'checkpoint'] + ['pin'] * has(cursor, 'pin')
+    kind, name, first, number, following, own, *pin = fields(cursor, names + ['namespaces'] * has(cursor, 'namespaces'))[: len(names)]
+    demand(name == '' or 'namespaces' not in cursor, 'malformed', 'it has both a namespace and a selection')
+    demand(kind == 'diseq/1/cursor', 'other-type')
+    anchor = trust.with_checkpoint(own).checkpoint
+    first, number, height, _ = (integer_of(each, MAX_INTEGER) for each in [first, number, *fields(following, ['height', 'index'])])
+    demand(1 <= first <= height and number >= 1 and anchor['height'] < height, 'malformed', 'its position was changed')
+    demand_subject(subject_in(cursor), namespace)
+    for pin_height, pin_id in (fields(each, ['height', 'id']) for each in pin):
+        integer_of(pin_height, MAX_INTEGER)
+        hex_of(pin_id, 32)
 
 
-def run_audit(arguments):
-    parser = parser_of('audit', Audit.__doc__.replace('Follows', 'Checks'))
-    parser.add_argument('exports', nargs='+', metavar='EXPORT', help='files with one proof per line, oldest first')
-    parser.add_argument('--genesis', required=True, metavar='FILE', help='the genesis file, from a trusted source')
-    add_subject_options(parser, 'the namespace that the export must be of')
-    parser.add_argument('--senders', metavar='FILE', help='list only these senders: a public key and a name per line')
-    parser.add_argument('--checkpoint', metavar='FILE', help='a block that the export must contain ("diseq checkpoint")')
-    parser.add_argument('--from', dest='first', type=int, default=1, metavar='HEIGHT', help='its first block (default: 1)')
-    parser.add_argument('--json', action='store_true', help='print a line of JSON per entry, with the content in hex')
-    options = parser.parse_args(arguments)
-    subject = subject_of(**subject_options(parser, options))
-    demand_file_names(options, 'genesis', 'senders', 'checkpoint')
-    trust = read_file(options.genesis, read_genesis)
-    senders = options.senders and read_file(options.senders, read_senders)
-    checkpoint = options.checkpoint and read_file(options.checkpoint, lambda text: read_checkpoint(trust, text))
-    audit = Audit(trust, subject, options.first, checkpoint, senders)
-    for path in options.exports:
-        with open_text(path) as file:
-            for number, line in enumerate(file, 1):
-                if line.strip():
-                    with naming('line %d' % number):
-                        audit.add(line)
-    audit.finish()
-
-    for each in audit.entries:
-        name = each.get('senderName') or each['sender'] or '(%s)' % SKIP_WORDS[each['reason']].replace('with a ', '')
-        namespace = ' [%s]' % printable(each['namespace']) if 'namespace' in each else ''
-        columns = (time_text(each['time']), each['height'], each['index'], namespace, printable(name), content_text(each['content']))
-        print(json.dumps(each) if options.json else '%s  %d/%d%s  %s  %s' % columns)
-    notes = ['OK: nothing is missing from block %d to block %d (%s). Entries: %d.'
-             % (audit.first, audit.last['height'], time_text(audit.last['time']), len(audit.entries))]  # fmt: skip
-    if audit.reasons:
-        notes.append(('Skipped %s.' if senders else 'No sender for %s.') % count_text(audit.reasons))
-    if not checkpoint:
-        notes.append('Later blocks may exist: pass --checkpoint to detect a truncated export.')
-        notes.append('Without a checkpoint, this assumes that no quorum of present or former validators signed another history.')
-    elif audit.last['height'] > checkpoint['height']:
-        notes.append('The blocks after the checkpoint, block %d, rest on the signatures of the validators since.' % checkpoint['height'])
-    sys.stdout.flush()
-    print('\n'.join(options.notes + notes), file=sys.stderr)
+def with_pin(cursor: dict, *pins) -> dict:
+    """The cursor with the highest pin. It is left out once the anchor has reached it: release 0.3.0 refuses the field."""
+    pin = max(filter(None, [cursor.get('pin'), *pins]), key=lambda each: each['height'], default=None)
+    bare = {name: value for name, value in cursor.items() if name != 'pin'}
+    return {**bare, 'pin': pin} if pin and pin['height'] > cursor['checkpoint']['height'] else bare
 
 
-def time_text(ms):
-    return (datetime(1970, 1, 1) + timedelta(milliseconds=ms)).isoformat(' ', 'milliseconds') + 'Z'
+def pins_of(cursor: dict, given) -> list:
+    """The cursor's pin and the trusted checkpoint, ascending. `given` is the trust of that checkpoint, or None."""
+    pins = [Pin(given.checkpoint['height'], given.checkpoint['id'], 'the checkpoint')] if given else []
+    if 'pin' in cursor:
+        pins.append(Pin(cursor['pin']['height'], bytes.fromhex(cursor['pin']['id']), "the cursor's pin", True))
+    return sorted(pins)
 
 
-def printable(text):
-    """Control characters in an entry must not forge other lines of the report."""
-    return ''.join(each if each.isprintable() else each.encode('unicode_escape').decode() for each in text)
+def known_block(cursor: dict, given) -> Pin:
+    """The highest block that the cursor or the trusted checkpoint shows to be final."""
+    # Until the first message, `next` may be a start that is still in the future.
+    read = 0 if cursor['number'] == 1 else cursor['next']['height'] - (cursor['next']['index'] == 0)
+    own = max(read, cursor['checkpoint']['height'], cursor.get('pin', {}).get('height', 0))
+    trusted = given.checkpoint['height'] if given else 0
+    return Pin(own, None, 'the cursor') if own > trusted else Pin(trusted, None, 'the checkpoint')
 
 
-def quoted(text):
-    return '"%s"' % printable(text.replace('\\', '\\\\').replace('"', '\\"'))
+def demand_consistent(cursor: dict, anchor: Trust, given: Trust) -> None:
+    """What can be compared offline between a cursor, whose trust is `anchor`, and the trusted checkpoint."""
+    trusted = given.checkpoint
+    for block in filter(None, [cursor['checkpoint'], cursor.get('pin')]):
+        is_same = block['height'] != trusted['height'] or block['id'] == trusted['id'].hex()
+        demand(is_same, 'other-history', "its block is not the checkpoint's")
+    if trusted['height'] < anchor.checkpoint['height'] and anchor.newest.hash != given.newest.hash:
+        why = 'its block is from validators that the checkpoint has replaced'
+        demand(anchor.newest.number > given.newest.number, 'other-history', why)
 
 
-def content_text(digits):
-    try:
-        return quoted(bytes.fromhex(digits).decode())
-    except UnicodeDecodeError:
-        return '0x' + digits
+# --- limits ----------------------------------------------------------------------------------------------------------
+# The consumer's limits and timeouts.
 
-
-# --- The consumer (docs/protocol.md, section 10) ------------------------------------------------------------------
-# It is written as coroutines, which the package `diseq` runs on its own connections. asyncio and urllib are imported late,
-# so that the offline commands load no network code.
 
 PAGE_BLOCKS = 200
 HEDGE_SECONDS, POLL_SECONDS, TIMEOUT_SECONDS = 1, 0.5, 30
@@ -1488,75 +1548,14 @@ TURN_SECONDS, OVERLOAD_SECONDS = 10, 60
 # How long a token that has stopped working may take to be replaced, in its file and on the node.
 ROTATION_SECONDS = 5
 MAX_REPLY_BYTES = 64 * 2**20
-PERMANENT = {'pruned', 'denied', 'other-chain', 'other-history', 'too-old'}
 
-# `trust` has the validator set after each block. `lag` counts the node's later blocks, unless it is too old to say.
-Page = namedtuple('Page', 'trust blocks lag', defaults=[None])
-# A trusted block that earlier ones must lead to. `source` says what it is, for errors. A page that has every header may
-# continue after a passable one.
-Pin = namedtuple('Pin', 'height id source is_passable', defaults=[False])
-# The blocks that a node has. `behind` is its own explanation if it is catching up.
-Report = namedtuple('Report', 'node first height behind')
+
+# --- pacing ----------------------------------------------------------------------------------------------------------
+# Fits downloads to the line.
 
 
 class Yielded(Exception):
     """Ends a download that is no longer needed, or that only competes with another one for the line."""
-
-
-class Misconfigured(Refused):
-    """The node's address leads to a TLS failure or a redirect."""
-
-
-def is_permanent(refusal: Refused) -> bool:
-    """Whether a retry at the same node cannot help."""
-    return isinstance(refusal, Misconfigured) or refusal.args[0] in PERMANENT
-
-
-def unreachable(error, route: str = '') -> Refused:
-    """The refusal for a failed connection. A TLS connection that is merely cut may work the next time."""
-    causes = 'CERTIFICATE|UNKNOWN_CA|HANDSHAKE_FAILURE|UNRECOGNIZED_NAME|VERSION|PROTOCOL|RECORD_LAYER_FAILURE'
-    is_tls = re.search(r'\[SSL: \w*(%s)' % causes, str(error))
-    hint = '; check the scheme of its URL, and its certificate' if is_tls else ''
-    return (Misconfigured if is_tls else Refused)('unreachable', printable(route + (str(error) or type(error).__name__) + hint))
-
-
-async def sleep(seconds: float) -> None:
-    import asyncio
-
-    await asyncio.sleep(seconds)
-
-
-async def stop(tasks: list) -> None:
-    """Cancels tasks whose outcome no longer matters, and waits until they have ended."""
-    import asyncio
-
-    for task in tasks:
-        task.cancel()
-    await asyncio.gather(*tasks, return_exceptions=True)
-
-
-async def in_thread(work, *arguments):
-    """Like asyncio.to_thread, whose threads delay the exit, and which fails once the main thread has ended."""
-    import asyncio
-    from concurrent.futures import Future
-
-    result = Future()
-    result.set_running_or_notify_cancel()
-
-    def run() -> None:
-        try:
-            result.set_result(work(*arguments))
-        except Exception as error:
-            result.set_exception(error)
-
-    try:
-        threading.Thread(target=run, daemon=True).start()
-    except RuntimeError:  # Python 3.12.1 starts no thread in `atexit`.
-        run()
-    waiting = asyncio.wrap_future(result)
-    # The thread may fail after the caller has been cancelled.
-    waiting.add_done_callback(lambda done: done.cancelled() or done.exception())
-    return await waiting
 
 
 class Paging:
@@ -1582,7 +1581,7 @@ class Attempt:
 
     FLOWING_BYTES_PER_SECOND, ADVANTAGE, TRIAL_SECONDS, MEMORY_SECONDS = 2_000, 4, 0.5, 120
 
-    def __init__(self, node: 'Node', running: list, hold_seconds: float) -> None:
+    def __init__(self, node, running: list, hold_seconds: float) -> None:
         self.node, self.running, self.hold_seconds, self.task = node, running, hold_seconds, None
         self.size, self.started_at, self.heard_at, self.last_rate, self.trial = 0, math.inf, -math.inf, 0, None
 
@@ -1598,7 +1597,7 @@ class Attempt:
         return sorted(found, key=lambda each: each.started_at)
 
     @classmethod
-    def is_line_taken(cls, node: 'Node', attempts: list) -> bool:
+    def is_line_taken(cls, node, attempts: list) -> bool:
         flowing, (rate, until) = cls.flowing(attempts), node.lost_trial
         return len(flowing) > 1 or any(monotonic() < until and rate < cls.ADVANTAGE * each.rate() for each in flowing)
 
@@ -1622,6 +1621,30 @@ class Attempt:
         if self.size - own_size < self.ADVANTAGE * (first.size - first_size):
             self.node.lost_trial = (self.size - own_size) / (now - since), now + max(self.MEMORY_SECONDS, 16 * (now - since))
             raise Yielded
+
+
+# --- responses -------------------------------------------------------------------------------------------------------
+# HTTP responses, and what a failed request means.
+
+
+PERMANENT = {'pruned', 'denied', 'other-chain', 'other-history', 'too-old'}
+
+
+class Misconfigured(Refused):
+    """The node's address leads to a TLS failure or a redirect."""
+
+
+def is_permanent(refusal: Refused) -> bool:
+    """Whether a retry at the same node cannot help."""
+    return isinstance(refusal, Misconfigured) or refusal.args[0] in PERMANENT
+
+
+def unreachable(error, route: str = '') -> Refused:
+    """The refusal for a failed connection. A TLS connection that is merely cut may work the next time."""
+    causes = 'CERTIFICATE|UNKNOWN_CA|HANDSHAKE_FAILURE|UNRECOGNIZED_NAME|VERSION|PROTOCOL|RECORD_LAYER_FAILURE'
+    is_tls = re.search(r'\[SSL: \w*(%s)' % causes, str(error))
+    hint = '; check the scheme of its URL, and its certificate' if is_tls else ''
+    return (Misconfigured if is_tls else Refused)('unreachable', printable(route + (str(error) or type(error).__name__) + hint))
 
 
 # `seconds` is the time from the body's first byte to its last.
@@ -1670,6 +1693,182 @@ def is_not_there(body: bytes) -> bool:
         is_route = str(problem.get('detail')).startswith('There is no such route')
         return problem.get('type') == 'urn:diseq:problem:not-found' and not is_route
     return False
+
+
+# --- tasks -----------------------------------------------------------------------------------------------------------
+# What the consumer needs of asyncio.
+# The consumer is written as coroutines, which the package `diseq` runs on its own connections. asyncio and urllib are
+# imported late, so that the offline commands load no network code.
+
+
+async def sleep(seconds: float) -> None:
+    import asyncio
+
+    await asyncio.sleep(seconds)
+
+
+async def stop(tasks: list) -> None:
+    """Cancels tasks whose outcome no longer matters, and waits until they have ended."""
+    import asyncio
+
+    for task in tasks:
+        task.cancel()
+    await asyncio.gather(*tasks, return_exceptions=True)
+
+
+async def in_thread(work, *arguments):
+    """Like asyncio.to_thread, whose threads delay the exit, and which fails once the main thread has ended."""
+    import asyncio
+    from concurrent.futures import Future
+
+    result = Future()
+    result.set_running_or_notify_cancel()
+
+    def run() -> None:
+        try:
+            result.set_result(work(*arguments))
+        except Exception as error:
+            result.set_exception(error)
+
+    try:
+        threading.Thread(target=run, daemon=True).start()
+    except RuntimeError:  # Python 3.12.1 starts no thread in `atexit`.
+        run()
+    waiting = asyncio.wrap_future(result)
+    # The thread may fail after the caller has been cancelled.
+    waiting.add_done_callback(lambda done: done.cancelled() or done.exception())
+    return await waiting
+
+
+# --- failover --------------------------------------------------------------------------------------------------------
+# The consumer's choice among nodes.
+
+
+class Failover:
+    """Reads from whichever node answers first (N6)."""
+
+    def __init__(self, nodes: list, on_failure) -> None:
+        self.nodes, self.on_failure = nodes, on_failure
+        self.turn, self.turn_since = 0, monotonic()
+        # Until no node has had an answer, a held request would only delay the one to a node that is further ahead.
+        self.is_live = self.has_had_nothing = False
+
+    async def first_answer(self, ask, if_caught_up=None):
+        """Polls until `ask(attempt)` has an answer. Gives up only if no node can help. Returns `if_caught_up`, if that is
+        given, the first time that no node has one."""
+        import asyncio
+
+        running, errors, invalid_since, started = [], {}, math.inf, monotonic()
+        self.has_had_nothing = False
+        # From time to time the next node is asked first, because this one may be slow. It may be behind, so it does not hold.
+        newcomer = None
+        if monotonic() - self.turn_since >= TURN_SECONDS and len(self.nodes) > 1:
+            self.turn, self.turn_since = (self.turn + 1) % len(self.nodes), monotonic()
+            newcomer = self.nodes[self.turn]
+        try:
+            while True:
+                nodes = self.nodes[self.turn :] + self.nodes[: self.turn]
+                for node in sorted(nodes, key=lambda each: monotonic() - each.failed_at < DEMOTION_SECONDS):
+                    is_asked = any(each.node is node for each in running)
+                    if is_asked or monotonic() < node.paused_until or Attempt.is_line_taken(node, running):
+                        continue
+                    # If all nodes held a request, all would send the page.
+                    may_hold = self.is_live and node is not newcomer and not any(each.hold_seconds for each in running)
+                    attempt = Attempt(node, running, HOLD_SECONDS if may_hold else 0)
+                    running.append(attempt)
+                    errors.pop(node, None)
+                    attempt.task = asyncio.create_task(self.run(ask, attempt))
+                    if (answer := await self.collect(running, errors, HEDGE_SECONDS, attempt)) is not None:
+                        return answer
+                is_first_lull = not self.is_live and self.has_had_nothing and not Attempt.flowing(running)
+                self.is_live, newcomer = self.is_live or is_first_lull, None
+                if (answer := await self.collect(running, errors, 0 if is_first_lull else POLL_SECONDS)) is not None:
+                    return answer
+                if is_first_lull and if_caught_up:
+                    return if_caught_up
+                invalid_since = self.demand_hope(errors, invalid_since)
+                holder = next((each for each in running if each.hold_seconds), None)
+                # The holder may be cut off. The longer the chain has been idle, the less likely that is the reason.
+                pause = min((monotonic() - started) / 4, CROSS_CHECK_SECONDS)
+                if holder and (answer := await self.collect(running, errors, pause, holder)) is not None:
+                    return answer
+        finally:
+            await stop([each.task for each in running])
+
+    async def run(self, ask, attempt: Attempt):
+        """The answer, a refusal, or None."""
+        try:
+            while True:
+                asked_at, answer = monotonic(), await ask(attempt)
+                self.has_had_nothing = self.has_had_nothing or answer is None
+                # A node that does not wait is polled.
+                has_held = attempt.hold_seconds and monotonic() - asked_at >= HEDGE_SECONDS
+                if answer is not None or not has_held:
+                    return answer
+        except Yielded:
+            return None
+        except Refused as refusal:
+            return refusal
+
+    async def collect(self, running: list, errors: dict, seconds: float, awaited=None):
+        """The answer that arrives within this time, and before the awaited attempt ends; otherwise None."""
+        import asyncio
+
+        deadline = monotonic() + seconds
+        while awaited is None or awaited in running:
+            left, tasks = max(0, deadline - monotonic()), [each.task for each in running]
+            await (asyncio.wait(tasks, timeout=left, return_when=asyncio.FIRST_COMPLETED) if tasks else sleep(left))
+            attempt = next((each for each in running if each.task.done()), None)
+            if attempt is None:
+                break
+            result = attempt.task.result()
+            if isinstance(result, Refused):
+                errors[attempt.node], attempt.node.failed_at = result, monotonic()
+                self.on_failure(attempt.node.url, result)
+            elif result is not None:
+                for loser in running[: running.index(attempt)]:
+                    loser.node.failed_at = monotonic()
+                self.turn = self.nodes.index(attempt.node)
+                return result
+            running.remove(attempt)
+        return None
+
+    def demand_hope(self, errors: dict, invalid_since: float) -> float:
+        """Raises once no node can help. Returns since when all of them have sent only invalid responses."""
+        reasons = {error.args[0] for error in errors.values() if not is_permanent(error)}
+        if len(errors) < len(self.nodes) or reasons & {'unreachable', 'behind'}:
+            return math.inf
+        invalid_since = min(invalid_since, monotonic())
+        # Another node behind the same address may have a pruned block, or a later release.
+        is_final = not reasons and not any(error.args[0] in ('pruned', 'too-old') and node.is_balanced() for node, error in errors.items())
+        if is_final or monotonic() - invalid_since >= INVALID_SECONDS:
+            with naming('every node failed'), naming(self.nodes[0].url):
+                raise errors[self.nodes[0]]
+        return invalid_since
+
+
+def once_a_minute(report):
+    """An `on_failure` that reports a node's failure at most once a minute, and a permanent one only once."""
+    quiet_until = {}
+
+    def on_failure(url: str, refusal: Refused) -> None:
+        key = url, refusal.args[0], is_permanent(refusal)
+        if monotonic() >= quiet_until.get(key, -math.inf):
+            quiet_until[key] = math.inf if is_permanent(refusal) else monotonic() + 60
+            report(url, refusal)
+
+    return on_failure
+
+
+# --- node ------------------------------------------------------------------------------------------------------------
+# Requests to one node, and the checks of its answers.
+
+
+# `trust` has the validator set after each block. `lag` counts the node's later blocks, unless it is too old to say.
+Page = namedtuple('Page', 'trust blocks lag', defaults=[None])
+
+# The blocks that a node has. `behind` is its own explanation if it is catching up.
+Report = namedtuple('Report', 'node first height behind')
 
 
 def may_jump(trust: Trust, subject) -> bool:
@@ -1892,165 +2091,8 @@ class Node:
         return True
 
 
-def address_of(url: str) -> tuple:
-    """Equal for all spellings of a URL."""
-    with suppress(ValueError):
-        parts = urlsplit(url)
-        if parts.scheme in ('http', 'https') and parts.hostname:
-            return parts.scheme, parts.hostname, parts.port or (80 if parts.scheme == 'http' else 443), parts.path.rstrip('/')
-    raise Refused('malformed', 'expected a URL such as http://127.0.0.1:8080')
-
-
-def unquoted_word(text: str) -> str:
-    return text.strip().strip('"\'“”‘’')
-
-
-def read_tokens(text: str) -> dict:
-    """The tokens of a token file by address. One that is alone on its line has the key None."""
-    tokens = {}
-    for number, line in enumerate(text.split('\n'), 1):
-        words = [unquoted_word(word) for word in re.sub(r'(^|\s)#.*', '', line).split()]
-        if not words:
-            continue
-        with naming('line %d' % number):
-            is_pair = len(words) <= 2 and re.fullmatch('(?!https?://)[!-~]+', words[-1], re.I)
-            demand(is_pair, 'malformed', 'expected a URL such as http://127.0.0.1:8080, then its token')
-            address = address_of(words[0]) if len(words) == 2 else None
-            demand(tokens.setdefault(address, words[-1]) == words[-1], 'malformed', 'a second token for the same node')
-    demand(tokens, 'malformed', 'it contains no token')
-    return tokens
-
-
-def nodes_with_tokens(urls: list, token: str = '', token_file=None, make=Node) -> list:
-    """Nodes with their lines of a token file, which they reread after a rotation. `token` is for a single node."""
-    addresses = [address_of(Node(url).url) for url in urls]
-    path = token_file and os.path.abspath(token_file)
-
-    def token_of(address: tuple, tokens: dict) -> str:
-        single = tokens.get(None, unquoted_word(token))
-        # Every node that receives a token could use it at the others.
-        why = 'with several nodes, each token needs a line "URL TOKEN" in a token file'
-        demand(address in tokens or not single or len(set(addresses)) == 1, 'malformed', why)
-        return tokens.get(address, single)
-
-    def reread(address: tuple):
-        # A file that is being replaced may be missing, empty or incomplete.
-        with suppress(OSError, Refused):
-            return token_of(address, read_file(path, read_tokens))
-
-    tokens = read_file(token_file, read_tokens) if path else {}
-    nodes = [make(url, token_of(address, tokens)) for url, address in zip(urls, addresses)]
-    for node, address in zip(nodes, addresses):
-        # A pipe can be read only once.
-        node.reread_token = path and os.path.isfile(path) and partial(reread, address)
-    return nodes
-
-
-def height_of_link(link):
-    return decode_header(base64_of(fields(link, ['header', 'finalization', 'set'])[0]))['height']
-
-
-class Failover:
-    """Reads from whichever node answers first (N6)."""
-
-    def __init__(self, nodes: list, on_failure) -> None:
-        self.nodes, self.on_failure = nodes, on_failure
-        self.turn, self.turn_since = 0, monotonic()
-        # Until no node has had an answer, a held request would only delay the one to a node that is further ahead.
-        self.is_live = self.has_had_nothing = False
-
-    async def first_answer(self, ask, if_caught_up=None):
-        """Polls until `ask(attempt)` has an answer. Gives up only if no node can help. Returns `if_caught_up`, if that is
-        given, the first time that no node has one."""
-        import asyncio
-
-        running, errors, invalid_since, started = [], {}, math.inf, monotonic()
-        self.has_had_nothing = False
-        # From time to time the next node is asked first, because this one may be slow. It may be behind, so it does not hold.
-        newcomer = None
-        if monotonic() - self.turn_since >= TURN_SECONDS and len(self.nodes) > 1:
-            self.turn, self.turn_since = (self.turn + 1) % len(self.nodes), monotonic()
-            newcomer = self.nodes[self.turn]
-        try:
-            while True:
-                nodes = self.nodes[self.turn :] + self.nodes[: self.turn]
-                for node in sorted(nodes, key=lambda each: monotonic() - each.failed_at < DEMOTION_SECONDS):
-                    is_asked = any(each.node is node for each in running)
-                    if is_asked or monotonic() < node.paused_until or Attempt.is_line_taken(node, running):
-                        continue
-                    # If all nodes held a request, all would send the page.
-                    may_hold = self.is_live and node is not newcomer and not any(each.hold_seconds for each in running)
-                    attempt = Attempt(node, running, HOLD_SECONDS if may_hold else 0)
-                    running.append(attempt)
-                    errors.pop(node, None)
-                    attempt.task = asyncio.create_task(self.run(ask, attempt))
-                    if (answer := await self.collect(running, errors, HEDGE_SECONDS, attempt)) is not None:
-                        return answer
-                is_first_lull = not self.is_live and self.has_had_nothing and not Attempt.flowing(running)
-                self.is_live, newcomer = self.is_live or is_first_lull, None
-                if (answer := await self.collect(running, errors, 0 if is_first_lull else POLL_SECONDS)) is not None:
-                    return answer
-                if is_first_lull and if_caught_up:
-                    return if_caught_up
-                invalid_since = self.demand_hope(errors, invalid_since)
-                holder = next((each for each in running if each.hold_seconds), None)
-                # The holder may be cut off. The longer the chain has been idle, the less likely that is the reason.
-                pause = min((monotonic() - started) / 4, CROSS_CHECK_SECONDS)
-                if holder and (answer := await self.collect(running, errors, pause, holder)) is not None:
-                    return answer
-        finally:
-            await stop([each.task for each in running])
-
-    async def run(self, ask, attempt: Attempt):
-        """The answer, a refusal, or None."""
-        try:
-            while True:
-                asked_at, answer = monotonic(), await ask(attempt)
-                self.has_had_nothing = self.has_had_nothing or answer is None
-                # A node that does not wait is polled.
-                has_held = attempt.hold_seconds and monotonic() - asked_at >= HEDGE_SECONDS
-                if answer is not None or not has_held:
-                    return answer
-        except Yielded:
-            return None
-        except Refused as refusal:
-            return refusal
-
-    async def collect(self, running: list, errors: dict, seconds: float, awaited=None):
-        """The answer that arrives within this time, and before the awaited attempt ends; otherwise None."""
-        import asyncio
-
-        deadline = monotonic() + seconds
-        while awaited is None or awaited in running:
-            left, tasks = max(0, deadline - monotonic()), [each.task for each in running]
-            await (asyncio.wait(tasks, timeout=left, return_when=asyncio.FIRST_COMPLETED) if tasks else sleep(left))
-            attempt = next((each for each in running if each.task.done()), None)
-            if attempt is None:
-                break
-            result = attempt.task.result()
-            if isinstance(result, Refused):
-                errors[attempt.node], attempt.node.failed_at = result, monotonic()
-                self.on_failure(attempt.node.url, result)
-            elif result is not None:
-                for loser in running[: running.index(attempt)]:
-                    loser.node.failed_at = monotonic()
-                self.turn = self.nodes.index(attempt.node)
-                return result
-            running.remove(attempt)
-        return None
-
-    def demand_hope(self, errors: dict, invalid_since: float) -> float:
-        """Raises once no node can help. Returns since when all of them have sent only invalid responses."""
-        reasons = {error.args[0] for error in errors.values() if not is_permanent(error)}
-        if len(errors) < len(self.nodes) or reasons & {'unreachable', 'behind'}:
-            return math.inf
-        invalid_since = min(invalid_since, monotonic())
-        # Another node behind the same address may have a pruned block, or a later release.
-        is_final = not reasons and not any(error.args[0] in ('pruned', 'too-old') and node.is_balanced() for node, error in errors.items())
-        if is_final or monotonic() - invalid_since >= INVALID_SECONDS:
-            with naming('every node failed'), naming(self.nodes[0].url):
-                raise errors[self.nodes[0]]
-        return invalid_since
+# --- latest ----------------------------------------------------------------------------------------------------------
+# Finds the latest block, and the nodes that lag.
 
 
 async def survey(nodes: list, trust: Trust) -> tuple:
@@ -2133,13 +2175,8 @@ def watching_lag(trust: Trust, known: Pin):
     return wrap
 
 
-def start_cursor(trust, namespace, first, checkpoint):
-    first = max(1, integer_of(first, MAX_INTEGER))
-    if checkpoint is None or checkpoint['height'] >= first:
-        checkpoint = trust.checkpoint_at({'height': 0, 'id': trust.hash, 'time': trust.genesis['time']})
-    position = {'from': first, 'number': 1, 'next': {'height': first, 'index': 0}}
-    subject = {'namespace': '', 'namespaces': namespace} if isinstance(namespace, list) else {'namespace': namespace}
-    return {'type': 'diseq/1/cursor', **subject, **position, 'checkpoint': checkpoint}
+# --- consumer --------------------------------------------------------------------------------------------------------
+# The consumer (docs/protocol.md, section 10).
 
 
 def time_of(since) -> int:
@@ -2150,55 +2187,6 @@ def time_of(since) -> int:
     if type(since) is int and (since == 0 or 10**12 <= since < 10**13):
         return since
     raise ValueError('since: expected a time with a time zone, or milliseconds since the Unix epoch')
-
-
-def demand_cursor(trust, namespace, cursor):
-    names = ['type', 'namespace', 'from', 'number', 'next', 'checkpoint'] + ['pin'] * has(cursor, 'pin')
-    kind, name, first, number, following, own, *pin = fields(cursor, names + ['namespaces'] * has(cursor, 'namespaces'))[: len(names)]
-    demand(name == '' or 'namespaces' not in cursor, 'malformed', 'it has both a namespace and a selection')
-    demand(kind == 'diseq/1/cursor', 'other-type')
-    anchor = trust.with_checkpoint(own).checkpoint
-    first, number, height, _ = (integer_of(each, MAX_INTEGER) for each in [first, number, *fields(following, ['height', 'index'])])
-    demand(1 <= first <= height and number >= 1 and anchor['height'] < height, 'malformed', 'its position was changed')
-    demand_subject(subject_in(cursor), namespace)
-    for pin_height, pin_id in (fields(each, ['height', 'id']) for each in pin):
-        integer_of(pin_height, MAX_INTEGER)
-        hex_of(pin_id, 32)
-
-
-def with_pin(cursor: dict, *pins) -> dict:
-    """The cursor with the highest pin. It is left out once the anchor has reached it: release 0.3.0 refuses the field."""
-    pin = max(filter(None, [cursor.get('pin'), *pins]), key=lambda each: each['height'], default=None)
-    bare = {name: value for name, value in cursor.items() if name != 'pin'}
-    return {**bare, 'pin': pin} if pin and pin['height'] > cursor['checkpoint']['height'] else bare
-
-
-def pins_of(cursor: dict, given) -> list:
-    """The cursor's pin and the trusted checkpoint, ascending. `given` is the trust of that checkpoint, or None."""
-    pins = [Pin(given.checkpoint['height'], given.checkpoint['id'], 'the checkpoint')] if given else []
-    if 'pin' in cursor:
-        pins.append(Pin(cursor['pin']['height'], bytes.fromhex(cursor['pin']['id']), "the cursor's pin", True))
-    return sorted(pins)
-
-
-def known_block(cursor: dict, given) -> Pin:
-    """The highest block that the cursor or the trusted checkpoint shows to be final."""
-    # Until the first message, `next` may be a start that is still in the future.
-    read = 0 if cursor['number'] == 1 else cursor['next']['height'] - (cursor['next']['index'] == 0)
-    own = max(read, cursor['checkpoint']['height'], cursor.get('pin', {}).get('height', 0))
-    trusted = given.checkpoint['height'] if given else 0
-    return Pin(own, None, 'the cursor') if own > trusted else Pin(trusted, None, 'the checkpoint')
-
-
-def demand_consistent(cursor: dict, anchor: Trust, given: Trust) -> None:
-    """What can be compared offline between a cursor, whose trust is `anchor`, and the trusted checkpoint."""
-    trusted = given.checkpoint
-    for block in filter(None, [cursor['checkpoint'], cursor.get('pin')]):
-        is_same = block['height'] != trusted['height'] or block['id'] == trusted['id'].hex()
-        demand(is_same, 'other-history', "its block is not the checkpoint's")
-    if trusted['height'] < anchor.checkpoint['height'] and anchor.newest.hash != given.newest.hash:
-        why = 'its block is from validators that the checkpoint has replaced'
-        demand(anchor.newest.number > given.newest.number, 'other-history', why)
 
 
 async def tied_page(attempt: Attempt, anchor: Trust, namespace: str, start: int, last, pins: list, paging: Paging):
@@ -2377,19 +2365,6 @@ def consume(trust, nodes, namespace=None, cursor=None, first=1, last=math.inf, s
         yield from consumer.items(page)
 
 
-def once_a_minute(report):
-    """An `on_failure` that reports a node's failure at most once a minute, and a permanent one only once."""
-    quiet_until = {}
-
-    def on_failure(url: str, refusal: Refused) -> None:
-        key = url, refusal.args[0], is_permanent(refusal)
-        if monotonic() >= quiet_until.get(key, -math.inf):
-            quiet_until[key] = math.inf if is_permanent(refusal) else monotonic() + 60
-            report(url, refusal)
-
-    return on_failure
-
-
 def items_of(page, cursor, senders):
     """The items of a page that follow the cursor. The page may begin earlier."""
     trust, unread = page.trust, (cursor['next']['height'], cursor['next']['index'])
@@ -2421,62 +2396,133 @@ def items_of(page, cursor, senders):
     yield {'kind': 'progress', 'height': height, 'time': time, **lag, 'cursor': with_pin(cursor)}
 
 
-def height_or_latest(text: str):
-    return text if text == 'latest' else int(text)
+# --- files -----------------------------------------------------------------------------------------------------------
+# Text files.
 
 
-def time_option(text: str) -> int:
+@contextmanager
+def open_text(path):
+    """Reads UTF-8, or UTF-16 with a byte-order mark as PowerShell writes it."""
+    with open(path, 'rb') as file, naming(path):
+        is_utf16 = file.peek(2)[:2] in (b'\xff\xfe', b'\xfe\xff')
+        try:
+            yield io.TextIOWrapper(file, 'utf-16' if is_utf16 else 'utf-8-sig')
+        except UnicodeError:
+            raise Refused('malformed', 'not a text file') from None
+
+
+def read_file(path, parse):
+    with open_text(path) as file:
+        return parse(file.read())
+
+
+def text_of(path):
+    return read_file(path, str)
+
+
+# --- options ---------------------------------------------------------------------------------------------------------
+# Command-line options that several commands have.
+
+
+def parser_of(command: str, description: str) -> argparse.ArgumentParser:
+    """A parser whose result has `notes` of the options whose value has replaced an earlier one."""
+    given = {}
+
+    class Store(argparse.Action):
+        def __call__(self, parser, options, value, flag=None) -> None:
+            if given.get(self.dest, value) != value:
+                options.notes.append('diseq-verify: %s is given more than once; the last value is used' % flag)
+            given[self.dest] = value
+            setattr(options, self.dest, value)
+
+    parser = argparse.ArgumentParser(prog='diseq-verify ' + command, description=description)
+    parser.register('action', None, Store)
+    parser.set_defaults(notes=[])
+    return parser
+
+
+def demand_file_names(options, *names):
+    """An unset shell variable must not switch a check off."""
+    for name in names:
+        demand(getattr(options, name) != '', 'malformed', '--%s: expected a file name' % name.replace('_', '-'))
+
+
+def add_subject_options(parser, description: str) -> None:
+    parser.add_argument('--namespace', action='append', default=[], metavar='NAME', help=description + '; if repeated, the same as --namespaces')
+    parser.add_argument('--namespaces', action='append', default=[], metavar='PATTERN', help='a name, in which a final "*" matches any rest; repeat it for several')
+
+
+def subject_options(parser, options) -> dict:
+    """A --namespace on its own is a name even if it ends in `*`, because names may."""
+    if not options.namespace and not options.namespaces:
+        parser.error('the following arguments are required: --namespace or --namespaces')
+    if not options.namespaces and len(set(options.namespace)) == 1:
+        return {'namespace': options.namespace[0]}
     try:
-        return time_of(int(text) if text.isdigit() else datetime.fromisoformat(re.sub('[Zz]$', '+00:00', text)))
-    except ValueError:
-        raise argparse.ArgumentTypeError('expected a time such as 2030-01-31T12:00:00Z, or milliseconds since the Unix epoch') from None
+        return {'namespaces': selection_of(options.namespace + options.namespaces)}
+    except Refused as refusal:
+        parser.error('--namespaces: %s' % refusal.args[1])
 
 
-def run_follow(arguments):
-    description = 'Prints the items of a namespace as JSON, like "diseq follow --light --items", verified and without gaps.'
-    parser = parser_of('follow', description)
+# --- audit_command ---------------------------------------------------------------------------------------------------
+# `diseq-verify audit`.
+
+
+def run_audit(arguments):
+    parser = parser_of('audit', Audit.__doc__.replace('Follows', 'Checks'))
+    parser.add_argument('exports', nargs='+', metavar='EXPORT', help='files with one proof per line, oldest first')
     parser.add_argument('--genesis', required=True, metavar='FILE', help='the genesis file, from a trusted source')
-    add_subject_options(parser, 'the namespace to read')
-    parser.add_argument('--node', required=True, action='append', metavar='URL', help='repeat it to fail over between nodes')
-    tokens = 'lines of "URL TOKEN", reread after a rotation (DISEQ_TOKEN_FILE); or set DISEQ_TOKEN for one node'
-    parser.add_argument('--token-file', default=os.environ.get('DISEQ_TOKEN_FILE') or None, metavar='FILE', help=tokens)
-    parser.add_argument('--cursor', metavar='FILE', help='resume from this file if it exists, and update it after each page')
-    parser.add_argument('--senders', metavar='FILE', help='skip the messages of all other senders')
-    parser.add_argument('--checkpoint', metavar='FILE', help='a block to trust ("diseq checkpoint")')
-    parser.add_argument('--from', dest='first', type=height_or_latest, default=1, metavar='HEIGHT', help='without a cursor: the first block, or after the "latest"')
-    parser.add_argument('--since', type=time_option, metavar='TIME', help='without a cursor: start at this time, such as 2030-01-31T12:00:00Z')
-    parser.add_argument('--to', dest='last', type=height_or_latest, default=math.inf, metavar='HEIGHT', help='stop after this block, or "latest"')
+    add_subject_options(parser, 'the namespace that the export must be of')
+    parser.add_argument('--senders', metavar='FILE', help='list only these senders: a public key and a name per line')
+    parser.add_argument('--checkpoint', metavar='FILE', help='a block that the export must contain ("diseq checkpoint")')
+    parser.add_argument('--from', dest='first', type=int, default=1, metavar='HEIGHT', help='its first block (default: 1)')
+    parser.add_argument('--json', action='store_true', help='print a line of JSON per entry, with the content in hex')
     options = parser.parse_args(arguments)
-    for note in options.notes:
-        print(note, file=sys.stderr)
-    subject = subject_options(parser, options)
-    demand_file_names(options, 'genesis', 'cursor', 'senders', 'checkpoint', 'token_file')
-
-    @once_a_minute
-    def report(url, refusal):
-        print('diseq-verify: %s' % ': '.join(part for part in [url, *refusal.args] if part), file=sys.stderr)
-
-    def read_object(text):
-        value = parse_json(text)
-        demand(isinstance(value, dict), 'malformed', 'expected an object')
-        return value
-
+    subject = subject_of(**subject_options(parser, options))
+    demand_file_names(options, 'genesis', 'senders', 'checkpoint')
     trust = read_file(options.genesis, read_genesis)
     senders = options.senders and read_file(options.senders, read_senders)
-    checkpoint = options.checkpoint and read_file(options.checkpoint, read_object)
-    nodes = nodes_with_tokens(options.node, os.environ.get('DISEQ_TOKEN', ''), options.token_file)
-    with ExitStack() as stack:
-        file = options.cursor and stack.enter_context(CursorFile(options.cursor))
-        cursor = read_file(options.cursor, read_object) if file and os.path.lexists(options.cursor) else None
-        start = '\n' if ends_within_line(1) else ''
-        arguments = cursor, options.first, options.last, senders, checkpoint, report, options.since
-        for item in consume(trust, nodes, subject.get('namespace'), *arguments, namespaces=subject.get('namespaces')):
-            write_whole(1, start + json.dumps(item, separators=(',', ':'), default=base64_text) + '\n')
-            if start:
-                print('diseq-verify: standard output ended with an incomplete line, which is left in place', file=sys.stderr)
-            start = ''
-            if file and item['kind'] == 'progress':
-                file.save(item['cursor'])
+    checkpoint = options.checkpoint and read_file(options.checkpoint, lambda text: read_checkpoint(trust, text))
+    audit = Audit(trust, subject, options.first, checkpoint, senders)
+    for path in options.exports:
+        with open_text(path) as file:
+            for number, line in enumerate(file, 1):
+                if line.strip():
+                    with naming('line %d' % number):
+                        audit.add(line)
+    audit.finish()
+
+    for each in audit.entries:
+        name = each.get('senderName') or each['sender'] or '(%s)' % SKIP_WORDS[each['reason']].replace('with a ', '')
+        namespace = ' [%s]' % printable(each['namespace']) if 'namespace' in each else ''
+        columns = (time_text(each['time']), each['height'], each['index'], namespace, printable(name), content_text(each['content']))
+        print(json.dumps(each) if options.json else '%s  %d/%d%s  %s  %s' % columns)
+    notes = ['OK: nothing is missing from block %d to block %d (%s). Entries: %d.'
+             % (audit.first, audit.last['height'], time_text(audit.last['time']), len(audit.entries))]  # fmt: skip
+    if audit.reasons:
+        notes.append(('Skipped %s.' if senders else 'No sender for %s.') % count_text(audit.reasons))
+    if not checkpoint:
+        notes.append('Later blocks may exist: pass --checkpoint to detect a truncated export.')
+        notes.append('Without a checkpoint, this assumes that no quorum of present or former validators signed another history.')
+    elif audit.last['height'] > checkpoint['height']:
+        notes.append('The blocks after the checkpoint, block %d, rest on the signatures of the validators since.' % checkpoint['height'])
+    sys.stdout.flush()
+    print('\n'.join(options.notes + notes), file=sys.stderr)
+
+
+def time_text(ms):
+    return (datetime(1970, 1, 1) + timedelta(milliseconds=ms)).isoformat(' ', 'milliseconds') + 'Z'
+
+
+def content_text(digits):
+    try:
+        return quoted(bytes.fromhex(digits).decode())
+    except UnicodeDecodeError:
+        return '0x' + digits
+
+
+# --- follow_output ---------------------------------------------------------------------------------------------------
+# The output and the cursor file of `diseq-verify follow`.
 
 
 def ends_within_line(output: int) -> bool:
@@ -2550,78 +2596,128 @@ class CursorFile:
         os.replace(self.path + '.new', self.path)
 
 
-# --- Files and the command line -----------------------------------------------------------------------------------
+# --- tokens ----------------------------------------------------------------------------------------------------------
+# Token files.
 
 
-@contextmanager
-def naming(place):
-    """Adds a file or line to the refusals of the enclosed code."""
+def address_of(url: str) -> tuple:
+    """Equal for all spellings of a URL."""
+    with suppress(ValueError):
+        parts = urlsplit(url)
+        if parts.scheme in ('http', 'https') and parts.hostname:
+            return parts.scheme, parts.hostname, parts.port or (80 if parts.scheme == 'http' else 443), parts.path.rstrip('/')
+    raise Refused('malformed', 'expected a URL such as http://127.0.0.1:8080')
+
+
+def unquoted_word(text: str) -> str:
+    return text.strip().strip('"\'“”‘’')
+
+
+def read_tokens(text: str) -> dict:
+    """The tokens of a token file by address. One that is alone on its line has the key None."""
+    tokens = {}
+    for number, line in enumerate(text.split('\n'), 1):
+        words = [unquoted_word(word) for word in re.sub(r'(^|\s)#.*', '', line).split()]
+        if not words:
+            continue
+        with naming('line %d' % number):
+            is_pair = len(words) <= 2 and re.fullmatch('(?!https?://)[!-~]+', words[-1], re.I)
+            demand(is_pair, 'malformed', 'expected a URL such as http://127.0.0.1:8080, then its token')
+            address = address_of(words[0]) if len(words) == 2 else None
+            demand(tokens.setdefault(address, words[-1]) == words[-1], 'malformed', 'a second token for the same node')
+    demand(tokens, 'malformed', 'it contains no token')
+    return tokens
+
+
+def nodes_with_tokens(urls: list, token: str = '', token_file=None, make=Node) -> list:
+    """Nodes with their lines of a token file, which they reread after a rotation. `token` is for a single node."""
+    addresses = [address_of(Node(url).url) for url in urls]
+    path = token_file and os.path.abspath(token_file)
+
+    def token_of(address: tuple, tokens: dict) -> str:
+        single = tokens.get(None, unquoted_word(token))
+        # Every node that receives a token could use it at the others.
+        why = 'with several nodes, each token needs a line "URL TOKEN" in a token file'
+        demand(address in tokens or not single or len(set(addresses)) == 1, 'malformed', why)
+        return tokens.get(address, single)
+
+    def reread(address: tuple):
+        # A file that is being replaced may be missing, empty or incomplete.
+        with suppress(OSError, Refused):
+            return token_of(address, read_file(path, read_tokens))
+
+    tokens = read_file(token_file, read_tokens) if path else {}
+    nodes = [make(url, token_of(address, tokens)) for url, address in zip(urls, addresses)]
+    for node, address in zip(nodes, addresses):
+        # A pipe can be read only once.
+        node.reread_token = path and os.path.isfile(path) and partial(reread, address)
+    return nodes
+
+
+# --- follow_command --------------------------------------------------------------------------------------------------
+# `diseq-verify follow`.
+
+
+def height_or_latest(text: str):
+    return text if text == 'latest' else int(text)
+
+
+def time_option(text: str) -> int:
     try:
-        yield
-    except Refused as refusal:
-        refusal.places = [place, *getattr(refusal, 'places', [])]
-        raise
+        return time_of(int(text) if text.isdigit() else datetime.fromisoformat(re.sub('[Zz]$', '+00:00', text)))
+    except ValueError:
+        raise argparse.ArgumentTypeError('expected a time such as 2030-01-31T12:00:00Z, or milliseconds since the Unix epoch') from None
 
 
-@contextmanager
-def open_text(path):
-    """Reads UTF-8, or UTF-16 with a byte-order mark as PowerShell writes it."""
-    with open(path, 'rb') as file, naming(path):
-        is_utf16 = file.peek(2)[:2] in (b'\xff\xfe', b'\xfe\xff')
-        try:
-            yield io.TextIOWrapper(file, 'utf-16' if is_utf16 else 'utf-8-sig')
-        except UnicodeError:
-            raise Refused('malformed', 'not a text file') from None
+def run_follow(arguments):
+    description = 'Prints the items of a namespace as JSON, like "diseq follow --light --items", verified and without gaps.'
+    parser = parser_of('follow', description)
+    parser.add_argument('--genesis', required=True, metavar='FILE', help='the genesis file, from a trusted source')
+    add_subject_options(parser, 'the namespace to read')
+    parser.add_argument('--node', required=True, action='append', metavar='URL', help='repeat it to fail over between nodes')
+    tokens = 'lines of "URL TOKEN", reread after a rotation (DISEQ_TOKEN_FILE); or set DISEQ_TOKEN for one node'
+    parser.add_argument('--token-file', default=os.environ.get('DISEQ_TOKEN_FILE') or None, metavar='FILE', help=tokens)
+    parser.add_argument('--cursor', metavar='FILE', help='resume from this file if it exists, and update it after each page')
+    parser.add_argument('--senders', metavar='FILE', help='skip the messages of all other senders')
+    parser.add_argument('--checkpoint', metavar='FILE', help='a block to trust ("diseq checkpoint")')
+    parser.add_argument('--from', dest='first', type=height_or_latest, default=1, metavar='HEIGHT', help='without a cursor: the first block, or after the "latest"')
+    parser.add_argument('--since', type=time_option, metavar='TIME', help='without a cursor: start at this time, such as 2030-01-31T12:00:00Z')
+    parser.add_argument('--to', dest='last', type=height_or_latest, default=math.inf, metavar='HEIGHT', help='stop after this block, or "latest"')
+    options = parser.parse_args(arguments)
+    for note in options.notes:
+        print(note, file=sys.stderr)
+    subject = subject_options(parser, options)
+    demand_file_names(options, 'genesis', 'cursor', 'senders', 'checkpoint', 'token_file')
+
+    @once_a_minute
+    def report(url, refusal):
+        print('diseq-verify: %s' % ': '.join(part for part in [url, *refusal.args] if part), file=sys.stderr)
+
+    def read_object(text):
+        value = parse_json(text)
+        demand(isinstance(value, dict), 'malformed', 'expected an object')
+        return value
+
+    trust = read_file(options.genesis, read_genesis)
+    senders = options.senders and read_file(options.senders, read_senders)
+    checkpoint = options.checkpoint and read_file(options.checkpoint, read_object)
+    nodes = nodes_with_tokens(options.node, os.environ.get('DISEQ_TOKEN', ''), options.token_file)
+    with ExitStack() as stack:
+        file = options.cursor and stack.enter_context(CursorFile(options.cursor))
+        cursor = read_file(options.cursor, read_object) if file and os.path.lexists(options.cursor) else None
+        start = '\n' if ends_within_line(1) else ''
+        arguments = cursor, options.first, options.last, senders, checkpoint, report, options.since
+        for item in consume(trust, nodes, subject.get('namespace'), *arguments, namespaces=subject.get('namespaces')):
+            write_whole(1, start + json.dumps(item, separators=(',', ':'), default=base64_text) + '\n')
+            if start:
+                print('diseq-verify: standard output ended with an incomplete line, which is left in place', file=sys.stderr)
+            start = ''
+            if file and item['kind'] == 'progress':
+                file.save(item['cursor'])
 
 
-def parser_of(command: str, description: str) -> argparse.ArgumentParser:
-    """A parser whose result has `notes` of the options whose value has replaced an earlier one."""
-    given = {}
-
-    class Store(argparse.Action):
-        def __call__(self, parser, options, value, flag=None) -> None:
-            if given.get(self.dest, value) != value:
-                options.notes.append('diseq-verify: %s is given more than once; the last value is used' % flag)
-            given[self.dest] = value
-            setattr(options, self.dest, value)
-
-    parser = argparse.ArgumentParser(prog='diseq-verify ' + command, description=description)
-    parser.register('action', None, Store)
-    parser.set_defaults(notes=[])
-    return parser
-
-
-def demand_file_names(options, *names):
-    """An unset shell variable must not switch a check off."""
-    for name in names:
-        demand(getattr(options, name) != '', 'malformed', '--%s: expected a file name' % name.replace('_', '-'))
-
-
-def read_file(path, parse):
-    with open_text(path) as file:
-        return parse(file.read())
-
-
-def text_of(path):
-    return read_file(path, str)
-
-
-def read_genesis(text):
-    try:
-        return Trust(parse_json(text))
-    except Refused as refusal:
-        details = [*getattr(refusal, 'places', []), *refusal.args[1:]]
-        raise Refused(refusal.args[0], 'not a valid genesis file', *details) from None
-
-
-def is_checkpoint(value):
-    return isinstance(value, dict) and value.get('type') == 'diseq/1/checkpoint'
-
-
-def read_checkpoint(trust, text):
-    checkpoint = parse_json(text)
-    demand(is_checkpoint(checkpoint), 'other-type', 'expected the output of "diseq checkpoint"')
-    return trust.with_checkpoint(checkpoint).checkpoint
+# --- main ------------------------------------------------------------------------------------------------------------
+# The command line.
 
 
 def run_verify(genesis, *paths):

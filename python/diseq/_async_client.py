@@ -12,8 +12,6 @@ from datetime import datetime
 from functools import cache, partial
 from typing import Any, Literal
 
-import diseq_verify
-
 from ._errors import reading_arguments, waiting
 from ._failover import POLL_SECONDS, Failover
 from ._items import Cursor, Item
@@ -27,6 +25,8 @@ from ._session import Session
 from ._signing import Sender
 from ._submission import Stream, Submission
 from ._tasks import require_timeout
+from ._verifier.tasks import stop
+from ._verifier.tokens import nodes_with_tokens
 from ._verify import Trust
 
 # How long a call computes before it lets the event loop's other tasks run.
@@ -72,9 +72,9 @@ class AsyncClient:
         make = partial(Node, timeout=timeout, tls=cache(lambda: ssl_context or ssl.create_default_context()))
         with reading_arguments():
             self._nodes: list[Node] = (
-                [diseq_verify.nodes_with_tokens([url], nodes[url] or '', None, make)[0] for url in urls]
+                [nodes_with_tokens([url], nodes[url] or '', None, make)[0] for url in urls]
                 if isinstance(nodes, Mapping)
-                else diseq_verify.nodes_with_tokens(urls, token or '', token_file and os.fspath(token_file), make)
+                else nodes_with_tokens(urls, token or '', token_file and os.fspath(token_file), make)
             )
         genesis_hash = trust.genesis_hash if trust else None
         self._failover = Failover(self._nodes, busy_timeout=busy_timeout, genesis_hash=genesis_hash)
@@ -285,4 +285,4 @@ async def _feed_async(outbox: Outbox, stream: Stream, messages: AsyncIterable[Me
         if not stream.has_ended:
             task.result()
     finally:
-        await diseq_verify.stop([task])
+        await stop([task])

@@ -13,7 +13,7 @@ from typing import Any
 import aiohttp
 from aiohttp.abc import AbstractResolver, ResolveResult
 
-from diseq_verify import in_thread, stop
+from ._verifier.tasks import in_thread, stop
 
 # Servers close idle connections after a few seconds, and a request that meets the close fails.
 _IDLE_SECONDS = 1

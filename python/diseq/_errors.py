@@ -5,9 +5,8 @@ import socket
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 
-from diseq_verify import Refused
-
 from ._messages import Message, Sent
+from ._verifier.refusals import Refused
 
 
 class Error(Exception):

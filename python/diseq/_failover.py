@@ -10,12 +10,13 @@ from dataclasses import dataclass
 from enum import IntEnum
 from typing import Any, TypeGuard, TypeVar
 
-from diseq_verify import Response, printable, stop
-
 from ._background import log
 from ._errors import BusyError, DeniedError, Error, RefusedError, UnavailableError, VerificationError
 from ._node import Node, Request
 from ._tasks import Sharing
+from ._verifier.refusals import printable
+from ._verifier.responses import Response
+from ._verifier.tasks import stop
 
 T = TypeVar('T')
 

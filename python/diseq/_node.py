@@ -20,11 +20,12 @@ import aiohttp
 from aiohttp.http import HttpProcessingError
 from yarl import URL
 
-import diseq_verify
-from diseq_verify import Misconfigured, Refused, Response
-
 from ._connections import Connections
 from ._errors import BusyError, DeniedError, Error, RefusedError, UnavailableError
+from ._verifier.node import Node as VerifierNode
+from ._verifier.refusals import Refused, printable
+from ._verifier.responses import Body, Misconfigured, Response, is_not_there, is_permanent, unreachable
+from ._verifier.tasks import in_thread
 
 T = TypeVar('T')
 
@@ -56,7 +57,7 @@ class Request:
         return float(self.query.get('waitMs', 0)) / 1_000
 
 
-class Node(diseq_verify.Node):
+class Node(VerifierNode):
     """The verifier's node, with POST, persistent connections and TLS settings."""
 
     def __init__(self, url: str, token: str, *, timeout: float, tls: Callable[[], ssl.SSLContext]) -> None:
@@ -79,7 +80,7 @@ class Node(diseq_verify.Node):
             with _turn_of_process.setdefault(os.getpid(), threading.Lock()):
                 return work(*arguments)
 
-        return work(*arguments) if size <= _MAX_INLINE_BYTES else await diseq_verify.in_thread(in_turn)
+        return work(*arguments) if size <= _MAX_INLINE_BYTES else await in_thread(in_turn)
 
     async def respond(self, request: Request) -> Response:
         """Any HTTP response. Raises UnavailableError."""
@@ -88,7 +89,7 @@ class Node(diseq_verify.Node):
         except Refused as refusal:
             reason, detail = refusal.args
             error = UnavailableError(f'{self.url} is unavailable: {detail}', code=reason, node=self.url)
-            error._is_permanent = diseq_verify.is_permanent(refusal)
+            error._is_permanent = is_permanent(refusal)
             error._is_undelivered = isinstance(refusal.__cause__, aiohttp.ClientConnectorError)
             raise error from refusal.__cause__
 
@@ -142,7 +143,7 @@ class Node(diseq_verify.Node):
             raise Refused('unreachable', 'timed out') from error
         except (OSError, aiohttp.ClientError, HttpProcessingError, UnicodeError, zlib.error) as error:
             cause = error.__cause__ if isinstance(error.__cause__, ssl.SSLError) else error
-            raise diseq_verify.unreachable(cause) from error
+            raise unreachable(cause) from error
 
     def _error_of(self, request: Request, response: Response, problem: dict[str, Any]) -> Error:
         status = response.status
@@ -150,13 +151,13 @@ class Node(diseq_verify.Node):
             error = self.bad_reply(_redirection_of(response))
             error._is_permanent = True
             return error
-        if status == 404 and not diseq_verify.is_not_there(response.body):
+        if status == 404 and not is_not_there(response.body):
             causes = 'it is not a DISEQ node, runs another version, or is behind a misconfigured proxy'
             return self.bad_reply(f'has no route /v1/{request.path}: {causes}')
         kind: type[Error] = UnavailableError if status >= 500 or status == 408 else RefusedError
         kind = {401: DeniedError, 403: DeniedError, 429: BusyError, 503: BusyError}.get(status, kind)
         code = str(problem.get('type', '')).removeprefix('urn:diseq:problem:')
-        detail = diseq_verify.printable(str(problem.get('detail') or f'HTTP {status}')) + self.token_hint(status)
+        detail = printable(str(problem.get('detail') or f'HTTP {status}')) + self.token_hint(status)
         error = kind(f'{self.url} responded: {detail}', code=code, node=self.url, status=status)
         error._is_permanent = isinstance(error, DeniedError)
         if isinstance(error, BusyError):
@@ -165,7 +166,7 @@ class Node(diseq_verify.Node):
 
 
 async def _read(reply: aiohttp.ClientResponse, attempt: Any) -> Response:
-    body = diseq_verify.Body(reply.status, reply.headers, attempt)
+    body = Body(reply.status, reply.headers, attempt)
     try:
         while part := await reply.content.readany():
             body.add(part)
@@ -182,7 +183,7 @@ async def _in_parts(body: bytes) -> AsyncIterator[bytes]:
 
 
 def _redirection_of(response: Response) -> str:
-    location = diseq_verify.printable(response.headers.get('location', 'another address'))
+    location = printable(response.headers.get('location', 'another address'))
     return f'redirects to {location}: use that address'
 
 

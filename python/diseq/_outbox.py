@@ -7,14 +7,13 @@ from collections.abc import Iterable
 from dataclasses import dataclass
 from itertools import takewhile
 
-from diseq_verify import stop
-
 from ._errors import Error, RefusedError, UnavailableError, aborted, copy_of, timed_out
 from ._failover import POLL_SECONDS, Failover, RoundError
 from ._messages import Message, Room, Sent, size_of
 from ._node import Node
 from ._order import Order, OtherNodeError
 from ._submission import Stream, Submission
+from ._verifier.tasks import stop
 
 # How long a source has to fill a request.
 LINGER_SECONDS = 0.1

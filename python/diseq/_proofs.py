@@ -4,13 +4,13 @@ import math
 import time
 from typing import Any
 
-import diseq_verify
-
 from ._errors import VerificationError, checking
 from ._failover import Failover
 from ._messages import Position
 from ._node import Node, Request
 from ._tasks import Sharing
+from ._verifier.proofs import verify
+from ._verifier.refusals import demand
 from ._verify import Trust, text_of
 
 # Half of the window in which a signed message counts.
@@ -69,6 +69,6 @@ class Proofs:
         """A node's proof, and what it proves."""
         proof = await self._failover.call(node, request)
         with checking(node.url):
-            diseq_verify.demand(proof.get('type') == f'diseq/1/{kind}', 'other-type')
+            demand(proof.get('type') == f'diseq/1/{kind}', 'other-type')
             text = text_of(proof)
-            return proof, await node.compute(len(text), diseq_verify.verify, self.trust._anchor, text)
+            return proof, await node.compute(len(text), verify, self.trust._anchor, text)

@@ -8,14 +8,18 @@ from datetime import datetime
 from functools import partial
 from typing import Any, Literal
 
-import diseq_verify
-
 from ._background import log
 from ._errors import AbortedError, aborted, checking, reading_arguments, sentence_of
 from ._items import Cursor, Item, item_of
 from ._messages import require_namespace
 from ._node import Node
 from ._tasks import Calls
+from ._verifier.consumer import Consumer, time_of
+from ._verifier.failover import once_a_minute
+from ._verifier.files import read_file
+from ._verifier.refusals import Refused
+from ._verifier.senders import read_senders
+from ._verifier.subjects import subject_of as canonical_subject
 from ._verify import Trust
 
 
@@ -26,7 +30,7 @@ def subject_of(namespace: str | None, namespaces: Sequence[str] | None) -> str |
     elif isinstance(namespaces, str | bytes):
         raise TypeError(f'namespaces: expected a list of names, got {type(namespaces).__name__}')
     with reading_arguments():
-        subject: str | list[str] = diseq_verify.subject_of(namespace, None if namespaces is None else list(namespaces))
+        subject: str | list[str] = canonical_subject(namespace, None if namespaces is None else list(namespaces))
     return subject
 
 
@@ -48,14 +52,14 @@ class Reading:
         is_first_valid = first == 'latest' or (isinstance(first, int) and first >= 0)
         if not is_first_valid or not (last in (None, 'latest') or isinstance(last, int)):
             raise ValueError("first and last: expected block heights, or 'latest'")
-        since = diseq_verify.time_of(since or 0)
+        since = time_of(since or 0)
         if not isinstance(cursor, dict | None):
             raise TypeError(f"cursor: expected an item's cursor, got {type(cursor).__name__}; JSON needs json.loads")
         with reading_arguments():
-            listed = None if senders is None else diseq_verify.read_file(os.fspath(senders), diseq_verify.read_senders)
+            listed = None if senders is None else read_file(os.fspath(senders), read_senders)
         arguments = cursor, first, math.inf if last is None else last, listed, trust._checkpoint
-        warn = diseq_verify.once_a_minute(_warn)
-        self._start = partial(diseq_verify.Consumer, trust._genesis, nodes, subject, *arguments, warn, since)
+        warn = once_a_minute(_warn)
+        self._start = partial(Consumer, trust._genesis, nodes, subject, *arguments, warn, since)
         self._consumer: Any = None
         self._is_endless, self._close_count, self._closes_before = last is None, close_count, close_count()
 
@@ -89,5 +93,5 @@ class Reading:
         return is_closed
 
 
-def _warn(url: str, refusal: diseq_verify.Refused) -> None:
+def _warn(url: str, refusal: Refused) -> None:
     log(logging.WARNING, f'{url}: {sentence_of(refusal, *refusal.args)}')

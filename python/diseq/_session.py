@@ -5,8 +5,6 @@ import itertools
 import time
 from typing import Any
 
-from diseq_verify import printable
-
 from ._errors import NotSequencedError, WaitTimeoutError
 from ._failover import POLL_SECONDS, Failover
 from ._messages import Position
@@ -15,6 +13,7 @@ from ._order import Order
 from ._outbox import Outbox
 from ._states import OPEN_STATES, OVERDUE_SECONDS, Lookups, States
 from ._tasks import Calls
+from ._verifier.refusals import printable
 
 
 class Session:

@@ -6,9 +6,8 @@ from collections.abc import Callable, Coroutine, Hashable
 from dataclasses import dataclass
 from typing import Any, TypeVar
 
-from diseq_verify import stop
-
 from ._errors import Error, aborted, copy_of, timed_out
+from ._verifier.tasks import stop
 
 T = TypeVar('T')
 

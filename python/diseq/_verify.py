@@ -1,13 +1,16 @@
-"""Offline verification, by the rules of diseq_verify."""
+"""Offline verification, by the rules of the verifier."""
 
 import json
 import os
 from collections.abc import Mapping
 from typing import Any
 
-import diseq_verify
-
 from ._errors import checking, reading_arguments
+from ._verifier.files import text_of as text_of_file
+from ._verifier.proofs import verify
+from ._verifier.refusals import naming
+from ._verifier.strict_json import parse_json
+from ._verifier.trust import read_genesis
 
 Json = str | bytes | os.PathLike[str] | Mapping[str, Any]
 """A JSON object: parsed, as text, or the path of its file."""
@@ -20,7 +23,7 @@ def text_of(source: Json) -> str:
         return source.decode(json.detect_encoding(source), errors='replace')
     if isinstance(source, str) and source.lstrip('\ufeff \t\r\n').startswith('{'):
         return source
-    return str(diseq_verify.text_of(os.fspath(source)))
+    return str(text_of_file(os.fspath(source)))
 
 
 class Trust:
@@ -31,11 +34,11 @@ class Trust:
 
     def __init__(self, genesis: Json, checkpoint: Json | None = None) -> None:
         with reading_arguments():
-            self._genesis = self._anchor = diseq_verify.read_genesis(text_of(genesis))
+            self._genesis = self._anchor = read_genesis(text_of(genesis))
             self._checkpoint = None
             if checkpoint is not None:
-                with diseq_verify.naming('checkpoint'):
-                    self._checkpoint = diseq_verify.parse_json(text_of(checkpoint))
+                with naming('checkpoint'):
+                    self._checkpoint = parse_json(text_of(checkpoint))
                     self._anchor = self._genesis.with_checkpoint(self._checkpoint)
 
     @property
@@ -49,4 +52,4 @@ class Trust:
         A valid proof may be of anything, so compare the result with what you expect.
         """
         with checking():
-            return dict(diseq_verify.verify(self._anchor, text_of(proof)))
+            return dict(verify(self._anchor, text_of(proof)))

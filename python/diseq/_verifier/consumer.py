@@ -1,0 +1,236 @@
+"""The consumer (docs/protocol.md, section 10)."""
+
+import math
+import queue
+import threading
+from datetime import datetime, timedelta, timezone
+
+from .cursors import Pin, demand_consistent, demand_cursor, known_block, pins_of, start_cursor, with_pin
+from .failover import Failover
+from .latest import latest_height, watching_lag
+from .limits import POLL_SECONDS
+from .node import Node, Page, may_jump
+from .pacing import Attempt, Paging
+from .refusals import Refused, demand, naming, quoted
+from .senders import judge_sender, listed_verdict
+from .strict_json import namespace_of
+from .subjects import subject_of
+from .tasks import sleep
+from .trust import Trust
+
+
+def time_of(since) -> int:
+    """Milliseconds since the Unix epoch, from these or from a datetime with a time zone. Raises ValueError."""
+    if isinstance(since, datetime) and since.utcoffset() is not None:
+        return max(0, (since - datetime(1970, 1, 1, tzinfo=timezone.utc)) // timedelta(milliseconds=1))
+    # Anything else before 2001 or after 2286 is more likely seconds or a date.
+    if type(since) is int and (since == 0 or 10**12 <= since < 10**13):
+        return since
+    raise ValueError('since: expected a time with a time zone, or milliseconds since the Unix epoch')
+
+
+async def tied_page(attempt: Attempt, anchor: Trust, namespace: str, start: int, last, pins: list, paging: Paging):
+    """The node's next page, and the ends of the pages that link it to the pins; None if it lacks any of them. Former
+    validators could have signed the page, so it counts only with those links (N4)."""
+    stops = [pin.height for pin in pins if not pin.is_passable or may_jump(anchor, namespace)]
+    # Pages that are read twice must end at the same blocks both times.
+    page = await attempt.node.page(anchor, namespace, start, min([last, *stops]), attempt, None if pins else paging)
+    if page is None:
+        return None
+    later, ends = page, []
+    for pin in pins:
+        while later.blocks[-1].height < pin.height:
+            end = later.blocks[-1].header
+            after = later.trust.with_checkpoint(later.trust.checkpoint_at(end))
+            later = await attempt.node.page(after, namespace, end['height'] + 1, pin.height, attempt)
+            if later is None:
+                return None
+            ends.append(Pin(later.blocks[-1].height, later.blocks[-1].header['id'], pin.source))
+        header = next(each.header for each in reversed(later.blocks) if each.height == pin.height)
+        demand(header['id'] == pin.id, 'other-history', 'its blocks do not lead to %s' % pin.source)
+    return page, ends
+
+
+def copy_of(value):
+    """Of parsed JSON. It is several times faster than copy.deepcopy, and runs for every item."""
+    if isinstance(value, dict):
+        return {name: copy_of(each) if isinstance(each, (dict, list)) else each for name, each in value.items()}
+    return [copy_of(each) for each in value] if isinstance(value, list) else value
+
+
+class Consumer:
+    """Reads a namespace page by page: `next_page`, then all of its `items`. Nothing runs between these calls. The
+    arguments are those of `consume`, and `namespace` may be a list from `subject_of`."""
+
+    def __init__(self, trust, nodes, namespace, cursor, first, last, senders, checkpoint, on_failure, since=None) -> None:
+        demand(nodes, 'malformed', 'expected at least one node')
+        self.given = given = None if checkpoint is None else trust.with_checkpoint(checkpoint)
+        if not isinstance(namespace, list):
+            with naming('namespace'):
+                namespace_of(namespace)
+        # `begin` finds such a start, and moves the cursor there.
+        self.starts_latest, self.since = cursor is None and first == 'latest', time_of(since or 0) * (cursor is None)
+        cursor = start_cursor(trust, namespace, 1 if self.starts_latest else first, checkpoint) if cursor is None else cursor
+        with naming('cursor'):
+            demand_cursor(trust, namespace, cursor)
+            self.cursor, self.anchor = with_pin(cursor), trust.with_checkpoint(cursor['checkpoint'])
+            if given:
+                demand_consistent(self.cursor, self.anchor, given)
+        self.trust, self.namespace, self.last, self.senders = trust, namespace, last, senders
+        self.ends_latest, self.known = last == 'latest', known_block(self.cursor, given)
+        self.watched, self.failover, self.paging = watching_lag(trust, self.known), Failover(nodes, on_failure), Paging()
+        # The first page must lead through all pins. The ends of the pages in between are then trusted too, the nearest last.
+        self.start, self.pins, self.ahead = None, [], []
+        # A name may end in `*`, but one without messages was probably meant as a pattern.
+        self.may_be_mistaken = isinstance(namespace, str) and namespace.endswith('*') and cursor['number'] == 1
+        # The lag in the last progress item.
+        self.lag = None
+
+    def newest(self) -> Trust:
+        return self.given if self.given and self.given.checkpoint['height'] > self.anchor.checkpoint['height'] else self.anchor
+
+    async def latest(self) -> int:
+        return await latest_height(self.failover.nodes, self.newest(), self.namespace, self.known, self.failover.on_failure)
+
+    async def latest_once_reachable(self) -> int:
+        async def prove(attempt: Attempt) -> int:
+            return await attempt.node.proven_height(self.newest(), self.namespace, await attempt.node.report(self.trust))
+
+        while True:
+            # Waits and gives up by the rules for a page, so that one faulty node cannot stop the consumer.
+            await self.failover.first_answer(prove)
+            try:
+                return await self.latest()
+            except Refused as refusal:
+                self.failover.on_failure(refusal.places[-1], refusal)
+            await sleep(POLL_SECONDS)
+
+    async def find_start(self) -> None:
+        """Moves a new cursor past the latest block, or close to a time. `items` skips what is still too early."""
+        first = self.cursor['from']
+        if self.starts_latest:
+            first = 1 + (self.last if self.ends_latest else await self.latest_once_reachable())
+        trusted = self.given and self.given.checkpoint
+        is_before = trusted and (trusted['height'] < first or trusted['time'] < self.since)
+        # A later checkpoint is no anchor for the search, but the consumer links the result to it.
+        anchor, limit = (self.given, math.inf) if is_before else (self.anchor, trusted['height'] - 1 if trusted else math.inf)
+        found = await self.failover.first_answer(lambda each: each.node.anchor_before(anchor, self.namespace, first, self.since, limit))
+        checkpoint = found.checkpoint_at(found.checkpoint)
+        self.cursor = start_cursor(self.trust, self.namespace, max(first, checkpoint['height'] + 1), checkpoint)
+        self.anchor = self.trust.with_checkpoint(checkpoint)
+
+    async def begin(self) -> None:
+        if self.ends_latest:
+            self.last = await self.latest()
+        if self.starts_latest or self.since:
+            await self.find_start()
+        given, anchor, cursor, failover, newest = self.given, self.anchor, self.cursor, self.failover, self.newest()
+
+        async def ask_links(attempt: Attempt):
+            return await attempt.node.demand_links(given, anchor) or None
+
+        if given and given.checkpoint['height'] < anchor.checkpoint['height'] and cursor['next']['height'] <= self.last:
+            await failover.first_answer(self.watched(ask_links))
+        self.start = max(cursor['from'], anchor.checkpoint['height'] + 1)
+        if newest.checkpoint['height'] < self.start:
+            self.anchor = newest
+        self.pins = [pin for pin in pins_of(cursor, given) if pin.height >= self.start]
+
+    async def next_page(self):
+        """None after the last block. A page without blocks says that the consumer has caught up."""
+        if self.start is None:
+            await self.begin()
+        if self.cursor['next']['height'] > self.last:
+            return None
+
+        def ask(attempt: Attempt):
+            return tied_page(attempt, self.anchor, self.namespace, self.start, self.last, self.pins, self.paging)
+
+        page, ends = await self.failover.first_answer(self.watched(ask), self.lag != 0 and (Page(self.anchor, [], 0), []))
+        if self.may_be_mistaken and not any(block.messages for block in page.blocks):
+            why = '%s is read as a name, and has no messages so far; for a pattern, use "namespaces"' % quoted(self.namespace)
+            self.failover.on_failure(self.failover.nodes[self.failover.turn].url, Refused('no-pattern', why))
+        self.may_be_mistaken = False
+        if not page.blocks:
+            return page
+        self.ahead += reversed(ends)
+        self.pins = [self.ahead.pop()] if self.ahead else []
+        return page
+
+    def items(self, page: Page):
+        early = max((each.height for each in page.blocks if each.time < self.since), default=0)
+        if self.cursor['number'] == 1 and early >= self.cursor['from']:
+            self.cursor = {**self.cursor, 'from': early + 1, 'next': {'height': early + 1, 'index': 0}}
+        for item in items_of(page, self.cursor, self.senders):
+            self.cursor, self.lag = item['cursor'], page.lag
+            # A cursor cannot record a start that is still to come, so there is no progress until then.
+            if self.cursor['number'] > 1 or self.since <= time_of(datetime.now(timezone.utc)):
+                yield {**item, 'cursor': copy_of(self.cursor)}
+        if page.blocks:
+            checkpoint = self.cursor['checkpoint']
+            self.anchor, self.start = self.trust.with_checkpoint(checkpoint), checkpoint['height'] + 1
+
+
+def consume(trust, nodes, namespace=None, cursor=None, first=1, last=math.inf, senders=None, checkpoint=None, on_failure=None, since=None, *, namespaces=None):
+    """Yields the items of a namespace as dicts, like `consume` of diseq/light. Store each item's cursor in the same
+    transaction as its effects. `trust` is from read_genesis, `senders` from read_senders; `nodes` are URLs or Nodes;
+    `cursor` and `checkpoint` are parsed JSON; `first` and `last` are heights or 'latest'; `since` is as for time_of.
+    Instead of `namespace`, `namespaces` lists names in which a final `*` matches any rest. Raises Refused."""
+    import asyncio
+
+    with naming('namespace'):
+        demand(not isinstance(namespace, list), 'malformed', 'expected one name; pass a list as "namespaces"')
+    namespace = subject_of(namespace, namespaces)
+    nodes, failures = [each if isinstance(each, Node) else Node(each) for each in nodes], queue.SimpleQueue()
+    consumer = Consumer(trust, nodes, namespace, cursor, first, last, senders, checkpoint, lambda *failure: failures.put(failure), since)
+
+    def next_page():
+        # In a thread, because this one may be running an event loop already.
+        loop = asyncio.new_event_loop()
+        task = loop.create_task(consumer.next_page())
+        task.add_done_callback(lambda _: (loop.stop(), failures.put(None)))
+        thread = threading.Thread(target=loop.run_forever, daemon=True)
+        thread.start()
+        try:
+            for failure in iter(failures.get, None):
+                if on_failure:
+                    on_failure(*failure)
+        finally:
+            loop.call_soon_threadsafe(task.cancel)
+            thread.join()
+            loop.close()
+        return task.result()
+
+    while page := next_page():
+        yield from consumer.items(page)
+
+
+def items_of(page, cursor, senders):
+    """The items of a page that follow the cursor. The page may begin earlier."""
+    trust, unread = page.trust, (cursor['next']['height'], cursor['next']['index'])
+    height, time = cursor['checkpoint']['height'], cursor['checkpoint']['time']
+    for height, time, messages, header, closing in page.blocks:
+        checkpoint = trust.checkpoint_at(header) if header else cursor['checkpoint']
+        for index, encoded, message in messages:
+            if (height, index) < unread:
+                continue
+            unlisted = judge_sender(trust, None, encoded, height)
+            verdict = listed_verdict(unlisted, senders, height)
+            item = {'number': cursor['number'], 'height': height, 'index': index}
+            if 'reason' in verdict and senders is not None:
+                sender = {'sender': unlisted['sender']} if 'sender' in unlisted else {}
+                item = {'kind': 'skipped', **item, 'id': message['id'].hex(), 'namespace': message['namespace'], **sender, **verdict}
+            else:
+                signed = {} if 'reason' in verdict else {**verdict, 'content': bytes.fromhex(verdict['content'])}
+                item = {'kind': 'message', **item, 'time': time, **message, 'id': message['id'].hex(), **signed}
+            cursor = {**cursor, 'number': cursor['number'] + 1, 'next': {'height': height, 'index': index + 1}}
+            if index == messages[-1].index:
+                cursor.update(next={'height': height + 1, 'index': 0}, checkpoint=checkpoint)
+            proving = closing or header
+            cursor = with_pin(cursor, {'height': proving['height'], 'id': proving['id'].hex()})
+            yield {**item, 'cursor': cursor}
+        cursor = {**cursor, 'checkpoint': checkpoint}
+    if cursor['next']['height'] <= height:
+        cursor['next'] = {'height': height + 1, 'index': 0}
+    lag = {} if page.lag is None else {'lag': page.lag}
+    yield {'kind': 'progress', 'height': height, 'time': time, **lag, 'cursor': with_pin(cursor)}

@@ -1,0 +1,80 @@
+"""The output and the cursor file of `diseq-verify follow`."""
+
+import errno
+import json
+import os
+import stat
+from contextlib import suppress
+
+from .refusals import demand, naming
+
+
+def ends_within_line(output: int) -> bool:
+    """Whether a regular file's last byte is not a line feed. False if the system cannot reopen it; Linux can."""
+    status = os.fstat(output)
+    if stat.S_ISREG(status.st_mode) and status.st_size:
+        with suppress(OSError), open('/dev/fd/%d' % output, 'rb') as file:
+            return os.pread(file.fileno(), 1, status.st_size - 1) != b'\n'
+    return False
+
+
+def write_whole(output: int, text: str) -> None:
+    """Writes without a buffer, which a kill would cut within a line. Takes back a line that fits only in part."""
+    data, written = text.encode(), 0
+    try:
+        while written < len(data):
+            written += os.write(output, data[written:])
+    except OSError:
+        if written:
+            with suppress(OSError):
+                os.ftruncate(output, os.fstat(output).st_size - written)
+        raise
+
+
+class CursorFile:
+    """Restricts a cursor file to one reader. The lock is that of "diseq follow", and ends with the process."""
+
+    def __init__(self, name: str):
+        self.name, self.path, self.lock, self.content = name, os.path.realpath(name), None, None
+
+    def __enter__(self) -> 'CursorFile':
+        folder = os.path.join(os.path.dirname(self.path), '.%s.lock' % os.path.basename(self.path))
+        # Windows and some file systems have no such locks. `save` still notices another reader.
+        with suppress(ImportError, OSError):
+            import fcntl
+
+            with suppress(FileExistsError):
+                os.mkdir(folder)
+            self.lock = open(os.path.join(folder, 'LOCK'), 'ab')
+            try:
+                fcntl.lockf(self.lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
+            except OSError as error:
+                with naming(self.name):
+                    why = 'it is in use by another reader; stop that one, or give each a file of its own'
+                    demand(error.errno not in (errno.EACCES, errno.EAGAIN), 'in-use', why)
+        self.content = self.read()
+        return self
+
+    def __exit__(self, *_) -> None:
+        if self.lock:
+            self.lock.close()
+
+    def read(self):
+        if not os.path.isfile(self.path):
+            return None
+        with open(self.path, 'rb') as file:
+            return file.read()
+
+    def save(self, cursor: dict) -> None:
+        """The file never runs ahead of the output, even after a power failure."""
+        if stat.S_ISREG(os.fstat(1).st_mode):
+            os.fsync(1)
+        with naming(self.name):
+            why = 'it was changed by another process; give each reader a file of its own'
+            demand(self.read() in (None, self.content), 'in-use', why)
+        self.content = (json.dumps(cursor) + '\n').encode()
+        with open(self.path + '.new', 'wb') as file:
+            file.write(self.content)
+            file.flush()
+            os.fsync(file.fileno())
+        os.replace(self.path + '.new', self.path)

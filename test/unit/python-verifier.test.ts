@@ -1,0 +1,27 @@
+import assert from 'node:assert/strict'
+import { appendFileSync, cpSync } from 'node:fs'
+import { join } from 'node:path'
+import { type TestContext, test } from 'node:test'
+import { lacksPython, pythonFolder } from '../support/python.ts'
+import { tempDir } from '../support/scope.ts'
+import { runProgram } from '../support/spawn.ts'
+
+const skip = lacksPython()
+const check = (t: TestContext, folder: string) =>
+  runProgram(t, 'python3', ['-B', join(folder, 'tools/make_verifier.py'), '--check'])
+
+test('diseq_verify.py is generated from the modules of the package', { skip }, async (t) => {
+  const { code, err } = await check(t, pythonFolder)
+  assert.equal(code, 0, err)
+})
+
+test('its generator notices a changed module, and a name that two modules define', { skip }, async (t) => {
+  const copy = tempDir(t)
+  for (const path of ['diseq/_verifier', 'tools', 'diseq_verify.py'])
+    cpSync(join(pythonFolder, path), join(copy, path), { recursive: true })
+  const module = join(copy, 'diseq/_verifier/trees.py')
+  appendFileSync(module, 'NEW = 1\n')
+  assert.match((await check(t, copy)).err, /out of date/)
+  appendFileSync(module, 'BASE = 1\n')
+  assert.match((await check(t, copy)).err, /two meanings: BASE/)
+})
