@@ -30,6 +30,7 @@ switch (task) {
   case 'unit':
   case 'test':
   case 'test:full':
+  case 'test:part':
   case 'test:long':
     await installWhatIsMissing()
     process.exitCode = await runTests(task, args)
@@ -40,7 +41,7 @@ switch (task) {
     break
   default:
     console.error(
-      `Unknown task "${task ?? ''}": expected start, unit, test, test:full, test:compat or test:long.`,
+      `Unknown task "${task ?? ''}": expected start, unit, test, test:full, test:part, test:compat or test:long.`,
     )
     process.exitCode = 2
 }

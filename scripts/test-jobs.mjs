@@ -28,6 +28,7 @@ export class TestRun {
   scratch = mkdtempSync(join(tmpdir(), 'diseq-test-'))
   #env
   #timeoutMs
+  #forbidsSkips
   #results = []
   /** Names of the running jobs by their processes. */
   #running = new Map()
@@ -38,11 +39,13 @@ export class TestRun {
   #initialCpuSeconds = cpuSecondsOfChildren()
   #cpuSeconds = this.#initialCpuSeconds
 
-  /** @param timeoutMs limit of one test. A process is stopped after twice that time. */
-  constructor({ timeoutMs, env = {} }) {
+  /** @param timeoutMs limit of one test. A process is stopped after twice that time.
+   *  @param forbidsSkips whether a skipped test fails, unless test/allowed-skips.mjs lists its reason. */
+  constructor({ timeoutMs, env = {}, forbidsSkips = Boolean(process.env.CI) }) {
     const outer = Object.entries(process.env).filter(([name]) => !ignoredVariables.test(name))
     this.#env = { ...Object.fromEntries(outer), NODE_COMPILE_CACHE: compileCache, ...env }
     this.#timeoutMs = timeoutMs
+    this.#forbidsSkips = forbidsSkips
     for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'])
       process.once(signal, () => process.exit(128 + constants.signals[signal]))
     process.once('exit', () => {
@@ -120,7 +123,11 @@ export class TestRun {
       file,
     ]
     const { problem, output, cpuSeconds } = await this.#spawn(name, args ?? testArgs, {
-      env: { ...env, TEST_SUMMARY_FILE: summaryFile },
+      env: {
+        ...env,
+        TEST_SUMMARY_FILE: summaryFile,
+        TEST_FORBIDS_SKIPS: this.#forbidsSkips ? '1' : undefined,
+      },
       isBackground,
     })
     const result = existsSync(summaryFile)
@@ -154,9 +161,16 @@ export class TestRun {
     this.#running.set(child, name)
     this.#showProgress()
     let output = ''
+    let hasFailed = false
     for (const stream of [child.stdout, child.stderr])
       stream.setEncoding('utf8').on('data', (text) => {
         output += text
+        // From the first failure on, the output appears as it comes: the file may run for minutes more.
+        hasFailed ||= /^FAILED /m.test(text)
+        if (!hasFailed) return
+        this.#progress.clear()
+        process.stdout.write(output)
+        output = ''
       })
     let cpuSeconds = Number.NaN
     child.once('exit', () => {

@@ -11,7 +11,7 @@ import { startNetwork } from '../../src/testing/index.ts'
 import { defer, tempDir } from '../support/scope.ts'
 import { childEnvironment, runProgram } from '../support/spawn.ts'
 import strict from '../vectors/ed25519-strict.json' with { type: 'json' }
-import { compatTests } from './manifest.mjs'
+import { toolsOf } from './manifest.mjs'
 import { platforms } from './platforms/table.ts'
 
 /** Long enough to start the helper threads. */
@@ -56,7 +56,7 @@ test('the library runs on every platform', { skip: reasonToSkip() }, async (t) =
 async function install(t: TestContext): Promise<void> {
   const allowScripts = { bun: true, deno: true, node: true }
   writeFileSync(join(app, 'package.json'), JSON.stringify({ private: true, type: 'module', allowScripts }))
-  const tools = compatTests.platforms.npm.join(' ')
+  const tools = toolsOf.platforms.npm.join(' ')
   await shell(t, 'npm pack --silent "$ROOT" && mv diseq-*.tgz "$TARBALL"', {
     ROOT: join(import.meta.dirname, '../..'),
   })

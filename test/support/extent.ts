@@ -1,2 +1,2 @@
-// `npm run test:long` runs the files that import this one with more seeds, rounds and networks than CI has time for.
+// `npm run test:long` sets this: tests then take more seeds, rounds and networks than the gate has time for.
 export const isLong = process.env.TEST_EXTENT === 'long'

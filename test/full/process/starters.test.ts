@@ -69,11 +69,11 @@ test('nohup keeps a network running when its terminal hangs up', { skip: noNohup
 })
 
 test('a node without a terminal outlives SIGHUP, which tools send after they rotate logs', async (context) => {
-  const { node, address } = await started(context, [process.execPath, commandFile, 'devnet'])
+  const { node, address } = await started(context, ['setsid', process.execPath, commandFile, 'devnet'])
   const home = readFileSync(`/proc/${node}/cmdline`, 'utf8').split('\0')
   assert(home.includes('start'))
   const hasTerminal = readFileSync(`/proc/${node}/stat`, 'utf8').split(') ')[1]?.split(' ')[4] !== '0'
-  if (hasTerminal) return context.skip('this test runs in a terminal')
+  assert(!hasTerminal)
   process.kill(node, 'SIGHUP')
   await waitFor('the node answers', async () => (await fetch(`${address}/health/live`)).status === 200)
   assert.ok(isRunning(node))

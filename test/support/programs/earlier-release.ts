@@ -5,6 +5,7 @@ import { homedir } from 'node:os'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { fileURLToPath } from 'node:url'
+import { isLong } from '../extent.ts'
 
 const root = fileURLToPath(new URL('../../..', import.meta.url))
 const cache = join(process.env.XDG_CACHE_HOME || join(homedir(), '.cache'), 'diseq-releases')
@@ -33,14 +34,16 @@ export function isCommitMissing(commit: string): boolean {
   return spawnSync('git', ['cat-file', '-e', `${commit}^{commit}`], { cwd: root }).status !== 0
 }
 
-/** Declares a test for each upgradable release, or for those selected. Its body receives the folder of the unpacked release. */
+/** Declares a test with the newest of the selected releases, and in a soak run with each. Its body receives the folder of the
+ *  unpacked release. */
 export function testWithReleases(
   name: string,
   body: (t: TestContext, release: string) => Promise<void>,
   { from, to, skip = false }: Selection = {},
 ): void {
   const all = Object.keys(upgradableReleases) as Version[]
-  for (const version of all.slice(from && all.indexOf(from), to && all.indexOf(to) + 1)) {
+  const selected = all.slice(from && all.indexOf(from), to && all.indexOf(to) + 1)
+  for (const version of isLong ? selected : selected.slice(-1)) {
     const commit = upgradableReleases[version]
     const lacksCommit = isCommitMissing(commit) && `the history has no commit ${commit.slice(0, 7)}`
     test(`${name} (release ${version})`, { skip: lacksCommit || skip }, (t) => body(t, unpackRelease(commit)))

@@ -1,0 +1,13 @@
+// In CI, a skipped test fails the run unless the reason that it gives is listed here.
+
+/** @type {{ reason: RegExp, because: string }[]} */
+export const allowedSkips = [
+  { reason: /^this machine has no IPv6$/, because: 'many containers have none, and it cannot be installed' },
+  { reason: /^one core$/, because: 'the test needs two threads that run at the same time' },
+]
+
+if (process.platform !== 'linux')
+  allowedSkips.push({
+    reason: /^(needs root|only Linux has \/proc|the program taskset is missing)$/,
+    because: 'the job on Linux runs these tests',
+  })
