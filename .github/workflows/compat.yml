@@ -10,18 +10,44 @@ on:
 permissions:
   contents: read
 
+concurrency:
+  group: ${{ github.workflow }}-${{ github.ref }}
+  cancel-in-progress: true
+
+defaults:
+  run:
+    # Naming the shell turns on pipefail.
+    shell: bash
+
 jobs:
   compat:
     runs-on: ubuntu-24.04
     timeout-minutes: 120
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@08c6903cd8c0fde910a37f88322edcfb5dd907a8 # v5.0.0
         with:
           # The upgrade tests take earlier releases from the history.
           fetch-depth: 0
           persist-credentials: false
-      - uses: actions/setup-node@v5
+      - uses: actions/setup-node@a0853c24544627f65ddf259abe73b1d18a591444 # v5.0.0
         with:
           node-version: 24
+      # The runner has Go, Rust, Maven, a JDK and Docker.
+      - name: Install micromamba and ev-node's testapp
+        working-directory: ${{ runner.temp }}
+        run: |
+          mkdir bin
+          "$CONDA/bin/conda" create --yes --quiet --prefix ./mamba --override-channels --channel conda-forge micromamba
+          ln -s "$PWD/mamba/bin/micromamba" bin/
+          git clone --quiet --depth 1 --branch v1.2.3 https://github.com/evstack/ev-node
+          go build -C ev-node/apps/testapp -o "$PWD/bin/testapp" .
+          echo "$PWD/bin" >>"$GITHUB_PATH"
       # As root, for network namespaces and system packages.
-      - run: sudo env "PATH=$PATH" CI=true .ci/compat
+      - run: >-
+          sudo env "PATH=$PATH" "RUSTUP_HOME=$HOME/.rustup" "JAVA_HOME=$JAVA_HOME" CI=true
+          .ci/compat 2>&1 | tee "$RUNNER_TEMP/tests.log"
+      - if: failure()
+        uses: actions/upload-artifact@ea165f8d65b6e75b540449e92b4886f43607fa02 # v4.6.2
+        with:
+          name: compat
+          path: ${{ runner.temp }}/tests.log

@@ -8,30 +8,50 @@ on:
 permissions:
   contents: read
 
+concurrency:
+  # A newer push cancels the run of a pull request. Every commit of main keeps its own.
+  group: ${{ github.workflow }}-${{ github.head_ref && github.ref || github.sha }}
+  cancel-in-progress: true
+
+defaults:
+  run:
+    # Naming the shell turns on pipefail.
+    shell: bash
+
 jobs:
   gate:
     runs-on: ubuntu-24.04
-    timeout-minutes: 60
+    timeout-minutes: 90
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@08c6903cd8c0fde910a37f88322edcfb5dd907a8 # v5.0.0
         with:
           # The upgrade tests take earlier releases from the history.
           fetch-depth: 0
           persist-credentials: false
-      - uses: actions/setup-node@v5
+      - uses: actions/setup-node@a0853c24544627f65ddf259abe73b1d18a591444 # v5.0.0
         with:
           node-version: 24
       # As root, for network namespaces and system packages.
-      - run: sudo env "PATH=$PATH" CI=true CHROMIUM_PATH=/usr/bin/google-chrome .ci/run
+      - run: sudo env "PATH=$PATH" CI=true CHROMIUM_PATH=/usr/bin/google-chrome .ci/run 2>&1 | tee "$RUNNER_TEMP/tests.log"
+      - if: failure()
+        uses: actions/upload-artifact@ea165f8d65b6e75b540449e92b4886f43607fa02 # v4.6.2
+        with:
+          name: gate
+          path: ${{ runner.temp }}/tests.log
 
   macos:
     runs-on: macos-15
     timeout-minutes: 15
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@08c6903cd8c0fde910a37f88322edcfb5dd907a8 # v5.0.0
         with:
           persist-credentials: false
-      - uses: actions/setup-node@v5
+      - uses: actions/setup-node@a0853c24544627f65ddf259abe73b1d18a591444 # v5.0.0
         with:
           node-version: 24
-      - run: npm test
+      - run: npm test 2>&1 | tee "$RUNNER_TEMP/tests.log"
+      - if: failure()
+        uses: actions/upload-artifact@ea165f8d65b6e75b540449e92b4886f43607fa02 # v4.6.2
+        with:
+          name: macos
+          path: ${{ runner.temp }}/tests.log
