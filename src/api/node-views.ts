@@ -44,6 +44,12 @@ export interface SigningView {
   readonly obstacleCode?: (typeof signingCodes)[number]
 }
 
+/** How a node keeps outsiders out. A field is absent if the node's release does not announce it. */
+export interface GuardsView {
+  readonly permissioned: boolean
+  readonly accounts?: boolean | undefined
+}
+
 export interface PeerView {
   readonly peerId: PeerId
   readonly address: string
@@ -54,6 +60,8 @@ export interface PeerView {
   readonly finalHeight: Height | null
   /** Round-trip time of the latest ping or request; null before the first. */
   readonly latencyMs: number | null
+  /** Undefined until the peer has announced them. */
+  readonly guards?: GuardsView | undefined
 }
 
 /** The network's health, as seen by this node. */
@@ -100,6 +108,7 @@ export interface StatusView {
   readonly view: View
   readonly peerCount: number
   readonly permissioned: boolean
+  readonly guards?: GuardsView | undefined
   /** Only on a permissioned node. */
   readonly allows?: { readonly validators: number; readonly listedPeers: number }
   readonly startedAt: TimeMs

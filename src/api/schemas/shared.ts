@@ -339,18 +339,30 @@ const evidence = objectOf({
   ),
 })
 
-const peer = objectOf({
-  peerId: text,
-  address: text,
-  direction: { type: 'string', enum: ['inbound', 'outbound'] },
-  validator: nullable(u32),
-  finalHeight: nullable(integer),
-  latencyMs: {
-    type: ['number', 'null'],
-    format: 'double',
-    description: 'Round-trip time of the latest ping or request.',
+const guards = objectOf(
+  { permissioned: { type: 'boolean' }, accounts: { type: 'boolean' } },
+  {
+    optional: ['accounts'],
+    description: 'How the node says that it keeps outsiders out. Earlier releases announce fewer fields.',
   },
-})
+)
+
+const peer = objectOf(
+  {
+    peerId: text,
+    address: text,
+    direction: { type: 'string', enum: ['inbound', 'outbound'] },
+    validator: nullable(u32),
+    finalHeight: nullable(integer),
+    latencyMs: {
+      type: ['number', 'null'],
+      format: 'double',
+      description: 'Round-trip time of the latest ping or request.',
+    },
+    guards,
+  },
+  { optional: ['guards'] },
+)
 
 const status = objectOf(
   {
@@ -402,6 +414,7 @@ const status = objectOf(
       type: 'boolean',
       description: 'Whether the node connects only to validators and listed peers.',
     },
+    guards,
     allows: objectOf(
       { validators: u32, listedPeers: u32 },
       { description: 'Present only if it is permissioned.' },
@@ -428,7 +441,7 @@ const status = objectOf(
       description: 'Delays in the last ten minutes; only in the synchronous fault model.',
     },
   },
-  { optional: ['reason', 'reasonCode', 'membership', 'allows', 'synchrony'] },
+  { optional: ['reason', 'reasonCode', 'membership', 'guards', 'allows', 'synchrony'] },
 )
 
 /** All schemas by name, each with that name as its `$id`. */

@@ -112,6 +112,8 @@ export interface NodeStatus {
   readonly peerCount: number
   /** Whether the node connects only to validators and listed peers. Absent in earlier releases. */
   readonly permissioned?: boolean
+  /** Absent in earlier releases. */
+  readonly guards?: GuardsReply | undefined
   /** Present only if the node is permissioned. */
   readonly allows?: { readonly validators: number; readonly listedPeers: number }
   readonly pool: {
@@ -130,6 +132,14 @@ export interface PeerReply {
   readonly validator: number | null
   /** Its final height, if it has reported one. */
   readonly finalHeight: number | null
+  /** What the peer announces. Absent until it has, and in earlier releases. */
+  readonly guards?: GuardsReply | undefined
+}
+
+/** How a node keeps outsiders out. A field is absent if the node's release does not announce it. */
+interface GuardsReply {
+  readonly permissioned: boolean
+  readonly accounts?: boolean | undefined
 }
 
 /** The validator set at a height. */

@@ -1,6 +1,6 @@
 // Status and warnings of a closed node: which peers it allows, and which peers undermine its allowlist or accounts.
 import type { Readiness, StatusView, WarningView } from '../../api/index.ts'
-import type { Network } from '../../network/index.ts'
+import type { Guards, Network } from '../../network/index.ts'
 import type { ValidatorSets } from '../../replica/index.ts'
 import type { PeerId } from '../../types/index.ts'
 
@@ -18,6 +18,10 @@ export function permissionsStatus({ network, sets }: Sources): Pick<StatusView, 
   const { newest } = sets.validatorPeers
   const listedPeers = [...permissions.listed].filter((peer) => !newest.has(peer)).length
   return { permissioned: true, allows: { validators: newest.size, listedPeers } }
+}
+
+export function guardsView(guards: Guards | undefined): StatusView['guards'] {
+  return guards && { permissioned: guards.isPermissioned, accounts: guards.hasAccounts }
 }
 
 export function permissionWarnings({ network, sets }: Sources): WarningView[] {

@@ -1,0 +1,58 @@
+// Compares the guards of incoming validators with those of the present ones. Each node enforces its own, so one validator
+// without them opens the whole network.
+import { ClientError, type NodeStatus } from '../../../client/index.ts'
+import type { RequestFile } from '../../../membership/files.ts'
+import type { PeerId, Validator } from '../../../types/index.ts'
+import { formatText } from '../../format.ts'
+import type { Terminal } from '../../terminal.ts'
+import type { OwnNode } from './own-node.ts'
+
+type Guards = NonNullable<NodeStatus['guards']>
+
+const lacks: Readonly<Record<keyof Guards, string>> = {
+  permissioned: 'is not permissioned, so anybody could join through it',
+  accounts: 'has no accounts, so anybody could read and write through it',
+}
+const names = Object.keys(lacks) as (keyof Guards)[]
+
+/** Warns, but asks nothing: scripts answer a fixed number of questions. */
+export async function noteIncomingGuards(file: RequestFile, own: OwnNode, terminal: Terminal): Promise<void> {
+  const { set, status, client } = own
+  const incoming = file.request.validators.filter(
+    ({ power }, index) => power > 0 && (set.validators[index]?.power ?? 0) === 0,
+  )
+  if (incoming.length === 0) return
+  const peers = await client.peers().catch((error: unknown) => {
+    // The caller's account may lack the right to list peers.
+    if (error instanceof ClientError) return []
+    throw error
+  })
+  const seen = new Map([...peers, status].map(({ peerId, guards }) => [peerId, guards]))
+  const present = set.validators.filter(({ power }) => power > 0)
+  for (const line of guardWarnings({ present, incoming, seen })) terminal.note(line)
+}
+
+/** @param seen what a node knows of its own guards and those of its peers. */
+export function guardWarnings({
+  present,
+  incoming,
+  seen,
+}: {
+  readonly present: readonly Pick<Validator, 'peerId'>[]
+  readonly incoming: readonly Pick<Validator, 'peerId' | 'name'>[]
+  readonly seen: ReadonlyMap<PeerId, Guards | undefined>
+}): string[] {
+  const usual = names.filter((guard) => present.some(({ peerId }) => seen.get(peerId)?.[guard] === true))
+  return incoming.flatMap(({ peerId, name }) => {
+    const who = `the node of ${formatText(name || peerId)}`
+    const guards = seen.get(peerId)
+    if (guards === undefined && usual.length > 0)
+      return `Note: this node cannot see whether ${who} has the others' guards (${usual.join(', ')}). "propose" checks that at a node that is connected to it.`
+    return usual
+      .filter((guard) => guards?.[guard] === false)
+      .map(
+        (guard) =>
+          `Warning: unlike other validators, ${who} ${lacks[guard]}. Have its operator fix that first (docs/run/permissioned.md).`,
+      )
+  })
+}
