@@ -2,7 +2,7 @@
 import { existsSync } from 'node:fs'
 import { Argument, type Command, InvalidArgumentError, Option } from 'commander'
 import { defaultDeltaMs, deltaMsBounds } from '../home/genesis.ts'
-import { parseTime, plainHex, plainValue, withHomeFolder } from '../home/text.ts'
+import { parseDateOrTime, parseTime, plainHex, plainValue, withHomeFolder } from '../home/text.ts'
 import { takeCredentials } from './credentials.ts'
 import { UsageError } from './errors.ts'
 import type { Terminal } from './terminal.ts'
@@ -112,7 +112,15 @@ export function heightOrLatest(text: string): number | 'latest' {
 
 /** Parses a time with a time zone into milliseconds since the Unix epoch. */
 export function timeOption(text: string): number {
-  const time = parseTime(text)
+  return requireTime(parseTime(text))
+}
+
+/** Like `timeOption`, and a date alone means 00:00 UTC. */
+export function timeOrDateOption(text: string): number {
+  return requireTime(parseDateOrTime(text))
+}
+
+function requireTime(time: ReturnType<typeof parseTime>): number {
   if (!time.ok)
     throw new InvalidArgumentError(`${time.reason.replace(/^./, (first) => first.toUpperCase())}.`)
   return time.value

@@ -39,6 +39,11 @@ export function parseTime(input: string): Decoded<TimeMs> {
   return { ok: true, value: Math.max(0, value) }
 }
 
+/** Like `parseTime`, and a date alone means 00:00 UTC. That suits the bound of a range, but not a deadline. */
+export function parseDateOrTime(input: string): Decoded<TimeMs> {
+  return parseTime(input.trim().replace(/^\d{4}-\d\d-\d\d$/, '$&T00:00Z'))
+}
+
 function refused(reason: string): Decoded<TimeMs> {
   return { ok: false, reason }
 }

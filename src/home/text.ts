@@ -9,6 +9,7 @@ export {
   decodeAs,
   decodeText,
   encodingOf,
+  parseDateOrTime,
   parseTime,
   plainHex,
   type TextEncoding,

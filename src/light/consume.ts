@@ -17,14 +17,16 @@ import type { MessageId, PublicKey } from '../types/index.ts'
 import { type Cursor, positionOf, startOf, subjectOf, withPin } from './cursor.ts'
 import { cursorSince, firstPosition } from './start.ts'
 import { type FollowerOptions, followerOptionNames } from './page-fetcher.ts'
-import { type Page, pagesAfter } from './pages.ts'
+import { type Page, stepsAfter } from './pages.ts'
+import { typoWarnings } from './typos.ts'
 
 export interface ConsumeOptions extends FollowerOptions {
   /** The namespace to read. A `*` in it is an ordinary character. */
   readonly namespace: string
   /** Resumes after the item that had this cursor, given as text or parsed. */
   readonly cursor?: Cursor | string | null | undefined
-  /** Without a cursor: the first block, 1 by default. `'latest'` starts after the latest block that any node can prove. */
+  /** Without a cursor: the first block, 1 by default. `'latest'` starts after the latest block that any node can prove,
+   *  and yields a `progress` item even if the range is empty. */
   readonly from?: number | 'latest' | undefined
   /** Without a cursor: starts at the first block at or after this time, given as in `Client.stream`. */
   readonly since?: Date | number | string | undefined
@@ -107,8 +109,8 @@ export interface ProgressItem {
   readonly height: number
   /** That block's time, in milliseconds since the Unix epoch. */
   readonly time: number
-  /** How many later blocks the node has, by its own word. It is 0 when the consumer has caught up; before that, nodes of
-   *  release 0.4.0 leave it out. */
+  /** How many later blocks the nodes have. It is 0 when the consumer has caught up with all that respond; before that,
+   *  nodes of release 0.4.0 leave it out. */
   readonly lag?: number
   /** Resumes after that block. */
   readonly cursor: Cursor
@@ -155,39 +157,45 @@ export async function* consume(options: ConsumeOptions | SelectionOptions): Asyn
   requireEnd(to)
   const senders = sendersOf(options.senders)
   const stored = options.cursor ?? undefined
-  const since = (stored === undefined && timeOf(options.since)) || 0
+  const since = Math.ceil((stored === undefined && timeOf(options.since)) || 0)
   const position =
     stored === undefined
       ? await firstPosition(options, { from, since }, (height) => startOf(trust, subject, height))
       : positionOf(trust, subject, stored)
   if (position === undefined) return
-  let { cursor } = position
-  let last: Item | undefined
+  let cursor = withPin({ since, ...position.cursor }, position.cursor.pin)
+  // Such a start may be later at the next run, so the caller needs a cursor even if the range is empty.
+  const needsCursor = stored === undefined && (from === 'latest' || since > 0)
+  let isFirst = true
   try {
-    for await (const page of pagesAfter(position, { ...options, to })) {
-      if (last === undefined) warnOfPattern(cursor, page, options)
-      if (page !== undefined) options.onTrust?.(page.trust)
-      for (last of page ? itemsOf(page, cursorSince(cursor, page, since), senders) : caughtUp(cursor, last)) {
-        if (signal?.aborted) return
-        cursor = last.cursor
-        if (!isBeforeStart(last, since)) yield last
+    for await (const { page, lag } of stepsAfter(position, { ...options, to }, needsCursor)) {
+      if (isFirst) warnOfTypos(cursor, page, options)
+      isFirst = false
+      if (page !== undefined) {
+        options.onTrust?.(page.trust)
+        cursor = cursorSince(cursor, page)
+        for (const item of itemsOf(page, cursor, senders)) {
+          if (signal?.aborted) return
+          cursor = item.cursor
+          yield item
+        }
+        cursor = cursorAfter(page, cursor)
       }
+      const progress = progressAt(cursor, await lag())
+      if (signal?.aborted) return
+      if (!isBeforeStart(cursor, since)) yield progress
     }
   } catch (error) {
     throw errorAt(cursor, error)
   }
 }
 
-/** A name may end in `*`, but one without messages was probably meant as a pattern. */
-function warnOfPattern(
-  { namespace, number }: Cursor,
-  page: Page | undefined,
-  { onFailure = warn }: FollowerOptions,
-): void {
-  if (!namespace.endsWith('*') || number > 1 || page?.blocks.some(({ messages }) => messages.length > 0))
-    return
-  const sentence = `${JSON.stringify(namespace)} is read as a name, and has no messages so far; for a pattern, use the option "namespaces"`
-  onFailure(new ClientError('refused', sentence, { node: page?.servedBy ?? '' }))
+function warnOfTypos(cursor: Cursor, page: Page | undefined, { onFailure = warn }: FollowerOptions): void {
+  if (cursor.number > 1) return
+  const seen = () =>
+    page?.blocks.flatMap(({ messages }) => messages.map(({ message }) => message.namespace ?? '')) ?? []
+  for (const sentence of typoWarnings(cursor, seen))
+    onFailure(new ClientError('refused', sentence, { node: page?.servedBy ?? '' }))
 }
 
 function errorAt({ from, checkpoint }: Cursor, error: unknown): unknown {
@@ -195,9 +203,9 @@ function errorAt({ from, checkpoint }: Cursor, error: unknown): unknown {
   return isGone ? new PrunedError(Math.max(from, checkpoint.height + 1), error) : error
 }
 
-/** A cursor cannot record a start that is still to come, so there is no progress until then. */
-function isBeforeStart({ cursor }: Item, since: number): boolean {
-  return cursor.number === 1 && since > Date.now()
+/** There is no progress before a start that is still to come. */
+function isBeforeStart({ number }: Cursor, since: number): boolean {
+  return number === 1 && since > Date.now()
 }
 
 /** @throws RangeError */
@@ -206,20 +214,23 @@ function requireEnd(to: ConsumeOptions['to']): void {
     throw new RangeError(`to: expected a height, got ${String(to)}`)
 }
 
-/** Says that there is nothing more to read, unless the last item has. */
-function caughtUp(cursor: Cursor, last: Item | undefined): ProgressItem[] {
+function progressAt(cursor: Cursor, lag: number | undefined): ProgressItem {
   const { height, time } = cursor.checkpoint
-  return last?.kind === 'progress' && last.lag === 0
-    ? []
-    : [{ kind: 'progress', height, time, lag: 0, cursor }]
+  return { kind: 'progress', height, time, ...(lag !== undefined && { lag }), cursor }
 }
 
-/** The items of a page that follow `start`. The page may begin earlier. */
+/** The cursor after a page whose messages have all been yielded. */
+function cursorAfter({ trust, last }: Page, cursor: Cursor): Cursor {
+  const next = cursor.next.height <= last.height ? { height: last.height + 1, index: 0 } : cursor.next
+  return withPin({ ...cursor, next, checkpoint: checkpointAt(trust, last) }, cursor.pin)
+}
+
+/** The messages of a page that follow `start`. The page may begin earlier. */
 function* itemsOf(
-  { blocks, last, trust, lag }: Page,
+  { blocks, trust }: Page,
   start: Cursor,
   senders: Senders | undefined,
-): Generator<Item> {
+): Generator<MessageItem | SkippedItem> {
   let { number, next, checkpoint, pin } = start
   /** The last block with a header that has been yielded in full. */
   let anchor: TrustedBlock | undefined
@@ -248,15 +259,6 @@ function* itemsOf(
       yield itemOf(entry, place, verdicts.next().value as SenderVerdict, senders)
     }
     anchor = trusted ?? anchor
-  }
-  anchor = last
-  if (next.height <= last.height) next = { height: last.height + 1, index: 0 }
-  yield {
-    kind: 'progress',
-    height: last.height,
-    time: last.time,
-    ...(lag !== undefined && { lag }),
-    cursor: cursor(),
   }
 }
 

@@ -29,6 +29,8 @@ export interface Cursor {
   readonly next: { readonly height: number; readonly index: number }
   /** The last proven block that has been yielded in full, and the validator set after it. */
   readonly checkpoint: CheckpointJson
+  /** The consumer's `since`, in milliseconds since the Unix epoch, until it has read a block of that time. */
+  readonly since?: number
   /** A later block whose id commits to the messages yielded since `checkpoint`. Only a cursor within a block or a jump
    *  has it. */
   readonly pin?: { readonly height: number; readonly id: string }
@@ -92,11 +94,11 @@ export function startOf(trust: Trust, subject: Subject, from: number): Position 
 /** Reads a stored cursor, as text or parsed. @throws RangeError unless it is one of this chain and subject. */
 export function positionOf(given: Trust, subject: Subject, stored: unknown): Position {
   const cursor = parsed(stored) as Cursor
-  const { type, from, number, next, checkpoint, pin } = cursor
+  const { type, from, number, next, checkpoint, since = 0, pin } = cursor
   const verdict = trustCheckpoint({ trust: given, checkpoint: checkpoint ?? {} })
   if (!verdict.ok && verdict.reason === 'other-chain') throw refused('it belongs to another chain')
   const isWhole =
-    type === cursorType && verdict.ok && [from, number, next?.height, next?.index].every(isCount)
+    type === cursorType && verdict.ok && [from, number, next?.height, next?.index, since].every(isCount)
   const hasValidPin = pin === undefined || (isCount(pin?.height) && isHexOf(pin.id, 32))
   if (
     !isWhole ||
@@ -135,10 +137,21 @@ export function isAfter(cursor: Cursor, checkpoint: Pin | undefined): boolean {
   return checkpoint !== undefined && checkpoint.height < cursor.checkpoint.height
 }
 
-/** A pin is left out once the anchor has reached it, because the Python verifier of release 0.3.0 refuses the field. */
+/** The canonical form of a cursor. `pin` and `since` are left out once the anchor has reached them, because the Python
+ *  verifiers of earlier releases refuse fields that they do not know. */
 export function withPin(position: Cursor, pin: Pin | undefined): Cursor {
-  const { type, namespace, namespaces, from, number, next, checkpoint } = position
-  const cursor = { type, namespace, ...(namespaces && { namespaces }), from, number, next, checkpoint }
+  const { type, namespace, namespaces, from, number, next, checkpoint, since = 0 } = position
+  const start = number === 1 && checkpoint.time < since && { since }
+  const cursor = {
+    type,
+    namespace,
+    ...(namespaces && { namespaces }),
+    from,
+    number,
+    next,
+    checkpoint,
+    ...start,
+  }
   if (pin === undefined || pin.height <= checkpoint.height) return cursor
   return { ...cursor, pin: { height: pin.height, id: pin.id } }
 }

@@ -41,22 +41,33 @@ export function anchorOf(trust: Trust): Anchor {
 
 /** The latest block that any node can prove. @throws as `latestOf` */
 export function provenLatest(http: HttpOptions, anchor: Anchor, known?: KnownBlock): Promise<Latest> {
-  return latestOf(http, known, async (): Promise<Survey<Report>> => {
+  return latestOf(http, known, async () => {
     const claims = await survey(http)
-    const [answers, errors] = [[] as Report[], [...claims.errors]]
-    for (const report of claims.answers.toSorted((a, b) => b.height - a.height)) {
-      const isLower = answers.some(({ height }) => height >= report.height)
-      try {
-        const timeoutMs = Math.min(http.timeoutMs, proofTimeoutMs)
-        const node = at({ ...http, timeoutMs }, report.node)
-        answers.push(isLower ? report : { ...report, height: await provenHeight(node, anchor, report) })
-      } catch (error) {
-        if (!(error instanceof ClientError) || error instanceof Cancelled) throw error
-        errors.push(error)
-      }
-    }
-    return { answers, errors }
+    const { answers, errors } = await provenReports(http, anchor, claims.answers)
+    return { answers, errors: [...claims.errors, ...errors] }
   })
+}
+
+/** The reports without those that claim more than their node proves. Only the highest needs a proof.
+ *  @throws ClientError if the call is cancelled. */
+export async function provenReports(
+  http: HttpOptions,
+  anchor: Anchor,
+  claims: readonly Report[],
+): Promise<Survey<Report>> {
+  const [answers, errors] = [[] as Report[], [] as ClientError[]]
+  for (const report of claims.toSorted((a, b) => b.height - a.height)) {
+    const isLower = answers.some(({ height }) => height >= report.height)
+    try {
+      const timeoutMs = Math.min(http.timeoutMs, proofTimeoutMs)
+      const node = at({ ...http, timeoutMs }, report.node)
+      answers.push(isLower ? report : { ...report, height: await provenHeight(node, anchor, report) })
+    } catch (error) {
+      if (!(error instanceof ClientError) || error instanceof Cancelled) throw error
+      errors.push(error)
+    }
+  }
+  return { answers, errors }
 }
 
 /** The last header that a node proves, which may be above the one that it reports. A height below the anchor is taken

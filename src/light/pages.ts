@@ -36,6 +36,7 @@ import {
   type PageReader,
 } from './page-fetcher.ts'
 import { type Anchor, anchorOf, provenLatest } from './heights.ts'
+import { Lag } from './lag.ts'
 
 /** All of a namespace's messages from a height up to the block `last`. */
 export interface Page extends Headers {
@@ -128,12 +129,28 @@ interface Reading {
   readonly watched: <T>(read: PageReader<T>) => PageReader<T>
 }
 
-/** Yields consecutive pages up to block `to`, or until `signal` aborts, and undefined as `PageFetcher.follow` does.
+interface Step {
+  /** Undefined if there is nothing to read for now. */
+  readonly page: Page | undefined
+  /** How many blocks are left after it. This may ask the other nodes, so call it after the page's messages. */
+  readonly lag: () => Promise<number | undefined> | number | undefined
+}
+
+type ReaderOptions = FollowerOptions & {
+  readonly from?: number | 'latest' | undefined
+  readonly to: number | 'latest'
+  readonly signal?: AbortSignal | undefined
+}
+
+/** Yields consecutive pages up to block `to`, or until `signal` aborts. When it first finds that no node has a page, it
+ *  yields a step without one, unless the lag is already known.
+ *  @param needsStep whether an empty range yields such a step too.
  *  @throws ForkError, ClientError */
-export async function* pagesAfter(
+export async function* stepsAfter(
   position: Position,
-  options: FollowerOptions & { readonly to: number | 'latest'; readonly signal?: AbortSignal | undefined },
-): AsyncGenerator<Page | undefined> {
+  options: ReaderOptions,
+  needsStep: boolean,
+): AsyncGenerator<Step> {
   const { cursor, trust: own } = position
   const { signal } = options
   const { checkpoint } = options.trust
@@ -144,7 +161,11 @@ export async function* pagesAfter(
   const reading = { signal, giveUp: giveUpOf(fetcher.http), watched: lagWatch(known) }
   const to =
     options.to === 'latest' ? await latestHeight({ ...fetcher.http, signal }, anchor, known) : options.to
-  if (cursor.next.height > to) return
+  if (cursor.next.height > to) {
+    const isLatest = options.from === 'latest' || options.to === 'latest'
+    if (needsStep && !signal?.aborted) yield { page: undefined, lag: () => (isLatest ? 0 : undefined) }
+    return
+  }
   if (isAfter(cursor, checkpoint)) await requireDescent(fetcher, options.trust, own, reading)
   const from = Math.max(cursor.from, cursor.checkpoint.height + 1)
   const trusted = [trust.checkpoint, own.checkpoint].find((block) => block?.height === from - 1)
@@ -168,10 +189,15 @@ export async function* pagesAfter(
       { ...reading, to, isQuiet: ({ blocks }) => blocks.every(({ messages }) => messages.length === 0) },
     ),
   ]
+  const lag = new Lag({ ...fetcher.http, signal }, { to, latest: options.to === 'latest' ? to : undefined })
   for (const source of sources)
     for await (const page of source) {
-      yield page
-      if (page === undefined) continue
+      if (page === undefined) {
+        const left = lag.withoutPage(query.from - 1)
+        if (left !== undefined) yield { page, lag: () => left }
+        continue
+      }
+      yield { page, lag: () => lag.afterPage({ trust: page.trust, block: page.last }, page.lag) }
       if (page.last.height === to) return
       query = after(query, page.last)
     }

@@ -58,9 +58,10 @@ async function mildest(http: HttpOptions, error: unknown): Promise<unknown> {
   return down ?? error
 }
 
-/** Until the first message, moves a cursor's start past a page's blocks from before a time. */
-export function cursorSince(cursor: Cursor, { blocks }: Page, since: number): Cursor {
-  const early = cursor.number === 1 ? blocks.findLast(({ time }) => time < since) : undefined
+/** Moves a cursor's start past a page's blocks from before its `since`. */
+export function cursorSince(cursor: Cursor, { blocks }: Page): Cursor {
+  const { since } = cursor
+  const early = since === undefined ? undefined : blocks.findLast(({ time }) => time < since)
   return early === undefined || early.height < cursor.from ? cursor : startingAt(cursor, early.height + 1)
 }
 

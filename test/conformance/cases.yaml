@@ -436,3 +436,82 @@ Waiting:
       - { pauseMs: 5000, maxRequests: 6 }
       - until: { longPollCount: 1 }
       - { cancel: consumer, gives: aborted }
+
+Starting and catching up:
+  - title: a periodic job that starts $name gets a cursor in its first run, and misses nothing
+    isPythonPending: true
+    client: &reader { nodes: [a], hasGenesis: true }
+    each:
+      after the latest block: { from: latest, since: 0, to: latest }
+      after the latest block, and ends at a height: { from: latest, since: 0, to: 2 }
+      at a time after the latest block: { from: 1, since: block 3, to: latest }
+    steps:
+      - set: { a: { height: 2 } }
+      - read: { namespaces: [orders/*], from: $value.from, since: $value.since, to: $value.to }
+        yields: []
+        lags: [0]
+        cursor: { from: 3, number: 1 }
+      - { read: &job { namespaces: [orders/*], cursor: stored, from: latest, to: latest }, yields: [], lags: [] }
+      - set: { a: { height: 4 } }
+      - { read: *job, yields: [b3, b4] }
+
+  - title: a periodic job gets a cursor on a chain without blocks
+    isPythonPending: true
+    client: *reader
+    steps:
+      - { read: { namespaces: [orders/*], from: latest, to: latest }, lags: [0] }
+      - set: { a: { height: 2 } }
+      - { read: *job, yields: [b1, b2] }
+
+  - title: a cursor keeps its start time until it has reached it
+    isPythonPending: true
+    client: *reader
+    steps:
+      - set: { a: { height: 2 } }
+      - { read: { namespace: orders/eu, since: block 6 }, stopsAt: progress, cursor: { since: block 6 } }
+      - set: { a: { height: 4 } }
+      - { read: &resume { namespace: orders/eu, cursor: stored, to: latest }, yields: [], cursor: { since: block 6 } }
+      - set: { a: { height: 7 } }
+      - { read: *resume, yields: [b6, b7], cursor: { since: null, from: 6, number: 3 } }
+
+  - title: a consumer whose first node is stale has caught up only with the other, $name
+    isPythonPending: true
+    client: { nodes: [a, b], hasGenesis: true }
+    each: { without an end: { to: 99 }, up to the latest block: { to: latest } }
+    steps:
+      - set: { a: { height: 2 }, b: { height: 5 } }
+      - { read: { namespaces: [orders/*], to: $value.to }, stopsAt: lag 0, yields: [b1, b2, b3, b4, b5] }
+
+  - title: a consumer catches up although another node $name
+    isPythonPending: true
+    client: { nodes: [a, b], hasGenesis: true }
+    each:
+      claims blocks that it cannot prove: { height: 2, status: { finalHeight: 9 } }
+      is down: { fault: down }
+      is frozen: { fault: frozen }
+      is on another chain: { isForeign: true, height: 5 }
+    steps:
+      - set: { a: { height: 2 }, b: $value }
+      - { read: { namespaces: [orders/*] }, stopsAt: lag 0, yields: [b1, b2], lags: [0], maxMs: 15000 }
+
+Mistyped options:
+  - title: a consumer warns of a pattern with $name
+    isPythonPending: true
+    client: *reader
+    each:
+      a comma: { text: 'stock,orders/*', says: '"stock,orders/*" matches no message so far; a comma does not' }
+      a star inside: { text: '*/eu', says: '"*/eu" matches no message so far; only a final "*"' }
+      two stars: { text: 'order/**', says: '"order/**" matches no message so far; only a final "*"' }
+      a trailing space: { text: 'order* ', says: '"order* " matches no message so far; it starts or ends' }
+    steps:
+      - set: { a: { height: 1 } }
+      - { read: { namespaces: [$value.text, orders/eu, quiet/*], to: latest }, yields: [b1] }
+      - warns: $value.says
+      - neverWarned: quiet/*
+
+  - title: a start time in seconds is refused
+    isPythonPending: true
+    client: *reader
+    steps:
+      - set: { a: { height: 1 } }
+      - { read: { namespace: orders/eu, since: 1900000000, to: latest }, gives: invalid, says: milliseconds }

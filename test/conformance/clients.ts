@@ -5,12 +5,13 @@ import { cpSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { Client, ClientError, isDenied } from '../../src/client/index.ts'
-import { consume } from '../../src/light/index.ts'
+import { type ConsumeOptions, consume } from '../../src/light/index.ts'
 import { applyPatch, type Patch } from '../mutants/patch.ts'
 import { clientPython, pythonFolder } from '../support/python.ts'
 import { defer, tempDir, type TestScope } from '../support/scope.ts'
 import { childEnvironment, spawn } from '../support/spawn.ts'
-import { type Message, trust } from './model-network.ts'
+import { trust } from './model-blocks.ts'
+import type { Message } from './model-network.ts'
 
 export interface Settings {
   /** Each URL with its token. */
@@ -22,11 +23,17 @@ export interface Settings {
 }
 
 export interface Call {
-  readonly method: 'send' | 'sendMany' | 'sendGroup' | 'wait' | 'consume'
+  readonly method: 'send' | 'sendMany' | 'sendGroup' | 'wait' | 'consume' | 'read'
   readonly messages?: readonly Message[]
   /** The id to wait for, or the namespace to consume. */
   readonly name?: string
   readonly timeoutMs?: number
+  /** For `read`: options of `consume`, and the item after which it stops before the end. */
+  readonly options?: Pick<ConsumeOptions, 'from' | 'to' | 'since' | 'cursor'> & {
+    readonly namespace?: string
+    readonly namespaces?: readonly string[]
+  }
+  readonly stopsAt?: 'progress' | 'lag 0'
 }
 
 export interface Result {
@@ -34,6 +41,10 @@ export interface Result {
   readonly outcome: string
   readonly error?: string
   readonly mayBecomeFinal?: boolean
+  /** Of `read`: the text of each message, the lag of each progress item, and the last item's cursor. */
+  readonly messages?: readonly string[]
+  readonly lags?: readonly (number | null)[]
+  readonly cursor?: ConsumeOptions['cursor']
 }
 
 export interface Tested {
@@ -66,14 +77,30 @@ export const typeScript: Connect = ({ nodes, busyTimeoutMs, silenceMs, genesis }
     return []
   }
   const call: Tested['call'] = (call, signal) =>
-    run(call, signal).then((states) => {
-      const isDuplicate = states.some((state) => state.isDuplicate)
-      return { outcome: call.method === 'consume' ? 'aborted' : isDuplicate ? 'duplicate' : 'ok' }
-    }, resultOf)
+    call.method === 'read'
+      ? read({ ...options, trust, signal, ...call.options } as ConsumeOptions, call).catch(resultOf)
+      : run(call, signal).then((states) => {
+          const isDuplicate = states.some((state) => state.isDuplicate)
+          return { outcome: call.method === 'consume' ? 'aborted' : isDuplicate ? 'duplicate' : 'ok' }
+        }, resultOf)
   return { call, warnings: printed }
 }
 
+async function read(options: ConsumeOptions, { stopsAt }: Call): Promise<Result> {
+  const [messages, lags] = [[] as string[], [] as (number | null)[]]
+  let cursor: Result['cursor'] = null
+  for await (const item of consume(options)) {
+    cursor = item.cursor
+    if (item.kind === 'message') messages.push(Buffer.from(item.data).toString())
+    if (item.kind !== 'progress') continue
+    lags.push(item.lag ?? null)
+    if (stopsAt === 'progress' || stopsAt === `lag ${item.lag}`) break
+  }
+  return { outcome: 'ok', messages, lags, cursor }
+}
+
 function resultOf(error: unknown): Result {
+  if (error instanceof RangeError) return { outcome: 'invalid', error: error.message }
   if (!(error instanceof ClientError)) throw error
   const own = ['busy', 'refused', 'timeout', 'aborted', 'other-chain'].includes(error.code)
   const outcome = isDenied(error) ? 'denied' : own ? error.code : 'unavailable'

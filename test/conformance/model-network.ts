@@ -2,19 +2,12 @@
 // the test decides whose messages a block takes.
 import { createHash } from 'node:crypto'
 import { EventEmitter, once } from 'node:events'
-import { readFileSync } from 'node:fs'
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http'
 import type { AddressInfo, Socket } from 'node:net'
 import { json } from 'node:stream/consumers'
 import { messageIdOf } from '../../src/codec/index.ts'
-import { trustGenesis } from '../../src/index.ts'
 import { defer, type TestScope } from '../support/scope.ts'
-
-const vectors = readFileSync(new URL('../vectors/signed-messages.json', import.meta.url), 'utf8')
-export const genesis: object = JSON.parse(vectors).genesis
-const trusted = trustGenesis(JSON.stringify(genesis))
-if (!trusted.ok) throw new Error(trusted.reason)
-export const trust = trusted.value
+import { prove, trust } from './model-blocks.ts'
 
 /** Its first 12 characters name it. Nodes refuse one that is called "invalid". */
 export interface Message {
@@ -49,6 +42,8 @@ export type Fault =
   | 'drops'
   /** Keeps messages, and closes the connection. */
   | 'loses-reply'
+  /** Keeps no message, and repeats its last acknowledgement, as a cache would. */
+  | 'repeats'
   /** The response to every write. */
   | Refusal
 
@@ -56,6 +51,8 @@ export class ModelNode {
   readonly name: string
   id: string
   fault: Fault | null = null
+  /** How many blocks it proves to consumers, up to 9. They have nothing to do with `chain`. */
+  height = 0
   isForeign = false
   /** Like release 0.4.0, it does not read the request header `diseq-genesis-hash`. */
   ignoresChain = false
@@ -73,6 +70,7 @@ export class ModelNode {
   /** Requests that it holds, and that their client has not given up. */
   openCount = 0
   refusedCount = 0
+  lastAcknowledgement: object = { ids: [] }
 
   constructor(name: string) {
     this.name = this.id = name
@@ -158,7 +156,8 @@ export class ModelNetwork extends EventEmitter {
   async #serve(request: IncomingMessage, response: ServerResponse): Promise<void> {
     if (this.#deaf.has(request.socket)) return
     this.requestCount++
-    const { pathname, searchParams } = new URL(request.url ?? '', 'http://node')
+    const url = new URL(request.url ?? '', 'http://node')
+    const { pathname, searchParams } = url
     const [, address, route = ''] = /^\/(\w+)\/v1\/(.*)/.exec(pathname) ?? []
     const node =
       this.nodes[address === 'balancer' ? this.balanced[this.#turn++ % this.balanced.length] : address]
@@ -177,11 +176,11 @@ export class ModelNetwork extends EventEmitter {
     const waitMs = Number(searchParams.get('waitMs'))
     const stall = node.fault === 'stalled' && { isReady: false, reasonCode: 'disk-stalled' }
     if (route === 'status')
-      return reply(response, 200, { isReady: true, finalHeight: 0, ...node.status, ...stall })
+      return reply(response, 200, { isReady: true, finalHeight: node.height, ...node.status, ...stall })
     if (route === 'messages') return this.#submit(node, response, body as Input[], searchParams.has('group'))
     if (route.startsWith('messages/'))
       return this.#lookUp(node, response, body ?? route.split('/')[1], waitMs)
-    // The chain has no block that a consumer could verify.
+    if (node.height > 0 && (await prove(node.height, url, response))) return
     this.longPollCount++
     await this.#hold(node, response, () => waitMs === 0, waitMs)
     this.longPollCount--
@@ -198,6 +197,7 @@ export class ModelNetwork extends EventEmitter {
       (names.includes('invalid') && { status: 422, code: 'invalid-body' }) ||
       (isPendingElsewhere && { status: 409, code: 'not-a-group' })
     if (fault === 'stalled') return this.#hold(node, response, () => false)
+    if (fault === 'repeats') return reply(response, 202, node.lastAcknowledgement)
     if (refusal) {
       refuse(response, refusal)
       node.refusedCount++
@@ -212,7 +212,8 @@ export class ModelNetwork extends EventEmitter {
     if (fault === 'loses-reply') return void response.destroy()
     if (fault === 'slow') await this.#hold(node, response, () => false, 2_000)
     await this.#hold(node, response, () => node.fault !== 'holds')
-    reply(response, 202, { ids, duplicates })
+    node.lastAcknowledgement = { ids, duplicates }
+    reply(response, 202, node.lastAcknowledgement)
   }
 
   /** @param asked one id, or the body that lists several. */

@@ -9,7 +9,8 @@ import { defer, type TestScope } from '../support/scope.ts'
 import { testSeed } from '../support/seed.ts'
 import { waitFor } from '../support/wait.ts'
 import type { Call, Connect, Result, Tested } from './clients.ts'
-import { type Fault, genesis, idOf, type Message, ModelNetwork } from './model-network.ts'
+import { genesis, timeOfBlock } from './model-blocks.ts'
+import { type Fault, idOf, type Message, ModelNetwork } from './model-network.ts'
 
 type Text = string | (Message & { readonly bytes?: number })
 type Fields = Readonly<Record<string, unknown>>
@@ -28,12 +29,17 @@ interface Step extends Fields {
   readonly time?: number
   readonly do?: readonly Step[]
   readonly faults?: readonly (Fault | null)[]
+  readonly stopsAt?: Call['stopsAt']
+  readonly yields?: readonly string[]
+  readonly lags?: Result['lags']
+  readonly cursor?: Fields
 }
 
 interface Case {
   readonly title: string
   /** Its messages can keep the model nodes busy for so long that they would look frozen in other cases. */
   readonly isLarge?: boolean
+  readonly isPythonPending?: boolean
   readonly client?: {
     readonly nodes?: readonly string[]
     readonly busyTimeoutMs?: number
@@ -75,6 +81,12 @@ function messageOf(text: Text): Message {
   return { ...message, text: message.text.padEnd(bytes) }
 }
 
+/** Replaces a `since` such as "block 3" with that block's time. */
+function withTimes(fields: Fields): Fields {
+  const [, height] = /^block (\d+)$/.exec(String(fields.since)) ?? []
+  return height === undefined ? fields : { ...fields, since: timeOfBlock(Number(height)) }
+}
+
 class Stage {
   readonly #network: ModelNetwork
   readonly #client: Tested
@@ -85,6 +97,8 @@ class Stage {
   /** An earlier case may have had the same port. */
   readonly #earlierWarnings: number
   #errorCount = 0
+  /** The last one that a `read` has yielded. */
+  #cursor: Result['cursor']
 
   constructor(network: ModelNetwork, client: Tested) {
     this.#network = network
@@ -109,6 +123,14 @@ class Stage {
       sendGroup: (texts: Text[]) => this.#call(step, { method: 'sendGroup', messages: texts.map(messageOf) }),
       wait: (text: Text) => this.#call(step, { method: 'wait', name: idOf(messageOf(text)) }),
       consume: (name: string) => this.#call(step, { method: 'consume', name }),
+      read: (options: Fields) => this.#read(step, options),
+      warns: (text: string) =>
+        waitFor(`the warning ${text}`, () => this.#warnings.some((each) => each.includes(text))),
+      neverWarned: (text: string) =>
+        assert.deepEqual(
+          this.#warnings.filter((each) => each.includes(text)),
+          [],
+        ),
       sendAtRandom: (count: number) => this.#sendAtRandom(count, step.faults ?? []),
       await: (name: string) => this.#check(step, name),
       cancel: (name: string) => {
@@ -142,6 +164,15 @@ class Stage {
     return (kinds[kind] ?? assert.fail(`there is no step "${kind}"`))(value)
   }
 
+  get #warnings(): readonly string[] {
+    return this.#client.warnings.slice(this.#earlierWarnings)
+  }
+
+  #read(step: Step, given: Fields): Promise<void> {
+    const options = { ...withTimes(given), ...(given.cursor === 'stored' && { cursor: this.#cursor }) }
+    return this.#call(step, { method: 'read', options, stopsAt: step.stopsAt })
+  }
+
   async #call(step: Step, call: Call): Promise<void> {
     const control = new AbortController()
     const startedAt = performance.now()
@@ -160,14 +191,17 @@ class Stage {
     assert.ok(new RegExp(says, 'i').test(result.error ?? '') && !result.error?.includes('token-of'), what)
     assert.ok(mayBecomeFinal === undefined || result.mayBecomeFinal === mayBecomeFinal, what)
     assert.ok(performance.now() - startedAt >= minMs, `${what} too early`)
+    if (step.yields) assert.deepEqual(result.messages, step.yields, what)
+    if (step.lags) assert.deepEqual(result.lags, step.lags, what)
+    for (const [field, value] of Object.entries(withTimes(step.cursor ?? {})))
+      assert.deepEqual((result.cursor ?? assert.fail(what))[field] ?? null, value, what)
+    this.#cursor = result.cursor ?? this.#cursor
   }
 
   /** The present values of the fields that `wanted` has. */
   #observe(wanted: Fields): Fields {
     const { chain, longPollCount, nodes, host } = this.#network
-    const warnings = this.#client.warnings
-      .slice(this.#earlierWarnings)
-      .filter((text) => text.includes(`${host}/`)).length
+    const warnings = this.#warnings.filter((text) => text.includes(`${host}/`)).length
     const pick = (all: object, fields: object) =>
       Object.fromEntries(
         Object.entries(fields).map(([name, inner]) => [

@@ -29,7 +29,7 @@ const entries: Readonly<Record<string, RegExp>> = {
   api: /^(budget\/(client|read-budget)|compact-request|idle-time|node-views|pieces|waiting)\.ts$/,
   client:
     /^(core\/.*|json\/(paths|replies)|reading\/(latest|stream-options)|signing\/.*|verifying\/(fetch-proof|known-sets))\.ts$/,
-  light: /^(cursor|heights)\.ts$/,
+  light: /^(cursor|heights|typos)\.ts$/,
   sealed: /^(scheme|tally)\.ts$/,
   consensus: /^synchronous\/later-heights\.ts$/,
   crypto: /^((native|portable)\/(index|hash|hex)|portable\/ethereum|domain)\.ts$/,

@@ -5,6 +5,7 @@ import { firstAnswer } from '../../client/core/failover.ts'
 import { highestOf, type Latest, reportOf, survey } from '../../client/reading/latest.ts'
 import { Client, ClientError, type FollowedBlock, type SenderTrust, toBase64 } from '../../client/index.ts'
 import { plainHex } from '../../home/text.ts'
+import { typoIn } from '../../light/typos.ts'
 import { selectionOf, sideOf } from '../../proofs/selection.ts'
 import {
   type CommonOptions,
@@ -15,7 +16,7 @@ import {
   newCommand,
   nodeAddress,
   noteIdleOptions,
-  timeOption,
+  timeOrDateOption,
 } from '../command.ts'
 import { UsageError } from '../errors.ts'
 import { formatClock, formatNamespace, formatRaw, formatText, formatTime } from '../format.ts'
@@ -76,8 +77,8 @@ export function addFollowCommand(program: Command, context: Context): void {
     )
     .option(
       '--since <time>',
-      'start at the first block at or after this time, such as 2030-01-31T12:00:00Z',
-      timeOption,
+      'start at the first block at or after this time, such as 2030-01-31T12:00:00Z or 2030-01-31 (00:00 UTC)',
+      timeOrDateOption,
     )
     .option(
       '--to <height>',
@@ -173,9 +174,12 @@ function checkOptions(options: Options, terminal: Terminal): void {
     throw new UsageError(
       '--raw cannot be combined with --json or --items, and with --light requires --namespace',
     )
-  for (const name of selected?.namespaces ?? [namespace])
-    if (name !== name?.trim())
-      terminal.note(`Note: the namespace ${formatText(JSON.stringify(name))} starts or ends with whitespace.`)
+  for (const name of selected?.namespaces ?? [namespace ?? '']) {
+    const [quoted, typo] = [formatText(JSON.stringify(name)), typoIn(name)]
+    if (name !== name.trim()) terminal.note(`Note: the namespace ${quoted} starts or ends with whitespace.`)
+    // With --light, the consumer warns unless it finds messages.
+    else if (typo !== undefined && !light) terminal.note(`Note: ${quoted} is taken literally; ${typo}.`)
+  }
   if (options.cursor === '') throw new UsageError('--cursor: expected a file name')
   if (typeof to === 'number' && from !== undefined && from > to)
     throw new UsageError(`--to ${to} is before --from ${from}`)

@@ -1,7 +1,7 @@
 // `diseq usage`: the messages and bytes that namespaces added to the chain in a period.
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { Client, type Usage } from '../../client/index.ts'
-import { type CommonOptions, type Context, integerOption, newCommand, timeOption } from '../command.ts'
+import { type CommonOptions, type Context, integerOption, newCommand, timeOrDateOption } from '../command.ts'
 import { csvRow } from '../csv.ts'
 import { formatCount, formatText } from '../format.ts'
 import { addHomeOfNode } from '../home-node.ts'
@@ -43,10 +43,6 @@ export function addUsageCommand(program: Command, context: Context): void {
     .option('--to <height>', 'the last block to count', height)
     .addOption(new Option('--csv', 'print CSV, with a row for each namespace').conflicts('json'))
     .action((options: Options) => printUsage(options, context))
-}
-
-function timeOrDateOption(text: string): number {
-  return timeOption(text.trim().replace(/^\d{4}-\d\d-\d\d$/, '$&T00:00Z'))
 }
 
 function monthOption(text: string): NonNullable<Options['month']> {

@@ -1,6 +1,6 @@
 // The options of `Client.stream`. They take the same forms as those of `Client.read`, and anything else is an error,
 // because a comparison with a value that is not a number would drop every block.
-import { parseTime } from '../../codec/index.ts'
+import { parseDateOrTime } from '../../codec/index.ts'
 import type { ClientError } from '../core/errors.ts'
 import { type OptionNames, warnOfUnknown } from '../core/option-names.ts'
 
@@ -8,7 +8,7 @@ export interface FollowOptions {
   /** The first height, or a position such as `'12/3'`, the `next` of a page. Defaults to the next block to become
    *  final. */
   readonly from?: number | string
-  /** Only blocks at or after this time: RFC 3339 text, or milliseconds since the Unix epoch. */
+  /** Only blocks at or after this time: RFC 3339 text, a date (00:00 UTC), or milliseconds since the Unix epoch. */
   readonly since?: Date | number | string
   /** The stream ends after this height. */
   readonly to?: number | string
@@ -61,8 +61,11 @@ export function rangeOf(options: FollowOptions): StreamRange {
 /** The option `since`, in milliseconds since the Unix epoch. @throws RangeError */
 export function timeOf(since: FollowOptions['since']): number | undefined {
   const given = since instanceof Date ? since.getTime() : since
-  if (given === undefined || Number.isFinite(given)) return given as number | undefined
-  const time = parseTime(String(given))
+  if (given === undefined) return undefined
+  const isNumber = typeof given === 'number' && Number.isFinite(given)
+  // As milliseconds, the seconds of 2001 to 2286 would be early in 1970. The parser names that mistake.
+  if (isNumber && (given < 1e9 || given >= 1e10)) return given
+  const time = parseDateOrTime(String(isNumber ? Math.floor(given) : given))
   if (time.ok) return time.value
   throw new RangeError(`since: ${time.reason}`)
 }

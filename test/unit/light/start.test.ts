@@ -174,3 +174,24 @@ test("a node of another chain does not stop the search for the start while the c
     await assert.rejects(consume({ ...options, nodes: ['http://foreign'] }).next(), { code: 'other-chain' })
   }
 })
+
+test('a start may be a date, but no time in seconds', async () => {
+  const options = optionsOf(await aNode(4, ['a']), { to: 1 })
+  const first = async (since) => (await consume({ ...options, since }).next()).value
+  for (const since of ['2001-01-31', 1, 1e9 - 1, 1e10]) assert.equal(textOf(await first(since)), '1 a')
+  assert.equal((await first(' 2026-01-31\n')).cursor.since, Date.UTC(2026, 0, 31))
+  for (const since of [1e9, 1_800_000_000.5, new Date(1_800_000_000), '1800000000'])
+    await assert.rejects(first(since), /^RangeError: since: this looks like seconds/)
+})
+
+test('a name that looks mistyped gets no warning if it has messages', async () => {
+  const node = await aNode(4, [])
+  await node.makeBlock([aMessage('a', { namespace: 'a,b' }), aMessage('b', { namespace: 'x*y/z' })])
+  const warnings = []
+  const onFailure = ({ message }) => warnings.push(message)
+  for (const subject of [{ namespace: 'a,b' }, { namespaces: ['a,b', 'x*y/*'] }, { namespace: '"log"' }])
+    await Array.fromAsync(consume(optionsOf(node, { namespace: undefined, ...subject, to: 1, onFailure })))
+  assert.deepEqual(warnings, [
+    '"\\"log\\"" matches no message so far; it starts or ends with whitespace or a quote',
+  ])
+})
