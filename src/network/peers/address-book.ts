@@ -226,10 +226,13 @@ export class AddressBook {
     entry.notBefore = this.#options.now() + this.#waitMs(entry)
   }
 
-  /** Exponential backoff from 0.3 s to 10 s, with 25 % jitter. */
-  #waitMs({ failures, peer }: Entry): number {
+  /** Exponential backoff from 0.3 s to 10 s, with 25 % jitter. It ends at half of that for a validator or a configured
+   *  peer that cannot be reached, because the chain may be waiting for this link. */
+  #waitMs(entry: Entry): number {
+    const { failures, refusals, peer } = entry
     const { redialMinMs, redialMaxMs, random } = this.#options
-    const baseMs = Math.min(redialMaxMs, redialMinMs * 2 ** Math.max(0, failures - 1))
+    const maxMs = refusals === 0 && this.#isPermanent(entry) ? redialMaxMs / 2 : redialMaxMs
+    const baseMs = Math.min(maxMs, redialMinMs * 2 ** Math.max(0, failures - 1))
     return baseMs * (0.75 + 0.25 * random()) + (failures === 0 && this.#waitsFor(peer) ? dialYieldMs : 0)
   }
 

@@ -16,8 +16,9 @@ interface Watched {
 }
 
 const tickMs = 1_000
-/** Added to the ping or heartbeat interval, to tolerate a process that stalls for a few seconds. */
-const silenceGraceMs = 15_000
+/** Added to the ping or heartbeat interval, to tolerate a process that stalls for a few seconds. After a silent
+ *  cut of 13 s, TCP retransmits only at 25 s, so a longer wait would keep a healed link idle for over 10 s. */
+const silenceGraceMs = 10_000
 /** Nodes send their status or a heartbeat periodically, so a live peer is never silent for more than three such
  *  intervals or this long, whichever is longer. */
 const responsiveMinMs = 6_000

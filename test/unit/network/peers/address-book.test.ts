@@ -60,7 +60,7 @@ test('lets the validator with the smaller id dial first', () => {
   assert.deepEqual(duePeers(), [a])
 })
 
-test('redials a validator for ever, with pauses from 0.3 s that double up to 10 s', () => {
+test('redials a validator for ever, with pauses from 0.3 s that double up to 5 s', () => {
   const { book, clock, duePeers } = aBook()
   book.learn(c, [address(1)], 'pex')
   const pauses: number[] = []
@@ -71,8 +71,8 @@ test('redials a validator for ever, with pauses from 0.3 s that double up to 10 
     failedAt = clock.ms
     book.dialled(at(c), 'failed')
   }
-  assert.deepEqual(pauses.slice(0, 7), [300, 600, 1_200, 2_400, 4_800, 9_600, 10_000])
-  assert.equal(pauses.at(-1), 10_000)
+  assert.deepEqual(pauses.slice(0, 7), [300, 600, 1_200, 2_400, 4_800, 5_000, 5_000])
+  assert.equal(pauses.at(-1), 5_000)
 })
 
 test('dials soon again when a connection is lost', () => {

@@ -29,14 +29,14 @@ function aConnection(t: TestContext, heartbeatMs = 2_000) {
   return { activity, connection, pass }
 }
 
-test('a peer counts as silent after 6 s without a byte, and is disconnected after 25 s', (t) => {
+test('a peer counts as silent after 6 s without a byte, and is disconnected after 20 s', (t) => {
   const { activity, connection, pass } = aConnection(t)
   pass(100, 'message')
   pass(6)
   assert.deepEqual([activity.isSilent(peer), activity.receivedBytes(peer)], [false, 500])
   pass(1)
   assert.equal(activity.isSilent(peer), true)
-  pass(18)
+  pass(13)
   assert.equal(connection.failure, '')
   pass(1)
   assert.deepEqual([connection.failure, activity.receivedBytes(peer)], ['the peer is silent', 0])
@@ -85,7 +85,7 @@ test('a peer that stalls keeps its vote connection as long as the other one', (t
   const probed = aProbed(activity)
   probed.state = 'dead'
   pass(2, 'message')
-  pass(23)
+  pass(18)
   assert.equal(probed.state, 'dead')
 })
 
