@@ -13,3 +13,18 @@ export function inTurn<T>(items: readonly T[], count: number, round: number): T[
   const first = items.length > count ? (round * count) % items.length : 0
   return [...items.slice(first), ...items.slice(0, first)].slice(0, count)
 }
+
+/** Round robin over peers that come and go. A new one joins at the back, so no turnover makes another miss its turn. */
+export class Rotation<T extends { readonly peerId: string }> {
+  /** Least recently chosen first. */
+  #order: string[] = []
+
+  /** The `count` peers that have waited longest. */
+  next(peers: readonly T[], count: number): T[] {
+    const byId = new Map(peers.map((peer) => [peer.peerId, peer]))
+    const order = [...new Set([...this.#order.filter((id) => byId.has(id)), ...byId.keys()])]
+    const chosen = order.splice(0, count)
+    this.#order = [...order, ...chosen]
+    return chosen.flatMap((id) => byId.get(id) ?? [])
+  }
+}

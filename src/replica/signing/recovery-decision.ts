@@ -36,9 +36,11 @@ export interface RecoverySituation {
   readonly reached: ReadonlySet<ValidatorIndex>
   /** Final heights that validators have claimed since this node started, including in relayed heartbeats. */
   readonly claimed?: ReadonlyMap<ValidatorIndex, Height>
-  /** True if no other validator is connected, but a relay has replied and was not ahead of this node. A relay is a node
-   *  that forwards the validators' messages. */
+  /** True if a relay has replied for lack of other validators, and was not ahead of this node. A relay is a node that
+   *  forwards the validators' messages. */
   readonly hasRelay?: boolean
+  /** Whether a block that this node lacks is known to be final. */
+  readonly isBehind?: boolean
   /** This node's current height. */
   readonly next: Height
   /** When this node started or detected the gap. */
@@ -72,7 +74,10 @@ const quietAloneMs = 5_000
  *
  *  Some validators may be reachable only through relays, and so cannot reply. Replies from all connected validators
  *  then suffice, once the quiet period has passed. The wait is only `connectMs` if heartbeats show that enough other
- *  validators to complete a quorum are not ahead of this node. */
+ *  validators to complete a quorum are not ahead of this node.
+ *
+ *  A connected validator may be faulty, and never reply or always claim to be ahead. So one reply suffices once no block
+ *  has arrived for the quiet period and none is known to be missing, as it would if that validator had disconnected. */
 export function hasAsked(situation: RecoverySituation): boolean {
   const { rules, self, reports, reached, claimed = [], hasRelay = false, next, sinceMs, nowMs } = situation
   const answered = [...reports]
@@ -80,6 +85,9 @@ export function hasAsked(situation: RecoverySituation): boolean {
     .map(([validator]) => validator)
   const isQuorumWith = (validators: readonly ValidatorIndex[]) => areQuorum(rules, [...validators, self])
   if (isQuorumWith(answered)) return true
+  const { isBehind = false, grewMs = sinceMs } = situation
+  const isHalted = !isBehind && nowMs - Math.max(sinceMs, grewMs) > quietMs
+  if (isHalted && (answered.length > 0 || hasRelay)) return true
   const others = [...reached].filter((each) => each !== self)
   const areAllReached = (others.length > 0 || hasRelay) && others.every((each) => answered.includes(each))
   const level = [...claimed].filter(([, final]) => final < next).map(([validator]) => validator)

@@ -3,6 +3,7 @@
 // its latest signatures may be incomplete. This file sends those requests and evaluates the replies; signing-gate.ts
 // determines what a validator reports about itself.
 import type { PeerStatus, VerifiedFrame } from '../../codec/index.ts'
+import { Rotation } from '../../util/in-turn.ts'
 import { mark } from '../../util/marks.ts'
 import { type ChainStore, type Gap, type HeightFrame, isDecidedAt } from '../../storage/index.ts'
 import type { Genesis, Height, PeerId, ValidatorIndex } from '../../types/index.ts'
@@ -54,7 +55,7 @@ export interface SigningRecoveryOptions {
 }
 
 const askEveryMs = 500
-/** Maximum number of non-validator nodes to ask. */
+/** Maximum number of non-validator nodes to ask at a time. They take turns. */
 const followersMax = 16
 
 /** Safety margin in heights. Add it to the highest height that the other validators are working on: this validator
@@ -68,6 +69,7 @@ export class SigningRecovery {
   readonly #options: SigningRecoveryOptions
   readonly #asking = new Set<PeerId>()
   readonly #reports = new Map<ValidatorIndex, PeerReport>()
+  readonly #followers = new Rotation<ConnectedPeer>()
   #gap: string | undefined
   /** When this process started or detected the gap. */
   #sinceMs: number
@@ -124,16 +126,17 @@ export class SigningRecovery {
     const validators = peers.filter((peer) => this.#otherValidatorOf(peer) !== undefined)
     if (this.#gap === undefined && !this.#needsRelay) return validators
     const followers = peers.filter((peer) => this.#otherValidatorOf(peer) === undefined)
-    return [...validators, ...followers.slice(0, followersMax)]
+    return [...validators, ...this.#followers.next(followers, followersMax)]
   }
 
   /** Whether this validator still needs a reply from a relay, a node that forwards the validators' messages. A
    *  validator that is connected to no other validator assumes that it is behind relays. It makes that assumption once
-   *  it learns another validator's height, or after `quietMs`. */
+   *  it learns another validator's height. After `quietMs` without enough replies, any validator makes it. */
   get #needsRelay(): boolean {
-    const { transport, heights, clock } = this.#options
-    const isEarly = heights.claimed.size === 0 && clock.elapsedMs() - this.#sinceMs <= quietMs
-    if (isEarly || this.#hasRelay) return false
+    const { transport, heights, clock, signingGate } = this.#options
+    const isLate = clock.elapsedMs() - this.#sinceMs > quietMs
+    if (this.#hasRelay || (heights.claimed.size === 0 && !isLate)) return false
+    if (isLate && !signingGate.hasAsked) return true
     return transport.peers().every((peer) => this.#otherValidatorOf(peer) === undefined)
   }
 
@@ -231,6 +234,7 @@ export class SigningRecovery {
       reports: this.#reports,
       reached: new Set(transport.peers().flatMap(({ validator }) => validator ?? [])),
       claimed: this.#options.heights.claimed,
+      isBehind: this.#isBehind,
       hasRelay: this.#hasRelay,
       next: height + 1,
       sinceMs: this.#sinceMs,

@@ -46,8 +46,17 @@ test('a validator has asked when it makes a quorum with those who answered, or a
   assert.equal(hasAsked(aSituation([1, 1, 1, 1], { 1: lost }, early)), false)
   assert.equal(hasAsked(aSituation([1, 1, 1, 1], { 1: lost, 2: lost }, early)), true)
   assert.equal(hasAsked(aSituation([1, 1, 1, 1], { 1: lost })), true)
-  assert.equal(hasAsked(aSituation([1, 1, 1, 1], { 1: lost }, { reached: new Set([1, 3]) })), false)
   assert.equal(hasAsked(aSituation([1, 1, 1, 1], {})), false)
+})
+
+test('a connected validator that never answers holds another back only until the chain has stalled for a minute', () => {
+  const hasAskedWith = (reports, others) =>
+    hasAsked(aSituation([1, 1, 1, 1], reports, { reached: new Set([1, 3]), ...others }))
+  assert.equal(hasAskedWith({ 1: lost }), true)
+  assert.equal(hasAskedWith({}, { hasRelay: true }), true)
+  assert.equal(hasAskedWith({}), false)
+  for (const others of [{ nowMs: quietMs }, { grewMs: 1 }, { isBehind: true }])
+    assert.equal(hasAskedWith({ 1: lost }, others), false, Object.keys(others)[0])
 })
 
 test('heartbeats shorten the wait of a validator behind NAT, but replace no answer of a validator that it reaches', () => {
@@ -191,7 +200,7 @@ test('the only validator asks for no decision, and heeds none, while it fetches 
 test('an answer counts only if its sender was not too far ahead to report the signatures of this height', () => {
   const answers = [{ final: 10 }, { final: 11 }, { reportedFrom: 10 }, { reportedFrom: 11 }]
   const verdicts = answers.map((answer) =>
-    hasAsked(aSituation([1, 1, 1, 1], { 1: witness, 2: { ...witness, ...answer } })),
+    hasAsked(aSituation([1, 1, 1, 1], { 1: witness, 2: { ...witness, ...answer } }, { nowMs: quietMs })),
   )
   assert.deepEqual(verdicts, [true, false, true, false])
 })
