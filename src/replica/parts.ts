@@ -189,7 +189,7 @@ function createBlockParts(
   const { core, timers, mempool, batches, head, anchor, blockPace, selfAt, verifySigned } = common
   const fetcher = new BatchFetcher({ genesis, transport, clock, log, blockPace, onBatch })
   const handover = new Handover({ core, mempool, sets, transport, clock, log, blockPace })
-  const missing = new MissingBatches({ store, head, batches, fetcher, onFatal })
+  const missing = new MissingBatches({ store, core, head, batches, fetcher, transport, onFatal })
   const execution = new BlockExecution({
     genesis,
     store,
@@ -270,6 +270,7 @@ function createPeerParts(
     links,
     heights,
     sync,
+    missing: parts.missing,
     awaited,
     statusIntervalMs: settings.statusIntervalMs,
     onFrame,

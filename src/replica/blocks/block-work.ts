@@ -48,9 +48,9 @@ export interface BlockWorkOptions {
   readonly log: Log
   /** This node's validator index at a height; undefined if it does not sign there. */
   readonly selfAt: (height: Height) => ValidatorIndex | undefined
-  /** Provides the timeout of a height's first view. A leader waits half that time for missing batches, and then
+  /** Provides the timeout of a view. A leader waits half that time for missing batches, and then
    *  omits a pool commitment that lists them. */
-  readonly timers: { readonly firstViewMs: number }
+  readonly timers: { fullViewMs(view: View): number }
   /** Called when the block is durable, before any other work of the next height. */
   readonly onFinal: (event: FinalEvent) => void
   readonly onFatal: (error: unknown) => void
@@ -143,7 +143,7 @@ export class BlockWork {
         (await this.#haveBatches(made.batchIds, {
           height,
           commitments,
-          ...(isSynchronous ? {} : { forMs: timers.firstViewMs / 2 }),
+          ...(isSynchronous ? {} : { forMs: timers.fullViewMs(view) / 2 }),
         }))
       ) {
         continue

@@ -35,6 +35,14 @@ export function holdingOf(core: CoreState): Holding {
   return { height: core.context.height, view: core.view, commitments, views }
 }
 
+/** Whether a summary shows any frame. A leader has an empty first view even while the chain is idle. */
+export function holdsFrames({ commitments, views }: Holding): boolean {
+  const isEmpty = (view: ViewHolding) =>
+    !(view.hasProposal || view.hasNotarization || view.hasNullification) &&
+    view.notarizes.length + view.nullifies.length + view.finalizes.length === 0
+  return commitments.length > 0 || !views.every(isEmpty)
+}
+
 /** The frames of this height that the requester lacks, as many as fit in one reply, most useful first: those that end
  *  the height, those of the last two views (a certificate leads to the next view, and a proposal carries its
  *  justification), and the commitments that a leader builds on. Older views come last, newest first: when a height

@@ -3,23 +3,36 @@
 // count, and only each validator's first commitment per height, which keeps fake batches from crowding out honest
 // ones.
 import { heightsAhead } from '../../codec/index.ts'
+import type { CoreState } from '../../consensus/index.ts'
+import { exceedsByzantine, powerOf } from '../../quorum/index.ts'
 import type { ChainStore } from '../../storage/index.ts'
-import type { Height, PoolCommitment, ValidatorIndex } from '../../types/index.ts'
+import type { BatchId, Height, PeerId, PoolCommitment, ValidatorIndex } from '../../types/index.ts'
+import { Rotation } from '../../util/in-turn.ts'
 import type { HeldBatches } from '../blocks/held-batches.ts'
+import type { ConnectedPeer, Transport } from '../ports.ts'
 import type { BatchFetcher } from './batch-fetcher.ts'
 
 export interface MissingBatchesOptions {
   readonly store: Pick<ChainStore, 'batchHeights'>
   readonly fetcher: Pick<BatchFetcher, 'want'>
   readonly head: { readonly state: { readonly height: Height } }
-  readonly batches: Pick<HeldBatches, 'get'>
+  readonly core: Pick<CoreState, 'context' | 'commitments'>
+  readonly batches: Pick<HeldBatches, 'get' | 'need'>
+  readonly transport: Pick<Transport, 'peers'>
   readonly onFatal: (error: unknown) => void
 }
+
+/** Of the batches that may not exist, so many per commitment are requested from peers that did not list them. If they
+ *  do exist, they arrive and make room for the next ones. */
+const unconfirmedMax = 64
+/** The number of those peers at a time. They take turns. */
+const relaysMax = 8
 
 export class MissingBatches {
   readonly #options: MissingBatchesOptions
   /** Each validator's first commitment, by height. */
   readonly #first = new Map<Height, Map<ValidatorIndex, PoolCommitment>>()
+  readonly #relays = new Rotation<ConnectedPeer>()
 
   constructor(options: MissingBatchesOptions) {
     this.#options = options
@@ -38,6 +51,52 @@ export class MissingBatches {
         fetcher.want(id, { height, holders: [validator], isUrgent: false })
       }
     }, onFatal)
+  }
+
+  /** LV3: call periodically while the height is stalled. A validator behind this node can get a
+   *  listed batch from nowhere else, so every node then fetches what the height's commitments list, follower or not. */
+  onStalled(): void {
+    const { store, core, head, batches, transport, onFatal } = this.#options
+    const { height } = core.context
+    const listers = new Map<BatchId, ValidatorIndex[]>()
+    const commitments = [...core.commitments.values()]
+    for (const { validator, entries } of commitments) {
+      for (const { batchId } of entries)
+        if (batches.get(batchId) === undefined)
+          listers.set(batchId, [...(listers.get(batchId) ?? []), validator])
+    }
+    if (listers.size === 0) return
+    const unknown = [...listers.keys()]
+    store.batchHeights(unknown).then((heights) => {
+      if (head.state.height + 1 !== height) return
+      for (const [at, id] of unknown.entries())
+        if (heights[at] !== undefined || batches.get(id) !== undefined) listers.delete(id)
+      const peers = this.#relays.next(transport.peers(), relaysMax).map(({ peerId }) => peerId)
+      for (const commitment of commitments) this.#fetchListed(commitment, listers, peers)
+    }, onFatal)
+  }
+
+  /** A batch that an honest validator lists exists and may be in the block. It is requested from any peer until it
+   *  arrives, and held whatever the pool's quotas: an honest commitment lists one block's worth. Any other batch is
+   *  requested once from each of `peers`, oldest first because the pool admits predecessors first (O2). */
+  #fetchListed(
+    { height, entries }: PoolCommitment,
+    missing: ReadonlyMap<BatchId, readonly ValidatorIndex[]>,
+    peers: readonly PeerId[],
+  ): void {
+    const { core, fetcher, batches } = this.#options
+    const { powers, thresholds } = core.context.voters
+    let unconfirmedCount = 0
+    for (const { batchId } of entries.toSorted((a, b) => a.receivedAt - b.receivedAt)) {
+      const holders = missing.get(batchId)
+      if (holders === undefined) continue
+      if (exceedsByzantine(thresholds, powerOf(powers, holders))) {
+        batches.need(batchId)
+        fetcher.want(batchId, { height, holders, isUrgent: true })
+      } else if (unconfirmedCount++ < unconfirmedMax) {
+        fetcher.want(batchId, { height, holders, isUrgent: false, relays: peers })
+      }
+    }
   }
 
   /** Call when blocks up to this height are final. */

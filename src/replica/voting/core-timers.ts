@@ -73,6 +73,11 @@ export class CoreTimers {
     return this.#viewPace.timeoutMs
   }
 
+  /** Current timeout of a view whose leader is trusted, in milliseconds. */
+  fullViewMs(view: View): number {
+    return this.#doubled(this.firstViewMs, this.#fullViewsBefore(view))
+  }
+
   /** V9: exponential backoff; timeouts double with each view, up to a cap.
    *  @param growth number of doublings. */
   arm(timer: Timer, growth: number): void {

@@ -228,8 +228,8 @@ export default [
     patch: [
       {
         file: 'replica/peers/gossip-repair.ts',
-        from: 'pushed: ownFrames(core)',
-        to: 'pushed: ownFrames(core).slice(0, 0)',
+        from: 'own = ownFrames(core)',
+        to: 'own = ownFrames(core).slice(0, 0)',
       },
       {
         file: 'replica/peers/height-view.ts',

@@ -189,7 +189,7 @@ export default [
     name: 'handover-to-validators-only',
     patch: {
       file: 'replica/peers/handover.ts',
-      from: '...inTurn(others, otherPeersMax, this.#roundCount)',
+      from: '...inTurn(others, otherPeersMax, offers)',
       to: '',
     },
     killedBy: 'a node that reaches no quorum offers every batch',

@@ -87,7 +87,7 @@ async function aFollowerOf(
     clock,
     log,
     selfAt: () => 0,
-    timers: { firstViewMs: 0 },
+    timers: { fullViewMs: () => 0 },
     onFinal: ({ height }) => appended.push(height),
     onFatal: (error) => assert.fail(String(error)),
   })

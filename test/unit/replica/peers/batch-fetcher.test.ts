@@ -15,6 +15,7 @@ function aFetcher(peers: readonly (typeof lister)[] = [lister], { deltaMs, reque
   const requests: { peer: PeerId; wanted: readonly BatchId[]; reply: (batches: readonly Batch[]) => void }[] =
     []
   const taken: string[] = []
+  const listers: (number | null)[] = []
   const fetcher = new BatchFetcher({
     genesis: { deltaMs },
     transport: {
@@ -37,7 +38,10 @@ function aFetcher(peers: readonly (typeof lister)[] = [lister], { deltaMs, reque
     },
     log,
     blockPace: { intervalMs: 100 },
-    onBatch: ({ id }) => taken.push(id),
+    onBatch: ({ id }, { validator }) => {
+      taken.push(id)
+      listers.push(validator)
+    },
   })
   const runDue = () => {
     for (const action of due.splice(0)) action()
@@ -45,7 +49,7 @@ function aFetcher(peers: readonly (typeof lister)[] = [lister], { deltaMs, reque
   const pass = (ms: number) => {
     passedMs += ms
   }
-  return { fetcher, requests, taken, runDue, pass }
+  return { fetcher, requests, taken, listers, runDue, pass }
 }
 
 test('a batch that is listed anew is asked for although each height was over before the patience with it', async () => {
@@ -145,4 +149,30 @@ test('a batch that a block waits for is asked of the next peer after 120 ms, or 
     runDue()
     assert.equal(requests.length, 2)
   }
+})
+
+test("each named relay is asked once, and what it brings counts against the lister's share", async () => {
+  const peers = ['first', 'second', 'unnamed'].map((peerId) => ({ peerId, validator: null }))
+  const { fetcher, requests, listers, runDue, pass } = aFetcher(peers, { requestMs: 0 })
+  for (const id of ['real', 'fake'])
+    fetcher.want(id, { height: 1, holders: [2], isUrgent: false, relays: ['first', 'second'] })
+  for (let round = 0; round < 5; round++) {
+    pass(1_000)
+    runDue()
+    requests[round]?.reply(round === 1 ? [batch('real')] : [])
+    await turn()
+  }
+  assert.deepEqual([requests.map(({ peer }) => peer), listers], [['first', 'second'], [2]])
+})
+
+test('batches that a peer lacks do not fill every request to it', async () => {
+  const { fetcher, requests, runDue, pass } = aFetcher()
+  for (let at = 0; at < 200; at++) fetcher.want(`${at}`, { height: 1, holders: [2], isUrgent: false })
+  for (let round = 0; round < 4; round++) {
+    pass(1_000)
+    runDue()
+    requests[round].reply([])
+    await turn()
+  }
+  assert.equal(new Set(requests.flatMap(({ wanted }) => wanted)).size, 200)
 })

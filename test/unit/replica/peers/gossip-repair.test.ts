@@ -37,6 +37,8 @@ async function anExchange(
   const seen = {
     inputs: [] as Input[],
     views: 0,
+    asked: [] as { peer: PeerId; pushed: readonly Uint8Array[] }[],
+    stalledAtMs: [] as number[],
     failures: [] as unknown[],
   }
   const gossipRepair: GossipRepair = new GossipRepair({
@@ -44,7 +46,10 @@ async function anExchange(
       publish: () => {},
       roundTripMs: options.roundTripMs,
       peers: () =>
-        (options.peers ?? [1]).map((validator) => ({ peerId: `p${validator}` as PeerId, validator })),
+        (options.peers ?? [1]).map((validator, at) => ({
+          peerId: (validator === null ? `f${at}` : `p${validator}`) as PeerId,
+          validator,
+        })),
       ask: askBy({
         status:
           options.status ??
@@ -52,7 +57,8 @@ async function anExchange(
             gossipRepair.soon()
             return { holding: {} } as PeerStatus
           }),
-        view: async () => {
+        view: async (peer, { pushed }) => {
+          seen.asked.push({ peer, pushed })
           seen.views += 1
           return options.view?.() ?? []
         },
@@ -76,6 +82,7 @@ async function anExchange(
     heights: { note: () => {} },
     links: { onPeerHeight: () => {} },
     sync: { onPeerHeight: options.onPeerStatus ?? (() => {}) },
+    missing: { onStalled: () => void seen.stalledAtMs.push(clock.ms) },
     awaited: { onStatus: () => undefined },
     onFatal: (error) => seen.failures.push(error),
   })
@@ -159,6 +166,67 @@ test('a validator that reaches no quorum directly also asks its relays for missi
   }
   assert.equal(await askedOf([1, 2, null]), 2)
   assert.equal(await askedOf([1, null, null]), 3)
+})
+
+const noStatus = async () => ({ holding: {} })
+
+test('a follower that reaches no quorum directly asks its relays in the first round', async () => {
+  const { core, seen, pass } = await anExchange({ peers: [1, null], status: noStatus })
+  core.heardFrom.add(1)
+  await pass(400)
+  assert.deepEqual(
+    seen.asked.map(({ peer }) => peer),
+    ['p1', 'f1'],
+  )
+})
+
+test('a stalled height makes a node ask every peer in turn, although its validators are a quorum', async () => {
+  const peers = [1, 2, ...Array(20).fill(null)]
+  const { core, seen, pass } = await anExchange({ self: 0, peers, status: noStatus })
+  step(core, { kind: 'vote', vote: aVote({ kind: 'nullify', validator: 0 }) })
+  await pass(900)
+  assert.deepEqual([seen.views, seen.stalledAtMs], [2, []])
+  await pass(4_000)
+  assert.equal(seen.views, 2 + 3 * (2 + 8))
+  assert.equal(new Set(seen.asked.map(({ peer }) => peer)).size, peers.length)
+  for (const { peer, pushed } of seen.asked) assert.equal(pushed.length, peer.startsWith('p') ? 1 : 0)
+})
+
+test('the batches of a stalled height are requested although its views keep changing', async () => {
+  const { core, seen, pass } = await anExchange({ status: noStatus })
+  core.heardFrom.add(1)
+  for (; core.view < 30; core.view++) await pass(100)
+  assert.deepEqual([seen.views, seen.stalledAtMs], [0, [1_000, 1_900, 2_800]])
+})
+
+test("a node that has heard nothing of a height asks for it only while a peer's status shows a frame", async () => {
+  const peers = [null]
+  const idle = { view: 0, notarizes: [], nullifies: [], finalizes: [] }
+  const statusWith = (commitments) => ({ finalHeight: 0, holding: { commitments, views: [idle] } })
+  const { gossipRepair, seen, pass } = await anExchange({
+    peers,
+    status: async (peer) => statusWith(peer === 'f0' ? [2] : []),
+  })
+  gossipRepair.takeStatus('f0', statusWith([]))
+  await pass(2_000)
+  assert.equal(seen.views, 0)
+  gossipRepair.takeStatus('f0', statusWith([2]))
+  await pass(1_100)
+  assert.equal(seen.views, 1)
+  peers[0] = 3
+  await pass(statusIntervalMs - 4_000)
+  assert.equal(seen.views, 2)
+})
+
+test('peers beyond the limit of a status round are polled in the next', async () => {
+  const asked: PeerId[] = []
+  const status = async (peer: PeerId) => {
+    asked.push(peer)
+    return { holding: {} }
+  }
+  const { pass } = await anExchange({ peers: Array(100).fill(null), status })
+  await pass(2 * statusIntervalMs)
+  assert.deepEqual([asked.length, new Set(asked).size], [2 * 60, 100])
 })
 
 test('a node waits two round trips for progress, and one distant peer does not lengthen that', async () => {

@@ -95,15 +95,33 @@ test('a node that reaches no quorum offers every batch to whatever peers it has'
   }
 })
 
-test('the wait doubles with each offer, up to ten seconds, and is longer if blocks are slow', async () => {
+test('a batch is offered to every peer in the end, although the validators among them are a quorum', async () => {
+  const peers = [1, 2, ...Array.from({ length: 20 }, (_, at) => `relay ${at}`)]
+  const { hold, pass, peersOf } = aNode({ peers, self: 0 })
+  const [own, foreign] = [hold([aMessage('own')], true), hold([aMessage('relayed')], false)]
+  await pass(15_000)
+  assert.deepEqual([new Set(peersOf(own)), peersOf(foreign)], [new Set([1, 2]), []])
+  await pass(9_000)
+  for (const id of [own, foreign]) assert.deepEqual(new Set(peersOf(id)), new Set(peers))
+})
+
+test('batches that stay in the pool do not keep later ones from being offered', async () => {
+  const { core, hold, pass, offers } = aNode({ peers: ['relay'] })
+  const ids = Array.from({ length: 130 }, (_, at) => hold([aMessage(`${at}`)], false))
+  core.commitments = new Map([0, 1, 2].map((validator) => [validator, {}]))
+  await pass(61_000)
+  assert.deepEqual(new Set(offers.map(({ id }) => id)), new Set(ids))
+})
+
+test('the wait doubles with each offer, up to four seconds, and is longer if blocks are slow', async () => {
   const timesWith = async (blockIntervalMs) => {
     const { hold, pass, offers } = aNode({ peers: [1], blockIntervalMs })
     hold([aMessage('own')], true)
-    await pass(36_000)
+    await pass(16_000)
     return offers.map(({ atMs }) => atMs / 1_000)
   }
-  assert.deepEqual(await timesWith(0), [1.5, 3.5, 7.5, 15.5, 25.5, 35.5])
-  assert.deepEqual(await timesWith(1_000), [4.5, 12.5, 22.5, 32.5])
+  assert.deepEqual(await timesWith(0), [1.5, 3.5, 7.5, 11.5, 15.5])
+  assert.deepEqual(await timesWith(1_000), [4.5, 8.5, 12.5])
 })
 
 test('batches are offered oldest first, a quarter of a mebibyte for each round or block', async () => {
@@ -127,7 +145,7 @@ test('offers to a peer on a slow link do not pile up', async () => {
   await pass(60_000)
   assert.equal(offers.length, 3)
   resolve()
-  await pass(10_000)
+  await pass(4_000)
   assert.equal(offers.length, 4)
 })
 

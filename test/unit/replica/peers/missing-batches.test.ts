@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { setImmediate as turn } from 'node:timers/promises'
+import { thresholdsOf } from '../../../../src/quorum/index.ts'
 import { BatchFetcher } from '../../../../src/replica/peers/batch-fetcher.ts'
 import { MissingBatches } from '../../../../src/replica/peers/missing-batches.ts'
 import type { Batch, BatchId, PoolCommitment } from '../../../../src/types/index.ts'
@@ -96,4 +97,49 @@ test('the bound of wanted batches has room for every batch that honest validator
   }
   await turn()
   assert.equal(fetcher.wantedCount, 2 * validators * each)
+})
+
+/** What a node at a stalled height requests, given each validator's list and 12 peers. */
+function aStalledNode(lists: readonly (readonly number[])[]) {
+  const powers = [1, 1, 1, 1]
+  const [held, needed, wanted] = [new Set<BatchId>(), new Set<BatchId>(), new Map()]
+  const missing = new MissingBatches({
+    store: { batchHeights: async (ids) => ids.map((id) => (id === idOf(0) ? 3 : undefined)) },
+    fetcher: { want: (id, details) => wanted.set(id, details) },
+    head: { state: { height: finalHeight } },
+    core: {
+      context: { height: 11, voters: { powers, thresholds: thresholdsOf(powers, 'byzantine') } },
+      commitments: new Map(lists.map((numbers, validator) => [validator, listOf(validator, 11, numbers)])),
+    },
+    batches: { get: (id) => (held.has(id) ? {} : undefined), need: (id) => needed.add(id) },
+    transport: { peers: () => Array.from({ length: 12 }, (_, peerId) => ({ peerId, validator: null })) },
+    onFatal: (error) => assert.fail(String(error)),
+  })
+  const round = async () => {
+    wanted.clear()
+    missing.onStalled()
+    await turn()
+  }
+  return { held, needed, wanted, round }
+}
+
+const numbersFrom = (first: number, length: number) => Array.from({ length }, (_, at) => first + at)
+
+test('a stalled node holds every batch that an honest validator must have listed, from any peer', async () => {
+  const { needed, wanted, round } = aStalledNode([numbersFrom(0, 200), numbersFrom(0, 200)])
+  await round()
+  assert.deepEqual([...needed], numbersFrom(1, 199).map(idOf), 'the first one is final')
+  assert.ok([...needed].every((id) => wanted.get(id).isUrgent))
+})
+
+test('batches that one validator may have made up cost a stalled node 64 ids for eight peers at a time', async () => {
+  const { held, needed, wanted, round } = aStalledNode([numbersFrom(1_000, 5_000), numbersFrom(1, 70)])
+  await round()
+  assert.deepEqual([wanted.size, needed.size], [2 * 64, 0])
+  assert.ok(
+    [...wanted.values()].every(({ isUrgent, relays }) => !isUrgent && relays.join() === '0,1,2,3,4,5,6,7'),
+  )
+  for (const number of numbersFrom(1, 64)) held.add(idOf(number))
+  await round()
+  assert.deepEqual([wanted.size, wanted.get(idOf(70)).relays], [64 + 6, [8, 9, 10, 11, 0, 1, 2, 3]])
 })

@@ -1,0 +1,80 @@
+// The liveness rule in sparse graphs: scripted cuts, after which gossip brings nothing that was lost.
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { passes, sent } from './scripted.ts'
+
+/** Every validator has done its startup check (D6) by then, even behind a relay. */
+const readyMs = 63_000
+const cutAtMs = readyMs + 1_037
+
+const both = ([a, b], atMs, forMs) =>
+  [
+    [a, b],
+    [b, a],
+  ].map(([from, to]) => ({ kind: 'one-way-cut', from: [from], to: [to], atMs, forMs }))
+
+/** Cuts a link while clients send, and returns how long after its return the last block was final at node 0. */
+async function recoveryMs({ validators, links, cut, cutMs = 5_000, clients, fromMs = readyMs, faults = [] }) {
+  const healMs = cutAtMs + cutMs
+  const submissions = Array.from({ length: Math.floor((healMs - fromMs) / 100) }, (_, at) =>
+    sent(fromMs + 100 * at, clients[at % clients.length]),
+  )
+  const script = {
+    powers: Array(validators).fill(1),
+    observers: Math.max(...links.flat()) + 1 - validators,
+    links,
+    faults: [...faults, ...both(cut, cutAtMs, cutMs)],
+    submissions,
+    healMs,
+    settleMs: 60_000,
+  }
+  let lastMs = 0
+  await passes(script, {
+    onFinal: (node, atMs) => {
+      if (node === 0) lastMs = atMs
+    },
+  })
+  assert.ok(lastMs > healMs, 'the cut held up no message')
+  return lastMs - healMs
+}
+
+const linksOf = (text) => text.split(' ').map((link) => link.split('-').map(Number))
+const sentries = { validators: 2, links: linksOf('0-2 1-3 2-3'), cut: [2, 3] }
+const spokes = (hub, first) => Array.from({ length: 9 }, (_, at) => [hub, first + at])
+
+const cases = {
+  'between the sentries of two sites': {
+    validators: 4,
+    links: linksOf('0-4 1-4 2-5 3-5 4-5'),
+    cut: [4, 5],
+    clients: [0, 1, 2, 3],
+  },
+  'that leaves hundreds of batches behind each sentry': { ...sentries, cutMs: 30_000, clients: [0, 1] },
+  'that only the clients of a sentry notice': {
+    ...sentries,
+    cutMs: 20_000,
+    clients: [2],
+    fromMs: cutAtMs + 500,
+  },
+  'behind which the followers in a row have heard nothing of the height': {
+    validators: 2,
+    links: linksOf('0-2 2-3 3-4 4-1'),
+    cut: [0, 2],
+    clients: [0],
+    fromMs: cutAtMs + 500,
+  },
+  "between relays that are each other's last peer of eleven": {
+    validators: 2,
+    links: [[0, 20], [1, 21], [20, 21], ...spokes(20, 2), ...spokes(21, 11)],
+    cut: [20, 21],
+    cutMs: 2_000,
+    clients: [0, 1],
+  },
+}
+
+for (const [name, shape] of Object.entries(cases)) {
+  test(`all messages are final within 10 s after a cut ${name}`, async () => {
+    const tookMs = await recoveryMs(shape)
+    assert.ok(tookMs < 10_000, `${Math.round(tookMs)} ms`)
+  })
+}
