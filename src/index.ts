@@ -1,7 +1,8 @@
-// `import … from 'diseq'`: the parts that a program needs to use a network. The client sends and reads messages, the
-// consumer reads a namespace without trusting a node, and the verifier checks proofs. Pages that want little code import
-// the parts separately: `diseq/client`, `diseq/light` and `diseq/verify`.
+// `import … from 'diseq'`: what a program needs to use a network. It starts with `connect`, which combines the client, the
+// verified consumer and the verifier. Pages that want little code import those separately: `diseq/client`, `diseq/light`
+// and `diseq/verify`.
 export * from './client/index.ts'
+export * from './connect/index.ts'
 export {
   type ConsumeOptions,
   type Cursor,

@@ -24,6 +24,9 @@ const rooms = [
 /** The values that iterators yield. */
 const resultTypes = /^(FollowedBlock|BlockMessage|\w+Item|Cursor|Round|TestNetwork)$/
 
+/** Methods of `Client` whose results are for a verifier or a contract. */
+const rawMethods = /Promise<unknown>$|^(evidence|\w*[aA]ttest\w+)\(/
+
 export function clientReference(): string {
   // Removes the padding that the formatter adds to the table.
   const choice = readFileSync(new URL('which-method.md', import.meta.url), 'utf8')
@@ -48,12 +51,32 @@ export function clientReference(): string {
       ...results.map(resultText),
     ].join('\n\n')
   })
-  return `${notice}\n\n# Client API reference\n\nThe package runs in Node and in browsers, and includes its types. \`import … from 'diseq'\` exports \`diseq/client\`, \`diseq/verify\` and \`consume\`.\nThe [client guide](../guides/client-guide.md) shows how to use them.\n\n${choice}\n${sections.join('\n\n')}\n`
+  const intro = `The package runs in Node and in browsers, and includes its types. Start with \`connect\`, as the [client guide](../guides/client-guide.md) does.
+\`import … from 'diseq'\` also exports the parts below it: \`diseq/client\`, \`diseq/verify\` and \`consume\`.`
+  return `${[notice, '# Client API reference', intro, connectText(), choice.trim(), ...sections].join('\n\n')}\n`
+}
+
+function connectText(): string {
+  const all = exportsOf(sourceOf('connect/index.ts'))
+  const named = (...names: string[]) => names.flatMap((name) => all.get(name) ?? [])
+  return [
+    '## connect',
+    table(['function', 'result'], named('connect')),
+    ...named('Connection').map(
+      ({ members }) => `### Connection\n\n${table(['member', 'description'], members)}`,
+    ),
+    ...named('ConnectOptions', 'CallLimits', 'SubmitOptions').map(optionsText),
+    ...named('MessageInput', 'Sent', 'MessagePosition', 'Entry').map(resultText),
+  ].join('\n\n')
 }
 
 function classText({ name, comment, members }: Declaration): string {
   const intro = comment === '' ? '' : `${comment}\n\n`
-  return `### ${name}\n\n${intro}${table([`\`new ${name}(options)\``, 'description'], members)}`
+  const raw = name === 'Client' ? members.filter(({ signature }) => rawMethods.test(signature)) : []
+  const usual = members.filter((member) => !raw.includes(member))
+  const text = `### ${name}\n\n${intro}${table([`\`new ${name}(options)\``, 'description'], usual)}`
+  if (raw.length === 0) return text
+  return `${text}\n\n#### Raw proofs\n\nThese methods verify nothing.\n\n${table(['method', 'description'], raw)}`
 }
 
 function optionsText({ name, base, members }: Declaration): string {

@@ -11,6 +11,7 @@ import {
   withoutCredentials,
 } from '../client/core/credentials.ts'
 import { FailureReports } from '../client/core/reports.ts'
+import { parseTokenFile } from '../client/core/token-file.ts'
 import { homePaths } from '../home/home-paths.ts'
 import { isThere, plainValue, readFile, readTextFile } from '../home/text.ts'
 import { UsageError } from './errors.ts'
@@ -186,26 +187,11 @@ function noteUnusedTokens(
     terminal.note(`Note: DISEQ_TOKEN is not used, because ${tokenFile} has a token.`)
 }
 
-/** Tokens by URL prefix. A token on a line of its own has the empty prefix. */
-function readTokenFile(path: string): Map<string, string> {
-  const tokens = new Map<string, string>()
-  for (const [at, line] of readTextFile(path).split('\n').entries()) {
-    const words = line
-      .replace(/(^|\s)#.*/, '')
-      .match(/\S+/g)
-      ?.map(plainValue)
-    if (words === undefined) continue
-    const [token = '', url, excess] = words.reverse()
-    const isUrl = (text: string) => /^https?:\/\//i.test(text) && URL.canParse(text)
-    const wrong = (cause: string) => new UsageError(`${path}, line ${at + 1}: ${cause}`)
-    if (excess !== undefined || isUrl(token) || (url !== undefined && !isUrl(url)))
-      throw wrong('expected a URL such as http://127.0.0.1:8080, then its token')
-    const prefix = url === undefined ? '' : prefixOf(url)
-    if ((tokens.get(prefix) ?? token) !== token) throw wrong('a second token for the same node')
-    tokens.set(prefix, token)
-  }
-  if (tokens.size === 0) throw new UsageError(`${path}: contains no token`)
-  return tokens
+/** @throws UsageError */
+function readTokenFile(path: string): ReadonlyMap<string, string> {
+  const tokens = parseTokenFile(readTextFile(path))
+  if (!tokens.ok) throw new UsageError(`${path}${tokens.reason}`)
+  return tokens.value
 }
 
 async function certificateFetch(certFile: string, keyFile: string): Promise<typeof fetch> {

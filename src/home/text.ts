@@ -15,6 +15,7 @@ export {
   type TextEncoding,
   unitBytesOf,
 } from '../codec/index.ts'
+export { plainValue } from '../util/plain-value.ts'
 
 /** Reads a text file, stripping any BOM and normalizing line endings to LF.
  *  @throws HomeError 'not-text', naming the file and its actual format; the OS error if it cannot be read. */
@@ -53,16 +54,4 @@ function textOf(bytes: Uint8Array, source: string): string {
  *  literal `~` is left alone. */
 export function withHomeFolder(path: string): string {
   return /^~(\/|$)/.test(path) && !existsSync(path) ? join(homedir(), path.slice(1)) : path
-}
-
-const quotes = /^(?:"(.*)"|'(.*)'|“(.*)”|‘(.*)’)$/s
-
-/** Strips the whitespace and quotes that an env file or systemd unit may leave around a value. */
-export function plainValue(text: string): string {
-  const trimmed = text.trim()
-  const quoted = quotes
-    .exec(trimmed)
-    ?.slice(1)
-    .find((inner) => inner !== undefined)
-  return (quoted ?? trimmed).trim()
 }

@@ -16,7 +16,7 @@ import {
 import type { MessageId, PublicKey } from '../types/index.ts'
 import { type Cursor, positionOf, startOf, subjectOf, withPin } from './cursor.ts'
 import { cursorSince, firstPosition } from './start.ts'
-import { type FollowerOptions, followerOptionNames } from './page-fetcher.ts'
+import { type FollowerOptions, followerOptionNames } from './options.ts'
 import { type Page, stepsAfter } from './pages.ts'
 import { typoWarnings } from './typos.ts'
 

@@ -13,5 +13,6 @@ export {
   type SkippedItem,
 } from './consume.ts'
 export type { Cursor } from './cursor.ts'
-export { type FollowerOptions, ForkError } from './page-fetcher.ts'
+export { ForkError } from './fork-watch.ts'
+export type { FollowerOptions } from './options.ts'
 export { LightClient, type LightClientOptions } from './light-client.ts'

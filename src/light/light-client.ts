@@ -17,15 +17,9 @@ import {
   type TrustedBlock,
   trustedBlockOf,
 } from '../proofs/index.ts'
-import {
-  PageFetcher,
-  type FollowerOptions,
-  followerOptionNames,
-  type GiveUp,
-  type Headers,
-  lagWatch,
-  type PageReader,
-} from './page-fetcher.ts'
+import { PageFetcher, type GiveUp, lagWatch, type PageReader } from './page-fetcher.ts'
+import type { Headers } from './fork-watch.ts'
+import { type FollowerOptions, followerOptionNames } from './options.ts'
 import { readPage } from './pages.ts'
 
 export interface LightClientOptions extends FollowerOptions {
@@ -71,7 +65,7 @@ export class LightClient {
 
   /** Evidence of a fork (two final blocks at one height), if the client has seen one. */
   get evidence(): ForkJson | undefined {
-    return this.#fetcher.evidence
+    return this.#fetcher.forks.evidence
   }
 
   /** Returns the next final headers and advances the tip to the last; empty if no node has more.
@@ -112,7 +106,7 @@ export class LightClient {
    *  final block. */
   async crossCheck(call?: Cancellable): Promise<void> {
     const http = cancellable(this.#fetcher.http, call)
-    await Promise.all(http.nodes.map((node) => this.#fetcher.compare(at(http, node))))
+    await Promise.all(http.nodes.map((node) => this.#fetcher.forks.compare(at(http, node))))
     requireNotAborted(http)
   }
 

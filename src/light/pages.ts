@@ -27,15 +27,10 @@ import {
 } from '../proofs/index.ts'
 import { protocolOfSpans } from '../sequencing/spans.ts'
 import { anchorAt, isAfter, knownBlockOf, type Pin, type Position, type Subject } from './cursor.ts'
-import {
-  PageFetcher,
-  type FollowerOptions,
-  type GiveUp,
-  type Headers,
-  lagWatch,
-  type PageReader,
-} from './page-fetcher.ts'
+import { PageFetcher, type GiveUp, lagWatch, type PageReader } from './page-fetcher.ts'
 import { type Anchor, anchorOf, provenLatest } from './heights.ts'
+import type { Headers } from './fork-watch.ts'
+import type { FollowerOptions } from './options.ts'
 import { Lag } from './lag.ts'
 
 /** All of a namespace's messages from a height up to the block `last`. */

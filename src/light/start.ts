@@ -6,7 +6,7 @@ import { survey } from '../client/reading/latest.ts'
 import { checkpointAt, trustCheckpoint } from '../proofs/index.ts'
 import { type Cursor, knownBlockOf, type Position } from './cursor.ts'
 import { anchorBefore, anchorOf, provenLatest } from './heights.ts'
-import type { FollowerOptions } from './page-fetcher.ts'
+import type { FollowerOptions } from './options.ts'
 import type { Page } from './pages.ts'
 
 const retryMs = 500

@@ -29,7 +29,7 @@ const entries: Readonly<Record<string, RegExp>> = {
   api: /^(budget\/(client|read-budget)|compact-request|idle-time|node-views|pieces|waiting)\.ts$/,
   client:
     /^(core\/.*|json\/(paths|replies)|reading\/(latest|stream-options)|signing\/.*|verifying\/(fetch-proof|known-sets))\.ts$/,
-  light: /^(cursor|heights|typos)\.ts$/,
+  light: /^(cursor|heights|options|typos)\.ts$/,
   sealed: /^(scheme|tally)\.ts$/,
   consensus: /^synchronous\/later-heights\.ts$/,
   crypto: /^((native|portable)\/(index|hash|hex)|portable\/ethereum|domain)\.ts$/,
@@ -43,7 +43,7 @@ const entries: Readonly<Record<string, RegExp>> = {
 const portFiles = /^ports\.ts$/
 /** Code for browsers, with everything that it imports. */
 const portable =
-  /^(types|util|codec|quorum|proofs|client|light|sealed|ethereum|explorer)\/|^crypto\/(index|domain)\.ts$|^crypto\/portable\/|^trie\/verify\.ts$|^sequencing\/(evidence|merkle|roots|spans)\.ts$/
+  /^(types|util|codec|quorum|proofs|client|connect|light|sealed|ethereum|explorer)\/|^crypto\/(index|domain)\.ts$|^crypto\/portable\/|^trie\/verify\.ts$|^sequencing\/(evidence|merkle|roots|spans)\.ts$/
 
 interface Import {
   readonly from: string

@@ -1,0 +1,217 @@
+// Implements a connection on `Client`, `VerifiedClient` and `consume`.
+import { parseNode } from '../client/core/credentials.ts'
+import { requireDuration, timerMaxMs } from '../client/core/durations.ts'
+import { cancelled, deadlinePassed } from '../client/core/errors.ts'
+import { type OptionNames, only, warnOfUnknown } from '../client/core/option-names.ts'
+import { clientOptionNames } from '../client/core/options.ts'
+import { childOf } from '../client/core/signals.ts'
+import {
+  Client,
+  ClientError,
+  type MessageSender,
+  type OutgoingMessage,
+  parseSenders,
+  type SendOptions,
+  type Senders,
+  VerifiedClient,
+} from '../client/index.ts'
+import { consume, type FollowerOptions } from '../light/index.ts'
+import type { Trust } from '../proofs/index.ts'
+import type { CallLimits, Connection, ConsumerOptions, SubmitOptions } from './connection.ts'
+import { readFile } from './files.ts'
+import {
+  type ConsumedItem,
+  consumedOf,
+  type MessageInput,
+  type MessagePosition,
+  outgoingOf,
+  positionOf,
+  type Sent,
+  type SignedMessage,
+  sentOf,
+} from './messages.ts'
+import { type ConnectOptions, requireAtMostOne, requireTrust, type Settings, settingsOf } from './settings.ts'
+
+const limitNames: OptionNames<CallLimits> = { signal: true, timeoutMs: true }
+
+/** Reads the files that the options name, and returns a client for those nodes. It makes no request, so it works while
+ *  they are down. @throws TypeError, RangeError, or the error of reading a file. */
+export async function connect(options: ConnectOptions): Promise<Connection> {
+  // The overloads of `send` only narrow its result.
+  return new NodeConnection(settingsOf(options)) as unknown as Connection
+}
+
+class NodeConnection implements Omit<Connection, 'send' | 'sendMany'> {
+  readonly client: Client
+  readonly sender: MessageSender | undefined
+  readonly #settings: Settings
+  readonly #closing = new AbortController()
+  /** For errors that concern no node in particular. */
+  readonly #node: string
+  #verified: VerifiedClient | undefined
+
+  constructor(settings: Settings) {
+    const { options, trust, sender } = settings
+    this.client = new Client({ ...only(options, clientOptionNames), ...(trust && { trust }) })
+    this.sender = sender
+    this.#settings = settings
+    this.#node = parseNode(options.nodes[0] ?? '').url
+  }
+
+  get trust(): Trust {
+    return requireTrust(this.#settings.trust, 'trust')
+  }
+
+  get options(): FollowerOptions {
+    return this.#optionsFor('options')
+  }
+
+  async send(
+    given: MessageInput | readonly MessageInput[],
+    options: SubmitOptions = {},
+  ): Promise<Sent | Sent[]> {
+    const isList = Array.isArray(given)
+    const messages = (isList ? given : [given]).map(outgoingOf)
+    const states = await this.#run(options.signal, (signal) =>
+      this.client.send(messages, sendOptionsOf(options, signal)),
+    )
+    const sent = states.map(sentOf)
+    return isList ? sent : (sent[0] as Sent)
+  }
+
+  sendMany(
+    messages: Iterable<MessageInput> | AsyncIterable<MessageInput>,
+    options: SubmitOptions = {},
+  ): Promise<Sent[]> {
+    return this.#run(options.signal, async (signal) => {
+      if (options.isGroup) throw new TypeError('isGroup: send a group with send, as an array')
+      const sent: Sent[] = []
+      for await (const states of this.client.sendMany(arraysOf(messages), sendOptionsOf(options, signal)))
+        sent.push(...states.map(sentOf))
+      return sent
+    })
+  }
+
+  async sign(
+    message: MessageInput,
+    { sender = this.sender, ...limits }: CallLimits & { readonly sender?: MessageSender | undefined } = {},
+  ): Promise<SignedMessage> {
+    if (sender === undefined) throw new TypeError('sign needs a key: pass keyFile or sender to connect')
+    return this.#verify('sign', limits, (verified, signal) =>
+      verified.sign(outgoingOf(message), sender, { signal }),
+    )
+  }
+
+  async wait(message: string | { readonly id: string }, limits: CallLimits = {}): Promise<MessagePosition> {
+    const id = idOf(message)
+    return positionOf(await this.#run(limits.signal, (signal) => this.client.wait(id, { ...limits, signal })))
+  }
+
+  async proof(
+    message: string | { readonly id: string; readonly height?: number },
+    limits: CallLimits = {},
+  ): Promise<object> {
+    const id = idOf(message)
+    const height = typeof message === 'string' ? undefined : message.height
+    const found = await this.#verify('proof', limits, (verified, signal) =>
+      verified.message(id, { height, signal }),
+    )
+    if (found !== undefined) return found.proof as object
+    const where = height === undefined ? 'as final' : `in block ${height}`
+    throw new ClientError('refused', `no node has message ${id} ${where}`, { node: this.#node, status: 404 })
+  }
+
+  async *consume(options: ConsumerOptions): AsyncGenerator<ConsumedItem, void> {
+    requireAtMostOne(options, ['sendersFile', 'senders'])
+    const { sendersFile, ...range } = options
+    const senders = sendersFile === undefined ? range.senders : sendersIn(sendersFile)
+    const closing = this.#closing.signal
+    if (closing.aborted) throw cancelled(this.#node, closing)
+    const call = childOf(closing, range.signal)
+    try {
+      for await (const item of consume({
+        ...this.#optionsFor('consume'),
+        ...range,
+        senders,
+        signal: call.signal,
+      }))
+        yield consumedOf(item)
+    } finally {
+      call.abort()
+    }
+    // A range that was cut short must not look complete.
+    if (closing.aborted && !range.signal?.aborted && (range.to ?? Infinity) !== Infinity)
+      throw cancelled(this.#node, closing)
+  }
+
+  async close(): Promise<void> {
+    this.#closing.abort(new Error('the connection was closed'))
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close()
+  }
+
+  #optionsFor(user: string): FollowerOptions {
+    return { ...this.#settings.options, trust: requireTrust(this.#settings.trust, user) }
+  }
+
+  /** Runs a call with a signal that also aborts at `close`. */
+  async #run<T>(signal: AbortSignal | undefined, call: (signal: AbortSignal) => Promise<T>): Promise<T> {
+    // A controller for each of many small calls would be most of their cost.
+    if (!signal) return call(this.#closing.signal)
+    const both = childOf(this.#closing.signal, signal)
+    try {
+      return await call(both.signal)
+    } finally {
+      both.abort()
+    }
+  }
+
+  /** Runs a call of `VerifiedClient`, which has no timeouts for whole calls. */
+  async #verify<T>(
+    user: string,
+    limits: CallLimits,
+    call: (verified: VerifiedClient, signal: AbortSignal) => Promise<T>,
+  ): Promise<T> {
+    warnOfUnknown(user, limits, limitNames)
+    this.#verified ??= new VerifiedClient(only(this.#optionsFor(user), clientOptionNames))
+    const timeoutMs = requireDuration('timeoutMs', limits.timeoutMs ?? Infinity)
+    const own = childOf(this.#closing.signal, limits.signal)
+    if (own.signal.aborted) throw cancelled(this.#node, own.signal)
+    const timer = timeoutMs > timerMaxMs ? undefined : setTimeout(() => own.abort(deadlinePassed), timeoutMs)
+    try {
+      return await call(this.#verified, own.signal)
+    } finally {
+      clearTimeout(timer)
+      own.abort()
+    }
+  }
+}
+
+/** @throws RangeError, because a misspelled `wait` would pass for finality. */
+function sendOptionsOf({ wait, ...others }: SubmitOptions, signal: AbortSignal): SendOptions {
+  if (wait === undefined) return { ...others, signal }
+  if (wait === 'final' || typeof wait === 'boolean') return { ...others, wait, signal }
+  throw new RangeError(`wait: expected 'final', got ${String(wait)}`)
+}
+
+async function* arraysOf(
+  messages: Iterable<MessageInput> | AsyncIterable<MessageInput>,
+): AsyncGenerator<OutgoingMessage[]> {
+  for await (const message of messages) yield [outgoingOf(message)]
+}
+
+/** @throws TypeError */
+function idOf(message: string | { readonly id: string }): string {
+  const id = typeof message === 'string' ? message : message?.id
+  const hex = typeof id === 'string' ? id.trim().toLowerCase().replace(/^0x/, '') : ''
+  if (/^[\da-f]{64}$/.test(hex)) return hex
+  throw new TypeError('message: expected the result of send or sign, or an id of 64 hex digits')
+}
+
+function sendersIn(path: string | URL): Senders {
+  const senders = parseSenders(readFile('sendersFile', path))
+  if (senders.ok) return senders.value
+  throw new RangeError(`sendersFile ${path}: ${senders.reason}`)
+}

@@ -1,0 +1,13 @@
+// `connect`: one object that sends, signs, waits, consumes and proves. It adds no rules to those of `client` and `light`.
+export { connect } from './connect.ts'
+export type { CallLimits, Connection, ConsumerOptions, SubmitOptions } from './connection.ts'
+export {
+  type ConsumedItem,
+  type Entry,
+  type MessageInput,
+  type MessagePosition,
+  NotSequencedError,
+  type Sent,
+  type SignedMessage,
+} from './messages.ts'
+export type { ConnectOptions } from './settings.ts'
