@@ -1,5 +1,6 @@
 // Commands with `--home` talk to that home's node, unless `--node` names another.
 import { existsSync, readFileSync } from 'node:fs'
+import { networkInterfaces } from 'node:os'
 import { type Command, Option } from 'commander'
 import { Client, ClientError } from '../client/index.ts'
 import { formatHostPort, loadConfig } from '../home/config.ts'
@@ -45,7 +46,18 @@ export function addressOfHome(home: string, env: Readonly<Record<string, string 
   const { address } = homePaths(home)
   const recorded = existsSync(address) ? readFileSync(address, 'utf8').trim() : ''
   const url = URL.canParse(recorded) ? recorded : `http://${formatHostPort(loadConfig({ home, env }).http)}`
-  return url.replace(/\/\/(0\.0\.0\.0|\[::\]):/, '//127.0.0.1:')
+  return url.replace('//0.0.0.0:', '//127.0.0.1:').replace('//[::]:', () => `//${dualStackLoopback()}:`)
+}
+
+/** A server on `[::]` accepts both families, but a machine may have only one of the loopback addresses. */
+function dualStackLoopback(): string {
+  try {
+    const own = Object.values(networkInterfaces()).flatMap((each = []) => each.map(({ address }) => address))
+    return own.includes('::1') && !own.includes('127.0.0.1') ? '[::1]' : '127.0.0.1'
+  } catch {
+    // A sandbox may forbid listing the interfaces.
+    return '127.0.0.1'
+  }
 }
 
 /** The token goes only to the address that the running node has recorded. */

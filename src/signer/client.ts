@@ -1,15 +1,18 @@
 // The remote signer client. It reconnects automatically after any failure of the signer or the network, and retries
 // unanswered requests. Signing is idempotent: the signer returns the same signature for the same bytes.
 import type { Duplex } from 'node:stream'
+import { type NameError, names, type Resolution, withResolution } from '../names/index.ts'
 import { type RecoveryEnd, type SigningRequest, subjectOf } from '../storage/index.ts'
 import type { Hash, SignedPayload } from '../types/index.ts'
 import { BoundedMap } from '../util/bounded-map.ts'
-import type { Answer, MethodName, MethodParams, Introduction, MethodCall, SignerAnswer } from './methods.ts'
+import type { Answer, Introduction, MethodCall, MethodName, MethodParams, SignerAnswer } from './methods.ts'
 import { readLines, readReply, type SignerState, signerProtocol, writeLine } from './wire.ts'
 
 export interface SignerClientOptions {
   /** Opens a connection. The stream may still be connecting. */
   readonly connect: () => Duplex
+  /** The host that `connect` dials, if any. Its name is resolved before each connection. */
+  readonly host?: string | undefined
   readonly genesisHash: Hash
   /** Sequence number of the last signature that the node's database knows of. */
   readonly databaseNumber: () => number
@@ -55,7 +58,7 @@ export class SignerClient {
   #state: SignerState | undefined
   #introduction: Introduction | undefined
   #timer: NodeJS.Timeout | undefined
-  #isClosed = false
+  readonly #closing = new AbortController()
   #warnedAt = Number.NEGATIVE_INFINITY
   #unreachableReason: string | undefined = 'not connected yet'
   readonly #met = Promise.withResolvers<Introduction>()
@@ -116,7 +119,7 @@ export class SignerClient {
   }
 
   close(): void {
-    this.#isClosed = true
+    this.#closing.abort()
     clearTimeout(this.#timer)
     this.#stream?.destroy()
     const error = new Error('the connection to the signer was closed')
@@ -125,7 +128,24 @@ export class SignerClient {
     this.#asked.clear()
   }
 
+  get #isClosed(): boolean {
+    return this.#closing.signal.aborted
+  }
+
+  /** A slow lookup does not count against the signer's time to respond. */
   #connect(): void {
+    const { host } = this.#options
+    if (host === undefined) {
+      this.#open({})
+      return
+    }
+    names.resolve(host, { signal: this.#closing.signal }).then(
+      (resolution) => this.#isClosed || this.#open(resolution),
+      ({ message }: NameError) => this.#lost(message),
+    )
+  }
+
+  #open(resolution: Resolution): void {
     const stream = this.#options.connect()
     this.#stream = stream
     this.#isEstablished = false
@@ -134,7 +154,7 @@ export class SignerClient {
     stream.on('error', (error) => {
       reason = error.message
     })
-    stream.on('close', () => this.#lost(reason))
+    stream.on('close', () => this.#lost(this.#isEstablished ? reason : withResolution(reason, resolution)))
     readLines(stream, (value) => {
       unanswered = 0
       const { id, state, answer, error } = readReply(value)

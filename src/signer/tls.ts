@@ -3,6 +3,7 @@
 // authority is involved.
 import { createPrivateKey, createPublicKey, type KeyObject, sign, X509Certificate } from 'node:crypto'
 import { connect, createServer, type Server, type TLSSocket } from 'node:tls'
+import { names } from '../names/index.ts'
 
 /** The PKCS #8 prefix that precedes an Ed25519 seed (RFC 8410 §7). */
 const privateKeyPrefix = Buffer.from('302e020100300506032b657004220420', 'hex')
@@ -46,7 +47,15 @@ export function connectTls(options: {
   const { host, port, signerKey, identity } = options
   const { key, cert } = identity
   // The certificate is self-signed. The key comparison below authenticates the server.
-  const socket = connect({ host, port, key, cert, minVersion: 'TLSv1.3', rejectUnauthorized: false })
+  const socket = connect({
+    host,
+    port,
+    lookup: names.lookup,
+    key,
+    cert,
+    minVersion: 'TLSv1.3',
+    rejectUnauthorized: false,
+  })
   socket.setNoDelay()
   socket.on('secureConnect', () => {
     const found = keyOfPeer(socket)

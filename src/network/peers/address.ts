@@ -40,6 +40,11 @@ export function parseDnsaddr(text: string): { readonly name: string; readonly pe
   return isPeerId(peer) ? { name, peer } : undefined
 }
 
+/** The DNS name in a multiaddr; undefined if it has an IP address. */
+export function dnsNameOf(address: string): string | undefined {
+  return /^\/dns[46]?\/([^/]+)/.exec(address)?.[1]
+}
+
 /** Where an address is reachable from, narrowest first: the same machine, the same network, anywhere. */
 export const scopes = { loopback: 0, private: 1, public: 2 } as const
 export type Scope = (typeof scopes)[keyof typeof scopes]

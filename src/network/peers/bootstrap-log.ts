@@ -1,5 +1,6 @@
 // Logs which bootstrap addresses fail and why, because a new node cannot join without one. Each reason is logged once
 // per outage, after a grace period for nodes that start at the same time.
+import { NameError } from '../../names/index.ts'
 import type { PeerId } from '../../types/index.ts'
 import type { NetworkLogger } from '../ports.ts'
 import { type PeerAddress, parseAddress } from './address.ts'
@@ -120,6 +121,7 @@ export class BootstrapLog {
 
 /** Human-readable reason for a failed dial. The library reports some causes only as text. */
 export function dialFailure(error: unknown): string {
+  if (error instanceof NameError) return error.message
   const { code, message = '' } = (error ?? {}) as Partial<NodeJS.ErrnoException>
   const other = /identity key (\w+) does not match|connected to (\w+)/.exec(message)
   if (other !== null)
@@ -128,10 +130,6 @@ export function dialFailure(error: unknown): string {
   switch (code) {
     case 'ECONNREFUSED':
       return 'connection refused; check that the node is running and that this is its p2p port'
-    case 'ENOTFOUND':
-    case 'ENODATA':
-    case 'EAI_AGAIN':
-      return 'its DNS name does not resolve'
     case 'EHOSTUNREACH':
     case 'ENETUNREACH':
     case 'EADDRNOTAVAIL':

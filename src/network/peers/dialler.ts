@@ -1,13 +1,15 @@
 // Dials the peers that are due in the address book, and maintains the book: adds new addresses, loads it at startup
 // and saves it after changes. address-book.ts schedules the dials, and peers.ts handles connected peers.
+import { setMaxListeners } from 'node:events'
 import { type Multiaddr, multiaddr } from '@multiformats/multiaddr'
+import { names, type Resolution, withResolution } from '../../names/index.ts'
 import type { PeerId } from '../../types/index.ts'
 import type { Counters } from '../counters.ts'
 import { messageOf } from '../errors.ts'
 import type { KnownPeer, NetworkHandler } from '../ports.ts'
 import type { Libp2pNode } from '../transport/libp2p.ts'
 import type { PeerAccess } from './access.ts'
-import { type PeerAddress, parseAddress, parseDnsaddr, type Scope, validIn } from './address.ts'
+import { dnsNameOf, type PeerAddress, parseAddress, parseDnsaddr, type Scope, validIn } from './address.ts'
 import type { AddressBook, DialTarget } from './address-book.ts'
 import { type BootstrapLog, dialFailure } from './bootstrap-log.ts'
 import { resolveDnsaddr } from './dnsaddr.ts'
@@ -44,13 +46,11 @@ const resolveEveryMs = 5 * 60_000
 const resolveAloneEveryMs = 5_000
 /** Maximum addresses accepted from one name. */
 const resolvedMax = 256
-/** DNS errors which say that a name has no records. After any other, its last records stay in use. */
-const noRecordCodes: readonly unknown[] = ['ENOTFOUND', 'ENODATA']
 /** A peer is reported after this many consecutive refusals. Fewer may just be restarts of the peer. */
 const refusalsReported = 3
 /** After this long without a peer, the node reports the bootstrap peers that it does not allow. */
 const aloneReportedMs = 3_000
-/** Connect timeout. A dial to an absent host uses all of it. */
+/** Connect timeout, which starts once the host's name is resolved. A dial to an absent host uses all of it. */
 const connectTimeoutMs = 4_000
 /** Timeout for the handshake that follows. A busy process responds late, and a retry would add to its load. */
 const handshakeTimeoutMs = 10_000
@@ -74,16 +74,17 @@ export class Dialler {
   readonly #refusals = new Map<PeerId, DialFailure>()
   /** Configured addresses and those resolved from DNS, keyed by their text. */
   readonly #configured = new Map<string, PeerAddress>()
-  /** The current addresses of each `/dnsaddr/` name. */
-  readonly #resolved = new Map<string, readonly string[]>()
   #resolvedAt = Number.NEGATIVE_INFINITY
   #hadPeerAt = 0
   #isBookChanged = false
   #savedAt = 0
   #saving: Promise<void> = Promise.resolve()
+  readonly #stopping = new AbortController()
 
   constructor(options: DiallerOptions) {
     this.#options = options
+    // Every dial that waits for DNS listens to it.
+    setMaxListeners(0, this.#stopping.signal)
   }
 
   /** Adds the bootstrap addresses and the saved ones to the book. */
@@ -98,6 +99,7 @@ export class Dialler {
 
   /** Resolves when pending changes have been handed to storage. */
   async stop(): Promise<void> {
+    this.#stopping.abort()
     if (this.#isBookChanged) this.#save()
     await this.#saving
   }
@@ -155,24 +157,31 @@ export class Dialler {
   }
 
   async #resolve(): Promise<void> {
-    const { bootstrap, bootstrapLog, self, now } = this.#options
+    const { bootstrap, now } = this.#options
     this.#resolvedAt = Number.POSITIVE_INFINITY
-    for (const name of bootstrap.filter((text) => parseDnsaddr(text) !== undefined)) {
-      try {
-        const found = await resolveDnsaddr(name)
-        const texts = found.flatMap(({ address, peer }) => (peer === self ? [] : `${address}/p2p/${peer}`))
-        this.#resolved.set(name, texts.slice(0, resolvedMax))
-        if (found.length === 0) throw new Error('it has no TXT record of the form dnsaddr=/ip4/…/tcp/…/p2p/…')
-      } catch (error) {
-        if (noRecordCodes.includes((error as NodeJS.ErrnoException).code)) this.#resolved.delete(name)
-        bootstrapLog.unresolved(name, dialFailure(error))
-      }
-      for (const text of this.#resolved.get(name) ?? [])
-        if (!this.#configured.has(text)) this.#configure(text)
-    }
-    const current = new Set([...bootstrap, ...[...this.#resolved.values()].flat()])
+    const dnsaddrs = new Set(bootstrap.filter((text) => parseDnsaddr(text) !== undefined))
+    const resolved = await Promise.all([...dnsaddrs].map((dnsaddr) => this.#configureFrom(dnsaddr)))
+    const current = new Set([...bootstrap, ...resolved.flat()])
     for (const [text, address] of this.#configured) if (!current.has(text)) this.#unconfigure(text, address)
     this.#resolvedAt = now()
+  }
+
+  /** Adds the addresses of a `/dnsaddr/` name to the book, and returns them. */
+  async #configureFrom(dnsaddr: string): Promise<string[]> {
+    const { bootstrapLog, self } = this.#options
+    try {
+      const found = await resolveDnsaddr(dnsaddr)
+      if (found.length === 0)
+        throw new Error('it has no TXT record in DNS of the form dnsaddr=/ip4/…/tcp/…/p2p/…')
+      const texts = found
+        .flatMap(({ address, peer }) => (peer === self ? [] : `${address}/p2p/${peer}`))
+        .slice(0, resolvedMax)
+      for (const text of texts) if (!this.#configured.has(text)) this.#configure(text)
+      return texts
+    } catch (error) {
+      bootstrapLog.unresolved(dnsaddr, messageOf(error))
+      return []
+    }
   }
 
   /** Call when DNS no longer lists an address. */
@@ -215,10 +224,27 @@ export class Dialler {
   }
 
   async #dial(target: DialTarget): Promise<void> {
-    const { node, book, bootstrapLog, counters } = this.#options
+    const { counters, now } = this.#options
+    const { signal } = this.#stopping
     counters.add('dials')
-    const startedAt = this.#options.now()
-    const time = new DialTime(this.#options.now)
+    const startedAt = now()
+    const name = dnsNameOf(target.address)
+    let resolution: Resolution = {}
+    try {
+      if (name !== undefined)
+        resolution = await names.resolve(name, { isLearned: !this.#isConfigured(target.address), signal })
+      signal.throwIfAborted()
+      await this.#connect(target)
+    } catch (error) {
+      if (signal.aborted) this.#options.book.dialled(target, 'skipped')
+      else
+        this.#onFailed(target, { error, reason: withResolution(dialFailure(error), resolution), startedAt })
+    }
+  }
+
+  async #connect(target: DialTarget): Promise<void> {
+    const { node, book, bootstrapLog, now } = this.#options
+    const time = new DialTime(now)
     this.#running.add(time)
     try {
       const connection = await node.dial(multiaddrOf(target), time)
@@ -229,8 +255,6 @@ export class Dialler {
       book.dialled(target, { peer, ...where })
       this.#failures.delete(target.key)
       this.#isBookChanged = true
-    } catch (error) {
-      this.#onFailed(target, { error, startedAt })
     } finally {
       time.end()
       this.#running.delete(time)
@@ -239,7 +263,11 @@ export class Dialler {
 
   #onFailed(
     target: DialTarget,
-    { error, startedAt }: { readonly error: unknown; readonly startedAt: number },
+    {
+      error,
+      reason,
+      startedAt,
+    }: { readonly error: unknown; readonly reason: string; readonly startedAt: number },
   ): void {
     const { book, bootstrapLog, handler, counters } = this.#options
     const { key, peer, address } = target
@@ -252,10 +280,9 @@ export class Dialler {
     }
     book.dialled(target, 'failed')
     if (peer !== undefined) this.#refusals.delete(peer)
-    if (this.#isWanted(target)) this.#failures.set(key, { peer, address, reason: dialFailure(error) })
+    if (this.#isWanted(target)) this.#failures.set(key, { peer, address, reason })
     // The peer may have connected inbound in the meantime.
-    if (peer === undefined || !this.#connected.has(peer))
-      bootstrapLog.failed(target, { reason: dialFailure(error), startedAt })
+    if (peer === undefined || !this.#connected.has(peer)) bootstrapLog.failed(target, { reason, startedAt })
   }
 
   /** Validators, listed peers and bootstrap peers that are not connected, with the reason. */
@@ -273,6 +300,10 @@ export class Dialler {
   #isWanted({ peer, address }: PeerAddress): boolean {
     const { isValidator, access } = this.#options
     if (peer !== undefined && (isValidator(peer) || access.listed.has(peer))) return true
+    return this.#isConfigured(address)
+  }
+
+  #isConfigured(address: string): boolean {
     return [...this.#configured.values()].some((each) => each.address === address)
   }
 

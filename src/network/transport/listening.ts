@@ -1,10 +1,12 @@
 // Tracks the node's TCP listeners: the addresses to advertise, and why a listener failed. libp2p does not advertise a
 // public address until an external service confirms it, which no DISEQ node offers. It also ignores an IPv6 port in
 // use if IPv4 works. So this file queries the transport's listeners directly.
+import type { Server } from 'node:net'
 import { networkInterfaces } from 'node:os'
 import type { Listener } from '@libp2p/interface'
 import { tcp } from '@libp2p/tcp'
-import type { Multiaddr } from '@multiformats/multiaddr'
+import { type Multiaddr, multiaddr } from '@multiformats/multiaddr'
+import { names } from '../../names/index.ts'
 import { errorCode, errorMessage } from '../../util/errors.ts'
 import { NetworkError } from '../errors.ts'
 
@@ -12,15 +14,22 @@ type CreateTcp = ReturnType<typeof tcp>
 
 /** System errors for an address that does not belong to this machine. */
 const nonLocalCodes = ['EADDRNOTAVAIL', 'EAFNOSUPPORT']
+const loopbackOfWildcard: Readonly<Record<string, string>> = {
+  '/ip4/0.0.0.0': '/ip4/127.0.0.1',
+  '/ip6/::': '/ip6/::1',
+}
 
 export class Listening {
   readonly #listeners = new Set<Listener>()
   readonly #failures = new Map<string, unknown>()
   #hasListened = false
+  #hasWildcard = false
 
   /** The TCP transport factory for `createLibp2p`. */
   transport(): CreateTcp {
-    const create = tcp()
+    // The library passes these options on to `net.connect`, although its types list only some of them.
+    const dialOpts = { noDelay: true, lookup: names.lookup }
+    const create = tcp({ dialOpts })
     return (components) => {
       const transport = create(components)
       const createListener = transport.createListener.bind(transport)
@@ -33,6 +42,11 @@ export class Listening {
   addresses(): Multiaddr[] {
     const all = [...this.#listeners].flatMap((listener) => listener.getAddrs())
     return [...new Map(all.map((address) => [address.toString(), address])).values()]
+  }
+
+  /** Whether the node listens on all interfaces but cannot list them, and so advertises only loopback addresses. */
+  get lacksInterfaces(): boolean {
+    return this.#hasWildcard && interfaceFamilies() === undefined
   }
 
   /** Why the node is not listening on all configured addresses; undefined if it is. Missing IPv6 support is not a
@@ -50,6 +64,9 @@ export class Listening {
     const listen = listener.listen.bind(listener)
     listener.listen = async (address) => {
       this.#failures.delete(address.toString())
+      const loopback = loopbackOfWildcard[address.toString().split('/tcp/')[0] ?? '']
+      if (loopback !== undefined) fallBackTo(loopback, listener)
+      this.#hasWildcard ||= loopback !== undefined
       try {
         await listen(address)
         this.#listeners.add(listener)
@@ -66,8 +83,34 @@ export class Listening {
 
 function isWithoutIpv6(address: string, error: unknown): boolean {
   if (!address.startsWith('/ip6/') || !nonLocalCodes.includes(errorCode(error) ?? '')) return false
-  const own = Object.values(networkInterfaces()).flatMap((addresses) => addresses ?? [])
-  return own.every(({ family }) => family !== 'IPv6')
+  return interfaceFamilies()?.includes('IPv6') !== true
+}
+
+/** Undefined if the interfaces cannot be listed, as in a sandbox without netlink sockets. */
+function interfaceFamilies(): string[] | undefined {
+  try {
+    return Object.values(networkInterfaces()).flatMap((addresses = []) =>
+      addresses.map(({ family }) => family),
+    )
+  } catch {
+    return undefined
+  }
+}
+
+/** The library throws if it cannot list the interfaces behind a wildcard. The loopback address still gives peers the
+ *  port, which they try at the host that they see this node connect from (likeliest.ts). */
+function fallBackTo(loopback: string, listener: Listener): void {
+  const { server } = listener as { server?: Server }
+  if (server === undefined) throw new Error('the listener has no server: see listening.ts')
+  const getAddrs = listener.getAddrs.bind(listener)
+  listener.getAddrs = () => {
+    try {
+      return getAddrs()
+    } catch {
+      const bound = server.address()
+      return typeof bound === 'object' && bound !== null ? [multiaddr(`${loopback}/tcp/${bound.port}`)] : []
+    }
+  }
 }
 
 function reasonOf(error: unknown): string {

@@ -4,12 +4,12 @@ import { connect } from 'node:net'
 import { decodingLimits } from '../../codec/index.ts'
 import { HomeError } from '../../home/home.ts'
 import type { SignerAddress } from '../../home/signer-address.ts'
-import { type ValidatorSets, SharedSigning } from '../../replica/index.ts'
+import { SharedSigning, type ValidatorSets } from '../../replica/index.ts'
 import type { Log } from '../../replica/ports.ts'
-import { connectTls, SignerClient, createTlsIdentity } from '../../signer/index.ts'
+import { connectTls, createTlsIdentity, SignerClient } from '../../signer/index.ts'
 import type { ChainStore } from '../../storage/index.ts'
 import { attestingKeyAt } from './attesting-key.ts'
-import { type LocalIdentity, createNodeKeys, type Role } from './own-keys.ts'
+import { createNodeKeys, type LocalIdentity, type Role } from './own-keys.ts'
 
 /** Renewal interval. Far shorter than a delegation's lifetime, so the signer can be offline for hours. */
 const delegationEveryMs = 3_600_000
@@ -39,6 +39,7 @@ export async function reachSigner(options: {
       'path' in address
         ? connect(address.path)
         : connectTls({ ...address, signerKey: address.key, identity }),
+    host: 'host' in address ? address.host : undefined,
     genesisHash: genesis.hash,
     databaseNumber: () => store.signingNumber,
     log,

@@ -1,8 +1,11 @@
 // Which node a command contacts, given --node, --home and DISEQ_NODE.
 import assert from 'node:assert/strict'
 import { mkdirSync, writeFileSync } from 'node:fs'
+import { syncBuiltinESMExports } from 'node:module'
+import os from 'node:os'
 import { join } from 'node:path'
 import { mock, test } from 'node:test'
+import { addressOfHome } from '../../../src/cli/home-node.ts'
 import { runCli } from '../../../src/cli/program.ts'
 import { homePaths } from '../../../src/home/home-paths.ts'
 import { peerIdOfHome } from '../../../src/home/keys.ts'
@@ -56,5 +59,26 @@ test('--home overrides DISEQ_NODE unless that is the same node, and --node overr
     assert.equal(await hostOf(args, { DISEQ_NODE: 'http://other' }), 'own', args[0])
     assert.equal(await hostOf(args, { DISEQ_NODE: 'http://alias' }), 'alias', args[0])
     assert.equal(await hostOf([...args, '--node', 'http://flag'], { DISEQ_NODE: 'http://other' }), 'flag')
+  }
+})
+
+test('a node on [::] is reached at a loopback address that the machine has', (t) => {
+  const cases = [
+    [['127.0.0.1', '::1'], '127.0.0.1'],
+    [['127.0.0.1'], '127.0.0.1'],
+    [['::1'], '[::1]'],
+    [undefined, '127.0.0.1'],
+  ] as const
+  writeFileSync(homePaths(home).address, 'http://[::]:8080\n')
+  t.after(() => writeFileSync(homePaths(home).address, 'http://own\n'))
+  for (const [own, host] of cases) {
+    const mocked = t.mock.method(os, 'networkInterfaces', () => ({
+      lo: own?.map((address) => ({ address })) ?? assert.fail('no netlink sockets'),
+    }))
+    syncBuiltinESMExports()
+    const found = addressOfHome(home)
+    mocked.mock.restore()
+    syncBuiltinESMExports()
+    assert.equal(found, `http://${host}:8080`)
   }
 })

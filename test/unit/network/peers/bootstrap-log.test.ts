@@ -77,7 +77,6 @@ test('leaves out what cannot be dialled and the node itself, and says so', () =>
 test('names the cause of a failed dial', () => {
   const causes: [Partial<NodeJS.ErrnoException>, RegExp][] = [
     [{ code: 'ECONNREFUSED' }, /refused/],
-    [{ code: 'ENOTFOUND' }, /DNS name does not resolve/],
     [{ code: 'EHOSTUNREACH' }, /no route/],
     [{ name: 'EncryptionFailedError', message: 'The operation was aborted due to timeout' }, /no response/],
     [

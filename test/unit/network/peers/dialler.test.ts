@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import dns from 'node:dns/promises'
 import { type TestContext, test } from 'node:test'
 import { setImmediate as turn } from 'node:timers/promises'
+import { NameError, names, type Resolution } from '../../../../src/names/index.ts'
 import { Counters } from '../../../../src/network/counters.ts'
 import { scopes } from '../../../../src/network/peers/address.ts'
 import { AddressBook } from '../../../../src/network/peers/address-book.ts'
@@ -17,7 +18,7 @@ interface Dial {
   readonly onProgress: (event: { type: string }) => void
 }
 
-/** Dials of this network never end by themselves. */
+/** Dials of this network end only by their timeout. */
 async function aDialler(t: TestContext, known = others, bootstrap: string[] = []) {
   t.mock.timers.enable({ apis: ['setTimeout'] })
   const clock = { ms: 0 }
@@ -41,7 +42,8 @@ async function aDialler(t: TestContext, known = others, bootstrap: string[] = []
     dial: (address: unknown, options: object) => {
       addresses.push(String(address))
       dials.push({ ...options } as Dial)
-      return new Promise(() => {})
+      const { signal } = options as Dial
+      return new Promise((_, reject) => signal.addEventListener('abort', () => reject(signal.reason)))
     },
   }
   const dialler = new Dialler({
@@ -49,6 +51,7 @@ async function aDialler(t: TestContext, known = others, bootstrap: string[] = []
     book,
     peerScores: { isBanned: () => false } as unknown as DiallerOptions['peerScores'],
     counters: new Counters(),
+    isValidator: (peer) => others.includes(peer),
     access,
     hasPex: true,
     bootstrap,
@@ -103,6 +106,45 @@ test('a host has four seconds to accept a connection, and then ten for the hands
   assert.ok(!busy.signal.aborted)
   tick(1)
   assert.ok(busy.signal.aborted)
+})
+
+async function dialByName(t: TestContext) {
+  const lookup = Promise.withResolvers<Resolution>()
+  const resolve = t.mock.method(names, 'resolve', () => lookup.promise)
+  const parts = await aDialler(t, [], [`/dns4/anna.test/tcp/1/p2p/${others[0]}`])
+  await parts.dialler.start()
+  parts.tick(1_000)
+  const reasons = () => parts.dialler.failures.map(({ reason }) => reason)
+  assert.deepEqual(resolve.mock.calls[0]?.arguments[0], 'anna.test')
+  assert.equal(resolve.mock.calls[0]?.arguments[1]?.isLearned, false)
+  return { ...parts, lookup, reasons }
+}
+
+test("a dial's timeout starts after the lookup, and a failure at an old address names DNS", async (t) => {
+  const { lookup, dials, tick, reasons } = await dialByName(t)
+  tick(3_000)
+  lookup.resolve({ problem: 'DNS is down' })
+  await turn()
+  tick(3_999)
+  assert.equal(dials[0]?.signal.aborted, false)
+  tick(1)
+  await turn()
+  assert.match(String(reasons()), /^DNS is down\. At its last known address: no response/)
+})
+
+test('a name without an answer is not dialled, and its failure does not blame firewalls', async (t) => {
+  const { lookup, dials, reasons } = await dialByName(t)
+  lookup.reject(new NameError('DNS timed out'))
+  await turn()
+  assert.deepEqual([dials, reasons()], [[], ['DNS timed out']])
+})
+
+test('an answer that arrives after the stop starts no dial', async (t) => {
+  const { lookup, dials, dialler } = await dialByName(t)
+  await dialler.stop()
+  lookup.resolve({})
+  await turn()
+  assert.deepEqual(dials, [])
 })
 
 test('dials begin four at a time, one while the process is late, none while 32 handshakes run', async (t) => {

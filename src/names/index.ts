@@ -1,0 +1,1 @@
+export { NameError, names, type Resolution, withResolution } from './names.ts'

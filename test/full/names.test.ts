@@ -1,0 +1,31 @@
+// The names of peers and signers, with the system's resolver and name servers that fail.
+import assert from 'node:assert/strict'
+import { spawnSync } from 'node:child_process'
+import { test } from 'node:test'
+import { fileURLToPath } from 'node:url'
+import { tempDir } from '../support/scope.ts'
+import { runProgram, spawn } from '../support/spawn.ts'
+
+const program = fileURLToPath(new URL('../support/programs/system-names.ts', import.meta.url))
+const isolated = ['--map-root-user', '--mount', '--net']
+const canIsolate = spawnSync('unshare', [...isolated, 'ip', 'link', 'set', 'lo', 'up']).status === 0
+
+test('names resolve as the system says, with name servers down too, and lookups do not delay an exit', {
+  skip: !canIsolate && 'needs unshare, ip and the right to make namespaces',
+}, async (t) => {
+  const child = spawn(t, 'unshare', [...isolated, process.execPath, program, tempDir(t)])
+  await child.waitForOutput(/done/)
+  const doneAt = performance.now()
+  assert.equal(await child.ended, 0)
+  // The lookups in progress have 16 s to go.
+  assert.ok(performance.now() - doneAt < 8_000)
+})
+
+test('a process that may not start children looks names up itself', async (t) => {
+  const index = new URL('../../src/names/index.ts', import.meta.url)
+  const script = `const { names } = await import('${index}'); console.log(await names.resolve('localhost'))`
+  const flags = ['--permission', '--allow-fs-read=*']
+  if (process.allowedNodeEnvironmentFlags.has('--allow-net')) flags.push('--allow-net')
+  const { out, err } = await runProgram(t, process.execPath, [...flags, '--input-type=module', '-e', script])
+  assert.equal(out.trim(), '{}', err)
+})
