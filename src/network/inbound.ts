@@ -3,6 +3,7 @@
 export { Counters } from './counters.ts'
 export { Admission } from './frames/admission.ts'
 export { channelOf } from './frames/topics.ts'
+export { OnlineValidators } from './gossip/online-validators.ts'
 export { isUrgent } from './gossip/outgoing.ts'
 export { PeerScores, type PeerScoresOptions } from './peers/peer-scores.ts'
 export { defaultSettings, type NetworkHandler } from './ports.ts'

@@ -53,6 +53,8 @@ export interface Behaviour {
   onSend?(frame: Frame, to: number): readonly Frame[]
   /** Returns false to hide a verified frame from its own replica. */
   onReceive?(frame: Frame, from: number): boolean
+  /** Returns false to keep another node's gossip from a peer. @param kind a kind of frame, or `heartbeat`. */
+  forwards?(kind: string, to: number): boolean
   /** Returns false to drop an outgoing request, including any frames that it pushes. */
   asks?(name: RequestName): boolean
   answerStatus?(status: PeerStatus): PeerStatus

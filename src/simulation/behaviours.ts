@@ -1,6 +1,6 @@
 // Composes a node's Byzantine behaviors into a pipeline, in which each transforms the previous one's output. A node
 // with none is honest.
-import type { Answers, Frame, RequestName } from '../codec/index.ts'
+import type { Answers, Frame, PeerStatus, RequestName } from '../codec/index.ts'
 import type { Replica } from '../replica/index.ts'
 import type { Behaviour } from './behaviour.ts'
 import type { ReplyPace } from './world/reply-pieces.ts'
@@ -40,12 +40,21 @@ export class Behaviours {
     return this.#all.every((behaviour) => behaviour.asks?.(name) !== false)
   }
 
+  /** Whether the node forwards a message of gossip to a peer. */
+  forwards(kind: string, to: number): boolean {
+    return this.#all.every((behaviour) => behaviour.forwards?.(kind, to) !== false)
+  }
+
+  /** The status that the node claims, in replies and in heartbeats. */
+  statusOf(status: PeerStatus): PeerStatus {
+    return this.#transform(status, (behaviour, reply) => behaviour.answerStatus?.(reply) ?? reply)
+  }
+
   /** The replica's request handlers, with all behaviors applied. */
   answersOf(answers: Replica['answers']): Answers {
     return {
       ...answers,
-      status: () =>
-        this.#transform(answers.status(), (behaviour, reply) => behaviour.answerStatus?.(reply) ?? reply),
+      status: () => this.statusOf(answers.status()),
       view: (request, from) =>
         this.#transform<readonly Uint8Array[]>(answers.view(request, from), (behaviour, frames) =>
           behaviour.answerView === undefined ? frames : behaviour.answerView(frames),

@@ -5,11 +5,11 @@ import type { Checkpoint } from '../types/index.ts'
 import type { Report } from './checks/context.ts'
 import { flipAndRead } from './flipped-bit.ts'
 import type { SimulatedNode } from './node.ts'
-import type { Fault, FaultKind } from './scenario.ts'
+import { type Fault, type FaultKind, forGoodMs, type HealedPaths } from './scenario.ts'
 import { type DiskImage, emptyImage } from './world/disk.ts'
+import type { NetworkConditions } from './world/network-conditions.ts'
 import type { Random } from './world/random.ts'
 import type { Scheduler } from './world/scheduler.ts'
-import type { NetworkConditions } from './world/network-conditions.ts'
 
 interface FaultOptions {
   readonly scheduler: Scheduler
@@ -38,6 +38,7 @@ export class FaultInjector {
   readonly #counts: Partial<Record<FaultKind, number>> = {}
   readonly #activeFaults = new Set<() => void>()
   #isHealed = false
+  #hasLasting = false
 
   constructor(options: FaultOptions) {
     this.#options = options
@@ -49,7 +50,7 @@ export class FaultInjector {
 
   /** Whether a fault is active. */
   get isActive(): boolean {
-    return this.#activeFaults.size > 0 || this.#gone.size > 0
+    return this.#activeFaults.size > 0 || this.#gone.size > 0 || this.#hasLasting
   }
 
   /** Whether any validator counts as Byzantine because its signing record was rolled back. */
@@ -91,11 +92,14 @@ export class FaultInjector {
     })
   }
 
-  /** Ends all active faults, and starts every node that is not permanently down. */
-  heal(): void {
+  /** Ends all active faults, and starts every node that is not permanently down.
+   *  @param paths if given, only these links are exempt from the faults that never end, and only these nodes start. */
+  heal(paths?: HealedPaths): void {
     this.#isHealed = true
     for (const end of [...this.#activeFaults]) end()
+    this.#options.conditions.heal(paths?.links ?? [])
     for (const node of this.#options.nodes) {
+      if (paths?.nodes.includes(node.number) === false) continue
       node.crashAtWrite = undefined
       if (!this.#gone.has(node)) node.start()
     }
@@ -115,6 +119,12 @@ export class FaultInjector {
       case 'one-way-cut': {
         const [from, to] = [new Set(fault.from), new Set(fault.to)]
         this.#endAfter(fault.forMs, conditions.disturb({ cuts: (a, b) => from.has(a) && to.has(b) }))
+        return
+      }
+      case 'link-cut': {
+        const cuts = (a: number, b: number) =>
+          fault.links.some((link) => link.includes(a) && link.includes(b))
+        this.#endAfter(fault.forMs, conditions.disturb({ cuts, isSilent: fault.isSilent }))
         return
       }
       case 'loss':
@@ -328,6 +338,10 @@ export class FaultInjector {
 
   /** Runs `end` after a delay, or when the network heals. */
   #endAfter(forMs: number, end: () => void): void {
+    if (forMs === forGoodMs) {
+      this.#hasLasting = true
+      return
+    }
     const once = () => {
       if (this.#activeFaults.delete(once)) end()
     }

@@ -4,24 +4,27 @@ import { defaultLimits, defaultProtocol, protocolNumber } from '../codec/index.t
 import { takesRequests } from '../replica/index.ts'
 import type { FaultModel, Message, ProtocolLimits } from '../types/index.ts'
 import {
-  voteCompleterBehaviour,
-  copiedHomeBehaviour,
-  falseReporterBehaviour,
   behaviourNames,
   colluderBehaviour,
+  copiedHomeBehaviour,
+  falseReporterBehaviour,
   forgerBehaviour,
   replyForgerBehaviour,
   twinBehaviour,
   unjustifiedProposerBehaviour,
+  voteCompleterBehaviour,
 } from './byzantine/index.ts'
+import { relayBehaviours } from './byzantine/relays.ts'
 import { stallers } from './byzantine/staller.ts'
-import { type FaultGroup, faultGroups, drawFaults } from './fault-schedule.ts'
-import { FaultBudget } from './fault-budget.ts'
-import { type ByzantineValidator, type Scenario, type Submission, unpinnedFromSeed } from './scenario.ts'
 import { withCombinedScenarios } from './combined-scenarios/index.ts'
+import { FaultBudget } from './fault-budget.ts'
+import { drawFaults, type FaultGroup, faultGroups } from './fault-schedule.ts'
 import { drawPlannedChanges } from './planned-changes.ts'
+import { type ByzantineValidator, type Scenario, type Submission, unpinnedFromSeed } from './scenario.ts'
 import { withSlowness } from './slowness/random-runs.ts'
 import { drawSynchronousRun } from './synchronous-runs.ts'
+import type { Topology } from './topologies/graphs.ts'
+import { withTopology } from './topologies/index.ts'
 import { Random } from './world/random.ts'
 
 export interface GenerateOptions {
@@ -38,6 +41,10 @@ export interface GenerateOptions {
   /** Multiplies the time until the network heals and the number of faults. In a longer run, startup and settling are a
    *  smaller share. */
   readonly longer?: number
+  /** Runs on a graph with relays; `any`: the seed picks its kind. Not in the synchronous model. */
+  readonly topology?: Topology | 'any'
+  /** Heals only a quorum and the paths that join it. Implies a topology. */
+  readonly isLivenessMode?: boolean
 }
 
 /** One seed in this many uses the real signatures and VRF. */
@@ -56,6 +63,7 @@ const referencesShare = 0.5
 export function generateScenario(options: GenerateOptions): Scenario {
   const { seed, faults, lies } = options
   const plain = plainScenarioOf(options)
+  if (hasTopology(options)) return sparseScenarioOf(plain, options)
   const hasCombinedScenarios = (faults ?? faultGroups).includes('seams') && lies === undefined
   const chosen = hasCombinedScenarios ? withCombinedScenarios(plain, options) : plain
   // A combined scenario may depend on its timing.
@@ -67,6 +75,22 @@ export function generateScenario(options: GenerateOptions): Scenario {
   const canChange =
     takesRequests(scenario.faultModel) && scenario.limits.maxMessageBytes >= requestLimits.maxMessageBytes
   return isAttacked && canChange ? { ...scenario, longRangeVictims } : scenario
+}
+
+function hasTopology({ topology, isLivenessMode }: GenerateOptions): boolean {
+  return topology !== undefined || isLivenessMode === true
+}
+
+function sparseScenarioOf(plain: Scenario, options: GenerateOptions): Scenario {
+  const { faults: groups = faultGroups, lies, topology, isLivenessMode, longer = 1 } = options
+  const varied = lies === undefined ? withForgers(withSlowness(plain, groups)) : plain
+  return withTopology(withReferences(withNewestProtocol(varied, options), true), {
+    topology: topology === 'any' ? undefined : topology,
+    isLivenessMode,
+    groups,
+    hasOwnBehaviours: lies === undefined,
+    longer,
+  })
 }
 
 /** Every Byzantine validator also gossips forgeries, which changes nothing else in a run. The behaviors that get it
@@ -285,6 +309,7 @@ const separateBehaviours = [
   replyForgerBehaviour,
   unjustifiedProposerBehaviour,
   ...Object.keys(stallers),
+  ...Object.keys(relayBehaviours),
 ]
 const randomBehaviours = behaviourNames.filter((name) => !separateBehaviours.includes(name))
 

@@ -1,7 +1,8 @@
 // A simulated node: a machine with a disk, signing record and clock, and the process that runs on it. It can crash at
 // any point and restart from its disk.
-import { protocolNumber } from '../codec/index.ts'
+
 import type { RequestName } from '../codec/index.ts'
+import { protocolNumber } from '../codec/index.ts'
 import { type SigningKind, signingInput } from '../crypto/native/index.ts'
 import type { References } from '../network/inbound.ts'
 import type { AnySigning, Replica, Submission } from '../replica/index.ts'
@@ -10,8 +11,8 @@ import { TrieError } from '../trie/index.ts'
 import type { Message, PeerId, SignedKind, ValidatorIndex } from '../types/index.ts'
 import { errorMessage } from '../util/errors.ts'
 import { Behaviours } from './behaviours.ts'
-import { SimulatedHistory } from './history.ts'
 import { nodeOfPeerId } from './genesis.ts'
+import { SimulatedHistory } from './history.ts'
 import { type Common, type Machine, type ProcessEvents, SimulatedProcess } from './process.ts'
 import type { Identity } from './schemes.ts'
 import { SimulatedDisk } from './world/disk.ts'
@@ -134,6 +135,10 @@ export class SimulatedNode implements Machine {
   /** Undefined while the node is down or starting, and in the synchronous model. */
   get references(): References | undefined {
     return this.#process?.inbound?.references
+  }
+
+  hasBanned(peer: PeerId): boolean {
+    return this.#process?.inbound?.peerScores.isBanned(peer) === true
   }
 
   nowMs(): number {

@@ -11,9 +11,9 @@ import {
   Replica,
   type ReplicaOptions,
   type ReplicaSettings,
-  ValidatorSets,
   SharedSigning,
   Signing,
+  ValidatorSets,
 } from '../replica/index.ts'
 import type { ConnectedPeer, Keys, Log, Transport } from '../replica/ports.ts'
 import { ChainStore, checkAgainstDatabase, messagesOf, SigningRecord } from '../storage/index.ts'
@@ -45,6 +45,7 @@ export interface Common {
   readonly hardware?: HardwareSpec | undefined
   readonly hasImmediateTries: boolean
   readonly referenceThresholdBytes?: number | undefined
+  readonly requestTimeoutMs?: number | undefined
   /** Standby nodes, each with its validator. */
   readonly delegations: readonly { readonly peer: PeerId; readonly validator: ValidatorIndex }[]
   /** The accounts that a node applies to its peers' batches; called at each of its starts. */
@@ -60,6 +61,8 @@ export interface ProcessEvents {
   readonly referenceLinks?: () => Omit<ReferenceLinks, 'roundTripMs'>
   readonly carry: (request: CarriedRequest) => void
   readonly onSeen: (frame: Frame) => void
+  /** Called with each new verified frame, except for retransmissions. */
+  readonly onAccepted?: (frame: Frame, from: PeerId) => void
   readonly onStep: NonNullable<ReplicaOptions['observe']>
   readonly onBlamed: (peer: PeerId, reason: string) => void
   /** Height up to which the run knows the chain. */
@@ -376,6 +379,7 @@ export class SimulatedProcess {
       genesis: common.genesis,
       accounts: common.accountsOf?.(identity, () => common.scheduler.nowMs),
       onSeen: events.onSeen,
+      onAccepted: (frame, from) => events.onAccepted?.(frame, from),
       onBlamed: events.onBlamed,
       handler: { log, onFrame, heightWindow, onAhead: () => this.#replica?.onAhead() },
       now: () => common.scheduler.nowMs,
@@ -388,6 +392,7 @@ export class SimulatedProcess {
     const { peerScores, rules } = inbound
     return createWire({
       rules,
+      requestTimeoutMs: this.#options.common.requestTimeoutMs,
       carry: events.carry,
       elapsedMs: () => this.#options.common.scheduler.nowMs,
       penalize: (peer, reason) => peerScores.penalize(peer, reason),

@@ -24,6 +24,8 @@ export interface RunReport {
   readonly marks: Readonly<Partial<Record<Mark, number>>>
   /** How often each check was evaluated, by name. */
   readonly checks: Readonly<Record<string, number>>
+  /** Time from healing until all accepted messages were final on all nodes that have to make progress. */
+  readonly recoveryMs: number | undefined
   readonly events: number
   readonly virtualMs: number
   /** A digest of all final blocks. Identical runs have identical digests. */

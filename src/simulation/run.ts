@@ -2,39 +2,39 @@
 // are deterministic: the same scenario gives the same run, bit for bit.
 import { defaultProtocol } from '../codec/index.ts'
 import { goodSignatures } from '../network/frames/verify.ts'
-import { errorStack } from '../util/errors.ts'
-import { listenToMarks, type Mark } from '../util/marks.ts'
 import type { FinalEvent } from '../replica/index.ts'
 import type { MessageId, PeerId } from '../types/index.ts'
+import { errorStack } from '../util/errors.ts'
+import { listenToMarks, type Mark } from '../util/marks.ts'
 import { Behaviours } from './behaviours.ts'
-import { copiedHomeBehaviour, behaviourFactories, twinBehaviour } from './byzantine/index.ts'
+import { behaviourFactories, copiedHomeBehaviour, twinBehaviour } from './byzantine/index.ts'
 import { slowSource } from './byzantine/slow-source.ts'
 import { staller } from './byzantine/staller.ts'
-import { Checks } from './checks/index.ts'
-import type { Violation } from './checks/context.ts'
-import { sentMessagesOf } from './checks/requests.ts'
-import { FaultInjector } from './faults.ts'
-import { DedupProbe } from './dedup-probe.ts'
-import { OutgoingValidators } from './outgoing-validators.ts'
 import { createByzantineTools } from './byzantine-tools.ts'
+import type { Violation } from './checks/context.ts'
+import { Checks } from './checks/index.ts'
+import { sentMessagesOf } from './checks/requests.ts'
+import { DedupProbe } from './dedup-probe.ts'
+import { FaultInjector } from './faults.ts'
 import { attackWithFormerKeys } from './former-keys/index.ts'
 import { genesisOf, peerIdOfNode } from './genesis.ts'
 import { SimulatedNode } from './node.ts'
 import { ForkChoice } from './operators/fork-choice.ts'
 import { Resuming } from './operators/resuming.ts'
+import { OutgoingValidators } from './outgoing-validators.ts'
 import type { Common } from './process.ts'
 import type { RunReport } from './report.ts'
 import type { ByzantineValidator, Scenario, Submission } from './scenario.ts'
-import { identityOf, realSchemes, standbyOf, fakeSchemes } from './schemes.ts'
+import { fakeSchemes, identityOf, realSchemes, standbyOf } from './schemes.ts'
 import { SetChanges } from './set-changes.ts'
 import { Settling } from './settling.ts'
 import { SignatureLog } from './signature-log.ts'
 import { StandbySigners } from './standby-signers.ts'
 import { timelyValidatorsOf } from './synchronous-runs.ts'
 import { type CarriedKind, Links } from './world/links.ts'
+import { NetworkConditions } from './world/network-conditions.ts'
 import { Random } from './world/random.ts'
 import { Scheduler } from './world/scheduler.ts'
-import { NetworkConditions } from './world/network-conditions.ts'
 
 export interface RunOptions {
   /** Called with one line per event, for debugging a failed run. */
@@ -53,6 +53,8 @@ const tickMs = 100
  *  node sends to all others. */
 const eventsMax = 4_000_000
 const eventsMaxNodes = 20
+/** A real node's. Behind relays, the time lost on a peer that never responds decides how fast a node recovers. */
+const requestTimeoutMs = 5_000
 const lastMessage = { data: Buffer.from('all sign again'), timestamp: 0 }
 
 /** Runs a scenario to its end, or to the first violation. */
@@ -90,6 +92,7 @@ class Run {
   readonly #fork: ForkChoice | undefined
   #violation: Violation | undefined
   #isVacuous = false
+  #recoveryMs: number | undefined
 
   constructor(scenario: Scenario, options: RunOptions) {
     const { seed, settings, distance, standbys = [], signers = [] } = scenario
@@ -105,6 +108,7 @@ class Run {
       delegations,
       accountsOf: options.accountsOf,
       referenceThresholdBytes: scenario.referenceThresholdBytes,
+      requestTimeoutMs: scenario.links && requestTimeoutMs,
       good: goodSignatures(),
       hardware: scenario.hardware,
       hasImmediateTries: scenario.hasImmediateTries === true,
@@ -117,7 +121,9 @@ class Run {
       nodes: this.#nodes,
       groups: scenario.links,
       holdsCommitments: scenario.holdsCommitments === true,
-      omitsCertificates: scenario.omitsCertificates === true && scenario.faultModel !== 'synchronous',
+      omitsCertificates:
+        (scenario.omitsCertificates === true || scenario.links !== undefined) &&
+        scenario.faultModel !== 'synchronous',
       conditions,
       scheduler: this.#scheduler,
       trace,
@@ -208,17 +214,19 @@ class Run {
     this.#everyTick()
     await scheduler.runUntil(scenario.healMs, isViolated)
     this.#trace('the network heals')
-    this.#faults.heal()
+    this.#faults.heal(scenario.healed)
+    for (const { number } of this.#nodes)
+      if (this.#isLeftBroken(number)) this.#checks.promises.waiveMessagesOf(number)
     // Once the delay bound has been violated, a height may stall forever.
     if (scenario.isOverdue !== true)
-      await new Settling({
+      this.#recoveryMs = await new Settling({
         scenario,
         scheduler,
         nodes: this.#nodes,
         faults: this.#faults,
         checks: this.#checks,
         changes: this.#changes,
-        client: this.#client,
+        client: scenario.healed === undefined ? this.#client : { isDone: true },
         awaited: () => this.#fork?.awaited ?? this.#resuming?.awaited,
         violate: (check, text) => this.#violate(check, text),
         isViolated,
@@ -266,6 +274,12 @@ class Run {
     this.#violate('uncaught', errorStack(error))
   }
 
+  /** Whether the liveness mode has left a node out. It guarantees nothing about the messages of such a node. */
+  #isLeftBroken(node: number): boolean {
+    const { healed, healMs } = this.#scenario
+    return this.#scheduler.nowMs >= healMs && healed?.nodes.includes(node) === false
+  }
+
   #isTainted(validator: number): boolean {
     return this.#nodes.some(
       (node) => node.validator === validator && (node.isByzantine || this.#faults.isTainted(node)),
@@ -295,6 +309,7 @@ class Run {
         referenceLinks: () => this.#links.referenceLinksOf(node),
         carry: (request) => this.#links.carry(node, request),
         onSeen: (frame) => this.#checks.onFrame(frame, node),
+        onAccepted: (frame, from) => this.#links.gossip?.noteFrame(node, frame, from),
         onStep: (input, outputs, core) => this.#checks.onStep(node, { input, outputs, core }),
         onBlamed: (peer, reason) => this.#onBlamed(node, peer, reason),
         reportedHeight: () => this.#checks.agreement.height,
@@ -306,6 +321,7 @@ class Run {
           if (!node.isByzantine) this.#checkFinal(node, event)
         },
         onStarted: () => {
+          this.#links.gossip?.start(node)
           const { height, blockId } = node.replica?.head.state ?? { height: 0, blockId: undefined }
           this.#trace(`node ${number} is up at height ${height}${node.refusesToSign ? ', not signing' : ''}`)
           if (!node.isByzantine && blockId !== undefined)
@@ -415,6 +431,7 @@ class Run {
     if (node.isByzantine || this.#faults.isTainted(node)) return
     this.#options.onAccepted?.(number, this.#scheduler.nowMs, submission.ids, submittedMs)
     onAccepted()
+    if (this.#isLeftBroken(number)) this.#checks.promises.waiveMessagesOf(number)
   }
 
   #everyTick(): void {
@@ -436,7 +453,8 @@ class Run {
 
   /** Whether all clients and operators have finished sending. */
   get #isQuiet(): boolean {
-    const { healMs, submissions } = this.#scenario
+    const { healMs, submissions, healed } = this.#scenario
+    if (healed !== undefined) return false
     const lastMs = Math.max(healMs, submissions.at(-1)?.atMs ?? 0)
     return this.#scheduler.nowMs > lastMs && this.#changes.isDone && !this.#client.isDone
   }
@@ -468,6 +486,7 @@ class Run {
       ...this.#checks.summary(),
       faults: this.#faults.counts,
       lies: this.#scenario.byzantine.flatMap(({ lies: names }) => names),
+      recoveryMs: this.#recoveryMs,
       events: this.#scheduler.eventCount,
       virtualMs: this.#scheduler.nowMs,
     }

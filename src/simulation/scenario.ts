@@ -10,6 +10,17 @@ export const unpinnedFromSeed = 1_000
 /** The name of a Byzantine behavior; each is a file in byzantine/. */
 type BehaviourName = string
 
+export type Link = readonly [number, number]
+
+/** The duration of a fault that never ends. */
+export const forGoodMs = Number.MAX_SAFE_INTEGER
+
+/** A quorum and the paths that join it. */
+export interface HealedPaths {
+  readonly nodes: readonly number[]
+  readonly links: readonly Link[]
+}
+
 export type Fault =
   /** Milliseconds since the start of the run. */
   { readonly atMs: number } & (
@@ -28,6 +39,13 @@ export type Fault =
         readonly kind: 'one-way-cut'
         readonly from: readonly number[]
         readonly to: readonly number[]
+        readonly forMs: number
+      }
+    /** In both directions. `isSilent`: the nodes keep their connection, and their requests time out. */
+    | {
+        readonly kind: 'link-cut'
+        readonly links: readonly Link[]
+        readonly isSilent: boolean
         readonly forMs: number
       }
     | { readonly kind: 'loss'; readonly rate: number; readonly forMs: number }
@@ -218,8 +236,12 @@ export interface Scenario {
   readonly hasFork?: boolean
   /** Nodes with `history: eras`. */
   readonly eraNodes?: readonly number[]
-  /** The topology, as fully connected groups of nodes; gossip relays frames between groups. By default a full mesh. */
+  /** The topology, as fully connected groups of nodes; gossip relays frames and heartbeats between groups. By default
+   *  a full mesh. */
   readonly links?: readonly (readonly number[])[]
+  /** The liveness mode: at `healMs` these nodes and links heal, and elsewhere faults of `forGoodMs` remain. Only these
+   *  nodes have to make progress. */
+  readonly healed?: HealedPaths
   /** After `healMs`, only load delays a message, so every wait is bounded (checks/waits.ts). */
   readonly checksWaits?: boolean
   /** For a run without faults: how long after its acknowledgement a message may be overtaken (checks/fairness.ts). */

@@ -4,10 +4,10 @@
 
 import type { Height } from '../types/index.ts'
 import { queueFlooderBehaviour } from './byzantine/index.ts'
-import type { Checks } from './checks/index.ts'
 import type { Violation } from './checks/context.ts'
-import type { FaultInjector } from './faults.ts'
+import type { Checks } from './checks/index.ts'
 import type { DedupProbe } from './dedup-probe.ts'
+import type { FaultInjector } from './faults.ts'
 import type { SimulatedNode } from './node.ts'
 import type { Scenario } from './scenario.ts'
 import type { SetChanges } from './set-changes.ts'
@@ -44,11 +44,14 @@ export class Settling {
     this.#options = options
   }
 
-  /** Call when the network heals. */
-  async run(): Promise<void> {
-    const { scenario, isViolated } = this.#options
+  /** Call when the network heals. @returns the time until everything was final. */
+  async run(): Promise<number> {
+    const { scenario, scheduler, isViolated } = this.#options
     await this.#settleUntil(scenario.healMs + scenario.settleMs)
-    if (!isViolated()) await this.#stayIdle()
+    const recoveryMs = scheduler.nowMs - scenario.healMs
+    // Nodes that are left broken may deliver their messages at any time.
+    if (!isViolated() && scenario.healed === undefined) await this.#stayIdle()
+    return recoveryMs
   }
 
   /** Waits until everything is final, or until `untilMs`. Anything not final by then is a violation. */
@@ -116,8 +119,9 @@ export class Settling {
   }
 
   #heights(): { node: number; height: number | undefined }[] {
-    const { nodes, faults } = this.#options
+    const { nodes, faults, scenario } = this.#options
     return nodes
+      .filter(({ number }) => scenario.healed?.nodes.includes(number) !== false)
       .filter((node) => !faults.isGone(node) && !node.isByzantine)
       .map((node) => ({ node: node.number, height: node.replica?.head.state.height }))
   }

@@ -8,6 +8,7 @@ const groupOfKind: Readonly<Record<FaultKind, string>> = {
   crash: 'crash',
   partition: 'network',
   'one-way-cut': 'network',
+  'link-cut': 'network',
   loss: 'network',
   'selective-loss': 'network',
   duplication: 'network',

@@ -17,6 +17,8 @@ interface Options extends CommonOptions {
   readonly faults?: readonly FaultGroup[]
   readonly lies?: readonly string[]
   readonly faultModel?: FaultModel
+  readonly topology?: GenerateOptions['topology']
+  readonly liveness?: true
   readonly longer: number
   readonly jobs: number
   readonly trace?: true
@@ -25,6 +27,7 @@ interface Options extends CommonOptions {
 
 /** The simulator's fault groups, duplicated here so that `--help` need not load the simulator. */
 const groups = ['network', 'crash', 'disk', 'clock', 'liars', 'validators', 'seams', 'former-keys', 'upgrade']
+const topologies = ['mesh', 'sentries', 'hubs', 'chains', 'random', 'any'] satisfies Options['topology'][]
 const shrinkRunsMax = 400
 /** After this many seeds, the search fails if some rare code path was never reached. A run with `--longer 3` counts as
  *  three. */
@@ -62,6 +65,8 @@ export function addSimulateCommand(program: Command, context: Context): void {
       ).argParser((text: string) => text.split(',')),
     )
     .addOption(faultModelOption())
+    .addOption(new Option('--topology <kind>', 'run every seed on a graph with relays').choices(topologies))
+    .option('--liveness', 'heal only a bare quorum and the paths that join it; all other faults remain')
     .addOption(
       new Option('--longer <n>', "multiplier for a run's length and number of faults")
         .argParser(integerOption({ min: 1, max: 100 }))
@@ -83,6 +88,10 @@ async function simulate(options: Options, context: Context): Promise<void> {
   if (unknown !== undefined)
     throw new UsageError(
       `--lies: unknown behavior "${unknown}"; expected one of: ${behaviourNames.join(', ')}`,
+    )
+  if (options.faultModel === 'synchronous' && hasTopology(options))
+    throw new UsageError(
+      '--topology and --liveness do not apply to the synchronous model, which needs direct links',
     )
   if (options.trace !== undefined && options.count !== 1)
     throw new UsageError('--trace prints a single run: pass --seed without --count')
@@ -146,7 +155,10 @@ async function simulateMany(options: Options, context: Context): Promise<void> {
     return
   }
   const isUnrestricted =
-    options.faults === undefined && options.lies === undefined && options.faultModel === undefined
+    options.faults === undefined &&
+    options.lies === undefined &&
+    options.faultModel === undefined &&
+    !hasTopology(options)
   const missed = isUnrestricted && done * options.longer >= seedsForAllMarks ? tally.missedMarks : []
   if (missed.length > 0) {
     context.exitCode = exitCodes.failed
@@ -157,8 +169,12 @@ async function simulateMany(options: Options, context: Context): Promise<void> {
   terminal.print(tally.line)
 }
 
+function hasTopology({ topology, liveness }: Options): boolean {
+  return topology !== undefined || liveness === true
+}
+
 function generateOptions(seed: number, options: Options): GenerateOptions {
-  const { validators, faults, faultModel, lies, longer } = options
+  const { validators, faults, faultModel, lies, longer, topology, liveness } = options
   return {
     seed,
     longer,
@@ -166,6 +182,8 @@ function generateOptions(seed: number, options: Options): GenerateOptions {
     ...(faults === undefined ? {} : { faults }),
     ...(faultModel === undefined ? {} : { faultModel }),
     ...(lies === undefined ? {} : { lies }),
+    ...(topology === undefined ? {} : { topology }),
+    ...(liveness === undefined ? {} : { isLivenessMode: true }),
   }
 }
 
@@ -183,8 +201,9 @@ async function explainFailure(report: RunReport, options: Options, context: Cont
     runsMax: shrinkRunsMax,
     onStep: (step) => terminal.progress(`shrinking: ${step}`),
   })
-  const { faults, byzantine, submissions } = shrunk.scenario
+  const { faults, byzantine, submissions, links, healed } = shrunk.scenario
   terminal.note(`minimal failing case (${shrunk.runs} runs):`)
+  if (links !== undefined) terminal.note(`  ${JSON.stringify({ links, healed })}`)
   for (const fault of faults) terminal.note(`  ${JSON.stringify(fault)}`)
   for (const attacker of byzantine) terminal.note(`  ${JSON.stringify(attacker)}`)
   terminal.note(`  ${plural(submissions.length, 'submission')}; resulting trace:`)
@@ -192,12 +211,14 @@ async function explainFailure(report: RunReport, options: Options, context: Cont
 }
 
 function replayCommand(seed: number, options: Options): string {
-  const { validators, faults, lies, faultModel, longer } = options
+  const { validators, faults, lies, faultModel, longer, topology, liveness } = options
   const words = [`${ownCommand()} simulate --seed`, seed]
   if (validators !== undefined) words.push('--validators', validators)
   if (faults !== undefined) words.push('--faults', faults.length === 0 ? 'none' : faults.join())
   if (lies !== undefined) words.push('--lies', lies.join())
   if (faultModel !== undefined) words.push('--fault-model', faultModel)
+  if (topology !== undefined) words.push('--topology', topology)
+  if (liveness !== undefined) words.push('--liveness')
   if (longer !== 1) words.push('--longer', longer)
   return [...words, '--trace'].join(' ')
 }

@@ -1,26 +1,27 @@
 // The registry of Byzantine behaviors, by name.
 import type { MakeBehaviour } from '../behaviour.ts'
 import { batchWithholder } from './batch-withholder.ts'
+import { colluder } from './colluder.ts'
 import { copiedHome } from './copied-home.ts'
 import { doubleCommitments } from './double-commitments.ts'
 import { equivocatingVoter } from './equivocating-voter.ts'
 import { falseReporter } from './false-reporter.ts'
+import { falseSync } from './false-sync.ts'
+import { falseTime } from './false-time.ts'
 import { forger, replyForger } from './forger.ts'
 import { garbageSender } from './garbage-sender.ts'
 import { idleSpammer } from './idle-spammer.ts'
-import { queueFlooder } from './queue-flooder.ts'
+import { outOfTurnProposer } from './out-of-turn-proposer.ts'
 import { phantomSpammer } from './phantom-spammer.ts'
-import { colluder } from './colluder.ts'
+import { queueFlooder } from './queue-flooder.ts'
 import { quorumChooser } from './quorum-chooser.ts'
+import { relayBehaviours } from './relays.ts'
 import { replayer } from './replayer.ts'
 import { selectiveSender } from './selective-sender.ts'
 import { silentLeader } from './silent-leader.ts'
 import { slowDrip } from './slow-drip.ts'
 import { stallers } from './staller.ts'
-import { falseSync } from './false-sync.ts'
-import { falseTime } from './false-time.ts'
 import { twin } from './twin.ts'
-import { outOfTurnProposer } from './out-of-turn-proposer.ts'
 import { unjustifiedProposer } from './unjustified-proposer.ts'
 import { voteCompleter } from './vote-completer.ts'
 import { voteWithholder } from './vote-withholder.ts'
@@ -68,6 +69,7 @@ export const behaviourFactories: Readonly<Record<string, MakeBehaviour>> = {
   [replyForgerBehaviour]: replyForger,
   [unjustifiedProposerBehaviour]: unjustifiedProposer,
   ...stallers,
+  ...relayBehaviours,
 }
 
 export const behaviourNames: readonly string[] = Object.keys(behaviourFactories)

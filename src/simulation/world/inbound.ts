@@ -39,6 +39,8 @@ export interface InboundOptions {
   readonly after: (delayMs: number, action: () => void) => void
   /** Called with every admitted frame. */
   readonly onSeen: (frame: Frame) => void
+  /** Called with each new verified frame, except for retransmissions. */
+  readonly onAccepted: (frame: Frame, from: PeerId) => void
   /** Called when a peer is penalized or banned. */
   readonly onBlamed: (peer: PeerId, reason: string) => void
 }

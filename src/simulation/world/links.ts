@@ -7,20 +7,21 @@ import {
   frameKindOf,
   type RequestName,
 } from '../../codec/index.ts'
-import { sha256Hex } from '../../crypto/native/index.ts'
 import { defaultSettings, isUrgent, type ReferenceLinks } from '../../network/inbound.ts'
 import type { ConnectedPeer } from '../../replica/ports.ts'
 import type { PeerId } from '../../types/index.ts'
 import type { SimulatedNode } from '../node.ts'
-import type { Scheduler } from './scheduler.ts'
+import { Gossip } from './gossip.ts'
 import type { NetworkConditions } from './network-conditions.ts'
 import { piecesOf } from './reply-pieces.ts'
+import type { Scheduler } from './scheduler.ts'
 import type { CarriedRequest } from './wire.ts'
 
 /** A reference counts as a `proposal`, and the other records of its stream as `reference repair`. */
 export type CarriedKind =
   | Frame['kind']
   | 'garbage'
+  | 'heartbeat'
   | 'reference repair'
   | `${RequestName} ${'request' | 'reply'}`
 
@@ -38,7 +39,8 @@ interface Transmission {
 interface LinksOptions {
   /** All nodes, including those added later. */
   readonly nodes: readonly SimulatedNode[]
-  /** Fully connected groups of nodes; undefined for a full mesh. */
+  /** Fully connected groups of nodes; undefined for a full mesh without gossip, in which each frame gets one chance
+   *  and requests repair the losses. */
   readonly groups: readonly (readonly number[])[] | undefined
   readonly holdsCommitments: boolean
   readonly omitsCertificates: boolean
@@ -49,46 +51,58 @@ interface LinksOptions {
   readonly onCarried: (from: number, to: number, sizeBytes: number, kind: CarriedKind) => void
 }
 
-/** The TTL of gossipsub's seen cache, during which it neither publishes nor forwards a message again. */
-const seenMs = 60_000
-
 export class Links {
   readonly #options: LinksOptions
-  /** When each process first gossiped each frame. */
-  readonly #gossiped = new WeakMap<object, Map<string, number>>()
+  /** Undefined without a topology. */
+  readonly gossip: Gossip | undefined
+  readonly #linked = new Map<number, Set<number>>()
   /** Each node's pool commitments that wait for its next frame. */
   readonly #held = new Map<SimulatedNode, (() => void)[]>()
 
   constructor(options: LinksOptions) {
+    const { groups, conditions, scheduler } = options
     this.#options = options
+    if (groups === undefined) return
+    for (const group of groups)
+      for (const node of group) this.#linked.set(node, new Set([...(this.#linked.get(node) ?? []), ...group]))
+    this.gossip = new Gossip({
+      seed: conditions.seed,
+      scheduler,
+      connectedTo: (node) => this.#connectedTo(node).filter(({ peerId }) => !node.hasBanned(peerId)),
+      linkCountOf: ({ number }) => (this.#linked.get(number)?.size ?? 1) - 1,
+      isCut: (from, to) => conditions.isCut(from.number, to.number),
+      carry: (from, to, { kind, bytes }, onArrived) => {
+        const delaysMs = conditions.drawDelays(from.number, to.number, kind, bytes)
+        const transmission = { kind, sizeBytes: bytes.length, connection: 'main', delaysMs } as const
+        this.#transmit(from, to, transmission, () => to.hardware.process(onArrived))
+      },
+    })
   }
 
   /** Sends a frame to all peers. A Byzantine node may send each a different one. */
   broadcast(from: SimulatedNode, frame: Frame): void {
     const bytes = from.isByzantine ? undefined : encodeFrame(frame)
-    const isRepeated =
-      bytes !== undefined && this.#options.groups !== undefined && !this.#isNewGossip(from, bytes)
     const leader = this.#onlyAwaitedBy(from, frame)
-    const isOmitted =
-      this.#options.omitsCertificates && this.#options.groups === undefined && !isUrgent(frame)
+    const isOmitted = this.#options.omitsCertificates && !isUrgent(frame)
     if (!isOmitted) this.#release(from)
     const references = bytes === undefined ? undefined : referencesOf(from, frame)
     for (const to of this.#options.nodes) {
-      if (!this.#areLinked(from, to) || (from.isValidator && to.isValidator ? isOmitted : isRepeated))
-        continue
+      if (!this.#areLinked(from, to)) continue
+      const isDirect = this.#isDirect(from, to)
+      if (isDirect ? isOmitted : this.gossip !== undefined && bytes !== undefined) continue
       if (bytes === undefined) this.#deliverTampered(from, to, frame)
       else if (leader !== undefined && leader !== to.validator)
         this.#hold(from, () => this.#deliver(from, to, bytes))
       else this.#deliverOwn(from, to, bytes, references)
     }
+    if (bytes !== undefined) this.gossip?.publish(from, frame, bytes)
   }
 
-  /** A node's `references` streams. There are none outside a full mesh, where gossip needs full proposals. */
+  /** A node's `references` streams. */
   referenceLinksOf(from: SimulatedNode): Omit<ReferenceLinks, 'roundTripMs'> {
-    const { nodes, groups } = this.#options
+    const { nodes } = this.#options
     const isMember = (node: SimulatedNode, peer: PeerId) => node.replica?.sets.members.has(peer) === true
     const peers = () => {
-      if (groups !== undefined) return []
       const accepting = new Set(nodes.filter((to) => isMember(to, from.peerId)).map(({ peerId }) => peerId))
       const connected = this.peersOf(from).map(({ peerId }) => peerId)
       return connected.filter((peer) => accepting.has(peer) && isMember(from, peer))
@@ -166,14 +180,19 @@ export class Links {
 
   /** Peers to which a node is connected. */
   peersOf(node: SimulatedNode): ConnectedPeer[] {
-    const { nodes, conditions } = this.#options
     const peers = new Map<PeerId, ConnectedPeer>()
-    for (const other of nodes) {
-      if (!this.#areLinked(node, other) || other.replica === undefined) continue
-      if (conditions.isCut(node.number, other.number) && conditions.isCut(other.number, node.number)) continue
-      peers.set(other.peerId, { peerId: other.peerId, validator: other.validator })
-    }
+    for (const { peerId, validator } of this.#connectedTo(node)) peers.set(peerId, { peerId, validator })
     return [...peers.values()]
+  }
+
+  #connectedTo(node: SimulatedNode): SimulatedNode[] {
+    const { nodes, conditions } = this.#options
+    return nodes.filter(
+      (other) =>
+        this.#areLinked(node, other) &&
+        other.replica !== undefined &&
+        !conditions.isDisconnected(node.number, other.number),
+    )
   }
 
   /** The numbers of all nodes that it can ever connect to. */
@@ -205,18 +224,13 @@ export class Links {
 
   #areLinked(a: SimulatedNode, b: SimulatedNode): boolean {
     if (a.peerId === b.peerId) return false
-    return this.#options.groups?.some((group) => group.includes(a.number) && group.includes(b.number)) ?? true
+    return this.gossip === undefined || this.#linked.get(a.number)?.has(b.number) === true
   }
 
-  /** Records that a node gossips a frame. @returns false if its process did so recently. */
-  #isNewGossip({ replica }: SimulatedNode, bytes: Uint8Array): boolean {
-    if (replica === undefined) return true
-    const gossiped = this.#gossiped.get(replica) ?? new Map<string, number>()
-    this.#gossiped.set(replica, gossiped)
-    const [id, { nowMs }] = [sha256Hex(bytes), this.#options.scheduler]
-    if (nowMs - (gossiped.get(id) ?? Number.NEGATIVE_INFINITY) < seenMs) return false
-    gossiped.set(id, nowMs)
-    return true
+  /** Whether frames take a direct stream, from which the receiver does not forward them. */
+  #isDirect(from: SimulatedNode, to: SimulatedNode): boolean {
+    if (this.gossip === undefined) return from.isValidator && to.isValidator
+    return from.replica?.sets.members.has(to.peerId) === true
   }
 
   #deliverTampered(from: SimulatedNode, to: SimulatedNode, frame: Frame): void {
@@ -238,12 +252,13 @@ export class Links {
     )
   }
 
-  /** @param isForwarded the sender is relaying another node's frame. Validators send their own over direct streams. */
-  #deliver(from: SimulatedNode, to: SimulatedNode, bytes: Uint8Array, isForwarded = false): void {
-    const isDirect = !isForwarded && from.isValidator && to.isValidator
-    const receive = () => {
-      if (to.receive(bytes, { from: from.peerId, isDirect })) this.#forward(from, to, bytes)
+  #deliver(from: SimulatedNode, to: SimulatedNode, bytes: Uint8Array): void {
+    const isDirect = this.#isDirect(from, to)
+    if (!isDirect && this.gossip !== undefined) {
+      this.gossip.send(from, to, bytes)
+      return
     }
+    const receive = () => void to.receive(bytes, { from: from.peerId, isDirect })
     const [kind, sizeBytes] = [frameKindOf(bytes) ?? 'garbage', bytes.length] as const
     const isLargeBatch = kind === 'batch' && sizeBytes > defaultSettings.directBatchBytesMax
     const connection = isDirect && !isLargeBatch ? 'votes' : 'main'
@@ -261,13 +276,6 @@ export class Links {
       for (const delayMs of delaysMs) scheduler.after(delayMs + to.lagMs + slowLinkMs(from, to), onArrived)
       onSent?.()
     })
-  }
-
-  /** In a full mesh nothing is relayed: each frame gets one chance, and requests repair the losses. */
-  #forward(from: SimulatedNode, node: SimulatedNode, bytes: Uint8Array): void {
-    const { nodes, groups } = this.#options
-    if (groups === undefined || !this.#isNewGossip(node, bytes)) return
-    for (const to of nodes) if (to !== from && this.#areLinked(node, to)) this.#deliver(node, to, bytes, true)
   }
 }
 

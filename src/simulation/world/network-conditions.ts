@@ -21,17 +21,20 @@ interface Disturbance {
   readonly selectiveLoss?: { readonly lost: readonly string[]; readonly from: readonly number[] }
   /** Directed links that drop everything. */
   readonly cuts?: (from: number, to: number) => boolean
+  /** The nodes do not notice the cuts, and keep their connections. */
+  readonly isSilent?: boolean
 }
 
 export class NetworkConditions {
-  readonly #seed: number
+  readonly seed: number
   readonly #streams = new Map<string, Random>()
   readonly #distance: Distance
   readonly #regions: number[] = []
   readonly #disturbances = new Set<Disturbance>()
+  #healed: readonly (readonly [number, number])[] = []
 
   constructor({ seed, distance }: { seed: number; distance: Distance }) {
-    this.#seed = seed
+    this.seed = seed
     this.#distance = distance
   }
 
@@ -41,19 +44,39 @@ export class NetworkConditions {
     return () => this.#disturbances.delete(disturbance)
   }
 
+  /** Exempts these links from all faults, in both directions. */
+  heal(links: readonly (readonly [number, number])[]): void {
+    this.#healed = links
+  }
+
   isCut(from: number, to: number): boolean {
-    for (const { cuts } of this.#disturbances) if (cuts?.(from, to)) return true
+    for (const { cuts } of this.#disturbancesOf(from, to)) if (cuts?.(from, to)) return true
     return false
+  }
+
+  /** Whether a link is cut in both directions, and its nodes have noticed. */
+  isDisconnected(a: number, b: number): boolean {
+    let [isOutCut, isInCut] = [false, false]
+    for (const { cuts, isSilent } of this.#disturbancesOf(a, b)) {
+      if (cuts === undefined || isSilent === true) continue
+      isOutCut ||= cuts(a, b)
+      isInCut ||= cuts(b, a)
+    }
+    return isOutCut && isInCut
+  }
+
+  #disturbancesOf(from: number, to: number): Iterable<Disturbance> {
+    return this.#healed.some((link) => link.includes(from) && link.includes(to)) ? [] : this.#disturbances
   }
 
   /** Milliseconds until each copy of a frame arrives; empty if the frame is lost. Each link and kind of frame draws
    *  from its own random stream, so an extra frame does not change the fate of unrelated ones. */
   drawDelays(from: number, to: number, kind: string, frame?: Uint8Array): number[] {
-    if (this.isCut(from, to) || this.#isSingledOut(from, kind, frame)) return []
+    if (this.isCut(from, to) || this.#isSingledOut(from, to, kind, frame)) return []
     const random = this.#stream(`${kind} from ${from} to ${to}`)
     let isDoubled = false
     let heldUpMs = 0
-    for (const { loss = 0, duplication = 0, delay } of this.#disturbances) {
+    for (const { loss = 0, duplication = 0, delay } of this.#disturbancesOf(from, to)) {
       if (loss > 0 && random.chance(loss)) return []
       if (duplication > 0 && random.chance(duplication)) isDoubled = true
       if (delay !== undefined && random.chance(delay.rate)) heldUpMs += random.within(0, delay.maxMs)
@@ -62,8 +85,8 @@ export class NetworkConditions {
     return isDoubled ? [first, first + random.exponential(200)] : [first]
   }
 
-  #isSingledOut(from: number, kind: string, frame: Uint8Array | undefined): boolean {
-    for (const { selectiveLoss } of this.#disturbances) {
+  #isSingledOut(from: number, to: number, kind: string, frame: Uint8Array | undefined): boolean {
+    for (const { selectiveLoss } of this.#disturbancesOf(from, to)) {
       if (selectiveLoss?.from.includes(from) !== true) continue
       const vote = kind === 'vote' && frame !== undefined ? decodeVote(frame.subarray(1)) : undefined
       if (selectiveLoss.lost.includes(vote?.ok === true ? vote.value.kind : kind)) return true
@@ -74,7 +97,7 @@ export class NetworkConditions {
   #stream(label: string): Random {
     let stream = this.#streams.get(label)
     if (stream === undefined) {
-      stream = Random.stream(this.#seed, label)
+      stream = Random.stream(this.seed, label)
       this.#streams.set(label, stream)
     }
     return stream
@@ -99,7 +122,7 @@ export class NetworkConditions {
   }
 
   #regionOf(node: number, regions: number): number {
-    this.#regions[node] ??= Random.stream(this.#seed, `region ${node}`).between(0, regions - 1)
+    this.#regions[node] ??= Random.stream(this.seed, `region ${node}`).between(0, regions - 1)
     return this.#regions[node]
   }
 }

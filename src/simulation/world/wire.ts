@@ -2,13 +2,13 @@
 // admits them as on a real connection (inbound.ts). A crashed process receives nothing.
 import type { Frame, RequestName } from '../../codec/index.ts'
 import { progressMinBytesPerMs } from '../../network/inbound.ts'
-import { type AskingRules, createRequester, type Carrier } from '../../network/requests/endpoints.ts'
+import { type AskingRules, type Carrier, createRequester } from '../../network/requests/endpoints.ts'
 import type { ConnectedPeer, Transport } from '../../replica/ports.ts'
 import type { PeerId } from '../../types/index.ts'
 import { RequestFailed } from '../../util/errors.ts'
 
 /** Shorter than a real node's, so that runs meet it often. */
-const requestTimeoutMs = 2_000
+const shortRequestTimeoutMs = 2_000
 
 /** A request to a peer. */
 export interface CarriedRequest {
@@ -30,6 +30,7 @@ export interface ReplyPiece {
 /** What the transport needs from its node and the network. */
 interface WireOptions {
   readonly rules: AskingRules
+  readonly requestTimeoutMs?: number | undefined
   readonly isAlive: () => boolean
   readonly peers: () => readonly ConnectedPeer[]
   /** Broadcasts a frame. Each copy has its own latency and loss. */
@@ -43,6 +44,7 @@ interface WireOptions {
 
 export function createWire(options: WireOptions): Transport {
   const { isAlive, peers, broadcast, carry, after, elapsedMs, rules, penalize } = options
+  const { requestTimeoutMs = shortRequestTimeoutMs } = options
   const roundTrips = new Map<PeerId, number>()
   const carrier: Carrier = {
     async *ask({ name, requestMaxBytes, slowLinkMaxMs = 0 }, peer, body, watch) {

@@ -1,0 +1,84 @@
+// The liveness mode, after TigerBeetle's. It picks a bare quorum of honest validators and one set of honest paths that
+// joins them. Only those heal, and every other fault stays for good. Healing everything would hide a node that waits for
+// the wrong peer.
+import { thresholdsOfModel } from '../checks/context.ts'
+import type { FaultGroup } from '../fault-schedule.ts'
+import { type Fault, forGoodMs, type HealedPaths, type Link, type Scenario } from '../scenario.ts'
+import type { Random } from '../world/random.ts'
+import type { Graph } from './graphs.ts'
+import { crashOf, cutOf, oneWayCutOf } from './relay-faults.ts'
+
+interface LivenessOptions {
+  readonly graph: Graph
+  /** The nodes that may be on a path. The graph must connect them. */
+  readonly honest: readonly number[]
+  readonly groups: readonly FaultGroup[]
+  readonly random: Random
+}
+
+/** The faults that use up the fault budget, because the validator may never vote again. */
+const disabling: readonly Fault['kind'][] = [
+  'flipped-byte',
+  'flipped-record-byte',
+  'stale-database',
+  'stale-record',
+]
+/** Faults that end with a repair of the node. The others can last. */
+const isRepaired = (fault: Fault) => disabling.includes(fault.kind)
+
+export function withLiveness(scenario: Scenario, options: LivenessOptions): Scenario {
+  const { random } = options
+  const healed = drawPaths(scenario, options)
+  const lasting = scenario.faults.map((fault) => {
+    const mayLast =
+      'forMs' in fault && !isRepaired(fault) && !('node' in fault && healed.nodes.includes(fault.node))
+    return mayLast && random.chance(0.5) ? { ...fault, forMs: forGoodMs } : fault
+  })
+  const faults = [...lasting, ...drawLastingFaults(scenario, healed, options)].sort((a, b) => a.atMs - b.atMs)
+  return { ...scenario, healed, faults }
+}
+
+function drawPaths(
+  { powers, faultModel, faults }: Scenario,
+  { graph, honest, random }: LivenessOptions,
+): HealedPaths {
+  const isIntact = (node: number) =>
+    honest.includes(node) &&
+    !faults.some((fault) => isRepaired(fault) && 'node' in fault && fault.node === node)
+  const { quorum } = thresholdsOfModel(powers, faultModel)
+  const members = new Set(random.shuffle([...powers.keys()].filter(isIntact)))
+  for (const node of [...members]) {
+    const others = [...members].reduce((sum, each) => sum + (each === node ? 0 : (powers[each] ?? 0)), 0)
+    if (others >= quorum) members.delete(node)
+  }
+  // One path may lead on to a node that only accepts messages.
+  const followers = honest.filter((node) => node >= powers.length)
+  const nodes = new Set([...members, ...random.shuffle(followers).slice(0, random.between(0, 1))])
+  const links: Link[] = []
+  for (const link of graph.treeFrom(random.pick([...members]), honest, random).reverse()) {
+    if (!nodes.has(link[1])) continue
+    nodes.add(link[0])
+    links.push(link)
+  }
+  return { nodes: [...nodes].sort((a, b) => a - b), links }
+}
+
+/** Breaks some, most or all of the other links, and stops some of the other nodes. */
+function drawLastingFaults(
+  { healMs }: Scenario,
+  healed: HealedPaths,
+  { graph, groups, random }: LivenessOptions,
+): Fault[] {
+  const share = random.pick([0.3, 0.7, 1, 1])
+  const period = () => ({ atMs: random.between(Math.floor(healMs / 3), healMs - 1), forMs: forGoodMs })
+  const isHealed = (link: Link) => healed.links.some(([a, b]) => link.includes(a) && link.includes(b))
+  const cuts = graph.links
+    .filter((link) => groups.includes('network') && !isHealed(link) && random.chance(share))
+    .map((link) =>
+      random.chance(0.4) ? oneWayCutOf(link, period(), random) : cutOf([link], period(), random),
+    )
+  const crashes = graph.nodes
+    .filter((node) => groups.includes('crash') && !healed.nodes.includes(node) && random.chance(0.2))
+    .map((node) => crashOf(node, period(), random))
+  return [...cuts, ...crashes]
+}
