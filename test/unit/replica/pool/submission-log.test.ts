@@ -125,6 +125,18 @@ test('a start replaces the log with one batch, which follows the saved ones', as
   }
 })
 
+test('a restored log has the time of its newest entry, so that no message seems older than a block that lacks it', async () => {
+  const { submissions, submissionLog, store, clock } = await aBusyNode()
+  await submissions.submit([messageOf(1)])
+  await clock.pass(20)
+  await submissions.submit([messageOf(2)])
+  const restored = submissionLog.restore(await store.loadLog())
+  assert.deepEqual(
+    restored.map(({ receivedAt }) => receivedAt),
+    [clock.nowMs()],
+  )
+})
+
 test('one write deletes a log that has grown through a long halt', async (t) => {
   const { store, batches } = await aPoolNode()
   const writes = t.mock.method(store, 'saveStep', async () => undefined)

@@ -12,8 +12,11 @@ async function numberAfterCrash(t, folder: string, change = (_file: string) => {
   cpSync(folder, copy, { recursive: true })
   change(join(copy, 'signing-number'))
   const level = await LevelStore.open(copy)
-  const number = readSigningNumber(level)
-  await level.close()
+  defer(t, () => level.close())
+  let number = 0
+  assert.doesNotThrow(() => {
+    number = readSigningNumber(level)
+  })
   return number
 }
 
@@ -48,4 +51,21 @@ test('a start replaces a damaged file, and the next start has the database repea
   await run((store) => store.noteSigningNumber(9))
   await run((store) => store.saveStep({ removedLogEntries: [1] }))
   assert.equal(await numberAfterCrash(t, folder, rmSync), 9)
+})
+
+test('each signing number overwrites the last, within a run and after a restart', async (t) => {
+  const folder = tempDir(t)
+  const { genesis } = await ChainBuilder.create()
+  for (const numbers of [
+    [1, 2, 3],
+    [4, 5],
+  ]) {
+    const store = await ChainStore.open({ store: await LevelStore.open(folder), genesis })
+    defer(t, () => store.close())
+    for (const number of numbers) {
+      await store.noteSigningNumber(number)
+      assert.equal(await numberAfterCrash(t, folder), number)
+    }
+    await store.close()
+  }
 })
