@@ -56,7 +56,7 @@ test('a replica in SQLite has every message once, although it is killed while no
   await enableEras(network, operators)
 
   const firstHeight = async () => (await new Client({ nodes: [pruning[0].url] }).status()).firstHeight ?? 1
-  for (let round = 0; round < (isLong ? 10 : 4); round++) {
+  for (let round = 0; round < (isLong ? 30 : 4); round++) {
     // The writer and the replica prefer the first node. The archive node stays up, because the replica falls behind
     // pruning and would have to wait for it.
     const victim = round < 2 ? network.node(0) : random.pick(pruning)

@@ -71,7 +71,7 @@ test('three replicas of the ledger agree, and apply each request once, although 
     assert.match(await put(name, 'members', 'large', 'x'.repeat(300_000)), /^413 /)
 
   const balances = { acme: 0, bolt: 0, cask: 0 }
-  const [rounds, paymentsPerRound] = [isLong ? 10 : 3, 12]
+  const [rounds, paymentsPerRound] = [isLong ? 30 : 3, 12]
   for (let round = 0; round < rounds; round++) {
     const payments = Array.from({ length: paymentsPerRound }, (_, at) => {
       const [payer, payee, amount] = [names[at % 3], random.pick(names), 1 + random.below(900)]

@@ -8,7 +8,7 @@ import { isLong } from '../../support/extent.ts'
 import { testSeed } from '../../support/seed.ts'
 
 test('a simulated client keeps every rule under random faults', async () => {
-  for (let seed = testSeed; seed < testSeed + (isLong ? 200 : 24); seed++) {
+  for (let seed = testSeed; seed < testSeed + (isLong ? 1_000 : 24); seed++) {
     const { violation } = await run(generateScenario(seed))
     assert.equal(
       violation,

@@ -32,7 +32,7 @@ import { testSeed } from '../../support/seed.ts'
 
 /** The soak run adds new seeds to those of the gate. */
 function seeds(...fixed: number[]): number[] {
-  return [...fixed, ...Array.from({ length: isLong ? fixed.length : 0 }, (_, at) => testSeed + at)]
+  return [...fixed, ...Array.from({ length: isLong ? 5 * fixed.length : 0 }, (_, at) => testSeed + at)]
 }
 
 test('former validators fool no node whose anchor is after their time', async () => {

@@ -5,8 +5,8 @@ import { crashAllInMidLoad, crashAtRandom } from '../../support/programs/crash-r
 import { Random } from '../../support/random.ts'
 import { testSeed } from '../../support/seed.ts'
 
-const rounds = isLong ? 6 : 2
-const kills = 20
+const rounds = isLong ? 20 : 2
+const kills = 40
 
 test(`all four killed at once in mid-load, ${rounds} times`, async (t) => {
   await crashAllInMidLoad(t, { rounds })

@@ -9,7 +9,7 @@ import { TestNetwork } from '../../support/processes.ts'
 import { defer } from '../../support/scope.ts'
 import { waitFor } from '../../support/wait.ts'
 
-const messagesTotal = isLong ? 40_000 : 10_000
+const messagesTotal = isLong ? 100_000 : 10_000
 const groupSize = 500
 /** A node is killed each time the readers have received this many more messages. */
 const messagesPerKill = isLong ? 5_000 : 2_500

@@ -70,7 +70,7 @@ test('nodes with different, changing accounts agree, and deliver what one valida
         refusals += Object.values(usage.refusals).reduce((sum, count) => sum + count)
     },
   )
-  await fc.assert(property, { numRuns: isLong ? 20 : 3 })
+  await fc.assert(property, { numRuns: isLong ? 100 : 3 })
   assert.ok(refusals > 0)
 })
 

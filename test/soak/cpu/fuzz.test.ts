@@ -6,7 +6,7 @@ import { fuzzTargets } from '../../support/bad-input/fuzz-targets.ts'
 import { testSeed } from '../../support/seed.ts'
 
 const seed = testSeed
-const runs = Number(process.env.FUZZ_RUNS ?? 20_000)
+const runs = Number(process.env.FUZZ_RUNS ?? 100_000)
 
 for (const target of await fuzzTargets()) {
   test(`${runs} inputs that are mostly no ${target.name} do no harm (seed ${seed})`, async (t) => {

@@ -2,5 +2,5 @@
 import { testSeeds } from '../../simulation/seeds.ts'
 import { testSeed } from '../../support/seed.ts'
 
-testSeeds(testSeed, testSeed + 99)
-testSeeds(testSeed, testSeed + 19, 'synchronous')
+testSeeds(testSeed, testSeed + 199)
+testSeeds(testSeed, testSeed + 39, 'synchronous')
