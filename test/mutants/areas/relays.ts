@@ -1,0 +1,46 @@
+// Bugs that halt the chain, or strand a message, where validators reach each other only through other nodes.
+import type { Mutant } from '../index.ts'
+
+const repair = 'replica/peers/gossip-repair.ts'
+
+export default [
+  {
+    name: 'direct-quorum-never-asks-relays',
+    patch: { file: repair, from: 'needsRelays || isStalled ?', to: 'needsRelays ?' },
+    killedBy: 'a stalled height makes a node ask every peer in turn',
+  },
+  {
+    name: 'started-height-of-a-peer-ignored',
+    patch: { file: repair, from: '(isUnderWay || isStalled) &&', to: 'isUnderWay &&' },
+    killedBy: 'a node that has heard nothing of a height asks for it only while',
+  },
+  {
+    name: 'same-peers-in-every-round',
+    patch: { file: 'util/in-turn.ts', from: '[...order, ...chosen]', to: '[...chosen, ...order]' },
+    killedBy: 'peers beyond the limit of a status round are polled in the next',
+  },
+  {
+    name: 'same-batches-in-every-handover',
+    patch: { file: 'replica/peers/handover.ts', from: 'this.#roundCount % 2 === 0', to: 'true' },
+    killedBy: 'batches that stay in the pool do not keep later ones from being offered',
+  },
+  {
+    name: 'handover-trusts-a-direct-quorum',
+    patch: { file: 'replica/peers/handover.ts', from: 'offersToQuorum = 4', to: 'offersToQuorum = Infinity' },
+    killedBy: 'a batch is offered to every peer in the end',
+  },
+  {
+    name: 'made-up-batches-fetched-without-limit',
+    patch: {
+      file: 'replica/peers/missing-batches.ts',
+      from: 'unconfirmedMax = 64',
+      to: 'unconfirmedMax = Infinity',
+    },
+    killedBy: 'batches that one validator may have made up',
+  },
+  {
+    name: 'silent-validator-blocks-signing',
+    patch: { file: 'replica/signing/recovery-decision.ts', from: 'if (isHalted && ', to: 'if (false && ' },
+    killedBy: 'a connected validator that never answers holds another back only until',
+  },
+] satisfies Mutant[]
