@@ -9,6 +9,7 @@
 
 The exit code is 0 if everything holds, 1 if a check fails, and 2 for a wrong command line or an unreadable file.
 """
+import _thread
 import argparse
 import base64
 import copy
@@ -32,6 +33,8 @@ from datetime import datetime, timedelta, timezone
 from decimal import Decimal
 from functools import lru_cache, partial, reduce
 from time import monotonic
+from types import ModuleType
+from typing import Any, Optional
 from urllib.parse import unquote_to_bytes, urlencode, urlsplit
 
 
@@ -1731,7 +1734,8 @@ async def in_thread(work, *arguments):
             result.set_exception(error)
 
     try:
-        threading.Thread(target=run, daemon=True).start()
+        # `Thread.start` waits for the thread, and under gevent other greenlets would run within this task.
+        _thread.start_new_thread(run, ())
     except RuntimeError:  # Python 3.12.1 starts no thread in `atexit`.
         run()
     waiting = asyncio.wrap_future(result)
@@ -2175,6 +2179,47 @@ def watching_lag(trust: Trust, known: Pin):
     return wrap
 
 
+# --- private_loop ----------------------------------------------------------------------------------------------------
+# An event loop that the rest of the program does not notice.
+# gevent and eventlet turn threads into greenlets, which share asyncio's state of one real thread. While that state names
+# a running loop, `asyncio.run` fails, and so does every Django query.
+
+
+class PrivateLoop:
+    """For a thread of its own. Other greenlets run only while it polls, so it restores their state for that time."""
+
+    def __init__(self, asyncio: ModuleType, selectors: ModuleType) -> None:
+        """The caller imports the modules: the offline commands do not load them, and a finalizer cannot."""
+        # A fork shares an epoll instance with its parent. `poll` has no state in the kernel.
+        selector = getattr(selectors, 'PollSelector', selectors.SelectSelector)()
+        self.poll, selector.select = selector.select, self.select
+        self.asyncio, self.loop, self.process = asyncio, asyncio.SelectorEventLoop(selector), os.getpid()
+        self.other: tuple[Any, Any] = None, (None, None)
+
+    def run_forever(self) -> None:
+        self.swap()
+        try:
+            self.loop.run_forever()
+        finally:
+            self.swap()
+
+    def select(self, timeout: Optional[float] = None) -> list:
+        self.swap()
+        try:
+            events = self.poll(timeout)
+            # A greenlet survives a fork, and would read the responses that are meant for the parent.
+            if os.getpid() != self.process:
+                threading.Event().wait()
+            return events
+        finally:
+            self.swap()
+
+    def swap(self) -> None:
+        (loop, hooks), self.other = self.other, (self.asyncio._get_running_loop(), sys.get_asyncgen_hooks())
+        self.asyncio._set_running_loop(loop)
+        sys.set_asyncgen_hooks(*hooks)
+
+
 # --- consumer --------------------------------------------------------------------------------------------------------
 # The consumer (docs/protocol.md, section 10).
 
@@ -2337,6 +2382,7 @@ def consume(trust, nodes, namespace=None, cursor=None, first=1, last=math.inf, s
     `cursor` and `checkpoint` are parsed JSON; `first` and `last` are heights or 'latest'; `since` is as for time_of.
     Instead of `namespace`, `namespaces` lists names in which a final `*` matches any rest. Raises Refused."""
     import asyncio
+    import selectors
 
     with naming('namespace'):
         demand(not isinstance(namespace, list), 'malformed', 'expected one name; pass a list as "namespaces"')
@@ -2346,10 +2392,11 @@ def consume(trust, nodes, namespace=None, cursor=None, first=1, last=math.inf, s
 
     def next_page():
         # In a thread, because this one may be running an event loop already.
-        loop = asyncio.new_event_loop()
+        private = PrivateLoop(asyncio, selectors)
+        loop = private.loop
         task = loop.create_task(consumer.next_page())
         task.add_done_callback(lambda _: (loop.stop(), failures.put(None)))
-        thread = threading.Thread(target=loop.run_forever, daemon=True)
+        thread = threading.Thread(target=private.run_forever, daemon=True)
         thread.start()
         try:
             for failure in iter(failures.get, None):

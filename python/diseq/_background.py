@@ -21,6 +21,7 @@ from typing import TypeVar
 
 from ._errors import AbortedError
 from ._tasks import Work, ignore_outcome
+from ._verifier.private_loop import PrivateLoop
 
 T = TypeVar('T')
 
@@ -59,9 +60,8 @@ def background() -> 'Background':
 
 class Background:
     def __init__(self, key: _Key) -> None:
-        # A fork shares an epoll instance with its parent. `poll` has no state in the kernel.
-        poll = getattr(selectors, 'PollSelector', selectors.SelectSelector)
-        self.loop = asyncio.SelectorEventLoop(poll())
+        self._private = PrivateLoop(asyncio, selectors)
+        self.loop: asyncio.AbstractEventLoop = self._private.loop
         self.records: deque[tuple[int, str]] = deque(maxlen=1_000)
         self._key, self._process = key, os.getpid()
         # Python runs no other thread during its last finalizers, and 3.12.1 starts none in `atexit`. The callers then
@@ -110,7 +110,7 @@ class Background:
         # Several callers may have made one at the same time.
         if _backgrounds.setdefault(self._key, self) is self:
             _loop_of_thread[_this_thread()] = self
-            self.loop.run_forever()
+            self._private.run_forever()
         self.loop.close()
 
     def _has_ended(self, ended: 'queue.SimpleQueue[None]') -> bool:

@@ -5,6 +5,7 @@ import signal
 import subprocess
 import sys
 import unittest
+from importlib.util import find_spec
 from textwrap import dedent
 
 from fake_node import PATIENCE_SECONDS, FakeNode, wait_for
@@ -26,10 +27,10 @@ class Programs(unittest.TestCase):
     def setUp(self) -> None:
         self.node = FakeNode(self)
 
-    def start(self, code: str) -> None:
+    def start(self, code: str, first: str = '') -> None:
         # With a name, so that the program also needs the resolver.
         arguments = self.node.url.replace('127.0.0.1', 'localhost'), json.dumps(VECTORS['genesis'])
-        command = [sys.executable, '-uB', '-Xdev', '-c', PRELUDE + dedent(code), *arguments]
+        command = [sys.executable, '-uB', '-Xdev', '-c', first + PRELUDE + dedent(code), *arguments]
         self.program = subprocess.Popen(command, stdin=-1, stdout=-1, stderr=-1, text=True)
         self.addCleanup(self.program.kill)
 
@@ -149,6 +150,51 @@ class Programs(unittest.TestCase):
         """)
         self.finish()
         self.assertEqual(self.node.stored, [b'first', b'last'])
+
+    def check_green_threads(self, patch: str) -> None:
+        """Two greenlets send and two consume, while the main one uses asyncio."""
+        self.node.is_open.clear()
+        code = """
+            import asyncio, diseq_verify
+            def follow():
+                items = diseq_verify.consume(diseq_verify.read_genesis(sys.argv[2]), [sys.argv[1]], 'log')
+                print(next(items)['lag'])
+            works = [lambda: send('a'), lambda: send('b'), follow, follow]
+            threads = [threading.Thread(target=each) for each in works]
+            for each in threads:
+                each.start()
+            while any(each.is_alive() for each in threads[2:]):
+                asyncio.run(asyncio.sleep(0.001))
+                time.sleep(0)
+            print('waiting')
+            for each in threads:
+                each.join()
+            asyncio.run(asyncio.sleep(0))
+            assert sys.get_asyncgen_hooks() == (None, None)
+            if os.fork() == 0:
+                signal.alarm(20)
+                send('child')
+                os._exit(0)
+            assert os.waitpid(-1, 0)[1] == 0
+            send('parent')
+        """
+        self.start(code, f"import warnings; warnings.simplefilter('ignore'); {patch}")
+        self.assertEqual([self.program.stdout.readline() for _ in range(3)], ['0\n', '0\n', 'waiting\n'])
+        self.node.is_open.set()
+        self.finish()
+        self.assertCountEqual(self.node.stored, [b'a', b'b', b'child', b'parent'])
+
+    @unittest.skipUnless(find_spec('gevent'), 'gevent is not installed')
+    def test_under_gevent_the_program_sees_no_event_loop(self) -> None:
+        self.check_green_threads('from gevent import monkey; monkey.patch_all()')
+
+    @unittest.skipUnless(find_spec('gevent'), 'gevent is not installed')
+    def test_gevent_may_patch_after_the_import(self) -> None:
+        self.check_green_threads('import diseq, diseq_verify; from gevent import monkey; monkey.patch_all()')
+
+    @unittest.skipUnless(find_spec('eventlet'), 'eventlet is not installed')
+    def test_under_eventlet_the_program_sees_no_event_loop(self) -> None:
+        self.check_green_threads('import eventlet; eventlet.monkey_patch()')
 
     def test_threads_do_not_wait_out_each_others_timeouts(self) -> None:
         self.node.is_open.clear()

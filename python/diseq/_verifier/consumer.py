@@ -11,6 +11,7 @@ from .latest import latest_height, watching_lag
 from .limits import POLL_SECONDS
 from .node import Node, Page, may_jump
 from .pacing import Attempt, Paging
+from .private_loop import PrivateLoop
 from .refusals import Refused, demand, naming, quoted
 from .senders import judge_sender, listed_verdict
 from .strict_json import namespace_of
@@ -177,6 +178,7 @@ def consume(trust, nodes, namespace=None, cursor=None, first=1, last=math.inf, s
     `cursor` and `checkpoint` are parsed JSON; `first` and `last` are heights or 'latest'; `since` is as for time_of.
     Instead of `namespace`, `namespaces` lists names in which a final `*` matches any rest. Raises Refused."""
     import asyncio
+    import selectors
 
     with naming('namespace'):
         demand(not isinstance(namespace, list), 'malformed', 'expected one name; pass a list as "namespaces"')
@@ -186,10 +188,11 @@ def consume(trust, nodes, namespace=None, cursor=None, first=1, last=math.inf, s
 
     def next_page():
         # In a thread, because this one may be running an event loop already.
-        loop = asyncio.new_event_loop()
+        private = PrivateLoop(asyncio, selectors)
+        loop = private.loop
         task = loop.create_task(consumer.next_page())
         task.add_done_callback(lambda _: (loop.stop(), failures.put(None)))
-        thread = threading.Thread(target=loop.run_forever, daemon=True)
+        thread = threading.Thread(target=private.run_forever, daemon=True)
         thread.start()
         try:
             for failure in iter(failures.get, None):

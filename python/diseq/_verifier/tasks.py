@@ -4,7 +4,7 @@ The consumer is written as coroutines, which the package `diseq` runs on its own
 imported late, so that the offline commands load no network code.
 """
 
-import threading
+import _thread
 
 
 async def sleep(seconds: float) -> None:
@@ -37,7 +37,8 @@ async def in_thread(work, *arguments):
             result.set_exception(error)
 
     try:
-        threading.Thread(target=run, daemon=True).start()
+        # `Thread.start` waits for the thread, and under gevent other greenlets would run within this task.
+        _thread.start_new_thread(run, ())
     except RuntimeError:  # Python 3.12.1 starts no thread in `atexit`.
         run()
     waiting = asyncio.wrap_future(result)
