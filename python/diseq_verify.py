@@ -28,13 +28,14 @@ import threading
 import unicodedata
 import zlib
 from collections import Counter, namedtuple
+from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager, suppress
-from datetime import datetime, timedelta, timezone
+from datetime import date, datetime, timedelta, timezone
 from decimal import Decimal
 from functools import lru_cache, partial, reduce
 from time import monotonic
 from types import ModuleType
-from typing import Any, Optional
+from typing import Any, Optional, Union
 from urllib.parse import unquote_to_bytes, urlencode, urlsplit
 
 
@@ -1487,12 +1488,13 @@ def start_cursor(trust, namespace, first, checkpoint):
 
 def demand_cursor(trust, namespace, cursor):
     names = ['type', 'namespace', 'from', 'number', 'next', 'checkpoint'] + ['pin'] * has(cursor, 'pin')
-    kind, name, first, number, following, own, *pin = fields(cursor, names + ['namespaces'] * has(cursor, 'namespaces'))[: len(names)]
+    kind, name, first, number, following, own, *pin = fields(cursor, names + [each for each in ('namespaces', 'since') if has(cursor, each)])[: len(names)]
     demand(name == '' or 'namespaces' not in cursor, 'malformed', 'it has both a namespace and a selection')
     demand(kind == 'diseq/1/cursor', 'other-type')
     anchor = trust.with_checkpoint(own).checkpoint
     first, number, height, _ = (integer_of(each, MAX_INTEGER) for each in [first, number, *fields(following, ['height', 'index'])])
     demand(1 <= first <= height and number >= 1 and anchor['height'] < height, 'malformed', 'its position was changed')
+    integer_of(cursor.get('since', 0), MAX_INTEGER)
     demand_subject(subject_in(cursor), namespace)
     for pin_height, pin_id in (fields(each, ['height', 'id']) for each in pin):
         integer_of(pin_height, MAX_INTEGER)
@@ -1500,9 +1502,12 @@ def demand_cursor(trust, namespace, cursor):
 
 
 def with_pin(cursor: dict, *pins) -> dict:
-    """The cursor with the highest pin. It is left out once the anchor has reached it: release 0.3.0 refuses the field."""
+    """The cursor with the highest pin. That and `since` are left out once the anchor has reached them, because earlier
+    releases refuse fields that they do not know."""
     pin = max(filter(None, [cursor.get('pin'), *pins]), key=lambda each: each['height'], default=None)
     bare = {name: value for name, value in cursor.items() if name != 'pin'}
+    if 'since' in bare and (cursor['number'] > 1 or cursor['since'] <= cursor['checkpoint']['time']):
+        del bare['since']
     return {**bare, 'pin': pin} if pin and pin['height'] > cursor['checkpoint']['height'] else bare
 
 
@@ -1550,6 +1555,8 @@ HOLD_SECONDS = CROSS_CHECK_SECONDS = 10
 TURN_SECONDS, OVERLOAD_SECONDS = 10, 60
 # How long a token that has stopped working may take to be replaced, in its file and on the node.
 ROTATION_SECONDS = 5
+# How long a node has to prove that it is ahead of the one with which a consumer has caught up.
+PROOF_SECONDS = 10
 MAX_REPLY_BYTES = 64 * 2**20
 
 
@@ -1689,12 +1696,18 @@ def proxy_of(url: str):
     return None if is_direct else getproxies().get(parts.scheme)
 
 
+def is_unknown_route(body: bytes) -> bool:
+    """Whether a 404 is a node's, for a route that it lacks. Nodes up to release 0.5.0 say so only in words."""
+    with suppress(ValueError, AttributeError, RecursionError):
+        problem = json.loads(body)
+        return problem.get('reasonCode') == 'no-such-route' or str(problem.get('detail')).startswith('There is no such route')
+    return False
+
+
 def is_not_there(body: bytes) -> bool:
     """Whether a 404 is a node's own "not found". Proxies also return 404, and so does a node for an unknown route."""
     with suppress(ValueError, AttributeError, RecursionError):
-        problem = json.loads(body)
-        is_route = str(problem.get('detail')).startswith('There is no such route')
-        return problem.get('type') == 'urn:diseq:problem:not-found' and not is_route
+        return json.loads(body).get('type') == 'urn:diseq:problem:not-found' and not is_unknown_route(body)
     return False
 
 
@@ -1843,8 +1856,8 @@ class Failover:
         if len(errors) < len(self.nodes) or reasons & {'unreachable', 'behind'}:
             return math.inf
         invalid_since = min(invalid_since, monotonic())
-        # Another node behind the same address may have a pruned block, or a later release.
-        is_final = not reasons and not any(error.args[0] in ('pruned', 'too-old') and node.is_balanced() for node, error in errors.items())
+        # Another node behind the same address may have a pruned block, a later release, or the right chain.
+        is_final = not reasons and not any(error.args[0] in ('pruned', 'too-old', 'other-chain') and node.is_balanced() for node, error in errors.items())
         if is_final or monotonic() - invalid_since >= INVALID_SECONDS:
             with naming('every node failed'), naming(self.nodes[0].url):
                 raise errors[self.nodes[0]]
@@ -1856,7 +1869,7 @@ def once_a_minute(report):
     quiet_until = {}
 
     def on_failure(url: str, refusal: Refused) -> None:
-        key = url, refusal.args[0], is_permanent(refusal)
+        key = url, refusal.args if refusal.args[0] == 'no-pattern' else refusal.args[0], is_permanent(refusal)
         if monotonic() >= quiet_until.get(key, -math.inf):
             quiet_until[key] = math.inf if is_permanent(refusal) else monotonic() + 60
             report(url, refusal)
@@ -1963,17 +1976,22 @@ class Node:
                     return response
                 await sleep(POLL_SECONDS)
 
-    async def request(self, path: str, query: dict, attempt=None) -> Response:
-        """Repeats a request for a pruned block while another node behind the address may have it."""
+    async def request(self, path: str, query: dict, attempt=None, genesis_hash=None) -> Response:
+        return await self.repeated(partial(self.exchange, path, query, attempt), genesis_hash)
+
+    async def repeated(self, exchange, genesis_hash) -> Response:
+        """Repeats `exchange()` while another node behind the address may have a pruned block, or be on this chain."""
         for repeats in range(17):
-            response = await self.admitted(partial(self.exchange, path, query, attempt))
+            response = await self.admitted(exchange)
             node_id = response.headers.get('diseq-node')
-            if repeats and response.status == 200:
+            is_foreign = genesis_hash is not None and response.headers.get('diseq-genesis-hash', genesis_hash) != genesis_hash
+            if repeats and response.status == 200 and not is_foreign:
                 self.id, self.streak, self.has_changed = node_id, 1, True
             elif 'diseq-genesis-hash' in response.headers or response.status == 410:
                 is_other = self.streak > 0 and node_id != self.id
                 self.id, self.streak, self.has_changed = node_id, 1 if is_other else self.streak + 1, self.has_changed or is_other
-            if response.status != 410 or not (self.streak < 4 or self.is_balanced()):
+            may_be_balanced = self.is_balanced() or (self.streak < 4 and not (is_foreign and node_id is None))
+            if not ((is_foreign or response.status == 410) and may_be_balanced):
                 break
         return response
 
@@ -1987,7 +2005,7 @@ class Node:
             self.paused_until = monotonic() + min(int(response.headers['retry-after']), 30)
         demand(status < 500 and status != 429, 'unreachable', 'HTTP %d' % status)
         demand(status in (200, 404), 'bad-reply', 'HTTP %d' % status)
-        is_too_old = path == 'selection-proofs' and status == 404 and b'There is no such route' in response.body
+        is_too_old = path == 'selection-proofs' and status == 404 and is_unknown_route(response.body)
         demand(not is_too_old, 'too-old', 'it is too old to prove several namespaces or a pattern; upgrade it')
         why = 'it has no route /v1/%s: it is not a DISEQ node, runs another version, or is behind a misconfigured proxy' % path
         demand(status == 200 or is_not_there(response.body), 'bad-reply', why)
@@ -1995,7 +2013,7 @@ class Node:
 
     async def get(self, trust, path, **query):
         """As `value_of`."""
-        return await self.value_of(trust, path, query, await self.request(path, query))
+        return await self.value_of(trust, path, query, await self.request(path, query, None, trust.hash.hex()))
 
     async def page(self, trust, namespace, first, last, attempt=None, paging=None):
         """The verified blocks from `first` to at most `last`; None if the node has none. `trust` has a checkpoint."""
@@ -2010,7 +2028,7 @@ class Node:
         query = {'namespace': namespace, 'from': first, **query}
         if paging and not is_older:
             query.update(maxBytes=paging.max_bytes, **{'waitMs': round(1_000 * attempt.hold_seconds)} if attempt.hold_seconds else {})
-        response = await self.request(path, query, attempt)
+        response = await self.request(path, query, attempt, trust.hash.hex())
         if response.status == 400 and 'maxBytes' in query:
             self.older_until = monotonic() + 600
             return await self.page(trust, namespace, first, last, attempt, paging)
@@ -2154,6 +2172,19 @@ async def latest_height(nodes: list, anchor: Trust, namespace: str, known: Pin, 
         await sleep(POLL_SECONDS)
 
 
+async def highest_above(nodes: list, anchor: Trust, namespace: str) -> int:
+    """The highest block after the anchor that a node proves right now, or 0 (N5). A mere claim does not count, or one
+    faulty node could keep a consumer from ever catching up."""
+    import asyncio
+
+    claims, _ = await survey(nodes, anchor)
+    for claim in sorted(claims, key=lambda each: -each.height):
+        if claim.height > anchor.checkpoint['height']:
+            with suppress(Refused, asyncio.TimeoutError):
+                return await asyncio.wait_for(claim.node.proven_height(anchor, namespace, claim), PROOF_SECONDS)
+    return 0
+
+
 def demand_reached(report: Report, known: Pin) -> None:
     why = 'it has blocks up to %d, but %s is at block %d' % (report.height, known.source, known.height)
     demand(report.height >= known.height, 'behind', why)
@@ -2220,18 +2251,43 @@ class PrivateLoop:
         sys.set_asyncgen_hooks(*hooks)
 
 
+# --- typos -----------------------------------------------------------------------------------------------------------
+# Names and patterns that are probably mistyped. Any text is a valid name, so none can be refused.
+
+
+TYPO_HINTS = [
+    (r'''^[\s\ufeff"']|[\s\ufeff"']$''', 'it starts or ends with whitespace or a quote'),
+    (',', 'a comma does not separate names'),
+    (r'(?s)\*.', 'only a final "*" is a wildcard'),
+]
+
+
+def typo_warnings(subject: Union[str, list[str]], seen: set[str]) -> Iterator[str]:
+    """One for each doubtful name or pattern that matches none of the namespaces in `seen`."""
+    if isinstance(subject, str) and subject.endswith('*') and not seen:
+        yield '%s is read as a name, and has no messages so far; for a pattern, use "namespaces"' % quoted(subject)
+        return
+    for text in [subject] if isinstance(subject, str) else subject:
+        hint = next((hint for sign, hint in TYPO_HINTS if re.search(sign, text)), None)
+        if hint and all(side_of(text, name) for name in seen):
+            yield '%s matches no message so far; %s' % (quoted(text), hint)
+
+
 # --- consumer --------------------------------------------------------------------------------------------------------
 # The consumer (docs/protocol.md, section 10).
 
 
 def time_of(since) -> int:
-    """Milliseconds since the Unix epoch, from these or from a datetime with a time zone. Raises ValueError."""
+    """Milliseconds since the Unix epoch, from these, a datetime with a time zone, or a date in UTC. Raises ValueError."""
+    if isinstance(since, date) and not isinstance(since, datetime):
+        since = datetime(since.year, since.month, since.day, tzinfo=timezone.utc)
     if isinstance(since, datetime) and since.utcoffset() is not None:
         return max(0, (since - datetime(1970, 1, 1, tzinfo=timezone.utc)) // timedelta(milliseconds=1))
     # Anything else before 2001 or after 2286 is more likely seconds or a date.
     if type(since) is int and (since == 0 or 10**12 <= since < 10**13):
         return since
-    raise ValueError('since: expected a time with a time zone, or milliseconds since the Unix epoch')
+    hint = '; this looks like seconds' if isinstance(since, (int, float)) and 10**9 <= since < 10**10 else ''
+    raise ValueError('since: expected a time with a time zone, or milliseconds since the Unix epoch' + hint)
 
 
 async def tied_page(attempt: Attempt, anchor: Trust, namespace: str, start: int, last, pins: list, paging: Paging):
@@ -2286,10 +2342,11 @@ class Consumer:
         self.watched, self.failover, self.paging = watching_lag(trust, self.known), Failover(nodes, on_failure), Paging()
         # The first page must lead through all pins. The ends of the pages in between are then trusted too, the nearest last.
         self.start, self.pins, self.ahead = None, [], []
-        # A name may end in `*`, but one without messages was probably meant as a pattern.
-        self.may_be_mistaken = isinstance(namespace, str) and namespace.endswith('*') and cursor['number'] == 1
-        # The lag in the last progress item.
-        self.lag = None
+        self.has_had_page = False
+        # The lag in the last progress item, and the highest block that any node could prove when all were asked.
+        self.lag = self.highest = None
+        # A node cannot always tell that it is behind, so its lag of 0 is held back until the others have been asked.
+        self.is_lag_in_doubt = False
 
     def newest(self) -> Trust:
         return self.given if self.given and self.given.checkpoint['height'] > self.anchor.checkpoint['height'] else self.anchor
@@ -2321,12 +2378,13 @@ class Consumer:
         anchor, limit = (self.given, math.inf) if is_before else (self.anchor, trusted['height'] - 1 if trusted else math.inf)
         found = await self.failover.first_answer(lambda each: each.node.anchor_before(anchor, self.namespace, first, self.since, limit))
         checkpoint = found.checkpoint_at(found.checkpoint)
-        self.cursor = start_cursor(self.trust, self.namespace, max(first, checkpoint['height'] + 1), checkpoint)
+        cursor = start_cursor(self.trust, self.namespace, max(first, checkpoint['height'] + 1), checkpoint)
+        self.cursor = with_pin({**cursor, 'since': self.since})
         self.anchor = self.trust.with_checkpoint(checkpoint)
 
     async def begin(self) -> None:
         if self.ends_latest:
-            self.last = await self.latest()
+            self.last = self.highest = await self.latest()
         if self.starts_latest or self.since:
             await self.find_start()
         given, anchor, cursor, failover, newest = self.given, self.anchor, self.cursor, self.failover, self.newest()
@@ -2342,33 +2400,51 @@ class Consumer:
         self.pins = [pin for pin in pins_of(cursor, given) if pin.height >= self.start]
 
     async def next_page(self):
-        """None after the last block. A page without blocks says that the consumer has caught up."""
+        """None after the last block. A page without blocks gives only a progress item."""
         if self.start is None:
             await self.begin()
+        page = await self.read_page()
+        if page and not self.has_had_page and self.cursor['number'] == 1:
+            seen = {each.message['namespace'] for block in page.blocks for each in block.messages}
+            for why in typo_warnings(self.namespace, seen):
+                self.failover.on_failure(self.failover.nodes[self.failover.turn].url, Refused('no-pattern', why))
+        self.has_had_page = True
+        return page
+
+    def lag_after(self, height: int, reported: int = 0) -> int:
+        return max(reported, (self.highest or 0) - height)
+
+    async def read_page(self):
+        if self.is_lag_in_doubt:
+            self.highest, self.is_lag_in_doubt = await highest_above(self.failover.nodes, self.anchor, self.namespace), False
+            return Page(self.anchor, [], self.lag_after(self.start - 1))
         if self.cursor['next']['height'] > self.last:
-            return None
+            # Such a start may be later at the next run, so the caller needs a cursor even if the range is empty.
+            is_cursor_due = not self.has_had_page and (self.starts_latest or self.since)
+            return Page(self.anchor, [], 0 if self.starts_latest or self.ends_latest else None) if is_cursor_due else None
 
         def ask(attempt: Attempt):
             return tied_page(attempt, self.anchor, self.namespace, self.start, self.last, self.pins, self.paging)
 
-        page, ends = await self.failover.first_answer(self.watched(ask), self.lag != 0 and (Page(self.anchor, [], 0), []))
-        if self.may_be_mistaken and not any(block.messages for block in page.blocks):
-            why = '%s is read as a name, and has no messages so far; for a pattern, use "namespaces"' % quoted(self.namespace)
-            self.failover.on_failure(self.failover.nodes[self.failover.turn].url, Refused('no-pattern', why))
-        self.may_be_mistaken = False
+        idle = Page(self.anchor, [], self.lag_after(self.start - 1))
+        page, ends = await self.failover.first_answer(self.watched(ask), self.lag != idle.lag and (idle, []))
         if not page.blocks:
             return page
         self.ahead += reversed(ends)
         self.pins = [self.ahead.pop()] if self.ahead else []
-        return page
+        end, have_all_been_asked = page.blocks[-1].height, self.highest is not None or self.failover.is_live
+        self.is_lag_in_doubt = page.lag == 0 and end < self.last and len(self.failover.nodes) > 1 and not have_all_been_asked
+        return page if page.lag is None else page._replace(lag=self.lag_after(end, page.lag))
 
     def items(self, page: Page):
-        early = max((each.height for each in page.blocks if each.time < self.since), default=0)
-        if self.cursor['number'] == 1 and early >= self.cursor['from']:
+        early = max((each.height for each in page.blocks if each.time < self.cursor.get('since', 0)), default=0)
+        if early >= self.cursor['from']:
             self.cursor = {**self.cursor, 'from': early + 1, 'next': {'height': early + 1, 'index': 0}}
         for item in items_of(page, self.cursor, self.senders):
             self.cursor, self.lag = item['cursor'], page.lag
-            # A cursor cannot record a start that is still to come, so there is no progress until then.
+            if item['kind'] == 'progress' and self.is_lag_in_doubt:
+                break
+            # There is no progress before a start that is still to come.
             if self.cursor['number'] > 1 or self.since <= time_of(datetime.now(timezone.utc)):
                 yield {**item, 'cursor': copy_of(self.cursor)}
         if page.blocks:
@@ -2664,10 +2740,14 @@ def read_tokens(text: str) -> dict:
     """The tokens of a token file by address. One that is alone on its line has the key None."""
     tokens = {}
     for number, line in enumerate(text.split('\n'), 1):
+        # As in a file for the shell or for Docker.
+        line = re.sub(r'(^|\s)(export\s+)?DISEQ_TOKEN=(?=\S)', r'\1', line)
         words = [unquoted_word(word) for word in re.sub(r'(^|\s)#.*', '', line).split()]
         if not words:
             continue
         with naming('line %d' % number):
+            is_setting = any(re.match('DISEQ_[A-Z_]+=', word) for word in words)
+            demand(not is_setting, 'malformed', 'expected a token, not the setting of a variable')
             is_pair = len(words) <= 2 and re.fullmatch('(?!https?://)[!-~]+', words[-1], re.I)
             demand(is_pair, 'malformed', 'expected a URL such as http://127.0.0.1:8080, then its token')
             address = address_of(words[0]) if len(words) == 2 else None
@@ -2710,10 +2790,13 @@ def height_or_latest(text: str):
 
 
 def time_option(text: str) -> int:
+    text = text.strip()
     try:
+        if re.fullmatch('[0-9]{4}-[0-9]{2}-[0-9]{2}', text):
+            return time_of(date.fromisoformat(text))
         return time_of(int(text) if text.isdigit() else datetime.fromisoformat(re.sub('[Zz]$', '+00:00', text)))
     except ValueError:
-        raise argparse.ArgumentTypeError('expected a time such as 2030-01-31T12:00:00Z, or milliseconds since the Unix epoch') from None
+        raise argparse.ArgumentTypeError('expected a time such as 2030-01-31T12:00:00Z, a date, or milliseconds since the Unix epoch') from None
 
 
 def run_follow(arguments):
@@ -2728,7 +2811,7 @@ def run_follow(arguments):
     parser.add_argument('--senders', metavar='FILE', help='skip the messages of all other senders')
     parser.add_argument('--checkpoint', metavar='FILE', help='a block to trust ("diseq checkpoint")')
     parser.add_argument('--from', dest='first', type=height_or_latest, default=1, metavar='HEIGHT', help='without a cursor: the first block, or after the "latest"')
-    parser.add_argument('--since', type=time_option, metavar='TIME', help='without a cursor: start at this time, such as 2030-01-31T12:00:00Z')
+    parser.add_argument('--since', type=time_option, metavar='TIME', help='without a cursor: start at this time, such as 2030-01-31T12:00:00Z, or on this date in UTC')
     parser.add_argument('--to', dest='last', type=height_or_latest, default=math.inf, metavar='HEIGHT', help='stop after this block, or "latest"')
     options = parser.parse_args(arguments)
     for note in options.notes:

@@ -3,31 +3,35 @@
 import math
 import queue
 import threading
-from datetime import datetime, timedelta, timezone
+from datetime import date, datetime, timedelta, timezone
 
 from .cursors import Pin, demand_consistent, demand_cursor, known_block, pins_of, start_cursor, with_pin
 from .failover import Failover
-from .latest import latest_height, watching_lag
+from .latest import highest_above, latest_height, watching_lag
 from .limits import POLL_SECONDS
 from .node import Node, Page, may_jump
 from .pacing import Attempt, Paging
 from .private_loop import PrivateLoop
-from .refusals import Refused, demand, naming, quoted
+from .refusals import Refused, demand, naming
 from .senders import judge_sender, listed_verdict
 from .strict_json import namespace_of
 from .subjects import subject_of
 from .tasks import sleep
 from .trust import Trust
+from .typos import typo_warnings
 
 
 def time_of(since) -> int:
-    """Milliseconds since the Unix epoch, from these or from a datetime with a time zone. Raises ValueError."""
+    """Milliseconds since the Unix epoch, from these, a datetime with a time zone, or a date in UTC. Raises ValueError."""
+    if isinstance(since, date) and not isinstance(since, datetime):
+        since = datetime(since.year, since.month, since.day, tzinfo=timezone.utc)
     if isinstance(since, datetime) and since.utcoffset() is not None:
         return max(0, (since - datetime(1970, 1, 1, tzinfo=timezone.utc)) // timedelta(milliseconds=1))
     # Anything else before 2001 or after 2286 is more likely seconds or a date.
     if type(since) is int and (since == 0 or 10**12 <= since < 10**13):
         return since
-    raise ValueError('since: expected a time with a time zone, or milliseconds since the Unix epoch')
+    hint = '; this looks like seconds' if isinstance(since, (int, float)) and 10**9 <= since < 10**10 else ''
+    raise ValueError('since: expected a time with a time zone, or milliseconds since the Unix epoch' + hint)
 
 
 async def tied_page(attempt: Attempt, anchor: Trust, namespace: str, start: int, last, pins: list, paging: Paging):
@@ -82,10 +86,11 @@ class Consumer:
         self.watched, self.failover, self.paging = watching_lag(trust, self.known), Failover(nodes, on_failure), Paging()
         # The first page must lead through all pins. The ends of the pages in between are then trusted too, the nearest last.
         self.start, self.pins, self.ahead = None, [], []
-        # A name may end in `*`, but one without messages was probably meant as a pattern.
-        self.may_be_mistaken = isinstance(namespace, str) and namespace.endswith('*') and cursor['number'] == 1
-        # The lag in the last progress item.
-        self.lag = None
+        self.has_had_page = False
+        # The lag in the last progress item, and the highest block that any node could prove when all were asked.
+        self.lag = self.highest = None
+        # A node cannot always tell that it is behind, so its lag of 0 is held back until the others have been asked.
+        self.is_lag_in_doubt = False
 
     def newest(self) -> Trust:
         return self.given if self.given and self.given.checkpoint['height'] > self.anchor.checkpoint['height'] else self.anchor
@@ -117,12 +122,13 @@ class Consumer:
         anchor, limit = (self.given, math.inf) if is_before else (self.anchor, trusted['height'] - 1 if trusted else math.inf)
         found = await self.failover.first_answer(lambda each: each.node.anchor_before(anchor, self.namespace, first, self.since, limit))
         checkpoint = found.checkpoint_at(found.checkpoint)
-        self.cursor = start_cursor(self.trust, self.namespace, max(first, checkpoint['height'] + 1), checkpoint)
+        cursor = start_cursor(self.trust, self.namespace, max(first, checkpoint['height'] + 1), checkpoint)
+        self.cursor = with_pin({**cursor, 'since': self.since})
         self.anchor = self.trust.with_checkpoint(checkpoint)
 
     async def begin(self) -> None:
         if self.ends_latest:
-            self.last = await self.latest()
+            self.last = self.highest = await self.latest()
         if self.starts_latest or self.since:
             await self.find_start()
         given, anchor, cursor, failover, newest = self.given, self.anchor, self.cursor, self.failover, self.newest()
@@ -138,33 +144,51 @@ class Consumer:
         self.pins = [pin for pin in pins_of(cursor, given) if pin.height >= self.start]
 
     async def next_page(self):
-        """None after the last block. A page without blocks says that the consumer has caught up."""
+        """None after the last block. A page without blocks gives only a progress item."""
         if self.start is None:
             await self.begin()
+        page = await self.read_page()
+        if page and not self.has_had_page and self.cursor['number'] == 1:
+            seen = {each.message['namespace'] for block in page.blocks for each in block.messages}
+            for why in typo_warnings(self.namespace, seen):
+                self.failover.on_failure(self.failover.nodes[self.failover.turn].url, Refused('no-pattern', why))
+        self.has_had_page = True
+        return page
+
+    def lag_after(self, height: int, reported: int = 0) -> int:
+        return max(reported, (self.highest or 0) - height)
+
+    async def read_page(self):
+        if self.is_lag_in_doubt:
+            self.highest, self.is_lag_in_doubt = await highest_above(self.failover.nodes, self.anchor, self.namespace), False
+            return Page(self.anchor, [], self.lag_after(self.start - 1))
         if self.cursor['next']['height'] > self.last:
-            return None
+            # Such a start may be later at the next run, so the caller needs a cursor even if the range is empty.
+            is_cursor_due = not self.has_had_page and (self.starts_latest or self.since)
+            return Page(self.anchor, [], 0 if self.starts_latest or self.ends_latest else None) if is_cursor_due else None
 
         def ask(attempt: Attempt):
             return tied_page(attempt, self.anchor, self.namespace, self.start, self.last, self.pins, self.paging)
 
-        page, ends = await self.failover.first_answer(self.watched(ask), self.lag != 0 and (Page(self.anchor, [], 0), []))
-        if self.may_be_mistaken and not any(block.messages for block in page.blocks):
-            why = '%s is read as a name, and has no messages so far; for a pattern, use "namespaces"' % quoted(self.namespace)
-            self.failover.on_failure(self.failover.nodes[self.failover.turn].url, Refused('no-pattern', why))
-        self.may_be_mistaken = False
+        idle = Page(self.anchor, [], self.lag_after(self.start - 1))
+        page, ends = await self.failover.first_answer(self.watched(ask), self.lag != idle.lag and (idle, []))
         if not page.blocks:
             return page
         self.ahead += reversed(ends)
         self.pins = [self.ahead.pop()] if self.ahead else []
-        return page
+        end, have_all_been_asked = page.blocks[-1].height, self.highest is not None or self.failover.is_live
+        self.is_lag_in_doubt = page.lag == 0 and end < self.last and len(self.failover.nodes) > 1 and not have_all_been_asked
+        return page if page.lag is None else page._replace(lag=self.lag_after(end, page.lag))
 
     def items(self, page: Page):
-        early = max((each.height for each in page.blocks if each.time < self.since), default=0)
-        if self.cursor['number'] == 1 and early >= self.cursor['from']:
+        early = max((each.height for each in page.blocks if each.time < self.cursor.get('since', 0)), default=0)
+        if early >= self.cursor['from']:
             self.cursor = {**self.cursor, 'from': early + 1, 'next': {'height': early + 1, 'index': 0}}
         for item in items_of(page, self.cursor, self.senders):
             self.cursor, self.lag = item['cursor'], page.lag
-            # A cursor cannot record a start that is still to come, so there is no progress until then.
+            if item['kind'] == 'progress' and self.is_lag_in_doubt:
+                break
+            # There is no progress before a start that is still to come.
             if self.cursor['number'] > 1 or self.since <= time_of(datetime.now(timezone.utc)):
                 yield {**item, 'cursor': copy_of(self.cursor)}
         if page.blocks:

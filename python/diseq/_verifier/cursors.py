@@ -23,12 +23,13 @@ def start_cursor(trust, namespace, first, checkpoint):
 
 def demand_cursor(trust, namespace, cursor):
     names = ['type', 'namespace', 'from', 'number', 'next', 'checkpoint'] + ['pin'] * has(cursor, 'pin')
-    kind, name, first, number, following, own, *pin = fields(cursor, names + ['namespaces'] * has(cursor, 'namespaces'))[: len(names)]
+    kind, name, first, number, following, own, *pin = fields(cursor, names + [each for each in ('namespaces', 'since') if has(cursor, each)])[: len(names)]
     demand(name == '' or 'namespaces' not in cursor, 'malformed', 'it has both a namespace and a selection')
     demand(kind == 'diseq/1/cursor', 'other-type')
     anchor = trust.with_checkpoint(own).checkpoint
     first, number, height, _ = (integer_of(each, MAX_INTEGER) for each in [first, number, *fields(following, ['height', 'index'])])
     demand(1 <= first <= height and number >= 1 and anchor['height'] < height, 'malformed', 'its position was changed')
+    integer_of(cursor.get('since', 0), MAX_INTEGER)
     demand_subject(subject_in(cursor), namespace)
     for pin_height, pin_id in (fields(each, ['height', 'id']) for each in pin):
         integer_of(pin_height, MAX_INTEGER)
@@ -36,9 +37,12 @@ def demand_cursor(trust, namespace, cursor):
 
 
 def with_pin(cursor: dict, *pins) -> dict:
-    """The cursor with the highest pin. It is left out once the anchor has reached it: release 0.3.0 refuses the field."""
+    """The cursor with the highest pin. That and `since` are left out once the anchor has reached them, because earlier
+    releases refuse fields that they do not know."""
     pin = max(filter(None, [cursor.get('pin'), *pins]), key=lambda each: each['height'], default=None)
     bare = {name: value for name, value in cursor.items() if name != 'pin'}
+    if 'since' in bare and (cursor['number'] > 1 or cursor['since'] <= cursor['checkpoint']['time']):
+        del bare['since']
     return {**bare, 'pin': pin} if pin and pin['height'] > cursor['checkpoint']['height'] else bare
 
 

@@ -113,8 +113,8 @@ class Failover:
         if len(errors) < len(self.nodes) or reasons & {'unreachable', 'behind'}:
             return math.inf
         invalid_since = min(invalid_since, monotonic())
-        # Another node behind the same address may have a pruned block, or a later release.
-        is_final = not reasons and not any(error.args[0] in ('pruned', 'too-old') and node.is_balanced() for node, error in errors.items())
+        # Another node behind the same address may have a pruned block, a later release, or the right chain.
+        is_final = not reasons and not any(error.args[0] in ('pruned', 'too-old', 'other-chain') and node.is_balanced() for node, error in errors.items())
         if is_final or monotonic() - invalid_since >= INVALID_SECONDS:
             with naming('every node failed'), naming(self.nodes[0].url):
                 raise errors[self.nodes[0]]
@@ -126,7 +126,7 @@ def once_a_minute(report):
     quiet_until = {}
 
     def on_failure(url: str, refusal: Refused) -> None:
-        key = url, refusal.args[0], is_permanent(refusal)
+        key = url, refusal.args if refusal.args[0] == 'no-pattern' else refusal.args[0], is_permanent(refusal)
         if monotonic() >= quiet_until.get(key, -math.inf):
             quiet_until[key] = math.inf if is_permanent(refusal) else monotonic() + 60
             report(url, refusal)

@@ -7,7 +7,7 @@ import os
 import re
 import sys
 from contextlib import ExitStack
-from datetime import datetime
+from datetime import date, datetime
 
 from .consumer import consume, time_of
 from .failover import once_a_minute
@@ -26,10 +26,13 @@ def height_or_latest(text: str):
 
 
 def time_option(text: str) -> int:
+    text = text.strip()
     try:
+        if re.fullmatch('[0-9]{4}-[0-9]{2}-[0-9]{2}', text):
+            return time_of(date.fromisoformat(text))
         return time_of(int(text) if text.isdigit() else datetime.fromisoformat(re.sub('[Zz]$', '+00:00', text)))
     except ValueError:
-        raise argparse.ArgumentTypeError('expected a time such as 2030-01-31T12:00:00Z, or milliseconds since the Unix epoch') from None
+        raise argparse.ArgumentTypeError('expected a time such as 2030-01-31T12:00:00Z, a date, or milliseconds since the Unix epoch') from None
 
 
 def run_follow(arguments):
@@ -44,7 +47,7 @@ def run_follow(arguments):
     parser.add_argument('--senders', metavar='FILE', help='skip the messages of all other senders')
     parser.add_argument('--checkpoint', metavar='FILE', help='a block to trust ("diseq checkpoint")')
     parser.add_argument('--from', dest='first', type=height_or_latest, default=1, metavar='HEIGHT', help='without a cursor: the first block, or after the "latest"')
-    parser.add_argument('--since', type=time_option, metavar='TIME', help='without a cursor: start at this time, such as 2030-01-31T12:00:00Z')
+    parser.add_argument('--since', type=time_option, metavar='TIME', help='without a cursor: start at this time, such as 2030-01-31T12:00:00Z, or on this date in UTC')
     parser.add_argument('--to', dest='last', type=height_or_latest, default=math.inf, metavar='HEIGHT', help='stop after this block, or "latest"')
     options = parser.parse_args(arguments)
     for note in options.notes:

@@ -4,7 +4,7 @@ from contextlib import suppress
 from time import monotonic
 
 from .cursors import Pin
-from .limits import CATCH_UP_SECONDS, HEDGE_SECONDS, LAG_SECONDS, OVERLOAD_SECONDS, POLL_SECONDS
+from .limits import CATCH_UP_SECONDS, HEDGE_SECONDS, LAG_SECONDS, OVERLOAD_SECONDS, POLL_SECONDS, PROOF_SECONDS
 from .node import Report
 from .pacing import Attempt
 from .refusals import Refused, demand, naming
@@ -65,6 +65,19 @@ async def latest_height(nodes: list, anchor: Trust, namespace: str, known: Pin, 
             if monotonic() - started >= (CATCH_UP_SECONDS if top.behind else LAG_SECONDS):
                 raise
         await sleep(POLL_SECONDS)
+
+
+async def highest_above(nodes: list, anchor: Trust, namespace: str) -> int:
+    """The highest block after the anchor that a node proves right now, or 0 (N5). A mere claim does not count, or one
+    faulty node could keep a consumer from ever catching up."""
+    import asyncio
+
+    claims, _ = await survey(nodes, anchor)
+    for claim in sorted(claims, key=lambda each: -each.height):
+        if claim.height > anchor.checkpoint['height']:
+            with suppress(Refused, asyncio.TimeoutError):
+                return await asyncio.wait_for(claim.node.proven_height(anchor, namespace, claim), PROOF_SECONDS)
+    return 0
 
 
 def demand_reached(report: Report, known: Pin) -> None:

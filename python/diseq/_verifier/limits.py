@@ -13,4 +13,6 @@ HOLD_SECONDS = CROSS_CHECK_SECONDS = 10
 TURN_SECONDS, OVERLOAD_SECONDS = 10, 60
 # How long a token that has stopped working may take to be replaced, in its file and on the node.
 ROTATION_SECONDS = 5
+# How long a node has to prove that it is ahead of the one with which a consumer has caught up.
+PROOF_SECONDS = 10
 MAX_REPLY_BYTES = 64 * 2**20

@@ -12,7 +12,7 @@ from .encodings import H, decode_header
 from .limits import PAGE_BLOCKS, POLL_SECONDS, ROTATION_SECONDS, TIMEOUT_SECONDS
 from .namespace_proofs import parts_of, read_blocks
 from .refusals import demand, printable
-from .responses import Body, Misconfigured, Response, is_not_there, proxy_of, unreachable
+from .responses import Body, Misconfigured, Response, is_not_there, is_unknown_route, proxy_of, unreachable
 from .set_chains import follow_links, height_of_link
 from .strict_json import MAX_INTEGER, base64_of, base64_text, fields, has, integer_of, list_of, parse_json
 from .subjects import NAMESPACE_PROOF, SELECTION_PROOF, SPAN_PROOF
@@ -114,17 +114,22 @@ class Node:
                     return response
                 await sleep(POLL_SECONDS)
 
-    async def request(self, path: str, query: dict, attempt=None) -> Response:
-        """Repeats a request for a pruned block while another node behind the address may have it."""
+    async def request(self, path: str, query: dict, attempt=None, genesis_hash=None) -> Response:
+        return await self.repeated(partial(self.exchange, path, query, attempt), genesis_hash)
+
+    async def repeated(self, exchange, genesis_hash) -> Response:
+        """Repeats `exchange()` while another node behind the address may have a pruned block, or be on this chain."""
         for repeats in range(17):
-            response = await self.admitted(partial(self.exchange, path, query, attempt))
+            response = await self.admitted(exchange)
             node_id = response.headers.get('diseq-node')
-            if repeats and response.status == 200:
+            is_foreign = genesis_hash is not None and response.headers.get('diseq-genesis-hash', genesis_hash) != genesis_hash
+            if repeats and response.status == 200 and not is_foreign:
                 self.id, self.streak, self.has_changed = node_id, 1, True
             elif 'diseq-genesis-hash' in response.headers or response.status == 410:
                 is_other = self.streak > 0 and node_id != self.id
                 self.id, self.streak, self.has_changed = node_id, 1 if is_other else self.streak + 1, self.has_changed or is_other
-            if response.status != 410 or not (self.streak < 4 or self.is_balanced()):
+            may_be_balanced = self.is_balanced() or (self.streak < 4 and not (is_foreign and node_id is None))
+            if not ((is_foreign or response.status == 410) and may_be_balanced):
                 break
         return response
 
@@ -138,7 +143,7 @@ class Node:
             self.paused_until = monotonic() + min(int(response.headers['retry-after']), 30)
         demand(status < 500 and status != 429, 'unreachable', 'HTTP %d' % status)
         demand(status in (200, 404), 'bad-reply', 'HTTP %d' % status)
-        is_too_old = path == 'selection-proofs' and status == 404 and b'There is no such route' in response.body
+        is_too_old = path == 'selection-proofs' and status == 404 and is_unknown_route(response.body)
         demand(not is_too_old, 'too-old', 'it is too old to prove several namespaces or a pattern; upgrade it')
         why = 'it has no route /v1/%s: it is not a DISEQ node, runs another version, or is behind a misconfigured proxy' % path
         demand(status == 200 or is_not_there(response.body), 'bad-reply', why)
@@ -146,7 +151,7 @@ class Node:
 
     async def get(self, trust, path, **query):
         """As `value_of`."""
-        return await self.value_of(trust, path, query, await self.request(path, query))
+        return await self.value_of(trust, path, query, await self.request(path, query, None, trust.hash.hex()))
 
     async def page(self, trust, namespace, first, last, attempt=None, paging=None):
         """The verified blocks from `first` to at most `last`; None if the node has none. `trust` has a checkpoint."""
@@ -161,7 +166,7 @@ class Node:
         query = {'namespace': namespace, 'from': first, **query}
         if paging and not is_older:
             query.update(maxBytes=paging.max_bytes, **{'waitMs': round(1_000 * attempt.hold_seconds)} if attempt.hold_seconds else {})
-        response = await self.request(path, query, attempt)
+        response = await self.request(path, query, attempt, trust.hash.hex())
         if response.status == 400 and 'maxBytes' in query:
             self.older_until = monotonic() + 600
             return await self.page(trust, namespace, first, last, attempt, paging)

@@ -70,10 +70,16 @@ def proxy_of(url: str):
     return None if is_direct else getproxies().get(parts.scheme)
 
 
+def is_unknown_route(body: bytes) -> bool:
+    """Whether a 404 is a node's, for a route that it lacks. Nodes up to release 0.5.0 say so only in words."""
+    with suppress(ValueError, AttributeError, RecursionError):
+        problem = json.loads(body)
+        return problem.get('reasonCode') == 'no-such-route' or str(problem.get('detail')).startswith('There is no such route')
+    return False
+
+
 def is_not_there(body: bytes) -> bool:
     """Whether a 404 is a node's own "not found". Proxies also return 404, and so does a node for an unknown route."""
     with suppress(ValueError, AttributeError, RecursionError):
-        problem = json.loads(body)
-        is_route = str(problem.get('detail')).startswith('There is no such route')
-        return problem.get('type') == 'urn:diseq:problem:not-found' and not is_route
+        return json.loads(body).get('type') == 'urn:diseq:problem:not-found' and not is_unknown_route(body)
     return False

@@ -28,10 +28,14 @@ def read_tokens(text: str) -> dict:
     """The tokens of a token file by address. One that is alone on its line has the key None."""
     tokens = {}
     for number, line in enumerate(text.split('\n'), 1):
+        # As in a file for the shell or for Docker.
+        line = re.sub(r'(^|\s)(export\s+)?DISEQ_TOKEN=(?=\S)', r'\1', line)
         words = [unquoted_word(word) for word in re.sub(r'(^|\s)#.*', '', line).split()]
         if not words:
             continue
         with naming('line %d' % number):
+            is_setting = any(re.match('DISEQ_[A-Z_]+=', word) for word in words)
+            demand(not is_setting, 'malformed', 'expected a token, not the setting of a variable')
             is_pair = len(words) <= 2 and re.fullmatch('(?!https?://)[!-~]+', words[-1], re.I)
             demand(is_pair, 'malformed', 'expected a URL such as http://127.0.0.1:8080, then its token')
             address = address_of(words[0]) if len(words) == 2 else None
