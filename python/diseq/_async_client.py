@@ -8,7 +8,7 @@ import ssl
 import time
 from collections.abc import AsyncGenerator, AsyncIterable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
-from datetime import datetime
+from datetime import date
 from functools import cache, partial
 from typing import Any, Literal
 
@@ -20,7 +20,7 @@ from ._node import Node, Request
 from ._order import Order
 from ._outbox import LINGER_SECONDS, Outbox
 from ._proofs import Proofs
-from ._reading import Reading, subject_of
+from ._reading import Closes, Reading, subject_of
 from ._session import Session
 from ._signing import Sender
 from ._submission import Stream, Submission
@@ -80,7 +80,7 @@ class AsyncClient:
         self._failover = Failover(self._nodes, busy_timeout=busy_timeout, genesis_hash=genesis_hash)
         self._proofs = Proofs(self._failover, trust) if trust else None
         self._sessions: dict[asyncio.AbstractEventLoop, Session] = {}
-        self._close_count = 0
+        self._closes = Closes()
 
     async def __aenter__(self) -> 'AsyncClient':
         return self
@@ -91,10 +91,9 @@ class AsyncClient:
     async def close(self) -> None:
         """Ends the running calls with AbortedError, and closes the connections. A later call opens new ones.
 
-        Messages that are under way get half a second. A consumer without `last` ends without an error.
+        Messages that are under way get half a second. A running consumer without `last` ends without an error.
         """
-        self._close_count += 1
-        await self._session().close()
+        await self._close(None)
 
     async def send(self, message: Message, *, timeout: float = math.inf) -> Sent:
         """Returns once the message is on a node's disk. It becomes final after the earlier ones of its namespace."""
@@ -105,7 +104,7 @@ class AsyncClient:
         self,
         messages: Iterable[Message] | AsyncIterable[Message],
         *,
-        quota_timeout: float = math.inf,
+        quota_timeout: float | None = math.inf,
         timeout: float = math.inf,
     ) -> list[Sent]:
         """Sends any number of messages in order, as they come, and stops at the first that fails.
@@ -122,6 +121,9 @@ class AsyncClient:
                     await _feed(outbox, stream, messages)
                 return await outbox.send(stream)
             except BaseException as error:
+                # The error keeps this frame alive. Without the name, a generator that only this call has is closed at
+                # once. One that the caller has too stays open, so that it can be continued after `unsent`.
+                del messages
                 await outbox.salvage(stream, error)
                 raise
 
@@ -181,7 +183,7 @@ class AsyncClient:
         namespaces: Sequence[str] | None = None,
         cursor: Cursor | None = None,
         first: int | Literal['latest'] = 1,
-        since: datetime | int | None = None,
+        since: date | int | None = None,
         last: int | Literal['latest'] | None = None,
         senders: str | os.PathLike[str] | None = None,
     ) -> AsyncGenerator[Item, None]:
@@ -191,8 +193,8 @@ class AsyncClient:
         matches any rest.
 
         Starts after `cursor`; or else at block `first`, after the `'latest'` one, or at the time `since`, which is a
-        datetime with a time zone or an item's `time`. Ends after block `last`, or else waits for more until `close`.
-        `senders` is the path of a list of senders; the messages of all others are then `Skipped`.
+        datetime with a time zone, a date in UTC, or an item's `time`. Ends after block `last`, or else waits for more
+        until `close`. `senders` is the path of a list of senders; the messages of all others are then `Skipped`.
         """
         reading = self._reading(subject_of(namespace, namespaces), cursor, first, since, last, senders)
 
@@ -219,6 +221,10 @@ class AsyncClient:
         ask = partial(self._failover.call, request=Request(path.removeprefix('/v1/'), query))
         return await self._session().calls.run(self._failover.run(ask), timeout)
 
+    async def _close(self, exiting_thread: int | None) -> None:
+        self._closes.add(exiting_thread)
+        await self._session().close()
+
     def _session(self, loop: asyncio.AbstractEventLoop | None = None) -> Session:
         """A forked child has another loop, and starts afresh. A loop that follows a closed one continues its order."""
         loop = loop or asyncio.get_running_loop()
@@ -233,12 +239,12 @@ class AsyncClient:
         subject: str | list[str],
         cursor: Cursor | None,
         first: int | Literal['latest'],
-        since: datetime | int | None,
+        since: date | int | None,
         last: int | Literal['latest'] | None,
         senders: str | os.PathLike[str] | None,
     ) -> Reading:
         trust = self._require_proofs('consume').trust
-        return Reading(trust, self._nodes, lambda: self._close_count, subject, cursor, first, since, last, senders)
+        return Reading(trust, self._nodes, self._closes, subject, cursor, first, since, last, senders)
 
     async def _next_page(self, reading: Reading) -> Iterator[Item] | None:
         return await reading.next_page(self._session().calls)
@@ -255,30 +261,35 @@ def with_expiry(message: Message, expires_at: int) -> Message:
 
 async def _feed(outbox: Outbox, stream: Stream, messages: Iterable[Message]) -> None:
     taken_at = time.monotonic()
-    for message in messages:
-        must_wait = stream.put(message)
-        # This source blocks the event loop, so what it gave must be sent before it is asked again.
-        if time.monotonic() - taken_at >= LINGER_SECONDS and not isinstance(messages, list | tuple):
-            await outbox.flush(stream)
-            taken_at = time.monotonic()
-        elif must_wait:
-            await outbox.room(stream)
-            taken_at = time.monotonic()
-        elif stream.count % _SLICE_MESSAGES == 0:
-            await asyncio.sleep(0)
+    try:
+        for message in messages:
+            must_wait = stream.put(message)
+            # This source blocks the event loop, so what it gave must be sent before it is asked again.
+            if time.monotonic() - taken_at >= LINGER_SECONDS and not isinstance(messages, list | tuple):
+                await outbox.flush(stream)
+                taken_at = time.monotonic()
+            elif must_wait:
+                await outbox.room(stream)
+                taken_at = time.monotonic()
+            elif stream.count % _SLICE_MESSAGES == 0:
+                await asyncio.sleep(0)
+    finally:
+        del messages  # As in `send_many`.
 
 
 async def _feed_async(outbox: Outbox, stream: Stream, messages: AsyncIterable[Message]) -> None:
     """In a task, so that an error, the deadline or `close` also ends a wait for the source."""
 
-    async def feed() -> None:
-        async for message in messages:
+    async def feed(sources: list[AsyncIterable[Message]]) -> None:
+        async for message in sources.pop():
             if stream.put(message):
                 await outbox.room(stream)
             elif stream.count % _SLICE_MESSAGES == 0:
                 await asyncio.sleep(0)
 
-    task = asyncio.create_task(feed())
+    # As in `send_many`, no frame keeps a name for the source.
+    task = asyncio.create_task(feed([messages]))
+    del messages
     stream.on_end = task.cancel
     try:
         await asyncio.wait([task])

@@ -4,8 +4,9 @@ import math
 import os
 import ssl
 import sys
+import threading
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
-from datetime import datetime
+from datetime import date
 from typing import Any, Literal
 
 from ._async_client import AsyncClient, with_expiry
@@ -51,28 +52,35 @@ class Client:
             busy_timeout=busy_timeout,
             ssl_context=ssl_context,
         )
+        # The threads that are leaving a `with` block.
+        self._exiting: set[int] = set()
 
     def __enter__(self) -> 'Client':
         return self
 
     def __exit__(self, *_: object) -> None:
-        self.close()
+        self._exiting.add(threading.get_ident())
+        try:
+            self.close()
+        finally:
+            self._exiting.discard(threading.get_ident())
 
     def close(self) -> None:
         """Ends the running calls with AbortedError, and closes the connections. A later call opens new ones.
 
-        Messages that are under way get half a second. A consumer without `last` ends without an error.
+        Messages that are under way get half a second. A running consumer without `last` ends without an error.
         """
         # No other call can be running by then.
         if not sys.is_finalizing():
-            background().run(self._core.close())
+            thread = threading.get_ident()
+            background().run(self._core._close(thread if thread in self._exiting else None))
 
     def send(self, message: Message, *, timeout: float = math.inf) -> Sent:
         """Returns once the message is on a node's disk. It becomes final after the earlier ones of its namespace."""
         return self._send(Submission([require_message(message)], timeout))[0]
 
     def send_many(
-        self, messages: Iterable[Message], *, quota_timeout: float = math.inf, timeout: float = math.inf
+        self, messages: Iterable[Message], *, quota_timeout: float | None = math.inf, timeout: float = math.inf
     ) -> list[Sent]:
         """Sends any number of messages in order, as they come, and stops at the first that fails.
 
@@ -92,6 +100,7 @@ class Client:
                         thread.run(outbox.room(stream))
                 return thread.run(outbox.send(stream))
             except BaseException as error:
+                del messages  # As in AsyncClient.
                 thread.run(outbox.salvage(stream, error))
                 raise
 
@@ -144,7 +153,7 @@ class Client:
         namespaces: Sequence[str] | None = None,
         cursor: Cursor | None = None,
         first: int | Literal['latest'] = 1,
-        since: datetime | int | None = None,
+        since: date | int | None = None,
         last: int | Literal['latest'] | None = None,
         senders: str | os.PathLike[str] | None = None,
     ) -> Iterator[Item]:
@@ -154,14 +163,17 @@ class Client:
         matches any rest.
 
         Starts after `cursor`; or else at block `first`, after the `'latest'` one, or at the time `since`, which is a
-        datetime with a time zone or an item's `time`. Ends after block `last`, or else waits for more until `close`.
-        `senders` is the path of a list of senders; the messages of all others are then `Skipped`.
+        datetime with a time zone, a date in UTC, or an item's `time`. Ends after block `last`, or else waits for more
+        until `close`. `senders` is the path of a list of senders; the messages of all others are then `Skipped`.
         """
         reading = self._core._reading(subject_of(namespace, namespaces), cursor, first, since, last, senders)
 
         def items() -> Iterator[Item]:
+            reading.thread = threading.get_ident()
             while page := background().run(self._core._next_page(reading)):
-                yield from page
+                for item in page:
+                    yield item
+                    reading.thread = threading.get_ident()
 
         return items()
 

@@ -78,8 +78,8 @@ class AbortedError(Error):
     """The client was closed during the call."""
 
 
-def timed_out(timeout: float) -> Error:
-    return DeadlineError(f'no node responded within the timeout of {timeout:g} s', code='timeout')
+def timed_out(timeout: float, node: str) -> Error:
+    return DeadlineError(f'no node responded within the timeout of {timeout:g} s', code='timeout', node=node)
 
 
 def aborted() -> Error:
@@ -125,6 +125,9 @@ def waiting() -> Iterator[None]:
         yield
     except BaseException as error:
         vars(error)['may_become_final'] = not isinstance(error, NotSequencedError)
+        # From a wait, the code `timeout` means that a node did respond.
+        if isinstance(error, DeadlineError):
+            error.code = 'unreachable'
         raise
 
 

@@ -28,6 +28,8 @@ _SILENCE_SECONDS, _HEAD_START_SECONDS, _PROBE_SECONDS = 0.6, 0.8, 5
 _SHORT_PAUSE_SECONDS = 2
 # An operator may raise a quota, so a long pause is cut short.
 _MAX_PAUSE_SECONDS = 30
+# How long a call retries in silence, and the time between such warnings.
+_QUIET_SECONDS, _WARNING_INTERVAL_SECONDS = 10, 60
 
 
 class _Health(IntEnum):
@@ -42,6 +44,7 @@ class Patience:
 
     until: float
     for_quota_until: float = -math.inf
+    failing_since: float = math.inf
 
 
 class RoundError(Exception):
@@ -63,6 +66,8 @@ class Failover:
         """Without a genesis file, that of the first node to respond."""
         self._has_answered = False
         self._reported: set[tuple[str | None, str]] = set()
+        self._warned_at = -math.inf
+        self._asked: dict[asyncio.Task[Any] | None, Node] = {}
         self._probes = Sharing()
 
     def patience(self, deadline: float = math.inf, quota_timeout: float = 0) -> Patience:
@@ -87,23 +92,32 @@ class Failover:
     async def round(self, action: Callable[[Node], Awaitable[T]], patience: Patience, last: Sequence[Node] = ()) -> T:
         """The result of the first node at which `action` succeeds. Tries the nodes of `last` after the others."""
         errors: list[Error] = []
+        task = asyncio.current_task()
         for node in dict.fromkeys([*(each for each in self.nodes if each not in last), *last]):
+            self._asked[task] = node
             try:
                 result = await action(node)
             except Error as error:
                 if is_invalid(error):
                     raise RoundError([error]) from None
                 errors.append(error)
+                # A node that lacks something is only behind.
+                if error.status == 404:
+                    continue
+                log(logging.INFO, str(error))
                 if _is_short_pause(error, patience.until):
                     break
-                # A node that lacks something is only behind.
-                if error.status != 404:
-                    log(logging.INFO, str(error))
-                    self._demote(node)
+                self._demote(node)
             else:
                 self._report(errors)
                 return result
+            finally:
+                del self._asked[task]
         raise RoundError(errors)
+
+    def url_awaited_by(self, task: asyncio.Task[Any] | None) -> str:
+        """Of the node that a task is asking, or else of the one that it would ask next."""
+        return str(self._asked.get(task, self.nodes[0]).url)
 
     def retry_time(self, failure: RoundError, patience: Patience) -> float | None:
         """When the next round is due, or None if the call gives up. Waiting for a quota costs no patience."""
@@ -115,7 +129,11 @@ class Failover:
         if not pauses:
             return None
         self._report(failure.errors)
-        return failure.at + max(POLL_SECONDS, min(*pauses, _MAX_PAUSE_SECONDS))
+        retry_at = failure.at + max(POLL_SECONDS, min(*pauses, _MAX_PAUSE_SECONDS))
+        if not any(map(_is_over_quota, failure.errors)):
+            patience.failing_since = min(patience.failing_since, failure.at)
+            self._report_delay(failure, retry_at - patience.failing_since)
+        return retry_at
 
     def prefer(self, node: Node) -> None:
         self.nodes = sorted(self.nodes, key=lambda each: each is not node)
@@ -128,7 +146,10 @@ class Failover:
         """Any response that is not from another chain. Raises Error."""
         started = time.monotonic()
         try:
-            response = await (node.respond(request) if len(self.nodes) == 1 else self._respond_watched(node, request))
+            is_alone = len(self.nodes) == 1
+            response = await (
+                node.respond(request, self.genesis_hash) if is_alone else self._respond_watched(node, request)
+            )
         except asyncio.CancelledError:
             # Otherwise, calls with short deadlines would all go to a frozen node.
             if time.monotonic() - started > request.hold_seconds + POLL_SECONDS:
@@ -157,7 +178,7 @@ class Failover:
 
         timer = loop.call_later(_SILENCE_SECONDS, lambda: watch.append(loop.create_task(abandon_if_failed())))
         try:
-            return await node.respond(request)
+            return await node.respond(request, self.genesis_hash)
         except asyncio.CancelledError:
             is_abandoned = watch and watch[0].done() and not watch[0].cancelled()
             if not is_abandoned or (sys.version_info >= (3, 11) and caller.uncancel()):
@@ -194,9 +215,9 @@ class Failover:
             await stop([own, *others])
 
     async def _health_of(self, node: Node, *, if_refused: _Health) -> _Health:
-        request = Request('status', timeout=_PROBE_SECONDS)
+        request = Request('status', timeout=_PROBE_SECONDS, is_urgent=True)
         try:
-            response = await self._probes.join(node, lambda: node.respond(request))
+            response = await self._probes.join(node, lambda: node.respond(request, self.genesis_hash))
             status = node.body_of(request, response)
         except Error as error:
             return _Health.SILENT if error.code == 'unreachable' else if_refused
@@ -214,6 +235,11 @@ class Failover:
             if error._is_lasting and (error.node, error.code) not in self._reported:
                 self._reported.add((error.node, error.code))
                 log(logging.WARNING, str(error))
+
+    def _report_delay(self, failure: RoundError, seconds: float) -> None:
+        if seconds >= _QUIET_SECONDS and failure.at >= self._warned_at + _WARNING_INTERVAL_SECONDS:
+            self._warned_at = failure.at
+            log(logging.WARNING, f'{failure.most_telling}; still retrying')
 
     def _pauses_after(self, errors: Sequence[Error]) -> Iterator[float]:
         """When each node that is worth waiting for may have recovered."""

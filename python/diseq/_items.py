@@ -31,6 +31,11 @@ class Entry:
     """That key's name in the list of senders."""
     cursor: Cursor = field(repr=False)
 
+    @property
+    def text(self) -> str:
+        """`content` as UTF-8. Invalid bytes become U+FFFD, so no sender can stop a consumer with them."""
+        return self.content.decode(errors='replace')
+
 
 @dataclass(frozen=True)
 class Skipped:

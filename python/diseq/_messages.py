@@ -7,6 +7,7 @@ import struct
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 from itertools import takewhile
+from typing import TYPE_CHECKING
 
 MAX_REQUEST_MESSAGES = 10_000
 # nginx rejects more than 1 MiB by default.
@@ -18,17 +19,25 @@ class Message:
     """Messages with equal fields are one message: it has one id and one position, however often it is sent."""
 
     data: bytes
+    """Text is encoded as UTF-8."""
     namespace: str | None = None
     timestamp: int = 0
     """A 32-bit nonce that distinguishes equal data. It is not a time."""
     expires_at: int | None = None
     """The last block height that may include the message."""
 
+    if TYPE_CHECKING:
+
+        def __init__(
+            self,
+            data: str | bytes | bytearray | memoryview,
+            namespace: str | None = None,
+            timestamp: int = 0,
+            expires_at: int | None = None,
+        ) -> None: ...
+
     def __post_init__(self) -> None:
-        if not isinstance(self.data, bytes | bytearray | memoryview):
-            raise TypeError(f'data: expected bytes, got {type(self.data).__name__}; text needs .encode()')
-        # The caller may reuse its buffer.
-        object.__setattr__(self, 'data', bytes(self.data))
+        object.__setattr__(self, 'data', _bytes_of(self.data))
         if self.namespace is not None:
             require_namespace(self.namespace)
         _require_integer('timestamp', self.timestamp, bits=32)
@@ -61,6 +70,18 @@ class Position:
     height: int
     index: int
     id: str
+
+
+def _bytes_of(data: object) -> bytes:
+    if isinstance(data, bytes | bytearray | memoryview):
+        # The caller may reuse its buffer.
+        return bytes(data)
+    if not isinstance(data, str):
+        raise TypeError(f'data: expected str or bytes, got {type(data).__name__}')
+    try:
+        return data.encode()
+    except UnicodeEncodeError as error:
+        raise ValueError(f'data: the text has a lone surrogate at index {error.start}') from None
 
 
 def require_namespace(namespace: object) -> None:

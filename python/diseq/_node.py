@@ -50,6 +50,8 @@ class Request:
     """A node of another chain refuses the request with 409. Release 0.4.0 does not."""
     timeout: float = math.inf
     """Applies if it is shorter than the client's."""
+    is_urgent: bool = False
+    """It does not queue for a connection. Only for requests of which few are open at a time."""
 
     @property
     def hold_seconds(self) -> float:
@@ -70,7 +72,7 @@ class Node(VerifierNode):
 
     async def exchange(self, path: str, query: dict[str, Any], attempt: Any) -> Response:
         """Called by the verifier's consumer."""
-        response = await self._exchange(Request(path, query), attempt)
+        response = await self._exchange(Request(path, query, is_urgent=True), attempt)
         if 300 <= response.status < 400:
             raise Misconfigured('bad-reply', f'it {_redirection_of(response)}')
         return response
@@ -82,10 +84,10 @@ class Node(VerifierNode):
 
         return work(*arguments) if size <= _MAX_INLINE_BYTES else await in_thread(in_turn)
 
-    async def respond(self, request: Request) -> Response:
-        """Any HTTP response. Raises UnavailableError."""
+    async def respond(self, request: Request, genesis_hash: str | None) -> Response:
+        """Any HTTP response; behind a load balancer, one of this chain if possible. Raises UnavailableError."""
         try:
-            return await self.admitted(partial(self._exchange, request))
+            return await self.repeated(partial(self._exchange, request), genesis_hash)
         except Refused as refusal:
             reason, detail = refusal.args
             error = UnavailableError(f'{self.url} is unavailable: {detail}', code=reason, node=self.url)
@@ -128,7 +130,7 @@ class Node(VerifierNode):
         total = silence + read if body else None
         try:
             async with (
-                self.connections.session() as session,
+                self.connections.session(None if request.is_urgent else silence) as session,
                 session.request(
                     'GET' if body is None else 'POST',
                     URL(f'{self._origin}'.rstrip('/') + target, encoded=True),

@@ -123,7 +123,7 @@ class Order:
         if not has_log and failover.genesis_hash is None and len(failover.nodes) == 1:
             return _Holder(node, failures, node_id), {}
         # Any response shows the chain and the node's id, and so keeps messages away from a node of another network.
-        response = await failover.respond(node, Request('status'))
+        response = await failover.respond(node, Request('status', is_urgent=True))
         holder = _Holder(node, failures, node_id or response.headers.get('diseq-node'))
         if not has_log:
             return holder, {}
@@ -175,7 +175,8 @@ class Order:
         self, holder: _Holder, messages: Sequence[Message], ids: list[str], *, is_group: bool, is_repeated: bool
     ) -> tuple[dict[str, Any], _Holder]:
         node, query = holder.node, {'group': 'true'} if is_group else {}
-        request = Request('messages', query, list(map(to_json, messages)), holder.id, self._failover.genesis_hash)
+        listed = list(map(to_json, messages))
+        request = Request('messages', query, listed, holder.id, self._failover.genesis_hash, is_urgent=True)
         # A balancer that takes its nodes in turn gets back to the holder before it repeats another one.
         others: set[str | None] = set()
         while (response := await self._failover.respond(node, request)).status == 412 and holder.id:

@@ -146,7 +146,7 @@ class Outbox:
             raise submission.error
 
     def _expire(self, submission: Submission) -> None:
-        self.end(submission, timed_out(submission.timeout))
+        self.end(submission, timed_out(submission.timeout, self._failover.url_awaited_by(self._pump)))
 
     def _enqueue(self, submission: Submission) -> None:
         if submission.linger:

@@ -3,8 +3,8 @@
 import logging
 import math
 import os
-from collections.abc import Callable, Iterator, Sequence
-from datetime import datetime
+from collections.abc import Iterator, Sequence
+from datetime import date
 from functools import partial
 from typing import Any, Literal
 
@@ -34,6 +34,25 @@ def subject_of(namespace: str | None, namespaces: Sequence[str] | None) -> str |
     return subject
 
 
+class Closes:
+    """Counts a client's calls of `close`. Each stops the consumers that have started, with one exception: the end of a
+    blocking client's `with` block spares those of its own thread, because it is not meant to interrupt them."""
+
+    count = 0
+    # All calls since this count have ended `with` blocks of this thread.
+    _exits: tuple[int, int | None] = 0, None
+
+    def add(self, exiting_thread: int | None) -> None:
+        if exiting_thread != self._exits[1]:
+            self._exits = self.count, exiting_thread
+        self.count += 1
+
+    def have_stopped(self, thread: int | None, count_before: int) -> bool:
+        since, exiting_thread = self._exits
+        is_spared = thread is not None and thread == exiting_thread and since <= count_before
+        return self.count != count_before and not is_spared
+
+
 class Reading:
     """Nothing runs between two pages, so the next one may be read on another event loop, as after a fork."""
 
@@ -41,11 +60,11 @@ class Reading:
         self,
         trust: Trust,
         nodes: list[Node],
-        close_count: Callable[[], int],
+        closes: Closes,
         subject: str | list[str],
         cursor: Cursor | None,
         first: int | Literal['latest'],
-        since: datetime | int | None,
+        since: date | int | None,
         last: int | Literal['latest'] | None,
         senders: str | os.PathLike[str] | None,
     ) -> None:
@@ -61,16 +80,15 @@ class Reading:
         warn = once_a_minute(_warn)
         self._start = partial(Consumer, trust._genesis, nodes, subject, *arguments, warn, since)
         self._consumer: Any = None
-        self._is_endless, self._close_count, self._closes_before = last is None, close_count, close_count()
+        self._is_endless, self._closes, self._closes_before = last is None, closes, 0
+        self.thread: int | None = None
+        """The one that reads, for the blocking client."""
 
     async def next_page(self, calls: Calls) -> Iterator[Item] | None:
         """Its items are checked as they are taken, by the thread that takes them. None at the end."""
         with checking():
             if self._consumer is None:
-                self._consumer = self._start()
-                # A range may be read after the `with` block of its client.
-                if not self._is_endless:
-                    self._closes_before = self._close_count()
+                self._consumer, self._closes_before = self._start(), self._closes.count
             try:
                 page = None if self._is_stopped() else await calls.run(self._consumer.next_page())
             except AbortedError:
@@ -87,7 +105,7 @@ class Reading:
 
     def _is_stopped(self) -> bool:
         """A range raises instead, because a quiet end would pass for its whole content."""
-        is_closed = self._close_count() != self._closes_before
+        is_closed = self._closes.have_stopped(self.thread, self._closes_before)
         if is_closed and not self._is_endless:
             raise aborted()
         return is_closed

@@ -18,7 +18,7 @@ from ._verifier.refusals import printable
 
 class Session:
     def __init__(self, failover: Failover, order: Order, loop: asyncio.AbstractEventLoop) -> None:
-        self.order, self.calls, self.outbox = order, Calls(), Outbox(failover, order, loop)
+        self.order, self.calls, self.outbox = order, Calls(failover.url_awaited_by), Outbox(failover, order, loop)
         self._failover, self._lookups = failover, Lookups(failover)
 
     async def close(self) -> None:
@@ -48,17 +48,19 @@ class Session:
             polled_at = time.monotonic()
             states = await self._failover.run(poll, last=asked, deadline=deadline)
             self.order.note(states)
-            positions.update((each, _position_of(s)) for each, s in states.items() if s['state'] not in OPEN_STATES)
+            settled = {each: state for each, state in states.items() if state['state'] not in OPEN_STATES}
+            positions.update((each, _position_of(state, asked[-1])) for each, state in settled.items())
             if late := next((each for each in pending if each not in positions), None):
                 if time.monotonic() >= deadline:
                     why = f'is not final after {timeout:g} s: it is {states[late]["state"]}'
-                    raise WaitTimeoutError(f'message {late} {why}', code='timeout')
+                    raise WaitTimeoutError(f'message {late} {why}', code='timeout', node=asked[-1].url)
                 await asyncio.sleep(min(polled_at + POLL_SECONDS, deadline) - time.monotonic())
         return [positions[each] for each in ids]
 
 
-def _position_of(state: dict[str, Any]) -> Position:
+def _position_of(state: dict[str, Any], node: Node) -> Position:
     if state['state'] != 'final':
         reason = f': {state["reason"]}' if 'reason' in state else ''
-        raise NotSequencedError(printable(f'message {state["id"]} is {state["state"]}{reason}'), code=state['state'])
+        why = printable(f'message {state["id"]} is {state["state"]}{reason}')
+        raise NotSequencedError(why, code=state['state'], node=node.url)
     return Position(state['height'], state['index'], state['id'])

@@ -20,6 +20,8 @@ OPEN_STATES = ('pending', 'unknown')
 
 # While one lookup is open, the next waits this long for company.
 _GATHER_SECONDS = 0.005
+# With this many open, further lookups are held only briefly, so that waits leave connections to other calls.
+_MAX_LONG_LOOKUPS = 16
 
 
 async def states_of(failover: Failover, node: Node, ids: Sequence[str], until: float = 0) -> States:
@@ -55,10 +57,10 @@ class Lookups:
         found: States = {}
         while True:
             asked_at = time.monotonic()
-            states, is_shared = await self._join(node, ids, until)
+            states, is_brief = await self._join(node, ids, until)
             found.update((each, states[each]) for each in ids)
             ids = [each for each in ids if found[each]['state'] in OPEN_STATES]
-            if not (ids and is_shared and time.monotonic() < until):
+            if not (ids and is_brief and time.monotonic() < until):
                 return found
             await asyncio.sleep(min(asked_at + POLL_SECONDS, until) - time.monotonic())
 
@@ -66,7 +68,9 @@ class Lookups:
         key = node, until > time.monotonic()
         lookup = self._gathering.setdefault(key, _Lookup(until))
         # A node waits for all messages of a request, so one that is stuck must not hold up other calls for long.
-        lookup.until = min(lookup.until, until, time.monotonic() + POLL_SECONDS) if lookup.callers else until
+        is_crowded = self._open_count >= _MAX_LONG_LOOKUPS
+        if lookup.callers or is_crowded:
+            lookup.until = min(lookup.until, until, time.monotonic() + POLL_SECONDS)
         lookup.callers += 1
         lookup.ids.update(dict.fromkeys(ids))
 
@@ -82,7 +86,7 @@ class Lookups:
             finally:
                 self._open_count -= 1
 
-        return await self._sharing.join(lookup, ask), lookup.callers > 1
+        return await self._sharing.join(lookup, ask), is_crowded or lookup.callers > 1
 
 
 def _id_of_state(state: object) -> object:

@@ -1,6 +1,7 @@
 """The messages of one call of `send`, `send_many` or `send_group`, on their way from the caller to a node."""
 
 import asyncio
+import math
 import time
 from collections.abc import Callable
 from contextlib import suppress
@@ -81,9 +82,9 @@ class Submission:
 class Stream(Submission):
     """A submission whose messages come from a source, one by one."""
 
-    def __init__(self, timeout: float, quota_timeout: float, on_first: Callable[['Stream'], object]) -> None:
+    def __init__(self, timeout: float, quota_timeout: float | None, on_first: Callable[['Stream'], object]) -> None:
         super().__init__([], timeout)
-        self.quota_timeout, self._on_first = quota_timeout, on_first
+        self.quota_timeout, self._on_first = math.inf if quota_timeout is None else quota_timeout, on_first
         self.count = 0
         self.awaited_count = 0
         """The source pauses until this many are sent, so it is at most two requests ahead."""

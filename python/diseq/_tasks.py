@@ -23,7 +23,8 @@ def require_timeout(timeout: float) -> float:
 class Calls:
     """The running calls of one event loop, except submissions, which the outbox has."""
 
-    def __init__(self) -> None:
+    def __init__(self, url_awaited_by: Callable[[asyncio.Task[Any]], str]) -> None:
+        self._url_awaited_by = url_awaited_by
         self._tasks: set[asyncio.Task[Any]] = set()
 
     async def run(self, work: Work[T], timeout: float = math.inf, *, grace: float = 0) -> T:
@@ -33,7 +34,7 @@ class Calls:
         try:
             await asyncio.wait([task], timeout=None if timeout == math.inf else timeout + grace)
             if not task.done():
-                raise timed_out(timeout)
+                raise timed_out(timeout, self._url_awaited_by(task))
             if task.cancelled():
                 raise aborted()
             return task.result()

@@ -22,6 +22,7 @@ OUTCOMES = {
     diseq.UnavailableError: 'unavailable',
     diseq.DeniedError: 'denied',
     diseq.RefusedError: 'refused',
+    ValueError: 'invalid',
 }
 output = threading.Lock()
 
@@ -36,17 +37,35 @@ class Warnings(logging.Handler):
         write({'warning': record.getMessage()})
 
 
+class Read:
+    """The result of the method `read`."""
+
+    def __init__(self, call: Call) -> None:
+        self.stops_at = call.get('stopsAt')
+        self.fields: dict[str, Any] = {'messages': [], 'lags': [], 'cursor': None}
+
+    def add(self, item: diseq.Item) -> bool:
+        """Returns whether to stop."""
+        self.fields['cursor'] = item.cursor
+        if isinstance(item, diseq.Entry):
+            self.fields['messages'].append(item.text)
+        if not isinstance(item, diseq.Progress):
+            return False
+        self.fields['lags'].append(item.lag)
+        return self.stops_at in ('progress', f'lag {item.lag}')
+
+
 def begin(client: Any, call: Call) -> Any:
-    messages = [
-        diseq.Message(each['text'].encode(), expires_at=each.get('expiresAt')) for each in call.get('messages', [])
-    ]
+    messages = [diseq.Message(each['text'], expires_at=each.get('expiresAt')) for each in call.get('messages', [])]
     timeout = call.get('timeoutMs', math.inf) / 1_000
+    options = {{'from': 'first', 'to': 'last'}.get(name, name): each for name, each in call.get('options', {}).items()}
     return {
         'send': lambda: client.send(messages[0], timeout=timeout),
         'sendMany': lambda: client.send_many(messages, quota_timeout=0, timeout=timeout),
         'sendGroup': lambda: client.send_group(messages, timeout=timeout),
         'wait': lambda: client.wait(call['name'], timeout=timeout),
         'consume': lambda: client.consume(call['name']),
+        'read': lambda: client.consume(**options),
     }[call['method']]()
 
 
@@ -55,6 +74,8 @@ def finish(call: Call, result: object) -> None:
         outcome = next((name for kind, name in OUTCOMES.items() if isinstance(result, kind)), None)
         details = {'error': repr(result), 'mayBecomeFinal': getattr(result, 'may_become_final', None)}
         write({'id': call['id'], 'outcome': outcome or getattr(result, 'code', 'crash'), **details})
+    elif isinstance(result, Read):
+        write({'id': call['id'], 'outcome': 'ok', **result.fields})
     else:
         all_sent = result if isinstance(result, list) else [result]
         is_duplicate = any(isinstance(each, diseq.Sent) and each.is_duplicate for each in all_sent)
@@ -67,7 +88,10 @@ def in_thread(client: diseq.Client, call: Call) -> Callable[[], object]:
 
     def run() -> None:
         try:
-            result = list(begin(client, call)) if call['method'] == 'consume' else begin(client, call)
+            result = begin(client, call)
+            if call['method'] in ('consume', 'read'):
+                items, result = result, Read(call)
+                any(map(result.add, items))
         except BaseException as error:
             result = error
         has_ended.set()
@@ -83,7 +107,13 @@ def in_task(client: diseq.AsyncClient, call: Call) -> Callable[[], object]:
     async def run() -> None:
         try:
             started = begin(client, call)
-            result = [each async for each in started] if call['method'] == 'consume' else await started
+            if call['method'] in ('consume', 'read'):
+                result = Read(call)
+                async for item in started:
+                    if result.add(item):
+                        break
+            else:
+                result = await started
         except BaseException as error:
             result = error
         finish(call, result)

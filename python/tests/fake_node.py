@@ -24,7 +24,7 @@ def wait_for(condition: Callable[[], object]) -> None:
 
 
 class FakeNode(ThreadingHTTPServer):
-    request_queue_size = 128
+    request_queue_size = 512
 
     def __init__(self, test: unittest.TestCase) -> None:
         super().__init__(('127.0.0.1', 0), _Handler)
@@ -33,7 +33,7 @@ class FakeNode(ThreadingHTTPServer):
         self.lookups: list[tuple[list[str], int]] = []
         """The ids and `waitMs` of each."""
         self.final: set[str] = set()
-        self.held_count = 0
+        self.held_count = self.connection_count = 0
         self.quota_bytes = math.inf
         """A write with more data is refused, and its client is told to return after `retry_after` seconds."""
         self.retry_after, self.refused_count = 3_600, 0
@@ -56,8 +56,10 @@ class _Handler(BaseHTTPRequestHandler):
     disable_nagle_algorithm = True
 
     def handle(self) -> None:
+        self.server.connection_count += 1
         with suppress(ConnectionError):
             super().handle()
+        self.server.connection_count -= 1
 
     def log_message(self, *_: object) -> None:
         pass
@@ -65,6 +67,9 @@ class _Handler(BaseHTTPRequestHandler):
     def do_GET(self) -> None:
         if self.path == '/v1/status':
             return self.respond(200, {'finalHeight': 0})
+        if self.path == '/v1/slow':
+            self.hold(self.server.is_open)
+            return self.respond(200, {})
         if 'waitMs' in self.path:
             self.hold(self.server.has_stopped)
         return self.respond(404, {'type': 'urn:diseq:problem:not-found'})

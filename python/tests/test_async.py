@@ -1,8 +1,10 @@
 """Tasks, sources, cancellation and `close`, in asyncio."""
 
 import asyncio
+import gc
 import itertools
 import unittest
+import warnings
 from collections.abc import AsyncIterator, Callable, Iterator
 
 from fake_node import PATIENCE_SECONDS, FakeNode, wait_for
@@ -10,6 +12,7 @@ from test_offline import VECTORS
 
 import diseq
 from diseq import AsyncClient, Message, Trust
+from diseq._connections import MAX_CONNECTIONS
 
 A, B = Message(b'a'), Message(b'b')
 MANY = [Message(b'%d' % number) for number in range(256)]
@@ -98,6 +101,73 @@ class Async(unittest.IsolatedAsyncioTestCase):
         self.node.is_open.set()
         await client.send(B)
 
+    async def test_a_failed_import_releases_its_source_and_leaves_it_open_for_the_caller(self) -> None:
+        closed: list[str] = []
+
+        def source() -> Iterator[Message]:
+            try:
+                yield from itertools.repeat(Message(bytes(300_000)))
+            finally:
+                closed.append('sync')
+
+        async def async_source() -> AsyncIterator[Message]:
+            try:
+                while True:
+                    yield Message(bytes(300_000))
+            finally:
+                closed.append('async')
+
+        self.node.quota_bytes = 0
+        gc.disable()
+        self.addCleanup(gc.enable)
+        kept, blocking, errors = source(), diseq.Client(self.node.url), []
+        for call in [
+            lambda: asyncio.to_thread(lambda: blocking.send_many(source(), quota_timeout=0)),
+            lambda: self.client.send_many(source(), quota_timeout=0),
+            lambda: self.client.send_many(async_source(), quota_timeout=0),
+            lambda: self.client.send_many(kept, quota_timeout=0),
+        ]:
+            try:
+                await call()
+            except diseq.BusyError as error:
+                errors.append(error)
+        await until(lambda: len(closed) >= 3)
+        self.assertEqual((closed, len(errors), len(next(kept).data)), (['sync', 'sync', 'async'], 4, 300_000))
+
+    async def test_a_consumer_that_starts_after_close_reads(self) -> None:
+        items = self.client.consume('log')
+        await self.client.close()
+        self.assertEqual((await anext(items)).lag, 0)
+        await self.client.close()
+        self.assertEqual([each async for each in items], [])
+
+    async def test_calls_queue_for_connections_and_a_send_passes_them(self) -> None:
+        self.node.is_open.clear()
+        calls = asyncio.gather(*(self.client.get('/v1/slow') for _ in range(MAX_CONNECTIONS + 50)))
+        await until(lambda: self.node.held_count >= MAX_CONNECTIONS)
+        send = asyncio.create_task(self.client.send(A))
+        await until(lambda: self.node.stored)
+        self.assertLessEqual(self.node.held_count, MAX_CONNECTIONS + 1)
+        self.node.is_open.set()
+        await asyncio.gather(calls, send)
+
+    async def test_calls_in_the_queue_do_not_wait_out_each_others_timeouts(self) -> None:
+        self.node.is_open.clear()
+        async with AsyncClient(self.node.url, timeout=1, busy_timeout=0) as client:
+            calls = [client.get('/v1/slow') for _ in range(3 * MAX_CONNECTIONS)]
+            errors = await asyncio.gather(*calls, return_exceptions=True)
+        self.assertEqual({each.code for each in errors}, {'unreachable'})
+        self.assertLessEqual(self.node.held_count, 2 * MAX_CONNECTIONS)
+
+    async def test_only_the_first_waits_hold_a_connection_for_long(self) -> None:
+        waits = []
+        for message in MANY[:20]:
+            waits.append(asyncio.create_task(self.client.wait(message)))
+            await until(lambda wanted=message.id: any(wanted in ids for ids, _ in self.node.lookups))
+        self.assertEqual([wait_ms > 250 for _, wait_ms in self.node.lookups[:17]], [True] * 16 + [False])
+        for each in waits:
+            each.cancel()
+
     async def test_cancellation_ends_a_wait_for_the_source(self) -> None:
         task = asyncio.create_task(self.client.send_many(stalling()))
         await until(lambda: self.node.final)
@@ -136,3 +206,18 @@ class Loops(unittest.TestCase):
         for message in A, B:
             asyncio.run(client.send(message))
         self.assertEqual(node.stored, [b'a', b'b'])
+
+    def test_loops_that_are_closed_by_hand_leave_no_connections(self) -> None:
+        node = FakeNode(self)
+        client = AsyncClient(node.url)
+        with self.assertNoLogs('asyncio', 'ERROR'), warnings.catch_warnings():
+            # asyncio misses the close of its transports.
+            warnings.simplefilter('ignore', ResourceWarning)
+            for message in MANY[:5]:
+                loop = asyncio.new_event_loop()
+                loop.run_until_complete(client.send(message))
+                loop.close()
+            wait_for(lambda: node.connection_count == 1)
+            asyncio.run(client.close())
+            wait_for(lambda: node.connection_count == 0)
+            gc.collect()

@@ -1,5 +1,6 @@
 """Responses that a proxy, another service or a faulty node may give."""
 
+import itertools
 import json
 import math
 import os
@@ -8,6 +9,7 @@ import tempfile
 import threading
 import unittest
 from collections.abc import Callable, Iterator
+from contextlib import suppress
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 from unittest import mock
@@ -38,6 +40,10 @@ class Http(unittest.TestCase):
                     self.send_header(name, value)
                 self.end_headers()
                 self.wfile.write(body if isinstance(body, bytes) else json.dumps(body).encode())
+
+            def handle(self) -> None:
+                with suppress(ConnectionError):
+                    super().handle()
 
             def log_message(self, *_: object) -> None:
                 pass
@@ -129,9 +135,58 @@ class Http(unittest.TestCase):
         with self.assertRaisesRegex(diseq.NotSequencedError, 'is expired'):
             Client(url).wait(MESSAGE.id.upper())
 
+    def test_a_deadline_names_the_frozen_node(self) -> None:
+        thawed = threading.Event()
+        url = self.serve(lambda _: (thawed.wait(), (200, {}, {}))[1])
+        self.addCleanup(thawed.set)
+        client = Client(url)
+        calls = [
+            (client.wait, MESSAGE, 'unreachable'),
+            (client.send, MESSAGE, 'timeout'),
+            (client.get, '/v1/status', 'timeout'),
+        ]
+        for call, argument, code in calls:
+            with self.assertRaises(diseq.DeadlineError) as caught:
+                call(argument, timeout=0.1)
+            self.assertEqual((caught.exception.node, caught.exception.code), (url, code))
+
+    def test_a_call_that_retries_for_long_warns_once(self) -> None:
+        responses = iter([503] * 6 + [200])
+        url = self.serve(lambda _: (next(responses), {'retry-after': '0'}, {}))
+        with mock.patch('diseq._failover._QUIET_SECONDS', 0.6), self.assertLogs('diseq', 'WARNING') as logs:
+            Client(url).get('/v1/status')
+        self.assertEqual(logs.output, [f'WARNING:diseq:{url} responded: HTTP 503; still retrying'])
+
+    def test_the_headers_of_a_response_are_limited(self) -> None:
+        url = self.serve(lambda _: (200, {f'x-{number}': 'a' for number in range(1_000)}, {}))
+        self.assertRaises(diseq.UnavailableError, Client(url).get, '/v1/status')
+
+    def test_an_unknown_route_is_recognized_by_its_field_or_its_words(self) -> None:
+        for fields in {'reasonCode': 'no-such-route'}, {'detail': 'There is no such route'}:
+            url = self.serve(lambda _, fields=fields: (404, {}, {'type': 'urn:diseq:problem:not-found', **fields}))
+            self.assertRaisesRegex(diseq.UnavailableError, 'has no route', Client(url).get, '/v1/status')
+            items = Client(url, trust=Trust(VECTORS['genesis'])).consume(namespaces=['a*'])
+            with self.assertLogs('diseq'), self.assertRaisesRegex(diseq.RefusedError, 'too old'):
+                next(items)
+
+    def test_calls_find_their_chain_behind_a_balancer(self) -> None:
+        trust = Trust(VECTORS['genesis'])
+        own = {'diseq-node': 'a', 'diseq-genesis-hash': trust.genesis_hash}
+        turns = itertools.cycle([{'diseq-node': 'b', 'diseq-genesis-hash': '00'}] * 2 + [own])
+        state = {'id': MESSAGE.id, 'state': 'final', 'height': 1, 'index': 0}
+        found = {'finalHeight': 0, 'ids': [MESSAGE.id], 'messages': [state]}
+        absent = {'type': 'urn:diseq:problem:not-found'}
+        url = self.serve(
+            lambda each: (404, next(turns), absent) if 'proofs' in each.path else (200, next(turns), found)
+        )
+        client = Client(url, trust=trust)
+        self.assertEqual((client.wait(client.send(MESSAGE)).height, client.expiry()), (1, 4_096))
+        self.assertEqual([each.lag for each in client.consume('log', first='latest', last='latest')], [0])
+        self.assertEqual([each['lag'] for each in itertools.islice(follow(url, math.inf), 1)], [0])
+
     def test_only_an_import_outlasts_a_quota_beyond_the_busy_timeout(self) -> None:
         over_quota = 429, {'retry-after': '1'}, {'type': 'urn:diseq:problem:over-quota'}
-        writes = iter([over_quota, over_quota, over_quota, (202, {}, {'ids': [MESSAGE.id]})])
+        writes = iter([over_quota, over_quota, *[over_quota, (202, {}, {'ids': [MESSAGE.id]})] * 2])
         url = self.serve(lambda request: next(writes) if request.command == 'POST' else (200, {}, {}))
         client = Client(url, busy_timeout=0)
         with self.assertRaises(diseq.BusyError) as caught:
@@ -139,6 +194,7 @@ class Http(unittest.TestCase):
         self.assertEqual((caught.exception.code, caught.exception.retry_after), ('over-quota', 1))
         self.assertRaises(diseq.BusyError, client.send_many, [MESSAGE], quota_timeout=0.5)
         self.assertEqual(client.send_many([MESSAGE]), [diseq.Sent(MESSAGE.id)])
+        self.assertEqual(Client(url, busy_timeout=0).send_many([MESSAGE], quota_timeout=None), [diseq.Sent(MESSAGE.id)])
 
     def test_a_rotation_works_whether_the_file_or_the_node_is_first(self) -> None:
         folder = tempfile.TemporaryDirectory()

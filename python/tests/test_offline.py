@@ -6,7 +6,8 @@ import json
 import pickle
 import tempfile
 import unittest
-from datetime import datetime
+from dataclasses import replace
+from datetime import date, datetime
 from pathlib import Path
 
 from cryptography.hazmat.primitives.asymmetric import ec
@@ -17,6 +18,9 @@ import diseq
 from diseq import Client, Message, Sender, Trust
 from diseq._items import item_of
 from diseq._messages import MAX_REQUEST_BYTES, encode, in_requests, to_json
+from diseq._verifier.consumer import time_of
+from diseq._verifier.follow_command import time_option
+from diseq._verifier.tokens import read_tokens
 
 VECTORS = json.loads((Path(__file__).parents[2] / 'test/vectors/signed-messages.json').read_bytes())
 SEED = bytes([7] * 32)
@@ -87,6 +91,22 @@ class Offline(unittest.TestCase):
         buffer[0] = 0
         self.assertEqual(message, Message(b'a'))
 
+    def test_text_is_utf_8_in_both_directions(self) -> None:
+        text = '\ufeffgrüße 😀\r\n'
+        message = Message(text, 'log')
+        self.assertEqual((message, message.id), (same := Message(text.encode(), 'log'), same.id))
+        self.assertEqual(replace(message, data='a').data, b'a')
+        fields = {'number': 1, 'height': 2, 'index': 0, 'time': 3, 'id': '', 'namespace': 'log', 'timestamp': 0}
+        item = {'kind': 'message', **fields, 'cursor': {}, 'data': b'a\xff'}
+        self.assertEqual([item_of(item).text, item_of({**item, 'content': message.data}).text], ['a\ufffd', text])
+
+    def test_a_date_starts_at_midnight_in_utc(self) -> None:
+        self.assertEqual([time_of(date(2030, 1, 31)), time_option(' 2030-01-31')], [1_896_048_000_000] * 2)
+
+    def test_a_token_may_be_written_as_a_variable(self) -> None:
+        for line in 'DISEQ_TOKEN=a=', 'export DISEQ_TOKEN="a="\r', " DISEQ_TOKEN='a=' # Acme":
+            self.assertEqual(read_tokens(line), {None: 'a='})
+
     def test_requests_stay_within_both_limits(self) -> None:
         self.assertEqual([len(each) for each in in_requests([Message(b'')] * 10_001)], [10_000, 1])
         for namespace in ['"' * 64, '\0' * 64, 'é' * 32, '😀' * 16]:
@@ -98,7 +118,8 @@ class Offline(unittest.TestCase):
         trust = Trust(VECTORS['genesis'])
         client = Client(URLS, trust=trust)
         cases = {
-            r'data: expected bytes, got str; text needs \.encode': lambda: Message('a'),
+            'data: expected str or bytes, got int': lambda: Message(1),
+            'data: the text has a lone surrogate at index 1': lambda: Message('a\ud800'),
             'namespace: expected 1 to 64 bytes of UTF-8, got 0': lambda: Message(b'', ''),
             'namespace: expected 1 to 64 bytes of UTF-8, got 66': lambda: Message(b'', 'é' * 33),
             'timestamp: expected an integer from 0 to 2': lambda: Message(b'', timestamp=2**32),
@@ -116,13 +137,14 @@ class Offline(unittest.TestCase):
             'a file: it contains no token': lambda: Client(URLS, token_file=self.file(b'# none\n')),
             'line 2: expected a URL': lambda: Client(URLS, token_file=self.file(b'\nsecret http://a')),
             'a second token for the same node': lambda: Client(URLS[0], token_file=self.file(b'secret\nsecret2')),
+            'a file: line 1: expected a token, not': lambda: Client(URLS, token_file=self.file(b'DISEQ_NODE=secret')),
             'pass only one of': lambda: Client(URLS[0], token='secret', token_file='a'),
             'trust: expected diseq.Trust': lambda: Client(URLS, trust='genesis.json'),
             'consume needs the genesis file': lambda: Client(URLS).consume('a'),
             "cursor: expected an item's cursor, got str": lambda: client.consume('a', cursor='{}'),
             'first and last: expected block heights': lambda: client.consume('a', last='last'),
             'since: expected a time with a time zone': lambda: client.consume('a', since=datetime(2030, 1, 31)),
-            'or milliseconds since the Unix epoch': lambda: client.consume('a', since=1_896_091_200),
+            'Unix epoch; this looks like seconds': lambda: client.consume('a', since=1_896_091_200),
             'expected a diseq.Message, got bytes': lambda: client.send(b'a'),
             'expected a message id of 64 hex digits': lambda: client.wait('ab'),
             'timeout: expected a number': lambda: client.send(Message(b''), timeout=-1),

@@ -84,6 +84,25 @@ class Programs(unittest.TestCase):
         self.program.terminate()
         self.assertEqual(self.finish(), '[0]\n')
 
+    def test_a_consumer_outlives_the_with_block_of_its_own_thread(self) -> None:
+        self.start("""
+            with client:
+                started, other, new = (client.consume('log') for _ in range(3))
+                next(started)
+                thread = threading.Thread(target=lambda: print([each.lag for each in other]))
+                thread.start()
+                input()
+            thread.join()
+            print(next(new).lag)
+            signal.signal(signal.SIGTERM, lambda *_: (print('closing'), client.close()))
+            print(list(started))
+        """)
+        wait_for(lambda: self.node.held_count == 1)
+        print(file=self.program.stdin, flush=True)
+        wait_for(lambda: self.node.held_count == 2)
+        self.program.terminate()
+        self.assertEqual(self.finish(), '[0]\n0\nclosing\n[]\n')
+
     def test_ctrl_c_says_what_an_import_has_sent_and_what_not(self) -> None:
         self.start("""
             try:

@@ -439,7 +439,6 @@ Waiting:
 
 Starting and catching up:
   - title: a periodic job that starts $name gets a cursor in its first run, and misses nothing
-    isPythonPending: true
     client: &reader { nodes: [a], hasGenesis: true }
     each:
       after the latest block: { from: latest, since: 0, to: latest }
@@ -456,7 +455,6 @@ Starting and catching up:
       - { read: *job, yields: [b3, b4] }
 
   - title: a periodic job gets a cursor on a chain without blocks
-    isPythonPending: true
     client: *reader
     steps:
       - { read: { namespaces: [orders/*], from: latest, to: latest }, lags: [0] }
@@ -464,7 +462,6 @@ Starting and catching up:
       - { read: *job, yields: [b1, b2] }
 
   - title: a cursor keeps its start time until it has reached it
-    isPythonPending: true
     client: *reader
     steps:
       - set: { a: { height: 2 } }
@@ -475,7 +472,6 @@ Starting and catching up:
       - { read: *resume, yields: [b6, b7], cursor: { since: null, from: 6, number: 3 } }
 
   - title: a consumer whose first node is stale has caught up only with the other, $name
-    isPythonPending: true
     client: { nodes: [a, b], hasGenesis: true }
     each: { without an end: { to: 99 }, up to the latest block: { to: latest } }
     steps:
@@ -483,7 +479,6 @@ Starting and catching up:
       - { read: { namespaces: [orders/*], to: $value.to }, stopsAt: lag 0, yields: [b1, b2, b3, b4, b5] }
 
   - title: a consumer catches up although another node $name
-    isPythonPending: true
     client: { nodes: [a, b], hasGenesis: true }
     each:
       claims blocks that it cannot prove: { height: 2, status: { finalHeight: 9 } }
@@ -496,7 +491,6 @@ Starting and catching up:
 
 Mistyped options:
   - title: a consumer warns of a pattern with $name
-    isPythonPending: true
     client: *reader
     each:
       a comma: { text: 'stock,orders/*', says: '"stock,orders/*" matches no message so far; a comma does not' }
@@ -510,7 +504,6 @@ Mistyped options:
       - neverWarned: quiet/*
 
   - title: a start time in seconds is refused
-    isPythonPending: true
     client: *reader
     steps:
       - set: { a: { height: 1 } }
