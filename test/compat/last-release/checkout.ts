@@ -1,0 +1,48 @@
+// A checkout of the last release with this checkout's packages in place of its own. Its tests, examples and manual are as
+// released. Its src/ stays for the test harness, which builds chains and fake nodes from it.
+import { execFileSync } from 'node:child_process'
+import { cpSync, globSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { fileURLToPath } from 'node:url'
+import { lastRelease, unpackRelease } from '../../support/programs/earlier-release.ts'
+import { tempDir, type TestScope } from '../../support/scope.ts'
+// Builds dist/.
+import '../../support/command.ts'
+
+const root = fileURLToPath(new URL('../../..', import.meta.url))
+/** The sources of the package's entry points, as tests import them. */
+const publicEntries = /(?<=\.\.\/)src\/(client|ethereum|light|proofs|sealed|testing|tls)\/index\.ts/g
+
+export function lastReleaseWithTodaysPackages(scope: TestScope): string {
+  const folder = tempDir(scope)
+  const archive = join(tempDir(scope), 'release.tar')
+  execFileSync('git', ['archive', '--output', archive, lastRelease], { cwd: root })
+  execFileSync('tar', ['-xf', archive, '-C', folder])
+  symlinkSync(join(unpackRelease(lastRelease), 'node_modules'), join(folder, 'node_modules'))
+  useTodaysJavaScript(folder)
+  useTodaysPython(folder)
+  return folder
+}
+
+function useTodaysJavaScript(folder: string): void {
+  symlinkSync(join(root, 'dist'), join(folder, 'dist'))
+  // Its `exports` resolve the package's own name in examples and guides.
+  cpSync(join(root, 'package.json'), join(folder, 'package.json'))
+  // The release's tests would otherwise rebuild dist/ from its sources.
+  writeFileSync(join(folder, 'scripts/build.mjs'), 'export const isBuilt = () => true, build = () => {}\n')
+  rewrite(folder, 'test/**/*.{ts,mjs}', publicEntries, 'dist/$1/index.js')
+}
+
+function useTodaysPython(folder: string): void {
+  const packageFiles = (base: string) => readdirSync(join(base, 'python')).filter((name) => name !== 'tests')
+  for (const name of packageFiles(folder)) rmSync(join(folder, 'python', name), { recursive: true })
+  for (const name of packageFiles(root).filter((name) => !name.startsWith('.')))
+    cpSync(join(root, 'python', name), join(folder, 'python', name), { recursive: true })
+  // Private modules may go. That must fail only the tests that use them.
+  rewrite(folder, 'python/tests/*.py', /^from diseq\._.*$/gm, 'try: $&\nexcept ImportError: pass')
+}
+
+function rewrite(folder: string, files: string, from: RegExp, to: string): void {
+  for (const path of globSync(files, { cwd: folder }).map((file) => join(folder, file)))
+    writeFileSync(path, readFileSync(path, 'utf8').replace(from, to))
+}

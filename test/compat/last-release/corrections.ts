@@ -1,0 +1,13 @@
+// The tests of the last release that must fail with today's packages, because they expect a result that was wrong. Any other
+// difference breaks released programs: fix it. Empty this list when `lastRelease` changes.
+
+export interface Correction {
+  /** The path of a test file in the release, or `python/tests`. */
+  readonly file: string
+  /** The start of the test's title. */
+  readonly title: string
+  /** What was wrong. The changelog says so too. */
+  readonly because: string
+}
+
+export const corrections: readonly Correction[] = []
