@@ -79,7 +79,7 @@ export class BodyReader {
         try {
           received += chunk.length
           if (received > maxBytes) throw tooLarge(maxBytes)
-          this.#hold(chunk)
+          this.hold(chunk.length)
           body.add(chunk)
         } catch (error) {
           settle(error)
@@ -117,7 +117,7 @@ export class BodyReader {
         if (next.done === true) return
         received += next.value.length
         if (received > maxBytes) throw tooLarge(maxBytes)
-        this.#hold(next.value)
+        this.hold(next.value.length)
         yield next.value
       }
     } finally {
@@ -154,9 +154,10 @@ export class BodyReader {
     this.forget(this.#heldBytes)
   }
 
-  #hold(chunk: Buffer): void {
-    this.#budget.take(chunk.length)
-    this.#heldBytes += chunk.length
+  /** Counts memory against the budget until `forget` or `release`. @throws ApiError if there is no room. */
+  hold(sizeBytes: number): void {
+    this.#budget.take(sizeBytes)
+    this.#heldBytes += sizeBytes
   }
 }
 

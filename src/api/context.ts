@@ -2,15 +2,17 @@
 import type { Readable } from 'node:stream'
 import type { FastifyInstance, FastifyRequest } from 'fastify'
 import { weighJson } from '../codec/index.ts'
+import type { Message } from '../types/index.ts'
 import { type BodyBudget, BodyReader, parseJson } from './body.ts'
 import type { BlockWaits } from './block-waits.ts'
 import { BodyCharge } from './body-charge.ts'
 import { asUtf8 } from './body-text.ts'
 import { charsetOf, jsonType, nameBodyTypes } from './body-type.ts'
+import { costOfJson, type WriteQueue, type WriteTurn } from './budget/write-queue.ts'
 import { askForBody } from './continuing.ts'
-import { ApiError } from './errors.ts'
+import { ApiError, errorOfRefusal } from './errors.ts'
 import type { ApiOptions } from './options.ts'
-import type { ApiPorts } from './ports.ts'
+import type { Accepted, ApiPorts } from './ports.ts'
 import type { RateLimiter } from './rate-limit.ts'
 import type { LiveClients } from './stream/live.ts'
 import type { PendingReaders } from './stream/pending.ts'
@@ -25,6 +27,8 @@ declare module 'fastify' {
   interface FastifyRequest {
     /** Reader of this request's body; null before a body is read. */
     bodyReader: BodyReader | null
+    /** The turn of a write whose body was read whole. It lasts until the messages are submitted or the request fails. */
+    write: { readonly turn: WriteTurn; readonly costBytes: number } | null
     /** The client's address, resolved through trusted proxies, or the key of its token. */
     clientAddress: string
   }
@@ -34,6 +38,7 @@ export interface ApiContext {
   readonly ports: ApiPorts
   readonly options: ApiOptions
   readonly budget: BodyBudget
+  readonly writes: WriteQueue
   readonly waits: Waits
   readonly blockWaits: BlockWaits
   /** Queue of NDJSON uploads waiting for mempool capacity. */
@@ -51,8 +56,6 @@ export interface ApiContext {
 /** A JSON body may have this many parts (arrays, objects and fields) for each message that a request may hold. A
  *  message has five parts, and clients may add fields. */
 const partsOfMessage = 10
-/** Parsing cost of one array, object or field, expressed in bytes. */
-const bytesPerPart = 64
 
 /** Returns the request's body reader, which the server releases after responding. */
 export function createBodyReader(context: ApiContext, request: FastifyRequest): BodyReader {
@@ -70,19 +73,58 @@ export function createBodyCharge({ limiter, options }: ApiContext, request: Fast
 
 /** Reads the whole body as UTF-8, within the body size limit. Its size is charged to the client's rate limit up front
  *  if there is a Content-Length, and otherwise before parsing. */
-export async function readWholeBody(
+async function readWholeBody(
   context: ApiContext,
   request: FastifyRequest,
   payload: Readable,
-  charge = createBodyCharge(context, request),
+  charge: BodyCharge,
 ): Promise<Buffer> {
   const announcedBytes = Number(request.headers['content-length'])
   const reader = createBodyReader(context, request)
   const { maxBodyBytes } = context.options
-  if (announcedBytes <= maxBodyBytes) charge.begin(announcedBytes)
+  if (announcedBytes <= maxBodyBytes) {
+    charge.begin(announcedBytes)
+    requirePoolRoom(context, request, announcedBytes)
+  }
   const body = await reader.read(payload, announcedBytes, maxBodyBytes, () => askForBody(request.raw))
   if (Number.isNaN(announcedBytes)) charge.begin(body.length)
   return asUtf8(body, charsetOf(request.headers['content-type']))
+}
+
+function isWrite(request: FastifyRequest): boolean {
+  return request.routeOptions.config.shows === 'write'
+}
+
+function requirePoolRoom({ writes }: ApiContext, request: FastifyRequest, costBytes: number): void {
+  const refusal = writes.knownRefusal(costBytes, request.clientAddress)
+  if (refusal !== undefined && isWrite(request)) throw errorOfRefusal(refusal)
+}
+
+/** Resolves when a body may be parsed; undefined if it may be parsed at once. */
+function turnToParse(
+  context: ApiContext,
+  request: FastifyRequest,
+  costBytes: number,
+): Promise<void> | undefined {
+  requirePoolRoom(context, request, costBytes)
+  const turn = context.writes.take(costBytes, request.raw.socket)
+  if (isWrite(request)) request.write = { turn, costBytes }
+  const start = (): void => (isWrite(request) ? requirePoolRoom(context, request, costBytes) : turn.end())
+  if (turn.due !== undefined) return turn.due.then(start)
+  start()
+  return undefined
+}
+
+/** Reads the whole body for a route that parses it itself. */
+export async function readRawBody(
+  context: ApiContext,
+  request: FastifyRequest,
+  payload: Readable,
+): Promise<Buffer> {
+  const body = await readWholeBody(context, request, payload, createBodyCharge(context, request))
+  const due = turnToParse(context, request, body.length)
+  if (due !== undefined) await due
+  return body
 }
 
 /** Lets the routes of a scope accept JSON bodies. */
@@ -92,10 +134,30 @@ export function readJsonBodies(scope: FastifyInstance, context: ApiContext): voi
     const charge = createBodyCharge(context, request)
     const body = await readWholeBody(context, request, payload, charge)
     const { parts, excess } = weighJson(body, partsOfMessage * context.options.maxMessagesPerRequest)
-    // Many small values cost as much to parse as a large body. The body's actual bytes are already charged.
-    charge.add(Math.max(0, parts * bytesPerPart - body.length))
+    const costBytes = costOfJson(body.length, parts)
+    // The body's actual bytes are already charged.
+    charge.add(costBytes - body.length)
     if (excess !== undefined)
       throw new ApiError('invalid-body', `The body is too large to process: ${excess}.`)
+    // Any allowed body fits in the budget on its own.
+    const heldBytes = Math.min(costBytes, context.options.maxBodyBytesInFlight)
+    request.bodyReader?.hold(Math.max(0, heldBytes - body.length))
+    const due = turnToParse(context, request, costBytes)
+    if (due !== undefined) await due
     return parseJson(body, 'The body')
   })
+}
+
+/** Submits the messages of a body that was read whole, and ends its turn. @throws ApiError if they are refused. */
+export async function submitBody(
+  { ports, writes }: ApiContext,
+  { clientAddress: address, caller, write }: FastifyRequest,
+  messages: readonly Message[],
+  isGroup = false,
+): Promise<Accepted> {
+  const submission = await ports.submitMessages(messages, { address, caller, isGroup })
+  writes.note(write?.costBytes ?? 0, address, submission)
+  write?.turn.end()
+  if (submission.kind === 'refused') throw errorOfRefusal(submission)
+  return submission
 }

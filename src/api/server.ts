@@ -13,6 +13,7 @@ import { rateLimited } from './body-charge.ts'
 import { linesType } from './body-type.ts'
 import { ReadBudget } from './budget/read-budget.ts'
 import { budgetReplies, shareBudget } from './budget/requests.ts'
+import { WriteQueue } from './budget/write-queue.ts'
 import { ClientAddresses, isLoopback } from './client-address.ts'
 import { CompactRequest } from './compact-request.ts'
 import type { ApiContext } from './context.ts'
@@ -123,6 +124,7 @@ export function createServer(ports: ApiPorts, overrides: Partial<ApiOptions> = {
     ports,
     options,
     budget: new BodyBudget(options.maxBodyBytesInFlight),
+    writes: new WriteQueue(options.now),
     waits: new Waits(options.maxWaiting),
     blockWaits: new BlockWaits(ports, maxHeld, options.rateLimit || defaultRateLimit),
     roomLine: new WaitingLine(),
@@ -151,12 +153,19 @@ export function createServer(ports: ApiPorts, overrides: Partial<ApiOptions> = {
   })
   withholdChain(app, ports)
   enforceRights(app, accounts)
-  app.setErrorHandler<FastifyError>((error, request, reply) =>
-    replyWithError(deniedOr(error, request), request, reply),
-  )
+  app.setErrorHandler<FastifyError>((error, request, reply) => {
+    request.write?.turn.end()
+    return replyWithError(deniedOr(error, request), request, reply)
+  })
   app.setNotFoundHandler((request, reply) => replyNotFound(paths, request, reply))
-  app.addHook('onResponse', (request, reply, done) => {
+  // Not in `onResponse`, which never runs for a client that has disconnected.
+  app.addHook('onSend', (request, _reply, payload, done) => {
     request.bodyReader?.release()
+    // A client that is slow to read the response would keep it in memory.
+    request.body = undefined
+    done(null, payload)
+  })
+  app.addHook('onResponse', (request, reply, done) => {
     dropRestOfBody(request.raw, options.requestTimeoutMs)
     const { method } = request
     const seconds = reply.elapsedTime / 1000
@@ -245,6 +254,7 @@ function fastifyOf(options: ApiOptions): FastifyInstance {
   // Each scope declares the bodies that it reads. Elsewhere bodies are ignored.
   app.removeAllContentTypeParsers()
   app.decorateRequest('bodyReader', null)
+  app.decorateRequest('write', null)
   app.decorateRequest('clientAddress', '')
   answerExpectations(app.server)
   // NDJSON lines are validated one by one as they arrive.

@@ -10,6 +10,7 @@ import type { Message, MessageId } from '../types/index.ts'
 import { linesOf, parseJson } from './body.ts'
 import type { BodyCharge } from './body-charge.ts'
 import { firstLine } from './body-text.ts'
+import { costOfMessages, messageCostBytes } from './budget/write-queue.ts'
 import { type ApiContext, createBodyCharge, createBodyReader } from './context.ts'
 import { askForBody } from './continuing.ts'
 import { ApiError, errorOfRefusal, sentenceOfValidation } from './errors.ts'
@@ -25,6 +26,10 @@ const maxGroupAgeMs = 1_000
 const lineOverheadBytes = 1024
 /** Maximum JSON arrays, objects and fields per line. A message has five. */
 const maxLineParts = 1_000
+/** Lines that are parsed in one turn. */
+const linesPerTurn = 50
+/** Memory of an id, which is kept for the response. */
+const idBytes = 64
 /** Retry interval while the pool is full. */
 const retryMs = 100
 
@@ -89,7 +94,7 @@ class MessageStream {
   }
 
   async #takeLines(payload: Readable, reader: ReturnType<typeof createBodyReader>): Promise<void> {
-    const { options, ports } = this.#context
+    const { options, ports, writes } = this.#context
     const maxLineBytes = Math.ceil(ports.limits().maxMessageBytes / 3) * 4 + lineOverheadBytes
     for await (const line of linesOf(reader.chunks(payload, options.maxStreamedBytes), maxLineBytes)) {
       reader.lineCame()
@@ -99,12 +104,15 @@ class MessageStream {
       }
       if (this.#group.length === 0) this.#groupSinceMs = options.now()
       this.#charge.add(line.length)
+      reader.hold(Math.max(0, messageCostBytes - line.length))
+      if ((index + 1) % linesPerTurn === 0) await writes.pass(linesPerTurn * messageCostBytes)
       this.#group.push(messageOfLine(line, index))
       this.#groupBytes += line.length
       const isYoung = options.now() - this.#groupSinceMs < maxGroupAgeMs
       if (this.#group.length < maxGroupMessages && this.#groupBytes < maxGroupBytes && isYoung) continue
       await this.#submitGroup()
       reader.release()
+      reader.hold(this.ids.length * idBytes)
     }
   }
 
@@ -166,7 +174,10 @@ class MessageStream {
   }
 
   #offer(group: readonly Message[]): Promise<Submission> {
-    return this.#context.ports.submitMessages(group, this.#client)
+    const { ports, writes } = this.#context
+    return writes.submit(costOfMessages(group), this.#client.address, () =>
+      ports.submitMessages(group, this.#client),
+    )
   }
 }
 

@@ -1,7 +1,6 @@
 // JSON-RPC 2.0: parses requests, dispatches them and serializes the responses.
 import { ReadRefused } from '../api/budget/read-budget.ts'
 import { jsonPieces } from '../api/pieces.ts'
-import { weighJson } from '../codec/index.ts'
 import { CallBudget, type Reads } from './call-budget.ts'
 import type { Call, CallHandler } from './calls.ts'
 import { nodeFailed, overSizeLimit, rpcCodes, RpcError, tooManyRequests, wrongParams } from './errors.ts'
@@ -21,9 +20,6 @@ const parameterNames: Readonly<Record<string, readonly string[]>> = {
   'header.WaitForHeight': ['height'],
 }
 
-/** Maximum JSON arrays, objects and fields in a call or batch; enough for ten thousand blobs. */
-const maxParts = 100_000
-
 /** Called for internal errors. */
 export type OnFailure = (error: unknown, method: string) => void
 
@@ -41,13 +37,10 @@ const maxBatchedRequests = 100
 /** Id in the response to a request that could not be read. */
 export const noId = 'null'
 
-/** Parses a request or batch, or returns the error response if it is too complex. @throws RpcError if it is not
- *  JSON. */
-export function parseRequests(bytes: Buffer): { readonly value: unknown } | { readonly response: string } {
-  const { excess } = weighJson(bytes, maxParts)
-  if (excess !== undefined) return { response: overSizeText(bytes, excess) }
+/** Parses a request or batch. @throws RpcError if it is not JSON. */
+export function parseRequests(bytes: Buffer): unknown {
   try {
-    return { value: JSON.parse(bytes.toString(), withAllDigits) }
+    return JSON.parse(bytes.toString(), withAllDigits)
   } catch {
     throw new RpcError('the request is not JSON', rpcCodes.parse)
   }

@@ -14,7 +14,8 @@ import type { Reads } from './call-budget.ts'
 import type { CallHandler } from './calls.ts'
 import { noSampling, overSizeLimit, RpcError, rpcCodes, tooManyRequests } from './errors.ts'
 import { LargeRequest } from './large-request.ts'
-import { errorText, noId, type OnFailure, parseRequests, respondToAll } from './rpc.ts'
+import { RequestBudget, smallBodyBytes } from './request-budget.ts'
+import { errorText, noId, type OnFailure, respondToAll } from './rpc.ts'
 import { ClientSocket } from './socket.ts'
 import { Turns } from './turns.ts'
 import { UnfinishedMessages } from './unfinished-messages.ts'
@@ -55,10 +56,8 @@ const pingIntervalMs = 30_000
 const frameFactor = 4
 const requestTimeoutMs = 60_000
 const closeGraceMs = 2_000
-/** Memory budget for request bodies, and another for WebSocket messages, each as a multiple of the largest one. */
+/** Memory budget for requests, and another for unfinished WebSocket messages, each as a multiple of the largest one. */
 const maxBodiesInFlight = 8
-/** Smaller bodies are exempt from the budget, so uploads cannot make reads fail. `maxConnections` bounds them. */
-const smallBodyBytes = 8_192
 
 const greeting = `This is the blob API of a DISEQ node. Point a rollup that expects a Celestia node at this address: it accepts JSON-RPC (blob.* and header.*) over POST or WebSocket.\n${noSampling}.\n`
 
@@ -70,7 +69,7 @@ export class BlobServer {
   readonly #server: Server
   readonly #sockets: WebSocketServer
   readonly #closing = new AbortController()
-  #bodyBytes = 0
+  readonly #requests: RequestBudget
   #pings: NodeJS.Timeout | undefined
 
   constructor(methods: CallHandler, options: BlobServerOptions) {
@@ -78,6 +77,7 @@ export class BlobServer {
     this.#methods = methods
     this.#accounts = options.accounts ?? new Accounts()
     this.#budget = options.readBudget ?? new ReadBudget()
+    this.#requests = new RequestBudget(maxBodiesInFlight * options.maxBodyBytes)
     this.#server = createServer(
       {
         IncomingMessage: CompactRequest,
@@ -164,6 +164,7 @@ export class BlobServer {
     new ClientSocket(socket, {
       methods: this.#methods,
       client,
+      requests: this.#requests,
       openReads: () => this.#readsOf(client, connection),
       maxBodyBytes: this.#options.maxBodyBytes,
       maxCalls: maxCallsPerConnection,
@@ -220,9 +221,11 @@ export class BlobServer {
       const signal = AbortSignal.any([gone.signal, this.#closing.signal])
       const context = { ...client, signal, turns: new Turns(), reads }
       const { onFailure } = this.#options
-      const parsed = parseRequests(body.bytes)
+      const parsed = await this.#requests.parse(body.bytes, request.socket)
       if ('response' in parsed) return void send(200, parsed.response)
-      const parts = await respondToAll(this.#methods, parsed.value, context, onFailure)
+      const parts = await respondToAll(this.#methods, parsed.value, context, onFailure).finally(
+        parsed.release,
+      )
       // A connection that became idle after shutdown began would delay it.
       if (this.#closing.signal.aborted) response.setHeader('connection', 'close')
       if (parts === undefined) response.writeHead(204).end()
@@ -246,14 +249,10 @@ export class BlobServer {
         sizeBytes += part.length
         if (sizeBytes > maxBodyBytes)
           refusal = new RpcError(`${overSizeLimit}: a request may be at most ${maxBodyBytes} bytes`)
-        else if (
-          sizeBytes > smallBodyBytes &&
-          this.#bodyBytes + part.length > maxBodiesInFlight * maxBodyBytes
-        )
-          refusal ??= new RpcError(tooManyRequests)
+        else if (refusal === undefined && !this.#requests.take(part.length, sizeBytes))
+          refusal = new RpcError(tooManyRequests)
         if (refusal === undefined) {
           keptBytes += part.length
-          this.#bodyBytes += part.length
           kept.add(part)
           continue
         }
@@ -261,7 +260,7 @@ export class BlobServer {
       }
       return refusal === undefined ? { bytes: takeBuffer(kept) } : { refusal, id: refused.id ?? noId }
     } finally {
-      this.#bodyBytes -= keptBytes
+      this.#requests.give(keptBytes)
     }
   }
 }

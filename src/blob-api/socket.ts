@@ -8,13 +8,14 @@ import type { Submitter } from '../api/ports.ts'
 import { CallBudget, type Reads } from './call-budget.ts'
 import type { CallHandler } from './calls.ts'
 import { RpcError, rpcCodes } from './errors.ts'
+import type { RequestBudget } from './request-budget.ts'
 import {
   errorText,
   idText,
   isFailure,
+  noId,
   type OnFailure,
   overSizeText,
-  parseRequests,
   type RequestId,
   type RpcRequest,
   refusalText,
@@ -27,6 +28,7 @@ import { Turns } from './turns.ts'
 export interface SocketOptions {
   readonly methods: CallHandler
   readonly client: Submitter
+  readonly requests: RequestBudget
   /** Returns a share of the read budget for one request or batch. */
   readonly openReads: () => Reads
   /** Maximum request size. */
@@ -60,15 +62,19 @@ export class ClientSocket {
 
   async #take(data: RawData): Promise<void> {
     const bytes = Array.isArray(data) ? Buffer.concat(data) : Buffer.from(data as Buffer)
-    const { maxBodyBytes } = this.#options
+    const { maxBodyBytes, requests } = this.#options
     if (bytes.length > maxBodyBytes)
       return this.#send(overSizeText(bytes, `a request may be at most ${maxBodyBytes} bytes`))
-    let value: unknown
+    const parsed = await requests
+      .parse(bytes, this.#socket)
+      .catch((error: unknown) => ({ response: errorText(noId, error) }))
+    if ('response' in parsed) return this.#send(parsed.response)
+    return this.#dispatch(parsed.value).finally(parsed.release)
+  }
+
+  async #dispatch(value: unknown): Promise<void> {
     let request: RpcRequest | undefined
     try {
-      const parsed = parseRequests(bytes)
-      if ('response' in parsed) return this.#send(parsed.response)
-      value = parsed.value
       request = Array.isArray(value) ? undefined : requestOf(value)
     } catch (error) {
       return this.#send(refusalText(value, error))
@@ -94,6 +100,8 @@ export class ClientSocket {
     // Some clients reuse an id before its response arrives. Only the first such call can be canceled.
     const key = id === undefined || this.#running.has(id) ? Symbol('call') : id
     this.#running.set(key, running)
+    // The connection may have closed while the request waited for its turn.
+    if (this.#socket.readyState === this.#socket.CLOSED) running.abort()
     const call = { ...client, signal: running.signal, turns: this.#turns }
     const reads = this.#options.openReads()
     const reading = new CallBudget(reads)

@@ -3,6 +3,7 @@
 import { randomInt } from 'node:crypto'
 import { setTimeout as pause } from 'node:timers/promises'
 import type { Admission } from '../accounts/index.ts'
+import { costOfMessages, WriteQueue } from '../api/budget/write-queue.ts'
 import type { Submitter } from '../api/ports.ts'
 import { FinalityWaiters } from '../api/waiting.ts'
 import type { Height, Message } from '../types/index.ts'
@@ -47,6 +48,7 @@ export class BlobSubmissions {
   readonly #ports: BlobPorts
   readonly #waiters: FinalityWaiters
   readonly #admissions = new BlobAdmissions()
+  readonly #queue = new WriteQueue()
   #timestamp = randomInt(u32Range)
 
   constructor(ports: BlobPorts) {
@@ -135,7 +137,9 @@ export class BlobSubmissions {
     const messages = parts.map(({ namespace, data }) => this.#timed(namespace, data))
     if (!this.#waiters.hasRoomFor(messages.length)) throw new RpcError(timedOut)
     for (;;) {
-      const submission = await this.#ports.submitMessages(messages, { address, caller, admission, isGroup })
+      const submission = await this.#queue.submit(costOfMessages(messages), address, () =>
+        this.#ports.submitMessages(messages, { address, caller, admission, isGroup }),
+      )
       if (submission.kind === 'accepted') {
         turn?.onAccepted()
         const { ids } = submission

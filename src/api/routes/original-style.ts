@@ -6,7 +6,7 @@ import { compressedBody, isCompressed, jsonType, unsupportedMediaType } from '..
 import { inTurn, type Reader } from '../budget/read-budget.ts'
 import { readerOf } from '../budget/requests.ts'
 import { varyWith } from '../compression.ts'
-import { type ApiContext, readWholeBody } from '../context.ts'
+import { type ApiContext, readRawBody } from '../context.ts'
 import { ApiError, type ProblemCode } from '../errors.ts'
 import { sentences } from '../schemas/routes.ts'
 import type { Schema } from '../schemas/shared.ts'
@@ -26,7 +26,7 @@ export function takeJsonBodies(scope: FastifyInstance, context: ApiContext): voi
     if (isCompressed(encoding)) throw compressedBody(encoding)
   })
   scope.addContentTypeParser('*', (request: FastifyRequest, payload: Readable) =>
-    readWholeBody(context, request, payload),
+    readRawBody(context, request, payload),
   )
 }
 

@@ -3,8 +3,8 @@
 // `/commit` and `/propose` are in `signed.ts`.
 import type { FastifyInstance } from 'fastify'
 import { endTurn, readerOf, takeTurn } from '../budget/requests.ts'
-import type { ApiContext } from '../context.ts'
-import { ApiError, errorOfRefusal } from '../errors.ts'
+import { type ApiContext, submitBody } from '../context.ts'
+import { ApiError } from '../errors.ts'
 import { requireKept } from './pruned.ts'
 import { debugMessage, jsonBlock, jsonMessage, jsonStateRoot } from '../original-text.ts'
 import { bytesOf } from '../pieces.ts'
@@ -29,7 +29,8 @@ export function registerOriginalRoutes(scope: FastifyInstance, context: ApiConte
   addTip(scope, context)
 }
 
-function addSchedule(scope: FastifyInstance, { ports }: ApiContext): void {
+function addSchedule(scope: FastifyInstance, context: ApiContext): void {
+  const { ports } = context
   const route = originalRoute({
     summary: 'Submit a message',
     description: 'Responds once the message is on this node\'s disk. A duplicate also gets "Ok".',
@@ -43,9 +44,7 @@ function addSchedule(scope: FastifyInstance, { ports }: ApiContext): void {
     async (request, reply) => {
       const read = readJsonBody(request.body as Uint8Array, messageShape, ports.limits().maxMessageBytes)
       const message = readOrRefuse(read, (reason) => new ApiError('message-too-large', reason))
-      const { clientAddress: address, caller } = request
-      const submission = await ports.submitMessages([message], { address, caller })
-      if (submission.kind === 'refused') throw errorOfRefusal(submission)
+      await submitBody(context, request, [message])
       return sendText(reply, `[Ok] Message is being sequenced: ${debugMessage(message)}`)
     },
   )

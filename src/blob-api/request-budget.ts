@@ -1,0 +1,56 @@
+// Bounds the memory and the time that the blob API's requests take. A request counts from its first byte until it is
+// answered, because a `blob.Submit` keeps its blobs while it waits for room in the pool and for finality.
+import { costOfJson, WriteQueue } from '../api/budget/write-queue.ts'
+import { weighJson } from '../codec/index.ts'
+import { RpcError, tooManyRequests } from './errors.ts'
+import { LargeRequest } from './large-request.ts'
+import { errorText, noId, overSizeText, parseRequests } from './rpc.ts'
+
+/** Smaller requests are exempt from the budget, so uploads cannot make reads fail. The limits on connections and calls
+ *  bound them. */
+export const smallBodyBytes = 8_192
+/** Maximum JSON arrays, objects and fields in a call or batch; enough for ten thousand blobs. */
+const maxParts = 100_000
+
+/** A request or batch, which counts until it is released, or the response that refuses it. */
+type Parsed = { readonly value: unknown; readonly release: () => void } | { readonly response: string }
+
+export class RequestBudget {
+  readonly #maxBytes: number
+  readonly #queue = new WriteQueue()
+  #usedBytes = 0
+
+  constructor(maxBytes: number) {
+    this.#maxBytes = maxBytes
+  }
+
+  /** Returns whether there was room. @param totalBytes the request's size, including `addedBytes`. */
+  take(addedBytes: number, totalBytes = addedBytes): boolean {
+    if (totalBytes > smallBodyBytes && this.#usedBytes + addedBytes > this.#maxBytes) return false
+    this.#usedBytes += addedBytes
+    return true
+  }
+
+  give(sizeBytes: number): void {
+    this.#usedBytes -= sizeBytes
+  }
+
+  /** Charges for a request's items, and parses it in its turn. @throws RpcError if it is not JSON. */
+  async parse(bytes: Buffer, connection: object): Promise<Parsed> {
+    const { parts, excess } = weighJson(bytes, maxParts)
+    if (excess !== undefined) return { response: overSizeText(bytes, excess) }
+    // Any allowed request fits on its own.
+    const costBytes = Math.min(costOfJson(bytes.length, parts), this.#maxBytes)
+    const heldBytes = costBytes > smallBodyBytes ? costBytes : 0
+    if (!this.take(heldBytes))
+      return { response: errorText(new LargeRequest().add(bytes).id ?? noId, new RpcError(tooManyRequests)) }
+    const release = (): void => this.give(heldBytes)
+    try {
+      await this.#queue.pass(costBytes, connection)
+      return { value: parseRequests(bytes), release }
+    } catch (error) {
+      release()
+      throw error
+    }
+  }
+}

@@ -1,0 +1,153 @@
+// Tests that large writes are charged by their items, take turns, and are refused unread while the pool is full.
+import assert from 'node:assert/strict'
+import { connect } from 'node:net'
+import { test } from 'node:test'
+import { setImmediate as turn } from 'node:timers/promises'
+import type { Submission } from '../../../src/api/index.ts'
+import { RequestBudget } from '../../../src/blob-api/request-budget.ts'
+import type { Message } from '../../../src/types/index.ts'
+import { callsTo } from '../../support/api-calls.ts'
+import { FakeNode } from '../../support/api-node.ts'
+import { waitFor } from '../../support/wait.ts'
+
+const listOf = (count: number): string => JSON.stringify(Array(count).fill({ namespace: 'n', data: '' }))
+/** Costs 1.92 MB, so three fill the window. */
+const list = listOf(10_000)
+const single = { data: '' }
+const ndjson = { 'content-type': 'application/x-ndjson' }
+
+/** Answers submissions of several messages only once it is opened. */
+class SlowNode extends FakeNode {
+  readonly counts: number[] = []
+  readonly opened = Promise.withResolvers<void>()
+  isFull = false
+
+  override async submitMessages(
+    messages: readonly Message[],
+    context: { address: string },
+  ): Promise<Submission> {
+    this.counts.push(messages.length)
+    if (messages.length > 1) await this.opened.promise
+    if (this.isFull) return { kind: 'refused', code: 'pool-full', reason: 'the pool is full' }
+    return super.submitMessages(messages.slice(0, 1), context)
+  }
+}
+
+function rawPost(body: string, query = ''): string {
+  return `POST /v1/messages${query} HTTP/1.1\r\nhost: a\r\ncontent-type: application/json\r\ncontent-length: ${body.length}\r\n\r\n${body}`
+}
+
+test('large lists wait for a turn, a small write does not, and lists beyond the budget are refused', async (t) => {
+  const { node, post, reported } = callsTo(t, { maxBodyBytesInFlight: 11_000_000 }, new SlowNode())
+  const replies = Array.from({ length: 6 }, () => post('/v1/messages', list))
+  await waitFor('the refusal', () => reported.includes('POST /v1/messages 503'))
+  assert.equal((await post('/v1/messages', single)).statusCode, 202)
+  assert.deepEqual(node.counts, [10_000, 10_000, 10_000, 1])
+  node.opened.resolve()
+  const codes = (await Promise.all(replies)).map((reply) => reply.json().code ?? reply.statusCode)
+  assert.deepEqual(codes.sort(), [202, 202, 202, 202, 202, 'busy'])
+})
+
+test('lines and large bodies on /schedule wait for the same turns', async (t) => {
+  const { node, post } = callsTo(t, {}, new SlowNode())
+  const replies = Array.from({ length: 3 }, () => post('/v1/messages', list))
+  await waitFor('a full window', () => node.counts.length === 3)
+  replies.push(post('/v1/messages', '{"data":""}\n'.repeat(100), ndjson))
+  replies.push(post('/schedule', { data: Array(5_000).fill(1), timestamp: 0 }))
+  for (let count = 0; count < 20; count++) await turn()
+  assert.equal(node.counts.length, 3)
+  node.opened.resolve()
+  const statuses = (await Promise.all(replies)).map(({ statusCode }) => statusCode)
+  assert.deepEqual(statuses, [202, 202, 202, 202, 200])
+})
+
+test('a small write does not overtake a waiting list on its connection', async (t) => {
+  const { node, post, server } = callsTo(t, {}, new SlowNode())
+  const { port } = await server.listen({ host: '127.0.0.1', port: 0 })
+  const replies = Array.from({ length: 3 }, () => post('/v1/messages', list))
+  await waitFor('a full window', () => node.counts.length === 3)
+  let arrived = 0
+  server.app.server.on('request', (request) => request.on('end', () => arrived++))
+  const socket = connect(port, '127.0.0.1').resume()
+  socket.write(rawPost(listOf(100)) + rawPost(JSON.stringify(single)))
+  await waitFor('both bodies', () => arrived === 2)
+  node.opened.resolve()
+  await waitFor('both submissions', () => node.counts.length === 5)
+  assert.deepEqual(node.counts.slice(3), [100, 1])
+  await Promise.all(replies)
+  socket.destroy()
+})
+
+test('a request that fails gives its turn back', async (t) => {
+  const { post } = callsTo(t)
+  const invalid = [list.slice(0, -1), list.replace('"data"', '"date"'), list.replace('""', '"!"')]
+  for (const body of [...invalid, ...invalid, ...invalid])
+    assert.match((await post('/v1/messages', body)).json().code, /^invalid-/)
+  assert.equal((await post('/v1/messages', listOf(100))).statusCode, 202)
+})
+
+test('a client that disconnects before its response gives its memory back', async (t) => {
+  const { node, post, server } = callsTo(t, { maxBodyBytesInFlight: 3_000_000 }, new SlowNode())
+  const { port } = await server.listen({ host: '127.0.0.1', port: 0 })
+  let isClosed = false
+  server.app.server.on('connection', (accepted) => accepted.on('close', () => (isClosed = true)))
+  const socket = connect(port, '127.0.0.1')
+  socket.write(rawPost(list) + rawPost(listOf(5_000)))
+  await waitFor('the submissions', () => node.counts.length === 2)
+  socket.destroy()
+  await waitFor('the disconnect', () => isClosed)
+  assert.equal((await post('/v1/messages', list)).json().code, 'busy')
+  node.opened.resolve()
+  await waitFor(
+    'the memory',
+    async () => (await post('/v1/messages', listOf(10_000) + ' '.repeat(2_500_000))).statusCode === 202,
+  )
+})
+
+test('while the pool keeps refusing a client, its lists are refused unread, and others are served', async (t) => {
+  let nowMs = 0
+  const { node, post, call } = callsTo(t, { now: () => nowMs }, new SlowNode())
+  node.opened.resolve()
+  node.isFull = true
+  for (let count = 0; count < 6; count++) {
+    const reply = await post('/v1/messages', list)
+    assert.deepEqual([reply.json().code, reply.headers['retry-after']], ['pool-full', '1'])
+  }
+  assert.equal(node.counts.length, 3)
+  node.isFull = false
+  assert.equal((await post('/v1/messages', single)).statusCode, 202)
+  const headers = { 'content-type': 'application/json' }
+  const other = await call({
+    method: 'POST',
+    url: '/v1/messages',
+    headers,
+    payload: list,
+    remoteAddress: '127.0.0.2',
+  })
+  assert.equal(other.statusCode, 202)
+  nowMs += 1_000
+  assert.equal((await post('/v1/messages', list)).statusCode, 202)
+})
+
+test('the ids of a long upload count against the budget', async (t) => {
+  const { post } = callsTo(t, { maxBodyBytesInFlight: 500_000 })
+  const reply = await post('/v1/messages', '{"data":""}\n'.repeat(8_000), ndjson)
+  assert.deepEqual([reply.json().code, reply.json().ids.length], ['busy', 5_000])
+})
+
+test('the blob API charges a request by its items until it is answered, and parses in order', async () => {
+  const budget = new RequestBudget(8_000_000)
+  const connection = {}
+  const order: number[] = []
+  const large = Buffer.from(`{"id":7,"params":${list}}`)
+  const bodies = [large, large, large, large, Buffer.from('{}')]
+  const [first] = await Promise.all(
+    bodies.map((body, at) => budget.parse(body, connection).finally(() => order.push(at))),
+  )
+  assert.deepEqual(order, [0, 1, 2, 3, 4])
+  const refused = await budget.parse(large, connection)
+  assert.match('response' in refused ? refused.response : '', /"id":7,.*too many concurrent requests/)
+  assert.ok(first !== undefined && 'release' in first)
+  first.release()
+  assert.ok('value' in (await budget.parse(large, connection)))
+})
