@@ -13,7 +13,7 @@ export interface Alarm {
 
 export const remedies = {
   DiseqChainStalled:
-    'start the validators that `diseq validators list` shows as offline or not signing; a quorum of the voting power must be connected',
+    'check the validators that `diseq status` says the chain is waiting for: start those that are offline, and otherwise check their logs and their connections to peers',
   DiseqNodeBehind:
     'wait. If the gap does not shrink, check disk, CPU, bandwidth and the path MTU, and that peers respond (`diseq_network_requests_total`)',
   DiseqNoQuorum: "check this machine's network; if other nodes report the same, the validators are down",
@@ -86,9 +86,11 @@ interface AlarmFacts {
   /** Names of validators that double-signed. */
   readonly caught: readonly string[]
   readonly slow?: readonly SlowValidator[]
-  readonly pool: { readonly messageCount: number; readonly sizeBytes: number; readonly maxBytes: number }
-  /** Time since the latest final block, or since startup. */
-  readonly idleMs: number
+  readonly pool: { readonly sizeBytes: number; readonly maxBytes: number }
+  /** How long messages have been pending without a new block, at most since startup. */
+  readonly waitingMs: number
+  /** What consensus is waiting for. */
+  readonly awaited: string
   /** Damaged parts of the database. */
   readonly unrepaired?: readonly string[]
   readonly disk: { readonly freeBytes: number; readonly daysLeft: number | null }
@@ -100,14 +102,17 @@ const freeBytesMin = 2 * 1024 * 1024 * 1024
 const daysLeftMin = 3
 
 export function alarmsOf(facts: AlarmFacts): readonly Alarm[] {
-  const { readiness, signing, warnings, caught, pool, idleMs, disk } = facts
+  const { readiness, signing, warnings, caught, pool, waitingMs, disk } = facts
   const alarms: Alarm[] = []
   const raise = (name: keyof typeof remedies, problem: string): void => {
     if (alarms.some((alarm) => alarm.name === name && alarm.problem === problem)) return
     alarms.push({ name, problem, remedy: remedies[name] })
   }
-  if (pool.messageCount > 0 && idleMs > stalledAfterMs && readiness.code !== 'disk-stalled')
-    raise('DiseqChainStalled', 'messages are pending, but no block has been finalized for two minutes')
+  if (waitingMs > stalledAfterMs && readiness.code !== 'disk-stalled')
+    raise(
+      'DiseqChainStalled',
+      `messages are pending, but no block has been finalized for two minutes; waiting for ${facts.awaited}`,
+    )
   if (!readiness.isReady)
     raise(alarmOfReadiness[readiness.code ?? ''] ?? 'DiseqNoQuorum', readiness.reason ?? '')
   if (signing.code === 'used-elsewhere') raise('DiseqKeyUsedElsewhere', signing.reason)

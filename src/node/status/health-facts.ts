@@ -3,6 +3,7 @@ import type { DelaysView, HealthView, Readiness, SigningView, WarningView } from
 import type { Replica } from '../../replica/index.ts'
 import type { ValidatorIndex } from '../../types/index.ts'
 import { type Alarm, alarmsOf } from './alarms.ts'
+import { awaitedOf } from './awaited.ts'
 import type { Disk } from './disk-forecast.ts'
 import { healthOf } from './health.ts'
 import type { HeightLog } from './height-log.ts'
@@ -42,7 +43,6 @@ export function healthAt(sources: HealthSources, findings: Findings): HealthView
     const isSlow = findings.slow.some(([slow]) => slow === index)
     return { name: nameIn(replica, index), power, offlineMs, isSilent, isSlow, contact }
   })
-  const [oldest] = replica.mempool.oldest(1)
   const now = Date.now()
   return healthOf({
     readiness: findings.readiness,
@@ -52,21 +52,40 @@ export function healthAt(sources: HealthSources, findings: Findings): HealthView
     quorum: thresholds.quorum,
     timesToFinal: heights.timesToFinal(),
     lastBlockAgeMs: Math.max(0, now - time),
-    waitingMs: oldest === undefined ? 0 : Math.max(0, now - Math.max(oldest.receivedAt, time)),
+    waitingMs: waitingMsOf(replica, now),
+    awaited: awaitedAt(replica),
   })
 }
 
 export function alarmsAt(sources: HealthSources, findings: Findings): readonly Alarm[] {
   const { replica, disk, poolMaxBytes, startedAt } = sources
-  const { messages, bytes } = replica.mempool.stats()
+  const { bytes } = replica.mempool.stats()
+  const now = Date.now()
   return alarmsOf({
     ...findings,
     caught: replica.evidence.map(({ validator }) => nameIn(replica, validator)),
     slow: findings.slow.map(([validator, delays]) => ({ ...delays, name: nameIn(replica, validator) })),
-    pool: { messageCount: messages, sizeBytes: bytes, maxBytes: poolMaxBytes },
-    idleMs: Date.now() - Math.max(startedAt, replica.head.state.time),
+    pool: { sizeBytes: bytes, maxBytes: poolMaxBytes },
+    waitingMs: Math.min(waitingMsOf(replica, now), now - startedAt),
+    awaited: awaitedAt(replica),
     unrepaired: sources.unrepaired(),
     disk: disk.forecast,
+  })
+}
+
+/** How long messages have been pending without a new block; 0 if none are pending. */
+export function waitingMsOf({ mempool, head }: Pick<Replica, 'mempool' | 'head'>, nowMs: number): number {
+  const [oldest] = mempool.oldest(1)
+  return oldest === undefined ? 0 : Math.max(0, nowMs - Math.max(oldest.receivedAt, head.state.time))
+}
+
+function awaitedAt(replica: Replica): string {
+  const { set, thresholds } = replica.sets.next
+  return awaitedOf({
+    core: replica.core,
+    validators: set.validators.map(({ power }, index) => ({ name: nameIn(replica, index), power })),
+    quorum: thresholds.quorum,
+    wantedBatches: replica.counters().batchesWanted ?? 0,
   })
 }
 

@@ -27,6 +27,8 @@ export interface HealthFacts {
   readonly lastBlockAgeMs: number
   /** How long messages have been pending without a new block; 0 if none are pending. */
   readonly waitingMs: number
+  /** What consensus is waiting for. */
+  readonly awaited: string
 }
 
 /** Stall threshold. Blocks take less, even under load and after a failed view. */
@@ -60,7 +62,7 @@ function availabilityOf(facts: HealthFacts): HealthView {
   ]
   if (waitingMs > standsStillAfterMs) {
     const since = `Stalled: messages are pending, but no block has been finalized for ${durationOf(waitingMs)}.`
-    return { state: 'halted', sentence: [since, ...missing].join(' ') }
+    return { state: 'halted', sentence: [since, `Waiting for ${facts.awaited}.`, ...missing].join(' ') }
   }
   const pace = paceOf(facts)
   // The synchronous model is safe only while the delay bound holds.
@@ -125,7 +127,7 @@ function describeTolerance(validators: HealthFacts['validators'], spare: number)
   return count === 1 ? 'The chain tolerates 1 more failure.' : `The chain tolerates ${count} more failures.`
 }
 
-function namesOf(validators: readonly { readonly name: string }[]): string {
+export function namesOf(validators: readonly { readonly name: string }[]): string {
   const names = validators.slice(0, 3).map(({ name }) => name)
   if (validators.length > 3) return `${names.join(', ')} and ${validators.length - 3} more`
   return names.length < 2 ? names.join('') : `${names.slice(0, -1).join(', ')} and ${names.at(-1)}`

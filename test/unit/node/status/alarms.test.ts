@@ -10,7 +10,8 @@ const well = {
   warnings: [],
   caught: [],
   pool: { messageCount: 5, sizeBytes: 10, maxBytes: 100 },
-  idleMs: 1_000,
+  waitingMs: 120_000,
+  awaited: 'a proposal from anna in view 2',
   disk: { freeBytes: 1e12, daysLeft: null },
 }
 const namesOf = (change) => alarmsOf({ ...well, ...change }).map(({ name }) => name)
@@ -35,11 +36,14 @@ test('Prometheus knows every alarm of the page', () => {
 
 test('a node that is well has no alarm, and each fault raises its own', () => {
   assert.deepEqual(namesOf({}), [])
-  assert.deepEqual(namesOf({ idleMs: 120_001 }), ['DiseqChainStalled'])
-  assert.deepEqual(namesOf({ idleMs: 120_001, pool: { ...well.pool, messageCount: 0 } }), [])
+  assert.deepEqual(namesOf({ waitingMs: 120_001 }), ['DiseqChainStalled'])
+  assert.match(
+    alarmsOf({ ...well, waitingMs: 120_001 })[0]?.problem ?? '',
+    /; waiting for a proposal from anna/,
+  )
   assert.deepEqual(namesOf({ readiness: { isReady: false, code: 'catching-up' } }), ['DiseqNodeBehind'])
   assert.deepEqual(namesOf({ readiness: { isReady: false, code: 'no-quorum' } }), ['DiseqNoQuorum'])
-  const stalled = { readiness: { isReady: false, code: 'disk-stalled' }, idleMs: 120_001 }
+  const stalled = { readiness: { isReady: false, code: 'disk-stalled' }, waitingMs: 120_001 }
   assert.deepEqual(namesOf(stalled), ['DiseqDiskStalled'])
   const slow = [{ name: 'anna', proposalMs: 1_540, voteMs: null, turns: 5, missedTurns: 4 }]
   assert.equal(

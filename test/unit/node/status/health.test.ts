@@ -13,6 +13,7 @@ const facts = (change: Partial<HealthFacts> = {}): HealthFacts => ({
   timesToFinal: [20, 24, 300],
   lastBlockAgeMs: 500,
   waitingMs: 0,
+  awaited: 'votes from b and c in view 0',
   ...change,
 })
 const away = { offlineMs: 240_000 }
@@ -73,7 +74,7 @@ test('says that the chain stands still when messages wait, though all validators
     {
       state: 'halted',
       sentence:
-        'Stalled: messages are pending, but no block has been finalized for 40 s. b is connected, but its signatures are missing.',
+        'Stalled: messages are pending, but no block has been finalized for 40 s. Waiting for votes from b and c in view 0. b is connected, but its signatures are missing.',
     },
   )
 })
