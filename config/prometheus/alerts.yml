@@ -158,11 +158,11 @@ groups:
   - name: diseq-resources
     rules:
       - alert: DiseqPoolNearlyFull
-        expr: diseq_pool_size_bytes > 0.8 * diseq_pool_limit_bytes
+        expr: diseq_pool_client_usage_ratio > 0.8 or diseq_pool_size_bytes > 0.8 * diseq_pool_limit_bytes
         for: 1m
         labels: { severity: warning }
         annotations:
-          summary: "The pool of {{ $labels.instance }} is over 80% full; new messages will soon be rejected with 503"
+          summary: "The pool of {{ $labels.instance }}, or the part of it for clients, is over 80% full; new messages will soon be rejected with 503"
       - alert: DiseqDiskNearlyFull
         expr: diseq_storage_free_bytes < 2 * 1024 ^ 3 or diseq_storage_days_left < 3
         for: 1m

@@ -187,9 +187,10 @@ function poolInstruments({ gauge, counter }: Make) {
     poolBatches: gauge('diseq_pool_batches', 'Pending batches'),
     poolMessages: gauge('diseq_pool_messages', 'Pending messages'),
     poolBytes: gauge('diseq_pool_size_bytes', 'Size of the pool in bytes'),
-    poolMaxBytes: gauge(
-      'diseq_pool_limit_bytes',
-      'Pool capacity in bytes; submissions beyond it receive 503',
+    poolMaxBytes: gauge('diseq_pool_limit_bytes', 'Pool capacity in bytes'),
+    poolClientUsage: gauge(
+      'diseq_pool_client_usage_ratio',
+      "Used fraction of the tightest limit on this node's clients: their quarter of the pool, or the backlog. From about 1, submissions receive 503",
     ),
     poolOldest: gauge(
       'diseq_pool_oldest_age_seconds',

@@ -276,6 +276,7 @@ export class NodeMetrics {
     set.poolMessages.set(messages)
     set.poolBytes.set(bytes)
     set.poolMaxBytes.set(poolMaxBytes)
+    set.poolClientUsage.set(replica.clientUsage)
     const [oldest] = mempool.oldest(1)
     set.poolOldest.set(oldest === undefined ? 0 : Math.max(0, Date.now() - oldest.receivedAt) / 1000)
     set.poolRefused.reset()

@@ -86,7 +86,7 @@ interface AlarmFacts {
   /** Names of validators that double-signed. */
   readonly caught: readonly string[]
   readonly slow?: readonly SlowValidator[]
-  readonly pool: { readonly sizeBytes: number; readonly maxBytes: number }
+  readonly pool: { readonly sizeBytes: number; readonly maxBytes: number; readonly clientUsage: number }
   /** How long messages have been pending without a new block, at most since startup. */
   readonly waitingMs: number
   /** What consensus is waiting for. */
@@ -125,8 +125,11 @@ export function alarmsOf(facts: AlarmFacts): readonly Alarm[] {
   if (caught.length > 0)
     raise('DiseqValidatorCaught', `there is evidence that ${caught.join(', ')} double-signed`)
   for (const slow of facts.slow ?? []) raise('DiseqValidatorSlow', slownessOf(slow))
-  if (pool.sizeBytes > poolShareMax * pool.maxBytes)
-    raise('DiseqPoolNearlyFull', 'the pool is over 80% full; new messages will soon be rejected with 503')
+  if (Math.max(pool.clientUsage, pool.sizeBytes / pool.maxBytes) > poolShareMax)
+    raise(
+      'DiseqPoolNearlyFull',
+      "the pool, or the part of it for this node's clients, is over 80% full; new messages will soon be rejected with 503",
+    )
   const [part, ...others] = facts.unrepaired ?? []
   const more = others.length > 0 ? ` and ${others.length} more` : ''
   if (part !== undefined) raise('DiseqStorageDamaged', `damaged and not repaired yet: ${part}${more}`)

@@ -65,7 +65,7 @@ export function alarmsAt(sources: HealthSources, findings: Findings): readonly A
     ...findings,
     caught: replica.evidence.map(({ validator }) => nameIn(replica, validator)),
     slow: findings.slow.map(([validator, delays]) => ({ ...delays, name: nameIn(replica, validator) })),
-    pool: { sizeBytes: bytes, maxBytes: poolMaxBytes },
+    pool: { sizeBytes: bytes, maxBytes: poolMaxBytes, clientUsage: replica.clientUsage },
     waitingMs: Math.min(waitingMsOf(replica, now), now - startedAt),
     awaited: awaitedAt(replica),
     unrepaired: sources.unrepaired(),

@@ -100,6 +100,17 @@ export class OwnBatches {
     return this.#backlog.waitMsOf(this.#options.mempool.pinnedBytes)
   }
 
+  /** The used fraction of the tightest limit on clients' messages: their partition of the pool, or the backlog. */
+  get clientUsage(): number {
+    const { mempool } = this.#options
+    const { used, max } = mempool.stats().parts.local
+    return Math.max(
+      used.bytes / max.bytes,
+      used.batches / max.batches,
+      mempool.pinnedBytes / this.#backlog.maxBytes,
+    )
+  }
+
   /** Why a client's messages must wait for the backlog to shrink; undefined if they need not. Above the limit, namespaces
    *  with few pending messages may still submit, up to twice the limit. */
   backlogRefusal(items: readonly Pending[]): SubmitRefusal | undefined {

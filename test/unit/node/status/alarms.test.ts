@@ -9,7 +9,7 @@ const well = {
   signing: { isSigning: true, code: 'signing', reason: 'signing' },
   warnings: [],
   caught: [],
-  pool: { messageCount: 5, sizeBytes: 10, maxBytes: 100 },
+  pool: { sizeBytes: 10, maxBytes: 100, clientUsage: 0.8 },
   waitingMs: 120_000,
   awaited: 'a proposal from anna in view 2',
   disk: { freeBytes: 1e12, daysLeft: null },
@@ -56,9 +56,8 @@ test('a node that is well has no alarm, and each fault raises its own', () => {
   assert.deepEqual(silent('follows'), [])
   assert.deepEqual(namesOf({ warnings: [{ code: 'clock-ahead', reason: '' }] }), ['DiseqClockOff'])
   assert.deepEqual(namesOf({ caught: ['anna'] }), ['DiseqValidatorCaught'])
-  assert.deepEqual(namesOf({ pool: { messageCount: 5, sizeBytes: 81, maxBytes: 100 } }), [
-    'DiseqPoolNearlyFull',
-  ])
+  for (const full of [{ sizeBytes: 81 }, { clientUsage: 0.81 }])
+    assert.deepEqual(namesOf({ pool: { ...well.pool, ...full } }), ['DiseqPoolNearlyFull'])
   assert.deepEqual(namesOf({ disk: { freeBytes: 1e12, daysLeft: 2.9 } }), ['DiseqDiskNearlyFull'])
   assert.deepEqual(namesOf({ disk: { freeBytes: 1e9, daysLeft: null } }), ['DiseqDiskNearlyFull'])
   assert.deepEqual(namesOf({ unrepaired: ['block 7'] }), ['DiseqStorageDamaged'])
