@@ -7,6 +7,7 @@ import type { Connection, ConnectionGater, Libp2p, MultiaddrConnection } from '@
 import { peerIdFromPrivateKey } from '@libp2p/peer-id'
 import { type Ping, ping } from '@libp2p/ping'
 import { createLibp2p } from 'libp2p'
+import { boundPings } from '../patches/bounded-ping.ts'
 import { forwardAlwaysTo } from '../patches/listed-peers.ts'
 import { openSideBySide } from '../patches/outbound-streams.ts'
 import { dialsMax } from '../peers/address-book.ts'
@@ -168,7 +169,7 @@ export async function createNode(options: NodeOptions): Promise<Libp2pNode> {
     },
     services: {
       identify: identify({ maxInboundStreams: 2, maxOutboundStreams: 2 }),
-      ping: ping({ maxInboundStreams: 4, maxOutboundStreams: 4 }),
+      ping: (components) => boundPings(ping({ maxInboundStreams: 4, maxOutboundStreams: 4 })(components)),
       pubsub: (components) => {
         const pubsub = gossipsub(gossip)(components)
         compactGossipLists()
