@@ -4,7 +4,7 @@ import { setTimeout as pause } from 'node:timers/promises'
 import { type AccountsFile, newToken, tokenHashOf } from '../../src/accounts/index.ts'
 import type { BenchNetwork } from '../../src/cli/commands/bench/bench-network.ts'
 import { homePaths } from '../../src/home/home-paths.ts'
-import { sizeOfFolder } from '../../src/node/metrics/node-metrics.ts'
+import { sizeOfFolder } from '../../src/storage/index.ts'
 import type { PeerId } from '../../src/types/index.ts'
 
 export const token = newToken()

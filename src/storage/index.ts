@@ -50,6 +50,7 @@ export { readFirstHeight } from './pruning.ts'
 export type { BatchPosition, MessagePosition, Refusal, SkippedMessage, Tip } from './records.ts'
 export { Repairs } from './repairs.ts'
 export { type OlderLink, readServedSets, type StoredSet } from './set-records.ts'
+export { sizeOfFolder } from './folder-size.ts'
 export { NodeRecordFile, type RecordFile } from './signing/record-file.ts'
 export { giveBack, lockRecord } from './signing/record-lock.ts'
 export {

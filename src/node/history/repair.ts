@@ -12,11 +12,11 @@ import {
   findingsIn,
   OldDatabase,
   pagesDirectory,
+  sizeOfFolder,
   StorageError,
 } from '../../storage/index.ts'
 import { exists, freeName, syncDirectory } from '../../storage/whole-file.ts'
 import type { Height } from '../../types/index.ts'
-import { sizeOfFolder } from '../metrics/node-metrics.ts'
 import type { LocalIdentity } from '../signing/own-keys.ts'
 
 /** LevelDB has skipped a block in its write-ahead log. The next start would not notice, because the log is gone. */

@@ -1,7 +1,5 @@
 // Collects a node's Prometheus metrics. Some are updated by events; the rest are sampled on each scrape. Nothing else
 // reads them.
-import { readdir, stat } from 'node:fs/promises'
-import { join } from 'node:path'
 import { type Counter, collectDefaultMetrics, Registry } from 'prom-client'
 import type { Accounts } from '../../accounts/index.ts'
 import {
@@ -16,7 +14,7 @@ import type { CoreState, Input, Output } from '../../consensus/index.ts'
 import type { Network } from '../../network/index.ts'
 import { powerOf } from '../../quorum/index.ts'
 import type { FinalEvent, Replica } from '../../replica/index.ts'
-import type { Repairs } from '../../storage/index.ts'
+import { type Repairs, sizeOfFolder } from '../../storage/index.ts'
 import type { Genesis, Height, ValidatorIndex } from '../../types/index.ts'
 import type { NodeSynchrony } from '../synchronous/warnings.ts'
 import type { Disk } from '../status/disk-forecast.ts'
@@ -359,19 +357,4 @@ function validatorNames({ set }: SetRules): Map<ValidatorIndex, string> {
   return new Map(
     members.map(([index, { name }]) => [index, name === '' ? String(index) : `${index} ${name}`]),
   )
-}
-
-/** Total size of the files under a directory; 0 if it does not exist. */
-export async function sizeOfFolder(path: string): Promise<number> {
-  const names = await readdir(path, { recursive: true }).catch(() => [])
-  // Files may be deleted concurrently; a missing one counts as empty.
-  const sizes = await Promise.all(
-    names.map((name) =>
-      stat(join(path, name)).then(
-        (found) => (found.isFile() ? found.size : 0),
-        () => 0,
-      ),
-    ),
-  )
-  return sizes.reduce((total, size) => total + size, 0)
 }
