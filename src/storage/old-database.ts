@@ -27,6 +27,7 @@ import { salvage } from './leveldb/salvage.ts'
 import { openLogEntry } from './log-entries.ts'
 import { decodeFirstHeight } from './pruning.ts'
 import { decodePoolBatch, type Tip } from './records.ts'
+import { NumberFile } from './signing/number-file.ts'
 import { storedHeight } from './stored-block.ts'
 import { readIfThere, replaceFile } from './whole-file.ts'
 
@@ -84,6 +85,9 @@ export class OldDatabase extends ChainReader {
       const remove = () => rm(directory, { recursive: true, force: true })
       const old = await OldDatabase.of({ store, genesis, remove })
       old.#isWhole &&= isWhole
+      // The store reports damage to its own copies of the number, even if the file is intact.
+      const { value } = await NumberFile.open(directory)
+      old.#newestSigningNumber = Math.max(old.#newestSigningNumber, readSigningNumber({ get: () => value }))
       store.onReadFailure = onReadFailure
       return old
     } catch (error) {

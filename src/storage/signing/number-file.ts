@@ -29,6 +29,11 @@ export class NumberFile {
     return new NumberFile(path, value && checksumFault(key, value) === undefined ? value : undefined)
   }
 
+  /** The number with its checksum; undefined if the file is missing or damaged. */
+  get value(): Uint8Array | undefined {
+    return this.#value
+  }
+
   /** The value of a key, given the one in LevelDB. Damage there is not hidden, so that it gets repaired. */
   newest(wanted: Uint8Array, stored: Uint8Array | undefined): Uint8Array | undefined {
     if (this.#value === undefined || !isNumberKey(wanted)) return stored

@@ -72,6 +72,18 @@ test('the signing number is the latest one, even if an older table has a higher 
   assert.equal(old.signingNumber, 9)
 })
 
+test('the signing number comes from its file if the copies in the database are damaged', async (t) => {
+  const folder = tempDir(t)
+  const store = await LevelStore.open(folder)
+  const chain = await aFullStore(store, 3)
+  await chain.store.noteSigningNumber(503)
+  await store.write([{ type: 'put', key: metaKeys.signingNumber, value: new Uint8Array(12) }], { sync: true })
+  await store.close()
+  const old = await OldDatabase.open(folder, chain.genesis)
+  defer(t, () => old.close())
+  assert.equal(old.signingNumber, 503)
+})
+
 test('a database that cannot be opened for another reason than damage is no empty one', async (t) => {
   const folder = tempDir(t)
   const store = await LevelStore.open(folder)
