@@ -190,13 +190,13 @@ groups:
         annotations:
           summary: "Synced writes to {{ $labels.file }} of {{ $labels.instance }} take {{ $value | humanizeDuration }}"
       - alert: DiseqEventLoopLag
-        expr: nodejs_eventloop_lag_p99_seconds > 0.5
+        expr: nodejs_eventloop_lag_p99_seconds{job="diseq"} > 0.5
         for: 5m
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} has an event loop lag of {{ $value | humanizeDuration }}; it may be short of CPU"
       - alert: DiseqHeapGrows
-        expr: nodejs_heap_size_used_bytes > 1.5e9
+        expr: nodejs_heap_size_used_bytes{job="diseq"} > 1.5e9
         for: 5m
         labels: { severity: warning }
         annotations:
@@ -208,7 +208,10 @@ groups:
         annotations:
           summary: "A peer of {{ $labels.instance }} has a gossip score of {{ $value }}"
       - alert: DiseqServerErrors
-        expr: sum by (instance, route) (rate(diseq_http_requests_total{status="500"}[5m])) > 0
+        # A route's series appears with its first error, which no rate shows.
+        expr: >-
+          sum by (instance, route) (rate(diseq_http_requests_total{status="500"}[5m]) > 0
+          or (diseq_http_requests_total{status="500"} unless diseq_http_requests_total{status="500"} offset 5m))
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} returns 500 on {{ $labels.route }}; see its log"

@@ -31,25 +31,31 @@ type Source = Pick<ApiPorts, 'tipHeight' | 'onFinalBlock' | 'block'>
 
 export class BlockWaits {
   readonly #source: Source
-  readonly #waits: Waits
+  readonly #room: () => number
+  readonly #waits = new Waits(Number.POSITIVE_INFINITY)
   readonly #quietMsPerWait: number
   /** The number of held requests, by client. */
   readonly #heldCounts = new Map<string, number>()
   /** The namespaces of the newest blocks that requests have waited for. */
   readonly #newest = new BoundedMap<Height, Promise<SortedNames>>(2 * missedMax)
 
-  /** @param maxWaiting further requests are not held. */
-  constructor(source: Source, maxWaiting: number, { requestsPerSecond }: RateLimit) {
+  /** @param room how many requests may be held now. Further ones are answered at once. */
+  constructor(source: Source, room: () => number, { requestsPerSecond }: RateLimit) {
     this.#source = source
-    this.#waits = new Waits(maxWaiting)
+    this.#room = room
     this.#quietMsPerWait = 1_000 / (quietShare * requestsPerSecond)
+  }
+
+  /** Whether one more connection may be held open, by a long poll or by a stream. */
+  get hasRoom(): boolean {
+    return this.#waits.count < this.#room()
   }
 
   /** Resolves when the request should be answered, whether or not its block is final by then. */
   async hold({ raw: response, request }: FastifyReply, wanted: Wanted): Promise<void> {
     const { from, to, selection, waitMs } = wanted
     const answerAt = selection === undefined ? from : Math.min(to, from + missedMax)
-    if (waitMs === 0 || this.#source.tipHeight() >= Math.max(from, answerAt)) return
+    if (waitMs === 0 || !this.hasRoom || this.#source.tipHeight() >= Math.max(from, answerAt)) return
     const client = request.clientAddress
     const quietMs = Math.max(quietMinMs, this.#count(client, 1) * this.#quietMsPerWait)
     try {

@@ -113,7 +113,7 @@ export function createServer(ports: ApiPorts, overrides: Partial<ApiOptions> = {
   // The largest allowed body must fit in the budget on its own.
   const maxBodyBytesInFlight = Math.max(defaultApiOptions.maxBodyBytesInFlight, maxBodyBytes)
   const given = { ...defaultApiOptions, maxBodyBytesInFlight, ...overrides }
-  // Streams and long polls hold their connections open, so reserve some connections for other requests.
+  // Streams and long polls hold their connections open, so together they must leave some for other requests.
   const maxHeld = Math.ceil((given.maxConnections * 3) / 4)
   const maxStreamReaders = Math.min(given.maxStreamReaders, maxHeld)
   const maxLiveClients = Math.min(given.maxLiveClients, Math.ceil(given.maxConnections / 8))
@@ -126,7 +126,11 @@ export function createServer(ports: ApiPorts, overrides: Partial<ApiOptions> = {
     budget: new BodyBudget(options.maxBodyBytesInFlight),
     writes: new WriteQueue(options.now),
     waits: new Waits(options.maxWaiting),
-    blockWaits: new BlockWaits(ports, maxHeld, options.rateLimit || defaultRateLimit),
+    blockWaits: new BlockWaits(
+      ports,
+      () => maxHeld - context.readers.count,
+      options.rateLimit || defaultRateLimit,
+    ),
     roomLine: new WaitingLine(),
     finality: new FinalityWaiters(ports, options.maxWaitedMessages),
     readers: streamReaders(ports, options, readBudget),

@@ -15,6 +15,10 @@ export class Waits {
     this.#maxWaiting = maxWaiting
   }
 
+  get count(): number {
+    return this.#open.size
+  }
+
   /** Runs `wait` with an abort signal. Returns undefined without running it if too many requests are waiting. */
   async run<T>(
     context: { readonly response: ServerResponse; readonly timeoutMs: number },

@@ -90,7 +90,7 @@ export function registerStream(scope: FastifyInstance, context: ApiContext): voi
     if (start > to) return reply.code(204).send()
     // Every node has genesis, but a stream from there needs block 1 too.
     requireKept(ports, Math.max(1, start))
-    if (!readers.hasRoom()) {
+    if (!readers.hasRoom() || !context.blockWaits.hasRoom) {
       const sentence = 'This node has too many stream clients; try another node, or retry later.'
       throw new ApiError('busy', sentence, { retryAfterSeconds: 5 })
     }
