@@ -15,7 +15,7 @@ x-node: &node
     # No rate limit, as for local clients: all requests arrive through the engine's gateway and would share one address.
     # The ports are published on loopback only.
     DISEQ_RATE_LIMIT_PER_SECOND: "0"
-    # A restored or added node of a closed network starts closed, or does not start (docs/run/guards.md).
+    # A restored or added node of a closed network starts closed, or does not start (docs/run/permissioned.md).
     DISEQ_KEEP_GUARDS: "on"
   # Allow time to close the database.
   stop_grace_period: 20s

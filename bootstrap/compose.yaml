@@ -11,7 +11,7 @@ services:
     pull_policy: never
     restart: unless-stopped
     environment:
-      # A restored or added node of a closed network starts closed, or does not start (docs/run/guards.md).
+      # A restored or added node of a closed network starts closed, or does not start (docs/run/permissioned.md).
       DISEQ_KEEP_GUARDS: "on"
     stop_grace_period: 20s
     read_only: true

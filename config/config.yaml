@@ -44,6 +44,11 @@
 # treated as if on the allowlist. (DISEQ_PRIVATE_PEER_IDS)
 #privatePeerIds: []
 
+# Whether this node is permissioned, takes no write without an account, keeps its guards, and tells joining
+# nodes to do the same (docs/run/permissioned.md). On by default in a network from "diseq genesis --closed".
+# (DISEQ_CLOSED)
+#closed: off
+
 # Whether this node connects only to validators and to the peers on its allowlist (docs/run/permissioned.md).
 # (DISEQ_PERMISSIONED)
 #permissioned: off
@@ -57,7 +62,7 @@
 #accountsFile: accounts.yaml
 
 # Whether permissioned and requireAccounts default to on once this node or its network has had them
-# (docs/run/guards.md). On by default in a home that has guards.yaml. (DISEQ_KEEP_GUARDS)
+# (docs/run/permissioned.md). On by default in a home that has guards.yaml. (DISEQ_KEEP_GUARDS)
 #keepGuards: off
 
 # Peer exchange. off: the node dials only its bootstrap and persistent peers, and shares no address, not even

@@ -1,4 +1,4 @@
-# Closes the node of compose.yaml, with guards that are outside its home; see docs/run/guards.md. NODE_ACCOUNTS is a directory
+# Closes the node of compose.yaml, with guards that are outside its home; see docs/run/permissioned.md. NODE_ACCOUNTS is a directory
 # that holds accounts.yaml, which user 1000 must be able to read.
 #   NODE_HOME="$PWD/home" NODE_ACCOUNTS="$PWD/accounts" docker compose -f config/docker/compose.yaml -f config/docker/closed.yaml up -d
 services:

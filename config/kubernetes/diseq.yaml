@@ -4,7 +4,7 @@
 #   for n in 0 1 2 3; do kubectl exec diseq-$n -c init -- diseq keys --name diseq-$n > diseq-$n.json; done
 #   diseq genesis --chain harbour --validator diseq-?.json > genesis.json
 #   kubectl create configmap diseq-genesis --from-file genesis.json
-# A closed network keeps its guards outside the volumes (docs/run/guards.md):
+# A closed network keeps its guards outside the volumes (docs/run/permissioned.md):
 #   kubectl create secret generic diseq-accounts --from-file accounts.yaml
 #   kubectl create configmap diseq-settings --from-literal DISEQ_PERMISSIONED=on --from-literal DISEQ_ACCOUNTS_FILE=/accounts/accounts.yaml
 apiVersion: v1

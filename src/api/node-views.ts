@@ -48,6 +48,7 @@ export interface SigningView {
 export interface GuardsView {
   readonly permissioned: boolean
   readonly accounts?: boolean | undefined
+  readonly closed?: boolean | undefined
 }
 
 export interface PeerView {

@@ -4,6 +4,7 @@ import { type Document, isAlias, isMap, isScalar, isSeq, LineCounter, parseDocum
 import { type AccountEntry, type AccountsFile, tokenHashOf, tokenPrefix } from '../accounts/index.ts'
 import { maxNamespaceBytes } from '../codec/index.ts'
 import type { PeerId } from '../types/index.ts'
+import { closesAccounts } from './closed.ts'
 import { accountsPathOf, type Settings, sourceOf } from './config.ts'
 import { HomeError } from './home-error.ts'
 import { peerIds } from './option-types.ts'
@@ -12,6 +13,9 @@ import { isThere, plainHex, plainValue, readTextFile } from './text.ts'
 
 /** Each is guaranteed a connection. */
 export const accountPeersMax = 1_000
+
+/** A new file, which admits nobody. */
+export const newAccountsText = `anonymousClients: { bytesPerDay: 0, read: none }\nanonymousPeers: { bytesPerDay: 0 }\n`
 
 const quotaFields = ['bytesPerDay', 'burstBytes']
 const anonymousFields = {
@@ -63,9 +67,16 @@ export function accountsOfHome(home: string, settings: Settings): AccountsFile |
   const path = accountsPathOf(home, settings.config)
   if (isThere(path)) return readAccountsFile(readTextFile(path), path)
   if (settings.config.requireAccounts === 'off') return undefined
+  if (awaitsAccounts(settings)) return readAccountsFile(newAccountsText, path)
   const isKept = sourceOf(settings, 'requireAccounts') === 'guards.yaml'
   const cause = isKept ? ', but this node or its network has had accounts' : ''
   throw new HomeError('missing', `${path}: not found${cause}; restore it, or set requireAccounts to off`)
+}
+
+/** Whether the node is closed and has never had accounts, so that a missing file is new rather than lost. */
+export function awaitsAccounts(settings: Settings): boolean {
+  const isUnset = (key: 'requireAccounts' | 'accountsFile') => sourceOf(settings, key) === undefined
+  return closesAccounts(settings.config) && isUnset('requireAccounts') && isUnset('accountsFile')
 }
 
 /** Bytes, from text such as `20GB` or `1.5 GiB`; undefined if it is no size. */

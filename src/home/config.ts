@@ -3,6 +3,7 @@
 // its source.
 import { isAbsolute, join } from 'node:path'
 import { type Document, type ErrorCode, LineCounter, parseDocument } from 'yaml'
+import { isClosedGenesis } from './closed.ts'
 import { HomeError } from './home-error.ts'
 import { homePaths } from './home-paths.ts'
 import type { Read } from './option-types.ts'
@@ -49,7 +50,13 @@ const yamlFaults: Partial<Record<ErrorCode, string>> = {
 }
 
 /** Options whose default opens the node, so that a lost value must not stand for the default. */
-const guards: readonly OptionKey[] = ['permissioned', 'requireAccounts', 'accountsFile', 'keepGuards']
+const guards: readonly OptionKey[] = [
+  'closed',
+  'permissioned',
+  'requireAccounts',
+  'accountsFile',
+  'keepGuards',
+]
 
 /** DISEQ_* variables that are not node options: those of client commands, and the passphrase. */
 const otherEnvironmentNames: readonly string[] = [
@@ -110,7 +117,11 @@ export function reloadSettings(
   const config = { ...defaultConfig(), ...kept, ...chosen }
   // A path with a typo, or on a disk that is not mounted, must not open the node.
   const isElsewhere = config.accountsFile !== optionOf('accountsFile').default
-  const implied: Partial<NodeConfig> = isElsewhere ? { requireAccounts: 'on', keepGuards: 'on' } : {}
+  const isClosed = (chosen.closed ?? (isClosedGenesis(paths.genesis) ? 'on' : config.closed)) === 'on'
+  const implied: Partial<NodeConfig> = {
+    ...(isElsewhere || isClosed ? { requireAccounts: 'on', keepGuards: 'on' } : {}),
+    ...(isClosed ? { closed: 'on', permissioned: 'on' } : {}),
+  }
   return {
     config: checkTogether({ ...config, ...implied, ...chosen }),
     layers: { guards: kept, file, environment, flags },

@@ -18,7 +18,7 @@ import { readSentFile } from './sent-json.ts'
 import { isThere, readTextFile } from './text.ts'
 import { checkValidatorRecord } from './validator-record.ts'
 
-export { defaultDeltaMs, deltaMsBounds, genesisToJson } from '../codec/index.ts'
+export { defaultDeltaMs, deltaMsBounds, genesisToJson, maxChainIdBytes } from '../codec/index.ts'
 
 /** A record's JSON text and the file that it came from. */
 interface RecordFile {

@@ -1,12 +1,12 @@
 // Writes guards.yaml, which config.ts reads: the guards that a node has had, so that it does not start without them when a
-// flag, a variable or a file is lost (docs/run/guards.md).
+// flag, a variable or a file is lost (docs/run/permissioned.md).
 import { existsSync, readFileSync } from 'node:fs'
 import { stringify } from 'yaml'
 import { replaceFileSync } from '../storage/whole-file.ts'
 import { homePaths } from './home-paths.ts'
 import { type NodeConfig, optionOf } from './options.ts'
 
-const keys = ['permissioned', 'requireAccounts', 'accountsFile'] as const
+const keys = ['closed', 'permissioned', 'requireAccounts', 'accountsFile'] as const
 const introduction =
   '# Written by the node: the guards that it or its network has had. config.yaml, variables and flags override them.\n'
 

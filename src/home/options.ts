@@ -83,6 +83,10 @@ const options = {
       'Peers whose addresses this node reveals to nobody, such as the validator behind this sentry. They are treated as if on the allowlist.',
     isPerNode: true,
   }),
+  closed: option(oneOf(['off', 'on']), 'off', peers, {
+    description:
+      'Whether this node is permissioned, takes no write without an account, keeps its guards, and tells joining nodes to do the same (docs/run/permissioned.md). On by default in a network from "diseq genesis --closed".',
+  }),
   permissioned: option(oneOf(['off', 'on']), 'off', peers, {
     description:
       'Whether this node connects only to validators and to the peers on its allowlist (docs/run/permissioned.md).',
@@ -97,7 +101,7 @@ const options = {
   }),
   keepGuards: option(oneOf(['off', 'on']), 'off', peers, {
     description:
-      'Whether permissioned and requireAccounts default to on once this node or its network has had them (docs/run/guards.md). On by default in a home that has guards.yaml.',
+      'Whether permissioned and requireAccounts default to on once this node or its network has had them (docs/run/permissioned.md). On by default in a home that has guards.yaml.',
   }),
   pex: option(oneOf(['off', 'on']), 'on', peers, {
     description:

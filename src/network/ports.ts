@@ -133,6 +133,8 @@ interface ValidatorPeers {
 export interface PeerPolicy {
   /** Only validators and listed peers are allowed. */
   readonly isPermissioned?: boolean
+  /** Announced to peers: see `Guards`. */
+  readonly isClosed?: boolean
   /** Peer ids. */
   readonly allowlist?: readonly string[]
   /** Multiaddrs with `/p2p/<id>`. */
@@ -146,11 +148,13 @@ export interface PeerPolicy {
   readonly accounts?: Accounts
 }
 
-/** How a node keeps outsiders out. A peer's claim proves nothing; it only reveals misconfiguration. */
+/** How a node keeps outsiders out. One peer's claim proves nothing. */
 export interface Guards {
   readonly isPermissioned: boolean
   /** Undefined if the peer does not say, as in releases up to 0.3.0. */
   readonly hasAccounts: boolean | undefined
+  /** It has both guards, takes no anonymous writes, and expects that of its network. Undefined in releases up to 0.5.0. */
+  readonly isClosed: boolean | undefined
 }
 
 /** A peer that dialled this permissioned node and is not allowed. */

@@ -36,7 +36,7 @@ test('two companies keep an audit log, and an auditor checks it', {
 
 test('two customers share a network, one exceeds its quota and one is revoked', async (t) => {
   const manual = await Manual.open(t, { people: ['reader'] })
-  await manual.follow('docs/run/customers.md')
+  await manual.follow('docs/run/accounts.md')
 })
 
 test('the page for rollups does what it says, but for the commands of the rollup', async (t) => {
@@ -52,20 +52,23 @@ test('a contract on Ethereum accepts a message', async (t) => {
 
 test('four operators begin a network, one joins, one leaves, and eras begin', async (t) => {
   const manual = await Manual.open(t, { people: ['anna', 'ben', 'cleo', 'dan', 'dora', 'emil'] })
-  await manual.follow('docs/run/launch.md')
+  await manual.follow('docs/run/join.md', 'Launch an open network')
   await manual.follow('docs/run/monitoring.md')
-  await manual.follow('docs/run/join.md')
+  await manual.follow('docs/run/join.md', '')
+  await manual.follow('docs/run/join.md', 'Checkpoints')
   await manual.follow('docs/run/validators.md')
   await manual.follow('docs/run/pruning.md')
 })
 
-test('a permissioned network admits a listed follower and refuses an outsider', async (t) => {
-  const manual = await Manual.open(t, { people: ['anna', 'ben', 'dora', 'emil'] })
+test('a closed network admits a listed follower', async (t) => {
+  const manual = await Manual.open(t, { people: ['anna', 'ben', 'dora'] })
+  await manual.follow('docs/run/join.md', 'Launch an open network', {
+    words: { '--chain': '--closed --chain' },
+  })
   await manual.follow('docs/run/permissioned.md')
 })
 
-test('a server runs a node as a service', async (t) => {
+test('an installed command names its version', async (t) => {
   const manual = await Manual.open(t, { people: ['server'] })
   await manual.follow('docs/run/install.md')
-  await manual.machine('server').type('diseq send --wait hello', { shown: [], place: 'afterwards' })
 })

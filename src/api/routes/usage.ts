@@ -1,4 +1,4 @@
-// `/v1/usage`: the messages and bytes that namespaces added to the chain in a period (docs/run/billing.md).
+// `/v1/usage`: the messages and bytes that namespaces added to the chain in a period (docs/run/accounts.md#billing).
 import type { FastifyInstance } from 'fastify'
 import { maxNamespaceBytes } from '../../codec/index.ts'
 import { patternsOf } from '../access.ts'

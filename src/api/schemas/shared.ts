@@ -340,9 +340,9 @@ const evidence = objectOf({
 })
 
 const guards = objectOf(
-  { permissioned: { type: 'boolean' }, accounts: { type: 'boolean' } },
+  { permissioned: { type: 'boolean' }, accounts: { type: 'boolean' }, closed: { type: 'boolean' } },
   {
-    optional: ['accounts'],
+    optional: ['accounts', 'closed'],
     description: 'How the node says that it keeps outsiders out. Earlier releases announce fewer fields.',
   },
 )

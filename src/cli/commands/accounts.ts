@@ -5,7 +5,14 @@ import { setTimeout as pause } from 'node:timers/promises'
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { type Document, isMap } from 'yaml'
 import { type AccountEntry, type AccountsFile, newToken, tokenHashOf } from '../../accounts/index.ts'
-import { accountsDocument, accountsOfHome, readAccountsFile, sizeOf } from '../../home/accounts-file.ts'
+import {
+  accountsDocument,
+  accountsOfHome,
+  newAccountsText,
+  readAccountsFile,
+  sizeOf,
+} from '../../home/accounts-file.ts'
+import { effectiveAccounts } from '../../home/closed.ts'
 import { accountsPathOf, loadSettings, type Settings, sourceOf } from '../../home/config.ts'
 import { homePaths } from '../../home/home-paths.ts'
 import { isThere, plainValue, readTextFile, withHomeFolder } from '../../home/text.ts'
@@ -51,7 +58,6 @@ type Target =
 type Change = (document: Document, file: AccountsFile) => ((changed: AccountsFile) => void) | undefined
 
 const waitMaxMs = 5_000
-const newFile = `anonymousClients: { bytesPerDay: 0, read: none }\nanonymousPeers: { bytesPerDay: 0 }\n`
 
 export function addAccountsCommand(program: Command, context: Context): void {
   const accounts = program.command('accounts').description('manage who may read and write through a node')
@@ -286,7 +292,7 @@ function tryLock(path: string): boolean {
 
 /** Writes the file only if it is valid, before and after the change. */
 function apply(path: string, change: Change): void {
-  const text = isThere(path) ? readTextFile(path) : newFile
+  const text = isThere(path) ? readTextFile(path) : newAccountsText
   const document = accountsDocument(text)
   const check = change(document, readAccountsFile(text, path))
   const changed = document.toString({ lineWidth: 0, verifyAliasOrder: false })
@@ -320,7 +326,7 @@ function list(options: Options, { terminal }: Context): void {
   const file =
     target.kind === 'apart'
       ? readAccountsFile(readTextFile(target.path), target.path)
-      : (accountsOfHome(target.home, target.settings) ?? {})
+      : effectiveAccounts(accountsOfHome(target.home, target.settings) ?? {}, target.settings.config)
   const entries = entriesOf(file).set('anonymousPeers', { ...file.anonymousPeers, read: 'all' })
   const rows = [...entries].map(([name, { tokens = [], peers = [], read = 'none', ...terms }]) => ({
     name,

@@ -1,17 +1,20 @@
 // `diseq genesis`: creates a genesis file from the operators' validator records.
 import type { Command } from 'commander'
-import { genesisToJson, makeGenesis } from '../../home/genesis.ts'
+import { closedSuffix, isClosedChain } from '../../home/closed.ts'
+import { genesisToJson, makeGenesis, maxChainIdBytes } from '../../home/genesis.ts'
 import { readSentFile } from '../../home/sent-json.ts'
 import { notesOn } from '../../membership/genesis-notes.ts'
 import { genesisParameters, type WantedParameter } from '../../membership/parameters.ts'
 import type { FaultModel } from '../../types/index.ts'
 import { type CommonOptions, type Context, deltaOption, faultModelOption, newCommand } from '../command.ts'
+import { UsageError } from '../errors.ts'
 import { plural } from '../format.ts'
 import { addParameter } from '../parameter-option.ts'
 
 interface Options extends CommonOptions {
   readonly chain: string
   readonly validator: readonly string[]
+  readonly closed?: true
   readonly faultModel: FaultModel
   readonly deltaMs?: number
   readonly set?: readonly WantedParameter[]
@@ -21,6 +24,10 @@ export function addGenesisCommand(program: Command, context: Context): void {
   newCommand(program, 'genesis', 'create a genesis file from validator records, and print it')
     .requiredOption('--chain <name>', 'chain id: 1 to 32 characters from a-z, 0-9 and -')
     .requiredOption('--validator <file...>', 'validator records from "diseq keys", in validator order')
+    .option(
+      '--closed',
+      `close every node to outsiders, including those that join later; appends ${closedSuffix} to the chain id`,
+    )
     .addOption(faultModelOption().default('byzantine'))
     .addOption(deltaOption())
     .option(
@@ -32,9 +39,14 @@ export function addGenesisCommand(program: Command, context: Context): void {
 }
 
 function printGenesis(
-  { chain, validator, faultModel, deltaMs, set = [] }: Options,
+  { chain: name, closed, validator, faultModel, deltaMs, set = [] }: Options,
   { terminal }: Context,
 ): void {
+  const chain = closed && !isClosedChain(name) ? `${name}${closedSuffix}` : name
+  if (chain !== name && (name === '' || chain.length > maxChainIdBytes))
+    throw new UsageError(
+      `--chain: with --closed, expected 1 to ${maxChainIdBytes - closedSuffix.length} characters`,
+    )
   const records = validator.map((source) => ({ source, text: readSentFile(source, 'validator-record') }))
   const genesis = makeGenesis({
     chainId: chain,

@@ -4,9 +4,10 @@ import { type Flags, loadConfig } from '../../home/config.ts'
 import { readGenesisFile } from '../../home/genesis.ts'
 import { genesisTimeProblem } from '../../home/genesis-time.ts'
 import { homePaths, makeHome } from '../../home/home.ts'
-import { hasKeys, publicKeysOf } from '../../home/keys.ts'
+import { hasKeys, peerIdOfHome, publicKeysOf } from '../../home/keys.ts'
 import { readSentFile } from '../../home/sent-json.ts'
 import { isThere } from '../../home/text.ts'
+import { validatorAddressOf } from '../../home/validator-hosts.ts'
 import { readCheckpoint } from '../../home/checkpoint.ts'
 import { type CommonOptions, type Context, homeOption, newCommand } from '../command.ts'
 import { addConfigFlags, flagsGiven } from '../config-flags.ts'
@@ -17,6 +18,7 @@ interface Options extends CommonOptions {
   readonly home: string
   readonly genesis: string
   readonly checkpoint?: string
+  readonly hosts?: readonly string[]
 }
 
 export function addInitCommand(program: Command, context: Context): void {
@@ -25,6 +27,10 @@ export function addInitCommand(program: Command, context: Context): void {
     .addOption(homeOption())
     .requiredOption('--genesis <file>', "the network's genesis file")
     .option('--checkpoint <file>', 'a trusted checkpoint: reject any other block at its height')
+    .option(
+      '--hosts <name=host...>',
+      "genesis validators' hosts, as bootstrap peers; the port defaults to 9080",
+    )
   addConfigFlags(command, [
     'http',
     'p2p',
@@ -33,6 +39,7 @@ export function addInitCommand(program: Command, context: Context): void {
     'persistentPeers',
     'allowlist',
     'privatePeerIds',
+    'closed',
     'permissioned',
     'accountsFile',
     'pex',
@@ -42,12 +49,17 @@ export function addInitCommand(program: Command, context: Context): void {
 }
 
 function initHome(
-  { home, genesis: file, checkpoint, json }: Options,
-  flags: Flags,
+  { home, genesis: file, checkpoint, hosts = [], json }: Options,
+  given: Flags,
   { terminal }: Context,
 ): void {
   if (!isThere(file)) throw new UsageError(`${file}: genesis file not found`)
   const genesis = readGenesisFile(file)
+  const own = hasKeys(home) ? peerIdOfHome(home) : undefined
+  const addresses = hosts.map((host) => validatorAddressOf(host, genesis))
+  const others = addresses.filter((address) => !address.endsWith(`/${own}`))
+  const flags =
+    others.length === 0 ? given : { ...given, bootstrap: [given.bootstrap ?? [], others].flat().join() }
   // Validate the flags with the config loader before writing them. Other options keep their defaults.
   const checked = loadConfig({ home, flags, env: {} })
   const config = Object.fromEntries(
@@ -98,6 +110,12 @@ function initHome(
   if (trusted !== undefined)
     terminal.print(`It will accept only block ${trusted.blockId} at height ${trusted.height}.`)
   terminal.print(`Peer id: ${peerId}. Configuration: ${homePaths(home).config}.`)
+  if (loadConfig({ home, env: {} }).closed === 'on') {
+    terminal.print('This node is closed: it admits only validators, listed peers and clients with a token.')
+    if (validatorIndex === undefined)
+      terminal.print(`Unless it is a validator, a validator's operator must put ${peerId} on the allowlist.`)
+    terminal.print(`Create a token with: ${commandFor('accounts add NAME --home', home, terminal.env)}`)
+  }
   terminal.print(`Start it with: ${commandFor('start --home', home, terminal.env)}`)
   warn()
 }

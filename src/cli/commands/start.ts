@@ -1,5 +1,5 @@
 // `diseq start`: runs a node until it is stopped.
-import { rmSync } from 'node:fs'
+import { existsSync, rmSync } from 'node:fs'
 import type { Command } from 'commander'
 import type { Logger } from 'pino'
 import { loadSettings, reloadSettings } from '../../home/config.ts'
@@ -15,6 +15,7 @@ import { shellWord } from '../format.ts'
 import { answerHeapRequests } from '../heap-requests.ts'
 import { applyHeapSettings } from '../heap-settings.ts'
 import { requireHome } from '../home-folder.ts'
+import { commandFor } from '../own-command.ts'
 import type { Terminal } from '../terminal.ts'
 
 interface Options extends CommonOptions {
@@ -55,8 +56,15 @@ async function runNode(options: Options, context: Context): Promise<void> {
   const { GuardsAdopted } = await import('../../node/settings/network-guards.ts')
   const { Restarts } = await import('../../node/history/restarts.ts')
   const restarts = new Restarts({ home, log, signal: stopping.signal })
+  let isFirstStart = !existsSync(homePaths(home).database)
   const run = async () => {
     const node = await startNode({ home, settings, log, signal: stopping.signal })
+    if (isFirstStart)
+      log.info(
+        {},
+        `see its state and what it waits for with: ${commandFor('status --home', home, terminal.env)}`,
+      )
+    isFirstStart = false
     try {
       return await serve(node, options, { log, terminal })
     } finally {

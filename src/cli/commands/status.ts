@@ -84,6 +84,7 @@ export function rowsOf(status: NodeStatus, details: Details = {}): Row[] {
     ['next height', `${status.height}, view ${status.view}`],
     ['pool', `${status.pool.messageCount} messages, ${formatBytes(status.pool.sizeBytes)}`],
     ['peers', String(status.peerCount)],
+    ...rowIf(status.guards?.closed === true, 'guards', 'closed'),
     ...(status.allows === undefined ? [] : [['allows', allowsText(status.allows)] as const]),
     ...refused
       .slice(0, refusedShown)

@@ -140,6 +140,7 @@ export interface PeerReply {
 interface GuardsReply {
   readonly permissioned: boolean
   readonly accounts?: boolean | undefined
+  readonly closed?: boolean | undefined
 }
 
 /** The validator set at a height. */

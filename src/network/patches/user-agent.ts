@@ -12,8 +12,9 @@ export function announceGuards(identify: Identify, guards: () => Guards, version
   Object.defineProperty(host, 'agentVersion', { get: () => `${agentOf(guards())}${release}` })
 }
 
-function agentOf({ isPermissioned, hasAccounts }: Guards): string {
-  return `diseq/1${isPermissioned ? ' permissioned' : ''} ${hasAccounts ? 'accounts' : 'no-accounts'}`
+function agentOf({ isPermissioned, hasAccounts, isClosed }: Guards): string {
+  const stated = `${hasAccounts ? 'accounts' : 'no-accounts'} ${isClosed ? 'closed' : 'not-closed'}`
+  return `diseq/1${isPermissioned ? ' permissioned' : ''} ${stated}`
 }
 
 /** The release that a peer claims to run; null if it names none, as releases up to 0.4.0 do. */
@@ -23,9 +24,10 @@ export function versionIn(agent = ''): string | null {
 
 export function guardsIn(agent = ''): Guards {
   const words = agent.split(' ')
-  const isStated = words.includes('accounts') || words.includes('no-accounts')
+  const stated = (yes: string, no: string) => words.includes(yes) || (words.includes(no) ? false : undefined)
   return {
     isPermissioned: words.includes('permissioned'),
-    hasAccounts: isStated ? words.includes('accounts') : undefined,
+    hasAccounts: stated('accounts', 'no-accounts'),
+    isClosed: stated('closed', 'not-closed'),
   }
 }

@@ -2,10 +2,16 @@
 import { rmSync } from 'node:fs'
 import { type Accounts, type AccountsFile, loopholesOf, newToken, tokenHashOf } from '../../accounts/index.ts'
 import type { WarningView } from '../../api/index.ts'
-import { accountsOfHome, readAccountsFile } from '../../home/accounts-file.ts'
-import { accountsPathOf, reloadSettings } from '../../home/config.ts'
+import {
+  accountsOfHome,
+  awaitsAccounts,
+  newAccountsText,
+  readAccountsFile,
+} from '../../home/accounts-file.ts'
+import { closesAccounts, effectiveAccounts } from '../../home/closed.ts'
+import { accountsPathOf, reloadSettings, sourceOf } from '../../home/config.ts'
 import { recordGuards } from '../../home/guards.ts'
-import { readTextFile } from '../../home/text.ts'
+import { isThere, readTextFile } from '../../home/text.ts'
 import type { Network } from '../../network/index.ts'
 import { replaceFileSync } from '../../storage/whole-file.ts'
 import type { OpenHome } from '../open-home.ts'
@@ -20,6 +26,8 @@ export class AccountsWatch {
   readonly #network: Network
   readonly #watch: FileWatch
   readonly #token = newToken()
+  /** The file allows anonymous writes, and this node is closed. */
+  #isOverruled = false
 
   /** Runs until the node stops. @throws HomeError if the file is invalid, or is required and missing. */
   constructor(home: OpenHome, accounts: Accounts, network: Network) {
@@ -29,6 +37,11 @@ export class AccountsWatch {
     const { paths, config, settings, parts, log } = home
     const path = accountsPathOf(home.home, config)
     parts.add(() => rmSync(paths.token, { force: true }))
+    // Read again: the node may have had the file since this process read its settings.
+    if (!isThere(path) && awaitsAccounts(reloadSettings(home.home, settings.layers))) {
+      replaceFileSync(path, newAccountsText)
+      log.warn({ path }, 'this node is closed and has no accounts yet; add one with "diseq accounts add"')
+    }
     this.#watch = new FileWatch(path, () => {
       this.#apply(readAccountsFile(readTextFile(path), path))
       log.info({ path }, 'reloaded the access rules')
@@ -53,14 +66,20 @@ export class AccountsWatch {
     const isTrusted = this.#network.isTrusted.bind(this.#network)
     const loopholes = file === undefined ? [] : loopholesOf(file, { isPermissioned, isTrusted })
     const reason = `accounts can be bypassed: ${loopholes.join('; ')}`
+    const overruled =
+      'this node is closed, so it takes no anonymous writes, although its accounts file allows them'
     return [
       ...this.#watch.warnings(),
+      ...(this.#isOverruled ? [{ code: 'setting-ignored', reason: overruled } as const] : []),
       ...(loopholes.length === 0 ? [] : [{ code: 'accounts-bypassed', reason } as const]),
     ]
   }
 
-  #apply(file: AccountsFile): void {
-    const { paths, log } = this.#home
+  #apply(written: AccountsFile): void {
+    const { paths, config, log } = this.#home
+    const file = effectiveAccounts(written, config)
+    const anonymous = [written.anonymousClients, written.anonymousPeers]
+    this.#isOverruled = closesAccounts(config) && anonymous.some((terms) => terms && terms.bytesPerDay !== 0)
     const own = { tokens: [tokenHashOf(this.#token)], bytesPerDay: 0, read: 'all' } as const
     this.#accounts.replace({ ...file, accounts: { ...file.accounts, [homeAccount]: own } })
     this.#recordGuards()
@@ -73,10 +92,16 @@ export class AccountsWatch {
   }
 
   #recordGuards(): void {
-    const { home, config, log } = this.#home
+    const { home, config, settings, log } = this.#home
     if (config.keepGuards === 'off') return
+    // A chain id needs no record, and earlier releases refuse a file with this option.
+    const closed = sourceOf(settings, 'closed') === undefined ? 'off' : config.closed
     try {
-      recordGuards(home, { ...config, requireAccounts: this.#accounts.file === undefined ? 'off' : 'on' })
+      recordGuards(home, {
+        ...config,
+        closed,
+        requireAccounts: this.#accounts.file === undefined ? 'off' : 'on',
+      })
     } catch (error) {
       log.warn({ error }, 'cannot write guards.yaml')
     }

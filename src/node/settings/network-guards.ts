@@ -1,5 +1,5 @@
-// A node that starts in a closed network takes over the guards that it lacks (docs/run/guards.md). A restored home may be
-// older than they are, and a new one never had them.
+// A node that starts in a closed network takes over the guards that it lacks (docs/run/permissioned.md). A restored home
+// may be older than they are, and a new one never had them. A network that was launched closed needs none of this.
 import type { Accounts } from '../../accounts/index.ts'
 import { type Settings, sourceOf } from '../../home/config.ts'
 import { recordGuards } from '../../home/guards.ts'
@@ -17,6 +17,7 @@ const settledAfterMs = 10_000
 const claims = {
   permissioned: (guards: Guards) => guards.isPermissioned,
   requireAccounts: (guards: Guards) => guards.hasAccounts === true,
+  closed: (guards: Guards) => guards.isClosed === true,
 }
 type Guard = keyof typeof claims
 
@@ -45,7 +46,8 @@ interface Survey {
  *  that the node depends on. */
 export function isGuarded(guard: Guard, { met, powerOf, faultyMax, hosts, isDependent }: Survey): boolean {
   const claiming = [...met].flatMap(([peer, guards]) => (claims[guard](guards) ? peer : []))
-  const isUnanimous = isDependent && met.size > 0 && claiming.length === met.size
+  // Nodes of open networks look for `closed` too, and pass it on, so meeting a faulty validator first must not suffice.
+  const isUnanimous = guard !== 'closed' && isDependent && met.size > 0 && claiming.length === met.size
   return isUnanimous || powerOf(claiming) > faultyMax || claiming.some((peer) => hosts.includes(peer))
 }
 
@@ -55,10 +57,13 @@ export function lackingGuards(
   { hasAccounts, isRestored }: { readonly hasAccounts: boolean; readonly isRestored: boolean },
 ): Guard[] {
   const isUnset = (key: Guard | 'keepGuards') => sourceOf(settings, key) === undefined
-  if (settings.config.keepGuards === 'off' && !(isRestored && isUnset('keepGuards'))) return []
-  return (['permissioned', 'requireAccounts'] as const).filter(
-    (guard) => isUnset(guard) && (guard === 'permissioned' || !hasAccounts),
+  const lacking = (['closed', 'permissioned', 'requireAccounts'] as const).filter(
+    (guard) =>
+      isUnset(guard) && (guard === 'requireAccounts' ? !hasAccounts : settings.config[guard] === 'off'),
   )
+  if (settings.config.keepGuards === 'off' && !(isRestored && isUnset('keepGuards')))
+    return lacking.filter((guard) => guard === 'closed' && isUnset('keepGuards'))
+  return lacking
 }
 
 interface StartingNode {
@@ -68,14 +73,34 @@ interface StartingNode {
   readonly isReady: () => boolean
 }
 
-/** Surveys the peers until the node's start is over, and stops the node with `GuardsAdopted` if they have a guard that it
- *  lacks. Resolves when the API may open. */
+/** Stops the node with `GuardsAdopted` if its peers have a guard that it lacks, when it starts or becomes a validator.
+ *  Resolves when the API may open. */
 export async function adoptGuards(home: OpenHome, node: StartingNode): Promise<void> {
-  const { settings, sets, parts } = home
-  const { network, replica, accounts } = node
+  const { replica, accounts } = node
   const isRestored = home.role.signing?.gap !== undefined
-  const lacking = () => lackingGuards(settings, { hasAccounts: accounts.file !== undefined, isRestored })
+  const lacking = () => lackingGuards(home.settings, { hasAccounts: accounts.file !== undefined, isRestored })
   if (lacking().length === 0) return
+  let wasValidator = replica.validator !== undefined
+  home.parts.add(
+    replica.onFinal(() => {
+      if (wasValidator || replica.validator === undefined) return
+      wasValidator = true
+      void surveyPeers(home, node, () => lacking().filter((guard) => guard === 'closed'))
+    }),
+  )
+  const opening = surveyPeers(home, node, lacking)
+  // A node that was not asked to keep guards starts without delay.
+  if (lacking().some((guard) => guard !== 'closed'))
+    await home.parts.start(
+      () => opening,
+      async () => undefined,
+    )
+}
+
+/** Surveys the peers until the node has been ready for a while. Resolves once enough of them have been met, or could have. */
+function surveyPeers(home: OpenHome, node: StartingNode, lacking: () => Guard[]): Promise<void> {
+  const { sets, parts } = home
+  const { network, replica, accounts } = node
   const met = new Map<PeerId, Guards>()
   // A node that has run before may be needed, and is not stopped on one peer's word.
   const isNew = home.store.tip.height === 0
@@ -98,7 +123,11 @@ export async function adoptGuards(home: OpenHome, node: StartingNode): Promise<v
       hosts.some((peer) => met.has(peer)) ||
       nowMs - startedMs >= holdMaxMs
     const survey = { met, powerOf, faultyMax, hosts, isDependent: isNew && isHoldOver }
-    const found = lacking().filter((guard) => isGuarded(guard, survey))
+    // Anybody may run a bootstrap peer of an open network.
+    const strict = { ...survey, hosts: hosts.filter((peer) => network.isTrusted(peer)) }
+    const shown = lacking().filter((guard) => isGuarded(guard, guard === 'closed' ? strict : survey))
+    // `closed` brings the others, and lets the node start without an accounts file.
+    const found = shown.includes('closed') ? (['closed'] as const) : shown
     if (found.length > 0) {
       clearInterval(timer)
       home.log.warn({ peers: [...met.keys()] }, `the network is closed; turning ${found.join(' and ')} on`)
@@ -109,10 +138,8 @@ export async function adoptGuards(home: OpenHome, node: StartingNode): Promise<v
     if (node.isReady()) readyMs = Math.min(readyMs, nowMs)
     if (nowMs - readyMs >= settledAfterMs) clearInterval(timer)
   }, pollMs)
-  await parts.start(
-    () => opening.promise,
-    async () => clearInterval(timer),
-  )
+  parts.add(() => clearInterval(timer))
+  return opening.promise
 }
 
 /** A node without blocks may meet only the peers that its operator named: a follower its bootstrap peer, a validator its

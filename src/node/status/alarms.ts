@@ -32,7 +32,7 @@ export const remedies = {
     'notify its operator; `/v1/evidence` has the proof. The validator moves to the end of the leader order',
   DiseqValidatorSlow: 'ask its operator to check its disk, CPU and network',
   DiseqPeerOpen: "ask the peer's operator to set `permissioned: on`, or remove the peer from the allowlist",
-  DiseqValidatorOpen: "ask the validator's operator to restore or create its accounts file",
+  DiseqValidatorOpen: "ask the peer's operator to set `closed: on`, or to restore its accounts file",
   DiseqReloadFailed:
     'repair or restore the file. If it is a stale mount, restart the container, and mount its directory instead',
   DiseqRestartRequired: 'restart the node, or undo the change',

@@ -19,7 +19,7 @@ import { lostBlocksOf } from './lost-blocks.ts'
 import { membershipOf } from './membership-view.ts'
 import { watchForOperator } from './operator-watch.ts'
 import { PendingKeys } from './pending-keys.ts'
-import { accountWarnings, permissionWarnings } from './permissions-view.ts'
+import { accountWarnings, closedWarnings, permissionWarnings } from './permissions-view.ts'
 import { ProofMaker } from './proof-maker.ts'
 import { releaseProblem } from './readiness.ts'
 
@@ -140,7 +140,12 @@ function warningsOf(
   const ofClock = clocks.problem(ofGenesis === undefined ? time : 0)
   const sources = { network, sets: replica.sets }
   const isGuarded = accounts.file !== undefined && replica.validator !== undefined
-  const ofPeers = [...permissionWarnings(sources), ...(isGuarded ? accountWarnings(sources) : [])]
+  const ofAccounts = network.guards.isClosed
+    ? closedWarnings(sources)
+    : isGuarded
+      ? accountWarnings(sources)
+      : []
+  const ofPeers = [...permissionWarnings(sources), ...ofAccounts]
   const ofDelays = synchrony?.warnings() ?? []
   return [releaseProblem(replica.sets), ofGenesis, ofClock, ...ofDelays, ...ofPeers].filter(
     (warning) => warning !== undefined,

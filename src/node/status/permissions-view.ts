@@ -21,7 +21,9 @@ export function permissionsStatus({ network, sets }: Sources): Pick<StatusView, 
 }
 
 export function guardsView(guards: Guards | undefined): StatusView['guards'] {
-  return guards && { permissioned: guards.isPermissioned, accounts: guards.hasAccounts }
+  return (
+    guards && { permissioned: guards.isPermissioned, accounts: guards.hasAccounts, closed: guards.isClosed }
+  )
 }
 
 export function permissionWarnings({ network, sets }: Sources): WarningView[] {
@@ -57,6 +59,21 @@ export function accountWarnings({
     hasAccounts === false && sets.members.has(peer) ? peer : [],
   )
   const reason = `anybody can read and write through validators without accounts: ${namesOf(open.sort(), sets)}`
+  return open.length === 0 ? [] : [{ code: 'validator-without-accounts', reason }]
+}
+
+/** For a closed node, in place of `accountWarnings`. It also names listed peers, whose batches it takes unchecked. */
+export function closedWarnings({
+  network,
+  sets,
+}: {
+  readonly network: Pick<Network, 'peerGuards' | 'isTrusted'>
+  readonly sets: Pick<ValidatorSets, 'newest'>
+}): WarningView[] {
+  const open = [...network.peerGuards()].flatMap(([peer, guards]) =>
+    (guards.isClosed ?? guards.hasAccounts) === false && network.isTrusted(peer) ? peer : [],
+  )
+  const reason = `outsiders may get in through peers that are not closed: ${namesOf(open.sort(), sets)}`
   return open.length === 0 ? [] : [{ code: 'validator-without-accounts', reason }]
 }
 

@@ -54,6 +54,24 @@ export default [
     killedBy: 'a network has a guard if',
   },
   {
+    name: 'first-peer-closes-open-network',
+    patch: {
+      file: 'node/settings/network-guards.ts',
+      from: "guard !== 'closed' && isDependent",
+      to: 'isDependent',
+    },
+    killedBy: 'one faulty validator cannot close',
+  },
+  {
+    name: 'closed-chain-id-ignored',
+    patch: {
+      file: 'home/config.ts',
+      from: "isClosedGenesis(paths.genesis) ? 'on' : config.closed",
+      to: 'config.closed',
+    },
+    killedBy: 'the chain id closes a node',
+  },
+  {
     name: 'restored-validator-starts-open',
     patch: {
       file: 'node/settings/network-guards.ts',

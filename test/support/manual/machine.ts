@@ -30,10 +30,22 @@ export class Machine {
   readonly #basePort: number
   readonly #tools: string
   readonly #scope: TestScope
+  readonly #launcher: readonly string[] | undefined
   readonly #programs: Child[] = []
 
-  /** `tools`: folder of the programs that the machine has installed. */
-  constructor(scope: TestScope, options: { name: string; folder: string; basePort: number; tools: string }) {
+  /** `tools`: folder of the programs that the machine has installed. `launcher`: runs a command on a host of the
+   *  machine's own, where it keeps the manual's ports. */
+  constructor(
+    scope: TestScope,
+    options: {
+      name: string
+      folder: string
+      basePort: number
+      tools: string
+      launcher?: readonly string[] | undefined
+    },
+  ) {
+    this.#launcher = options.launcher
     this.#scope = scope
     this.name = options.name
     this.folder = options.folder
@@ -49,6 +61,10 @@ export class Machine {
 
   get url(): string {
     return `http://127.0.0.1:${this.#basePort}`
+  }
+
+  get isRunning(): boolean {
+    return this.#programs.some(({ isRunning }) => isRunning)
   }
 
   /** Output of the programs that run. */
@@ -82,6 +98,7 @@ export class Machine {
 
   /** The text with this machine's ports in place of the manual's. */
   onOwnPorts(text: string): string {
+    if (this.#launcher !== undefined) return text
     const own = (first: number) => (_: string, last: string) => String(this.#basePort + first + Number(last))
     return text
       .replace(/(?<=127\.0\.0\.1:|localhost:)808([0-3])\b/g, own(0))
@@ -172,13 +189,16 @@ export class Machine {
       DISEQ_HTTP: `127.0.0.1:${this.#basePort}`,
       DISEQ_P2P: `/ip4/127.0.0.1/tcp/${this.#basePort + 4}`,
     }
-    const child = spawn(this.#scope, 'bash', ['-c', script], {
+    // Entering a host resets the working directory.
+    const entry = this.#launcher === undefined ? [] : [...this.#launcher, 'env', '-C', this.folder]
+    const [command = '', ...args] = [...entry, 'bash', '-c', script]
+    const child = spawn(this.#scope, command, args, {
       cwd: this.folder,
       env: {
         ...childEnvironment,
         PATH: `${this.#tools}:${process.env.PATH}`,
         // Homes of a local network have ports of their own, which commands have to find.
-        ...(commands.includes('--home .diseq/') ? {} : addresses),
+        ...(commands.includes('--home .diseq/') || this.#launcher !== undefined ? {} : addresses),
         MANUAL_PORT: String(this.#basePort),
       },
     })

@@ -7,6 +7,7 @@ import { freePorts } from '../free-ports.ts'
 import { NodeHttp } from '../node-http.ts'
 import { tempDir, type TestScope } from '../scope.ts'
 import { waitFor } from '../wait.ts'
+import type { Hosts } from './hosts.ts'
 import { Machine, portsOfMachine } from './machine.ts'
 import { type Step, stepsOf } from './steps.ts'
 import { installTools } from './tools.ts'
@@ -17,6 +18,9 @@ export interface Readers {
   readonly people: readonly string[]
   /** A module that each `diseq` imports first. */
   readonly preload?: URL
+  /** With a host for each person. By default, all share this machine's network. */
+  readonly hosts?: Hosts
+  readonly afterStep?: (place: string) => Promise<void>
 }
 
 /** Differences between a page's story and that of its readers. */
@@ -25,21 +29,29 @@ export interface Reading {
   readonly words?: Readonly<Record<string, string>>
   /** Lines of output that are not compared, because the page shows them for its own number of people. */
   readonly otherLines?: RegExp
+  /** Somebody who takes the steps alone, whoever else the page names. */
+  readonly by?: string
 }
 
 export class Manual {
   readonly #machines = new Map<string, Machine>()
   readonly #away = new Set<string>()
+  #afterStep: Readers['afterStep']
 
   /** Everything ends with the test. */
-  static async open(test: TestScope, { people, preload }: Readers): Promise<Manual> {
+  static async open(test: TestScope, { people, preload, hosts, afterStep }: Readers): Promise<Manual> {
     const folder = tempDir(test)
     const tools = installTools(folder, preload)
     const first = await freePorts(people.length * portsOfMachine)
     const manual = new Manual()
+    manual.#afterStep = afterStep
     for (const [index, name] of people.entries()) {
       const basePort = first + index * portsOfMachine
-      manual.#machines.set(name, new Machine(test, { name, folder: join(folder, name), basePort, tools }))
+      const launcher = hosts?.launcherOf(name)
+      manual.#machines.set(
+        name,
+        new Machine(test, { name, folder: join(folder, name), basePort, tools, launcher }),
+      )
     }
     return manual
   }
@@ -71,16 +83,20 @@ export class Manual {
   async follow(page: string, part?: string, reading: Reading = {}): Promise<void> {
     const steps = stepsOf(page, part)
     assert(steps.length > 0, `${page} has no steps`)
-    for (const step of steps) await this.#take(retold(step, reading))
+    for (const step of steps) {
+      await this.#take(retold(step, reading), reading.by)
+      await this.#afterStep?.(step.place)
+    }
   }
 
   get #present(): string[] {
     return [...this.#machines.keys()].filter((name) => !this.#away.has(name))
   }
 
-  async #take(step: Step): Promise<void> {
+  async #take(step: Step, by: string | undefined): Promise<void> {
     const [named = this.#present[0] ?? ''] = step.who
-    const who = step.who.length === 0 ? [named] : step.who
+    const everybody = step.who.length === 0 ? [named] : step.who
+    const who = by !== undefined && this.#present.includes(named) ? [by] : everybody
     // All at once, as several people would, because some commands wait for those of others.
     await Promise.all(
       who
@@ -88,7 +104,9 @@ export class Manual {
         .map(async (name) => {
           const machine = this.machine(name)
           if (step.kind === 'ctrl-c') return machine.interrupt()
-          const inOwnName = (text: string) => text.replaceAll(new RegExp(`\\b${named}\\b`, 'g'), name)
+          // Everybody types `anna=anna.example` as it stands.
+          const inOwnName = (text: string) =>
+            text.replaceAll(new RegExp(`(?<!=)\\b${named}\\b(?!=)`, 'g'), name)
           if (step.kind === 'file') return machine.write(step.name, step.text)
           const commands = this.#withAddresses(this.#withoutAbsent(inOwnName(step.text), machine))
           const shown = step.output.map(inOwnName)

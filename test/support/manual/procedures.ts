@@ -189,11 +189,9 @@ async function begin(test: TestContext, setting: Setting): Promise<Life> {
   })
   if (release === undefined) test.diagnostic('the history lacks the last release: begins with this one')
   else for (const name of founders) manual.machine(name).installRelease(release)
-  // The last release may word its output differently. test/full/manual.test.ts compares this page's with that of this one.
-  await manual.follow('docs/run/launch.md', undefined, {
+  await manual.follow('docs/run/join.md', 'Launch an open network', {
     // The oldest protocol, so that there is one to upgrade to.
     words: { '--chain': '--set protocol=1 --chain' },
-    otherLines: release === undefined ? counts : /./,
   })
   if (setting.isOneDown) await manual.leave('dan')
   const operators = setting.isOneDown ? founders.slice(0, -1) : founders

@@ -31,6 +31,10 @@ esac`,
     // Programs for root, on the machine's own folder.
     useradd: 'mkdir -p var/lib etc/systemd/system',
     chown: 'true',
+    'apt-get': 'mkdir -p etc/prometheus etc/default',
+    // Without the owner, who does not exist here.
+    install: `[ "$3" != -o ] || set -- "$1" "$2" "$5" "$6"
+PATH=\${PATH#*:} exec install "$@"`,
     systemctl: `[ "$1" = enable ] || exit 0
 unit=etc/systemd/system/diseq.service
 eval "$(sed -n 's/^Environment=\\(.*\\)/export "\\1"/p' $unit)"

@@ -210,7 +210,7 @@ test('the commands follow an accounts file outside the home', async (t) => {
   assert.match((await run('add', 'bolt', '--accounts-file', outside)).err, /accountsFile of .* is .*, not /)
   assert.equal(loadConfig({ home, env: {} }).requireAccounts, 'off')
 
-  recordGuards(home, { permissioned: 'off', requireAccounts: 'on', accountsFile: outside })
+  recordGuards(home, { closed: 'off', permissioned: 'off', requireAccounts: 'on', accountsFile: outside })
   assert.equal((await run('remove', 'acme')).code, 0)
   assert.deepEqual(Object.keys(readAccountsFile(readFileSync(outside, 'utf8'), '').accounts ?? {}), ['bolt'])
   assert.match((await run('list')).out, /^bolt /m)

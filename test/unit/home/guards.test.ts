@@ -18,7 +18,12 @@ test('recorded guards replace the defaults, and every other source overrides the
   assert.equal(guardsWith({}), 'off,off,off')
   writeFileSync(homePaths(home).guards, '')
   assert.equal(guardsWith({}), 'off,off,on')
-  recordGuards(home, { permissioned: 'on', requireAccounts: 'on', accountsFile: 'accounts.yaml' })
+  recordGuards(home, {
+    closed: 'off',
+    permissioned: 'on',
+    requireAccounts: 'on',
+    accountsFile: 'accounts.yaml',
+  })
   assert.equal(guardsWith({}), 'on,on,on')
   assert.throws(
     () => accountsOfHome(home, loadSettings({ home, env: {} })),

@@ -1,6 +1,7 @@
 // Compares the guards of incoming validators with those of the present ones. Each node enforces its own, so one validator
 // without them opens the whole network.
 import { ClientError, type NodeStatus } from '../../../client/index.ts'
+import { isClosedChain } from '../../../home/closed.ts'
 import type { RequestFile } from '../../../membership/files.ts'
 import type { PeerId, Validator } from '../../../types/index.ts'
 import { formatText } from '../../format.ts'
@@ -12,6 +13,7 @@ type Guards = NonNullable<NodeStatus['guards']>
 const lacks: Readonly<Record<keyof Guards, string>> = {
   permissioned: 'is not permissioned, so anybody could join through it',
   accounts: 'has no accounts, so anybody could read and write through it',
+  closed: 'is not closed, so it may take anonymous writes',
 }
 const names = Object.keys(lacks) as (keyof Guards)[]
 
@@ -29,7 +31,9 @@ export async function noteIncomingGuards(file: RequestFile, own: OwnNode, termin
   })
   const seen = new Map([...peers, status].map(({ peerId, guards }) => [peerId, guards]))
   const present = set.validators.filter(({ power }) => power > 0)
-  for (const line of guardWarnings({ present, incoming, seen })) terminal.note(line)
+  // On a closed chain, a node is closed unless told otherwise, so one that is out of sight needs no note.
+  const doubtful = incoming.filter(({ peerId }) => seen.has(peerId) || !isClosedChain(status.chainId))
+  for (const line of guardWarnings({ present, incoming: doubtful, seen })) terminal.note(line)
 }
 
 /** @param seen what a node knows of its own guards and those of its peers. */

@@ -1,7 +1,7 @@
 // `diseq validators ready` and `submit`: signs an incoming validator's readiness confirmation, and submits a change
 // request with all its signatures.
 import { sleep } from '../../../client/core/signals.ts'
-import { ClientError } from '../../../client/index.ts'
+import { Client, ClientError } from '../../../client/index.ts'
 import { readVotingKeys } from '../../../home/keys.ts'
 import { readTextFile } from '../../../home/text.ts'
 import {
@@ -22,6 +22,7 @@ import { findValidator } from '../../../membership/propose.ts'
 import type { SetChange, ValidatorIndex } from '../../../types/index.ts'
 import { Failure } from '../../errors.ts'
 import { formatText } from '../../format.ts'
+import { useTokenOfHome } from '../../home-node.ts'
 import { NotYet, retryWhileLagging } from '../../lagging-node.ts'
 import type { Terminal } from '../../terminal.ts'
 import { reportUnready } from '../../unready-notes.ts'
@@ -94,7 +95,7 @@ export async function submitRequest({
     await noteIncomingGuards(file, own, terminal)
     const height = await untilTaken({ path, file, change: collected.change, own, terminal })
     terminal.note(`Block ${height} includes the request, which takes effect at height ${height + 2}.`)
-    await untilFinal(own, height + 1)
+    await untilFinal(own, height + 1, home)
     terminal.print(`The change is in effect from height ${height + 2}.`)
   } finally {
     endNotes()
@@ -107,7 +108,14 @@ async function askNodeWithBlock(node: string, terminal: Terminal): Promise<OwnNo
   if (own.status.finalHeight > 0) return own
   terminal.note('The chain has no blocks yet; sending a message to create one.')
   const data = new TextEncoder().encode('the first block')
-  await own.client.send([{ data }], { isFinalAwaited: true, waitTimeoutMs: firstBlockMaxMs })
+  await own.client
+    .send([{ data }], { isFinalAwaited: true, waitTimeoutMs: firstBlockMaxMs })
+    .catch((error: unknown) => {
+      if (!(error instanceof ClientError && error.status === 403)) throw error
+      throw new Failure(
+        `${node}: this token may not create the first block; send any message, then try again`,
+      )
+    })
   return await askOwnNode(node)
 }
 
@@ -274,12 +282,14 @@ async function whoIsMissing(file: RequestFile, { client }: OwnNode): Promise<str
 }
 
 /** @throws Failure on timeout */
-async function untilFinal({ client, address }: OwnNode, height: number): Promise<void> {
+async function untilFinal({ address }: OwnNode, height: number, home: string | undefined): Promise<void> {
   for (const deadline = performance.now() + takenMaxMs; performance.now() < deadline; await sleep(pollMs)) {
     try {
-      if ((await client.status()).finalHeight >= height) return
+      if ((await new Client({ nodes: [address] }).status()).finalHeight >= height) return
     } catch (error) {
-      if (!(error instanceof ClientError)) throw error
+      if (!(error instanceof ClientError) || (error.status === 401 && home === undefined)) throw error
+      // A node that becomes a validator may close itself, and then has a token.
+      if (home !== undefined) useTokenOfHome(home)
     }
   }
   throw new Failure(

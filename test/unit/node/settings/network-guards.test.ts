@@ -4,7 +4,7 @@ import { test } from 'node:test'
 import { type Flags, loadSettings } from '../../../../src/home/config.ts'
 import { guardsIn } from '../../../../src/network/patches/user-agent.ts'
 import { isGuarded, lackingGuards } from '../../../../src/node/settings/network-guards.ts'
-import { accountWarnings } from '../../../../src/node/status/permissions-view.ts'
+import { accountWarnings, closedWarnings } from '../../../../src/node/status/permissions-view.ts'
 import type { PeerId } from '../../../../src/types/index.ts'
 import { tempDir } from '../../../support/scope.ts'
 
@@ -31,15 +31,34 @@ test('a network has a guard if more than the faulty power claims it, or a host, 
   assert.equal(found([], { isDependent: true }), '')
 })
 
+test('one faulty validator cannot close a new node of an open network by being the first that it meets', () => {
+  const isClosed = (agents: readonly string[]) => {
+    const powerOf = ({ length }: readonly PeerId[]) => length
+    return isGuarded('closed', { met: claimsOf(agents), powerOf, faultyMax: 1, hosts: [], isDependent: true })
+  }
+  assert.equal(isClosed([`${closed} closed`]), false)
+  assert.equal(isClosed([`${closed} closed`, `${closed} not-closed`, closed]), false)
+  assert.equal(isClosed([`${closed} closed`, `${closed} closed`, open]), true)
+})
+
+test('a closed node names the trusted peers that say that they are not closed, or have no accounts', () => {
+  const agents = [`${closed} closed`, closed, `${closed} not-closed`, open, open]
+  const network = { peerGuards: () => claimsOf(agents), isTrusted: (peer: PeerId) => peer !== 'p4' }
+  const sets = { newest: { set: { validators: [] } } }
+  assert.match(closedWarnings({ network, sets: sets as never })[0]?.reason ?? '', /not closed: p2, p3$/)
+})
+
 test('a node looks for the guards that it lacks and has not turned off, if it keeps guards or is restored', (t) => {
   const lacking = (flags: Flags, { hasAccounts = false, isRestored = false } = {}) =>
     lackingGuards(loadSettings({ home: tempDir(t), flags, env: {} }), { hasAccounts, isRestored }).join()
-  assert.equal(lacking({}), '')
-  assert.equal(lacking({}, { isRestored: true }), 'permissioned,requireAccounts')
+  assert.equal(lacking({}), 'closed')
+  assert.equal(lacking({ closed: 'off' }), '')
+  assert.equal(lacking({ closed: 'on' }, { hasAccounts: true }), '')
+  assert.equal(lacking({}, { isRestored: true }), 'closed,permissioned,requireAccounts')
   assert.equal(lacking({ keepGuards: 'off' }, { isRestored: true }), '')
-  assert.equal(lacking({ keepGuards: 'on' }, { hasAccounts: true }), 'permissioned')
-  assert.equal(lacking({ keepGuards: 'on', permissioned: 'off' }), 'requireAccounts')
-  assert.equal(lacking({ keepGuards: 'on', permissioned: 'on', requireAccounts: 'off' }), '')
+  assert.equal(lacking({ keepGuards: 'on' }, { hasAccounts: true }), 'closed,permissioned')
+  assert.equal(lacking({ keepGuards: 'on', permissioned: 'off' }), 'closed,requireAccounts')
+  assert.equal(lacking({ keepGuards: 'on', permissioned: 'on', requireAccounts: 'off' }), 'closed')
 })
 
 test('only validators that say that they have no accounts are reported', () => {

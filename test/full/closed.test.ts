@@ -1,0 +1,137 @@
+// Nodes of a closed network are closed without being told, and other networks stay as they are.
+import assert from 'node:assert/strict'
+import { appendFileSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { test } from 'node:test'
+import { homePaths } from '../../src/home/home-paths.ts'
+import { commandFile } from '../support/command.ts'
+import { freePorts } from '../support/free-ports.ts'
+import { diseq } from '../support/operators.ts'
+import { lastRelease, isCommitMissing, unpackRelease } from '../support/programs/earlier-release.ts'
+import { type TestScope, tempDir } from '../support/scope.ts'
+import { spawn } from '../support/spawn.ts'
+import { waitFor } from '../support/wait.ts'
+
+async function must(...args: string[]) {
+  const result = await diseq(args)
+  assert.equal(result.code, 0, result.err)
+  return result
+}
+
+async function anOperator(scope: TestScope, name: string) {
+  const [folder, port] = [tempDir(scope), await freePorts(2)]
+  const [home, url] = [join(folder, 'home'), `http://127.0.0.1:${port}`]
+  const save = (file: string, { out }: { out: string }) => {
+    writeFileSync(join(folder, file), out)
+    return join(folder, file)
+  }
+  const keys = await must('keys', '--home', home, '--name', name)
+  const addresses = ['--http', `127.0.0.1:${port}`, '--p2p', `/ip4/127.0.0.1/tcp/${port + 1}`]
+  return {
+    home,
+    save,
+    record: save('record.json', keys),
+    peerId: JSON.parse(keys.out).peerId as string,
+    host: `${name}=127.0.0.1:${port + 1}`,
+    init: (genesis: string, ...more: string[]) =>
+      must('init', '--home', home, '--genesis', genesis, ...addresses, ...more),
+    start: async (flags: string[] = [], program = commandFile) => {
+      const node = spawn(scope, process.execPath, [program, 'start', '--home', home, ...flags])
+      await node.waitForOutput(/Running: HTTP/)
+      return node
+    },
+    /** Resolves with the HTTP status. */
+    write: async (token?: string) => {
+      const headers = { 'content-type': 'application/json', authorization: `Bearer ${token?.trim()}` }
+      const body = JSON.stringify({ data: 'AA==', namespace: 'anna/orders' })
+      return (await fetch(`${url}/v1/messages?wait=final`, { method: 'POST', headers, body })).status
+    },
+    untilStatus: (pattern: RegExp) =>
+      waitFor(`the status of ${name} matches ${pattern}`, async () =>
+        pattern.test((await diseq(['status', '--home', home])).out),
+      ),
+  }
+}
+
+test('a node that has only the genesis file of a closed network, and has met no peer', async (t) => {
+  const [anna, dora] = [await anOperator(t, 'anna'), await anOperator(t, 'dora')]
+  const made = await must('genesis', '--closed', '--chain', 'harbour', '--validator', anna.record)
+  await dora.init(anna.save('genesis.json', made))
+  const node = await dora.start()
+  const { accounts, guards } = homePaths(dora.home)
+
+  await t.test('takes no anonymous write, even if its accounts file allows them', async () => {
+    assert.equal(await dora.write(), 401)
+    writeFileSync(accounts, 'anonymousClients: { read: all }\n')
+    await dora.untilStatus(/takes no anonymous writes, although/)
+    assert.equal(await dora.write(), 401)
+  })
+
+  await t.test('does not start once it has lost its accounts', async () => {
+    await node.stop()
+    // Earlier releases would refuse that option.
+    assert.doesNotMatch(readFileSync(guards, 'utf8'), /closed/)
+    rmSync(accounts)
+    await assert.rejects(dora.start(), /accounts\.yaml: not found/)
+  })
+})
+
+test('a validator of the last release works in a closed network, and is named until it has accounts', {
+  skip: isCommitMissing(lastRelease) && 'the history lacks the last release',
+}, async (t) => {
+  const [anna, ben] = [await anOperator(t, 'anna'), await anOperator(t, 'ben')]
+  const made = await must('genesis', '--closed', '--chain', 'harbour', '--validator', anna.record, ben.record)
+  const genesis = anna.save('genesis.json', made)
+  await anna.init(genesis)
+  await ben.init(genesis, '--hosts', anna.host, '--permissioned', 'on')
+  const token = (await must('accounts', 'add', 'anna', '--home', anna.home)).out
+  await anna.start()
+  await ben.start([], join(unpackRelease(lastRelease), 'src/cli/main.ts'))
+  await anna.untilStatus(/not closed: ben/)
+  writeFileSync(homePaths(ben.home).accounts, readFileSync(homePaths(anna.home).accounts))
+  await anna.untilStatus(/^(?![\s\S]*warning)[\s\S]*, ready/)
+  assert.equal(await anna.write(token), 200)
+})
+
+test('in a network that is closed after its launch', async (t) => {
+  const anna = await anOperator(t, 'anna')
+  const [dora, emil] = [await anOperator(t, 'dora'), await anOperator(t, 'emil')]
+  const genesis = anna.save(
+    'genesis.json',
+    await must('genesis', '--chain', 'harbour', '--validator', anna.record),
+  )
+  await anna.init(genesis, '--allowlist', dora.peerId, emil.peerId)
+  await dora.init(genesis, '--hosts', anna.host)
+  const [first] = await Promise.all([anna.start(), dora.start()])
+  assert.equal(await dora.write(), 200)
+  await first.stop()
+  appendFileSync(homePaths(anna.home).config, 'closed: on\n')
+  await anna.start()
+
+  await t.test('a node that joins closes itself', async () => {
+    await emil.init(genesis, '--hosts', anna.host)
+    const node = await emil.start()
+    await emil.untilStatus(/^guards +closed$/m)
+    assert.equal(await emil.write(), 401)
+    await node.stop()
+  })
+
+  await t.test('every command warns of an open incoming validator, which then closes itself', async () => {
+    await anna.untilStatus(new RegExp(`not closed: ${dora.peerId}`))
+    const proposed = await must('validators', 'propose', '--add', dora.record, '--home', anna.home)
+    const change = anna.save('change.json', proposed)
+    const signed = await must('validators', 'sign', change, '--yes', '--home', anna.home)
+    const submitted = await diseq([
+      'validators',
+      'submit',
+      change,
+      anna.save('signed.json', signed),
+      '--home',
+      dora.home,
+    ])
+    assert.equal(submitted.code, 0, submitted.err)
+    for (const { err } of [proposed, signed, submitted]) assert.match(err, /the node of dora has no accounts/)
+    await dora.untilStatus(/^guards +closed$/m)
+    assert.equal(await dora.write(), 401)
+  })
+})
