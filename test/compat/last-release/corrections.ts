@@ -10,4 +10,10 @@ export interface Correction {
   readonly because: string
 }
 
-export const corrections: readonly Correction[] = []
+export const corrections: readonly Correction[] = [
+  {
+    file: 'python/tests',
+    title: 'test_invalid_arguments_get_one_sentence_without_secrets',
+    because: 'A message refused text as its data.',
+  },
+]

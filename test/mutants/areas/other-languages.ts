@@ -2,6 +2,7 @@
 import type { Mutant } from '../index.ts'
 
 const order = '../python/diseq/_order.py'
+const consumer = '../python/diseq/_verifier/consumer.py'
 
 export default [
   {
@@ -17,6 +18,11 @@ export default [
     name: 'python-ignores-load-balancer',
     patch: { file: order, from: "holder._replace(id=response.headers.get('diseq-node'))", to: 'holder' },
     killedBy: 'another node behind a load balancer gets a message only when the earlier ones are final',
+  },
+  {
+    name: 'python-empty-range-gives-no-cursor',
+    patch: { file: consumer, from: 'if is_cursor_due else None', to: 'if False else None' },
+    killedBy: 'a periodic job gets a cursor on a chain without blocks',
   },
   {
     name: 'description-requires-no-token',
