@@ -1,0 +1,24 @@
+// Resolving the names of peers and signers.
+import type { Mutant } from '../index.ts'
+
+export default [
+  {
+    name: 'lookup-for-each-dial',
+    patch: { file: 'names/names.ts', from: 'this.#lookups.get(host) ?? this.#start', to: 'this.#start' },
+    killedBy: 'a slow lookup outlives its callers',
+  },
+  {
+    name: 'last-answer-unused',
+    patch: {
+      file: 'names/names.ts',
+      from: 'if (!this.#addresses.has(host)) throw',
+      to: 'if (resolution.problem) throw',
+    },
+    killedBy: 'a fresh answer replaces the last one, and a failure does not',
+  },
+  {
+    name: 'signer-lookup-within-its-timeout',
+    patch: { file: 'signer/client.ts', from: 'if (host === undefined) {', to: 'if (true) {' },
+    killedBy: "a signer's time to respond starts after the lookup of its name",
+  },
+] satisfies Mutant[]
