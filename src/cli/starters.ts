@@ -71,7 +71,8 @@ export function untilCallerExits(): Promise<void> {
  *  start` was stopped during installation. */
 export function isAbandoned(env: Environment): boolean {
   const isStarted = env.npm_lifecycle_event !== undefined && !outlivesTerminal(env)
-  return isStarted && startersOf(process.ppid, viewOf).length === 0
+  // Without /proc or ps, as on Windows, no process is visible.
+  return isStarted && startersOf(process.ppid, viewOf).length === 0 && viewOf(process.pid) !== undefined
 }
 
 /** Pids from the parent up to the nearest package runner; empty if no ancestor is one. */

@@ -29,7 +29,7 @@ export interface LightClientOptions extends FollowerOptions {
 
 type Blocks<T> = PageReader<Headers & { readonly headers: readonly T[] }>
 
-/** Retrying cannot help if the nodes that respond are on another chain, or all withhold the next block. */
+/** Retrying cannot help if every node is on another chain or withholds the next block. */
 const giveUp: GiveUp = (errors) => {
   const worst = worstOf(errors)
   return worst !== undefined && isPermanent(worst) ? worst : undefined
@@ -91,7 +91,7 @@ export class LightClient {
 
   /** Yields every final header after the tip, exactly once and in order, until `signal` aborts. Retries indefinitely
    *  while nodes are unreachable.
-   *  @throws ForkError; ClientError `other-chain` if the nodes that respond are on another chain */
+   *  @throws ForkError; ClientError `other-chain` if all nodes are on another chain */
   followHeaders(signal?: AbortSignal): AsyncGenerator<ProvenHeader> {
     return this.#follow((http) => this.#headers(http), signal)
   }

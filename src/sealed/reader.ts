@@ -1,5 +1,6 @@
 // Reads auctions from proofs, so it trusts no node, and asks the validators to open their bids when the deadline has passed.
 import { requireDuration } from '../client/core/durations.ts'
+import { decisiveOf } from '../client/core/errors.ts'
 import { type OptionNames, only, warnOfUnknown } from '../client/core/option-names.ts'
 import { clientOptionNames, httpOptionsOf } from '../client/core/options.ts'
 import { cancellable, pause } from '../client/core/retries.ts'
@@ -253,7 +254,7 @@ async function* read(
   const startedAt = Date.now()
   let hasRead = false
   const isTransient = (error: unknown): boolean =>
-    hasRead && error instanceof ClientError && error.code !== 'other-chain' && !isPruned(error)
+    hasRead && error instanceof ClientError && decisiveOf(error).code !== 'other-chain' && !isPruned(error)
   const light = new LightClient({
     ...only(options, clientOptionNames),
     checkpoint: start,

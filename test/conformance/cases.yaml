@@ -205,14 +205,62 @@ Ordering and failover:
     client: { nodes: [a], busyTimeoutMs: 0 }
     each:
       is a web page: { status: 200, body: <html> }
-      names other messages: { status: 202, body: '{"ids":["00"]}' }
+      names other messages: { status: 202, body: '{"ids":["00"]}', isJson: true }
       is a proxy's 404: { status: 404, body: <html> }
       is a proxy's 502: { status: 502, body: <html> }
     steps:
       - set: { a: { fault: $value } }
       - { send: m1, gives: [unavailable, refused] }
 
+  - title: a client leaves a node that repeats an earlier acknowledgement
+    client: { nodes: [a, b] }
+    steps:
+      - send: m1
+      - finalize: a
+      - set: { a: { fault: repeats } }
+      - send: m2
+      - expect: { a: { stored: [m1] }, b: { stored: [m2] } }
+
+  - title: a resend does not count if its acknowledgement names $name
+    each: { no message: '{"ids":[]}', no list: '{"ids":null}' }
+    steps:
+      - send: m1
+      - set: { a: { fault: down }, b: { fault: { status: 202, body: $value, isJson: true } } }
+      - { on: b refuses, do: [set: { b: { fault: null } }] }
+      - send: m2
+      - expect: { b: { stored: [] }, c: { queue: [m1, m2] } }
+
 One chain:
+  - title: a $name outlasts a restart of its node, although the spare is on another chain
+    client: { nodes: [a, b], hasGenesis: true }
+    each:
+      sender: { send: m2 }
+      consumer: { read: { namespace: orders/eu, from: latest }, stopsAt: lag 0 }
+    steps:
+      - send: m1
+      - set: { a: { fault: down, height: 1 }, b: { isForeign: true } }
+      - { on: a closes, time: 4, do: [set: { a: { fault: null } }] }
+      - $value
+
+  - title: a wait outlasts a restart of its node, although the spare is on another chain
+    client: { nodes: [a, b], hasGenesis: true }
+    steps:
+      - set: { b: { isForeign: true } }
+      - send: m1
+      - { on: a is asked, time: 2, do: [set: { a: { fault: down } }] }
+      - { on: a closes, time: 4, do: [set: { a: { fault: null } }, finalize: a] }
+      - wait: m1
+
+  - title: calls get past a node of another chain behind a load balancer
+    client: { nodes: [balancer], hasGenesis: true }
+    steps:
+      - balancer: [b, a]
+      - set: { a: { height: 2, isFinalizing: true }, b: { isForeign: true } }
+      - send: [m1, m2]
+      - wait: m2
+      - { read: { namespace: orders/eu, to: latest }, yields: [b1, b2] }
+      - expect: { b: { stored: [] } }
+
   - title: a $name node of another chain gets no message
     client: { hasGenesis: true }
     each: &releases { current: false, '0.4.0': true }

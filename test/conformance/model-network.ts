@@ -21,6 +21,7 @@ interface Refusal {
   readonly retryAfter?: number
   /** Instead of a node's problem document. */
   readonly body?: string
+  readonly isJson?: boolean
 }
 
 export type Fault =
@@ -272,8 +273,9 @@ function reply(response: ServerResponse, status: number, body: unknown): void {
   response.writeHead(status, { 'content-type': 'application/json' }).end(JSON.stringify(body))
 }
 
-function refuse(response: ServerResponse, { status, code, retryAfter, body }: Refusal): void {
+function refuse(response: ServerResponse, { status, code, retryAfter, body, isJson }: Refusal): void {
   if (retryAfter !== undefined) response.setHeader('retry-after', retryAfter)
-  if (body !== undefined) response.writeHead(status).end(body)
+  if (body !== undefined)
+    response.writeHead(status, isJson ? { 'content-type': 'application/json' } : {}).end(body)
   else reply(response, status, { type: `urn:diseq:problem:${code}`, detail: code })
 }

@@ -39,7 +39,6 @@ interface Case {
   readonly title: string
   /** Its messages can keep the model nodes busy for so long that they would look frozen in other cases. */
   readonly isLarge?: boolean
-  readonly isPythonPending?: boolean
   readonly client?: {
     readonly nodes?: readonly string[]
     readonly busyTimeoutMs?: number

@@ -241,8 +241,8 @@ const problem = objectOf(
     firstHeight: { ...integer, description: "With code pruned: this node's first block." },
     reasonCode: {
       type: 'string',
-      enum: notReadyCodes,
-      description: 'Why the node is not ready, if that is the cause.',
+      enum: [...notReadyCodes, 'no-such-route'],
+      description: 'Why the node is not ready, if that is the cause, or that a 404 concerns the route.',
     },
   },
   { optional: ['index', 'ids', 'firstHeight', 'reasonCode'], description: 'RFC 9457.' },

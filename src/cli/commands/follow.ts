@@ -1,7 +1,7 @@
 // `diseq follow`: prints the chain's messages as they become final, until Ctrl-C.
 import { type Command, InvalidArgumentError } from 'commander'
-import { requireChain } from '../../client/core/errors.ts'
 import { firstAnswer } from '../../client/core/failover.ts'
+import type { HttpOptions } from '../../client/core/options.ts'
 import { highestOf, type Latest, reportOf, survey } from '../../client/reading/latest.ts'
 import { Client, ClientError, type FollowedBlock, type SenderTrust, toBase64 } from '../../client/index.ts'
 import { plainHex } from '../../home/text.ts'
@@ -20,6 +20,7 @@ import {
 } from '../command.ts'
 import { UsageError } from '../errors.ts'
 import { formatClock, formatNamespace, formatRaw, formatText, formatTime } from '../format.ts'
+import { readTrust } from '../genesis-trust.ts'
 import { addHomeOfNode } from '../home-node.ts'
 import {
   type NamespaceOptions,
@@ -87,7 +88,7 @@ export function addFollowCommand(program: Command, context: Context): void {
     )
     .option(
       '--genesis-hash <hash>',
-      'the chain that --from refers to, as printed by --json; fail if the node is on another chain',
+      'the chain that --from refers to, as printed by --json; nodes on another chain are skipped',
       hashOption,
     )
     .option(
@@ -197,7 +198,8 @@ async function followVerified(options: Options, reader: Reader): Promise<void> {
   if (genesis === undefined) throw new UsageError('--light requires --genesis, to verify blocks against')
   if (options.senders !== undefined && selected === undefined)
     throw new UsageError('--senders with --light requires --namespace; without it only blocks are printed')
-  if (to !== 'latest' && to !== Infinity) await reachOf(reader, to)
+  if (to !== 'latest' && to !== Infinity)
+    await reachOf(httpOf(reader.nodes, reader.signal, readTrust(genesis).genesis.hash), to, reader.terminal)
   await followLight({
     ...{ ...reader, genesis, checkpoint, cursor, evidence, selected, from, since, to },
     ...{ json: options.json === true, items: options.items === true, raw: options.raw === true },
@@ -212,13 +214,12 @@ async function followTrusted(options: Options, reader: Reader): Promise<void> {
   if (options.genesis !== undefined || options.checkpoint !== undefined)
     throw new UsageError('--genesis and --checkpoint require --light')
   const { from, to, nodes } = await rangeOf(options, reader)
-  const client = new Client({ nodes })
+  const client = new Client({ nodes, genesisHash })
   if (from !== undefined && to === Infinity) void noteWhereFar(client, from, terminal)
   const blocks = client.stream({
     signal,
     to,
     ...(since === undefined ? {} : { since }),
-    ...(genesisHash === undefined ? {} : { genesisHash }),
     ...(namespace === undefined ? {} : { namespace }),
     ...(from === undefined ? {} : { from }),
   })
@@ -264,9 +265,8 @@ async function rangeOf(
 ): Promise<{ from: number | undefined; to: number; nodes: readonly string[] }> {
   const { terminal, signal } = reader
   if (to === undefined) return { from, to: Infinity, nodes: reader.nodes }
-  const latest =
-    to === 'latest' ? await findLatest(httpOf(reader.nodes, signal), terminal) : await reachOf(reader, to)
-  requireChain(latest.node, latest.status.genesisHash, genesisHash)
+  const http = httpOf(reader.nodes, signal, genesisHash)
+  const latest = to === 'latest' ? await findLatest(http, terminal) : await reachOf(http, to, terminal)
   const range = {
     to: to === 'latest' ? latest.height : to,
     nodes: [...new Set([...latest.nodes, ...reader.nodes])],
@@ -281,8 +281,7 @@ async function rangeOf(
 
 /** The blocks that the nodes have, with a note if block `to` is not among them. The others are asked only if the first
  *  node lacks any up to that one. */
-async function reachOf({ nodes, signal, terminal }: Reader, to: number): Promise<Latest> {
-  const http = httpOf(nodes, signal)
+async function reachOf(http: HttpOptions, to: number, terminal: Terminal): Promise<Latest> {
   const { answer, errors } = await firstAnswer(http, reportOf)
   const first = highestOf({ answers: answer === undefined ? [] : [answer], errors })
   const latest = first.height >= to && first.oldestHeight <= 1 ? first : highestOf(await survey(http))

@@ -70,8 +70,11 @@ export class Connections implements Dispatcher {
  *  receives it as part of the path. Such dispatchers keep their pools. */
 function ignoresSpelling(dispatcher: Dispatcher, origin: string): boolean {
   const { name, prototype } = dispatcher.constructor
-  const isTunnel = name.endsWith('ProxyAgent') && origin.startsWith('https:')
-  return (name === 'Agent' || isTunnel) && dispatcher.dispatch === prototype.dispatch
+  if (dispatcher.dispatch !== prototype.dispatch) return false
+  // Once undici 8 is imported, an older `fetch` gets an adapter for that version's dispatcher.
+  const adapted = name === 'Dispatcher1Wrapper' ? globalDispatcher(2) : undefined
+  if (adapted !== undefined && adapted !== dispatcher) return ignoresSpelling(adapted, origin)
+  return name === 'Agent' || (name.endsWith('ProxyAgent') && origin.startsWith('https:'))
 }
 
 /** @param version of undici's interface for handlers. */

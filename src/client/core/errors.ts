@@ -108,6 +108,22 @@ export class DiskStalled extends ClientError {}
 /** A node's release lacks the route. Another node may have it. */
 export class TooOld extends ClientError {}
 
+/** A node is on another chain, and the others have failed in a way that may pass. It explains more than their errors if
+ *  the call gives up, but theirs decides whether to retry. */
+class ForeignSpare extends ClientError {
+  readonly own: ClientError
+
+  constructor(foreign: ClientError, own: ClientError) {
+    super(foreign.code, foreign.message, foreign)
+    this.own = own
+  }
+}
+
+/** The error that says whether a retry may help. */
+export function decisiveOf(error: ClientError): ClientError {
+  return error instanceof ForeignSpare ? error.own : error
+}
+
 /** Whether the error means that a node has pruned the requested blocks. Another node may have them. */
 export function isPruned(error: Pick<ClientError, 'status'>): boolean {
   return error.status === 410
@@ -125,7 +141,7 @@ export function isWithheld(error: ClientError): boolean {
 
 /** Whether asking this node again is pointless. */
 export function isPermanent(error: ClientError): boolean {
-  return error.code === 'other-chain' || isWithheld(error)
+  return !(error instanceof ForeignSpare) && (error.code === 'other-chain' || isWithheld(error))
 }
 
 /** Whether every node would refuse the request, so that failover does not help. */
@@ -133,15 +149,13 @@ export function isInvalid(error: unknown): boolean {
   return error instanceof ClientError && error.code === 'refused' && !isWithheld(error)
 }
 
-/** The error to report for several nodes. `other-chain` is permanent, so it takes precedence. A withheld block ranks
+/** The error to report for several nodes. `other-chain` needs the user, so it takes precedence. A withheld block ranks
  *  last, because a node that failed may still serve it. */
 export function worstOf(errors: readonly ClientError[]): ClientError | undefined {
-  return (
-    errors.find(({ code }) => code === 'other-chain') ??
-    errors.findLast((error) => !isWithheld(error)) ??
-    errors.findLast(isPruned) ??
-    errors[0]
-  )
+  const foreign = errors.find(({ code }) => code === 'other-chain')
+  const passing = errors.findLast((error) => !isPermanent(error))
+  if (foreign !== undefined && passing !== undefined) return new ForeignSpare(foreign, decisiveOf(passing))
+  return foreign ?? passing ?? errors.findLast(isPruned) ?? errors[0]
 }
 
 /** @throws ClientError if a node is on another chain. Nodes too old to report their genesis hash are not checked. */

@@ -111,8 +111,10 @@ export async function replyOf(node: string, transfer: Transfer, response: Respon
 /** Whether a 404 is a node's own "resource not found". Proxies and other services also return 404, and so does a node
  *  for an unknown route. */
 export function isNotThere(reply: Pick<Reply, 'status' | 'body'>): boolean {
-  const { detail } = (reply.body ?? {}) as { detail?: unknown }
-  return isNodesNotFound(reply) && !String(detail).startsWith('There is no such route')
+  const { reasonCode, detail } = (reply.body ?? {}) as { reasonCode?: unknown; detail?: unknown }
+  // Nodes of release 0.5.0 and earlier say so only in words.
+  const isRoute = reasonCode === 'no-such-route' || String(detail).startsWith('There is no such route')
+  return isNodesNotFound(reply) && !isRoute
 }
 
 /** Whether a response is a node's own 404, for a resource or for a route. */

@@ -1,7 +1,7 @@
 // A call's deadline, and every pause between its attempts (protocol CL2). Loops nest: a wait polls, and each poll retries a
 // busy node. A loop has a limit of its own, but all loops of a call share its deadline and its signal.
 import { timerMaxMs } from './durations.ts'
-import { Cancelled, ClientError, cancelled, DiskStalled, deadlinePassed } from './errors.ts'
+import { Cancelled, ClientError, cancelled, DiskStalled, deadlinePassed, decisiveOf } from './errors.ts'
 import type { HttpOptions } from './options.ts'
 import { childOf } from './signals.ts'
 
@@ -85,9 +85,9 @@ export async function retry<T>(
       const nowMs = http.now()
       firstAtMs ??= nowMs
       const leftMs = limitMs - (nowMs - firstAtMs)
-      const pauseMs = pauseAfter(error, leftMs)
+      const pauseMs = pauseAfter(decisiveOf(error), leftMs)
       if (pauseMs === undefined || pauseMs > leftMs) throw error
-      await pause(http, pauseMs, pauseMs > 0 ? [error] : [])
+      await pause(http, pauseMs, pauseMs > 0 ? [error, decisiveOf(error)] : [])
       requireNotAborted(http)
       if (timeLeftMs(http) === 0) throw error
     }

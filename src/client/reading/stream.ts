@@ -1,7 +1,8 @@
 // Streams a network's final blocks, with failover between nodes. Every block is delivered exactly once and in order, even if
 // individual nodes or their proxies fail.
 import type { Hash } from '../../types/index.ts'
-import { ClientError, isInvalid, isWithheld, requireChain, worstOf } from '../core/errors.ts'
+import { Endpoints } from '../core/endpoints.ts'
+import { ClientError, decisiveOf, isInvalid, isPermanent, requireChain, worstOf } from '../core/errors.ts'
 import type { HttpOptions } from '../core/options.ts'
 import { unlessFrozen } from '../core/probes.ts'
 import { requestJson } from '../core/requests.ts'
@@ -16,13 +17,13 @@ const retryMaxMs = 30_000
 
 /** Yields each block once, in height order, until `signal` aborts. Nodes that go down are retried indefinitely.
  *  @throws ClientError if a node refuses the request, none responds at the start (busy nodes get `busyTimeoutMs`), or
- *  all responses are malformed; `other-chain` if a node is on a different chain. */
+ *  all responses are malformed; `other-chain` if no node on the stream's chain may recover. */
 export async function* followBlocks(
   client: HttpOptions,
   options: FollowOptions,
 ): AsyncGenerator<FollowedBlock> {
-  const http = cancellable(client, options)
-  const { endpoints } = http
+  const endpoints = endpointsFor(client, options.genesisHash)
+  const http = cancellable({ ...client, endpoints }, options)
   const follower = new Follower(http, options)
   const startedAtMs = http.now()
   while (!follower.isOver) {
@@ -36,12 +37,19 @@ export async function* followBlocks(
     const error = yield* follower.read(node)
     if (error === undefined || follower.isOver) continue
     const isPatient = http.now() - startedAtMs < http.busyTimeoutMs
-    const fatal = error.code === 'other-chain' || isInvalid(error) ? error : follower.verdict({ isPatient })
+    const fatal = isInvalid(error) ? error : follower.verdict({ isPatient })
     if (fatal !== undefined) throw fatal
     endpoints.failed(node)
     if (options.onFailure === undefined) endpoints.reports.tolerate([error])
     else options.onFailure(error)
   }
+}
+
+/** A client without a chain would take that of the first node, which may not be the stream's. It must not take the
+ *  stream's either, because a program may start again on the nodes' chain. */
+function endpointsFor({ nodes, endpoints }: HttpOptions, genesisHash: string | undefined): Endpoints {
+  if (!genesisHash || endpoints.genesisHash !== undefined) return endpoints
+  return new Endpoints(nodes, genesisHash, endpoints.reports)
 }
 
 /** A stream's position, across its connections. */
@@ -78,9 +86,9 @@ class Follower {
   verdict({ isPatient }: { readonly isPatient: boolean }): ClientError | undefined {
     const errors = [...this.round.values()].filter((error) => error !== undefined)
     const worst = errors.length < new Set(this.#http.nodes).size ? undefined : worstOf(errors)
-    if (worst === undefined || isWithheld(worst) || errors.every(({ code }) => code === 'bad-reply'))
-      return worst
-    return this.#hasAnswered || (isPatient && isTransient(worst, false)) ? undefined : worst
+    if (worst === undefined || isPermanent(worst)) return worst
+    if (errors.every(({ code }) => code === 'bad-reply' || code === 'other-chain')) return worst
+    return this.#hasAnswered || (isPatient && isTransient(decisiveOf(worst), false)) ? undefined : worst
   }
 
   /** Yields one node's blocks, until its stream ends or another node is ahead. @returns that node's error, if any. */

@@ -1,4 +1,7 @@
 // One call of `Client.send`, as it waits for a request.
+import { sha256 } from '#crypto'
+import { messageIdOf } from '../../codec/index.ts'
+import type { Message, MessageId } from '../../types/index.ts'
 import { type ClientError, withOutcome } from '../core/errors.ts'
 import type { MessageState, OutgoingMessage } from '../json/replies.ts'
 import { checkMessage, messageToJson } from '../json/replies.ts'
@@ -49,6 +52,8 @@ export class Call {
   readonly accepted: Promise<Acceptance>
   /** How many requests a node may have stored its messages for. */
   copyCount = 0
+  /** The ids that a node must acknowledge, once the messages are encoded. */
+  ids: readonly (MessageId | undefined)[] = []
   #settle: { resolve(acceptance: Acceptance): void; reject(error: unknown): void } | undefined
   /** The result of `encode`, or else the caller's own data with its checksum. Undefined once the call has failed. */
   #content: string | { readonly messages: readonly OutgoingMessage[]; readonly checksum: number } | undefined
@@ -67,7 +72,7 @@ export class Call {
     this.keys = [...(options.stream ? [options.stream] : []), ...new Set(this.namespaces)]
     this.sizeBytes = sizeOf(messages)
     this.#content =
-      room > 0 ? jsonOf(messages) : { messages: messages.map(fieldsOf), checksum: checksumOf(messages) }
+      room > 0 ? this.#jsonOf(messages) : { messages: messages.map(fieldsOf), checksum: checksumOf(messages) }
     this.accepted = new Promise((resolve, reject) => {
       this.#settle = { resolve, reject }
     })
@@ -85,7 +90,7 @@ export class Call {
         new TypeError("data: it was modified while the client's buffer was full; await send first"),
       )
     try {
-      this.#content = jsonOf(content.messages)
+      this.#content = this.#jsonOf(content.messages)
     } catch (error) {
       return this.reject(error)
     }
@@ -107,11 +112,29 @@ export class Call {
   explain(error: unknown): unknown {
     return withOutcome(error, { mayBecomeFinal: this.copyCount > 0 })
   }
+
+  /** Without the list's brackets. @throws TypeError, RangeError if a message cannot be encoded. */
+  #jsonOf(messages: readonly OutgoingMessage[]): string {
+    const json = JSON.stringify(messages.map(messageToJson)).slice(1, -1)
+    this.ids = messages.map(idOf)
+    return json
+  }
 }
 
-/** Without the list's brackets. @throws TypeError, RangeError if a message cannot be encoded. */
-function jsonOf(messages: readonly OutgoingMessage[]): string {
-  return JSON.stringify(messages.map(messageToJson)).slice(1, -1)
+/** The id that a node gives the message's JSON. Undefined for an invalid message, which the node will explain. */
+function idOf({ data, namespace, timestamp, expiresAt }: OutgoingMessage): MessageId | undefined {
+  // JSON has null for Infinity, and a node reads null as a missing field.
+  const fields = {
+    data,
+    timestamp: timestamp ?? 0,
+    namespace: namespace ?? undefined,
+    expiresAt: Number.isFinite(expiresAt) ? expiresAt : undefined,
+  }
+  try {
+    return messageIdOf(fields as Message, sha256)
+  } catch {
+    return undefined
+  }
 }
 
 function fieldsOf({ data, namespace, timestamp, expiresAt }: OutgoingMessage): OutgoingMessage {

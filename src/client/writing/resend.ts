@@ -25,9 +25,13 @@ interface Resending {
   readonly isHandover: boolean
 }
 
+interface Resent {
+  readonly id: MessageId
+  readonly json: string
+}
+
 interface Part {
-  /** Messages as JSON. */
-  readonly messages: string[]
+  readonly messages: Resent[]
   readonly isGroup: boolean
   sizeBytes: number
 }
@@ -60,15 +64,15 @@ export async function resend(
   const parts: Part[] = []
   for (const entry of unsettled) {
     const { json, ids, isGroup, atMs } = entry
-    const messages = (JSON.parse(json) as { expiresAt?: number | null }[]).filter(({ expiresAt }, at) => {
-      const state = open.get(ids[at] as MessageId)
-      if (state === undefined || (expiresAt ?? Infinity) <= finalHeight) return false
-      return atMs >= knownSinceMs || state === 'pending'
+    const messages = (JSON.parse(json) as { expiresAt?: number | null }[]).flatMap((message, at) => {
+      const id = ids[at] as MessageId
+      const state = open.get(id)
+      if (state === undefined || (message.expiresAt ?? Infinity) <= finalHeight) return []
+      return atMs >= knownSinceMs || state === 'pending' ? { id, json: JSON.stringify(message) } : []
     })
-    const texts = messages.map((message) => JSON.stringify(message))
-    if (texts.length > 0) resent.add(entry)
-    if (isGroup && texts.length === ids.length) parts.push({ messages: texts, isGroup, sizeBytes: 0 })
-    else for (const text of texts) append(parts, text)
+    if (messages.length > 0) resent.add(entry)
+    if (isGroup && messages.length === ids.length) parts.push({ messages, isGroup, sizeBytes: 0 })
+    else for (const message of messages) append(parts, message)
   }
   for (const part of parts) await submitPart(post, part)
   return resent
@@ -89,9 +93,9 @@ async function statusOfAny(http: OneNode, nodeIds: Lookup['nodeIds']): ReturnTyp
   }
 }
 
-function append(parts: Part[], message: string): void {
+function append(parts: Part[], message: Resent): void {
   const last = parts.at(-1)
-  const sizeBytes = message.length + 1
+  const sizeBytes = message.json.length + 1
   const isOpen = last !== undefined && !last.isGroup && last.messages.length < maxMessagesPerRequest
   if (isOpen && last.sizeBytes + sizeBytes <= mergedBytesMax) {
     last.messages.push(message)
@@ -105,7 +109,8 @@ async function submitPart(
   post: Post,
   { messages, isGroup }: Pick<Part, 'messages' | 'isGroup'>,
 ): Promise<void> {
-  const content = { json: `[${messages.join()}]`, calls: [] }
+  const json = `[${messages.map((each) => each.json).join()}]`
+  const content = { json, ids: messages.map(({ id }) => id), calls: [] }
   try {
     await post({ content: () => content, isGroup, copyCount: 1 })
   } catch (error) {

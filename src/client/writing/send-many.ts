@@ -115,18 +115,22 @@ export async function* sendMany(
   const underWay: { readonly sent: Promise<States>; readonly sizeBytes: number }[] = []
   let roomBytes = isSpread ? 0 : windowBytes
   const iterator = Symbol.asyncIterator in arrays ? arrays[Symbol.asyncIterator]() : arrays[Symbol.iterator]()
+  let source = 'open' as 'open' | 'pulling' | 'ended'
   /** Resolves to whether there may be more arrays. */
   const read = async (): Promise<boolean> => {
     let sent: Promise<States>
     let sizeBytes: number | undefined
     try {
+      source = 'pulling'
       const { done, value } = await iterator.next()
+      source = done === true ? 'ended' : 'open'
       if (done === true || stream.lastCall < Infinity) return false
       const messages = listOf(value)
       sizeBytes = callBytes + sizeOf(messages)
       // A node refuses an empty request.
       sent = messages.length === 0 ? Promise.resolve([]) : client.send(messages, callOptions)
     } catch (error) {
+      if (source === 'pulling') source = 'ended'
       sent = Promise.reject(error)
     }
     // The loop below throws a failure only after yielding all earlier arrays. Until then the failure must not count as
@@ -158,5 +162,15 @@ export async function* sendMany(
   } finally {
     stream.lastCall = -1
     call.abort()
+    // A source that is waiting for its next array closes only afterwards, so that is not awaited.
+    if (source === 'open') await close(iterator)
+    else if (source === 'pulling') void close(iterator)
   }
+}
+
+/** The error that has ended the iteration matters more than one of closing. */
+async function close(iterator: Iterator<unknown> | AsyncIterator<unknown>): Promise<void> {
+  try {
+    await iterator.return?.()
+  } catch {}
 }

@@ -1,6 +1,8 @@
 // Posts a submission: the messages of one `POST /v1/messages`, serialized once and sent to one node at a time.
+import { isHexOf } from '../../codec/index.ts'
+import type { MessageId } from '../../types/index.ts'
 import { ClientError } from '../core/errors.ts'
-import type { Reply } from '../core/exchange.ts'
+import { bodyOf, type Reply } from '../core/exchange.ts'
 import type { OneNode } from '../core/options.ts'
 import { requestOnce, whileBusy } from '../core/requests.ts'
 import { pollMs, retry } from '../core/retries.ts'
@@ -16,6 +18,8 @@ export const mergedBytesMax = 1_000_000
 export interface Content {
   /** The messages as a JSON array. */
   readonly json: string
+  /** Their ids; undefined for an invalid message. */
+  readonly ids: readonly (MessageId | undefined)[]
   /** The calls that they belong to; none for a resend. */
   readonly calls: readonly Call[]
 }
@@ -45,8 +49,10 @@ export function contentOf(all: readonly Call[]): Submission['content'] {
     const texts = all.map((call) => call.encode())
     const calls = all.filter((_, at) => texts[at] !== undefined)
     if (calls.length === 0) throw new Error('not sent, because its calls have ended')
-    if (calls.length !== last?.calls.length)
-      last = { calls, json: `[${texts.filter((text) => text !== undefined).join()}]` }
+    if (calls.length !== last?.calls.length) {
+      const json = `[${texts.filter((text) => text !== undefined).join()}]`
+      last = { calls, json, ids: calls.flatMap(({ ids }) => ids) }
+    }
     return last
   }
 }
@@ -66,11 +72,14 @@ export function submitTo(
   const query = [...(isGroup ? ['group=true'] : []), ...(withReceipt ? ['receipt=true'] : [])].join('&')
   const path = `/v1/messages${query === '' ? '' : '?'}${query}`
   const attempt = async (): Promise<Acknowledgement> => {
-    const { json, calls } = submission.content()
+    const { json, ids, calls } = submission.content()
     submission.copyCount += 1
     for (const call of calls) call.copyCount += 1
     try {
-      return { json, calls, reply: await requestOnce(http, { path, json, nodeId }) }
+      const reply = await requestOnce(http, { path, json, nodeId })
+      // A receipt names its messages under a signature.
+      if (!withReceipt) requireIds(reply, ids)
+      return { json, ids, calls, reply }
     } catch (error) {
       const isRefused = error instanceof ClientError && isCertainlyRefused(error)
       if (isRefused) for (const call of calls) call.copyCount -= 1
@@ -86,6 +95,18 @@ export function submitTo(
     ({ code, status }) =>
       isGroup && submission.copyCount > 0 && code === 'refused' && status === 409 ? pollMs : undefined,
   )
+}
+
+/** A cache or a proxy may repeat an earlier response, and store nothing. @throws ClientError */
+function requireIds(reply: Reply, wanted: Content['ids']): void {
+  const { ids } = bodyOf<{ readonly ids: unknown }>(reply, 'ids')
+  // The test doubles that programs pass as `fetch` name no chain, and make up names that cannot pass for ids.
+  const isMadeUp = (id: unknown) =>
+    reply.genesisHash === undefined && typeof id === 'string' && !isHexOf(id, 32)
+  const isRight = (id: unknown, at: number) => id === (wanted[at] ?? id) || isMadeUp(id)
+  if (Array.isArray(ids) && ids.length === wanted.length && ids.every(isRight)) return
+  const { node, status } = reply
+  throw new ClientError('bad-reply', `${node} acknowledged other messages than those sent`, { node, status })
 }
 
 /** Whether the node has stored none of the messages. After a 503, it may have stored some. */

@@ -13,6 +13,7 @@ import { describe, type TestContext, test } from 'node:test'
 import { fileURLToPath } from 'node:url'
 import { runInNewContext } from 'node:vm'
 import { buildSync } from 'esbuild'
+import { Connections } from '../../../src/client/core/connections.ts'
 import { Client } from '../../../src/client/index.ts'
 import { defer, tempDir } from '../../support/scope.ts'
 import { childEnvironment, spawn } from '../../support/spawn.ts'
@@ -246,4 +247,30 @@ test('a redirect that drops the token is named as the cause, and reported once w
   assert.deepEqual(reported, [])
   for (const _ of [1, 2]) await client.status()
   assert.deepEqual(reported, [message])
+})
+
+test("Node 24's fetch gets a new pool after undici 8 has put its adapter in front of a plain agent", (t) => {
+  new Headers()
+  const [adapter, own] = [1, 2].map((version) => Symbol.for(`undici.globalDispatcher.${version}`))
+  const before = { [adapter]: globalThis[adapter], [own]: globalThis[own] }
+  defer(t, () => void Object.assign(globalThis, before))
+  class Agent {
+    dispatch({ origin }) {
+      return origin
+    }
+  }
+  class Dispatcher1Wrapper {
+    dispatch(request) {
+      return globalThis[own].dispatch(request)
+    }
+  }
+  const origin = 'http://adapted.test'
+  Connections.to(origin).retire()
+  const poolWith = (agent) => {
+    Object.assign(globalThis, { [adapter]: new Dispatcher1Wrapper(), [own]: agent })
+    return Connections.to(origin).dispatch({ origin }, { onConnect: () => undefined })
+  }
+  assert.equal(poolWith(new Agent()), `${origin}/1/..`)
+  const intercepted = Object.assign(new Agent(), { dispatch: (request) => request.origin })
+  assert.equal(poolWith(intercepted), origin)
 })

@@ -16,7 +16,6 @@ const clients = driver
 function playAll(some: typeof cases): void {
   for (const each of some)
     for (const [name, connect] of Object.entries(clients)) {
-      if (name.startsWith('Python') && each.isPythonPending) continue
       const skip = name.startsWith('Python') && lacksPythonClient()
       test(`${name}: ${each.title}`, { skip, timeout: 120_000 }, (t) => play(t, each, connect))
     }

@@ -57,8 +57,7 @@ export function checkFailover({ plan, failures, program }: Writer | Reader, scen
     !faults.some((fault) => 'address' in fault && fault.address === name) &&
     !nodesAt(name, scenario).some((node) => faulty.has(node) || node === chain.pruningNode)
   const sound = plan.addresses.find(isSound)
-  // `stream` is documented to end at a node of another chain.
-  const first = failures.find(({ title, error }) => title !== 'stream' || error.code !== 'other-chain')
+  const [first] = failures
   if (first === undefined || sound === undefined || mayHalt || scenario.hasTokens) return
   program.violate(
     'failover',

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { spawnSync } from 'node:child_process'
+import { execFileSync, spawnSync } from 'node:child_process'
 import { test } from 'node:test'
 import { fileURLToPath } from 'node:url'
 import { outlivesTerminal, startersOf } from '../../../src/cli/starters.ts'
@@ -38,4 +38,17 @@ test('an option that npm kept for itself is explained, before anything is instal
   const { status, stderr } = spawnSync(process.execPath, [script, 'start', '9000'], { encoding: 'utf8' })
   assert.equal(status, 2)
   assert.match(stderr, /passed on only "9000"; put -- before all options: npm start -- --/)
+})
+
+test('npm start does not count as abandoned on a system without /proc or ps', () => {
+  const program = `
+    import { isAbandoned } from ${JSON.stringify(new URL('../../../src/cli/starters.ts', import.meta.url).href)}
+    import tty from 'node:tty'
+    import { syncBuiltinESMExports } from 'node:module'
+    tty.isatty = () => true
+    syncBuiltinESMExports()
+    Object.defineProperty(process, 'platform', { value: 'win32' })
+    console.log(isAbandoned({ npm_lifecycle_event: 'start' }))`
+  const options = { env: { PATH: '/nonexistent' }, encoding: 'utf8' } as const
+  assert.equal(execFileSync(process.execPath, ['--input-type=module', '-e', program], options), 'false\n')
 })

@@ -238,3 +238,32 @@ test('whatever is refused, throttled or slow, every call settles, and each names
   )
   await assert.doesNotReject(run)
 })
+
+test('sendMany closes its source when it ends early, and does not wait for one that is blocked', async () => {
+  const closed = []
+  const blocked = Promise.withResolvers()
+  function* endless(namespace) {
+    try {
+      for (let at = 0; ; at++) yield [message(at, namespace, 100_000)]
+    } finally {
+      closed.push(namespace)
+    }
+  }
+  async function* slow() {
+    try {
+      yield [message(1, '')]
+      await blocked.promise
+      yield [message(2)]
+    } finally {
+      closed.push('slow')
+    }
+  }
+  const { client } = aNode()
+  await assert.rejects(Array.fromAsync(client.sendMany(endless('forbidden'))), { status: 403 })
+  for await (const _ of client.sendMany(endless('left'))) break
+  await assert.rejects(Array.fromAsync(client.sendMany(slow())), { status: 422 })
+  assert.deepEqual(closed, ['forbidden', 'left'])
+  blocked.resolve()
+  await turn()
+  assert.equal(closed.at(-1), 'slow')
+})

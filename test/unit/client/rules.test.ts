@@ -3,14 +3,17 @@ import assert from 'node:assert/strict'
 import { getEventListeners } from 'node:events'
 import { describe, test } from 'node:test'
 import { setImmediate as turn } from 'node:timers/promises'
-import { Client, type ClientOptions } from '../../../src/client/index.ts'
-import { consume } from '../../../src/light/index.ts'
-import { chainOf } from '../../support/proven-chain.ts'
+import { Client, type ClientOptions, VerifiedClient } from '../../../src/client/index.ts'
+import { messageIdOf } from '../../../src/codec/index.ts'
+import { sha256 } from '../../../src/crypto/native/index.ts'
+import { consume, LightClient } from '../../../src/light/index.ts'
+import { ChainNode, fetchOf } from '../../support/chain-node.ts'
+import { chainOf, idsOf } from '../../support/proven-chain.ts'
 import { waitFor } from '../../support/wait.ts'
 
 const [own, other] = ['a', 'b'].map((digit) => digit.repeat(64))
-/** A message's id is its timestamp. */
 const message = (timestamp: number) => ({ timestamp, data: Uint8Array.of(1) })
+const idOf = (timestamp: number) => messageIdOf(message(timestamp), sha256)
 const failure = (code: string) => new TypeError('fetch failed', { cause: { code } })
 
 /** A node of release 0.4.0, which ignores the chain that a request names. */
@@ -23,14 +26,14 @@ function aNode(id: string, chain = own) {
     if (url.pathname === '/v1/status')
       return reply(200, { finalHeight: 1, genesisHash: chain, isReady: true })
     const stateOf = (each) =>
-      node.finals.has(each) ? 'final' : node.stored.includes(Number(each)) ? 'pending' : 'unknown'
+      node.finals.has(each) ? 'final' : node.stored.map(idOf).includes(each) ? 'pending' : 'unknown'
     if (url.pathname === '/v1/messages/states')
       return reply(200, {
         messages: JSON.parse(body).ids.map((each) => ({ id: each, state: stateOf(each) })),
       })
     const timestamps = JSON.parse(body).map(({ timestamp }) => timestamp)
     node.stored.push(...timestamps)
-    return reply(202, { ids: timestamps.map(String) })
+    return reply(202, { ids: timestamps.map(idOf) })
   }
   return node
 }
@@ -85,7 +88,28 @@ describe('one chain', () => {
     assert.equal(reported.filter((each) => each === 'http://b other-chain').length, 1)
   })
 
-  test('nor does it write to another network that has taken over its address', async () => {
+  test('a verifying reader waits for its own node, although the spare is on another network', async () => {
+    const chain = await chainOf([['log']])
+    const reach = fetchOf({ 'http://a': new ChainNode(chain) })
+    const [id] = await idsOf(chain, 1)
+    const calls = [
+      (options) => new VerifiedClient(options).wait(id),
+      (options) => new LightClient(options).followHeaders().next(),
+    ]
+    for (const call of calls) {
+      let count = 0
+      const fetch = async (url, init) => {
+        if (url.startsWith('http://b')) return Response.json({}, { headers: { 'diseq-genesis-hash': other } })
+        if (++count === 1) return Response.json({ type: 'urn:diseq:problem:not-found' }, { status: 404 })
+        return count < 5 ? Promise.reject(failure('ECONNREFUSED')) : reach(url, init)
+      }
+      const nodes = ['http://a', 'http://b']
+      await call({ nodes, trust: chain.trust, fetch, sleep: () => turn(), onFailure: () => undefined })
+      assert.ok(count >= 5)
+    }
+  })
+
+  test('a writer does not write to another network that has taken over its address', async () => {
     const hosts = { a: aNode('a') }
     const { client } = clientOf(hosts)
     await client.send(message(1))
@@ -123,7 +147,7 @@ describe('one deadline and one signal', () => {
     a.fault = ({ pathname }) => (pathname === '/v1/messages' ? undefined : busy())
     await assert.rejects(client.wait('1', { timeoutMs: 2_500 }), { code: 'busy' })
     assert.equal(now(), 2_500)
-    await assert.rejects(client.send(message(1), { wait: true, waitTimeoutMs: 2_500 }), { ids: ['1'] })
+    await assert.rejects(client.send(message(1), { wait: true, waitTimeoutMs: 2_500 }), { ids: [idOf(1)] })
     assert.equal(now(), 5_000)
   })
 
@@ -198,7 +222,7 @@ describe('one deadline and one signal', () => {
       client.send(message(each), each === 2 ? { signal: stop.signal } : {}),
     )
     await assert.rejects(calls[1], { code: 'aborted', mayBecomeFinal: false })
-    assert.deepEqual([(await calls[0])[0].id, (await calls[2])[0].id, a.stored], ['1', '3', [1, 3]])
+    assert.deepEqual([(await calls[0])[0].id, (await calls[2])[0].id, a.stored], [idOf(1), idOf(3), [1, 3]])
   })
 })
 
@@ -208,7 +232,7 @@ describe("order belongs to a node's id", () => {
     const { client } = clientOf(hosts)
     for (const each of [1, 2]) await client.send(message(each))
     hosts.all = aNode('b')
-    hosts.all.finals.add('1')
+    hosts.all.finals.add(idOf(1))
     await client.send(message(3))
     assert.deepEqual(hosts.all.stored, [2, 3])
   })
@@ -272,4 +296,27 @@ describe('nothing in silence', () => {
     )
     assert.deepEqual(skipped, ['http://a is unreachable (connection refused)'])
   })
+})
+
+test('an acknowledgement counts only with the ids of the messages, in their order', async () => {
+  for (const ids of [[2, 1], [1], [1, 2, 3], [1, 3]]) {
+    const [a, b] = [aNode('a'), aNode('b')]
+    a.fault = () => Response.json({ ids: ids.map(idOf) }, { status: 202 })
+    const { client, reported } = clientOf({ a, b })
+    await client.send([message(1), { ...message(2), namespace: null, expiresAt: Infinity }])
+    assert.deepEqual([b.stored, reported], [[1, 2], ['http://a bad-reply']])
+  }
+})
+
+test("only a node's 404 for a resource means that it is not there", async () => {
+  const a = aNode('a')
+  const { client } = clientOf({ a })
+  const real = await fetchOf({ 'http://a': new ChainNode(await chainOf([])) })('http://a/v1/none')
+  const { type, reasonCode, detail } = await real.json()
+  for (const problem of [{ reasonCode }, { detail }]) {
+    a.fault = () => Response.json({ type, ...problem }, { status: 404 })
+    await assert.rejects(client.block(1), { code: 'bad-reply' })
+  }
+  a.fault = () => Response.json({ type }, { status: 404 })
+  assert.equal(await client.block(1), undefined)
 })

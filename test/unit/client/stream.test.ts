@@ -212,7 +212,7 @@ const ofChain = (genesisHash: string, text: string) =>
     headers: { 'content-type': 'text/event-stream', 'diseq-genesis-hash': genesisHash },
   })
 
-test('another chain at the same address, or at another node, is an error and no block of it is told', async () => {
+test('a stream yields no block of another chain, and ends at one only if no other node may recover', async () => {
   const remade = aClient({ 'http://a': [ofChain('aa', block(1)), ofChain('bb', block(2))] })
   const heights: number[] = []
   const follow = async (client: Client, options: { from?: number; genesisHash?: string }) => {
@@ -223,10 +223,20 @@ test('another chain at the same address, or at another node, is an error and no 
   }
   await assert.rejects(follow(remade.client, { from: 1 }), { code: 'other-chain', node: 'http://a' })
   assert.deepEqual(heights, [1])
-  const two = aClient({ 'http://a': [ofChain('aa', block(1))], 'http://b': [ofChain('bb', block(2))] })
-  await assert.rejects(follow(two.client, {}), { code: 'other-chain', node: 'http://b' })
-  const resumed = aClient({ 'http://a': [ofChain('bb', block(2))] })
+  const foreign = () => Array.from({ length: 9 }, () => ofChain('bb', block(7)))
+  const own = () => [
+    ofChain('aa', block(1)),
+    new TypeError('down'),
+    new TypeError('down'),
+    ofChain('aa', block(2)),
+  ]
+  const spare = aClient({ 'http://a': own(), 'http://b': foreign() })
+  assert.deepEqual(await heightsOf(spare.client, {}, 2), [1, 2])
+  const first = aClient({ 'http://b': foreign(), 'http://a': own() })
+  assert.deepEqual(await heightsOf(first.client, { genesisHash: 'aa' }, 2), [1, 2])
+  const resumed = aClient({ 'http://a': foreign() })
   await assert.rejects(follow(resumed.client, { from: 2, genesisHash: 'aa' }), { code: 'other-chain' })
+  assert.deepEqual(await heightsOf(resumed.client, {}, 1), [7])
 })
 
 test('goes to a node that has the old blocks, and ends where none has them', async () => {
