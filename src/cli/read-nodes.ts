@@ -1,6 +1,6 @@
 // The nodes of a command that reads the chain, and what it says when they may lack part of it.
 import type { Option } from 'commander'
-import { type HttpOptions, httpOptionsOf } from '../client/core/options.ts'
+import { type CallContext, callContextOf } from '../client/core/options.ts'
 import { highestOf, type KnownBlock, type Latest, latestOf, survey } from '../client/reading/latest.ts'
 import { ClientError } from '../client/index.ts'
 import { nodeAddress, nodeOption } from './command.ts'
@@ -30,15 +30,15 @@ export function nodesOf({ node }: NodesOption): readonly string[] {
 const catchUpMs = 10_000
 
 /** The caller notes the nodes that fail. */
-export function httpOf(nodes: readonly string[], signal?: AbortSignal, genesisHash?: string): HttpOptions {
+export function httpOf(nodes: readonly string[], signal?: AbortSignal, genesisHash?: string): CallContext {
   return {
-    ...httpOptionsOf({ nodes, genesisHash, busyTimeoutMs: catchUpMs, onFailure: () => undefined }),
+    ...callContextOf({ nodes, genesisHash, busyTimeoutMs: catchUpMs, onFailure: () => undefined }),
     signal,
   }
 }
 
 /** The latest block, with a note for each reason to doubt it. @throws as `latestOf` */
-export async function findLatest(http: HttpOptions, terminal: Terminal, known?: KnownBlock): Promise<Latest> {
+export async function findLatest(http: CallContext, terminal: Terminal, known?: KnownBlock): Promise<Latest> {
   return noteDoubts(await latestOf(http, known), terminal)
 }
 
@@ -54,7 +54,7 @@ export function noteDoubts(latest: Latest, terminal: Terminal): Latest {
  *  @param options.mayBePruned whether the subject may be in an old block. */
 export async function absenceHint(nodes: readonly string[], { mayBePruned = false } = {}): Promise<string> {
   try {
-    const http = httpOptionsOf({ nodes, busyTimeoutMs: 0, timeoutMs: 3_000, onFailure: () => undefined })
+    const http = callContextOf({ nodes, busyTimeoutMs: 0, timeoutMs: 3_000, onFailure: () => undefined })
     const { node, status, oldestHeight } = highestOf(await survey(http))
     const pruned = mayBePruned && oldestHeight > 1 ? `; the blocks before ${oldestHeight} are pruned` : ''
     return `${pruned}${await unreadyHint(node, async () => status)}`

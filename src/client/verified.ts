@@ -22,15 +22,15 @@ import { warnOfUnknown } from './core/option-names.ts'
 import {
   clientOptionNames,
   type ClientOptions,
-  type HttpOptions,
-  httpOptionsOf,
+  type CallContext,
+  callContextOf,
   type OneNode,
 } from './core/options.ts'
 import { unlessFrozen } from './core/probes.ts'
 import { requestJson } from './core/requests.ts'
 import {
   type Cancellable,
-  cancellable,
+  withSignal,
   requireNotAborted,
   retryDuringRestart,
   within,
@@ -66,12 +66,12 @@ export interface VerifiedClientOptions extends ClientOptions {
   readonly trust: Trust
 }
 
-export interface VerifiedRange extends BlockRange, Cancellable {
+interface VerifiedRange extends BlockRange, Cancellable {
   /** Queries only this node. */
   readonly node?: string
 }
 
-export interface ReceiptReply extends ProvenReceipt {
+interface ReceiptReply extends ProvenReceipt {
   /** Indexes of messages that were deduplicated, because an identical one came earlier in the call or was sent
    *  before. */
   readonly duplicates?: readonly number[]
@@ -81,7 +81,7 @@ export interface ReceiptReply extends ProvenReceipt {
 const expiryKeptMs = 1_000
 
 export class VerifiedClient {
-  readonly #http: HttpOptions
+  readonly #context: CallContext
   readonly #sets: KnownSets
   readonly #outbox: Outbox
   readonly #withSets: boolean
@@ -92,9 +92,9 @@ export class VerifiedClient {
 
   constructor(options: VerifiedClientOptions) {
     warnOfUnknown('VerifiedClient', options, clientOptionNames)
-    this.#http = httpOptionsOf(options)
+    this.#context = callContextOf(options)
     this.#sets = new KnownSets(options.trust)
-    this.#outbox = new Outbox(this.#http, options)
+    this.#outbox = new Outbox(this.#context, options)
     this.#withSets = options.withSets !== false
   }
 
@@ -105,7 +105,7 @@ export class VerifiedClient {
 
   /** URLs of the configured nodes. */
   get nodes(): readonly string[] {
-    return this.#http.nodes
+    return this.#context.nodes
   }
 
   /** A final message's verified position; undefined if no node has it as final. With eras a message can appear in
@@ -114,7 +114,7 @@ export class VerifiedClient {
     id: string,
     options: MessageProofOptions & Cancellable = {},
   ): Promise<Answer<ProvenMessage> | undefined> {
-    return this.#message(cancellable(this.#http, options), id, options)
+    return this.#message(withSignal(this.#context, options), id, options)
   }
 
   /** Verifies that the messages `ids` are adjacent and in this order in one final block, as a group's are; undefined if
@@ -156,10 +156,10 @@ export class VerifiedClient {
   ): Promise<Answer<ProvenMessage>> {
     const resendHook = this.#outbox.resendHookOf(id)
     return waitFor(
-      this.#http,
+      this.#context,
       { ...options, id, resendHook, goal: 'proven final' },
-      async (http, _round, watch) => {
-        const found = await this.#message(http, id, { withTrie })
+      async (context, _round, watch) => {
+        const found = await this.#message(context, id, { withTrie })
         if (found === undefined) await watch(false)
         return found
       },
@@ -169,7 +169,9 @@ export class VerifiedClient {
   /** A namespace's complete contents in one or more consecutive blocks starting at `from`; undefined if that block is
    *  not final yet. */
   async namespace(namespace: string, range: VerifiedRange): Promise<Answer<ProvenNamespace> | undefined> {
-    return this.#first(this.#httpFor(range), (http) => fetchNamespace(http, this.#sets, namespace, range))
+    return this.#first(this.#httpFor(range), (context) =>
+      fetchNamespace(context, this.#sets, namespace, range),
+    )
   }
 
   /** Whether data is in the trie of a final header: the latest, or the one at `height`, which may be up to 64 blocks
@@ -181,12 +183,16 @@ export class VerifiedClient {
   ): Promise<Answer<ProvenKey> | undefined> {
     const key = dataKey(data)
     const path = `/v1/trie/${key}/proof${height === undefined ? '' : `?height=${height}`}`
-    const ask = (http: OneNode) =>
-      fetchProof(http, this.#sets, { path }, (proof) => verifyTrie({ trust: this.trust, proof, key, height }))
-    const all = cancellable(this.#http, { signal })
+    const ask = (context: OneNode) =>
+      fetchProof(context, this.#sets, { path }, (proof) =>
+        verifyTrie({ trust: this.trust, proof, key, height }),
+      )
+    const all = withSignal(this.#context, { signal })
     const first = await this.#first(all, ask)
     if (first === undefined || first.data !== undefined || height !== undefined) return first
-    const { answers } = await askAll(all, async (http) => (http.node === first.servedBy ? first : ask(http)))
+    const { answers } = await askAll(all, async (context) =>
+      context.node === first.servedBy ? first : ask(context),
+    )
     const heightOf = (answer: OfBlock | undefined) => answer?.block.header.height ?? 0
     const [newest] = answers.toSorted((a, b) => heightOf(b) - heightOf(a))
     return newest === undefined || heightOf(newest) <= heightOf(first) ? first : this.#completed(newest)
@@ -194,7 +200,7 @@ export class VerifiedClient {
 
   /** One or more final headers starting at `from`; undefined if that block is not final yet. */
   async headers(range: VerifiedRange): Promise<Answer<ProvenHeaders> | undefined> {
-    return this.#first(this.#httpFor(range), (http) => fetchHeaders(http, this.#sets, range))
+    return this.#first(this.#httpFor(range), (context) => fetchHeaders(context, this.#sets, range))
   }
 
   /** An `expiresAt` for a signed message: 4,096 above a proven final height. The proof stops a node from inflating the
@@ -202,11 +208,11 @@ export class VerifiedClient {
    *  @throws ClientError if no node proves its height. */
   async expiry(call?: Cancellable): Promise<number> {
     const heights: number[] = []
-    const ask = async (http: OneNode): Promise<string | undefined> => {
-      const { node } = http
-      const { body } = await requestJson(http, { path: '/v1/status' })
+    const ask = async (context: OneNode): Promise<string | undefined> => {
+      const { node } = context
+      const { body } = await requestJson(context, { path: '/v1/status' })
       const { finalHeight: from = -1, isReady } = (body ?? {}) as Partial<NodeStatus>
-      const proven = from > 0 ? await fetchHeaders(http, this.#sets, { from }) : undefined
+      const proven = from > 0 ? await fetchHeaders(context, this.#sets, { from }) : undefined
       if (proven === undefined && from !== 0)
         throw new ClientError('bad-proof', `${node} cannot prove the final height that it reports`, { node })
       heights.push(proven?.block.header.height ?? 0)
@@ -214,7 +220,7 @@ export class VerifiedClient {
       // has already passed. Ask the next node too.
       return isReady === true ? node : undefined
     }
-    const all = cancellable(this.#http, call)
+    const all = withSignal(this.#context, call)
     await retryDuringRestart(all, async () => {
       const { answer, errors } = await firstAnswer(all, ask)
       if (heights.length === 0) throw worstOf(errors)
@@ -247,9 +253,9 @@ export class VerifiedClient {
   /** Fetches the validator set changes that its nodes can prove, and resolves with the updated `trust`. Nodes that fail
    *  are skipped. */
   async updateTrust(call?: Cancellable): Promise<Trust> {
-    const all = cancellable(this.#http, call)
+    const all = withSignal(this.#context, call)
     await Promise.allSettled(
-      this.nodes.map((node) => unlessFrozen(all, node, (http) => this.#sets.learn(http))),
+      this.nodes.map((node) => unlessFrozen(all, node, (context) => this.#sets.learn(context))),
     )
     requireNotAborted(all)
     return this.trust
@@ -276,11 +282,11 @@ export class VerifiedClient {
     )
     const submission = { content: contentOf([call]), copyCount: 0, isGroup: false, withReceipt: true }
     const { answer } = await within(
-      this.#http,
+      this.#context,
       { signal, timeoutMs: requireDuration('timeoutMs', timeoutMs) },
-      (http) =>
+      (context) =>
         this.#outbox
-          .send(http, submission, read)
+          .send(context, submission, read)
           .catch((error: unknown) => Promise.reject(call.explain(error))),
     )
     return answer
@@ -315,7 +321,7 @@ export class VerifiedClient {
   }
 
   #message(
-    all: HttpOptions,
+    all: CallContext,
     id: string,
     options: MessageProofOptions,
   ): Promise<Answer<ProvenMessage> | undefined> {
@@ -326,7 +332,7 @@ export class VerifiedClient {
       if (!verdict.ok || height === undefined || verdict.block.header.height === height) return verdict
       return { ok: false, reason: 'other-block', detail: `it is for block ${verdict.block.header.height}` }
     }
-    return this.#first(all, (http) => fetchProof(http, this.#sets, { path }, check))
+    return this.#first(all, (context) => fetchProof(context, this.#sets, { path }, check))
   }
 
   /** Concurrent calls share one request, and those of the next second its result. */
@@ -339,15 +345,15 @@ export class VerifiedClient {
     return this.#expiry.height
   }
 
-  #httpFor({ node, signal }: VerifiedRange): HttpOptions {
-    return { ...this.#http, nodes: node === undefined ? this.nodes : [node], signal }
+  #httpFor({ node, signal }: VerifiedRange): CallContext {
+    return { ...this.#context, nodes: node === undefined ? this.nodes : [node], signal }
   }
 
   /** The first answer, skipping nodes that fail or send invalid proofs. Undefined only after trying all nodes.
    *  @throws ClientError from a failed node, if none gave an answer. */
   async #first<T>(
-    all: HttpOptions,
-    ask: (http: OneNode) => Promise<Answer<T> | undefined>,
+    all: CallContext,
+    ask: (context: OneNode) => Promise<Answer<T> | undefined>,
   ): Promise<Answer<T> | undefined> {
     const { answer, errors, hasNothing } = await firstAnswer(all, ask)
     if (answer !== undefined) return this.#completed(answer)

@@ -2,7 +2,7 @@
 // model, so reading stops with the evidence.
 import { Cancelled, ClientError } from '../client/core/errors.ts'
 import { firstAnswer } from '../client/core/failover.ts'
-import { at, type HttpOptions, type OneNode } from '../client/core/options.ts'
+import { forNode, type CallContext, type OneNode } from '../client/core/options.ts'
 import { type Answer, fetchHeaders } from '../client/verifying/fetch-proof.ts'
 import type { KnownSets } from '../client/verifying/known-sets.ts'
 import {
@@ -37,7 +37,7 @@ const recentMax = 64
 export class ForkWatch {
   /** Evidence of a fork, once one was found. */
   evidence: ForkJson | undefined
-  readonly #http: HttpOptions
+  readonly #context: CallContext
   readonly #sets: KnownSets
   readonly #intervalMs: number
   readonly #onFailure: (error: ClientError) => void
@@ -55,14 +55,14 @@ export class ForkWatch {
   #checkedAtMs = Number.NEGATIVE_INFINITY
 
   constructor(
-    http: HttpOptions,
+    context: CallContext,
     sets: KnownSets,
     {
       intervalMs,
       onFailure,
     }: { readonly intervalMs: number; readonly onFailure: (error: ClientError) => void },
   ) {
-    this.#http = http
+    this.#context = context
     this.#sets = sets
     this.#intervalMs = intervalMs
     this.#onFailure = onFailure
@@ -79,14 +79,14 @@ export class ForkWatch {
   /** Compares with the node after the one that served the last page. @returns that node, unless it is behind.
    *  @throws ForkError */
   async crossCheckIfDue(signal: AbortSignal): Promise<string | undefined> {
-    const { nodes, endpoints, now } = this.#http
+    const { nodes, endpoints, now } = this.#context
     const current = this.#head?.servedBy
     if (current === undefined || now() - this.#checkedAtMs < this.#intervalMs) return undefined
     const node = endpoints.readOrder(nodes, nodes.indexOf(current) + 1).find((each) => each !== current)
     if (node === undefined) return undefined
     this.#checkedAtMs = Number.POSITIVE_INFINITY
     try {
-      return (await this.compare(at(this.#http, node, signal))) ? node : undefined
+      return (await this.compare(forNode(this.#context, node, signal))) ? node : undefined
     } finally {
       this.#checkedAtMs = now()
     }
@@ -94,23 +94,23 @@ export class ForkWatch {
 
   /** Compares our latest block with the node's at that height or, if the node is behind, at its latest height.
    *  @returns whether the node has our latest block. @throws ForkError */
-  async compare(http: OneNode): Promise<boolean> {
+  async compare(context: OneNode): Promise<boolean> {
     const [head, recent] = [this.#head, new Map(this.#recent)]
     if (head === undefined) return false
     const [oldest = head.height] = recent.keys()
     const theirs =
-      (await this.#headers(http, { from: head.height, to: head.height })) ??
-      (await this.#headers(http, { from: oldest, limit: recentMax }))
+      (await this.#headers(context, { from: head.height, to: head.height })) ??
+      (await this.#headers(context, { from: oldest, limit: recentMax }))
     if (theirs === undefined) return false
     const { height } = theirs.block.header
     const ours = recent.get(height)
     if (ours === undefined || ours === theirs.block.id) return height >= head.height
     if (!this.#areQuorumAt(head.height + 1, theirs.block.finality.signers)) {
-      const sentence = `${http.node} has another history, signed by validators that have since left`
-      this.#skip(new ClientError('bad-proof', sentence, { node: http.node }))
+      const sentence = `${context.node} has another history, signed by validators that have since left`
+      this.#skip(new ClientError('bad-proof', sentence, { node: context.node }))
       return false
     }
-    const first = ours === head.id ? head.proof : await this.#proofOf(height, ours, http.signal)
+    const first = ours === head.id ? head.proof : await this.#proofOf(height, ours, context.signal)
     if (first === undefined) return false
     const { sets } = this.#sets.attachTo(theirs.proof) as HeaderChainJson
     const fork: ForkJson = { type: proofTypes.fork, first, second: lastOf(theirs), ...(sets && { sets }) }
@@ -128,12 +128,12 @@ export class ForkWatch {
 
   /** The finality proof of an earlier block that this client followed. */
   async #proofOf(height: Height, id: BlockId, signal?: AbortSignal): Promise<FinalHeaderJson | undefined> {
-    const ask = async (http: OneNode) => {
-      const found = await this.#headers(http, { from: height, to: height })
+    const ask = async (context: OneNode) => {
+      const found = await this.#headers(context, { from: height, to: height })
       return found?.block.id === id ? lastOf(found) : undefined
     }
     try {
-      return (await firstAnswer({ ...this.#http, signal }, ask)).answer
+      return (await firstAnswer({ ...this.#context, signal }, ask)).answer
     } catch (error) {
       if (error instanceof Cancelled) return undefined
       throw error
@@ -141,20 +141,23 @@ export class ForkWatch {
   }
 
   /** Undefined if the node fails. */
-  async #headers(http: OneNode, range: Parameters<typeof fetchHeaders>[2]): ReturnType<typeof fetchHeaders> {
+  async #headers(
+    context: OneNode,
+    range: Parameters<typeof fetchHeaders>[2],
+  ): ReturnType<typeof fetchHeaders> {
     try {
-      return await fetchHeaders(http, this.#sets, range)
+      return await fetchHeaders(context, this.#sets, range)
     } catch (error) {
       if (!(error instanceof ClientError)) throw error
-      if (http.signal?.aborted) return undefined
+      if (context.signal?.aborted) return undefined
       this.#skip(error)
       return undefined
     }
   }
 
   #skip(error: ClientError): void {
-    this.#http.endpoints.failed(error.node)
-    this.#http.endpoints.reports.tolerate([error])
+    this.#context.endpoints.failed(error.node)
+    this.#context.endpoints.reports.noteRetried([error])
     this.#onFailure(error)
   }
 }

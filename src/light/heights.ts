@@ -2,7 +2,7 @@
 // result is proven (protocol N7).
 import { Cancelled, ClientError, isPruned } from '../client/core/errors.ts'
 import { firstAnswer } from '../client/core/failover.ts'
-import { at, type HttpOptions, type OneNode } from '../client/core/options.ts'
+import { forNode, type CallContext, type OneNode } from '../client/core/options.ts'
 import { requestJson } from '../client/core/requests.ts'
 import type { Survey } from '../client/core/survey.ts'
 import { headersPath } from '../client/json/paths.ts'
@@ -40,10 +40,10 @@ export function anchorOf(trust: Trust): Anchor {
 }
 
 /** The latest block that any node can prove. @throws as `latestOf` */
-export function provenLatest(http: HttpOptions, anchor: Anchor, known?: KnownBlock): Promise<Latest> {
-  return latestOf(http, known, async () => {
-    const claims = await survey(http)
-    const { answers, errors } = await provenReports(http, anchor, claims.answers)
+export function provenLatest(context: CallContext, anchor: Anchor, known?: KnownBlock): Promise<Latest> {
+  return latestOf(context, known, async () => {
+    const claims = await survey(context)
+    const { answers, errors } = await provenReports(context, anchor, claims.answers)
     return { answers, errors: [...claims.errors, ...errors] }
   })
 }
@@ -51,7 +51,7 @@ export function provenLatest(http: HttpOptions, anchor: Anchor, known?: KnownBlo
 /** The reports without those that claim more than their node proves. Only the highest needs a proof.
  *  @throws ClientError if the call is cancelled. */
 export async function provenReports(
-  http: HttpOptions,
+  context: CallContext,
   anchor: Anchor,
   claims: readonly Report[],
 ): Promise<Survey<Report>> {
@@ -59,8 +59,8 @@ export async function provenReports(
   for (const report of claims.toSorted((a, b) => b.height - a.height)) {
     const isLower = answers.some(({ height }) => height >= report.height)
     try {
-      const timeoutMs = Math.min(http.timeoutMs, proofTimeoutMs)
-      const node = at({ ...http, timeoutMs }, report.node)
+      const timeoutMs = Math.min(context.timeoutMs, proofTimeoutMs)
+      const node = forNode({ ...context, timeoutMs }, report.node)
       answers.push(isLower ? report : { ...report, height: await provenHeight(node, anchor, report) })
     } catch (error) {
       if (!(error instanceof ClientError) || error instanceof Cancelled) throw error
@@ -72,14 +72,18 @@ export async function provenReports(
 
 /** The last header that a node proves, which may be above the one that it reports. A height below the anchor is taken
  *  as reported. @throws ClientError */
-export async function provenHeight(http: OneNode, { trust, block }: Anchor, report: Report): Promise<number> {
-  const { node } = http
+export async function provenHeight(
+  context: OneNode,
+  { trust, block }: Anchor,
+  report: Report,
+): Promise<number> {
+  const { node } = context
   // The links of former validators may be forged, so they count only for this node.
   const sets = new KnownSets(trust)
   let proven: number | undefined
   let from = Math.max(report.height, report.firstHeight, block.height + 1)
   for (let isFull = true; isFull; from += headersPerProof) {
-    const answer = await fetchHeaders(http, sets, { from, limit: headersPerProof })
+    const answer = await fetchHeaders(context, sets, { from, limit: headersPerProof })
     proven = answer?.block.header.height ?? proven
     isFull = answer?.headers.length === headersPerProof
   }
@@ -87,7 +91,7 @@ export async function provenHeight(http: OneNode, { trust, block }: Anchor, repo
   if (report.height > block.height)
     throw new ClientError('bad-proof', `${node} cannot prove the final height that it reports`, { node })
   if (block.height === 0) return 0
-  const { status, body } = await requestJson(http, { path: headersPath({ from: block.height, limit: 1 }) })
+  const { status, body } = await requestJson(context, { path: headersPath({ from: block.height, limit: 1 }) })
   if (status === 404) return Math.min(report.height, block.height - 1)
   if (withHeader(trust, block, (body as { headers?: unknown[] } | null)?.headers?.[0])) return block.height
   const sentence = `${node} has another history: its block ${block.height} is not the trusted one`
@@ -95,7 +99,7 @@ export async function provenHeight(http: OneNode, { trust, block }: Anchor, repo
 }
 
 /** Where a reader starts: at the first block of this height or above that is also of this time or later. */
-export interface Start {
+interface Start {
   readonly from: number
   readonly since: number
   /** It starts at this block at the latest. */
@@ -105,11 +109,11 @@ export interface Start {
 /** The last proven block before `start`, so that a reader needs no earlier one. It is the anchor itself if the nodes
  *  prove none after that, and an earlier block than necessary if they are behind. Searches backwards from the latest.
  *  @throws ClientError if no node responds. */
-export async function anchorBefore(http: HttpOptions, anchor: Anchor, start: Start): Promise<Anchor> {
+export async function anchorBefore(context: CallContext, anchor: Anchor, start: Start): Promise<Anchor> {
   const { from, since, to = Infinity } = start
   const isBefore = ({ height, time }: TrustedBlock) => height < to && (height < from || time < since)
   if (!isBefore({ ...anchor.block, height: anchor.block.height + 1 })) return anchor
-  const { height, oldestHeight, nodes } = highestOf(await survey(http))
+  const { height, oldestHeight, nodes } = highestOf(await survey(context))
   const sets = new KnownSets(anchor.trust)
   let found = anchor.block
   /** The heights that are left to search. */
@@ -117,7 +121,7 @@ export async function anchorBefore(http: HttpOptions, anchor: Anchor, start: Sta
   let high = Math.min(height, to, since > 0 ? height : from)
   for (let step = 1; low <= high; step *= 2) {
     const middle = Math.max(high + 1 - step, Math.ceil((low + high) / 2))
-    const { answer, errors } = await firstAnswer({ ...http, nodes }, (node) =>
+    const { answer, errors } = await firstAnswer({ ...context, nodes }, (node) =>
       fetchHeaders(node, sets, { from: middle, limit: 1 }),
     )
     const [own, parent] = answer ? [trustedBlockOf(sets.trust, answer.block), parentOf(answer.block)] : []

@@ -2,8 +2,8 @@
 // node, keeps a few kilobytes of state, and works with any node that responds.
 import { isPermanent, worstOf } from '../client/core/errors.ts'
 import { warnOfUnknown } from '../client/core/option-names.ts'
-import { at, type OneNode } from '../client/core/options.ts'
-import { type Cancellable, cancellable, requireNotAborted } from '../client/core/retries.ts'
+import { forNode, type OneNode } from '../client/core/options.ts'
+import { type Cancellable, withSignal, requireNotAborted } from '../client/core/retries.ts'
 import { fetchHeaders, fetchNamespace } from '../client/verifying/fetch-proof.ts'
 import {
   type CheckpointJson,
@@ -71,12 +71,12 @@ export class LightClient {
   /** Returns the next final headers and advances the tip to the last; empty if no node has more.
    *  @throws ForkError; ClientError if no node gives a valid response. */
   nextHeaders(call?: Cancellable): Promise<readonly ProvenHeader[]> {
-    return this.#next((http) => this.#headers(http), call)
+    return this.#next((context) => this.#headers(context), call)
   }
 
   /** Like `nextHeaders`, with a namespace's complete contents in these blocks. */
   nextBlocks(namespace: string, call?: Cancellable): Promise<readonly NamespaceBlock[]> {
-    return this.#next((http) => this.#blocks(http, namespace), call)
+    return this.#next((context) => this.#blocks(context, namespace), call)
   }
 
   /** Like `nextBlocks`, but uses span proofs where the chain has them. So it returns no headers, and may leave out blocks
@@ -84,7 +84,7 @@ export class LightClient {
   async nextMessages(namespace: string, call?: Cancellable): Promise<readonly SpanBlock[]> {
     const { sets, pageBlocks } = this.#fetcher
     const query = { ...this.#range(), namespace, to: Infinity, pageBlocks }
-    const page = await this.#fetcher.next((http) => readPage(http, sets, query), this.#tip, call)
+    const page = await this.#fetcher.next((context) => readPage(context, sets, query), this.#tip, call)
     this.#tip = page?.last ?? this.#tip
     return page?.blocks ?? []
   }
@@ -93,33 +93,33 @@ export class LightClient {
    *  while nodes are unreachable.
    *  @throws ForkError; ClientError `other-chain` if all nodes are on another chain */
   followHeaders(signal?: AbortSignal): AsyncGenerator<ProvenHeader> {
-    return this.#follow((http) => this.#headers(http), signal)
+    return this.#follow((context) => this.#headers(context), signal)
   }
 
   /** Yields every block after the tip with all its messages in a namespace, including blocks that have none.
    *  @throws as `followHeaders` */
   followNamespace(namespace: string, signal?: AbortSignal): AsyncGenerator<NamespaceBlock> {
-    return this.#follow((http) => this.#blocks(http, namespace), signal)
+    return this.#follow((context) => this.#blocks(context, namespace), signal)
   }
 
   /** Asks every node for the latest verified block, or its own latest. @throws ForkError if a node has a different
    *  final block. */
   async crossCheck(call?: Cancellable): Promise<void> {
-    const http = cancellable(this.#fetcher.http, call)
-    await Promise.all(http.nodes.map((node) => this.#fetcher.forks.compare(at(http, node))))
-    requireNotAborted(http)
+    const context = withSignal(this.#fetcher.context, call)
+    await Promise.all(context.nodes.map((node) => this.#fetcher.forks.compare(forNode(context, node))))
+    requireNotAborted(context)
   }
 
   #range() {
     return { from: this.#tip.height + 1, limit: this.#fetcher.pageBlocks, trusted: this.#tip }
   }
 
-  #headers(http: OneNode) {
-    return fetchHeaders(http, this.#fetcher.sets, this.#range())
+  #headers(context: OneNode) {
+    return fetchHeaders(context, this.#fetcher.sets, this.#range())
   }
 
-  async #blocks(http: OneNode, namespace: string) {
-    const page = await fetchNamespace(http, this.#fetcher.sets, namespace, this.#range())
+  async #blocks(context: OneNode, namespace: string) {
+    const page = await fetchNamespace(context, this.#fetcher.sets, namespace, this.#range())
     return page && { ...page, headers: page.blocks }
   }
 

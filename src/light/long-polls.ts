@@ -59,18 +59,18 @@ export class LongPolls {
 
   /** A reader for one page. @param read has the node wait for up to `waitMs`. */
   readerOf<T>(
-    read: (http: OneNode, waitMs: number) => Promise<T | undefined>,
-  ): (http: OneNode) => Promise<T | undefined> {
+    read: (context: OneNode, waitMs: number) => Promise<T | undefined>,
+  ): (context: OneNode) => Promise<T | undefined> {
     this.#hold = undefined
-    return async (http) => {
-      if (this.#hold?.signal.aborted === false || !this.#isStarted) return read(http, 0)
+    return async (context) => {
+      if (this.#hold?.signal.aborted === false || !this.#isStarted) return read(context, 0)
       const hold = new AbortController()
       this.#hold = hold
       try {
         for (;;) {
           const askedAtMs = performance.now()
           const waitMs = Math.max(holdMs.min, Math.min(this.#holdMaxMs, idleShares.hold * this.#idleMs))
-          const page = await read(http, Math.round(waitMs))
+          const page = await read(context, Math.round(waitMs))
           // A node that does not wait is polled.
           if (page !== undefined || performance.now() - askedAtMs < holdMs.min / 2) return page
         }

@@ -1,9 +1,9 @@
 // Reads verified pages from whichever node has them, and polls the nodes while none has (protocol N6).
 import { requireDuration } from '../client/core/durations.ts'
 import { Cancelled, ClientError, isPruned, worstOf } from '../client/core/errors.ts'
-import { firstAnswer, type Outcome, type Race } from '../client/core/failover.ts'
-import { at, type HttpOptions, httpOptionsOf, type OneNode } from '../client/core/options.ts'
-import { type Cancellable, cancellable, pause, pausedMs } from '../client/core/retries.ts'
+import { firstAnswer, type Outcome, type Hedging } from '../client/core/failover.ts'
+import { forNode, type CallContext, callContextOf, type OneNode } from '../client/core/options.ts'
+import { type Cancellable, withSignal, pause, pausedMs } from '../client/core/retries.ts'
 import { childOf, sleep } from '../client/core/signals.ts'
 import { type KnownBlock, lacking, reportOf } from '../client/reading/latest.ts'
 import { rangeMax, type RangeNode } from '../client/verifying/fetch-proof.ts'
@@ -16,7 +16,7 @@ import type { FollowerOptions } from './options.ts'
 import { PageRequests } from './page-requests.ts'
 
 /** Asks one node for the next page; undefined if it has none. */
-export type PageReader<T> = (http: OneNode) => Promise<T | undefined>
+export type PageReader<T> = (context: OneNode) => Promise<T | undefined>
 
 /** Given the errors of a round in which every node failed, returns the one to throw, or undefined to keep trying. After
  *  any other round it is called with none. */
@@ -31,7 +31,7 @@ interface Polling {
 }
 
 export class PageFetcher {
-  readonly http: HttpOptions
+  readonly context: CallContext
   readonly sets: KnownSets
   readonly forks: ForkWatch
   readonly pageBlocks: number
@@ -43,13 +43,17 @@ export class PageFetcher {
   constructor(options: FollowerOptions) {
     const { trust, pageBlocks, pollMs, crossCheckMs, onFailure } = options
     // `onFailure` hears of every failure, so it needs no reports on top.
-    this.http = httpOptionsOf({ busyTimeoutMs: 2_000, ...options, onFailure: onFailure && (() => undefined) })
+    this.context = callContextOf({
+      busyTimeoutMs: 2_000,
+      ...options,
+      onFailure: onFailure && (() => undefined),
+    })
     this.sets = new KnownSets(trust)
     this.pageBlocks = pageBlocksOf(pageBlocks ?? 200)
     this.#pollMs = requireDuration('pollMs', pollMs ?? 500)
     this.#onFailure = onFailure ?? (() => undefined)
     const intervalMs = requireDuration('crossCheckMs', crossCheckMs ?? 10_000)
-    this.forks = new ForkWatch(this.http, this.sets, { intervalMs, onFailure: this.#onFailure })
+    this.forks = new ForkWatch(this.context, this.sets, { intervalMs, onFailure: this.#onFailure })
   }
 
   /** The first valid page after block `tip`; undefined if no node has one.
@@ -59,20 +63,21 @@ export class PageFetcher {
     tip: TrustedBlock,
     call?: Cancellable,
   ): Promise<T | undefined> {
-    const http = cancellable(this.http, call)
+    const context = withSignal(this.context, call)
     const race = { onFailure: this.#onFailure }
-    const { answer, errors, hasNothing } = await firstAnswer(http, this.#checked(read), race)
+    const { answer, errors, hasNothing } = await firstAnswer(context, this.#checked(read), race)
     if (answer !== undefined) this.#moveTo(answer)
     else if (!hasNothing) throw worstOf(errors)
-    else for (const { node } of errors.filter(isPruned)) await this.#requireNotAhead(at(http, node), tip)
+    else
+      for (const { node } of errors.filter(isPruned)) await this.#requireNotAhead(forNode(context, node), tip)
     return answer
   }
 
   /** A node that claims to have pruned the next block must prove a later one, or it could stop this client. */
-  async #requireNotAhead(http: OneNode, block: TrustedBlock): Promise<void> {
-    const { node } = http
-    const height = await reportOf(http)
-      .then((report) => provenHeight(http, { trust: this.sets.trust, block }, report))
+  async #requireNotAhead(context: OneNode, block: TrustedBlock): Promise<void> {
+    const { node } = context
+    const height = await reportOf(context)
+      .then((report) => provenHeight(context, { trust: this.sets.trust, block }, report))
       .catch((error: unknown) =>
         error instanceof ClientError && !(error instanceof Cancelled) ? 0 : Promise.reject(error),
       )
@@ -90,19 +95,21 @@ export class PageFetcher {
       giveUp,
       patience,
       isPauseSkipped,
-    }: Polling & Pick<Race, 'patience'> & { readonly isPauseSkipped?: () => Promise<boolean> },
+    }: Polling & Pick<Hedging, 'patience'> & { readonly isPauseSkipped?: () => Promise<boolean> },
   ): Promise<T | undefined> {
-    const { nodes, endpoints } = this.http
-    const unlessPaused: PageReader<T> = (http) =>
-      pausedMs(http, http.node) > 0 ? Promise.reject(endpoints.of(http.node).pause?.error) : read(http)
-    const race = firstAnswer({ ...this.http, signal }, unlessPaused, {
+    const { nodes, endpoints } = this.context
+    const unlessPaused: PageReader<T> = (context) =>
+      pausedMs(context, context.node) > 0
+        ? Promise.reject(endpoints.of(context.node).pause?.error)
+        : read(context)
+    const race = firstAnswer({ ...this.context, signal }, unlessPaused, {
       patience,
       onFailure: this.#onFailure,
       betweenRounds: async ({ errors, hasNothing, isFlowing }, over) => {
         const error = giveUp(errors.length === new Set(nodes).size ? errors : [])
         if (error !== undefined) throw error
         if (!(hasNothing && !isFlowing && (await isPauseSkipped?.())))
-          await pause({ ...this.http, signal: over }, this.#pollMs, errors)
+          await pause({ ...this.context, signal: over }, this.#pollMs, errors)
       },
     })
     const answer = await answerUnlessAborted(race)
@@ -142,7 +149,7 @@ export class PageFetcher {
       void crossCheck()
       return giveUp(errors)
     }
-    const polls = new LongPolls(this.http.timeoutMs)
+    const polls = new LongPolls(this.context.timeoutMs)
     const polling = {
       signal: stop.signal,
       giveUp: afterRound,
@@ -150,9 +157,9 @@ export class PageFetcher {
       isPauseSkipped: () => polls.start(),
     }
     const isStaying = () => this.#checkedNode === undefined
-    const readHeld = (http: OneNode, waitMs: number) => {
+    const readHeld = (context: OneNode, waitMs: number) => {
       const node: RangeNode = {
-        ...http,
+        ...context,
         requestRange: (own, range) => requests.request(own, range, { waitMs, isStaying }),
       }
       return read(node)
@@ -160,7 +167,7 @@ export class PageFetcher {
     try {
       for (;;) {
         if (requests.nodeAhead === undefined && this.#checkedNode !== undefined) {
-          this.http.endpoints.prefer(this.#checkedNode)
+          this.context.endpoints.prefer(this.#checkedNode)
           this.#checkedNode = undefined
         }
         const polled = this.poll(this.#checked(polls.readerOf(readHeld)), polling)
@@ -187,16 +194,16 @@ export class PageFetcher {
 
   /** A node that sends a bad proof may be on a fork. */
   #checked<T>(read: PageReader<T>): PageReader<T> {
-    return (http) =>
-      read(http).catch(async (error: unknown) => {
-        if (error instanceof ClientError && error.code === 'bad-proof') await this.forks.compare(http)
+    return (context) =>
+      read(context).catch(async (error: unknown) => {
+        if (error instanceof ClientError && error.code === 'bad-proof') await this.forks.compare(context)
         throw error
       })
   }
 
   #moveTo(page: Headers): void {
     this.forks.moveTo(page)
-    this.http.endpoints.prefer(page.servedBy)
+    this.context.endpoints.prefer(page.servedBy)
   }
 }
 
@@ -204,11 +211,11 @@ export class PageFetcher {
  *  says so, instead of looking like one with nothing new. */
 export function lagWatch(known: KnownBlock): <T>(read: PageReader<T>) => PageReader<T> {
   const current = new Set<string>()
-  return (read) => async (http) => {
-    const { node } = http
-    const page = await read(http)
+  return (read) => async (context) => {
+    const { node } = context
+    const page = await read(context)
     if (page === undefined && known.height > 0 && !current.has(node)) {
-      const report = await reportOf(http).catch((error: unknown) =>
+      const report = await reportOf(context).catch((error: unknown) =>
         error instanceof ClientError ? undefined : Promise.reject(error),
       )
       const shortfall = report && lacking(report, known)

@@ -66,29 +66,29 @@ export class PageRequests {
   }
 
   /** As `requestJson`. */
-  async request(http: OneNode, range: RangeRequest, { waitMs, isStaying }: Manner): Promise<Reply> {
-    const download = this.#takeAhead(http, range) ?? this.#start(http, range, waitMs)
+  async request(context: OneNode, range: RangeRequest, { waitMs, isStaying }: Manner): Promise<Reply> {
+    const download = this.#takeAhead(context, range) ?? this.#start(context, range, waitMs)
     const cancel = () => download.controller.abort()
-    download.onBytes = http.onBytes
-    http.signal?.addEventListener('abort', cancel)
-    if (http.signal?.aborted) cancel()
-    const page = await download.page.finally(() => http.signal?.removeEventListener('abort', cancel))
+    download.onBytes = context.onBytes
+    context.signal?.addEventListener('abort', cancel)
+    if (context.signal?.aborted) cancel()
+    const page = await download.page.finally(() => context.signal?.removeEventListener('abort', cancel))
     const last = newestHeaderOf(page.reply.body)?.height ?? 0
     if (last < range.from) return page.reply
     this.#resize(page, last - range.from + 1)
     if (page.sizeBytes >= pageBytes.min && page.transferMs < quickMs && last < this.#to && isStaying()) {
       this.#ahead?.controller.abort()
-      this.#ahead = this.#start(http, { ...range, from: last + 1 }, waitMs)
+      this.#ahead = this.#start(context, { ...range, from: last + 1 }, waitMs)
       // Verification blocks the thread, so let the request leave first.
       await sleep(0)
     }
     return page.reply
   }
 
-  #takeAhead(http: OneNode, range: RangeRequest): Download | undefined {
+  #takeAhead(context: OneNode, range: RangeRequest): Download | undefined {
     const ahead = this.#ahead
     this.#ahead = undefined
-    if (ahead?.key === this.#keyOf(http, range) && !ahead.isVoid) return ahead
+    if (ahead?.key === this.#keyOf(context, range) && !ahead.isVoid) return ahead
     ahead?.controller.abort()
     return undefined
   }
@@ -97,7 +97,7 @@ export class PageRequests {
     return node + pathsOf(from, this.#to).path
   }
 
-  #start(http: OneNode, range: RangeRequest, waitMs: number): Download {
+  #start(context: OneNode, range: RangeRequest, waitMs: number): Download {
     const controller = childOf(this.#signal)
     let [sizeBytes, firstAtMs] = [0, Infinity]
     const onBytes = (size: number) => {
@@ -105,10 +105,10 @@ export class PageRequests {
       firstAtMs = Math.min(firstAtMs, performance.now())
       download.onBytes?.(size)
     }
-    const page = this.#ask({ ...http, signal: controller.signal, onBytes }, range, waitMs)
+    const page = this.#ask({ ...context, signal: controller.signal, onBytes }, range, waitMs)
       .then((reply) => ({ reply, sizeBytes, transferMs: Math.max(1, performance.now() - firstAtMs) }))
       .finally(() => controller.abort())
-    const download: Download = { key: this.#keyOf(http, range), node: http.node, page, controller }
+    const download: Download = { key: this.#keyOf(context, range), node: context.node, page, controller }
     void page
       .then(
         ({ reply }) => reply.status === 404,
@@ -118,20 +118,20 @@ export class PageRequests {
     return download
   }
 
-  async #ask(http: OneNode, { from, pathsOf, hasMessages }: RangeRequest, waitMs: number): Promise<Reply> {
-    const { node } = http
+  async #ask(context: OneNode, { from, pathsOf, hasMessages }: RangeRequest, waitMs: number): Promise<Reply> {
+    const { node } = context
     if (performance.now() - (this.#refusedAtMs.get(node) ?? -Infinity) >= olderNodeMs) {
       const paths = pathsOf(from, this.#to)
       const query = `${hasMessages ? `&maxBytes=${this.#maxBytes}` : ''}${waitMs > 0 ? `&waitMs=${waitMs}` : ''}`
       try {
-        return await requestJson(http, { ...paths, path: paths.path + query, waitMs })
+        return await requestJson(context, { ...paths, path: paths.path + query, waitMs })
       } catch (error) {
         if (!(error instanceof ClientError) || error.status !== 400 || query === '') throw error
         this.#refusedAtMs.set(node, performance.now())
       }
     }
     return requestJson(
-      http,
+      context,
       pathsOf(from, Math.min(this.#to, hasMessages ? from + this.#maxBlocks - 1 : Infinity)),
     )
   }

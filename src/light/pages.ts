@@ -10,7 +10,7 @@ import {
   TooOld,
   worstOf,
 } from '../client/core/errors.ts'
-import type { HttpOptions, OneNode } from '../client/core/options.ts'
+import type { CallContext, OneNode } from '../client/core/options.ts'
 import { pausedMs, retry } from '../client/core/retries.ts'
 import { sleep } from '../client/core/signals.ts'
 import type { KnownBlock } from '../client/reading/latest.ts'
@@ -61,9 +61,9 @@ interface Query extends Subject {
 }
 
 /** One node's next page; undefined if it has no block `from`. @throws ClientError */
-export async function readPage(http: OneNode, sets: KnownSets, query: Query): Promise<Page | undefined> {
+export async function readPage(context: OneNode, sets: KnownSets, query: Query): Promise<Page | undefined> {
   const { to } = query
-  const answer = await fetchPage(http, sets, query)
+  const answer = await fetchPage(context, sets, query)
   if (answer === undefined) return undefined
   const { trust } = sets
   const { servedBy, proof } = answer
@@ -76,17 +76,17 @@ export async function readPage(http: OneNode, sets: KnownSets, query: Query): Pr
     filled,
     (proof as { readonly blocks: readonly object[] }).blocks.map((content) => 'summary' in content),
   )
-  const { finalHeight } = http.endpoints.of(servedBy)
+  const { finalHeight } = context.endpoints.of(servedBy)
   const lag = finalHeight === undefined ? undefined : Math.max(0, finalHeight - last.height)
   return { blocks, last, trust, lag, headers, servedBy, proof }
 }
 
-function fetchPage(http: OneNode, sets: KnownSets, query: Query) {
+function fetchPage(context: OneNode, sets: KnownSets, query: Query) {
   const { namespace, namespaces, from, to, trusted } = query
-  if (namespaces !== undefined) return fetchSelection(http, sets, namespaces, query)
-  if (mayJump(sets.trust, query)) return fetchSpans(http, sets, namespace, query)
+  if (namespaces !== undefined) return fetchSelection(context, sets, namespaces, query)
+  if (mayJump(sets.trust, query)) return fetchSpans(context, sets, namespace, query)
   const limit = Math.min(query.pageBlocks, to - from + 1)
-  return fetchNamespace(http, sets, namespace, { from, limit, trusted })
+  return fetchNamespace(context, sets, namespace, { from, limit, trusted })
 }
 
 /** Whether a page may lack headers. One of a selection may also reach a set of protocol 4 that is not known yet. */
@@ -153,9 +153,9 @@ export async function* stepsAfter(
   const { trust } = anchor
   const fetcher = new PageFetcher({ ...options, trust })
   const known = knownBlockOf(options.trust, cursor)
-  const reading = { signal, giveUp: giveUpOf(fetcher.http), watched: lagWatch(known) }
+  const reading = { signal, giveUp: giveUpOf(fetcher.context), watched: lagWatch(known) }
   const to =
-    options.to === 'latest' ? await latestHeight({ ...fetcher.http, signal }, anchor, known) : options.to
+    options.to === 'latest' ? await latestHeight({ ...fetcher.context, signal }, anchor, known) : options.to
   if (cursor.next.height > to) {
     const isLatest = options.from === 'latest' || options.to === 'latest'
     if (needsStep && !signal?.aborted) yield { page: undefined, lag: () => (isLatest ? 0 : undefined) }
@@ -180,11 +180,14 @@ export async function* stepsAfter(
   const sources = [
     tiedPages(fetcher, anchor.block.height < from ? trust : own, { query, pins }, reading),
     fetcher.follow(
-      reading.watched((http) => readPage(http, fetcher.sets, query)),
+      reading.watched((context) => readPage(context, fetcher.sets, query)),
       { ...reading, to, isQuiet: ({ blocks }) => blocks.every(({ messages }) => messages.length === 0) },
     ),
   ]
-  const lag = new Lag({ ...fetcher.http, signal }, { to, latest: options.to === 'latest' ? to : undefined })
+  const lag = new Lag(
+    { ...fetcher.context, signal },
+    { to, latest: options.to === 'latest' ? to : undefined },
+  )
   for (const source of sources)
     for await (const page of source) {
       if (page === undefined) {
@@ -201,14 +204,15 @@ export async function* stepsAfter(
 /** How long the search for the latest block waits for nodes that are overloaded. */
 const overloadMaxMs = 60_000
 
-/** 0 if `http.signal` aborts first. */
-async function latestHeight(http: HttpOptions, anchor: Anchor, known: KnownBlock): Promise<number> {
+/** 0 if `context.signal` aborts first. */
+async function latestHeight(context: CallContext, anchor: Anchor, known: KnownBlock): Promise<number> {
   const pauseAfter = (error: ClientError) =>
-    error instanceof Busy ? Math.max(hedgeMs, pausedMs(http, error.node)) : undefined
+    error instanceof Busy ? Math.max(hedgeMs, pausedMs(context, error.node)) : undefined
   try {
-    return (await retry(http, () => provenLatest(http, anchor, known), pauseAfter, overloadMaxMs)).height
+    return (await retry(context, () => provenLatest(context, anchor, known), pauseAfter, overloadMaxMs))
+      .height
   } catch (error) {
-    if (http.signal?.aborted) return 0
+    if (context.signal?.aborted) return 0
     throw error
   }
 }
@@ -227,8 +231,8 @@ async function requireDescent(
 ): Promise<void> {
   const block = { ...anchorOf(own).block, nextValidatorsHash: (own.sets[0] as TrustedSet).set.hash }
   if (hasNextSet(given, block)) return
-  const prove = async (http: OneNode) =>
-    (await new KnownSets(given).anchorAt(http, block)) && { servedBy: http.node }
+  const prove = async (context: OneNode) =>
+    (await new KnownSets(given).anchorAt(context, block)) && { servedBy: context.node }
   await fetcher.poll(reading.watched(prove), reading)
 }
 
@@ -274,7 +278,7 @@ async function* tiedPages(
     pins = ahead.splice(-1)
   ) {
     const route = { query, pins, isFirst: query === start.query }
-    const read = reading.watched((http) => walk(http, walkerOf(http.node), route))
+    const read = reading.watched((context) => walk(context, walkerOf(context.node), route))
     const page = await fetcher.poll(read, { ...reading, patience })
     if (page === undefined) return
     ahead = ahead.concat(page.ends.reverse())
@@ -292,7 +296,7 @@ interface Walker {
 /** One node's next page, and the ends of the pages that link it to the pins; undefined if the node lacks any of them.
  *  @param route.pins ascending. @throws ClientError */
 async function walk(
-  http: OneNode,
+  context: OneNode,
   walker: Walker,
   {
     query,
@@ -302,25 +306,25 @@ async function walk(
 ): Promise<(Page & { readonly ends: NamedPin[] }) | undefined> {
   const { sets } = walker
   const stop = pins.find(({ isPassable }) => !isPassable || mayJump(sets.trust, query))
-  const page = await readPage(http, sets, { ...query, to: Math.min(query.to, stop?.height ?? Infinity) })
+  const page = await readPage(context, sets, { ...query, to: Math.min(query.to, stop?.height ?? Infinity) })
   if (page === undefined) return undefined
   let end: TrustedBlock | undefined = page.last
   const ends: NamedPin[] = []
   for (const pin of pins) {
     // Do not walk far at a node that lacks the block.
     if (isFirst && end.height < pin.height) {
-      const found = await fetchHeaders(http, sets, { from: pin.height, to: pin.height })
+      const found = await fetchHeaders(context, sets, { from: pin.height, to: pin.height })
       if (found === undefined) return undefined
-      requirePin(http, found.block, pin)
+      requirePin(context, found.block, pin)
     }
     while (end.height < pin.height) {
       const before: TrustedBlock = end
-      end = (await readPage(http, sets, { ...after(query, before), to: pin.height }))?.last
+      end = (await readPage(context, sets, { ...after(query, before), to: pin.height }))?.last
       if (end === undefined) return undefined
       ends.push({ source: pin.source, height: end.height, id: end.id })
       walker.walked += end.height - before.height
     }
-    requirePin(http, page.headers.find(({ header }) => header.height === pin.height) ?? end, pin)
+    requirePin(context, page.headers.find(({ header }) => header.height === pin.height) ?? end, pin)
   }
   return { ...page, ends }
 }
@@ -336,7 +340,7 @@ function requirePin({ node }: OneNode, { id }: { readonly id: string }, pin: Nam
 const invalidMaxMs = 30_000
 
 /** Gives up only if no node can help, so that one faulty node cannot stop a consumer while the others are down. */
-function giveUpOf({ now, endpoints }: HttpOptions): GiveUp {
+function giveUpOf({ now, endpoints }: CallContext): GiveUp {
   let sinceMs: number | undefined
   // Another node behind the same address may have the block, or a later release.
   const isFinal = (error: ClientError) =>

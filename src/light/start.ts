@@ -1,7 +1,7 @@
 // Where a consumer without a cursor starts: at a height, after the latest block, or at a time.
 import { ClientError, isPermanent } from '../client/core/errors.ts'
-import { type HttpOptions, httpOptionsOf } from '../client/core/options.ts'
-import { type Cancellable, cancellable, retry } from '../client/core/retries.ts'
+import { type CallContext, callContextOf } from '../client/core/options.ts'
+import { type Cancellable, withSignal, retry } from '../client/core/retries.ts'
 import { survey } from '../client/reading/latest.ts'
 import { checkpointAt, trustCheckpoint } from '../proofs/index.ts'
 import { type Cursor, knownBlockOf, type Position } from './cursor.ts'
@@ -21,16 +21,16 @@ export async function firstPosition(
 ): Promise<Position | undefined> {
   const first = startAt(from === 'latest' ? 1 : from)
   if (from !== 'latest' && since === 0) return first
-  const http = cancellable(httpOptionsOf({ busyTimeoutMs: 2_000, ...options }), options)
+  const context = withSignal(callContextOf({ busyTimeoutMs: 2_000, ...options }), options)
   const search = async (): Promise<Position> => {
     const { trust } = options
     const known = knownBlockOf(trust)
     const height =
-      from === 'latest' ? (await provenLatest(http, anchorOf(trust), known)).height + 1 : first.cursor.from
+      from === 'latest' ? (await provenLatest(context, anchorOf(trust), known)).height + 1 : first.cursor.from
     const start = startAt(height)
     // A later checkpoint is no anchor for the search, but the consumer links the result to it.
     const anchor = anchorOf((trust.checkpoint?.time ?? Infinity) < since ? trust : start.trust)
-    const found = await anchorBefore(http, anchor, { from: height, since })
+    const found = await anchorBefore(context, anchor, { from: height, since })
     const next = Math.max(height, found.block.height + 1)
     if (found.block.height <= start.cursor.checkpoint.height) return start
     const checkpoint = checkpointAt(found.trust, found.block)
@@ -39,10 +39,11 @@ export async function firstPosition(
     return verdict.ok ? { cursor, trust: verdict.trust } : start
   }
   const pauseAfter = (error: ClientError) => (isHopeless(error) ? undefined : retryMs)
-  const attempt = () => search().catch(async (error: unknown) => Promise.reject(await mildest(http, error)))
-  return (options.to === 'latest' ? search() : retry(http, attempt, pauseAfter, Infinity)).catch(
+  const attempt = () =>
+    search().catch(async (error: unknown) => Promise.reject(await mildest(context, error)))
+  return (options.to === 'latest' ? search() : retry(context, attempt, pauseAfter, Infinity)).catch(
     (error: unknown) =>
-      error instanceof ClientError && http.signal?.aborted ? undefined : Promise.reject(error),
+      error instanceof ClientError && context.signal?.aborted ? undefined : Promise.reject(error),
   )
 }
 
@@ -51,10 +52,10 @@ function isHopeless(error: ClientError): boolean {
 }
 
 /** One faulty node must not stop a consumer while the others are down, so the error of one of those takes its place. */
-async function mildest(http: HttpOptions, error: unknown): Promise<unknown> {
+async function mildest(context: CallContext, error: unknown): Promise<unknown> {
   if (!(error instanceof ClientError) || !isHopeless(error)) return error
-  const down = (await survey(http)).errors.find((each) => !isHopeless(each))
-  if (down !== undefined) http.endpoints.reports.tolerate([error])
+  const down = (await survey(context)).errors.find((each) => !isHopeless(each))
+  if (down !== undefined) context.endpoints.reports.noteRetried([error])
   return down ?? error
 }
 

@@ -2,8 +2,8 @@
 import { requireDuration } from '../client/core/durations.ts'
 import { decisiveOf } from '../client/core/errors.ts'
 import { type OptionNames, only, warnOfUnknown } from '../client/core/option-names.ts'
-import { clientOptionNames, httpOptionsOf } from '../client/core/options.ts'
-import { cancellable, pause } from '../client/core/retries.ts'
+import { clientOptionNames, callContextOf } from '../client/core/options.ts'
+import { withSignal, pause } from '../client/core/retries.ts'
 import {
   Client,
   ClientError,
@@ -152,7 +152,7 @@ export async function findAnnouncement(
     signal?.throwIfAborted()
     const blocks = await withReason(light.nextMessages(namespace, { signal }))
     if (blocks.length === 0) {
-      const http = { ...httpOptionsOf(clientOptionsOf(options)), signal }
+      const http = { ...callContextOf(clientOptionsOf(options)), signal }
       const { node, height } = await withReason(provenLatest(http, { trust: light.trust, block: light.tip }))
       if (height <= light.tip.height) return undefined
       if (stuckAt === light.tip)
@@ -246,7 +246,7 @@ async function* read(
   { auctions, start, idleMs }: { auctions: Auctions; start: TrustedBlock; idleMs: number },
 ): AsyncGenerator<Round> {
   const { namespace, signal, onFailure, x25519 } = options
-  const http = cancellable(httpOptionsOf(clientOptionsOf(options)), options)
+  const http = withSignal(callContextOf(clientOptionsOf(options)), options)
   const { now } = http
   const waitTimeoutMs = requireDuration('waitTimeoutMs', options.waitTimeoutMs ?? Infinity)
   if (options.trust.genesis.faultModel === 'synchronous')
@@ -338,7 +338,7 @@ async function blockBefore(options: SealedReaderOptions, time: number): Promise<
   const first = anchorOf(options.trust)
   if (first.block.height > 0 && first.block.time >= time)
     throw new RangeError('after: bids of the first round may be older than the trusted checkpoint')
-  const http = cancellable(httpOptionsOf(clientOptionsOf(options)), options)
+  const http = withSignal(callContextOf(clientOptionsOf(options)), options)
   return anchorBefore(http, first, { from: 0, since: time }).catch((error: unknown) =>
     options.signal?.aborted ? first : Promise.reject(error),
   )

@@ -62,7 +62,7 @@ const imports = [...importsByFile.values()].flat()
 
 /** Exports of `src/` without a user in another file. It may only fall. `isAbandoned` is one of them: scripts/run.mjs
  *  has it from the build. */
-const unusedExportsMax = 139
+const unusedExportsMax = 133
 /** Names that other files import from each file, or pass on, by path under src. */
 const usedNames = namesUsed(['src', 'test', 'bench', 'scripts', 'examples'])
 

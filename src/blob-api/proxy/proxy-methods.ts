@@ -1,7 +1,7 @@
 // Serves the blob API from several upstream nodes, with failover. A rollup retries a height only on the "from the
 // future" error, and ev-node skips it after any other, so that error is returned for any block that no node can
 // currently serve.
-import { cancellable, pause } from '../../client/core/retries.ts'
+import { withSignal, pause } from '../../client/core/retries.ts'
 import type { Height } from '../../types/index.ts'
 import { BoundedMap } from '../../util/bounded-map.ts'
 import type { Call, CallHandler } from '../calls.ts'
@@ -219,7 +219,7 @@ export class ProxyMethods implements CallHandler {
   }
 
   #pause(ms: number, signal: AbortSignal): Promise<void> {
-    return pause(cancellable(this.#upstreams.http, { signal }), ms)
+    return pause(withSignal(this.#upstreams.http, { signal }), ms)
   }
 
   /** Demotes a node that is in doubt or over its quota. @throws unless the call may go to the next node. */

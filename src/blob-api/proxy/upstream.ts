@@ -2,9 +2,9 @@
 import { Cancelled, ClientError, isDenied } from '../../client/core/errors.ts'
 import { textOf } from '../../client/core/exchange.ts'
 import type { OneNode } from '../../client/core/options.ts'
-import { cancellable, pause, within } from '../../client/core/retries.ts'
+import { withSignal, pause, within } from '../../client/core/retries.ts'
 import { childOf } from '../../client/core/signals.ts'
-import { chainHeader, Transfer } from '../../client/core/transfer.ts'
+import { chainHeader, RoundTrip } from '../../client/core/round-trip.ts'
 import { isUnsent } from '../../client/core/unreachable.ts'
 import type { Height } from '../../types/index.ts'
 import { RpcError } from '../errors.ts'
@@ -101,15 +101,15 @@ export class Upstream {
     // A health check asks for the node's chain, so that it can say which that is.
     const chain = this.isUp ? endpoints.genesisHash : undefined
     const headers = { 'content-type': 'application/json', ...(chain && { [chainHeader]: chain }) }
-    const transfer = new Transfer(http, { timeoutMs: Infinity, isHeld: method === waitMethod })
+    const roundTrip = new RoundTrip(http, { timeoutMs: Infinity, isHeld: method === waitMethod })
     try {
-      const response = await transfer.start(this.url.slice(node.length), {
+      const response = await roundTrip.start(this.url.slice(node.length), {
         method: 'POST',
         headers,
         body,
         redirect: 'manual',
       })
-      const text = await textOf(node, transfer, response)
+      const text = await textOf(node, roundTrip, response)
       const { status } = response
       if (status === 409) throw new NoResponse('it belongs to another chain', false)
       if (isDenied({ status })) throw new NoResponse(`access denied (${status}); see --token-file`, false)
@@ -118,7 +118,7 @@ export class Upstream {
       if (error instanceof SyntaxError) return null
       throw error
     } finally {
-      transfer.close()
+      roundTrip.close()
     }
   }
 
@@ -159,7 +159,7 @@ export class Upstream {
         this.isUp = false
         for (const call of this.#calls) call.abort(new Error('it failed a health check'))
         if (!signal.aborted) watcher.onDown((error as Error).message)
-        await pause(cancellable(this.#http, { signal }), downCheckMs)
+        await pause(withSignal(this.#http, { signal }), downCheckMs)
       }
     }
   }

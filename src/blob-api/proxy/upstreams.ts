@@ -1,6 +1,6 @@
 // The proxy's upstream nodes: tracks which are up, and the order in which to try them.
 import { setTimeout as pause } from 'node:timers/promises'
-import { at, type HttpOptions, httpOptionsOf } from '../../client/core/options.ts'
+import { forNode, type CallContext, callContextOf } from '../../client/core/options.ts'
 import type { Height } from '../../types/index.ts'
 import { Upstream } from './upstream.ts'
 
@@ -13,7 +13,7 @@ const startGraceMs = 1_000
 
 export class Upstreams {
   /** Has the nodes' chain, which is that of the first that responded, their order and their connections. */
-  readonly http: HttpOptions
+  readonly http: CallContext
   readonly #upstreams: ReadonlyMap<string, Upstream>
   readonly #log: ProxyLog
   readonly #stopping = new AbortController()
@@ -22,10 +22,10 @@ export class Upstreams {
   tip: Height | undefined
 
   constructor(urls: readonly string[], log: ProxyLog) {
-    const http = httpOptionsOf({ nodes: urls })
+    const http = callContextOf({ nodes: urls })
     this.http = http
     this.#upstreams = new Map(
-      http.nodes.map((node, index) => [node, new Upstream(urls[index] ?? node, at(http, node))]),
+      http.nodes.map((node, index) => [node, new Upstream(urls[index] ?? node, forNode(http, node))]),
     )
     this.#log = log
   }

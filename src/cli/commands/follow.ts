@@ -1,7 +1,7 @@
 // `diseq follow`: prints the chain's messages as they become final, until Ctrl-C.
 import { type Command, InvalidArgumentError } from 'commander'
 import { firstAnswer } from '../../client/core/failover.ts'
-import type { HttpOptions } from '../../client/core/options.ts'
+import type { CallContext } from '../../client/core/options.ts'
 import { highestOf, type Latest, reportOf, survey } from '../../client/reading/latest.ts'
 import { Client, ClientError, type FollowedBlock, type SenderTrust, toBase64 } from '../../client/index.ts'
 import { plainHex } from '../../home/text.ts'
@@ -281,7 +281,7 @@ async function rangeOf(
 
 /** The blocks that the nodes have, with a note if block `to` is not among them. The others are asked only if the first
  *  node lacks any up to that one. */
-async function reachOf(http: HttpOptions, to: number, terminal: Terminal): Promise<Latest> {
+async function reachOf(http: CallContext, to: number, terminal: Terminal): Promise<Latest> {
   const { answer, errors } = await firstAnswer(http, reportOf)
   const first = highestOf({ answers: answer === undefined ? [] : [answer], errors })
   const latest = first.height >= to && first.oldestHeight <= 1 ? first : highestOf(await survey(http))

@@ -3,7 +3,7 @@
 import { ByteCollector } from '../../util/byte-collector.ts'
 import { ClientError, DiskStalled } from './errors.ts'
 import type { OneNode } from './options.ts'
-import { chainHeader, nodeIdHeader, Transfer } from './transfer.ts'
+import { chainHeader, nodeIdHeader, RoundTrip } from './round-trip.ts'
 import { isCrossOrigin, pageOrigin } from './unreachable.ts'
 
 export interface Exchange {
@@ -39,27 +39,27 @@ export const maxReplyBytes = 64 * 1024 * 1024
 const problemPrefix = 'urn:diseq:problem:'
 
 /** @throws ClientError if there is no response, it cannot have come from a node, or that node is on another chain. */
-export async function exchange(http: OneNode, request: Exchange): Promise<ReceivedReply> {
-  const { path, json, timeoutMs = http.timeoutMs, waitMs = 0 } = request
+export async function exchange(context: OneNode, request: Exchange): Promise<ReceivedReply> {
+  const { path, json, timeoutMs = context.timeoutMs, waitMs = 0 } = request
   const patience = { timeoutMs: timeoutMs + waitMs, isHeld: waitMs > 0, uploadBytes: json?.length ?? 0 }
-  const transfer = new Transfer(http, patience)
+  const roundTrip = new RoundTrip(context, patience)
   try {
-    const response = await transfer.start(
+    const response = await roundTrip.start(
       path,
-      json === undefined ? getOptions() : postOptions(http, request),
+      json === undefined ? getOptions() : postOptions(context, request),
     )
     // Most redirects turn a POST into a GET, so report the redirect as the cause of the failure.
     const isMisled =
       response.redirected && json !== undefined && [401, 403, 404, 405].includes(response.status)
-    const reply = await replyOf(http.node, transfer, response)
+    const reply = await replyOf(context.node, roundTrip, response)
     if (!isMisled) return reply
     throw new ClientError(
       'bad-reply',
-      `${http.node} redirects to ${new URL(response.url).origin}: use that address`,
+      `${context.node} redirects to ${new URL(response.url).origin}: use that address`,
       reply,
     )
   } finally {
-    transfer.close()
+    roundTrip.close()
   }
 }
 
@@ -85,9 +85,9 @@ function postOptions({ node, endpoints }: OneNode, { json, nodeId }: Exchange): 
 }
 
 /** Reads a response to its end. @throws ClientError */
-export async function textOf(node: string, transfer: Transfer, response: Response): Promise<string> {
+export async function textOf(node: string, roundTrip: RoundTrip, response: Response): Promise<string> {
   const bytes = new ByteCollector()
-  for await (const chunk of transfer.chunksOf(response)) {
+  for await (const chunk of roundTrip.chunksOf(response)) {
     if (bytes.length + chunk.length > maxReplyBytes) throw tooLarge(node)
     bytes.add(chunk)
   }
@@ -95,13 +95,17 @@ export async function textOf(node: string, transfer: Transfer, response: Respons
 }
 
 /** As `textOf`. */
-export async function replyOf(node: string, transfer: Transfer, response: Response): Promise<ReceivedReply> {
+export async function replyOf(
+  node: string,
+  roundTrip: RoundTrip,
+  response: Response,
+): Promise<ReceivedReply> {
   const { status, statusText, headers } = response
   return {
     status,
     statusText,
     node,
-    body: parseBody(await textOf(node, transfer, response), response, node),
+    body: parseBody(await textOf(node, roundTrip, response), response, node),
     genesisHash: headers.get(chainHeader) ?? undefined,
     nodeId: headers.get(nodeIdHeader) ?? undefined,
     retryAfter: headers.get('retry-after'),

@@ -3,11 +3,11 @@
 import { Downloads } from './downloads.ts'
 import { hedgeMs } from './endpoints.ts'
 import { ClientError, cancelled, isWithheld } from './errors.ts'
-import { at, type HttpOptions, type OneNode } from './options.ts'
+import { forNode, type CallContext, type OneNode } from './options.ts'
 import { untilFrozen } from './probes.ts'
 import { childOf, sleep } from './signals.ts'
 
-export interface Race {
+export interface Hedging {
   /** As in `readOrder`. */
   readonly startAt?: number | undefined
   /** Resolves when the next node should be asked too, or when `signal` aborts. By default after `hedgeMs`. */
@@ -36,12 +36,12 @@ export interface Outcome<T> {
  *  @param ask resolves to undefined if the node has no answer. A `ClientError` counts as a failure of that node.
  *  @throws ClientError if the call is cancelled. */
 export async function firstAnswer<T>(
-  http: HttpOptions,
-  ask: (http: OneNode) => Promise<T | undefined>,
-  { startAt, patience = (_, signal) => sleep(hedgeMs, signal), onFailure, betweenRounds }: Race = {},
+  context: CallContext,
+  ask: (context: OneNode) => Promise<T | undefined>,
+  { startAt, patience = (_, signal) => sleep(hedgeMs, signal), onFailure, betweenRounds }: Hedging = {},
 ): Promise<Outcome<T>> {
-  const { endpoints } = http
-  const race = childOf(http.signal)
+  const { endpoints } = context
+  const race = childOf(context.signal)
   /** In the order in which they were started. */
   const running = new Map<string, AbortController>()
   const downloads = new Downloads(endpoints.lostTrials)
@@ -53,7 +53,7 @@ export async function firstAnswer<T>(
   })
   const attempt = async (node: string, signal: AbortSignal): Promise<void> => {
     try {
-      const answer = await downloads.run(node, signal, (link) => ask({ ...at(http, node), ...link }))
+      const answer = await downloads.run(node, signal, (link) => ask({ ...forNode(context, node), ...link }))
       if (race.signal.aborted) return
       if (answer === undefined) return void results.set(node, 'nothing')
       const started = [...running.keys()]
@@ -88,7 +88,7 @@ export async function firstAnswer<T>(
   })
   try {
     do {
-      const nodes = endpoints.readOrder(http.nodes, startAt)
+      const nodes = endpoints.readOrder(context.nodes, startAt)
       if (running.size === nodes.length) await sleep(hedgeMs, running.values().next().value?.signal)
       for (const node of nodes)
         if (!running.has(node) && !race.signal.aborted) await patience(node, start(node))
@@ -98,14 +98,14 @@ export async function firstAnswer<T>(
     // A slow node may be the only one with an answer. A frozen one is awaited only if no other has responded.
     while (running.size > 0 && !outcome().hasNothing && !race.signal.aborted)
       await Promise.race([...running.values()].map(({ signal }) => sleep(Infinity, signal)))
-    await Promise.all([...running].map(([node, { signal }]) => untilFrozen(http, node, signal)))
+    await Promise.all([...running].map(([node, { signal }]) => untilFrozen(context, node, signal)))
   } finally {
     race.abort()
   }
   if (end !== undefined && 'thrown' in end) throw end.thrown
   const result = { ...outcome(), ...end }
-  const isCancelled = end === undefined && http.signal?.aborted === true
-  if (end !== undefined || result.hasNothing || isCancelled) endpoints.reports.tolerate(result.errors)
-  if (isCancelled) throw cancelled(http.nodes[0] ?? '', http.signal)
+  const isCancelled = end === undefined && context.signal?.aborted === true
+  if (end !== undefined || result.hasNothing || isCancelled) endpoints.reports.noteRetried(result.errors)
+  if (isCancelled) throw cancelled(context.nodes[0] ?? '', context.signal)
   return result
 }

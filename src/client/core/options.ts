@@ -1,4 +1,4 @@
-// A client's options, and the form in which they travel with each call: with its nodes' state, its deadline and its signal.
+// A client's options, and the context that each call gets from them.
 import { type NodeAddress, parseNode, withCredentials } from './credentials.ts'
 import { requireDuration } from './durations.ts'
 import { Endpoints } from './endpoints.ts'
@@ -43,7 +43,8 @@ export interface ClientOptions extends Partial<RequestOptions> {
   readonly onFailure?: ((error: ClientError) => void) | undefined
 }
 
-export interface HttpOptions extends RequestOptions {
+/** What travels with a call: its nodes and their state, its deadline and its signal. */
+export interface CallContext extends RequestOptions {
   /** The nodes to ask: base URLs without credentials or a trailing slash, such as `http://127.0.0.1:8080`. */
   readonly nodes: readonly string[]
   readonly endpoints: Endpoints
@@ -55,13 +56,13 @@ export interface HttpOptions extends RequestOptions {
   readonly onBytes?: ((sizeBytes: number) => void) | undefined
 }
 
-/** The options, narrowed to one node. */
-export interface OneNode extends HttpOptions {
+/** A call's context, narrowed to one node. */
+export interface OneNode extends CallContext {
   readonly node: string
 }
 
-export function at(http: HttpOptions, node: string, signal = http.signal): OneNode {
-  return { ...http, nodes: [node], node, signal }
+export function forNode(context: CallContext, node: string, signal = context.signal): OneNode {
+  return { ...context, nodes: [node], node, signal }
 }
 
 type Given = ClientOptions & { readonly trust?: { readonly genesis: { readonly hash: string } } }
@@ -82,7 +83,7 @@ export const clientOptionNames: OptionNames<Given> = {
 }
 
 /** Applies the defaults. @throws TypeError for a missing or invalid address, RangeError for any other invalid option. */
-export function httpOptionsOf(options: Given): HttpOptions {
+export function callContextOf(options: Given): CallContext {
   const { fetch, timeoutMs = 30_000, busyTimeoutMs = 60_000 } = options
   // With an empty list, the client would wait forever.
   if (!Array.isArray(options.nodes) || options.nodes.length === 0)

@@ -4,10 +4,10 @@
 import type { Endpoint } from './endpoints.ts'
 import { Cancelled, ClientError } from './errors.ts'
 import { exchange, isDiskStalled } from './exchange.ts'
-import { at, type HttpOptions, type OneNode } from './options.ts'
+import { forNode, type CallContext, type OneNode } from './options.ts'
 import { SharedWork } from './shared-work.ts'
 import { childOf, sleep } from './signals.ts'
-import { suspicionMs } from './transfer.ts'
+import { suspicionMs } from './round-trip.ts'
 
 /** A node counts as frozen if it has not responded by the time that another node has, which is asked later by the head
  *  start. So a slow link or a busy client makes no node look frozen. */
@@ -16,18 +16,18 @@ const probeTimeoutMs = 5_000
 
 const probes = new WeakMap<Endpoint, SharedWork<boolean>>()
 
-/** Runs requests to one node, and cancels them if it is frozen while another of `http.nodes` responds.
+/** Runs requests to one node, and cancels them if it is frozen while another of `context.nodes` responds.
  *  @throws ClientError `timeout` in that case. */
 export function unlessFrozen<T>(
-  http: HttpOptions,
+  context: CallContext,
   node: string,
-  ask: (http: OneNode) => Promise<T>,
+  ask: (context: OneNode) => Promise<T>,
 ): Promise<T> {
-  if (http.nodes.length < 2) return ask(at(http, node))
-  const watch = childOf(http.signal)
+  if (context.nodes.length < 2) return ask(forNode(context, node))
+  const watch = childOf(context.signal)
   return new Promise<T>((resolve, reject) => {
-    ask(at(http, node, watch.signal)).then(resolve, reject)
-    void untilFrozen(http, node, watch.signal).then((isFrozen) => {
+    ask(forNode(context, node, watch.signal)).then(resolve, reject)
+    void untilFrozen(context, node, watch.signal).then((isFrozen) => {
       if (isFrozen) reject(new ClientError('timeout', `${node} has stopped responding`, { node }))
     })
   }).finally(() => watch.abort())
@@ -36,13 +36,13 @@ export function unlessFrozen<T>(
 /** Resolves to true once the node is frozen while another one responds, or to false once `signal` aborts.
  *  @param silenceMs how long the node may be silent before it is probed. */
 export async function untilFrozen(
-  http: HttpOptions,
+  context: CallContext,
   node: string,
   signal: AbortSignal,
   silenceMs: () => number = () => suspicionMs,
 ): Promise<boolean> {
-  if (http.nodes.every((other) => other === node)) await sleep(Infinity, signal)
-  const endpoint = http.endpoints.of(node)
+  if (context.nodes.every((other) => other === node)) await sleep(Infinity, signal)
+  const endpoint = context.endpoints.of(node)
   let waitMs = endpoint.isSuspect ? 0 : suspicionMs
   for (;;) {
     await sleep(waitMs, signal)
@@ -51,24 +51,24 @@ export async function untilFrozen(
     if (waitMs > 0 && !endpoint.isSuspect) continue
     const shared = probes.get(endpoint) ?? new SharedWork<boolean>()
     probes.set(endpoint, shared)
-    if (await shared.join(signal, (wanted) => probe(http, node, wanted)).catch(() => false)) return true
+    if (await shared.join(signal, (wanted) => probe(context, node, wanted)).catch(() => false)) return true
     waitMs = suspicionMs
   }
 }
 
-async function probe(http: HttpOptions, node: string, wanted: AbortSignal): Promise<boolean> {
-  const endpoint = http.endpoints.of(node)
+async function probe(context: CallContext, node: string, wanted: AbortSignal): Promise<boolean> {
+  const endpoint = context.endpoints.of(node)
   const { heardAtMs, isSuspect } = endpoint
   const isHeard = () => endpoint.heardAtMs !== heardAtMs
   const done = childOf(wanted)
   const stalled = childOf(done.signal)
   const ping = async (each: string): Promise<boolean> => {
     if (each !== node) await sleep(isSuspect ? headStartMs.suspect : headStartMs.usual, stalled.signal)
-    const own = { ...at(http, each, done.signal), onBytes: undefined }
+    const own = { ...forNode(context, each, done.signal), onBytes: undefined }
     const { status, body } = await exchange(own, { path: '/v1/status', timeoutMs: probeTimeoutMs }).catch(
       (error: unknown) => {
         const failure = error instanceof ClientError && !(error instanceof Cancelled) ? error : undefined
-        if (failure !== undefined) http.endpoints.reports.tolerate([failure])
+        if (failure !== undefined) context.endpoints.reports.noteRetried([failure])
         return { status: failure?.code === 'bad-reply' ? failure.status : undefined, body: undefined }
       },
     )
@@ -80,8 +80,8 @@ async function probe(http: HttpOptions, node: string, wanted: AbortSignal): Prom
     if (isHeard() || status === 200) return !isHeard()
     throw new Error('no verdict')
   }
-  const isFrozen = await Promise.any(http.nodes.map(ping)).catch(() => false)
+  const isFrozen = await Promise.any(context.nodes.map(ping)).catch(() => false)
   done.abort()
-  if (isFrozen) http.endpoints.stalled(node)
+  if (isFrozen) context.endpoints.stalled(node)
   return isFrozen
 }

@@ -17,7 +17,7 @@ export class FailureReports {
   }
 
   /** The client goes on despite these errors. Reports each lasting cause once, and any other once for each outage. */
-  tolerate(errors: readonly ClientError[]): void {
+  noteRetried(errors: readonly ClientError[]): void {
     for (const error of errors) if (this.#isDue(error)) (this.#onFailure ?? warn)(error)
   }
 

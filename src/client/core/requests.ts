@@ -22,11 +22,11 @@ import {
   type Reply,
 } from './exchange.ts'
 import { firstAnswer } from './failover.ts'
-import { at, type HttpOptions, type OneNode } from './options.ts'
+import { forNode, type CallContext, type OneNode } from './options.ts'
 import { untilFrozen } from './probes.ts'
 import { pollMs, retry } from './retries.ts'
 
-export interface Request extends Exchange {
+interface Request extends Exchange {
   /** Fallback path for older nodes that do not support `path`. */
   readonly olderPath?: string
   /** What a node that lacks `path` is too old for. */
@@ -42,13 +42,13 @@ const retryAfterDefaultMs = 1_000
 
 /** Returns the first usable response from any node: 2xx, or a node's own 404, which callers may expect.
  *  @throws ClientError */
-export async function requestJson(options: HttpOptions, request: Request): Promise<Reply> {
-  const persist = (http: OneNode) => whileBusy(http, () => requestOnce(http, request))
+export async function requestJson(options: CallContext, request: Request): Promise<Reply> {
+  const persist = (context: OneNode) => whileBusy(context, () => requestOnce(context, request))
   const [only, other] = options.nodes
-  if (only !== undefined && other === undefined) return persist(at(options, only))
+  if (only !== undefined && other === undefined) return persist(forNode(options, only))
   let notFound: Reply | undefined
-  const ask = async (http: OneNode): Promise<Reply | undefined> => {
-    const reply = await persist(http)
+  const ask = async (context: OneNode): Promise<Reply | undefined> => {
+    const reply = await persist(context)
     if (reply.status !== 404 || request.isElsewhereAsked !== true) return reply
     notFound = reply
     return undefined
@@ -71,10 +71,14 @@ export function requireValid(error: ClientError): void {
 
 /** Repeats an attempt at one node while that is busy, and once on a new connection (protocol CL3).
  *  @param onThrottled called before each retry of a request that the node has no room or quota for. It may throw. */
-export function whileBusy<T>(http: OneNode, attempt: () => Promise<T>, onThrottled?: () => void): Promise<T> {
+export function whileBusy<T>(
+  context: OneNode,
+  attempt: () => Promise<T>,
+  onThrottled?: () => void,
+): Promise<T> {
   const onLiveConnection = () =>
     attempt().catch((error: unknown) => (error instanceof DeadConnection ? attempt() : Promise.reject(error)))
-  return retry(http, onLiveConnection, (error, leftMs) => {
+  return retry(context, onLiveConnection, (error, leftMs) => {
     if (!(error instanceof Busy)) return undefined
     if (error.isThrottled) onThrottled?.()
     // A quota refills no sooner than the node says, whereas a full pool may drain at any time.
@@ -83,19 +87,19 @@ export function whileBusy<T>(http: OneNode, attempt: () => Promise<T>, onThrottl
 }
 
 /** One attempt at one address. @throws ClientError unless the response is 2xx, or a node's own 404. */
-export async function requestOnce(http: OneNode, { olderPath, ...request }: Request): Promise<Reply> {
+export async function requestOnce(context: OneNode, { olderPath, ...request }: Request): Promise<Reply> {
   const reply = await fromAnyNode(
-    http,
-    () => exchange(http, request),
+    context,
+    () => exchange(context, request),
     request.isElsewhereAsked ? isNotThere : undefined,
   )
   const { status } = reply
   if ((status >= 200 && status < 300) || isNotThere(reply)) return reply
-  if (status === 404 && olderPath !== undefined) return requestOnce(http, { ...request, path: olderPath })
+  if (status === 404 && olderPath !== undefined) return requestOnce(context, { ...request, path: olderPath })
   if (request.feature !== undefined && isNodesNotFound(reply))
-    throw new TooOld('refused', `${http.node} is too old to prove ${request.feature}; upgrade it`, reply)
+    throw new TooOld('refused', `${context.node} is too old to prove ${request.feature}; upgrade it`, reply)
   const error = errorOfReply({ ...reply, path: request.path })
-  throw error.code === 'busy' ? noteBusy(http, reply, error) : error
+  throw error.code === 'busy' ? noteBusy(context, reply, error) : error
 }
 
 function noteBusy(
@@ -121,14 +125,14 @@ export async function fromAnyNode<R extends Pick<Reply, 'status' | 'nodeId'>>(
   for (let repeats = 0; ; repeats++) {
     try {
       const reply = await send()
-      reports.tolerate(skipped)
+      reports.noteRetried(skipped)
       if (repeats > 0 && reply.status === 200) balancers.contradicted(node, reply.nodeId)
       const lack = isPruned(reply) ? 'pruned' : isAbsent?.(reply) && 'absent'
       if (!lack || !balancers.isWorthRepeating(node, lack, repeats)) return reply
     } catch (error) {
       // An older node ignores the chain that a request names, and may have stored its messages.
       const isForeign = error instanceof ClientError && error.code === 'other-chain' && error.status !== 202
-      if (!isForeign) reports.tolerate(skipped)
+      if (!isForeign) reports.noteRetried(skipped)
       if (!isForeign || !balancers.isWorthRepeating(node, 'foreign', repeats)) throw error
       skipped = [error]
     }

@@ -2,7 +2,7 @@
 // busy node. A loop has a limit of its own, but all loops of a call share its deadline and its signal.
 import { timerMaxMs } from './durations.ts'
 import { Cancelled, ClientError, cancelled, DiskStalled, deadlinePassed, decisiveOf } from './errors.ts'
-import type { HttpOptions } from './options.ts'
+import type { CallContext } from './options.ts'
 import { childOf } from './signals.ts'
 
 /** The polling interval, roughly one block time. */
@@ -15,9 +15,9 @@ export interface Cancellable {
   readonly signal?: AbortSignal | undefined
 }
 
-/** The options of a call that has no deadline. */
-export function cancellable(http: HttpOptions, call: Cancellable | undefined): HttpOptions {
-  return call?.signal === undefined ? http : { ...http, signal: call.signal }
+/** The context of a call that has no deadline. */
+export function withSignal(context: CallContext, call: Cancellable | undefined): CallContext {
+  return call?.signal === undefined ? context : { ...context, signal: call.signal }
 }
 
 interface Limits extends Cancellable {
@@ -28,20 +28,20 @@ interface Limits extends Cancellable {
 
 /** Runs a call, or a part of one, and cancels its requests and pauses when the signal aborts or the time is up. */
 export async function within<T>(
-  http: HttpOptions,
+  context: CallContext,
   { signal, timeoutMs = Infinity, isWait }: Limits,
-  run: (http: HttpOptions) => Promise<T>,
+  run: (context: CallContext) => Promise<T>,
 ): Promise<T> {
   // A controller for each of many small calls would be most of their cost.
-  if (timeoutMs === Infinity && (signal === undefined || http.signal === undefined))
-    return run(cancellable(http, { signal }))
-  const call = childOf(http.signal, signal)
-  const deadline = Math.min(http.deadline ?? Infinity, http.now() + timeoutMs)
+  if (timeoutMs === Infinity && (signal === undefined || context.signal === undefined))
+    return run(withSignal(context, { signal }))
+  const call = childOf(context.signal, signal)
+  const deadline = Math.min(context.deadline ?? Infinity, context.now() + timeoutMs)
   const expire = () => call.abort(deadlinePassed)
   const timer =
     timeoutMs > timerMaxMs ? undefined : setTimeout(expire, Math.max(timeoutMs, isWait ? firstPollMs : 0))
   try {
-    return await run({ ...http, signal: call.signal, deadline })
+    return await run({ ...context, signal: call.signal, deadline })
   } finally {
     clearTimeout(timer)
     call.abort()
@@ -49,19 +49,19 @@ export async function within<T>(
 }
 
 /** 0 if the call is over, for whatever reason. */
-export function timeLeftMs({ now, signal, deadline = Infinity }: HttpOptions): number {
+export function timeLeftMs({ now, signal, deadline = Infinity }: CallContext): number {
   return signal?.aborted ? 0 : Math.max(0, deadline - now())
 }
 
 /** Pauses for `ms`, or until the call is over. @param errors the failures that the pause follows. */
 export async function pause(
-  http: HttpOptions,
+  context: CallContext,
   ms: number,
   errors: readonly ClientError[] = [],
 ): Promise<void> {
-  if (timeLeftMs(http) === 0) return
-  http.endpoints.reports.tolerate(errors)
-  await http.sleep(Math.min(ms, timeLeftMs(http)), http.signal)
+  if (timeLeftMs(context) === 0) return
+  context.endpoints.reports.noteRetried(errors)
+  await context.sleep(Math.min(ms, timeLeftMs(context)), context.signal)
 }
 
 /** Decides on a failed attempt: the pause before the next, or undefined to give up.
@@ -71,10 +71,10 @@ type Policy = (error: ClientError, leftMs: number) => number | undefined
 /** Repeats an attempt for up to `limitMs` after its first failure.
  *  @throws the last attempt's error, also at the call's deadline; ClientError `aborted`. */
 export async function retry<T>(
-  http: HttpOptions,
+  context: CallContext,
   attempt: () => Promise<T>,
   pauseAfter: Policy,
-  limitMs = http.busyTimeoutMs,
+  limitMs = context.busyTimeoutMs,
 ): Promise<T> {
   let firstAtMs: number | undefined
   for (;;) {
@@ -82,14 +82,14 @@ export async function retry<T>(
       return await attempt()
     } catch (error) {
       if (!(error instanceof ClientError) || error instanceof Cancelled) throw error
-      const nowMs = http.now()
+      const nowMs = context.now()
       firstAtMs ??= nowMs
       const leftMs = limitMs - (nowMs - firstAtMs)
       const pauseMs = pauseAfter(decisiveOf(error), leftMs)
       if (pauseMs === undefined || pauseMs > leftMs) throw error
-      await pause(http, pauseMs, pauseMs > 0 ? [error, decisiveOf(error)] : [])
-      requireNotAborted(http)
-      if (timeLeftMs(http) === 0) throw error
+      await pause(context, pauseMs, pauseMs > 0 ? [error, decisiveOf(error)] : [])
+      requireNotAborted(context)
+      if (timeLeftMs(context) === 0) throw error
     }
   }
 }
@@ -98,32 +98,32 @@ export async function retry<T>(
  *  @param ask gets the number of earlier attempts, with which it can take the nodes in turn.
  *  @param options.hasAnswered whether a node is known to be there. @throws ClientError */
 export async function poll<T>(
-  http: HttpOptions,
+  context: CallContext,
   ask: (round: number) => Promise<T | undefined>,
   { hasAnswered }: { readonly hasAnswered: boolean },
 ): Promise<T | undefined> {
   let [round, isKnown] = [0, hasAnswered]
   const pauseAfter: Policy = (error) =>
     isTransient(error, isKnown)
-      ? Math.max(pollMs, Math.min(...http.nodes.map((node) => pausedMs(http, node))))
+      ? Math.max(pollMs, Math.min(...context.nodes.map((node) => pausedMs(context, node))))
       : undefined
   do {
-    const askedAtMs = http.now()
+    const askedAtMs = context.now()
     try {
-      const answer = await retry(http, () => ask(round++), pauseAfter)
+      const answer = await retry(context, () => ask(round++), pauseAfter)
       if (answer !== undefined) return answer
     } catch (error) {
       if (!(error instanceof Cancelled)) throw error
     }
     isKnown = true
-    if (http.now() - askedAtMs < pollMs) await pause(http, pollMs)
-  } while (timeLeftMs(http) > 0)
-  requireNotAborted(http)
+    if (context.now() - askedAtMs < pollMs) await pause(context, pollMs)
+  } while (timeLeftMs(context) > 0)
+  requireNotAborted(context)
   return undefined
 }
 
 /** For how much longer a busy node has asked to be left alone. */
-export function pausedMs({ endpoints, now }: HttpOptions, node: string): number {
+export function pausedMs({ endpoints, now }: CallContext, node: string): number {
   return Math.max(0, (endpoints.of(node).pause?.untilMs ?? -Infinity) - now())
 }
 
@@ -135,9 +135,9 @@ export function isTransient({ code, status }: ClientError, hasAnswered: boolean)
 }
 
 /** Repeats a writer's attempt for up to `busyTimeoutMs` while its nodes are down, if one has responded before. */
-export function retryDuringRestart<T>(http: HttpOptions, attempt: () => Promise<T>): Promise<T> {
-  const { hasAnswered } = http.endpoints
-  return retry(http, attempt, (error) =>
+export function retryDuringRestart<T>(context: CallContext, attempt: () => Promise<T>): Promise<T> {
+  const { hasAnswered } = context.endpoints
+  return retry(context, attempt, (error) =>
     isDown(error) && (hasAnswered || error instanceof DiskStalled) ? pollMs : undefined,
   )
 }
@@ -151,6 +151,6 @@ export function isDown(error: unknown): boolean {
 }
 
 /** @throws ClientError `aborted` if the signal has aborted before the call's deadline. */
-export function requireNotAborted({ signal, nodes: [node = ''] }: HttpOptions): void {
+export function requireNotAborted({ signal, nodes: [node = ''] }: CallContext): void {
   if (signal?.aborted && signal.reason !== deadlinePassed) throw cancelled(node, signal)
 }

@@ -1,7 +1,7 @@
 // Asks all of a client's nodes at once, without waiting long for one that hangs.
 import { hedgeMs } from './endpoints.ts'
 import { Cancelled, ClientError, cancelled } from './errors.ts'
-import { at, type HttpOptions, type OneNode } from './options.ts'
+import { forNode, type CallContext, type OneNode } from './options.ts'
 import { childOf, sleep } from './signals.ts'
 
 export interface Survey<T> {
@@ -19,11 +19,11 @@ const suspectShare = 0.05
 /** Asks all nodes at once. A node that hangs delays this by a second, and then hardly at all for 30 s.
  *  @throws ClientError if the call is cancelled. */
 export async function askAll<T>(
-  http: HttpOptions,
-  ask: (http: OneNode) => Promise<T>,
+  context: CallContext,
+  ask: (context: OneNode) => Promise<T>,
   isReliable: (answer: T) => boolean = () => true,
 ): Promise<Survey<T>> {
-  const { endpoints } = http
+  const { endpoints } = context
   const firstAnswer = Promise.withResolvers<void>()
   let hasReliable = false
   const giveUp = async (node: string, signal: AbortSignal): Promise<never> => {
@@ -35,9 +35,9 @@ export async function askAll<T>(
     throw new ClientError('timeout', `${node} did not respond in time`, { node })
   }
   const attempt = async (node: string): Promise<{ readonly answer: T } | ClientError> => {
-    const own = childOf(http.signal)
+    const own = childOf(context.signal)
     try {
-      const asking = endpoints.inTurn(node, own.signal, () => ask(at(http, node, own.signal)))
+      const asking = endpoints.inTurn(node, own.signal, () => ask(forNode(context, node, own.signal)))
       const answer = await Promise.race([asking, giveUp(node, own.signal)])
       hasReliable ||= isReliable(answer)
       firstAnswer.resolve()
@@ -49,11 +49,11 @@ export async function askAll<T>(
       own.abort()
     }
   }
-  const results = await Promise.all([...new Set(http.nodes)].map(attempt))
+  const results = await Promise.all([...new Set(context.nodes)].map(attempt))
   const errors = results.filter((result) => result instanceof ClientError)
-  if (errors.length < results.length || http.signal?.aborted)
-    endpoints.reports.tolerate(errors.filter((error) => !(error instanceof Cancelled)))
-  if (http.signal?.aborted) throw cancelled(http.nodes[0] ?? '', http.signal)
+  if (errors.length < results.length || context.signal?.aborted)
+    endpoints.reports.noteRetried(errors.filter((error) => !(error instanceof Cancelled)))
+  if (context.signal?.aborted) throw cancelled(context.nodes[0] ?? '', context.signal)
   return {
     answers: results.flatMap((result) => (result instanceof ClientError ? [] : [result.answer])),
     errors,

@@ -278,7 +278,7 @@ export interface PoolReply {
   readonly messages: readonly (Omit<BlockMessage, 'index'> & PoolPosition)[]
 }
 
-export interface PoolPosition {
+interface PoolPosition {
   /** When the node first received the message. */
   readonly receivedAt: number
   /** Validators whose pool commitments for this height list it. Undefined for an older node. */

@@ -2,7 +2,7 @@
 // does. A node that lags or has pruned answers for the blocks that it has, which looks like a complete answer.
 import { isDenied, worstOf } from '../core/errors.ts'
 import { firstAnswer } from '../core/failover.ts'
-import type { HttpOptions, OneNode } from '../core/options.ts'
+import type { CallContext, OneNode } from '../core/options.ts'
 import { requireValid } from '../core/requests.ts'
 import { catchingUp, type Report, Shortfall, survey, untilCaughtUp } from './latest.ts'
 
@@ -35,7 +35,7 @@ const lagMaxBlocks = 100_000
 
 /** What one read has learned about the chain's extent. */
 export class Coverage {
-  readonly #http: HttpOptions
+  readonly #context: CallContext
   /** The last report of each node. It still counts after the node has failed. */
   readonly #reports = new Map<string, Report>()
   readonly #denying = new Set<string>()
@@ -43,31 +43,31 @@ export class Coverage {
   /** The widest range of the answers so far. */
   #seen = { firstHeight: Infinity, height: 0 }
 
-  constructor(http: HttpOptions) {
-    this.#http = http
+  constructor(context: CallContext) {
+    this.#context = context
   }
 
   /** The first answer that covers the range, or failing that a partial one. Waits for nodes that are behind.
    *  @throws ClientError `busy` if they stay behind, or the error of a node if none answers. */
-  async first<T>(ask: (http: OneNode) => Promise<Candidate<T>>, bounds: Bounds = {}): Promise<T> {
+  async first<T>(ask: (context: OneNode) => Promise<Candidate<T>>, bounds: Bounds = {}): Promise<T> {
     this.#seen.height = Math.max(this.#seen.height, bounds.reached ?? 0)
-    const { node, candidate, answer } = await untilCaughtUp(this.#http, () => this.#round(ask, bounds))
+    const { node, candidate, answer } = await untilCaughtUp(this.#context, () => this.#round(ask, bounds))
     const { firstHeight = Infinity, height } = candidate
     this.#seen = {
       firstHeight: Math.min(this.#seen.firstHeight, firstHeight),
       height: Math.max(this.#seen.height, height),
     }
-    this.#http.endpoints.prefer(node)
+    this.#context.endpoints.prefer(node)
     return answer
   }
 
-  async #round<T>(ask: (http: OneNode) => Promise<Candidate<T>>, bounds: Bounds): Promise<Accepted<T>> {
+  async #round<T>(ask: (context: OneNode) => Promise<Candidate<T>>, bounds: Bounds): Promise<Accepted<T>> {
     let partial: Accepted<T> | undefined
     let shortfall: Shortfall | undefined
-    const attempt = async (http: OneNode): Promise<Accepted<T> | undefined> => {
-      const { node } = http
+    const attempt = async (context: OneNode): Promise<Accepted<T> | undefined> => {
+      const { node } = context
       // Both requests are in flight together, so the check costs no round trip.
-      const asking = ask(http)
+      const asking = ask(context)
       if (bounds.last === undefined) this.#survey().catch(() => undefined)
       const candidate = await asking
       const lacks: End[] = []
@@ -84,7 +84,7 @@ export class Coverage {
         partial ??= { node, candidate, answer: candidate.partial.answer }
       return undefined
     }
-    const { answer, errors } = await firstAnswer(this.#http, attempt, { onFailure: requireValid })
+    const { answer, errors } = await firstAnswer(this.#context, attempt, { onFailure: requireValid })
     for (const { node } of errors.filter(isDenied)) this.#denying.add(node)
     // A node that was catching up may be ready by the next round.
     if (answer === undefined) this.#surveying = undefined
@@ -131,7 +131,7 @@ export class Coverage {
   }
 
   #survey(): Promise<void> {
-    this.#surveying ??= survey(this.#http).then(({ answers }) => {
+    this.#surveying ??= survey(this.#context).then(({ answers }) => {
       for (const report of answers) this.#reports.set(report.node, report)
     })
     return this.#surveying

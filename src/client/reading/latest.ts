@@ -3,7 +3,7 @@
 import { hedgeMs } from '../core/endpoints.ts'
 import { ClientError, worstOf } from '../core/errors.ts'
 import { bodyOf } from '../core/exchange.ts'
-import type { HttpOptions, OneNode } from '../core/options.ts'
+import type { CallContext, OneNode } from '../core/options.ts'
 import { requestJson } from '../core/requests.ts'
 import { pollMs, retry } from '../core/retries.ts'
 import { sleep } from '../core/signals.ts'
@@ -19,17 +19,17 @@ export interface Report {
 }
 
 /** @throws ClientError */
-export async function reportOf(http: OneNode): Promise<Report> {
-  const { node } = http
-  const status = bodyOf<NodeStatus>(await requestJson(http, { path: '/v1/status' }), 'finalHeight')
+export async function reportOf(context: OneNode): Promise<Report> {
+  const { node } = context
+  const status = bodyOf<NodeStatus>(await requestJson(context, { path: '/v1/status' }), 'finalHeight')
   const { firstHeight = 1, finalHeight: height } = status
   if ([firstHeight, height].every((each) => Number.isSafeInteger(each) && each >= 0))
     return { node, firstHeight, height, status }
   throw new ClientError('bad-reply', `${node} reports a height that is not valid`, { node })
 }
 
-export function survey(http: HttpOptions): Promise<Survey<Report>> {
-  return askAll(http, reportOf, ({ status }) => status.isReady)
+export function survey(context: CallContext): Promise<Survey<Report>> {
+  return askAll(context, reportOf, ({ status }) => status.isReady)
 }
 
 /** Why an answer would be incomplete. */
@@ -59,10 +59,10 @@ export function catchingUp(reports: readonly Report[]): Shortfall | undefined {
 const uncertainWaitMs = 3_000
 
 /** Repeats a read after a `Shortfall`: for up to `busyTimeoutMs`, or 3 s if nothing shows that the missing blocks exist. */
-export function untilCaughtUp<T>(http: HttpOptions, read: () => Promise<T>): Promise<T> {
-  const lastAtMs = http.now() + uncertainWaitMs - pollMs
-  return retry(http, read, (error) =>
-    error instanceof Shortfall && (error.isCertain || http.now() <= lastAtMs) ? pollMs : undefined,
+export function untilCaughtUp<T>(context: CallContext, read: () => Promise<T>): Promise<T> {
+  const lastAtMs = context.now() + uncertainWaitMs - pollMs
+  return retry(context, read, (error) =>
+    error instanceof Shortfall && (error.isCertain || context.now() <= lastAtMs) ? pollMs : undefined,
   )
 }
 
@@ -105,12 +105,12 @@ export function highestOf({ answers, errors }: Survey<Report>): Latest & { reado
  *  @param ask the source of the reports, for callers that verify them.
  *  @throws ClientError `busy` if they stay behind, or the error of a node if none responds. */
 export function latestOf(
-  http: HttpOptions,
+  context: CallContext,
   known?: KnownBlock,
   ask: typeof survey = survey,
 ): Promise<Latest> {
-  return untilCaughtUp(http, async () => {
-    const latest = highestOf(await ask(http))
+  return untilCaughtUp(context, async () => {
+    const latest = highestOf(await ask(context))
     const shortfall = catchingUp(latest.reports) ?? lacking(latest, known)
     if (shortfall !== undefined) throw shortfall
     return latest
@@ -118,13 +118,13 @@ export function latestOf(
 }
 
 /** Resolves to true once the node is still below a block that another had a second earlier. Resolves to false if it
- *  is not, or when `http.signal` aborts. It asks nothing during the first second. */
-export async function isLagging(http: HttpOptions, node: string): Promise<boolean> {
-  if (http.nodes.every((other) => other === node)) return false
+ *  is not, or when `context.signal` aborts. It asks nothing during the first second. */
+export async function isLagging(context: CallContext, node: string): Promise<boolean> {
+  if (context.nodes.every((other) => other === node)) return false
   let wanted = 0
   for (const isSecondLook of [false, true]) {
-    await sleep(hedgeMs, http.signal)
-    const { answers = [] } = await survey(http).catch(() => ({}) as Partial<Survey<Report>>)
+    await sleep(hedgeMs, context.signal)
+    const { answers = [] } = await survey(context).catch(() => ({}) as Partial<Survey<Report>>)
     const own = answers.find((report) => report.node === node)
     if (own === undefined) return false
     if (!isSecondLook) wanted = Math.max(...answers.map(({ height }) => height))

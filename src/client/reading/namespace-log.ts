@@ -2,7 +2,7 @@
 import { fromBase64 } from '../../codec/index.ts'
 import { bodyOf } from '../core/exchange.ts'
 import { type OptionNames, warnOfUnknown } from '../core/option-names.ts'
-import type { HttpOptions, OneNode } from '../core/options.ts'
+import type { CallContext, OneNode } from '../core/options.ts'
 import { requestJson } from '../core/requests.ts'
 import type { Cancellable } from '../core/retries.ts'
 import { limitText } from '../json/paths.ts'
@@ -79,19 +79,19 @@ const optionNames: OptionNames<ReadOptions & Cancellable> = {
   signal: true,
 }
 
-export function readPage(http: HttpOptions, namespace: string, options: ReadOptions): Promise<LogPage> {
+export function readPage(context: CallContext, namespace: string, options: ReadOptions): Promise<LogPage> {
   warnOfUnknown('readPage', options, optionNames)
-  return new Coverage(http).first((node) => askPage(node, namespace, options), boundsOf(options))
+  return new Coverage(context).first((node) => askPage(node, namespace, options), boundsOf(options))
 }
 
 export async function* readLog(
-  http: HttpOptions,
+  context: CallContext,
   namespace: string,
   options: ReadOptions & { readonly signal?: AbortSignal | undefined },
 ): AsyncGenerator<LogMessage, void> {
   warnOfUnknown('read', options, optionNames)
   const { signal, limit = 1_000 } = options
-  const coverage = new Coverage({ ...http, signal })
+  const coverage = new Coverage({ ...context, signal })
   let page: LogPage | undefined
   while (page?.isEnd !== true && signal?.aborted !== true) {
     const query: ReadOptions = { ...options, from: page?.next ?? options.from, limit }
@@ -125,7 +125,7 @@ function positionOf(from: ReadOptions['from']): { readonly height?: number; read
 }
 
 async function askPage(
-  http: OneNode,
+  context: OneNode,
   namespace: string,
   { from, since, to, order, limit }: ReadOptions,
 ): Promise<Candidate<LogPage>> {
@@ -137,7 +137,7 @@ async function askPage(
     order,
     limit,
   }
-  const reply = await requestJson(http, { path: pathOf('/v1/namespace-messages', query) })
+  const reply = await requestJson(context, { path: pathOf('/v1/namespace-messages', query) })
   const json = bodyOf<PageJson>(reply, 'isEnd')
   const messages = json.messages.map((message) => ({ ...message, data: fromBase64(message.data) }))
   const answer = { ...json, messages, genesisHash: reply.genesisHash }
@@ -159,11 +159,11 @@ async function askPage(
 }
 
 export function listNamespaces(
-  http: HttpOptions,
+  context: CallContext,
   { prefix, after, limit }: NamespaceQuery,
 ): Promise<NamespaceList> {
   const path = pathOf('/v1/namespaces', { prefix, after, limit })
-  return new Coverage(http).first(async (node) => {
+  return new Coverage(context).first(async (node) => {
     const reply = await requestJson(node, { path })
     const answer = bodyOf<NamespaceList>(reply, 'namespaces')
     const { firstHeight, height } = answer

@@ -1,11 +1,11 @@
 // One node's stream of final blocks, over Server-Sent Events.
 import { ClientError } from '../core/errors.ts'
 import { errorOfReply, maxReplyBytes, replyOf, tooLarge } from '../core/exchange.ts'
-import { at, type HttpOptions, type OneNode } from '../core/options.ts'
+import { forNode, type CallContext, type OneNode } from '../core/options.ts'
 import { untilFrozen } from '../core/probes.ts'
 import { fromAnyNode } from '../core/requests.ts'
 import { childOf, onAbort } from '../core/signals.ts'
-import { chainHeader, nodeIdHeader, suspicionMs, Transfer } from '../core/transfer.ts'
+import { chainHeader, nodeIdHeader, suspicionMs, RoundTrip } from '../core/round-trip.ts'
 import { unreachable } from '../core/unreachable.ts'
 import { type FollowedBlock, followedFromJson } from '../json/replies.ts'
 import { EventReader, type ServerEvent } from './event-stream.ts'
@@ -33,36 +33,36 @@ export interface Wanted {
 
 /** Yields the events of one node's stream until it ends. @throws ClientError, also if the node freezes or is behind. */
 export async function* readUpdates(
-  http: HttpOptions,
+  context: CallContext,
   node: string,
   wanted: Wanted,
 ): AsyncGenerator<StreamUpdate> {
-  const stop = childOf(http.signal)
+  const stop = childOf(context.signal)
   const { signal } = stop
   let activeAtMs = performance.now()
   const silenceMs = () =>
     Math.min(probes.maxMs, Math.max(suspicionMs, probes.idleShare * (performance.now() - activeAtMs)))
-  void untilFrozen(http, node, signal, silenceMs).then(() =>
+  void untilFrozen(context, node, signal, silenceMs).then(() =>
     stop.abort(new Error('it has stopped responding')),
   )
   // Heartbeats reveal a node that falls behind later, but they take half a minute.
-  void isLagging({ ...http, busyTimeoutMs: 0, signal }, node).then(
+  void isLagging({ ...context, busyTimeoutMs: 0, signal }, node).then(
     (isBehind) => isBehind && stop.abort(new Error('it is behind another node')),
   )
-  const own = at(http, node, signal)
-  let transfer: Transfer | undefined
+  const own = forNode(context, node, signal)
+  let roundTrip: RoundTrip | undefined
   try {
     const path = pathOf(wanted)
     const opened = await fromAnyNode(own, async () => {
-      transfer?.close()
-      transfer = new Transfer(own, patience)
+      roundTrip?.close()
+      roundTrip = new RoundTrip(own, patience)
       // A caller that has stopped reading takes no chunk either, so this also ends a stream that was left open.
-      onAbort(transfer.signal, () => stop.abort(new Error(`silent for ${patience.timeoutMs / 1000} s`)))
-      const response = await transfer.start(path, { headers: { accept: 'text/event-stream' } })
-      const refusal = response.ok ? undefined : await replyOf(node, transfer, response)
+      onAbort(roundTrip.signal, () => stop.abort(new Error(`silent for ${patience.timeoutMs / 1000} s`)))
+      const response = await roundTrip.start(path, { headers: { accept: 'text/event-stream' } })
+      const refusal = response.ok ? undefined : await replyOf(node, roundTrip, response)
       // A proxy's own response would be the same again.
       const status = response.headers.has(chainHeader) ? response.status : 0
-      return { transfer, response, refusal, status, nodeId: response.headers.get(nodeIdHeader) ?? undefined }
+      return { roundTrip, response, refusal, status, nodeId: response.headers.get(nodeIdHeader) ?? undefined }
     })
     const { response, refusal } = opened
     if (refusal !== undefined) throw errorOfReply({ ...refusal, path })
@@ -71,7 +71,7 @@ export async function* readUpdates(
     yield { kind: 'open', genesisHash: response.headers.get(chainHeader) ?? undefined }
     if (isOver) yield { kind: 'position', height: wanted.to }
     const events = new EventReader(maxReplyBytes, () => tooLarge(node))
-    for await (const chunk of opened.transfer.chunksOf(response))
+    for await (const chunk of opened.roundTrip.chunksOf(response))
       for (const event of events.after(chunk)) {
         if (event.name === 'block') activeAtMs = performance.now()
         yield* meaningOf(event, node)
@@ -80,7 +80,7 @@ export async function* readUpdates(
     throw signal.aborted ? unreachable(node, signal.reason) : error
   } finally {
     stop.abort()
-    transfer?.close()
+    roundTrip?.close()
   }
 }
 

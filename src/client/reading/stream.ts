@@ -3,10 +3,10 @@
 import type { Hash } from '../../types/index.ts'
 import { Endpoints } from '../core/endpoints.ts'
 import { ClientError, decisiveOf, isInvalid, isPermanent, requireChain, worstOf } from '../core/errors.ts'
-import type { HttpOptions } from '../core/options.ts'
+import type { CallContext } from '../core/options.ts'
 import { unlessFrozen } from '../core/probes.ts'
 import { requestJson } from '../core/requests.ts'
-import { cancellable, isTransient, pause } from '../core/retries.ts'
+import { withSignal, isTransient, pause } from '../core/retries.ts'
 import type { FollowedBlock, NodeStatus } from '../json/replies.ts'
 import { readUpdates, type StreamUpdate, unreadableEvent, type Wanted } from './node-stream.ts'
 import { type FollowOptions, rangeOf, type StreamRange } from './stream-options.ts'
@@ -19,35 +19,35 @@ const retryMaxMs = 30_000
  *  @throws ClientError if a node refuses the request, none responds at the start (busy nodes get `busyTimeoutMs`), or
  *  all responses are malformed; `other-chain` if no node on the stream's chain may recover. */
 export async function* followBlocks(
-  client: HttpOptions,
+  client: CallContext,
   options: FollowOptions,
 ): AsyncGenerator<FollowedBlock> {
   const endpoints = endpointsFor(client, options.genesisHash)
-  const http = cancellable({ ...client, endpoints }, options)
-  const follower = new Follower(http, options)
-  const startedAtMs = http.now()
+  const context = withSignal({ ...client, endpoints }, options)
+  const follower = new Follower(context, options)
+  const startedAtMs = context.now()
   while (!follower.isOver) {
     const node = follower.untried()[0]
     if (node === undefined) {
       // Fail over immediately, and pause only after a full round without a block.
-      await pause(http, follower.retryMs)
+      await pause(context, follower.retryMs)
       follower.round.clear()
       continue
     }
     const error = yield* follower.read(node)
     if (error === undefined || follower.isOver) continue
-    const isPatient = http.now() - startedAtMs < http.busyTimeoutMs
+    const isPatient = context.now() - startedAtMs < context.busyTimeoutMs
     const fatal = isInvalid(error) ? error : follower.verdict({ isPatient })
     if (fatal !== undefined) throw fatal
     endpoints.failed(node)
-    if (options.onFailure === undefined) endpoints.reports.tolerate([error])
+    if (options.onFailure === undefined) endpoints.reports.noteRetried([error])
     else options.onFailure(error)
   }
 }
 
 /** A client without a chain would take that of the first node, which may not be the stream's. It must not take the
  *  stream's either, because a program may start again on the nodes' chain. */
-function endpointsFor({ nodes, endpoints }: HttpOptions, genesisHash: string | undefined): Endpoints {
+function endpointsFor({ nodes, endpoints }: CallContext, genesisHash: string | undefined): Endpoints {
   if (!genesisHash || endpoints.genesisHash !== undefined) return endpoints
   return new Endpoints(nodes, genesisHash, endpoints.reports)
 }
@@ -58,7 +58,7 @@ class Follower {
   readonly round = new Map<string, ClientError | undefined>()
   /** The pause that the last node has asked for. */
   retryMs = retryDefaultMs
-  readonly #http: HttpOptions
+  readonly #context: CallContext
   readonly #options: FollowOptions
   readonly #range: StreamRange
   /** The height that the client is waiting for. */
@@ -66,8 +66,8 @@ class Follower {
   #genesisHash: string | undefined
   #hasAnswered = false
 
-  constructor(http: HttpOptions, options: FollowOptions) {
-    this.#http = http
+  constructor(context: CallContext, options: FollowOptions) {
+    this.#context = context
     this.#options = options
     this.#range = rangeOf(options)
     this.#next = this.#range.start?.height
@@ -75,17 +75,17 @@ class Follower {
   }
 
   get isOver(): boolean {
-    return this.#http.signal?.aborted === true || (this.#next ?? 0) > this.#range.to
+    return this.#context.signal?.aborted === true || (this.#next ?? 0) > this.#range.to
   }
 
   untried(): string[] {
-    return this.#http.endpoints.readOrder(this.#http.nodes).filter((node) => !this.round.has(node))
+    return this.#context.endpoints.readOrder(this.#context.nodes).filter((node) => !this.round.has(node))
   }
 
   /** The error that ends the stream, if every node has failed in this round and a retry cannot help. */
   verdict({ isPatient }: { readonly isPatient: boolean }): ClientError | undefined {
     const errors = [...this.round.values()].filter((error) => error !== undefined)
-    const worst = errors.length < new Set(this.#http.nodes).size ? undefined : worstOf(errors)
+    const worst = errors.length < new Set(this.#context.nodes).size ? undefined : worstOf(errors)
     if (worst === undefined || isPermanent(worst)) return worst
     if (errors.every(({ code }) => code === 'bad-reply' || code === 'other-chain')) return worst
     return this.#hasAnswered || (isPatient && isTransient(decisiveOf(worst), false)) ? undefined : worst
@@ -100,7 +100,7 @@ class Follower {
     let hasAdvanced = true
     this.retryMs = retryDefaultMs
     try {
-      for await (const update of readUpdates(this.#http, node, wanted)) {
+      for await (const update of readUpdates(this.#context, node, wanted)) {
         this.#hasAnswered = true
         if (update.kind === 'heartbeat' && !hasAdvanced && (await this.#findAhead(node))) break
         hasAdvanced = update.kind !== 'heartbeat'
@@ -143,12 +143,12 @@ class Follower {
   /** Prefers another node if one has the next block. A node that is partitioned from the validators keeps responding and
    *  sending heartbeats indefinitely. */
   async #findAhead(node: string): Promise<boolean> {
-    const http = { ...this.#http, busyTimeoutMs: 0 }
-    const others = http.endpoints.readOrder(http.nodes).filter((other) => other !== node)
-    const answers = await Promise.all(others.map((other) => hasBlock(http, other, this.#next)))
+    const context = { ...this.#context, busyTimeoutMs: 0 }
+    const others = context.endpoints.readOrder(context.nodes).filter((other) => other !== node)
+    const answers = await Promise.all(others.map((other) => hasBlock(context, other, this.#next)))
     const ahead = others[answers.indexOf(true)]
     if (ahead === undefined) return false
-    http.endpoints.prefer(ahead)
+    context.endpoints.prefer(ahead)
     this.round.clear()
     return true
   }
@@ -165,10 +165,10 @@ function wantedOf(
   return messages.length > 0 || namespace === undefined ? { ...block, messages } : undefined
 }
 
-async function hasBlock(http: HttpOptions, node: string, height: number | undefined): Promise<boolean> {
+async function hasBlock(context: CallContext, node: string, height: number | undefined): Promise<boolean> {
   if (height === undefined) return false
   try {
-    const reply = await unlessFrozen(http, node, (own) =>
+    const reply = await unlessFrozen(context, node, (own) =>
       requestJson(own, { path: '/v1/status', timeoutMs: askTimeoutMs }),
     )
     return (reply.body as NodeStatus).finalHeight >= height

@@ -2,7 +2,7 @@
 import { ClientError } from '../core/errors.ts'
 import { bodyOf } from '../core/exchange.ts'
 import { type OptionNames, warnOfUnknown } from '../core/option-names.ts'
-import type { HttpOptions } from '../core/options.ts'
+import type { CallContext } from '../core/options.ts'
 import { requestJson } from '../core/requests.ts'
 import type { Cancellable } from '../core/retries.ts'
 import { Coverage, type End } from './coverage.ts'
@@ -69,9 +69,9 @@ const optionNames: OptionNames<UsageOptions & Cancellable> = {
   signal: true,
 }
 
-export async function readUsage(http: HttpOptions, options: UsageOptions): Promise<Usage> {
+export async function readUsage(context: CallContext, options: UsageOptions): Promise<Usage> {
   warnOfUnknown('usage', options, optionNames)
-  const coverage = new Coverage(http)
+  const coverage = new Coverage(context)
   const first = await askPage(coverage, options)
   const { from, to } = first.usage
   const pages = [first.usage]
@@ -98,8 +98,8 @@ function askPage(coverage: Coverage, options: UsageOptions, after?: string): Pro
   const rest = { since: since?.valueOf(), until: until?.valueOf(), from, to, after }
   for (const [name, value] of Object.entries(rest)) if (value !== undefined) query.set(name, String(value))
   return coverage.first(
-    async (http) => {
-      const reply = await requestJson(http, { path: `/v1/usage?${query}` })
+    async (context) => {
+      const reply = await requestJson(context, { path: `/v1/usage?${query}` })
       const { next, ...usage } = bodyOf<Usage & Pick<Page, 'next'>>(reply, 'total')
       const lacks = { oldest: usage.isPruned, newest: usage.isOpen }
       const ends = (['oldest', 'newest'] satisfies End[]).filter((end) => lacks[end])

@@ -54,7 +54,7 @@ export interface RangeRequest {
 
 /** A node, and the way to request a range from it if that is not a plain request. */
 export type RangeNode = OneNode & {
-  readonly requestRange?: (http: OneNode, range: RangeRequest) => Promise<Reply>
+  readonly requestRange?: (context: OneNode, range: RangeRequest) => Promise<Reply>
 }
 
 /** A verified result, with its proof and the node that served it. */
@@ -68,50 +68,51 @@ export type Check<T> = (proof: unknown) => Verdict<T> | undefined
 /** The node's verified answer; undefined if it has none. Afterwards `sets` has the set that the answer's block names, so
  *  that outgoing validators cannot sign the next one. @throws ClientError */
 export async function fetchProof<T extends OfBlock>(
-  http: OneNode,
+  context: OneNode,
   sets: KnownSets,
   paths: Paths,
   check: Check<T>,
 ): Promise<Answer<T> | undefined> {
-  return answerOf(http, sets, await requestJson(http, paths), check)
+  return answerOf(context, sets, await requestJson(context, paths), check)
 }
 
 async function answerOf<T extends OfBlock>(
-  http: OneNode,
+  context: OneNode,
   sets: KnownSets,
   { node, status, body }: Reply,
   check: Check<T>,
 ): Promise<Answer<T> | undefined> {
   if (status === 404) return undefined
-  const verdict = await sets.checkWithUpdates(http, () => (isBare(body) ? check(body) : notBare))
+  const verdict = await sets.checkWithUpdates(context, () => (isBare(body) ? check(body) : notBare))
   if (verdict === undefined) return undefined
   if (!verdict.ok)
     throw new ClientError('bad-proof', `${node} sent an invalid proof: ${verdict.reason} ${verdict.detail}`, {
       node,
     })
-  if ((await sets.anchorAt(http, trustedBlockOf(sets.trust, verdict.block))) === undefined) return undefined
+  if ((await sets.anchorAt(context, trustedBlockOf(sets.trust, verdict.block))) === undefined)
+    return undefined
   return { ...verdict, servedBy: node, proof: body }
 }
 
 export function fetchHeaders(
-  http: OneNode,
+  context: OneNode,
   sets: KnownSets,
   range: BlockRange,
 ): Promise<Answer<ProvenHeaders> | undefined> {
   const queryOf = queriesOf(range)
   const pathsOf = (from: number, to: number) => ({ path: headersPath(queryOf(from, to)) })
-  return fetchRange(http, sets, range, { pathsOf, hasMessages: false }, verifyHeaders)
+  return fetchRange(context, sets, range, { pathsOf, hasMessages: false }, verifyHeaders)
 }
 
 export function fetchNamespace(
-  http: OneNode,
+  context: OneNode,
   sets: KnownSets,
   namespace: string,
   range: BlockRange,
 ): Promise<Answer<ProvenNamespace> | undefined> {
   const queryOf = queriesOf(range)
   const pathsOf = (from: number, to: number) => namespacePaths(namespace, queryOf(from, to))
-  return fetchRange(http, sets, range, { pathsOf, hasMessages: true }, (claim) =>
+  return fetchRange(context, sets, range, { pathsOf, hasMessages: true }, (claim) =>
     verifyNamespace({ ...claim, namespace }),
   )
 }
@@ -120,24 +121,24 @@ type PageRange = Pick<BlockRange, 'from' | 'trusted'> & { readonly to: number }
 
 /** A span proof from block `from` on. */
 export function fetchSpans(
-  http: OneNode,
+  context: OneNode,
   sets: KnownSets,
   namespace: string,
   { to, ...start }: PageRange,
 ): Promise<Answer<ProvenSpans> | undefined> {
   const request = withJumps(sets, to, (range) => ({ path: spansPath(namespace, range) }))
-  return fetchRange(http, sets, start, request, (claim) => verifySpans({ ...claim, namespace }))
+  return fetchRange(context, sets, start, request, (claim) => verifySpans({ ...claim, namespace }))
 }
 
 /** A selection proof from block `from` on. */
 export function fetchSelection(
-  http: OneNode,
+  context: OneNode,
   sets: KnownSets,
   namespaces: readonly string[],
   { to, ...start }: PageRange,
 ): Promise<Answer<ProvenSelection> | undefined> {
   const request = withJumps(sets, to, (range) => selectionPaths(namespaces, range))
-  return fetchRange(http, sets, start, request, (claim) => verifySelection({ ...claim, namespaces }))
+  return fetchRange(context, sets, start, request, (claim) => verifySelection({ ...claim, namespaces }))
 }
 
 /** Asks the node to end a proof by `to`, and by the checkpoint, which no jump may cover. */
@@ -154,7 +155,7 @@ function withJumps(
 }
 
 async function fetchRange<T extends OfBlock>(
-  http: RangeNode,
+  context: RangeNode,
   sets: KnownSets,
   { from, to, trusted: given }: BlockRange,
   request: Omit<RangeRequest, 'from'>,
@@ -164,13 +165,13 @@ async function fetchRange<T extends OfBlock>(
   const { hash } = sets.trust.genesis
   if (given?.genesisHash !== undefined && given.genesisHash !== hash) {
     const sentence = `trusted block ${given.height} belongs to the chain with genesis ${given.genesisHash}, but the genesis file has hash ${hash}`
-    throw new ClientError('other-chain', sentence, { node: http.node })
+    throw new ClientError('other-chain', sentence, { node: context.node })
   }
-  const trusted = given && (await sets.anchorAt(http, given))
+  const trusted = given && (await sets.anchorAt(context, given))
   if (given !== undefined && trusted === undefined) return undefined
-  const reply = await (http.requestRange?.(http, { ...request, from }) ??
-    requestJson(http, request.pathsOf(from, Infinity)))
-  return answerOf(http, sets, reply, (proof) =>
+  const reply = await (context.requestRange?.(context, { ...request, from }) ??
+    requestJson(context, request.pathsOf(from, Infinity)))
+  return answerOf(context, sets, reply, (proof) =>
     unlessShort(to, (last) => verify({ trust: sets.trust, from, to: last, trusted, proof })),
   )
 }

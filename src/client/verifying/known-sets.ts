@@ -50,42 +50,42 @@ export class KnownSets {
   /** Runs a check. If it fails on an unknown validator set, fetches the changes from the node and runs it again.
    *  @param check must read `trust` on every call. */
   async checkWithUpdates<T extends object>(
-    http: OneNode,
+    context: OneNode,
     check: () => Verdict<T> | undefined,
   ): Promise<Verdict<T> | undefined> {
     const before = this.#trust
     const verdict = check()
     if (verdict === undefined || verdict.ok || verdict.reason !== 'other-validators') return verdict
-    await this.learn(http)
+    await this.learn(context)
     return this.#trust === before ? verdict : check()
   }
 
   /** Makes a block the anchor of a request to a node: learns which set it names for the next block, and that set.
    *  Undefined if the node does not have the block yet. @throws ClientError if the node fails or contradicts it. */
-  async anchorAt(http: OneNode, block: TrustedBlock): Promise<TrustedBlock | undefined> {
-    const anchor = await this.#withNextSet(http, block)
+  async anchorAt(context: OneNode, block: TrustedBlock): Promise<TrustedBlock | undefined> {
+    const anchor = await this.#withNextSet(context, block)
     if (anchor === undefined) return undefined
-    if (!hasNextSet(this.#trust, anchor)) await this.learn(http, anchor)
+    if (!hasNextSet(this.#trust, anchor)) await this.learn(context, anchor)
     if (hasNextSet(this.#trust, anchor)) {
       this.#anchor = anchor
       return anchor
     }
-    if ((await this.#headerAt(http, block.height)) === undefined) return undefined
+    if ((await this.#headerAt(context, block.height)) === undefined) return undefined
     throw new ClientError(
       'bad-proof',
-      `${http.node} cannot prove the validator set that follows block ${block.height}`,
-      { node: http.node },
+      `${context.node} cannot prove the validator set that follows block ${block.height}`,
+      { node: context.node },
     )
   }
 
   /** Fetches and verifies a node's changes after the latest known set, up to the first invalid page.
    *  @param anchor the changes count only if they lead to the set that this block names. */
-  async learn(http: OneNode, anchor?: TrustedBlock): Promise<void> {
+  async learn(context: OneNode, anchor?: TrustedBlock): Promise<void> {
     let [before, trust] = [this.#trust, this.#trust]
     let links: KnownLink[] = []
     for (;;) {
       const after = Math.max((trust.sets.at(-1)?.from ?? 1) - 1, this.#knownUpTo)
-      const proof = await this.#changesAfter(http, after)
+      const proof = await this.#changesAfter(context, after)
       // A concurrent request may have fetched some of them.
       if (this.#trust !== before) {
         ;[before, trust, links] = [this.#trust, this.#trust, []]
@@ -105,33 +105,33 @@ export class KnownSets {
   }
 
   /** Release 0.2.0 stored blocks without `nextValidatorsHash`. The id authenticates the header that has it. */
-  async #withNextSet(http: OneNode, block: TrustedBlock): Promise<TrustedBlock | undefined> {
+  async #withNextSet(context: OneNode, block: TrustedBlock): Promise<TrustedBlock | undefined> {
     const { height, id } = block
     if (block.nextValidatorsHash !== undefined || height <= (this.#trust.checkpoint?.height ?? 0))
       return block
     if (id === this.#anchor?.id) return this.#anchor
-    const header = await this.#headerAt(http, height)
+    const header = await this.#headerAt(context, height)
     if (header === undefined) return undefined
     const anchor = withHeader(this.#trust, block, header)
     if (anchor !== undefined) return anchor
     throw new ClientError(
       'bad-proof',
-      `${http.node} sent an invalid proof: not-after-trusted at height ${height}`,
-      { node: http.node },
+      `${context.node} sent an invalid proof: not-after-trusted at height ${height}`,
+      { node: context.node },
     )
   }
 
   /** A node's encoded header, unverified; undefined if it has none at that height. */
-  async #headerAt(http: OneNode, from: number): Promise<unknown> {
+  async #headerAt(context: OneNode, from: number): Promise<unknown> {
     const path = headersPath({ from, limit: 1 })
-    const { status, body } = await requestJson(http, { path })
+    const { status, body } = await requestJson(context, { path })
     return status === 404 ? undefined : ((body as { headers?: unknown[] } | null)?.headers?.[0] ?? null)
   }
 
   /** Undefined if there are none, or if the request fails. */
-  async #changesAfter(http: OneNode, height: number): Promise<unknown> {
+  async #changesAfter(context: OneNode, height: number): Promise<unknown> {
     try {
-      const { status, body } = await requestJson(http, { path: setsPath(height) })
+      const { status, body } = await requestJson(context, { path: setsPath(height) })
       return status === 404 || typeof body !== 'object' ? undefined : body
     } catch (error) {
       if (!(error instanceof ClientError) || error instanceof Cancelled) throw error

@@ -4,7 +4,7 @@ import { requireDuration } from '../core/durations.ts'
 import { Cancelled, ClientError, withOutcome } from '../core/errors.ts'
 import type { Reply } from '../core/exchange.ts'
 import { warnOfUnknown } from '../core/option-names.ts'
-import type { HttpOptions } from '../core/options.ts'
+import type { CallContext } from '../core/options.ts'
 import { untilFrozen } from '../core/probes.ts'
 import { requestJson } from '../core/requests.ts'
 import { type Cancellable, poll, timeLeftMs, within } from '../core/retries.ts'
@@ -19,7 +19,7 @@ const replyMarginMs = 500
 export const overdueMs = 5_000
 
 /** Resends messages to another node if it has not seen them. Resolves to whether another node now has them. */
-export type ResendHook = (http: HttpOptions, ids: readonly MessageId[]) => Promise<boolean>
+export type ResendHook = (context: CallContext, ids: readonly MessageId[]) => Promise<boolean>
 
 /** The address that has acknowledged messages, and the way to another. */
 export interface Holder {
@@ -30,14 +30,14 @@ export interface Holder {
 /** Returns a function to call after each poll that leaves messages pending. It calls `resendHook` every `overdueMs`, or
  *  immediately if the messages are lost, and resolves to false if they are lost and no other node accepts them. */
 function watchdog(
-  http: HttpOptions,
+  context: CallContext,
   resendHook: ResendHook,
 ): (ids: readonly MessageId[], isLost: boolean) => Promise<boolean> {
-  let checkedAt = http.now()
+  let checkedAt = context.now()
   return async (ids, isLost) => {
-    if (!isLost && (http.now() - checkedAt < overdueMs || timeLeftMs(http) === 0)) return true
-    const isResent = await resendHook(isLost ? http : { ...http, busyTimeoutMs: 0 }, ids)
-    checkedAt = http.now()
+    if (!isLost && (context.now() - checkedAt < overdueMs || timeLeftMs(context) === 0)) return true
+    const isResent = await resendHook(isLost ? context : { ...context, busyTimeoutMs: 0 }, ids)
+    checkedAt = context.now()
     return !isLost || isResent
   }
 }
@@ -50,7 +50,7 @@ export interface WaitOptions extends Cancellable {
 /** Polls for one message, and resends it if it is overdue.
  *  @param ask calls `watch` when it has no result, as for `watchdog`. @throws ClientError */
 export async function waitFor<T>(
-  client: HttpOptions,
+  client: CallContext,
   {
     id,
     goal,
@@ -60,7 +60,7 @@ export async function waitFor<T>(
     ...others
   }: WaitOptions & { readonly id: string; readonly goal: string; readonly resendHook: ResendHook },
   ask: (
-    http: HttpOptions,
+    context: CallContext,
     round: number,
     watch: (isLost: boolean) => Promise<boolean>,
   ) => Promise<T | undefined>,
@@ -70,9 +70,11 @@ export async function waitFor<T>(
   const result = await within(
     client,
     { signal, timeoutMs: requireDuration('timeoutMs', timeoutMs), isWait: true },
-    (http) => {
-      const watch = watchdog(http, resendHook)
-      return poll(http, (round) => ask(http, round, (isLost) => watch(ids, isLost)), { hasAnswered: false })
+    (context) => {
+      const watch = watchdog(context, resendHook)
+      return poll(context, (round) => ask(context, round, (isLost) => watch(ids, isLost)), {
+        hasAnswered: false,
+      })
     },
   ).catch((error: unknown) => {
     throw withOutcome(error, error instanceof Cancelled ? { ids } : { mayBecomeFinal: true })
@@ -88,23 +90,26 @@ export interface KnownState extends Omit<MessageState, 'state'> {
 /** Waits until none of the accepted messages is pending. @param settled gets their states as they come.
  *  @throws ClientError; `timeout` at the call's deadline. */
 export async function untilFinal(
-  http: HttpOptions,
+  context: CallContext,
   ids: readonly MessageId[],
   { node, resendHook, settled }: Holder & { readonly settled: Map<MessageId, MessageState> },
 ): Promise<void> {
   const open = new Set(ids.filter((id) => !settled.has(id)))
-  const isAlone = http.nodes.length === 1
-  let longestMs = isAlone && !http.endpoints.balancers.isBalanced(node) ? waitRequestMs : overdueMs
+  const isAlone = context.nodes.length === 1
+  let longestMs = isAlone && !context.endpoints.balancers.isBalanced(node) ? waitRequestMs : overdueMs
   // The poll retries, so a busy node does not keep it from asking the next.
-  const impatient = { ...http, busyTimeoutMs: 0 }
-  const watch = watchdog(http, resendHook)
+  const impatient = { ...context, busyTimeoutMs: 0 }
+  const watch = watchdog(context, resendHook)
   const ask = async (round: number): Promise<true | undefined> => {
-    const leftMs = timeLeftMs(http)
+    const leftMs = timeLeftMs(context)
     const waitMs = Math.round(Math.min(longestMs, leftMs - Math.min(replyMarginMs, leftMs / 2)))
     // A proxy may have a shorter timeout, so each long-poll is shorter than the last until one succeeds.
     longestMs = waitMs / 4
     // Each poll goes to the next node, because one may be partitioned from the validators.
-    const reply = await statesOf(impatient, [...open], { startAt: http.nodes.indexOf(node) + round, waitMs })
+    const reply = await statesOf(impatient, [...open], {
+      startAt: context.nodes.indexOf(node) + round,
+      waitMs,
+    })
     longestMs = waitMs
     for (const { id, state, ...position } of reply.states) {
       if (state === 'pending' || state === 'unknown') continue
@@ -117,13 +122,13 @@ export async function untilFinal(
     throw new ClientError('refused', `${node} no longer knows message ${lost?.id}`, { node })
   }
   // The node may freeze before it has gossiped the messages. If this resend fails, the watchdog tries again.
-  const done = isAlone ? undefined : childOf(http.signal)
+  const done = isAlone ? undefined : childOf(context.signal)
   if (done !== undefined)
-    untilFrozen(http, node, done.signal)
+    untilFrozen(context, node, done.signal)
       .then((isFrozen) => isFrozen && resendHook({ ...impatient, signal: done.signal }, [...open]))
       .catch(() => undefined)
   try {
-    if ((await poll(http, ask, { hasAnswered: true })) === undefined)
+    if ((await poll(context, ask, { hasAnswered: true })) === undefined)
       throw new ClientError('timeout', `${node} has the messages, but they are not final yet`, { node })
   } finally {
     done?.abort()
@@ -136,13 +141,13 @@ interface Question {
 }
 
 export async function statesOf(
-  http: HttpOptions,
+  context: CallContext,
   ids: readonly MessageId[],
   { startAt = 0, waitMs }: Question,
 ): Promise<Pick<Reply, 'node' | 'nodeId'> & { readonly states: readonly KnownState[] }> {
   const path = `/v1/messages/states?waitMs=${waitMs}`
   try {
-    const reply = await requestJson(http, {
+    const reply = await requestJson(context, {
       path,
       json: JSON.stringify({ ids }),
       startAt,
@@ -157,18 +162,18 @@ export async function statesOf(
     // A node that is too old for this route matches the path to its GET route for a single message, and refuses the
     // POST.
     if (!(error instanceof ClientError) || (error.status !== 405 && error.status !== 404)) throw error
-    return { node: error.node, states: await statesOneByOne(http, ids, startAt) }
+    return { node: error.node, states: await statesOneByOne(context, ids, startAt) }
   }
 }
 
 async function statesOneByOne(
-  http: HttpOptions,
+  context: CallContext,
   ids: readonly MessageId[],
   startAt: number,
 ): Promise<KnownState[]> {
   const states: KnownState[] = []
   for (const id of ids) {
-    const { status, body } = await requestJson(http, {
+    const { status, body } = await requestJson(context, {
       path: `/v1/messages/${id}`,
       isElsewhereAsked: true,
       startAt,

@@ -5,7 +5,7 @@
 // queue for their namespaces, until it has drained: large calls, groups, and those of a request that a node has refused
 // or throttled.
 import { Cancelled, cancelled, ClientError, OverQuota } from '../core/errors.ts'
-import type { HttpOptions } from '../core/options.ts'
+import type { CallContext } from '../core/options.ts'
 import { onAbort } from '../core/signals.ts'
 import type { OutgoingMessage } from '../json/replies.ts'
 import { type Acceptance, Call, type CallOptions, type OrderKey } from './call.ts'
@@ -28,7 +28,7 @@ interface SideQueue {
 class Throttled extends Error {}
 
 export class Producer {
-  readonly #http: HttpOptions
+  readonly #context: CallContext
   readonly #outbox: Outbox
   readonly #main: Call[] = []
   #isMainRunning = false
@@ -36,8 +36,8 @@ export class Producer {
   #callCount = 0
   #bufferBytes = 0
 
-  constructor(http: HttpOptions, outbox: Outbox) {
-    this.#http = http
+  constructor(context: CallContext, outbox: Outbox) {
+    this.#context = context
     this.#outbox = outbox
   }
 
@@ -59,7 +59,7 @@ export class Producer {
     else this.#enqueue(call)
     const { signal } = options
     const removeListener = onAbort(signal, () =>
-      call.reject(cancelled(this.#http.endpoints.writeOrder[0] ?? '', signal as AbortSignal)),
+      call.reject(cancelled(this.#context.endpoints.writeOrder[0] ?? '', signal as AbortSignal)),
     )
     try {
       return await call.accepted
@@ -120,7 +120,7 @@ export class Producer {
         if (isSplit) for (const call of calls) this.#moveAside(call)
         else await this.#onFailure(error, calls, { queue, startedAt })
       }
-      const ended: Promise<void> = sendCalls(this.#http, this.#outbox, calls, onThrottled)
+      const ended: Promise<void> = sendCalls(this.#context, this.#outbox, calls, onThrottled)
         .catch(onFailure)
         .then(() => {
           place = 'ended'
@@ -178,7 +178,7 @@ export class Producer {
   async #sendInOrder(calls: readonly Call[], queue: Call[]): Promise<void> {
     const startedAt = this.#callCount
     try {
-      await sendCalls(this.#http, this.#outbox, calls)
+      await sendCalls(this.#context, this.#outbox, calls)
     } catch (error) {
       await this.#onFailure(error, calls, { queue, startedAt })
     }

@@ -1,7 +1,7 @@
 // Resends acknowledged messages to another node, oldest first and merged into few requests (protocol O5).
 import type { MessageId } from '../../types/index.ts'
 import { ClientError } from '../core/errors.ts'
-import type { HttpOptions, OneNode } from '../core/options.ts'
+import type { CallContext, OneNode } from '../core/options.ts'
 import { requestJson } from '../core/requests.ts'
 import { poll, within } from '../core/retries.ts'
 import type { NodeStatus } from '../json/replies.ts'
@@ -46,21 +46,21 @@ interface Lookup {
 /** Resolves once the node has acknowledged all messages in `sent` that can still become final.
  *  @returns the entries of those messages. @throws ClientError */
 export async function resend(
-  http: OneNode,
+  context: OneNode,
   { sent, before, post, isHandover }: Resending,
 ): Promise<ReadonlySet<Entry>> {
   const all = sent.flatMap(({ ids }) => ids)
-  if (!isHandover) await untilNonePending(http, before, 0)
+  if (!isHandover) await untilNonePending(context, before, 0)
   const { open, nodeIds } = await (isHandover
-    ? untilNonePending(http, [...before, ...all], overdueMs)
-    : lookUp(http, all, 0))
+    ? untilNonePending(context, [...before, ...all], overdueMs)
+    : lookUp(context, all, 0))
   const resent = new Set<Entry>()
   const unsettled = sent.filter(({ ids }) => ids.some((id) => open.has(id)))
   if (unsettled.length === 0) return resent
-  const { finalHeight = 0, firstHeight = 1, eraBlocks = 0, nodeId } = await statusOfAny(http, nodeIds)
+  const { finalHeight = 0, firstHeight = 1, eraBlocks = 0, nodeId } = await statusOfAny(context, nodeIds)
   // A node that has pruned an era no longer knows its messages, so resending them would sequence them twice (E4).
   const mayBePruned = firstHeight > 1 || [...nodeIds].some((other) => other !== nodeId)
-  const knownSinceMs = mayBePruned && eraBlocks > 0 ? http.now() - eraBlocks * blockMinMs : -Infinity
+  const knownSinceMs = mayBePruned && eraBlocks > 0 ? context.now() - eraBlocks * blockMinMs : -Infinity
   const parts: Part[] = []
   for (const entry of unsettled) {
     const { json, ids, isGroup, atMs } = entry
@@ -79,16 +79,16 @@ export async function resend(
 }
 
 export async function statusOf(
-  http: OneNode,
+  context: OneNode,
 ): Promise<Partial<NodeStatus> & { readonly nodeId: string | undefined }> {
-  const { body, nodeId } = await requestJson(http, { path: '/v1/status' })
+  const { body, nodeId } = await requestJson(context, { path: '/v1/status' })
   return { ...(body as Partial<NodeStatus> | null), nodeId }
 }
 
 /** Behind a load balancer, only the status of the node that has looked messages up says what its "unknown" is worth. */
-async function statusOfAny(http: OneNode, nodeIds: Lookup['nodeIds']): ReturnType<typeof statusOf> {
+async function statusOfAny(context: OneNode, nodeIds: Lookup['nodeIds']): ReturnType<typeof statusOf> {
   for (let repeats = 0; ; repeats++) {
-    const status = await statusOf(http)
+    const status = await statusOf(context)
     if (nodeIds.has(status.nodeId) || repeats === statusRepeatsMax) return status
   }
 }
@@ -125,30 +125,34 @@ async function submitPart(
 }
 
 /** @param waitMs how long the node gets to hear of a message. @throws ClientError `busy` after `busyTimeoutMs`. */
-async function untilNonePending(http: OneNode, ids: readonly MessageId[], waitMs: number): Promise<Lookup> {
-  const { node, busyTimeoutMs: timeoutMs } = http
+async function untilNonePending(
+  context: OneNode,
+  ids: readonly MessageId[],
+  waitMs: number,
+): Promise<Lookup> {
+  const { node, busyTimeoutMs: timeoutMs } = context
   const isDone = ({ open }: Lookup) => ![...open.values()].includes('pending')
   // The first request is not retried, so that a failing node causes an immediate failover.
-  let last = await lookUp(http, ids, waitMs)
+  let last = await lookUp(context, ids, waitMs)
   const ask = async (own: OneNode) => {
     last = await lookUp(own, [...last.open.keys()], waitMs)
     return isDone(last) || undefined
   }
-  const wait = (own: HttpOptions) => poll(own, () => ask({ ...own, node }), { hasAnswered: false })
-  if (isDone(last) || (await within(http, { timeoutMs, isWait: true }, wait))) return last
+  const wait = (own: CallContext) => poll(own, () => ask({ ...own, node }), { hasAnswered: false })
+  if (isDone(last) || (await within(context, { timeoutMs, isWait: true }, wait))) return last
   throw new ClientError('busy', `${node} is busy: earlier messages of this client are still pending`, {
     node,
   })
 }
 
 /** @param waitMs how long all requests together may be held. */
-async function lookUp(http: OneNode, ids: readonly MessageId[], waitMs: number): Promise<Lookup> {
+async function lookUp(context: OneNode, ids: readonly MessageId[], waitMs: number): Promise<Lookup> {
   const lookup: Lookup = { open: new Map(ids.map((id) => [id, 'unknown'])), nodeIds: new Set() }
-  const untilMs = http.now() + waitMs
+  const untilMs = context.now() + waitMs
   for (let at = 0; at < ids.length; at += maxMessagesPerRequest) {
     const some = ids.slice(at, at + maxMessagesPerRequest)
-    const { states, nodeId } = await statesOf(http, some, {
-      waitMs: Math.max(0, Math.round(untilMs - http.now())),
+    const { states, nodeId } = await statesOf(context, some, {
+      waitMs: Math.max(0, Math.round(untilMs - context.now())),
     })
     lookup.nodeIds.add(nodeId)
     for (const [index, { id = some[index] as MessageId, state }] of states.entries())

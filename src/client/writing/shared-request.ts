@@ -2,7 +2,7 @@
 import type { MessageId } from '../../types/index.ts'
 import { ClientError, cancelled, withOutcome } from '../core/errors.ts'
 import { bodyOf } from '../core/exchange.ts'
-import type { HttpOptions } from '../core/options.ts'
+import type { CallContext } from '../core/options.ts'
 import { within } from '../core/retries.ts'
 import { unlessAborted, whileAnyWants } from '../core/signals.ts'
 import { duplicatesOf, type MessageState } from '../json/replies.ts'
@@ -21,7 +21,7 @@ interface Part {
 
 /** Resolves the calls once a node has acknowledged them. @throws ClientError, and then leaves them unsettled. */
 export async function sendCalls(
-  http: HttpOptions,
+  context: CallContext,
   outbox: Outbox,
   all: readonly Call[],
   onThrottled?: () => void,
@@ -42,7 +42,7 @@ export async function sendCalls(
     onOverQuota,
   }
   const { answer, calls, reply, resendHook, onSettled } = await whileAnyWants(signalsOf(wanted), (signal) =>
-    outbox.send({ ...http, signal }, submission, read),
+    outbox.send({ ...context, signal }, submission, read),
   )
   let end = 0
   const parts = calls.map((call): Part => {
@@ -54,7 +54,7 @@ export async function sendCalls(
     states.map((state, at) => (answer.duplicates.has(start + at) ? { ...state, isDuplicate: true } : state))
   const waits: Promise<unknown>[] = []
   for (const [timeoutMs, sharers] of byWait(parts))
-    for (const [part, final] of statesOf(http, sharers, { node: reply.node, resendHook }, timeoutMs)) {
+    for (const [part, final] of statesOf(context, sharers, { node: reply.node, resendHook }, timeoutMs)) {
       const states = final.then((settled) => marked(part, settled))
       waits.push(states)
       part.call.resolve({ states })
@@ -94,16 +94,16 @@ function* byWait(parts: readonly Part[]): Generator<[number, Part[]], void> {
 
 /** Waits for the parts with one series of polls. */
 function statesOf(
-  http: HttpOptions,
+  context: CallContext,
   parts: readonly Part[],
   holder: Holder,
   timeoutMs: number,
 ): [Part, Promise<readonly MessageState[]>][] {
-  const deadline = http.now() + timeoutMs
+  const deadline = context.now() + timeoutMs
   const settled = new Map<MessageId, MessageState>()
   const wait = (sharers: readonly Part[], limit: { readonly timeoutMs: number; readonly isWait?: boolean }) =>
     whileAnyWants(signalsOf(sharers.map(({ call }) => call)), (signal) =>
-      within(http, { ...limit, signal }, (own) =>
+      within(context, { ...limit, signal }, (own) =>
         untilFinal(
           own,
           sharers.flatMap(({ ids }) => ids),
@@ -118,7 +118,7 @@ function statesOf(
     const alone = (error: unknown) => {
       if (ids.every((id) => settled.has(id))) return undefined
       if (!(error instanceof ClientError) || error.code !== 'refused' || parts.length === 1) throw error
-      return wait([part], { timeoutMs: Math.max(0, deadline - http.now()) })
+      return wait([part], { timeoutMs: Math.max(0, deadline - context.now()) })
     }
     const states = unlessAborted(all.catch(alone), call.options.signal, (signal) =>
       cancelled(holder.node, signal),

@@ -15,7 +15,7 @@ export const maxMessagesPerRequest = 10_000
 export const mergedBytesMax = 1_000_000
 
 /** What one attempt carries. */
-export interface Content {
+interface Content {
   /** The messages as a JSON array. */
   readonly json: string
   /** Their ids; undefined for an invalid message. */
@@ -64,7 +64,7 @@ export function listOf<T>(value: T | readonly T[]): readonly T[] {
 
 /** Posts to one address. @param nodeId any other node there refuses with 412. @throws ClientError */
 export function submitTo(
-  http: OneNode,
+  context: OneNode,
   submission: Submission,
   nodeId: string | undefined,
 ): Promise<Acknowledgement> {
@@ -76,7 +76,7 @@ export function submitTo(
     submission.copyCount += 1
     for (const call of calls) call.copyCount += 1
     try {
-      const reply = await requestOnce(http, { path, json, nodeId })
+      const reply = await requestOnce(context, { path, json, nodeId })
       // A receipt names its messages under a signature.
       if (!withReceipt) requireIds(reply, ids)
       return { json, ids, calls, reply }
@@ -90,8 +90,8 @@ export function submitTo(
   // A node may refuse a group (409) while the group is pending in another node's batch, but accepts it once that batch
   // is final.
   return retry(
-    http,
-    () => whileBusy(http, attempt, onThrottled),
+    context,
+    () => whileBusy(context, attempt, onThrottled),
     ({ code, status }) =>
       isGroup && submission.copyCount > 0 && code === 'refused' && status === 409 ? pollMs : undefined,
   )

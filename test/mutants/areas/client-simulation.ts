@@ -4,7 +4,11 @@ import type { Mutant } from '../index.ts'
 export default [
   {
     name: 'first-post-goes-to-an-unknown-chain',
-    patch: { file: 'client/writing/lane.ts', from: 'if (!this.#isIdentified) await identify(http)', to: '' },
+    patch: {
+      file: 'client/writing/destination.ts',
+      from: 'if (!this.#isIdentified) await identify(context)',
+      to: '',
+    },
     killedBy: 'a simulated client does not fail over to another chain',
   },
   {
@@ -14,15 +18,19 @@ export default [
   },
   {
     name: 'unordered-post-names-no-node',
-    patch: { file: 'client/writing/lane.ts', from: 'http.endpoints.of(http.node).nodeId', to: 'undefined' },
+    patch: {
+      file: 'client/writing/destination.ts',
+      from: 'context.endpoints.of(context.node).nodeId',
+      to: 'undefined',
+    },
     killedBy: 'a simulated client that spreads its load notices an old node of another chain',
   },
   {
     name: 'busy-node-has-its-own-deadline',
     patch: {
       file: 'client/core/requests.ts',
-      from: 'return retry(http, onLiveConnection,',
-      to: 'return retry({ ...http, signal: undefined, deadline: undefined }, onLiveConnection,',
+      from: 'return retry(context, onLiveConnection,',
+      to: 'return retry({ ...context, signal: undefined, deadline: undefined }, onLiveConnection,',
     },
     killedBy: 'simulated calls end by their deadlines while a node is not ready',
   },
@@ -39,11 +47,15 @@ export default [
     name: 'resend-binds-no-node',
     patch: [
       {
-        file: 'client/writing/lane.ts',
-        from: 'const { reply } = await this.#post(http, submission)',
-        to: 'await submitTo(http, submission, undefined); const reply = { nodeId: this.#nodeId }',
+        file: 'client/writing/destination.ts',
+        from: 'const { reply } = await this.#post(context, submission)',
+        to: 'await submitTo(context, submission, undefined); const reply = { nodeId: this.#nodeId }',
       },
-      { file: 'client/writing/lane.ts', from: 'http.endpoints.of(http.node).nodeId', to: 'undefined' },
+      {
+        file: 'client/writing/destination.ts',
+        from: 'context.endpoints.of(context.node).nodeId',
+        to: 'undefined',
+      },
     ],
     killedBy: 'a simulated client keeps its order when it fails over to a load balancer',
   },

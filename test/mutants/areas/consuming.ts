@@ -134,7 +134,7 @@ export default [
   },
   {
     name: 'timeout-covers-whole-body',
-    patch: { file: 'client/core/transfer.ts', from: 'this.#silence.heard(part.value.length)', to: '' },
+    patch: { file: 'client/core/round-trip.ts', from: 'this.#silence.heard(part.value.length)', to: '' },
     killedBy: 'a response may take any time while bytes arrive',
   },
   {
@@ -164,9 +164,9 @@ export default [
   {
     name: 'balanced-writer-overtakes',
     patch: {
-      file: 'client/writing/lane.ts',
-      from: 'submitTo(http, submission, this.#nodeId)',
-      to: 'submitTo(http, submission, undefined)',
+      file: 'client/writing/destination.ts',
+      from: 'submitTo(context, submission, this.#nodeId)',
+      to: 'submitTo(context, submission, undefined)',
     },
     killedBy: 'a writer sends to another node of a balancer only when',
   },

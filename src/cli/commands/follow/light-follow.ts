@@ -1,6 +1,6 @@
 // `diseq follow --light`: prints a namespace's messages, or the chain's blocks, verifying them from untrusted nodes.
 import { TooOld } from '../../../client/core/errors.ts'
-import type { HttpOptions } from '../../../client/core/options.ts'
+import type { CallContext } from '../../../client/core/options.ts'
 import { ClientError, toBase64, verifySignedMessage } from '../../../client/index.ts'
 import { nativeCrypto } from '../../../home/senders.ts'
 import { anchorOf } from '../../../light/heights.ts'
@@ -57,7 +57,7 @@ export interface LightFollowOptions {
 
 interface Session extends LightFollowOptions {
   readonly to: number
-  readonly http: HttpOptions
+  readonly http: CallContext
   readonly start: Start
   readonly file: PositionFile
   readonly onFailure: (error: ClientError) => void

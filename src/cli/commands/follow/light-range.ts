@@ -1,5 +1,5 @@
 // The blocks that `diseq follow --light` reads: where it starts for `--from` and `--since`, and which is the latest.
-import type { HttpOptions } from '../../../client/core/options.ts'
+import type { CallContext } from '../../../client/core/options.ts'
 import { retry } from '../../../client/core/retries.ts'
 import { highestOf, survey } from '../../../client/reading/latest.ts'
 import { ClientError } from '../../../client/index.ts'
@@ -12,7 +12,7 @@ import type { Terminal } from '../../terminal.ts'
 import type { Start } from './position-file.ts'
 
 interface Reader {
-  readonly http: HttpOptions
+  readonly http: CallContext
   readonly start: Start
   readonly from: number
   readonly since: number

@@ -19,8 +19,8 @@ interface Patience extends SilenceLimit {
   readonly isHeld: boolean
 }
 
-export class Transfer {
-  readonly #http: OneNode
+export class RoundTrip {
+  readonly #context: OneNode
   readonly #endpoint: Endpoint
   readonly #controller = new AbortController()
   readonly #silence: Silence
@@ -32,19 +32,19 @@ export class Transfer {
   #isSilent = false
 
   /** Call `close` afterwards. */
-  constructor(http: OneNode, patience: Patience) {
-    const endpoint = http.endpoints.of(http.node)
-    this.#http = http
+  constructor(context: OneNode, patience: Patience) {
+    const endpoint = context.endpoints.of(context.node)
+    this.#context = context
     this.#endpoint = endpoint
     this.#isHeld = patience.isHeld
     this.#before = { heardAtMs: endpoint.heardAtMs, isConnected: endpoint.isConnected }
     this.#connections = Connections.to(endpoint.origin)
-    if (!patience.isHeld && !http.signal?.aborted) endpoint.askedAtMs ??= performance.now()
+    if (!patience.isHeld && !context.signal?.aborted) endpoint.askedAtMs ??= performance.now()
     this.#silence = new Silence(patience, () => {
       this.#isSilent = true
       this.#controller.abort()
     })
-    this.#removeListener = onAbort(http.signal, () => this.#controller.abort(http.signal?.reason))
+    this.#removeListener = onAbort(context.signal, () => this.#controller.abort(context.signal?.reason))
   }
 
   /** Aborts at the call's signal, and after too long a silence. */
@@ -54,8 +54,8 @@ export class Transfer {
 
   /** Resolves at the response's headers. @throws ClientError */
   async start(path: string, init: RequestInit): Promise<Response> {
-    const { node, endpoints } = this.#http
-    if (this.#http.signal?.aborted) throw cancelled(node, this.#http.signal)
+    const { node, endpoints } = this.#context
+    if (this.#context.signal?.aborted) throw cancelled(node, this.#context.signal)
     const response = await this.#fetch(node + path, init).catch((cause: unknown) => {
       throw this.#errorOf(cause)
     })
@@ -89,7 +89,7 @@ export class Transfer {
       for (let part = await reader.read(); !part.done; part = await reader.read()) {
         this.#silence.heard(part.value.length)
         if (ok) this.#endpoint.heard()
-        if (ok) this.#http.onBytes?.(part.value.length)
+        if (ok) this.#context.onBytes?.(part.value.length)
         yield part.value
       }
       signal.throwIfAborted()
@@ -106,7 +106,7 @@ export class Transfer {
   }
 
   async #fetch(url: string, init: RequestInit, mayFallBack = true): Promise<Response> {
-    const { fetch } = this.#http
+    const { fetch } = this.#context
     const { signal } = this.#controller
     try {
       return await unlessAborted(fetch(url, this.#connections.attachTo({ ...init, signal })), signal)
@@ -120,7 +120,7 @@ export class Transfer {
 
   /** Also records the failure. */
   #errorOf(cause: unknown): ClientError {
-    const { node, signal } = this.#http
+    const { node, signal } = this.#context
     if (cause instanceof ClientError && cause !== signal?.reason) return cause
     if (signal?.aborted && !this.#isSilent) {
       this.#noteAbandoned()
@@ -141,6 +141,6 @@ export class Transfer {
     const { heardAtMs, askedAtMs = Infinity } = this.#endpoint
     if (this.#isHeld || heardAtMs !== this.#before.heardAtMs) return
     this.#connections.retire()
-    if (performance.now() - askedAtMs >= suspicionMs) this.#http.endpoints.stalled(this.#http.node)
+    if (performance.now() - askedAtMs >= suspicionMs) this.#context.endpoints.stalled(this.#context.node)
   }
 }

@@ -1,8 +1,8 @@
-// The way of a client's messages to one node (protocol O5 and CL4). Every message is posted through a lane, whether it is
-// new or resent.
+// Tracks which messages one node has, and resends the rest first (protocol O5 and CL4). Every message is posted through a
+// destination, whether it is new or resent.
 //
-// What a lane knows holds for a node, not for its address, which a load balancer may give to several. So once a node has
-// acknowledged something, each request names it, and any other refuses. That ends the lane.
+// What a destination knows holds for a node, not for its address, which a load balancer may give to several. So once a node has
+// acknowledged something, each request names it, and any other refuses. That ends the destination.
 import { ClientError, cancelled, isInvalid } from '../core/errors.ts'
 import { exchange, type Reply } from '../core/exchange.ts'
 import type { OneNode } from '../core/options.ts'
@@ -12,13 +12,13 @@ import { resend } from './resend.ts'
 import type { Entry, SentLog } from './sent-log.ts'
 import { type Acknowledgement, type Submission, submitTo } from './submission.ts'
 
-/** Why a lane starts. After a `handover`, the same address leads to another node than before. */
-export type LaneStart = 'first' | 'failure' | 'handover'
+/** Why a destination starts. After a `handover`, the same address leads to another node than before. */
+export type DestinationStart = 'first' | 'failure' | 'handover'
 
 /** A response shows the node's chain for this long. */
 const identifiedMs = 1_000
 
-export class Lane {
+export class Destination {
   /** On the client's clock. */
   readonly failedAtMs: number
   readonly #log: SentLog
@@ -40,7 +40,7 @@ export class Lane {
       isOrdered,
       start,
       nowMs,
-    }: { readonly isOrdered: boolean; readonly start: LaneStart; readonly nowMs: number },
+    }: { readonly isOrdered: boolean; readonly start: DestinationStart; readonly nowMs: number },
   ) {
     this.#log = log
     this.#isOrdered = isOrdered
@@ -49,10 +49,10 @@ export class Lane {
     this.failedAtMs = start === 'failure' ? nowMs : -Infinity
   }
 
-  /** Posts a submission after the log's entries before `end`. @throws ClientError; status 412 ends the lane. */
-  async deliver(http: OneNode, submission: Submission, end: number): Promise<Acknowledgement> {
-    if (this.#lacks(end)) await this.catchUp(http, end)
-    return this.#post(http, submission)
+  /** Posts a submission after the log's entries before `end`. @throws ClientError; status 412 ends the destination. */
+  async deliver(context: OneNode, submission: Submission, end: number): Promise<Acknowledgement> {
+    if (this.#lacks(end)) await this.catchUp(context, end)
+    return this.#post(context, submission)
   }
 
   /** Records that a node has acknowledged an entry. Concurrent first requests may have reached different ones. */
@@ -66,41 +66,41 @@ export class Lane {
   }
 
   /** Resends the entries before `end` that the node is missing. @throws as `deliver` */
-  async catchUp(http: OneNode, end: number): Promise<void> {
+  async catchUp(context: OneNode, end: number): Promise<void> {
     while (this.#lacks(end))
       await this.#catchingUp.join(
-        http.signal,
-        (signal) => this.#resendMissing({ ...http, signal, deadline: undefined }),
-        (signal) => cancelled(http.node, signal),
+        context.signal,
+        (signal) => this.#resendMissing({ ...context, signal, deadline: undefined }),
+        (signal) => cancelled(context.node, signal),
       )
   }
 
   /** Resends entries, whatever the node has. @returns those that it was given. @throws as `deliver` */
   async resend(
-    http: OneNode,
+    context: OneNode,
     sent: readonly Entry[],
     before = this.#log.evicted,
   ): Promise<ReadonlySet<Entry>> {
     const post = async (submission: Submission) => {
-      const { reply } = await this.#post(http, submission)
+      const { reply } = await this.#post(context, submission)
       if (this.#isOrdered && reply.nodeId !== this.#nodeId)
-        throw new ClientError('refused', `${http.node} leads to several nodes`, {
-          node: http.node,
+        throw new ClientError('refused', `${context.node} leads to several nodes`, {
+          node: context.node,
           status: 412,
         })
     }
     try {
-      return await resend(http, { sent, before, post, isHandover: this.#isHandover })
+      return await resend(context, { sent, before, post, isHandover: this.#isHandover })
     } catch (error) {
       if (!(error instanceof ClientError) || !isInvalid(error) || error.status === 412) throw error
       // The refusal concerns earlier messages, so another node may still accept the new ones.
-      throw new ClientError('failed', error.message, { node: http.node, cause: error })
+      throw new ClientError('failed', error.message, { node: context.node, cause: error })
     }
   }
 
-  async #resendMissing(http: OneNode): Promise<void> {
+  async #resendMissing(context: OneNode): Promise<void> {
     const missing = this.#log.from(this.#next).filter((entry) => !this.has(entry))
-    const resent = await this.resend(http, missing)
+    const resent = await this.resend(context, missing)
     for (const entry of missing) {
       if (entry.at >= this.#next) this.#ahead.add(entry.at)
       // Behind a load balancer any request may be a handover, so none looks up the same messages again.
@@ -117,9 +117,9 @@ export class Lane {
     return this.#next < end
   }
 
-  async #post(http: OneNode, submission: Submission): Promise<Acknowledgement> {
-    if (!this.#isIdentified) await identify(http)
-    const acknowledgement = await this.#submit(http, submission)
+  async #post(context: OneNode, submission: Submission): Promise<Acknowledgement> {
+    if (!this.#isIdentified) await identify(context)
+    const acknowledgement = await this.#submit(context, submission)
     this.#isIdentified = true
     if (this.#isOrdered) this.#nodeId ??= acknowledgement.reply.nodeId
     return acknowledgement
@@ -127,23 +127,23 @@ export class Lane {
 
   /** A node of release 0.4.0 and of another chain may take over the address at any time. So even where any of the chain's
    *  nodes would do, a request names the one that was there last, until that shows a load balancer (protocol CL1). */
-  async #submit(http: OneNode, submission: Submission): Promise<Acknowledgement> {
-    if (this.#nodeId !== undefined || this.#isShared) return submitTo(http, submission, this.#nodeId)
+  async #submit(context: OneNode, submission: Submission): Promise<Acknowledgement> {
+    if (this.#nodeId !== undefined || this.#isShared) return submitTo(context, submission, this.#nodeId)
     try {
-      return await submitTo(http, submission, http.endpoints.of(http.node).nodeId)
+      return await submitTo(context, submission, context.endpoints.of(context.node).nodeId)
     } catch (error) {
       if (!(error instanceof ClientError) || error.code !== 'refused' || error.status !== 412) throw error
       this.#isShared = true
-      return this.#submit(http, submission)
+      return this.#submit(context, submission)
     }
   }
 }
 
 /** A node of release 0.4.0 ignores the chain that a request names, so it must show its own first (protocol CL1). Any
  *  status will do: a proxy may allow only writes. @throws ClientError */
-async function identify(http: OneNode): Promise<void> {
-  const { endpoints, node } = http
+async function identify(context: OneNode): Promise<void> {
+  const { endpoints, node } = context
   if (endpoints.genesisHash === undefined || performance.now() - endpoints.of(node).heardAtMs < identifiedMs)
     return
-  await whileBusy(http, () => fromAnyNode(http, () => exchange(http, { path: '/v1/status' })))
+  await whileBusy(context, () => fromAnyNode(context, () => exchange(context, { path: '/v1/status' })))
 }
