@@ -6,9 +6,8 @@
 // npx node examples/auditor.ts --genesis .diseq/node0/genesis.json --node http://127.0.0.1:8080 --receipts receipts.jsonl
 import { readFileSync, writeFileSync } from 'node:fs'
 import { parseArgs } from 'node:util'
-import { VerifiedClient } from 'diseq/client'
-import { ForkError, LightClient } from 'diseq/light'
-import { type ReceiptBody, trustGenesis, verifyReceipt } from 'diseq/verify'
+import { connect, ForkError, type ReceiptBody, VerifiedClient, verifyReceipt } from 'diseq'
+import { LightClient } from 'diseq/light'
 
 const { values } = parseArgs({
   options: {
@@ -23,19 +22,17 @@ const { values } = parseArgs({
     evidence: { type: 'string', default: 'fork.json' },
   },
 })
-const trust = trustGenesis(readFileSync(values.genesis, 'utf8'))
-if (!trust.ok) throw new Error(`${values.genesis}: ${trust.reason}`)
-const nodes = values.node
-const light = new LightClient({ trust: trust.value, nodes, pollMs: 200, crossCheckMs: 1_000 })
-const client = new VerifiedClient({ trust: trust.value, nodes })
+const { trust, options } = await connect({ nodes: values.node, genesisFile: values.genesis })
+const light = new LightClient({ ...options, pollMs: 200, crossCheckMs: 1_000 })
+const client = new VerifiedClient(options)
 const until = values.until === undefined ? Number.POSITIVE_INFINITY : Number(values.until)
 const patience = Number(values.patience)
 
 function readReceipts(path: string): ReceiptBody[] {
   const lines = readFileSync(path, 'utf8').split('\n')
   return lines.flatMap((line, at) => {
-    if (line.trim() === '' || !trust.ok) return []
-    const verdict = verifyReceipt({ trust: trust.value, receipt: receiptOf(line) })
+    if (line.trim() === '') return []
+    const verdict = verifyReceipt({ trust, receipt: receiptOf(line) })
     if (verdict.ok) return [verdict]
     console.log(`line ${at + 1}: invalid receipt (${verdict.reason})`)
     return []

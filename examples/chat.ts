@@ -5,7 +5,7 @@
 // It sends the lines of standard input and prints the final ones. A room is a namespace.
 import { randomInt } from 'node:crypto'
 import { parseArgs } from 'node:util'
-import { Client } from 'diseq/client'
+import { connect } from 'diseq'
 
 const { values } = parseArgs({
   options: {
@@ -18,7 +18,7 @@ const { values } = parseArgs({
 })
 const { room, name } = values
 const namespace = `chat/${room}`
-const client = new Client({ nodes: values.node })
+const diseq = await connect({ nodes: values.node })
 
 /** Lines end at line feeds only: Node's readline would also split at U+2028. */
 async function* linesOf(input: NodeJS.ReadStream): AsyncGenerator<string> {
@@ -33,9 +33,8 @@ async function* linesOf(input: NodeJS.ReadStream): AsyncGenerator<string> {
 
 async function say(): Promise<void> {
   for await (const text of linesOf(process.stdin)) {
-    const data = new TextEncoder().encode(JSON.stringify({ name, text }))
     // Identical messages are deduplicated, so a random timestamp makes a repeated line distinct.
-    await client.send([{ namespace, data, timestamp: randomInt(2 ** 32) }])
+    await diseq.send({ namespace, data: JSON.stringify({ name, text }), timestamp: randomInt(2 ** 32) })
   }
 }
 
@@ -56,7 +55,7 @@ function lineOf(data: Uint8Array): string | undefined {
 
 async function listen(): Promise<void> {
   const from = values.from === undefined ? {} : { from: Number(values.from) }
-  for await (const { height, messages } of client.stream({ namespace, ...from })) {
+  for await (const { height, messages } of diseq.client.stream({ namespace, ...from })) {
     for (const { index, data } of messages) {
       const line = lineOf(data)
       if (line !== undefined) console.log(`${height}/${index} ${line}`)

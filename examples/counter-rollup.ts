@@ -5,9 +5,8 @@
 // npx diseq send --namespace counter --unique "add 5"
 //
 // Identical messages are deduplicated: without --unique the second "add 5" would add nothing.
-import { readFileSync } from 'node:fs'
 import { parseArgs } from 'node:util'
-import { consume, trustGenesis } from 'diseq'
+import { connect } from 'diseq'
 
 const { values } = parseArgs({
   options: {
@@ -27,18 +26,15 @@ interface State {
 
 /** Applies a transaction, `add N` or `set N`, to the state; others change nothing. The result depends only on these
  *  two, so everyone who replays the namespace reaches the same state. */
-function apply(state: State, transaction: Uint8Array): State {
-  const [, verb, digits] = /^(add|set) (-?\d{1,15})$/.exec(new TextDecoder().decode(transaction)) ?? []
+function apply(state: State, transaction: string): State {
+  const [, verb, digits] = /^(add|set) (-?\d{1,15})$/.exec(transaction) ?? []
   if (verb === undefined) return state
   const counter = verb === 'add' ? state.counter + Number(digits) : Number(digits)
   return Number.isSafeInteger(counter) ? { counter, applied: state.applied + 1 } : state
 }
 
-const trust = trustGenesis(readFileSync(values.genesis, 'utf8'))
-if (!trust.ok) throw new Error(`${values.genesis}: ${trust.reason}`)
-const items = consume({
-  trust: trust.value,
-  nodes: values.node,
+const diseq = await connect({ nodes: values.node, genesisFile: values.genesis })
+const items = diseq.consume({
   namespace: values.namespace,
   to: values.until === undefined ? undefined : Number(values.until),
 })
@@ -48,7 +44,7 @@ let height = 0
 for await (const item of items) {
   height = item.height
   if (item.kind !== 'message') continue
-  state = apply(state, item.data)
+  state = apply(state, item.text)
   console.log(`block ${height}: counter ${state.counter}`)
 }
 console.log(JSON.stringify({ height, ...state }))

@@ -2,10 +2,9 @@
 // transaction, so the program may be killed at any moment and started again.
 //
 // npx node examples/replicate.ts --namespace counter --database counter.sqlite
-import { readFileSync } from 'node:fs'
 import { DatabaseSync } from 'node:sqlite'
 import { parseArgs } from 'node:util'
-import { consume, type Item, trustGenesis } from 'diseq'
+import { type ConsumedItem, connect } from 'diseq'
 
 const { values } = parseArgs({
   options: {
@@ -20,8 +19,7 @@ const { values } = parseArgs({
   },
 })
 
-const trust = trustGenesis(readFileSync(values.genesis, 'utf8'))
-if (!trust.ok) throw new Error(`${values.genesis}: ${trust.reason}`)
+const diseq = await connect({ nodes: values.node, genesisFile: values.genesis })
 
 const database = new DatabaseSync(values.database, { timeout: 5_000 })
 database.exec(`
@@ -33,13 +31,13 @@ const insertMessage = database.prepare('INSERT INTO messages VALUES (?, ?, ?, ?,
 const saveCursor = database.prepare('REPLACE INTO position VALUES (1, ?)')
 const stored = database.prepare('SELECT cursor FROM position').get() as { cursor: string } | undefined
 
-function commit(items: readonly Item[]): void {
+function commit(items: readonly ConsumedItem[]): void {
   const lines: string[] = []
   database.exec('BEGIN')
   for (const item of items) {
     if (item.kind === 'skipped') lines.push(`skipped message ${item.number}: ${item.reason}`)
     if (item.kind !== 'message') continue
-    insertMessage.run(item.number, item.height, item.id, item.sender ?? null, item.content ?? item.data)
+    insertMessage.run(item.number, item.height, item.id, item.sender ?? null, item.content)
     lines.push(`stored message ${item.number} of block ${item.height}`)
   }
   saveCursor.run(JSON.stringify(items.at(-1)?.cursor))
@@ -47,13 +45,11 @@ function commit(items: readonly Item[]): void {
   if (lines.length > 0) console.log(lines.join('\n'))
 }
 
-const items: Item[] = []
-for await (const item of consume({
-  trust: trust.value,
-  nodes: values.node,
+const items: ConsumedItem[] = []
+for await (const item of diseq.consume({
   namespace: values.namespace,
   cursor: stored?.cursor,
-  senders: values.senders === undefined ? undefined : readFileSync(values.senders),
+  sendersFile: values.senders,
   to: values.until === undefined ? undefined : Number(values.until),
 })) {
   items.push(item)

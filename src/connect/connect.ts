@@ -59,7 +59,7 @@ class NodeConnection implements Omit<Connection, 'send' | 'sendMany'> {
   }
 
   get trust(): Trust {
-    return requireTrust(this.#settings.trust, 'trust')
+    return this.#verified?.trust ?? requireTrust(this.#settings.trust, 'trust')
   }
 
   get options(): FollowerOptions {
@@ -142,6 +142,10 @@ class NodeConnection implements Omit<Connection, 'send' | 'sendMany'> {
     // A range that was cut short must not look complete.
     if (closing.aborted && !range.signal?.aborted && (range.to ?? Infinity) !== Infinity)
       throw cancelled(this.#node, closing)
+  }
+
+  updateTrust(limits: CallLimits = {}): Promise<Trust> {
+    return this.#verify('updateTrust', limits, (verified, signal) => verified.updateTrust({ signal }))
   }
 
   async close(): Promise<void> {

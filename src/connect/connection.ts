@@ -68,11 +68,13 @@ export interface Connection {
   /** Yields the verified items of `namespace` or `namespaces`. It takes `cursor`, `from`, `since`, `to`, `senders` (or
    *  `sendersFile`), `signal` and `onTrust` of [ConsumeOptions](#consumeoptions), and throws as `consume` does. */
   consume(options: ConsumerOptions): AsyncGenerator<ConsumedItem, void>
+  /** Fetches the validator set changes that the nodes can prove, and resolves with the updated `trust`. */
+  updateTrust(options?: CallLimits): Promise<Trust>
   /** Ends running and later calls with ClientError `aborted`. A running consumer without `to` ends without an error.
-   *  `await using` calls it. An idle connection does not keep a process alive. */
+   *  `await using` calls it. A process can exit without it. */
   close(): Promise<void>
   [Symbol.asyncDispose](): Promise<void>
-  /** The trusted genesis file and checkpoint, for `verifyProof`. @throws TypeError if there is none. */
+  /** The genesis file, the checkpoint and the validator sets proven since, for `verifyProof`. @throws TypeError if there is none. */
   readonly trust: Trust
   /** The key with which `sign` signs. */
   readonly sender: MessageSender | undefined

@@ -6,7 +6,7 @@ import { test } from 'node:test'
 import { pathToFileURL } from 'node:url'
 import { connect, NotSequencedError, senderOfKey, verifyProof } from '../../../src/index.ts'
 import { ChainNode, fetchOf } from '../../support/chain-node.ts'
-import { ann, freezing } from '../../support/consuming.ts'
+import { ann, freezing, logChain } from '../../support/consuming.ts'
 import { provenChain } from '../../support/proven-chain.ts'
 import { tempDir } from '../../support/scope.ts'
 import { waitFor } from '../../support/wait.ts'
@@ -157,6 +157,14 @@ test('every kind of call sends each node its token from the file, which may be r
     await alone.client.status()
     assert.deepEqual([...seen], [`a Bearer ${token}`])
   }
+})
+
+test('updateTrust learns the changes of the validator set', async () => {
+  const chain = await logChain()
+  const fetch = fetchOf({ 'http://a': new ChainNode(chain) })
+  const diseq = await connect({ nodes: ['http://a'], trust: chain.trust, fetch })
+  assert.equal(diseq.trust.sets.length, 1)
+  assert.deepEqual([(await diseq.updateTrust()).sets.length, diseq.trust.sets.length], [3, 3])
 })
 
 test('without files, a connection takes their content', async (t) => {
