@@ -31,6 +31,7 @@ const leftOut = [
   'passes its unit tests, ruff and mypy',
   'becomes a wheel',
 ]
+const notRun = [...leftOut, ...corrections.filter(({ isEndless }) => isEndless).map(({ title }) => title)]
 
 const reporter = fileURLToPath(new URL('../../scripts/test-reporter.mjs', import.meta.url))
 const skip = (isCommitMissing(lastRelease) && 'the history lacks the last release') || lacksPythonClient()
@@ -40,7 +41,7 @@ const env = { ...childEnvironment, PYTHON: clientPython(), NODE_TEST_CONTEXT: un
 
 /** Exactly the corrected tests must fail. */
 function assertOnlyCorrected(file: string, failures: readonly string[], output: string): void {
-  const titles = corrections.filter((each) => each.file === file).map(({ title }) => title)
+  const titles = corrections.filter((each) => each.file === file && !each.isEndless).map(({ title }) => title)
   const unexpected = failures.filter((failure) => !titles.some((title) => failure.startsWith(title)))
   assert.equal(unexpected.length, 0, `these differ from the release:\n${unexpected.join('\n')}\n${output}`)
   const outdated = titles.filter((title) => !failures.some((failure) => failure.startsWith(title)))
@@ -49,7 +50,7 @@ function assertOnlyCorrected(file: string, failures: readonly string[], output: 
 
 async function runFile(t: TestContext, file: string): Promise<void> {
   const summary = join(tempDir(t), 'summary.json')
-  const flags = [`--test-reporter=${reporter}`, ...leftOut.map((title) => `--test-skip-pattern=${title}`)]
+  const flags = [`--test-reporter=${reporter}`, ...notRun.map((title) => `--test-skip-pattern=${title}`)]
   const options = { cwd, env: { ...env, TEST_SUMMARY_FILE: summary } }
   const { code, out, err } = await runProgram(t, process.execPath, [...flags, file], options)
   assert.ok(existsSync(summary), out + err)
