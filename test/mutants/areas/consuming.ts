@@ -180,4 +180,28 @@ export default [
     patch: { file: 'light/page-requests.ts', from: '&& !ahead.isVoid', to: '&& false' },
     killedBy: 'a consumer asks for the page after a large one before it yields',
   },
+  {
+    name: 'empty-range-without-cursor',
+    patch: { file: 'light/pages.ts', from: 'if (needsStep && ', to: 'if (false && ' },
+    killedBy: 'a periodic job gets a cursor on a chain without blocks',
+  },
+  {
+    name: 'cursor-forgets-since',
+    patch: { file: 'light/cursor.ts', from: 'checkpoint.time < since &&', to: 'false &&' },
+    killedBy: 'a start may be a date, but no time in seconds',
+  },
+  {
+    name: 'lag-by-one-node',
+    patch: { file: 'light/lag.ts', from: '.nodes.length > 1', to: '.nodes.length > 9' },
+    killedBy: 'a consumer whose first node is stale has caught up only with the other',
+  },
+  {
+    name: 'acknowledgement-unchecked',
+    patch: {
+      file: 'client/writing/submission.ts',
+      from: 'if (!withReceipt) requireIds',
+      to: 'if (false) requireIds',
+    },
+    killedBy: 'an acknowledgement counts only with the ids of the messages',
+  },
 ] satisfies Mutant[]

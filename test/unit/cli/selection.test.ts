@@ -59,3 +59,12 @@ test('verify lists the messages of a selection proof, and refuses one without a 
   const widened = await diseq(verify, { input: input.replace('"orders/*","stock"', '"o*","stock"') })
   assert.match(widened.err, /refused, not-between/)
 })
+
+test('follow names a mistyped pattern, and takes a date as its start', async (t) => {
+  for (const mode of [light, []]) {
+    const { err } = await run(t, 'follow', ...mode, '--namespaces', 'stock,orders/*')
+    assert.equal(err.match(/"stock,orders\/\*".*a comma does not separate names/g)?.length, 1, err)
+    const { places } = await run(t, 'follow', ...mode, '--namespace', 'stock', '--since', '2020-01-31')
+    assert.equal(places, '1/0 3/1')
+  }
+})
