@@ -81,9 +81,9 @@ test('a browser checks proofs as Node does', { skip: noBrowser }, async (t) => {
   const browser = await aBrowser(t)
   const page = await browser.newPage()
   await page.addScriptTag({ content: await bundleOf('diseqVerify', 'proofs') })
+  const { client, addresses, start, stop } = await aLocalNetwork(t, { validators: 2 })
 
-  await t.test('proofs made by a running network', async (t) => {
-    const { client } = await aLocalNetwork(t)
+  await t.test('proofs made by a running network', async () => {
     const data = new TextEncoder().encode('seen in a browser')
     const [state] = await client.send([{ data, namespace: 'page' }], { isFinalAwaited: true })
     assert(state?.height !== undefined)
@@ -98,8 +98,7 @@ test('a browser checks proofs as Node does', { skip: noBrowser }, async (t) => {
 
   await t.test(
     'a page sends, waits, streams and follows without trust, past a node that is down',
-    async (t) => {
-      const { client, addresses } = await aLocalNetwork(t)
+    async () => {
       const [node = ''] = addresses
       const own = await browser.newPage()
       // A page of the node's own origin. The operator has to allow others.
@@ -117,8 +116,7 @@ test('a browser checks proofs as Node does', { skip: noBrowser }, async (t) => {
     },
   )
 
-  await t.test('a page of another origin is told what to set, and is let in where that is set', async (t) => {
-    const { addresses, start, stop } = await aLocalNetwork(t, { validators: 2 })
+  await t.test('a page of another origin is told what to set, and is let in where that is set', async () => {
     const [own = '', other = ''] = addresses
     const visitor = await browser.newPage()
     await visitor.goto(`${own}/health/live`)
