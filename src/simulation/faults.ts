@@ -127,6 +127,9 @@ export class FaultInjector {
         this.#endAfter(fault.forMs, conditions.disturb({ cuts, isSilent: fault.isSilent }))
         return
       }
+      case 'gossip-loss':
+        this.#endAfter(fault.forMs, conditions.disturb({ losesGossip: true }))
+        return
       case 'loss':
         this.#endAfter(fault.forMs, conditions.disturb({ loss: fault.rate }))
         return

@@ -59,26 +59,33 @@ const requestLimits = { maxMessageBytes: 4_096, maxBatchBytes: 8_192 }
 const changesShare = 0.5
 const newestProtocolShare = 0.8
 const referencesShare = 0.5
+/** The fraction of unrestricted runs, from `unpinnedFromSeed` on, that have a topology. */
+const topologyShare = 0.35
 
 export function generateScenario(options: GenerateOptions): Scenario {
-  const { seed, faults, lies } = options
+  const { seed, faults } = options
   const plain = plainScenarioOf(options)
-  if (hasTopology(options)) return sparseScenarioOf(plain, options)
-  const hasCombinedScenarios = (faults ?? faultGroups).includes('seams') && lies === undefined
-  const chosen = hasCombinedScenarios ? withCombinedScenarios(plain, options) : plain
-  // A combined scenario may depend on its timing.
-  const combined =
-    chosen === plain && lies === undefined ? withSlowness(plain, faults ?? faultGroups) : chosen
-  const forged = lies === undefined ? withForgers(combined) : combined
-  const scenario = withReferences(withNewestProtocol(forged, options), chosen === plain)
+  const scenario = hasTopology(options) ? sparseScenarioOf(plain, options) : variedScenarioOf(plain, options)
   const isAttacked = faults?.includes('former-keys') ?? seed % longRangeEvery === longRangeEvery - 1
   const canChange =
     takesRequests(scenario.faultModel) && scenario.limits.maxMessageBytes >= requestLimits.maxMessageBytes
   return isAttacked && canChange ? { ...scenario, longRangeVictims } : scenario
 }
 
-function hasTopology({ topology, isLivenessMode }: GenerateOptions): boolean {
-  return topology !== undefined || isLivenessMode === true
+function variedScenarioOf(plain: Scenario, options: GenerateOptions): Scenario {
+  const { faults = faultGroups, lies } = options
+  const hasCombinedScenarios = faults.includes('seams') && lies === undefined
+  const chosen = hasCombinedScenarios ? withCombinedScenarios(plain, options) : plain
+  // A combined scenario may depend on its timing.
+  const combined = chosen === plain && lies === undefined ? withSlowness(plain, faults) : chosen
+  const forged = lies === undefined ? withForgers(combined) : combined
+  return withReferences(withNewestProtocol(forged, options), chosen === plain)
+}
+
+function hasTopology({ seed, topology, isLivenessMode, faults, lies, faultModel }: GenerateOptions): boolean {
+  if (topology !== undefined || isLivenessMode === true) return true
+  const isFree = faults === undefined && lies === undefined && faultModel !== 'synchronous'
+  return isFree && seed >= unpinnedFromSeed && Random.stream(seed, 'has topology').chance(topologyShare)
 }
 
 function sparseScenarioOf(plain: Scenario, options: GenerateOptions): Scenario {

@@ -48,6 +48,8 @@ export type Fault =
         readonly isSilent: boolean
         readonly forMs: number
       }
+    /** Gossip loses all frames, even on healed paths. Direct streams, requests and heartbeats still work. */
+    | { readonly kind: 'gossip-loss'; readonly forMs: number }
     | { readonly kind: 'loss'; readonly rate: number; readonly forMs: number }
     /** These nodes' messages of some kinds are all lost. */
     | {

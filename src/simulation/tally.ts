@@ -9,6 +9,7 @@ const groupOfKind: Readonly<Record<FaultKind, string>> = {
   partition: 'network',
   'one-way-cut': 'network',
   'link-cut': 'network',
+  'gossip-loss': 'network',
   loss: 'network',
   'selective-loss': 'network',
   duplication: 'network',

@@ -78,3 +78,21 @@ for (const [name, shape] of Object.entries(cases)) {
     assert.ok(tookMs < 10_000, `${Math.round(tookMs)} ms`)
   })
 }
+
+test('relays carry a backlog that the validators have listed before it has crossed', async () => {
+  const submissions = [0, 1].map((node) => ({
+    atMs: 200,
+    node,
+    messages: Array.from({ length: 400 }, (_, timestamp) => ({ timestamp, data: Buffer.alloc(100, node) })),
+  }))
+  await passes({
+    powers: [1, 1],
+    observers: 2,
+    links: sentries.links,
+    settings: { batchMaxBytes: 100 },
+    faults: both(sentries.cut, 0, 6_000),
+    submissions,
+    healMs: 6_000,
+    settleMs: 15_000,
+  })
+})

@@ -6,7 +6,7 @@ const blackHole: MakeBehaviour = ({ random }) => {
   const reply = random.chance(0.5) ? [] : undefined
   return {
     forwards: () => false,
-    asks: () => false,
+    asks: (name) => name !== 'view' && name !== 'batches',
     answerView: () => reply,
     answerBatches: () => reply,
     answerBlocks: () => reply,

@@ -7,7 +7,7 @@ import type { ByzantineValidator, Scenario, Submission } from '../scenario.ts'
 import { Random } from '../world/random.ts'
 import { Graph, type Topology, topologies } from './graphs.ts'
 import { withLiveness } from './liveness.ts'
-import { drawOutage, drawRelayFault, type Period, steadyLoad } from './relay-faults.ts'
+import { drawOutage, drawRelayFault, loadDuring, loadMessageBytes, type Period } from './relay-faults.ts'
 
 interface TopologyOptions {
   /** By default derived from the seed. */
@@ -50,6 +50,9 @@ export function withTopology(plain: Scenario, options: TopologyOptions): Scenari
       : attackers
   const honest = graph.nodes.filter((node) => isReliable({ ...base, byzantine }, node))
   connect(graph, honest, random)
+  // An incoming validator must follow the chain to confirm its readiness, even if it is faulty.
+  if (base.plannedChanges.length > 0)
+    for (const node of graph.nodes.slice(0, size)) connect(graph, [...honest, node], random)
 
   const startMs = base.healMs - plain.healMs
   const outage = {
@@ -143,7 +146,7 @@ function withTwins(graph: Graph, byzantine: readonly ByzantineValidator[]): NonN
 /** A sample of the run's submissions, spread over all nodes, and more during the outage. Sometimes those make a backlog of
  *  more batches than one request carries. */
 function drawLoad(
-  { submissions, limits, settings }: Scenario,
+  { submissions, limits, settings, plannedChanges }: Scenario,
   given: {
     nodes: readonly number[]
     honest: readonly number[]
@@ -157,14 +160,16 @@ function drawLoad(
     .shuffle(submissions)
     .slice(0, Math.ceil((submissionsTimesNodes * longer) / nodes.length))
     .map((submission) => (random.chance(0.3) ? { ...submission, node: random.pick(nodes) } : submission))
-  const hasBacklog = outage.forMs >= 5_000 && random.chance(backlogShare)
+  // A backlog gets large blocks, and a planned change must not lower a limit.
+  const keepsLimits = plannedChanges.every((plan) => plan.limits === undefined)
+  const hasBacklog = outage.forMs >= 5_000 && random.chance(backlogShare) && keepsLimits
   const senders = random.shuffle(honest).slice(0, random.between(2, 3))
-  const added = senders.flatMap((node) => steadyLoad(node, hasBacklog ? random.between(70, 90) : 2, outage))
+  const added = senders.flatMap((node) => loadDuring(outage, node, hasBacklog ? random.between(50, 100) : 1))
   const all: Submission[] = [...kept, ...added].sort((a, b) => a.atMs - b.atMs)
   if (!hasBacklog) return { submissions: all, limits, settings }
   return {
     submissions: all,
-    limits: { ...limits, maxBlockBatches: 200, maxCommitmentEntries: 200 },
-    settings: { ...settings, poolMaxBatches: 2_000 },
+    limits: { ...limits, maxBlockBytes: 131_072, maxBlockBatches: 200, maxCommitmentEntries: 200 },
+    settings: { ...settings, poolMaxBatches: 2_000, batchMaxBytes: loadMessageBytes },
   }
 }

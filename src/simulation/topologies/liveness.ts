@@ -26,6 +26,12 @@ const disabling: readonly Fault['kind'][] = [
 /** Faults that end with a repair of the node. The others can last. */
 const isRepaired = (fault: Fault) => disabling.includes(fault.kind)
 
+const gossipLossShare = 0.25
+/** How long a validator that has just started may wait before it signs (protocol D6). */
+const quietMs = 60_000
+/** The time allowed for each block of the backlog, apart from failed views. */
+const transferMs = 1_000
+
 export function withLiveness(scenario: Scenario, options: LivenessOptions): Scenario {
   const { random } = options
   const healed = drawPaths(scenario, options)
@@ -35,7 +41,43 @@ export function withLiveness(scenario: Scenario, options: LivenessOptions): Scen
     return mayLast && random.chance(0.5) ? { ...fault, forMs: forGoodMs } : fault
   })
   const faults = [...lasting, ...drawLastingFaults(scenario, healed, options)].sort((a, b) => a.atMs - b.atMs)
-  return { ...scenario, healed, faults }
+  const losesGossip = options.groups.includes('network') && random.chance(gossipLossShare)
+  const chosen = losesGossip ? withoutGossip({ ...scenario, faults }, random) : { ...scenario, faults }
+  return { ...chosen, healed, settleMs: statedTimeMs(chosen, healed, options.graph) }
+}
+
+/** The rule must hold by requests alone. That needs views which can outlast a frame's way along the paths, and every block
+ *  takes many rounds, so the backlog must fit in a few. */
+function withoutGossip(scenario: Scenario, random: Random): Scenario {
+  const { faults, healMs, settings, limits } = scenario
+  const loss: Fault = { kind: 'gossip-loss', atMs: random.between(0, healMs - 1), forMs: forGoodMs }
+  return {
+    ...scenario,
+    faults: [...faults, loss].sort((a, b) => a.atMs - b.atMs),
+    settings: { ...settings, viewTimeoutCapMs: 30_000, statusIntervalMs: 500 },
+    limits: { ...limits, maxBlockBatches: 200, maxCommitmentEntries: 200, maxBlockBytes: 131_072 },
+  }
+}
+
+/** The time that the protocol's liveness rule states, counted from the healing. */
+function statedTimeMs(scenario: Scenario, { nodes, links }: HealedPaths, graph: Graph): number {
+  const { powers, settings, limits, submissions } = scenario
+  const roundsOf = (node: number) => {
+    const peers = graph.peersOf(node)
+    const validators = peers.filter((peer) => peer < powers.length).length
+    return Math.ceil(Math.max(1, validators / 4, (peers.length - validators) / 8))
+  }
+  const rotationMs = settings.statusIntervalMs * Math.max(...nodes.map(roundsOf))
+  const pathsMs = Math.max(1, links.length) * (10 * rotationMs + 15_000)
+  const absentLeadersMs = [...powers.keys()]
+    .filter((node) => !nodes.includes(node))
+    .reduce(
+      (sum, _, view) => sum + Math.min(settings.viewTimeoutCapMs, settings.viewTimeoutMs * 2 ** view),
+      0,
+    )
+  const batchesMax = submissions.flatMap(({ messages }) => messages).length
+  const blocks = Math.ceil(batchesMax / Math.min(limits.maxBlockBatches, limits.maxCommitmentEntries))
+  return quietMs + pathsMs + blocks * (absentLeadersMs + transferMs)
 }
 
 function drawPaths(

@@ -68,11 +68,16 @@ export function drawRelayFault({ graph, relays, groups, random }: Targets, perio
   return groups.includes(group) ? draw() : []
 }
 
-/** Submissions that are spread evenly over a period, far enough apart to make a batch each. */
-export function steadyLoad(node: number, count: number, { atMs, forMs }: Period): Submission[] {
-  return Array.from({ length: count }, (_, at) => ({
-    atMs: atMs + (at * forMs) / count,
+export const loadMessageBytes = 100
+
+/** Two submissions of `count` messages each: one that may start a height during the outage, and one for the next. */
+export function loadDuring({ atMs, forMs }: Period, node: number, count: number): Submission[] {
+  return [0.1, 0.7].map((share) => ({
+    atMs: atMs + share * forMs,
     node,
-    messages: [{ data: Buffer.from(`${node} from ${atMs}`), timestamp: at }],
+    messages: Array.from({ length: count }, (_, timestamp) => ({
+      data: Buffer.alloc(loadMessageBytes, `${node} at ${share}`),
+      timestamp,
+    })),
   }))
 }

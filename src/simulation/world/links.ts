@@ -72,6 +72,7 @@ export class Links {
       linkCountOf: ({ number }) => (this.#linked.get(number)?.size ?? 1) - 1,
       isCut: (from, to) => conditions.isCut(from.number, to.number),
       carry: (from, to, { kind, bytes }, onArrived) => {
+        if (kind !== 'heartbeat' && conditions.losesGossip) return
         const delaysMs = conditions.drawDelays(from.number, to.number, kind, bytes)
         const transmission = { kind, sizeBytes: bytes.length, connection: 'main', delaysMs } as const
         this.#transmit(from, to, transmission, () => to.hardware.process(onArrived))

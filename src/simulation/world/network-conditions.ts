@@ -23,6 +23,7 @@ interface Disturbance {
   readonly cuts?: (from: number, to: number) => boolean
   /** The nodes do not notice the cuts, and keep their connections. */
   readonly isSilent?: boolean
+  readonly losesGossip?: boolean
 }
 
 export class NetworkConditions {
@@ -52,6 +53,10 @@ export class NetworkConditions {
   isCut(from: number, to: number): boolean {
     for (const { cuts } of this.#disturbancesOf(from, to)) if (cuts?.(from, to)) return true
     return false
+  }
+
+  get losesGossip(): boolean {
+    return [...this.#disturbances].some(({ losesGossip }) => losesGossip === true)
   }
 
   /** Whether a link is cut in both directions, and its nodes have noticed. */

@@ -22,3 +22,12 @@ test('a run that is longer has as many more faults, and gets further', async () 
   assert.ok(longer.faults.length > 2 * plain.faults.length)
   assert.ok(longer.submissions.length > 2 * plain.submissions.length)
 })
+
+test('the command runs the topology that it is given, but not in the synchronous model', async () => {
+  const words = [main, 'simulate', '--seed', '5', '--topology', 'chains', '--liveness', '--json']
+  const { stdout } = await promisify(execFile)(process.execPath, words)
+  const report = await run(generateScenario({ seed: 5, topology: 'chains', isLivenessMode: true }))
+  assert.deepEqual(JSON.parse(stdout), JSON.parse(JSON.stringify(report)))
+  const refused = promisify(execFile)(process.execPath, [...words, '--fault-model', 'synchronous'])
+  await assert.rejects(refused, { code: 2, stderr: /do not apply to the synchronous model/ })
+})

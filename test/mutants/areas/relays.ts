@@ -5,6 +5,24 @@ const repair = 'replica/peers/gossip-repair.ts'
 
 export default [
   {
+    name: 'sentry-asks-only-its-validator',
+    patch: {
+      file: repair,
+      from: 'for (const peer of others) void',
+      to: 'if (core.context.voters.self !== undefined || validators.length === 0) for (const peer of others) void',
+    },
+    killedBy: 'between the sentries of two sites',
+  },
+  {
+    name: 'relays-carry-only-the-oldest-batches',
+    patch: [
+      { file: 'replica/peers/handover.ts', from: 'this.#roundCount % 2 === 0', to: 'true' },
+      { file: 'replica/peers/handover.ts', from: 'repeatMaxMs = 4_000', to: 'repeatMaxMs = 10_000' },
+      { file: repair, from: 'missing.onStalled()', to: '' },
+    ],
+    killedBy: 'relays carry a backlog that the validators have listed',
+  },
+  {
     name: 'direct-quorum-never-asks-relays',
     patch: { file: repair, from: 'needsRelays || isStalled ?', to: 'needsRelays ?' },
     killedBy: 'a stalled height makes a node ask every peer in turn',

@@ -1,12 +1,12 @@
 // The random runs in which the simulator has to find each mutant. A search runs one seed, and returns what broke.
 // As a program it prints the first seed from TEST_SEED on that fails: node test/soak/simulation/searches.ts NAME
 import {
+  type CombinedScenarioName,
   type GenerateOptions,
+  generateScenario,
   run,
   type Scenario,
-  type CombinedScenarioName,
   type SigningCase,
-  generateScenario,
   withCombinedScenario,
   withSigningCase,
 } from '../../../src/simulation/index.ts'
@@ -104,6 +104,11 @@ export const searches: Readonly<Record<string, Search>> = {
   'checkpoint-before-its-pages': among(['crash']),
   'incoming-alone-are-alive': among(['disk', 'crash', 'validators']),
   'set-of-a-notarized-block': among([...faults, 'validators'], { lies: ['quorum-chooser'] }),
+
+  ...each(
+    simulated((seed) => generateScenario({ seed })),
+    'sentry-asks-only-its-validator relays-carry-only-the-oldest-batches',
+  ),
 
   'fork-left-ahead': seam('fork'),
   'skipped-list-unchecked': seam('flipped bits'),
