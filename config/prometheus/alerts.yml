@@ -196,11 +196,17 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has an event loop lag of {{ $value | humanizeDuration }}; it may be short of CPU"
       - alert: DiseqHeapGrows
-        expr: nodejs_heap_size_used_bytes{job="diseq"} > 1.5e9
+        expr: nodejs_heap_size_used_bytes{job="diseq"} > 0.8 * diseq_node_heap_limit_bytes or nodejs_heap_size_used_bytes{job="diseq"} > 1.5e9
         for: 5m
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} uses {{ $value | humanize1024 }}B of heap"
+      - alert: DiseqMemoryNearlyFull
+        expr: diseq_node_memory_used_bytes > 0.9 * diseq_node_memory_limit_bytes
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} uses over 90% of its memory limit"
       - alert: DiseqPeersMisbehave
         expr: diseq_network_lowest_score < -10
         for: 5m

@@ -108,6 +108,7 @@ export interface StatusView {
   readonly height: Height
   readonly view: View
   readonly peerCount: number
+  readonly memory?: MemoryView | undefined
   readonly permissioned: boolean
   readonly guards?: GuardsView | undefined
   /** Only on a permissioned node. */
@@ -119,6 +120,13 @@ export interface StatusView {
   /** Problems that need the operator's attention. */
   readonly warnings: readonly WarningView[]
   readonly synchrony?: SynchronyView
+}
+
+export interface MemoryView {
+  /** Resident memory without mapped files. */
+  readonly usedBytes: number
+  /** The container's limit, or else the machine's memory. */
+  readonly limitBytes: number
 }
 
 /** Delay statistics for the last ten minutes; synchronous model only. */

@@ -30,6 +30,8 @@ export interface BlobServerOptions {
   /** Maximum request size. */
   readonly maxBodyBytes: number
   readonly maxConnections: number
+  /** Factor for the memory budgets, at least 1/8. Default: 1. */
+  readonly budgetShare?: number
   /** Allowed CORS origins; `*` for all. Others are refused, since any web page could otherwise reach a node on its
    *  visitor's machine. */
   readonly corsOrigins: readonly string[]
@@ -77,7 +79,8 @@ export class BlobServer {
     this.#methods = methods
     this.#accounts = options.accounts ?? new Accounts()
     this.#budget = options.readBudget ?? new ReadBudget()
-    this.#requests = new RequestBudget(maxBodiesInFlight * options.maxBodyBytes)
+    const bodiesInFlight = maxBodiesInFlight * (options.budgetShare ?? 1)
+    this.#requests = new RequestBudget(bodiesInFlight * options.maxBodyBytes)
     this.#server = createServer(
       {
         IncomingMessage: CompactRequest,
@@ -92,7 +95,7 @@ export class BlobServer {
     const maxPayload = frameFactor * options.maxBodyBytes
     this.#sockets = new WebSocketServer({ noServer: true, maxPayload })
     const unfinished = new UnfinishedMessages({
-      maxBytes: maxBodiesInFlight * maxPayload,
+      maxBytes: bodiesInFlight * maxPayload,
       exemptBytes: smallBodyBytes,
     })
     this.#server.on('upgrade', (request, socket, head) => {

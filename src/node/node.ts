@@ -12,6 +12,7 @@ import { keepHistory } from './history/history.ts'
 import { indexNamespaces } from './history/namespace-indexing.ts'
 import { endRepairWhenDone, removeDamagedPages } from './history/repair.ts'
 import { startScrub } from './history/scrub.ts'
+import { fittedConfig, memoryProblem } from './memory-limit.ts'
 import { NodeMetrics } from './metrics/node-metrics.ts'
 import { type OpenChain, openChain } from './open-chain.ts'
 import { sharesOf } from './open-files.ts'
@@ -92,11 +93,14 @@ class Node implements RunningNode {
   }
 
   async #start(): Promise<void> {
+    const fitted = fittedConfig(this.#options.settings)
+    const shortage = memoryProblem(fitted)
+    if (shortage !== undefined) this.#options.log.warn({}, shortage)
     const metrics = new NodeMetrics()
     metrics.start()
     const home = await openHome({
       ...this.#options,
-      config: this.#options.settings.config,
+      config: fitted,
       metrics,
       stall: new DiskStall(systemClock),
       parts: this.#parts,

@@ -6,6 +6,7 @@ import {
   type ApiPorts,
   type ApiServer,
   createServer,
+  defaultApiOptions,
   type ReadBudget,
   type ReplyTime,
   readPage,
@@ -14,6 +15,7 @@ import { BlobServer, blobRequestBytes, Methods } from '../blob-api/index.ts'
 import type { HostPort } from '../home/option-types.ts'
 import type { NodeConfig } from '../home/options.ts'
 import type { Log } from '../replica/ports.ts'
+import { budgetShare } from './memory-limit.ts'
 import { pageFolder, softwareVersion } from './version.ts'
 
 interface ServerOptions {
@@ -77,6 +79,7 @@ export async function openServers(options: ServerOptions): Promise<ServerAddress
   if (blobApi === undefined) return { httpAddress, internalHttpAddress, blobApiAddress: undefined }
   const blobs = new BlobServer(new Methods(ports), {
     maxBodyBytes: Math.max(maxBodyBytes, blobRequestBytes),
+    budgetShare: budgetShare(),
     corsOrigins,
     accounts: options.accounts,
     genesisHash: ports.status().genesisHash,
@@ -97,6 +100,10 @@ function apiOptionsOf({ config, accounts, readBudget, log, onReply }: ServerOpti
     accounts,
     readBudget,
     maxBodyBytes: config.maxBodyBytes,
+    maxBodyBytesInFlight: Math.max(
+      config.maxBodyBytes,
+      defaultApiOptions.maxBodyBytesInFlight * budgetShare(),
+    ),
     corsOrigins: config.corsOrigins,
     trustProxy: config.trustedProxies,
     onAdvice: (sentence) => log.warn({}, sentence),

@@ -57,6 +57,7 @@ test('send, follow and status find the node of a home, and status --check fails 
   const { code, out } = await run('status', ...home, '--check')
   assert.equal(code, 0)
   assert(out.join('\n').includes(running(1).p2pAddresses[0]))
+  assert.match(out.join('\n'), /^memory +\d.* of \d/m)
   await stop(0)
   await waitFor(
     'the halt is noticed',

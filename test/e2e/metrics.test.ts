@@ -28,6 +28,8 @@ const atRest = [
   'diseq_node_signing',
   'diseq_node_warning',
   'diseq_pool_limit_bytes',
+  'diseq_node_heap_limit_bytes',
+  'diseq_node_memory_limit_bytes',
   'diseq_storage_unrepaired',
   // The node looks at its disk once a minute.
   'diseq_storage_free_bytes',

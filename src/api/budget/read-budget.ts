@@ -28,8 +28,11 @@ export interface ReadLimits {
   readonly now: () => number
 }
 
+/** The default for `memoryBytes`. */
+export const readMemoryBytes = 128 * 1024 * 1024
+
 const defaultLimits: ReadLimits = {
-  memoryBytes: 128 * 1024 * 1024,
+  memoryBytes: readMemoryBytes,
   turnsPerLane: 2,
   waitingMax: 4_000,
   waitMaxMs: 15_000,

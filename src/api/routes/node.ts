@@ -36,7 +36,7 @@ function addStatus(scope: FastifyInstance, { ports }: ApiContext): void {
       const readiness = ports.readiness()
       const why = readiness.isReady ? {} : { reason: readiness.reason, reasonCode: readiness.code }
       const { isReady } = readiness
-      const hidden = caller.allows('all') ? {} : { alarms: [], warnings: [] }
+      const hidden = caller.allows('all') ? {} : { alarms: [], warnings: [], memory: undefined }
       return { ...ports.status(), ...hidden, isReady, ...why, pool: { messageCount, sizeBytes, maxBytes } }
     },
   })

@@ -420,6 +420,13 @@ const status = objectOf(
       { description: 'Present only if it is permissioned.' },
     ),
     pool: objectOf({ messageCount: u32, sizeBytes: integer, maxBytes: integer }),
+    memory: objectOf(
+      { usedBytes: integer, limitBytes: integer },
+      {
+        description:
+          "The node's resident memory without mapped files, and its limit. Requires the right to read everything.",
+      },
+    ),
     startedAt: timeMs,
     synchrony: {
       ...objectOf({
@@ -441,7 +448,7 @@ const status = objectOf(
       description: 'Delays in the last ten minutes; only in the synchronous fault model.',
     },
   },
-  { optional: ['reason', 'reasonCode', 'membership', 'guards', 'allows', 'synchrony'] },
+  { optional: ['reason', 'reasonCode', 'membership', 'guards', 'allows', 'memory', 'synchrony'] },
 )
 
 /** All schemas by name, each with that name as its `$id`. */

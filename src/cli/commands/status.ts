@@ -70,6 +70,7 @@ export function headlinesOf({ health, alarms = [] }: NodeStatus): readonly strin
 export function rowsOf(status: NodeStatus, details: Details = {}): Row[] {
   const { refused = [], p2pAddresses = [], validators = [] } = details
   const { validator, signing, membership, warnings = [], finalHeight, firstHeight = 1, synchrony } = status
+  const { memory } = status
   const role = validator === null ? 'follower (non-voting)' : `validator ${validator}`
   const ready = status.isReady ? 'ready' : `not ready: ${status.reason ?? 'starting'}`
   const blockTime = finalHeight === 0 ? 'no blocks yet' : formatTime(status.finalBlockTime)
@@ -83,6 +84,11 @@ export function rowsOf(status: NodeStatus, details: Details = {}): Row[] {
     ...rowIf(firstHeight !== 1, 'first block', `${firstHeight}; earlier blocks are not stored on this node`),
     ['next height', `${status.height}, view ${status.view}`],
     ['pool', `${status.pool.messageCount} messages, ${formatBytes(status.pool.sizeBytes)}`],
+    ...rowIf(
+      memory !== undefined,
+      'memory',
+      memory && `${formatBytes(memory.usedBytes)} of ${formatBytes(memory.limitBytes)}`,
+    ),
     ['peers', String(status.peerCount)],
     ...rowIf(status.guards?.closed === true, 'guards', 'closed'),
     ...(status.allows === undefined ? [] : [['allows', allowsText(status.allows)] as const]),

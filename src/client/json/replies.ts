@@ -110,6 +110,8 @@ export interface NodeStatus {
     readonly timesAway: number
   }
   readonly peerCount: number
+  /** The node's memory use and limit. Absent in earlier releases, and without the right to read everything. */
+  readonly memory?: { readonly usedBytes: number; readonly limitBytes: number } | undefined
   /** Whether the node connects only to validators and listed peers. Absent in earlier releases. */
   readonly permissioned?: boolean
   /** Absent in earlier releases. */

@@ -240,6 +240,14 @@ function machineInstruments({ gauge, counter, histogram }: Make) {
     // Sync
     behind: gauge('diseq_sync_blocks_behind', 'Number of final blocks by which this node lags its peers'),
 
+    // Memory
+    memoryUsed: gauge('diseq_node_memory_used_bytes', 'Resident memory without mapped files'),
+    memoryLimit: gauge(
+      'diseq_node_memory_limit_bytes',
+      "The container's memory limit, or else the machine's memory",
+    ),
+    heapLimit: gauge('diseq_node_heap_limit_bytes', 'Limit of the JavaScript heap'),
+
     // The disk
     write: histogram(
       'diseq_storage_write_seconds',

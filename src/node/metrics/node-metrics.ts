@@ -1,5 +1,6 @@
 // Collects a node's Prometheus metrics. Some are updated by events; the rest are sampled on each scrape. Nothing else
 // reads them.
+import { getHeapStatistics } from 'node:v8'
 import { type Counter, collectDefaultMetrics, Registry } from 'prom-client'
 import type { Accounts } from '../../accounts/index.ts'
 import {
@@ -16,6 +17,7 @@ import { powerOf } from '../../quorum/index.ts'
 import type { FinalEvent, Replica } from '../../replica/index.ts'
 import { type Repairs, sizeOfFolder } from '../../storage/index.ts'
 import type { Genesis, Height, ValidatorIndex } from '../../types/index.ts'
+import { memoryView } from '../memory-limit.ts'
 import type { NodeSynchrony } from '../synchronous/warnings.ts'
 import type { Disk } from '../status/disk-forecast.ts'
 import type { DiskStall } from '../status/disk-stall.ts'
@@ -218,6 +220,10 @@ export class NodeMetrics {
     set.streamBuffered.set(streams.bufferedBytes)
     setTotal(set.streamDropped, streams.dropped)
     this.#pollReads(sources.readFigures())
+    const { usedBytes, limitBytes } = memoryView()
+    set.memoryUsed.set(usedBytes)
+    set.memoryLimit.set(limitBytes)
+    set.heapLimit.set(getHeapStatistics().heap_size_limit)
     const { freeBytes, daysLeft } = sources.disk.forecast
     set.repairs.reset()
     for (const [kind, count] of sources.store.repairs.counts) set.repairs.inc({ kind }, count)

@@ -1,6 +1,6 @@
 // The alarms in docs/run/monitoring.md that can be evaluated from a snapshot of a running node. Those that need time series
 // exist only as Prometheus rules. The remedies match that page, which a test verifies.
-import type { DelaysView, WarningView } from '../../api/index.ts'
+import type { DelaysView, MemoryView, WarningView } from '../../api/index.ts'
 import { durationOf } from '../../codec/index.ts'
 
 export interface Alarm {
@@ -40,6 +40,8 @@ export const remedies = {
     "ask a validator's operator for an account that covers this node's peer id, namespaces and load",
   DiseqPoolNearlyFull:
     'check that the chain is producing blocks. If it is, clients are sending more than it can carry; raise `poolMaxBytes`',
+  DiseqMemoryNearlyFull:
+    'raise the memory limit, or lower `poolMaxBytes`; the kernel kills a node that reaches its limit',
   DiseqDiskNearlyFull: 'free up space or move the home to a larger disk; a node stops when a write fails',
   DiseqDiskStalled: 'check the disk and the kernel log. The node resumes by itself once the write completes',
   DiseqStorageDamaged:
@@ -85,6 +87,7 @@ interface AlarmFacts {
   readonly warnings: readonly WarningView[]
   /** Names of validators that double-signed. */
   readonly caught: readonly string[]
+  readonly memory: MemoryView
   readonly slow?: readonly SlowValidator[]
   readonly pool: { readonly sizeBytes: number; readonly maxBytes: number; readonly clientUsage: number }
   /** How long messages have been pending without a new block, at most since startup. */
@@ -98,6 +101,7 @@ interface AlarmFacts {
 
 const stalledAfterMs = 120_000
 const poolShareMax = 0.8
+const memoryShareMax = 0.9
 const freeBytesMin = 2 * 1024 * 1024 * 1024
 const daysLeftMin = 3
 
@@ -129,6 +133,12 @@ export function alarmsOf(facts: AlarmFacts): readonly Alarm[] {
     raise(
       'DiseqPoolNearlyFull',
       "the pool, or the part of it for this node's clients, is over 80% full; new messages will soon be rejected with 503",
+    )
+  const { usedBytes, limitBytes } = facts.memory
+  if (usedBytes > memoryShareMax * limitBytes)
+    raise(
+      'DiseqMemoryNearlyFull',
+      `the node uses over 90% of its ${Math.floor(limitBytes / 1024 / 1024)} MiB of memory`,
     )
   const [part, ...others] = facts.unrepaired ?? []
   const more = others.length > 0 ? ` and ${others.length} more` : ''

@@ -1,5 +1,12 @@
 // Gathers the inputs for the network health summary and the node's alarms.
-import type { DelaysView, HealthView, Readiness, SigningView, WarningView } from '../../api/index.ts'
+import type {
+  DelaysView,
+  HealthView,
+  MemoryView,
+  Readiness,
+  SigningView,
+  WarningView,
+} from '../../api/index.ts'
 import type { Replica } from '../../replica/index.ts'
 import type { ValidatorIndex } from '../../types/index.ts'
 import { type Alarm, alarmsOf } from './alarms.ts'
@@ -25,6 +32,7 @@ export interface Findings {
   readonly readiness: Readiness
   readonly signing: SigningView
   readonly warnings: readonly WarningView[]
+  readonly memory: MemoryView
   readonly slow: readonly (readonly [ValidatorIndex, DelaysView])[]
   readonly signingOf: (validator: ValidatorIndex) => SigningView
 }

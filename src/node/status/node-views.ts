@@ -1,12 +1,19 @@
 // Assembles the views of a running node that the API, the metrics and the operator log read.
 
 import { basename } from 'node:path'
-import { type ApiPorts, type ApiServer, ReadBudget, type WarningView } from '../../api/index.ts'
+import {
+  type ApiPorts,
+  type ApiServer,
+  ReadBudget,
+  readMemoryBytes,
+  type WarningView,
+} from '../../api/index.ts'
 import { sha256 } from '../../crypto/native/index.ts'
 import { genesisTimeProblem } from '../../home/genesis-time.ts'
 import { chargeWrites } from '../accounts/client-writes.ts'
 import { watchWrites } from '../accounts/write-watch.ts'
 import { systemClock } from '../clock.ts'
+import { budgetShare } from '../memory-limit.ts'
 import type { OpenChain } from '../open-chain.ts'
 import type { OpenHome } from '../open-home.ts'
 import { totalOf } from '../servers.ts'
@@ -38,7 +45,7 @@ export function createViews(home: OpenHome, chain: OpenChain, servers: readonly 
   replica.onPooled((ids) => pendingKeys.add(ids))
   replica.onFinal((event) => heights.onFinal(event))
   replica.onFinal(({ removedBatches }) => pendingKeys.remove(removedBatches))
-  const readBudget = new ReadBudget()
+  const readBudget = new ReadBudget({ memoryBytes: readMemoryBytes * budgetShare() })
   replica.onFinal(({ height }) => readBudget.noteBlock(height))
   const startedAt = Date.now()
   presence.start()

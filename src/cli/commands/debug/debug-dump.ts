@@ -10,6 +10,7 @@ import { accountsPathOf, loadSettings } from '../../../home/config.ts'
 import { homePaths } from '../../../home/home.ts'
 import { peerIdOfHome } from '../../../home/keys.ts'
 import { environmentNameOf, optionKeys } from '../../../home/options.ts'
+import { memoryLimitBytes } from '../../../node/memory-limit.ts'
 import { softwareVersion } from '../../../node/version.ts'
 import { makeFolderSync, replaceFileSync } from '../../../storage/whole-file.ts'
 import type { PeerId } from '../../../types/index.ts'
@@ -114,7 +115,7 @@ async function machine(home: string): Promise<object> {
     system: `${platform()} ${release()} ${arch()}`,
     cpus: cpus().length,
     load: loadavg(),
-    memoryBytes: { total: totalmem(), free: freemem() },
+    memoryBytes: { total: totalmem(), free: freemem(), limit: memoryLimitBytes() },
     diskBytes: { total: bsize * blocks, free: bsize * bavail },
     uptimeSeconds: Math.round(uptime()),
     time: new Date().toISOString(),

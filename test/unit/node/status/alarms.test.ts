@@ -9,6 +9,7 @@ const well = {
   signing: { isSigning: true, code: 'signing', reason: 'signing' },
   warnings: [],
   caught: [],
+  memory: { usedBytes: 90, limitBytes: 100 },
   pool: { sizeBytes: 10, maxBytes: 100, clientUsage: 0.8 },
   waitingMs: 120_000,
   awaited: 'a proposal from anna in view 2',
@@ -55,6 +56,7 @@ test('a node that is well has no alarm, and each fault raises its own', () => {
   assert.deepEqual(silent('used-elsewhere'), ['DiseqKeyUsedElsewhere'])
   assert.deepEqual(silent('follows'), [])
   assert.deepEqual(namesOf({ warnings: [{ code: 'clock-ahead', reason: '' }] }), ['DiseqClockOff'])
+  assert.deepEqual(namesOf({ memory: { usedBytes: 91, limitBytes: 100 } }), ['DiseqMemoryNearlyFull'])
   assert.deepEqual(namesOf({ caught: ['anna'] }), ['DiseqValidatorCaught'])
   for (const full of [{ sizeBytes: 81 }, { clientUsage: 0.81 }])
     assert.deepEqual(namesOf({ pool: { ...well.pool, ...full } }), ['DiseqPoolNearlyFull'])
