@@ -11,6 +11,7 @@ interface Options extends CommonOptions {
   readonly output?: string
   readonly node?: string
   readonly heap?: true
+  readonly force?: true
 }
 
 export function addDebugCommand(program: Command, context: Context): void {
@@ -20,10 +21,14 @@ export function addDebugCommand(program: Command, context: Context): void {
     .option('--output <dir>', 'directory to create (default: diseq-dump-<time>)')
     .option('--node <url>', 'URL of the running node (default: from its home)', nodeAddress)
     .option('--heap', 'also write a heap snapshot of the running node, which does contain its keys')
+    .option('--force', 'with --heap: write the snapshot even if the node may run out of memory')
     .action((options: Options) => dump(options, context))
 }
 
-async function dump({ home, output, node, heap, json }: Options, { terminal }: Context): Promise<void> {
+async function dump(
+  { home, output, node, heap, force, json }: Options,
+  { terminal }: Context,
+): Promise<void> {
   requireHome(home)
   const folder = output ?? `diseq-dump-${new Date().toISOString().replace(/[:.]/g, '-')}`
   if (existsSync(folder)) throw new UsageError(`${folder}: already exists; use another --output`)
@@ -32,6 +37,7 @@ async function dump({ home, output, node, heap, json }: Options, { terminal }: C
     folder,
     node,
     isHeapWanted: heap === true,
+    isForced: force === true,
     env: terminal.env,
     onProgress: (what) => terminal.progress(what),
   })

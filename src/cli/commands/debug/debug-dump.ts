@@ -24,6 +24,7 @@ interface DumpOptions {
   /** URL of the running node; by default taken from the home. */
   readonly node: string | undefined
   readonly isHeapWanted: boolean
+  readonly isForced: boolean
   readonly env: Readonly<Record<string, string | undefined>>
   readonly onProgress: (what: string) => void
 }
@@ -53,7 +54,7 @@ const views = {
 }
 
 /** Writes the dump directory. Unavailable data is listed in the result and is not an error.
- *  @throws Failure if a heap snapshot is requested and the node is not running. */
+ *  @throws Failure if a heap snapshot is requested and the node does not write it. */
 export async function makeDump(options: DumpOptions): Promise<Dump> {
   const { home, folder, env, onProgress } = options
   const paths = homePaths(home)
@@ -103,7 +104,13 @@ export async function makeDump(options: DumpOptions): Promise<Dump> {
     if ('text' in reply) write(name, reply.text)
     else missing.push(`${address}${path}: ${reply.reason}`)
   }
-  const heapFile = options.isHeapWanted ? await requestHeap(home, onProgress) : undefined
+  // The kernel accepts connections for a node that is paused.
+  const hasStopped = async () => {
+    const reply = otherNode === undefined ? await ask(`${address}/health/live`) : undefined
+    return reply !== undefined && 'reason' in reply && /ECONNREFUSED/.test(reply.reason)
+  }
+  const { isHeapWanted, isForced } = options
+  const heapFile = isHeapWanted ? await requestHeap(home, onProgress, { isForced, hasStopped }) : undefined
   return { files, missing, heapFile }
 }
 
