@@ -2,15 +2,17 @@
 import type { Command } from 'commander'
 import { Client, type NodeStatus } from '../../client/index.ts'
 import { type CommonOptions, type Context, newCommand, nodeOption } from '../command.ts'
-import { exitCodes } from '../errors.ts'
+import { exitCodes, Failure } from '../errors.ts'
 import { formatBytes, formatText, formatTime, plural, table } from '../format.ts'
 import { addHomeOfNode } from '../home-node.ts'
 
 interface Options extends CommonOptions {
   readonly node: string
   readonly check?: true
+  readonly failOnAlarm?: true
 }
 interface Details {
+  readonly peers?: readonly unknown[]
   readonly refused?: readonly { readonly peerId: string; readonly host: string; readonly time: number }[]
   readonly p2pAddresses?: readonly string[]
   readonly validators?: readonly {
@@ -29,13 +31,16 @@ export function addStatusCommand(program: Command, context: Context): void {
   addHomeOfNode(newCommand(program, 'status', 'show the health of the network and the status of a node'))
     .addOption(nodeOption())
     .option('--check', 'exit with 1 if the chain is halted or the node is not ready')
+    .option('--fail-on-alarm', 'like --check, and also exit with 1 if any alarm is raised')
     .action((options: Options) => printStatus(options, context))
 }
 
-async function printStatus({ node, json, check }: Options, context: Context): Promise<void> {
+async function printStatus({ node, json, check, failOnAlarm }: Options, context: Context): Promise<void> {
   const { terminal } = context
   const status = await new Client({ nodes: [node], timeoutMs }).status()
-  if (check && (!status.isReady || status.health?.state === 'halted')) context.exitCode = exitCodes.failed
+  const isDown = !status.isReady || status.health?.state === 'halted'
+  if (((check || failOnAlarm) && isDown) || (failOnAlarm && (await hasAlarm(node, status))))
+    context.exitCode = exitCodes.failed
   if (json) {
     terminal.print(JSON.stringify(status))
     return
@@ -46,6 +51,15 @@ async function printStatus({ node, json, check }: Options, context: Context): Pr
     detailsAt(node, '/v1/validators'),
   ])
   terminal.print(table(rowsOf(status, { ...operator, ...set })))
+}
+
+/** @throws Failure if the node hides its alarms, which must not pass for having none. */
+async function hasAlarm(node: string, { alarms }: NodeStatus): Promise<boolean> {
+  if (alarms === undefined) throw new Failure(`${node}: this release reports no alarms; upgrade the node`)
+  if (alarms.length > 0) return true
+  // This route needs the same right as the alarms.
+  if ((await detailsAt(node, '/v1/peers')).peers !== undefined) return false
+  throw new Failure(`${node}: cannot read the alarms; use the token of an account that may read everything`)
 }
 
 /** Empty after any failure: the operator's route answers only local requests, and earlier releases lack it. */
