@@ -1,4 +1,6 @@
 // The node's logger. It writes to stderr, leaving stdout for results.
+import { constants, fstatSync, openSync, readFileSync } from 'node:fs'
+import type { WriteStream } from 'node:tty'
 import { type Logger, pino, stdSerializers } from 'pino'
 import { prettyFactory } from 'pino-pretty'
 import type { NodeConfig } from '../home/options.ts'
@@ -35,13 +37,11 @@ export function createLogger({ logLevel, logFormat }: Pick<NodeConfig, 'logLevel
 /** Opens a destination that never blocks while the process runs. With blocking writes, an unread pipe (`diseq start
  *  2>&1 | less`) or a paused terminal (Ctrl-S) would freeze the node, and no signal could stop the process. */
 function openOutput(): ReturnType<typeof pino.destination> {
-  // Node.js makes a pipe non-blocking, but a terminal blocking, and has no public way to change that.
-  for (const stream of [process.stdout, process.stderr])
-    if (stream.isTTY)
-      (stream as { _handle?: { setBlocking?(is: boolean): void } })._handle?.setBlocking?.(false)
+  unblock(process.stdout)
+  const dest = unblock(process.stderr) ? standardError : (openOwnTerminal() ?? standardError)
   let waitUntilMs = 0
   const output = pino.destination({
-    dest: standardError,
+    dest,
     sync: true,
     maxLength: waitingBytesMax,
     retryEAGAIN: () => performance.now() < waitUntilMs,
@@ -66,4 +66,28 @@ function openOutput(): ReturnType<typeof pino.destination> {
     output.write('')
   })
   return output
+}
+
+/** Node.js makes a pipe non-blocking, but a terminal blocking, and has no public way to change that. It reopens the
+ *  terminal if it may, which it may not after `su`. The mode would then change for every program on that terminal.
+ *  @returns false if the stream still blocks. */
+function unblock(stream: WriteStream & { readonly fd: number }): boolean {
+  if (!stream.isTTY) return true
+  const { _handle: handle } = stream as { _handle?: { fd?: number; setBlocking?(is: boolean): void } }
+  if (handle?.fd === stream.fd) return false
+  handle?.setBlocking?.(false)
+  return true
+}
+
+/** A non-blocking descriptor of the controlling terminal, which any user may open, if standard error goes there. */
+function openOwnTerminal(): number | undefined {
+  try {
+    const [, , , , device] = readFileSync('/proc/self/stat', 'latin1')
+      .replace(/^.*\) /s, '')
+      .split(' ')
+    if (Number(device) !== fstatSync(standardError).rdev) return undefined
+    return openSync('/dev/tty', constants.O_WRONLY | constants.O_NONBLOCK)
+  } catch {
+    return undefined
+  }
 }

@@ -58,6 +58,29 @@ test('a process goes on while its terminal is paused, and its log appears when t
   assert.match(String(await once(child.stderr, 'data', { signal })), /a line/)
 })
 
+/** Runs a command in a paused controlling terminal, and prints whether the terminal still blocks for other programs. */
+const sharedTerminal = `
+import fcntl, os, pty, subprocess, sys, termios
+master, slave = pty.openpty()
+os.fchmod(slave, 0)
+termios.tcflow(slave, termios.TCOOFF)
+control = lambda: fcntl.ioctl(2, termios.TIOCSCTTY, 0)
+child = subprocess.Popen(sys.argv[1:], stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=slave, start_new_session=True, preexec_fn=control)
+print(child.stdout.read(7).decode(), os.get_blocking(slave))
+child.kill()
+`
+
+test('a process that may not reopen its terminal, as after su, leaves it blocking for others and still goes on', {
+  skip:
+    (process.platform !== 'linux' && 'only Linux has /proc') ||
+    (spawnSync('python3', ['-V']).status !== 0 && 'python3 is missing'),
+}, () => {
+  const code = `if (process.getuid() === 0) process.setuid(65534)\n${program('json')}`
+  const node = [process.execPath, '--input-type=module', '--eval', code]
+  const { stdout, stderr } = spawnSync('python3', ['-c', sharedTerminal, ...node], { timeout: 60_000 })
+  assert.equal(String(stdout), 'went on True\n', String(stderr))
+})
+
 test('a process waits once for its last lines, however many loggers it has', () => {
   createLogger({ logLevel: 'silent', logFormat: 'json' })
   const before = process.listenerCount('exit')
