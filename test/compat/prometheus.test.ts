@@ -71,6 +71,54 @@ test('promtool finds nothing wrong with the rules and the scrape config', { skip
   }
 })
 
+test('the rules about limits fire at their thresholds, and stay quiet below them and for other jobs', {
+  skip,
+}, (t) => {
+  const heap = 'nodejs_heap_size_used_bytes'
+  const errors = 'diseq_http_requests_total'
+  /** An alert, whether it fires after ten minutes, and series with one value a minute. */
+  const cases: readonly (readonly [string, boolean, Record<string, string>])[] = [
+    ['DiseqPoolNearlyFull', true, { diseq_pool_client_usage_ratio: '0.81x10' }],
+    ['DiseqPoolNearlyFull', false, { diseq_pool_client_usage_ratio: '0.79x10' }],
+    ['DiseqHeapGrows', true, { [heap]: '81x10', diseq_node_heap_limit_bytes: '100x10' }],
+    ['DiseqHeapGrows', false, { [heap]: '79x10', diseq_node_heap_limit_bytes: '100x10' }],
+    ['DiseqHeapGrows', false, { [`${heap}{job="other"}`]: '2e9x10' }],
+    ['DiseqEventLoopLag', true, { nodejs_eventloop_lag_p99_seconds: '1x10' }],
+    ['DiseqEventLoopLag', false, { 'nodejs_eventloop_lag_p99_seconds{job="other"}': '1x10' }],
+    [
+      'DiseqMemoryNearlyFull',
+      true,
+      { diseq_node_memory_used_bytes: '91x10', diseq_node_memory_limit_bytes: '100x10' },
+    ],
+    [
+      'DiseqMemoryNearlyFull',
+      false,
+      { diseq_node_memory_used_bytes: '89x10', diseq_node_memory_limit_bytes: '100x10' },
+    ],
+    ['DiseqServerErrors', true, { [`${errors}{status="500"}`]: '_x8 1x2' }],
+    ['DiseqServerErrors', true, { [`${errors}{status="500"}`]: '1x8 2x1' }],
+    ['DiseqServerErrors', false, { [`${errors}{status="500"}`]: '1x10' }],
+  ]
+  const tests = cases.map(([alert, isFiring, series]) => ({
+    interval: '1m',
+    input_series: Object.entries(series).map(([name, values]) => ({
+      series: name.includes('{') ? name : `${name}{job="diseq"}`,
+      values,
+    })),
+    promql_expr_test: [
+      {
+        expr: `count(ALERTS{alertname="${alert}", alertstate="firing"})`,
+        eval_time: '10m',
+        exp_samples: isFiring ? [{ labels: '{}', value: 1 }] : [],
+      },
+    ],
+  }))
+  const file = join(tempDir(t), 'tests.json')
+  writeFileSync(file, JSON.stringify({ rule_files: [join(config, 'prometheus/alerts.yml')], tests }))
+  const { status, stdout, stderr } = spawnSync('promtool', ['test', 'rules', file], { encoding: 'utf8' })
+  assert.equal(status, 0, stdout + stderr)
+})
+
 /** Runs Prometheus with the shipped config, except for the nodes' addresses, a token and the interval. Returns a function that
  *  queries its API. */
 async function aPrometheus(
