@@ -28,6 +28,7 @@ export function OverviewView() {
           Send <span class="extra">a message</span>
         </Link>
       </div>
+      <Alarms />
       <Totals />
       <Strip />
       <div class="columns">
@@ -35,6 +36,20 @@ export function OverviewView() {
         <FinalityChart />
       </div>
     </article>
+  )
+}
+
+function Alarms() {
+  const alarms = isReachable.value ? (status.value?.alarms ?? []) : []
+  if (alarms.length === 0) return null
+  return (
+    <div>
+      {alarms.map(({ name, problem }) => (
+        <Verdict key={name} ok={false}>
+          <strong>{name}</strong>: {problem}. <Link to={{ view: 'node' }}>Remedy</Link>
+        </Verdict>
+      ))}
+    </div>
   )
 }
 
@@ -105,10 +120,14 @@ const unreachable = {
 function Health() {
   const health = isReachable.value ? status.value?.health : unreachable
   const label = health && healthLabels[health.state]
+  // The chain may run well while the node needs its operator.
+  const isAlarmed = health?.state === 'well' && (status.value?.alarms?.length ?? 0) > 0
   return (
     <div class="health" role="status">
       <h1>
-        {health && <span class={`badge ${health.state}`}>{label}</span>}{' '}
+        {health && (
+          <span class={`badge ${isAlarmed ? 'weak' : health.state}`}>{isAlarmed ? 'Alarm' : label}</span>
+        )}{' '}
         {health?.sentence.replace(`${label}: `, '') ?? 'Connecting…'}
       </h1>
     </div>

@@ -35,7 +35,7 @@ export function ValidatorsView({ to }: { to?: number }) {
         <Placeholder loaded={loaded} />
       </Page>
     )
-  const { heights, evidence } = loaded.value
+  const { heights, sets, evidence } = loaded.value
   const active = set.validators.filter(isActive)
   const isOnline = (index: number) => live.value?.online.includes(index) === true
   const deltaMs = status.value?.synchrony?.deltaMs
@@ -88,7 +88,7 @@ export function ValidatorsView({ to }: { to?: number }) {
               <td class="extra number">{delayText(validator.delays?.proposalMs)}</td>
               <td class="extra number">{delayText(validator.delays?.voteMs)}</td>
               <td class="bars">
-                <Participation index={validator.index} heights={heights} />
+                <Participation index={validator.index} heights={heights} sets={sets} />
               </td>
             </tr>
           ))}
@@ -165,12 +165,24 @@ function Legend() {
   )
 }
 
-function Participation({ index, heights }: { index: number; heights: readonly HeightSummary[] }) {
+function Participation({
+  index,
+  heights,
+  sets,
+}: {
+  index: number
+  heights: readonly HeightSummary[]
+  sets: Sets
+}) {
   const marks = heights.map(({ height, leader, attached, voted }) => {
+    const set = sets.find(({ from = 1 }) => from <= height)
+    // An empty slot keeps the validators' bars aligned.
+    if (set !== undefined && !(set.validators[index]?.power ?? 0)) return { height, mark: 'outside' }
     const hasSigned = attached.includes(index) || voted.includes(index)
     return { height, mark: leader === index ? 'led' : hasSigned ? 'signed' : 'absent' }
   })
-  if (marks.length === 0) return <>–</>
+  const due = marks.filter(({ mark }) => mark !== 'outside')
+  if (due.length === 0) return <>–</>
   return (
     <>
       <span class="participation" aria-hidden="true">
@@ -179,15 +191,25 @@ function Participation({ index, heights }: { index: number; heights: readonly He
         ))}
       </span>
       <span class="quiet">
-        {marks.filter(({ mark }) => mark !== 'absent').length} of {marks.length} blocks
+        {due.filter(({ mark }) => mark !== 'absent').length} of {due.length} blocks
       </span>
     </>
   )
 }
 
+type Sets = readonly { readonly from?: number; readonly validators: readonly ValidatorReply[] }[]
+
+/** The validator sets of these heights, newest first. */
+async function loadSets(first: number, last: number): Promise<Sets> {
+  const set = last < first ? undefined : await client.validators({ height: last })
+  return set === undefined ? [] : [set, ...(await loadSets(first, Math.min(last, set.from ?? 1) - 1))]
+}
+
 async function load(last: number) {
-  const [heights, evidence] = await Promise.all([
-    loadSummaries(Math.max(firstHeight.value, last - heightsShown + 1), heightsShown),
+  const first = Math.max(firstHeight.value, last - heightsShown + 1)
+  const [heights, sets, evidence] = await Promise.all([
+    loadSummaries(first, heightsShown),
+    loadSets(first, last),
     client.evidence(),
   ])
   const verified = evidence.map(async (each) => ({
@@ -198,5 +220,5 @@ async function load(last: number) {
       subject: { kind: 'evidence', validator: each.validator },
     }),
   }))
-  return { heights, evidence: await Promise.all(verified) }
+  return { heights, sets, evidence: await Promise.all(verified) }
 }
