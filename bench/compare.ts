@@ -54,6 +54,7 @@ interface Options {
   readonly sync?: number
   readonly oneCore?: true
   readonly coreEach?: true
+  readonly sentries?: true
   readonly delay: number
   readonly bandwidth?: number
   readonly tcp?: LinkOptions['tcp']
@@ -148,15 +149,21 @@ function makeProgram(): Command {
         'oneCore',
       ),
     )
+    .addOption(
+      new Option('--sentries', 'put each validator behind a sentry; needs --peers cometbft').conflicts([
+        'coreEach',
+        'sync',
+      ]),
+    )
     .option(
       '--delay <ms>',
-      'one-way delay between validators, added by a TCP proxy or the links of --bandwidth; needs --peers cometbft',
+      'one-way delay between validators or their sentries, added by a TCP proxy or the links of --bandwidth; needs --peers cometbft',
       count(0, 1_000),
       0,
     )
     .option(
       '--bandwidth <mbit>',
-      'uplink of each validator in Mbit/s, with real TCP in a network namespace; needs --peers cometbft',
+      'uplink of each validator or sentry in Mbit/s, with real TCP in a network namespace; needs --peers cometbft',
       count(1, 10_000),
     )
     .addOption(
@@ -218,6 +225,7 @@ function checkOptions(options: Options): void {
     throw new UsageError('--tcp needs --bandwidth')
   if (hasOthers && options.validators !== usualValidators)
     throw new UsageError('--validators works only with --peers cometbft')
+  if (hasOthers && options.sentries) throw new UsageError('--sentries works only with --peers cometbft')
   if (hasOthers && options.coreEach) throw new UsageError('--core-each works only with --peers cometbft')
   if (options.coreEach && options.validators > cpus().length)
     throw new UsageError(`--core-each allows at most ${cpus().length} validators on this machine`)
@@ -242,7 +250,7 @@ function checkFault(options: Options, { hasOthers }: { readonly hasOthers: boole
 function findPeer(name: PeerName, options: Options): Found {
   switch (name) {
     case 'cometbft':
-      return findCometbft(options.cometbft, options.validators, options.coreEach)
+      return findCometbft(options.cometbft, options)
     case 'nats':
       return findNats(options.nats)
     case 'etcd':

@@ -14,15 +14,23 @@ const host = '127.0.0.1'
 /** Blocks that its route returns at a time. */
 const pageBlocks = 20
 
-export function findCometbft(program: string, validators: number, coreEach = false): Found {
+interface Shape {
+  readonly validators: number
+  readonly coreEach?: boolean
+  /** Each validator connects only to a sentry of its own. */
+  readonly sentries?: boolean
+}
+
+export function findCometbft(program: string, shape: Shape): Found {
+  const { validators, sentries } = shape
   const version = outputOf(program, ['version'])
   if (version === undefined)
     return { absent: `cometbft: cannot run "${program}" (choose another with --cometbft PATH)` }
   return {
     contender: {
       name: 'cometbft',
-      description: `CometBFT ${version}, kvstore in its process, ${validators} validators, tuned (no commit time-out, no empty blocks, no recheck, no index, transactions gossiped to three peers, p2p rates raised, packets sent within 10 ms, gossip sleep ${gossipSleepMs(validators)} ms)`,
-      start: (portTo, fault) => startNetwork(program, validators, { portTo, fault, coreEach }),
+      description: `CometBFT ${version}, kvstore in its process, ${validators} validators${sentries ? ' behind a sentry each' : ''}, tuned (no commit time-out, no empty blocks, no recheck, no index, transactions gossiped to three peers, p2p rates raised, packets sent within 10 ms, gossip sleep ${gossipSleepMs(validators)} ms)`,
+      start: (portTo, fault) => startNetwork(program, shape, { portTo, fault }),
     },
   }
 }
@@ -36,11 +44,16 @@ function gossipSleepMs(validators: number): number {
 export function cometbftChanges(node: {
   readonly rpcPort: number
   readonly p2pPort: number
-  /** `id@host:port` of all other nodes. */
+  /** `id@host:port` of the nodes that it dials. */
   readonly peers: readonly string[]
+  /** The number of validators, unless all others are its peers. */
+  readonly validators?: number
+  /** For a sentry, the id of its validator. */
+  readonly guarded?: string
 }): TomlChanges {
+  const { validators = node.peers.length + 1, guarded = '' } = node
   // As for DISEQ, the timeout grows with the number of validators that share the cores.
-  const share = Math.max(1, (node.peers.length + 1) / 4)
+  const share = Math.max(1, validators / 4)
   return {
     '': { proxy_app: '"kvstore"', log_level: '"error"' },
     rpc: {
@@ -52,6 +65,9 @@ export function cometbftChanges(node: {
     p2p: {
       laddr: `"tcp://${host}:${node.p2pPort}"`,
       persistent_peers: `"${node.peers.join(',')}"`,
+      private_peer_ids: `"${guarded}"`,
+      // Such a peer gets every transaction, whatever the limit on gossip below.
+      unconditional_peer_ids: `"${guarded}"`,
       // Otherwise nodes would learn each other's own ports, and bypass a proxy.
       pex: 'false',
       // All nodes have the same address.
@@ -70,7 +86,7 @@ export function cometbftChanges(node: {
     consensus: {
       timeout_commit: '"0s"',
       create_empty_blocks: 'false',
-      peer_gossip_sleep_duration: `"${gossipSleepMs(node.peers.length + 1)}ms"`,
+      peer_gossip_sleep_duration: `"${gossipSleepMs(validators)}ms"`,
       timeout_propose: `"${Math.round(3_000 * share)}ms"`,
     },
     tx_index: { indexer: '"null"' },
@@ -79,31 +95,27 @@ export function cometbftChanges(node: {
 
 async function startNetwork(
   program: string,
-  validators: number,
-  {
-    portTo,
-    fault,
-    coreEach,
-  }: { readonly portTo: PortTo; readonly fault: Fault | undefined; readonly coreEach: boolean },
+  shape: Shape,
+  { portTo, fault }: { readonly portTo: PortTo; readonly fault: Fault | undefined },
 ): Promise<RunningContender> {
+  const { validators, coreEach } = shape
   const processes = new PeerProcesses('cometbft')
   try {
-    const basePort = await freePorts(2 * validators)
-    const { homes, peers } = await makeHomes(program, processes.folder, { validators, basePort, portTo })
-    for (const [index, home] of homes.entries()) {
+    const { nodes: all, peers } = await makeHomes(program, processes.folder, { ...shape, portTo })
+    for (const [index, { home }] of all.entries()) {
       const launcher = [...(coreEach ? onOwnCore(index) : []), ...launcherOf(fault, index)]
       const [command = program, ...args] = [...launcher, program, 'start', '--home', home]
-      processes.start(`node${index}`, command, args)
+      processes.start(index < validators ? `node${index}` : `sentry${index - validators}`, command, args)
     }
-    const nodes = homes.map((_, index) => `http://${host}:${basePort + index}`)
     await processes.untilReady(async () =>
-      (await Promise.all(nodes.map((node) => isReady(node, validators)))).every(Boolean),
+      (await Promise.all(all.map(({ url, peerCount }) => isReady(url, peerCount)))).every(Boolean),
     )
+    const nodes = all.slice(0, validators).map(({ url }) => url)
     const healthy = applyFault(fault, { nodes, processes: processes.measured })
     const target = new CometbftTarget({ ...healthy, reader: nodes.at(-1) ?? '' })
     const syncing: Syncing = {
       chain: () => chainOf(healthy.nodes[0] ?? ''),
-      join: () => startJoining({ program, processes, peers, genesis: genesisOf(homes[0] ?? '') }),
+      join: () => startJoining({ program, processes, peers, genesis: genesisOf(all[0]?.home ?? '') }),
     }
     return { target, syncing, stop: () => processes.stop() }
   } catch (error) {
@@ -112,34 +124,51 @@ async function startNetwork(
   }
 }
 
+interface Home {
+  readonly home: string
+  readonly url: string
+  /** The number of its peers once the network has formed. */
+  readonly peerCount: number
+}
+
+/** @returns the validators followed by any sentries, and the addresses of the nodes that other sites connect to. */
 async function makeHomes(
   program: string,
   folder: string,
-  { validators, basePort, portTo }: { validators: number; basePort: number; portTo: PortTo },
-): Promise<{ readonly homes: readonly string[]; readonly peers: readonly string[] }> {
-  const made = outputOf(program, [
-    'testnet',
-    '--v',
-    String(validators),
-    '--o',
-    folder,
-    '--populate-persistent-peers=false',
-  ])
-  if (made === undefined) throw new Failure(`"${program} testnet" failed`)
-  const homes = Array.from({ length: validators }, (_, index) => join(folder, `node${index}`))
-  const ports = await Promise.all(homes.map((_, index) => portTo(basePort + validators + index)))
-  const peers = homes.map((home, index) => {
-    const id = outputOf(program, ['show-node-id', '--home', home])
-    return `${id}@${host}:${ports[index]}`
+  { validators, sentries = false, portTo }: Shape & { readonly portTo: PortTo },
+): Promise<{ readonly nodes: readonly Home[]; readonly peers: readonly string[] }> {
+  const firstPublic = sentries ? validators : 0
+  const count = firstPublic + validators
+  const counts = ['--v', String(validators), '--n', String(count - validators)]
+  if (
+    outputOf(program, ['testnet', ...counts, '--o', folder, '--populate-persistent-peers=false']) ===
+    undefined
+  )
+    throw new Failure(`"${program} testnet" failed`)
+  const basePort = await freePorts(2 * count)
+  const all = await Promise.all(
+    Array.from({ length: count }, async (_, index) => {
+      const home = join(folder, `node${index}`)
+      const [rpcPort, p2pPort] = [basePort + index, basePort + count + index]
+      const id = outputOf(program, ['show-node-id', '--home', home]) ?? ''
+      const address = `${id}@${host}:${index < firstPublic ? p2pPort : await portTo(p2pPort)}`
+      return { home, rpcPort, p2pPort, id, address }
+    }),
+  )
+  const peers = all.slice(firstPublic).map(({ address }) => address)
+  const nodes = all.map(({ home, rpcPort, p2pPort, address }, index) => {
+    // A node has one p2p port, and a sentry's is delayed, so the sentry dials its validator.
+    const guarded = all[index - validators]
+    // Dials that cross on a delayed link close each other as duplicates, so of two sentries only the later one dials.
+    const others = sentries
+      ? peers.slice(0, Math.max(0, index - validators))
+      : peers.filter((peer) => peer !== address)
+    const dialled = guarded === undefined ? others : [guarded.address, ...others]
+    configure(home, { rpcPort, p2pPort, validators, peers: dialled, guarded: guarded?.id ?? '' })
+    const peerCount = index < firstPublic ? 1 : validators - (sentries ? 0 : 1)
+    return { home, url: `http://${host}:${rpcPort}`, peerCount }
   })
-  for (const [index, home] of homes.entries()) {
-    configure(home, {
-      rpcPort: basePort + index,
-      p2pPort: basePort + validators + index,
-      peers: peers.filter((_, other) => other !== index),
-    })
-  }
-  return { homes, peers }
+  return { nodes, peers }
 }
 
 function configure(home: string, node: Parameters<typeof cometbftChanges>[0]): void {
@@ -194,10 +223,10 @@ async function chainOf(node: string): Promise<{ readonly height: number; readonl
   return { height, messages }
 }
 
-async function isReady(node: string, validators: number): Promise<boolean> {
+async function isReady(node: string, peers: number): Promise<boolean> {
   const [height, net] = await Promise.all([
     heightOf(node),
     jsonFrom(`${node}/net_info`) as Promise<{ result: { n_peers: string } }>,
   ])
-  return height > 0 && Number(net.result.n_peers) === validators - 1
+  return height > 0 && Number(net.result.n_peers) === peers
 }

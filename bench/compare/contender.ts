@@ -4,7 +4,7 @@ import type { Fault } from './fault.ts'
 
 export type Form = 'single' | 'array'
 
-/** Returns the port at which validators reach the one that listens on `port`. */
+/** Returns the port at which other sites reach the node that listens on `port`. */
 export type PortTo = (port: number) => Promise<number>
 
 export interface Contender {

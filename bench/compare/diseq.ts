@@ -1,13 +1,14 @@
-// DISEQ's own turn: validators as `diseq bench --network local` starts them.
+// DISEQ's own turn: validators as `diseq bench --network local` starts them, or behind sentries.
 import { existsSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import { DiseqTarget } from '../../src/bench/index.ts'
 import { BenchNetwork } from '../../src/cli/commands/bench/bench-network.ts'
 import { Failure } from '../../src/cli/errors.ts'
-import type { Contender, Form, JoiningNode } from './contender.ts'
-import { applyFault, launcherOf } from './fault.ts'
+import type { Contender, Form, JoiningNode, PortTo, RunningContender } from './contender.ts'
+import { startBehindSentries } from './diseq-sentries.ts'
+import { applyFault, type Fault, launcherOf } from './fault.ts'
 import { onOwnCore } from './one-core.ts'
-import { jsonFrom } from './peer-processes.ts'
+import { jsonFrom, PeerProcesses } from './peer-processes.ts'
 
 /** The built program, as users install it. From its sources a node starts a second later. */
 const main = fileURLToPath(new URL('../../dist/cli/main.js', import.meta.url))
@@ -16,16 +17,19 @@ export function diseqContender({
   form,
   validators,
   coreEach = false,
+  sentries = false,
 }: {
   form: Form
   validators: number
   coreEach?: boolean
+  sentries?: boolean
 }): Contender {
   return {
     name: 'diseq',
-    description: `${validators} validators, byzantine mode, defaults of a local network; messages by HTTP, final blocks from the stream of the last node`,
+    description: `${validators} validators${sentries ? ' behind a sentry each' : ''}, byzantine mode, defaults of a local network; messages by HTTP, final blocks from the stream of the last node`,
     start: async (portTo, fault) => {
       if (!existsSync(main)) throw new Failure('DISEQ is not built: run "npm run build" before')
+      if (sentries) return startSites({ form, validators, portTo, fault })
       const network = await BenchNetwork.start({
         validators,
         profileTo: undefined,
@@ -42,6 +46,26 @@ export function diseqContender({
       const syncing = { chain: () => chainOf(nodes[0] ?? ''), join: () => startJoining(network) }
       return { target, syncing, stop: () => network.stop() }
     },
+  }
+}
+
+async function startSites(options: {
+  readonly form: Form
+  readonly validators: number
+  readonly portTo: PortTo
+  readonly fault: Fault | undefined
+}): Promise<RunningContender> {
+  const { form, validators, portTo, fault } = options
+  const processes = new PeerProcesses('diseq')
+  try {
+    const sites = { validators, main, portTo, launcherOf: (index: number) => launcherOf(fault, index) }
+    const nodes = await startBehindSentries(processes, sites)
+    const healthy = applyFault(fault, { nodes, processes: processes.measured })
+    const target = new DiseqTarget({ ...healthy, reader: nodes.at(-1) ?? '', form })
+    return { target, stop: () => processes.stop() }
+  } catch (error) {
+    await processes.stop()
+    throw error
   }
 }
 

@@ -40,10 +40,10 @@ export class PeerProcesses {
   }
 
   /** Returns the process id, or −1 if the program could not be started. */
-  start(name: string, program: string, args: readonly string[]): number {
+  start(name: string, program: string, args: readonly string[], env = process.env): number {
     const log = join(this.folder, `${name}.log`)
     const file = openSync(log, 'a')
-    const child = spawn(program, args, { cwd: this.folder, stdio: ['ignore', file, file] })
+    const child = spawn(program, args, { cwd: this.folder, env, stdio: ['ignore', file, file] })
     // A program that cannot be started counts as one that ended.
     child.on('error', () => undefined)
     this.#started.push({ name, log, child })

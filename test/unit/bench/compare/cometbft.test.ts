@@ -78,3 +78,10 @@ test('sixteen validators on one machine poll less often, and wait longer for a p
     ['"25ms"', '"12000ms"'],
   )
 })
+
+test('a sentry hides its validator and sends it every transaction, and times follow the validators', () => {
+  const peers = ['v', 'a', 'b', 'c'].map((id) => `${id}@127.0.0.1:3`)
+  const { p2p, consensus } = cometbftChanges({ rpcPort: 1, p2pPort: 2, peers, validators: 4, guarded: 'v' })
+  assert.deepEqual([p2p?.private_peer_ids, p2p?.unconditional_peer_ids], ['"v"', '"v"'])
+  assert.equal(consensus?.timeout_propose, '"3000ms"')
+})
