@@ -1,4 +1,5 @@
-// One minute of real faults, from a fixed plan that has every kind. test/soak has a longer run with a fresh one.
+// One minute of real faults in a closed network of two sites behind sentries, by name. The fixed plan starts with cuts
+// between the sentries while DNS is down, and has most kinds of fault. test/soak has a longer run with a fresh plan.
 import { test } from 'node:test'
 import { whatIsMissing } from '../hostile/namespaces.ts'
 import { assertSurvivesFaults } from '../hostile/testing.ts'
@@ -6,5 +7,5 @@ import { assertSurvivesFaults } from '../hostile/testing.ts'
 const skip = whatIsMissing() ?? false
 
 test('a network survives a minute of faults: nothing is lost, duplicated or double-signed', { skip }, (t) =>
-  assertSurvivesFaults(t, { ground: 'namespaces', minutes: 1, seed: 55232 }),
+  assertSurvivesFaults(t, { ground: 'namespaces', minutes: 1, seed: 1071541 }),
 )

@@ -5,16 +5,19 @@ import { assertOneSequence, isSettled, sequenceOf, statusOf } from '../support/c
 import { Random } from '../support/random.ts'
 import { waitFor } from '../support/wait.ts'
 import { WireListener } from '../support/wire-listener.ts'
+import { checkDeployment } from './deployment-checks.ts'
+import { describeDeployment } from './describe.ts'
 import { Faults, isReady } from './faults.ts'
 import { Finals } from './finals.ts'
-import type { Testbed } from './testbed.ts'
 import { Load } from './load.ts'
 import { type FaultKind, faultKinds, type Manifest, roundsInTime } from './manifest.ts'
+import type { Testbed } from './testbed.ts'
 import { Watch } from './watch.ts'
 
 export interface Outcome {
   readonly seed: number
   readonly minutes: number
+  readonly deployment: string
   /** Number of rounds that the minutes allowed, at least one. Recovery takes its time. */
   readonly rounds: number
   readonly roundsPlanned: number
@@ -46,11 +49,13 @@ export async function runCampaign(options: {
 }): Promise<Outcome> {
   const { manifest, testbed, note } = options
   const { nodes } = testbed
+  const deployment = describeDeployment(manifest.deployment)
+  note(`deployment: ${deployment}`)
   const random = new Random(manifest.seed ^ 0x10ad)
   const load = new Load({ nodes, random, ...manifest.load })
   const finals = new Finals(nodes)
   const watch = new Watch(nodes)
-  const faults = new Faults({ testbed, load, finals, watch, note })
+  const faults = new Faults({ deployment: manifest.deployment, testbed, load, finals, watch, note })
   const closing: (() => Promise<void>)[] = []
   try {
     await Promise.all(nodes.map((node) => node.start()))
@@ -74,6 +79,7 @@ export async function runCampaign(options: {
       recoveries.push(seconds)
       await finals.update()
       await checkRound({ testbed, load, finals, watch })
+      await checkDeployment(manifest.deployment, testbed)
       note(
         `all go on after ${seconds.toFixed(1)} s; block ${finals.height}, ${load.promisedCount} messages promised`,
       )
@@ -107,6 +113,7 @@ export async function runCampaign(options: {
     return {
       seed: manifest.seed,
       minutes: manifest.minutes,
+      deployment,
       rounds: rounds.length,
       roundsPlanned: manifest.rounds.length,
       faults: counts,
@@ -127,11 +134,12 @@ export async function runCampaign(options: {
 
 /** Listens to the network's gossip, which would show a signature that no record has. */
 async function listen(testbed: Testbed, watch: Watch, closing: (() => Promise<void>)[]): Promise<void> {
-  const { genesis, nodes, p2pAddresses } = testbed
+  const { genesis, p2pAddresses, listenerSeed } = testbed
   const network = {
     genesis,
     nodes: p2pAddresses.map((p2pAddress) => ({ p2pAddress })),
-    running: nodes,
+    running: p2pAddresses,
+    listenerSeed,
   }
   await WireListener.join({ after: (end) => void closing.push(end) }, network, watch.ledger)
 }

@@ -2,16 +2,18 @@
 // fill, damage and inspect a home. Faults between nodes are made inside their network namespaces.
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { isDeepStrictEqual } from 'node:util'
 import { readGenesisFile } from '../../src/home/genesis.ts'
 import { homePaths } from '../../src/home/home.ts'
 import { NodeHttp } from '../support/node-http.ts'
 import { waitFor } from '../support/wait.ts'
 import { attempt, type CommandEnd, finish, isThere, run } from './command.ts'
 import { buildImage, composeCommand, image, nodeNames, Project, root, validators } from './compose-project.ts'
+import { plainDeployment } from './deployment.ts'
 import { fakeTimeLibrary, writeOffset } from './fake-time.ts'
 import { fill, free } from './filler.ts'
-import type { Testbed, TestbedNode, LinkRule, CreateTestbed } from './testbed.ts'
 import type { FaultKind, Manifest } from './manifest.ts'
+import type { CreateTestbed, LinkRule, Testbed, TestbedNode } from './testbed.ts'
 
 const [httpPort, p2pPort] = [8080, 9080]
 const startTimeoutMs = 60_000
@@ -33,7 +35,8 @@ export function whatIsMissing(): string | undefined {
 }
 
 export const makeCompose: CreateTestbed = async ({ manifest, folder }) => {
-  if (manifest.validators !== validators) throw new Error(`compose.yaml has ${validators} validators`)
+  if (!isDeepStrictEqual(manifest.deployment, plainDeployment))
+    throw new Error(`compose.yaml is an open mesh of ${validators} validators`)
   buildImage()
   const compose = new Project(folder, manifest)
   compose.run('create', '--no-build')

@@ -5,11 +5,12 @@ import { join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
 import { homePaths } from '../../src/home/home.ts'
 import { waitFor } from '../support/wait.ts'
+import type { Deployment } from './deployment.ts'
 import { describe } from './describe.ts'
 import type { Finals } from './finals.ts'
-import type { Testbed, TestbedNode, LinkRule } from './testbed.ts'
 import type { Load } from './load.ts'
 import { allLinks, type Fault, type FaultKind, type Link } from './manifest.ts'
+import type { LinkRule, Testbed, TestbedNode } from './testbed.ts'
 import type { Watch } from './watch.ts'
 
 const readyTimeoutMs = 180_000
@@ -90,7 +91,7 @@ export class Faults {
         return
       case 'partition': {
         const groupOf = (node: number) => fault.groups.findIndex((group) => group.includes(node))
-        const all = allLinks(this.#parts.testbed.nodes.length)
+        const all = allLinks(this.#parts.deployment)
         const cut = all.filter(({ from, to }) => groupOf(from) !== groupOf(to))
         return this.#withLinks(fault, cut, 100)
       }
@@ -114,15 +115,36 @@ export class Faults {
           await pause(fault.forMs)
           await setClock(node, 0)
         })
+      case 'dns':
+        return this.#failNameServers(fault)
+      case 'kill-signer': {
+        const { signer, name } = this.#node(this.#parts.deployment.remoteSigner ?? -1)
+        if (signer === undefined) throw new Error(`${name} has no signer`)
+        await signer.kill()
+        await pause(fault.forMs)
+        return signer.start()
+      }
     }
+  }
+
+  async #failNameServers(fault: Fault & { kind: 'dns' }): Promise<void> {
+    const { testbed, note } = this.#parts
+    const working = testbed.nameServers?.filter(({ state }) => state === 'working') ?? []
+    const queries = () => working.reduce((sum, server) => sum + server.queries, 0)
+    const before = queries()
+    for (const server of working) server.state = fault.state
+    await pause(fault.forMs)
+    for (const server of working) server.state = 'working'
+    note(`${describe(fault)}: ${queries() - before} queries failed`)
   }
 
   /** Adds packet loss on these links for a time, besides the cuts of other faults. */
   async #withLinks(fault: Fault, links: readonly Link[], lossPercent: number): Promise<void> {
     const { testbed, note } = this.#parts
+    const cut = 'cut' in fault ? fault.cut : 'silent'
     this.#linkRules.set(
       fault,
-      links.map(({ from, to }) => ({ from, to, lossPercent })),
+      links.map(({ from, to }) => ({ from, to, lossPercent, cut })),
     )
     const before = await testbed.droppedPackets()
     await testbed.setLinks([...this.#linkRules.values()].flat())
@@ -253,6 +275,7 @@ export class Faults {
 }
 
 export interface FaultParts {
+  readonly deployment: Deployment
   readonly testbed: Testbed
   readonly load: Load
   readonly finals: Finals

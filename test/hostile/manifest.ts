@@ -1,6 +1,8 @@
-// Plan of the faults of a run: rounds drawn from a seed, which every testbed can execute. Seed and length determine
-// the plan, and its JSON contains all of it.
+// Plan of a run: a deployment and rounds of faults, drawn from a seed, and independent of the testbed. Seed and length
+// determine the plan, and its JSON contains all of it.
+import type { NameServer } from '../support/name-server.ts'
 import { Random } from '../support/random.ts'
+import { areLinked, type Cut, type Deployment, drawDeployment, nodesIn } from './deployment.ts'
 
 /** One direction between two nodes: packets that `from` sends to `to`. */
 export interface Link {
@@ -26,11 +28,13 @@ export type Fault = { readonly atMs: number; readonly forMs: number } & (
       /** Groups that cannot reach one another. */
       readonly kind: 'partition'
       readonly groups: readonly (readonly number[])[]
+      readonly cut: Cut
     }
   | {
-      /** Some pairs cannot reach each other, or only in one direction. All stay connected through others. */
+      /** Some pairs cannot reach each other, or only in one direction. */
       readonly kind: 'partial-partition' | 'one-way'
       readonly links: readonly Link[]
+      readonly cut: Cut
     }
   | { readonly kind: 'loss'; readonly links: readonly Link[]; readonly percent: number }
   | { readonly kind: 'rate'; readonly nodes: readonly number[]; readonly kbitPerSecond: number }
@@ -45,14 +49,20 @@ export type Fault = { readonly atMs: number; readonly forMs: number } & (
       readonly places: readonly number[]
     }
   | { readonly kind: 'clock'; readonly nodes: readonly number[]; readonly offsetMs: number }
+  | {
+      /** All name servers fail. */
+      readonly kind: 'dns'
+      readonly state: Exclude<NameServer['state'], 'working'>
+    }
+  | { readonly kind: 'kill-signer' }
 )
 
 export interface Manifest {
-  readonly version: 1
+  readonly version: 2
   readonly seed: number
   /** Time of the faults and the pauses between them. Recovery comes on top. */
   readonly minutes: number
-  readonly validators: number
+  readonly deployment: Deployment
   /** From this round on (0 is the first) no fault ends the witness's process. Its memory shows whether the program
    *  leaks. */
   readonly witness: { readonly node: number; readonly sparedFromRound: number }
@@ -78,7 +88,16 @@ export const faultKinds = [
   'full-disk',
   'corrupt-database',
   'clock',
+  'dns',
+  'kill-signer',
 ] as const satisfies readonly FaultKind[]
+
+/** The kinds of faults that a deployment can have. */
+export function faultKindsOf({ isByName, remoteSigner }: Deployment): FaultKind[] {
+  return faultKinds.filter(
+    (kind) => (kind !== 'dns' || isByName) && (kind !== 'kill-signer' || remoteSigner !== null),
+  )
+}
 
 /** Approximate time that a fault takes beyond its `forMs`, for starts and checks. */
 const extraMs: Partial<Record<FaultKind, number>> = {
@@ -91,17 +110,19 @@ const extraMs: Partial<Record<FaultKind, number>> = {
 const settleMs = 5_000
 /** More faults at a time hinder one another and say less about each. */
 const faultsMax = 3
+const dnsExtraMs = 5_000
 
 export interface Shape {
   readonly seed: number
   readonly minutes: number
-  readonly validators?: number
+  /** Drawn from the seed unless given. */
+  readonly deployment?: Deployment
 }
 
-export function makeManifest({ seed, minutes, validators = 4 }: Shape): Manifest {
+export function makeManifest({ seed, minutes, deployment = drawDeployment(seed) }: Shape): Manifest {
   const random = new Random(seed)
-  const [witness = 0, small = 0, clocked = 0] = random.shuffled(indexes(validators))
-  const draw = new Draw(random, { validators, witness, small, clocked })
+  const [witness = 0, small = 0, clocked = 0] = random.shuffled(nodesIn(deployment))
+  const draw = new Draw(random, { deployment, witness, small, clocked })
   const rounds: { faults: Fault[] }[] = []
   const totalMs = minutes * 60_000
   let plannedMs = 0
@@ -115,15 +136,16 @@ export function makeManifest({ seed, minutes, validators = 4 }: Shape): Manifest
     plannedMs += Math.max(...ends) + settleMs
   }
   return {
-    version: 1,
+    version: 2,
     seed,
     minutes,
-    validators,
+    deployment,
     witness: { node: witness, sparedFromRound },
     // Space for the chain of an hour's load, and for the copy that `diseq check` makes.
     smallDisk: { node: small, mebibytes: 64 + 8 * Math.ceil(minutes) },
     ownClock: { node: clocked },
-    load: { requestsPerSecond: 12 },
+    // Every node handles every message, so this keeps the machine's load the same.
+    load: { requestsPerSecond: 48 / nodesIn(deployment).length },
     rounds,
   }
 }
@@ -141,7 +163,7 @@ export function* roundsInTime(
 }
 
 interface Cast {
-  readonly validators: number
+  readonly deployment: Deployment
   readonly witness: number
   readonly small: number
   readonly clocked: number
@@ -151,22 +173,29 @@ interface Cast {
 class Draw {
   readonly #random: Random
   readonly #cast: Cast
+  readonly #nodes: readonly number[]
+  readonly #kinds: readonly FaultKind[]
   #remainingKinds: FaultKind[] = []
 
   constructor(random: Random, cast: Cast) {
     this.#random = random
     this.#cast = cast
+    this.#nodes = nodesIn(cast.deployment)
+    this.#kinds = faultKindsOf(cast.deployment)
   }
 
   /** One to three faults. At most one of them affects a node itself; faults of the network go with any other. */
   round(isFirstThird: boolean): Fault[] {
     const faults: Fault[] = []
-    const free = new Set(indexes(this.#cast.validators))
+    const free = new Set(this.#nodes)
     const count = 1 + this.#random.below(faultsMax)
     const passedOver: FaultKind[] = []
-    while (faults.length < count && passedOver.length < faultKinds.length) {
+    while (faults.length < count && passedOver.length < this.#kinds.length) {
       const kind = this.#nextKind()
-      const fault = this.#fault(kind, { free, isFirstThird })
+      // There is one signer and one pair of name servers.
+      const isTaken =
+        (kind === 'dns' || kind === 'kill-signer') && faults.some((other) => other.kind === kind)
+      const fault = isTaken ? undefined : this.#fault(kind, { free, isFirstThird })
       if (fault === undefined) {
         passedOver.push(kind)
         continue
@@ -179,7 +208,7 @@ class Draw {
   }
 
   #nextKind(): FaultKind {
-    if (this.#remainingKinds.length === 0) this.#remainingKinds = this.#random.shuffled(faultKinds)
+    if (this.#remainingKinds.length === 0) this.#remainingKinds = this.#random.shuffled(this.#kinds)
     return this.#remainingKinds.pop() ?? 'kill'
   }
 
@@ -189,15 +218,16 @@ class Draw {
     { free, isFirstThird }: { free: ReadonlySet<number>; isFirstThird: boolean },
   ): Fault | undefined {
     const random = this.#random
-    const { validators, witness, small, clocked } = this.#cast
+    const { deployment, witness, small, clocked } = this.#cast
+    const all = this.#nodes
     const times = { atMs: random.below(3_000), forMs: this.#duration() }
     // Nodes whose process may end.
     const killable = [...free].filter((node) => isFirstThird || node !== witness)
     const [one] = random.shuffled(killable)
     switch (kind) {
       case 'kill': {
-        const isEverybody = isFirstThird && free.size === validators && random.chance(0.4)
-        const nodes = isEverybody ? indexes(validators) : some(random, killable)
+        const isEverybody = isFirstThird && free.size === all.length && random.chance(0.4)
+        const nodes = isEverybody ? all : some(random, killable)
         return nodes.length === 0 ? undefined : { kind, ...times, nodes }
       }
       case 'pause':
@@ -208,26 +238,26 @@ class Draw {
       case 'restart':
         return one === undefined ? undefined : { kind, ...times, forMs: 0, nodes: [one] }
       case 'rolling-restart':
-        if (free.size < validators) return undefined
+        if (free.size < all.length) return undefined
         return { kind, ...times, forMs: 0, nodes: random.shuffled(killable) }
       case 'partition':
-        return { kind, ...times, groups: this.#groups() }
+        return { kind, ...times, groups: this.#groups(), cut: this.#cut() }
       case 'partial-partition': {
-        const pair = this.#pairs(1 + random.below(validators - 1))
+        const pair = this.#pairs(1 + random.below(all.length - 1))
         const links = pair.flatMap(({ from, to }) => [
           { from, to },
           { from: to, to: from },
         ])
-        return { kind, ...times, links }
+        return { kind, ...times, links, cut: this.#cut() }
       }
       case 'one-way':
-        return { kind, ...times, links: this.#pairs(1 + random.below(validators)) }
+        return { kind, ...times, links: this.#pairs(1 + random.below(all.length)), cut: this.#cut() }
       case 'loss': {
-        const links = random.chance(0.5) ? allLinks(validators) : this.#pairs(3)
+        const links = random.chance(0.5) ? allLinks(deployment) : this.#pairs(3)
         return { kind, ...times, links, percent: 2 + random.below(30) }
       }
       case 'rate': {
-        const nodes = some(random, indexes(validators))
+        const nodes = some(random, all)
         return { kind, ...times, nodes, kbitPerSecond: 200 + random.below(1_800) }
       }
       case 'full-disk':
@@ -245,7 +275,19 @@ class Draw {
         const offsetMs = sign * (1_000 + random.below(random.chance(0.5) ? 10_000 : 3_600_000))
         return free.has(clocked) ? { kind, ...times, nodes: [clocked], offsetMs } : undefined
       }
+      case 'dns': {
+        const state = random.pick(['silent', 'silent', 'failing', 'empty'] as const) ?? 'silent'
+        // Nodes look names up when they redial, so this outlasts most other faults of its round.
+        return { kind, atMs: 0, forMs: times.forMs + dnsExtraMs, state }
+      }
+      case 'kill-signer':
+        return { kind, ...times }
     }
+  }
+
+  #cut(): Cut {
+    const { cuts } = this.#cast.deployment
+    return (cuts.length > 1 ? this.#random.pick(cuts) : cuts[0]) ?? 'silent'
   }
 
   /** Mostly short, sometimes longer than the time-outs. */
@@ -254,14 +296,14 @@ class Draw {
   }
 
   #groups(): number[][] {
-    const order = this.#random.shuffled(indexes(this.#cast.validators))
+    const order = this.#random.shuffled(this.#nodes)
     const cut = 1 + this.#random.below(order.length - 1)
     return [order.slice(0, cut), order.slice(cut)]
   }
 
   /** The given number of distinct pairs, each in one direction. */
   #pairs(count: number): Link[] {
-    const pairs = allLinks(this.#cast.validators).filter(({ from, to }) => from < to)
+    const pairs = allLinks(this.#cast.deployment).filter(({ from, to }) => from < to)
     const chosen = this.#random.shuffled(pairs).slice(0, count)
     return chosen.map(({ from, to }) => (this.#random.chance(0.5) ? { from, to } : { from: to, to: from }))
   }
@@ -272,17 +314,15 @@ export function nodesOf(fault: Fault): readonly number[] {
   return 'nodes' in fault && fault.kind !== 'rate' ? fault.nodes : []
 }
 
-export function allLinks(validators: number): Link[] {
-  const nodes = indexes(validators)
-  return nodes.flatMap((from) => nodes.filter((to) => to !== from).map((to) => ({ from, to })))
+export function allLinks(deployment: Deployment): Link[] {
+  const nodes = nodesIn(deployment)
+  return nodes.flatMap((from) =>
+    nodes.filter((to) => areLinked(deployment, from, to)).map((to) => ({ from, to })),
+  )
 }
 
 /** Mostly one of them, rarely more. */
 function some(random: Random, nodes: readonly number[]): number[] {
   const count = random.chance(0.7) ? 1 : 1 + random.below(nodes.length)
   return random.shuffled(nodes).slice(0, count)
-}
-
-function indexes(count: number): number[] {
-  return Array.from({ length: count }, (_, index) => index)
 }

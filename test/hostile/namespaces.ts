@@ -2,24 +2,27 @@
 // this process, so a run leaves nothing behind and never touches the machine's own network.
 import { mkdirSync } from 'node:fs'
 import { join } from 'node:path'
-import { makeGenesis } from '../../src/home/genesis.ts'
-import { makeHome } from '../../src/home/home.ts'
-import { publicKeysOf, randomKeys, writeKeys } from '../../src/home/keys.ts'
-import { validatorRecordOf } from '../../src/home/validator-record.ts'
-import { commandFile } from '../support/command.ts'
 import { patchedEnvironment } from '../mutants/patch.ts'
-import { NodeProcess } from '../support/node-process.ts'
+import { bearerOf } from '../support/accounts.ts'
+import { commandFile } from '../support/command.ts'
+import { NodeProcess, type Reply } from '../support/node-process.ts'
+import { lastRelease, unpackRelease } from '../support/programs/earlier-release.ts'
+import { patchOf } from './bugs.ts'
 import { attempt, type CommandEnd, finish, isThere, run } from './command.ts'
+import { nodesIn, publicNodesIn } from './deployment.ts'
 import { fakeTimeLibrary, fakeTimeVariables, writeOffset } from './fake-time.ts'
 import { fill, free } from './filler.ts'
-import { patchOf } from './bugs.ts'
-import type { Testbed, TestbedNode, LinkRule, CreateTestbed } from './testbed.ts'
-import type { FaultKind } from './manifest.ts'
+import { clientAccount, Homes } from './homes.ts'
+import { addressOf, httpPort, makeHosts, nameOf, onHost, portOf } from './hosts.ts'
+import { LinkFilters } from './link-filters.ts'
+import type { FaultKind, Manifest } from './manifest.ts'
+import { limitMemory, type MemoryLimit } from './memory-limit.ts'
+import { RemoteSigner } from './remote-signer.ts'
+import type { CreateTestbed, TestbedNode } from './testbed.ts'
 
-const httpPort = 8080
-const p2pPort = 9080
-const bridge = 'ground'
 const mebibyte = 2 ** 20
+/** The shipped units and manifests kill a node that takes longer to stop. */
+const stopMaxMs = 20_000
 
 /** Other users can become root inside a user namespace, if the system allows it. */
 const userFlags = process.getuid?.() === 0 ? [] : ['--user', '--map-root-user']
@@ -36,6 +39,7 @@ export function whatIsMissing(): string | undefined {
     nft: '--version',
     ip: '-Version',
     tc: '-Version',
+    ss: '--version',
   }
   for (const [program, flag] of Object.entries(programs))
     if (!isThere(program, flag)) return `the program ${program} is missing`
@@ -52,115 +56,119 @@ export function freshNamespaces(command: readonly string[]): readonly string[] {
 
 /** Call only in new namespaces. */
 export const makeNamespaces: CreateTestbed = async ({ manifest, folder, bug }) => {
-  const { validators, smallDisk, ownClock, seed } = manifest
-  run('mount', ['-t', 'tmpfs', 'none', '/run'])
-  run('ip', ['link', 'set', 'lo', 'up'])
-  run('ip', ['link', 'add', bridge, 'type', 'bridge'])
-  run('ip', ['address', 'add', '10.0.0.254/24', 'dev', bridge])
-  run('ip', ['link', 'set', bridge, 'up'])
-
-  const keys = Array.from({ length: validators }, () => randomKeys())
-  const records = keys.map((own, index) => {
-    const record = validatorRecordOf(own, { name: `node${index}`, power: 1 })
-    return { source: `node${index}`, text: JSON.stringify(record) }
-  })
-  const chainId = `hostile-${seed}`
-  const genesis = makeGenesis({ chainId, records, faultModel: 'byzantine', time: Date.now() })
-  const p2pAddresses = keys.map(
-    (own, index) => `/ip4/${addressOf(index)}/tcp/${p2pPort}/p2p/${publicKeysOf(own).peerId}`,
-  )
-  const library = fakeTimeLibrary()
-  const nodes = keys.map((own, index) => {
-    const nodeFolder = join(folder, `node${index}`)
+  const { deployment, seed } = manifest
+  const { remoteSigner, isByName } = deployment
+  const indexes = nodesIn(deployment)
+  const signerHost = indexes.length
+  const nameServers = await makeHosts(signerHost + 1)
+  if (deployment.isFirstNameServerDown && nameServers[0] !== undefined) nameServers[0].state = 'silent'
+  const filters = new LinkFilters()
+  const homes = new Homes(`hostile-${seed}`, deployment)
+  let signer: RemoteSigner | undefined
+  if (remoteSigner !== null) {
+    const home = join(folder, 'signer')
+    signer = new RemoteSigner({ home, host: signerHost, nodeKey: homes.makeSigner(home, remoteSigner) })
+    await signer.start()
+  }
+  const nodes = indexes.map((index) => {
+    const nodeFolder = join(folder, nameOf(index))
     mkdirSync(nodeFolder)
-    if (index === smallDisk.node) {
-      run('mount', ['-t', 'tmpfs', '-o', `size=${smallDisk.mebibytes * mebibyte}`, 'none', nodeFolder])
-    }
+    if (index === manifest.smallDisk.node)
+      run('mount', [
+        '-t',
+        'tmpfs',
+        '-o',
+        `size=${manifest.smallDisk.mebibytes * mebibyte}`,
+        'none',
+        nodeFolder,
+      ])
     const home = join(nodeFolder, 'home')
-    writeKeys(home, own)
-    makeHome({
-      home,
-      genesis,
-      config: {
-        http: { host: addressOf(index), port: httpPort },
-        p2p: [`/ip4/${addressOf(index)}/tcp/${p2pPort}`],
-        bootstrap: p2pAddresses.filter((_, at) => at !== index).slice(0, 2),
-        // One client sends all requests.
-        rateLimitPerSecond: 0,
-      },
-    })
-    addHost(index)
-    const clock =
-      index === ownClock.node && library !== undefined
-        ? { file: join(nodeFolder, 'clock'), library }
-        : undefined
-    return new NamespaceNode({ index, nodeFolder, home, p2pAddress: p2pAddresses[index] ?? '', clock, bug })
+    const own = index === remoteSigner ? signer : undefined
+    homes.makeNode(home, index, own?.address(isByName))
+    const p2pAddress = homes.p2pAddressOf(index)
+    return new NamespaceNode({ manifest, index, nodeFolder, home, p2pAddress, signer: own, bug })
   })
   const missing = new Map<FaultKind, string>()
-  if (library === undefined) missing.set('clock', 'libfaketime is not installed')
-  return new Namespaces({ genesis, nodes, p2pAddresses, missing })
-}
-
-class Namespaces implements Testbed {
-  readonly genesis: Testbed['genesis']
-  readonly nodes: readonly NamespaceNode[]
-  readonly p2pAddresses: readonly string[]
-  readonly missing: ReadonlyMap<FaultKind, string>
-  /** Packets dropped by rules that were removed. */
-  #droppedBefore = 0
-
-  constructor(parts: Pick<Namespaces, 'genesis' | 'nodes' | 'p2pAddresses' | 'missing'>) {
-    this.genesis = parts.genesis
-    this.nodes = parts.nodes
-    this.p2pAddresses = parts.p2pAddresses
-    this.missing = parts.missing
-    run('nft', ['-f', '-'], tableText([]))
-  }
-
-  async setLinks(rules: readonly LinkRule[]): Promise<void> {
-    this.#droppedBefore += droppedByTable()
-    run('nft', ['-f', '-'], `delete table bridge ${bridge}\n${tableText(rules)}`)
-  }
-
-  async droppedPackets(): Promise<number> {
-    return this.#droppedBefore + droppedByTable()
-  }
-
-  async close(): Promise<void> {
-    await Promise.all(this.nodes.map((node) => node.discard()))
+  if (fakeTimeLibrary() === undefined) missing.set('clock', 'libfaketime is not installed')
+  const isHeapOnly = nodes.some(({ memoryLimit }) => memoryLimit?.launcher.length === 0)
+  return {
+    genesis: homes.genesis,
+    nodes,
+    p2pAddresses: publicNodesIn(deployment).map((index) => homes.p2pAddressOf(index)),
+    listenerSeed: homes.listenerKeys.nodeSeed,
+    nameServers,
+    missing,
+    shortfalls: isHeapOnly ? ['a limit on memory outside the heap, which needs root and cgroup v1'] : [],
+    setLinks: async (rules) => filters.set(rules),
+    droppedPackets: async () => filters.droppedPackets(),
+    close: async () => void (await Promise.all([signer?.kill(), ...nodes.map((node) => node.discard())])),
   }
 }
 
 class NamespaceNode extends NodeProcess implements TestbedNode {
+  readonly signer: RemoteSigner | undefined
+  readonly memoryLimit: MemoryLimit | undefined
   readonly #index: number
   readonly #nodeFolder: string
   readonly #clockFile: string | undefined
+  readonly #isReleased: boolean
+  readonly #credentials: Record<string, string>
 
   constructor(options: {
+    manifest: Manifest
     index: number
     nodeFolder: string
     home: string
     p2pAddress: string
-    clock: { readonly file: string; readonly library: string } | undefined
+    signer: RemoteSigner | undefined
     bug: string | undefined
   }) {
-    const { index, nodeFolder, home, p2pAddress, clock, bug } = options
+    const { manifest, index, nodeFolder, home, p2pAddress, signer, bug } = options
+    const { released, memoryLimitMiB, isClosed } = manifest.deployment
+    const isReleased = released.includes(index)
+    const library = index === manifest.ownClock.node ? fakeTimeLibrary() : undefined
+    const clockFile = join(nodeFolder, 'clock')
+    const memoryLimit = memoryLimitMiB === null ? undefined : limitMemory(memoryLimitMiB)
+    const patched: NodeJS.ProcessEnv = bug === undefined || isReleased ? {} : patchedEnvironment(patchOf(bug))
     super({
-      name: `node${index}`,
+      name: nameOf(index),
       home,
       host: addressOf(index),
       httpPort,
       p2pAddress,
-      launcher: ['nsenter', `--net=/run/netns/node${index}`],
+      launcher: [...(memoryLimit?.launcher ?? []), ...onHost(index)],
       environment: {
-        ...(clock === undefined ? {} : fakeTimeVariables(clock.file, clock.library)),
-        ...(bug === undefined ? {} : patchedEnvironment(patchOf(bug))),
+        ...(library === undefined ? {} : fakeTimeVariables(clockFile, library)),
+        ...patched,
+        NODE_OPTIONS: [patched.NODE_OPTIONS ?? '', ...(memoryLimit?.nodeOptions ?? [])].join(' '),
       },
     })
+    if (isReleased) this.program = join(unpackRelease(lastRelease), 'src', 'cli', 'main.ts')
+    this.signer = signer
+    this.memoryLimit = memoryLimit
     this.#index = index
     this.#nodeFolder = nodeFolder
-    this.#clockFile = clock?.file
-    if (clock !== undefined) writeOffset(clock.file, 0)
+    this.#clockFile = library === undefined ? undefined : clockFile
+    this.#isReleased = isReleased
+    this.#credentials = isClosed ? bearerOf(clientAccount) : {}
+    if (library !== undefined) writeOffset(clockFile, 0)
+  }
+
+  override get(path: string, headers: Record<string, string> = {}): Promise<Reply> {
+    return super.get(path, { ...this.#credentials, ...headers })
+  }
+
+  override post(path: string, body: unknown, headers: Record<string, string> = {}): Promise<Reply> {
+    return super.post(path, body, { ...this.#credentials, ...headers })
+  }
+
+  override async stop(): Promise<void> {
+    const startedAt = performance.now()
+    await super.stop()
+    const tookMs = Math.round(performance.now() - startedAt)
+    // Release 0.5.0 waits for its lookups.
+    if (tookMs > stopMaxMs && !this.#isReleased)
+      throw new Error(`${this.name} took ${tookMs} ms to stop:\n${this.tail(20)}`)
   }
 
   async pause(): Promise<void> {
@@ -177,7 +185,7 @@ class NamespaceNode extends NodeProcess implements TestbedNode {
 
   /** Limits both directions. */
   async setRate(kbitPerSecond: number | undefined): Promise<void> {
-    const inside = ['-netns', `node${this.#index}`]
+    const inside = ['-netns', nameOf(this.#index)]
     for (const [where, device] of [
       [[], portOf(this.#index)],
       [inside, 'eth0'],
@@ -204,11 +212,17 @@ class NamespaceNode extends NodeProcess implements TestbedNode {
   }
 
   diseq(command: string): Promise<CommandEnd> {
-    return finish(process.execPath, [commandFile, command, '--home', this.home])
+    return finish(process.execPath, [
+      this.#isReleased ? this.program : commandFile,
+      command,
+      '--home',
+      this.home,
+    ])
   }
 
   async discard(): Promise<void> {
     await this.kill()
+    await this.memoryLimit?.remove()
     // Only if the node has its own disk.
     attempt('umount', ['--lazy', this.#nodeFolder])
   }
@@ -216,52 +230,4 @@ class NamespaceNode extends NodeProcess implements TestbedNode {
   #signal(signal: 'SIGSTOP' | 'SIGCONT'): void {
     if (this.pid !== undefined && this.isRunning) process.kill(this.pid, signal)
   }
-}
-
-/** The rules as a table of nft. They drop packets from one node's port of the bridge to another's. While there are any,
- *  outside peers on this machine cannot connect, because they would carry gossip from one side to the other. */
-function tableText(rules: readonly LinkRule[]): string {
-  const lines = rules.map(({ from, to, lossPercent }) => {
-    const chance = lossPercent < 100 ? `numgen random mod 100 < ${lossPercent} ` : ''
-    return `iifname "${portOf(from)}" oifname "${portOf(to)}" ${chance}counter drop`
-  })
-  const outsiders = (direction: 'sport' | 'dport') =>
-    rules.length === 0 ? [] : [`ether type ip tcp ${direction} ${p2pPort} drop`]
-  const chains = {
-    forward: lines,
-    input: outsiders('sport'),
-    output: outsiders('dport'),
-  }
-  const texts = Object.entries(chains).map(
-    ([hook, rows]) => `chain ${hook} {\n${[`type filter hook ${hook} priority 0`, ...rows].join('\n')}\n}\n`,
-  )
-  return `table bridge ${bridge} {\n${texts.join('')}}\n`
-}
-
-function droppedByTable(): number {
-  const text = run('nft', ['-j', 'list', 'table', 'bridge', bridge])
-  const { nftables } = JSON.parse(text) as {
-    nftables: { rule?: { expr: { counter?: { packets: number } }[] } }[]
-  }
-  const counters = nftables.flatMap(({ rule }) => rule?.expr ?? [])
-  return counters.reduce((sum, { counter }) => sum + (counter?.packets ?? 0), 0)
-}
-
-function addHost(index: number): void {
-  const name = `node${index}`
-  const port = portOf(index)
-  run('ip', ['netns', 'add', name])
-  run('ip', ['link', 'add', port, 'type', 'veth', 'peer', 'name', 'eth0', 'netns', name])
-  run('ip', ['link', 'set', port, 'master', bridge, 'up'])
-  run('ip', ['-n', name, 'address', 'add', `${addressOf(index)}/24`, 'dev', 'eth0'])
-  run('ip', ['-n', name, 'link', 'set', 'eth0', 'up'])
-  run('ip', ['-n', name, 'link', 'set', 'lo', 'up'])
-}
-
-function addressOf(index: number): string {
-  return `10.0.0.${index + 1}`
-}
-
-function portOf(index: number): string {
-  return `port${index}`
 }

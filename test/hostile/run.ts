@@ -2,21 +2,23 @@
 //   node test/hostile/run.ts --seed 7 --minutes 4            # makes the manifest of seed 7 and carries it out
 //   node test/hostile/run.ts --seed 7 --minutes 4 --print    # only prints it
 //   node test/hostile/run.ts --manifest FILE                 # carries out a manifest that was printed
-//   … --ground compose                                       # in containers instead of network namespaces
+//   … --ground compose                                       # in the containers of compose.yaml: always an open mesh
 //   … --bug memory-leak                                      # with an injected bug, which it has to find (bugs.ts)
 // The outcome goes to standard output as JSON, what happens meanwhile to standard error. Exit code 0: nothing was
 // wrong; 1: something was; 2: wrong usage; 3: this machine cannot do it, and why.
-import { spawn } from 'node:child_process'
+import { spawn, spawnSync } from 'node:child_process'
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
+import { isCommitMissing, lastRelease } from '../support/programs/earlier-release.ts'
 import { patchOf } from './bugs.ts'
 import { runCampaign } from './campaign.ts'
 import { makeCompose, whatIsMissing as whatComposeLacks } from './compose.ts'
-import type { Testbed, CreateTestbed } from './testbed.ts'
+import { plainDeployment } from './deployment.ts'
 import { type Manifest, makeManifest } from './manifest.ts'
 import { freshNamespaces, makeNamespaces, whatIsMissing } from './namespaces.ts'
+import type { CreateTestbed, Testbed } from './testbed.ts'
 
 const { values } = parseArgs({
   options: {
@@ -39,9 +41,10 @@ async function main(): Promise<number> {
     console.error('--seed needs an integer from 0 on, --minutes a number above 0')
     return 2
   }
+  const isCompose = values.ground === 'compose'
   const manifest =
     values.manifest === undefined
-      ? makeManifest({ seed, minutes })
+      ? makeManifest({ seed, minutes, ...(isCompose ? { deployment: plainDeployment } : {}) })
       : (JSON.parse(readFileSync(values.manifest, 'utf8')) as Manifest)
   if (values.print) {
     console.log(JSON.stringify(manifest, null, 2))
@@ -49,7 +52,6 @@ async function main(): Promise<number> {
   }
   // Exits at once, because a failed fault may have left pending work.
   if (values.inside) process.exit(await carryOut(manifest, makeNamespaces))
-  const isCompose = values.ground === 'compose'
   if (values.bug !== undefined) {
     patchOf(values.bug)
     if (isCompose) throw new RangeError('--bug: containers run what was built')
@@ -58,13 +60,24 @@ async function main(): Promise<number> {
     console.error(`--ground ${values.ground}: there are namespaces and compose`)
     return 2
   }
-  const reason = isCompose ? whatComposeLacks() : whatIsMissing()
+  const reason = isCompose ? whatComposeLacks() : (whatIsMissing() ?? installRelease(manifest))
   if (reason !== undefined) {
     console.error(`skipped: ${reason}`)
     return 3
   }
   if (isCompose) process.exit(await carryOut(manifest, makeCompose))
   return inFreshNamespaces(manifest.seed)
+}
+
+/** Installs the last release if the run needs it, which is impossible inside the namespaces. Returns why it failed. */
+function installRelease({ deployment }: Manifest): string | undefined {
+  if (deployment.released.length === 0) return undefined
+  if (isCommitMissing(lastRelease)) return 'the history lacks the last release'
+  const module = new URL('../support/programs/earlier-release.ts', import.meta.url)
+  const script = `import(${JSON.stringify(module)}).then(({ unpackRelease }) => unpackRelease('${lastRelease}'))`
+  // Standard output is reserved for the outcome.
+  const { status } = spawnSync(process.execPath, ['-e', script], { stdio: ['ignore', 2, 2] })
+  return status === 0 ? undefined : 'the last release could not be installed'
 }
 
 /** Starts this same run again inside new namespaces, where it has all rights. */
@@ -99,6 +112,7 @@ async function carryOut(manifest: Manifest, createTestbed: CreateTestbed): Promi
   try {
     testbed = await createTestbed({ manifest, folder, bug: values.bug })
     for (const [kind, reason] of testbed.missing) note(`left out: ${kind}: ${reason}`)
+    for (const shortfall of testbed.shortfalls ?? []) note(`left out: ${shortfall}`)
     console.log(JSON.stringify(await runCampaign({ manifest, testbed, note }), null, 2))
     await testbed.close()
     rmSync(folder, { recursive: true, force: true })

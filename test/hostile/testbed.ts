@@ -1,18 +1,29 @@
 // The interface of the testbeds on which a hostile run starts its nodes: network namespaces of this machine
 // (namespaces.ts) and containers (compose.ts).
 import type { Genesis } from '../../src/types/index.ts'
+import type { NameServer } from '../support/name-server.ts'
 import type { NodeHttp } from '../support/node-http.ts'
 import type { CommandEnd } from './command.ts'
+import type { Cut } from './deployment.ts'
 import type { FaultKind, Link, Manifest } from './manifest.ts'
 
 export interface LinkRule extends Link {
   /** Share of the packets that are dropped; 100 cuts the link. */
   readonly lossPercent: number
+  readonly cut: Cut
+}
+
+export interface TestbedSigner {
+  readonly home: string
+  start(): Promise<void>
+  kill(): Promise<void>
 }
 
 export interface TestbedNode extends NodeHttp {
   /** Folder of this machine with the node's home. */
   readonly home: string
+  /** The signer that has its keys and its signing record, if it has none itself. */
+  readonly signer?: TestbedSigner | undefined
   /** Process id as this process sees it; undefined while the node does not run. */
   readonly pid: number | undefined
   readonly isRunning: boolean
@@ -44,10 +55,16 @@ export interface TestbedNode extends NodeHttp {
 
 export interface Testbed {
   readonly genesis: Genesis
-  /** Validators in the order of genesis. */
+  /** Validators in the order of genesis, then sentries. */
   readonly nodes: readonly TestbedNode[]
-  /** Addresses at which an outside peer on this machine finds them. */
+  /** Addresses at which an outside peer on this machine finds the public ones. */
   readonly p2pAddresses: readonly string[]
+  /** Identity of an outside peer that even a closed deployment allows. */
+  readonly listenerSeed?: Uint8Array
+  /** In the order in which nodes ask them. */
+  readonly nameServers?: readonly NameServer[]
+  /** Where the testbed falls short of the deployment. */
+  readonly shortfalls?: readonly string[]
   /** Faults that cannot be made here, with the reason. */
   readonly missing: ReadonlyMap<FaultKind, string>
   /** Sets all cut or lossy links; all others work. While there are any, outside peers cannot connect to any node,

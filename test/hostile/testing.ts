@@ -14,10 +14,10 @@ export async function assertSurvivesFaults(
   const args = ['--seed', String(seed), '--minutes', String(minutes), '--ground', ground]
   const { code, out, err } = await runProgram(t, process.execPath, [program, ...args])
   assert.equal(code, 0, `node test/hostile/run.ts ${args.join(' ')}\n${err}`)
-  const { faults, leftOut, messages, blocks, statements } = JSON.parse(out) as Outcome
+  const { deployment, faults, leftOut, messages, blocks, statements } = JSON.parse(out) as Outcome
   const sum = Object.values(faults).reduce((total, count) => total + count, 0)
   t.diagnostic(
-    `seed ${seed}: ${sum} faults, ${messages} messages, ${blocks} blocks, ${statements} signatures`,
+    `seed ${seed} (${deployment}): ${sum} faults, ${messages} messages, ${blocks} blocks, ${statements} signatures`,
   )
   for (const [kind, skip] of Object.entries(leftOut)) await t.test(`faults of the kind ${kind}`, { skip })
 }

@@ -36,7 +36,8 @@ export class Watch {
   /** Polls immediately: before another process uses a record, and at the end. */
   poll(): void {
     for (const [index, node] of this.#nodes.entries()) {
-      if (existsSync(homePaths(node.home).signingRecord)) this.ledger.addRecordOf(node.home, index)
+      const { home } = node.signer ?? node
+      if (existsSync(homePaths(home).signingRecord)) this.ledger.addRecordOf(home, index)
       this.#sample(index, node)
       const { ending } = node
       if (ending === undefined || this.mayEnd.has(index)) continue

@@ -14,6 +14,8 @@ export interface HeardNetwork {
   readonly genesis: Genesis
   readonly nodes: readonly { readonly p2pAddress: string }[]
   readonly running: readonly unknown[]
+  /** The identity to join with, if the network is permissioned. */
+  readonly listenerSeed?: Uint8Array | undefined
 }
 
 export class WireListener {
@@ -32,13 +34,13 @@ export class WireListener {
     return listener
   }
 
-  private constructor({ genesis, nodes }: HeardNetwork, ledger: SignatureLedger) {
+  private constructor({ genesis, nodes, listenerSeed }: HeardNetwork, ledger: SignatureLedger) {
     this.ledger = ledger
     this.#addresses = nodes.map(({ p2pAddress }) => p2pAddress)
     this.#network = new Network({
       genesis,
       sets: fixedSets(genesis),
-      identitySeed: randomBytes(32),
+      identitySeed: listenerSeed ?? randomBytes(32),
       listen: ['/ip4/127.0.0.1/tcp/0'],
       bootstrap: this.#addresses,
       handler: this.#handler(genesis.hash),

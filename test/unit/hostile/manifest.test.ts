@@ -1,9 +1,10 @@
 // Rules that the plan of a hostile run keeps for every seed.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { areLinked, type Deployment, nodesIn, plainDeployment, sentriesOf } from '../../hostile/deployment.ts'
 import {
   type Fault,
-  faultKinds,
+  faultKindsOf,
   type Manifest,
   makeManifest,
   nodesOf,
@@ -27,8 +28,10 @@ test('a plan says all of it in JSON', () => {
 
 test('an hour has every kind of fault, many times', () => {
   for (const seed of seeds.slice(0, 10)) {
-    const kinds = drawFaults(makeManifest({ seed, minutes: 60 })).map(({ kind }) => kind)
-    for (const kind of faultKinds) {
+    const manifest = makeManifest({ seed, minutes: 60 })
+    const kinds = drawFaults(manifest).map(({ kind }) => kind)
+    assert.deepEqual(new Set(kinds), new Set(faultKindsOf(manifest.deployment)))
+    for (const kind of kinds) {
       const count = kinds.filter((other) => other === kind).length
       assert.ok(count >= 10, `seed ${seed}: ${kind} ${count} times`)
     }
@@ -51,7 +54,7 @@ test('a round has at most one fault of a node itself', () => {
 })
 
 test('the witness is spared after a third of the real time, however slow the rounds are', () => {
-  const [manifest] = manifests
+  const manifest = makeManifest({ seed: 0, minutes: 4, deployment: plainDeployment })
   const run = (roundMs: number) => {
     const done: number[] = []
     for (const [at] of roundsInTime(manifest, () => done.length * roundMs)) done.push(at)
@@ -89,16 +92,46 @@ test('disks are filled and clocks set only of the nodes that have one for it', (
   }
 })
 
-test('partitions split all nodes into two groups, and links are between two nodes', () => {
-  for (const fault of manifests.flatMap(drawFaults)) {
-    if (fault.kind === 'partition') {
-      assert.equal(fault.groups.length, 2)
-      assert.deepEqual(fault.groups.flat().sort(), [0, 1, 2, 3])
-      assert.ok(fault.groups.every(({ length }) => length > 0))
+test('partitions split all nodes into two groups, and links are between nodes that connect', () => {
+  for (const manifest of manifests) {
+    const { deployment } = manifest
+    for (const fault of drawFaults(manifest)) {
+      if (fault.kind === 'partition') {
+        assert.equal(fault.groups.length, 2)
+        assert.deepEqual(fault.groups.flat().sort(), nodesIn(deployment))
+        assert.ok(fault.groups.every(({ length }) => length > 0))
+      }
+      if ('links' in fault) {
+        assert.ok(fault.links.length > 0)
+        assert.ok(fault.links.every(({ from, to }) => areLinked(deployment, from, to)))
+      }
     }
-    if ('links' in fault) {
-      assert.ok(fault.links.length > 0)
-      assert.ok(fault.links.every(({ from, to }) => from !== to && from < 4 && to < 4))
+  }
+})
+
+test('every option of a deployment is drawn, and a closed one by name most often', () => {
+  const share = (has: (deployment: Deployment) => boolean) =>
+    manifests.filter(({ deployment }) => has(deployment)).length / manifests.length
+  assert.ok(share(({ isClosed, isByName }) => isClosed && isByName) > 0.5)
+  for (const [option, plain] of Object.entries(plainDeployment)) {
+    if (option === 'validators' || option === 'cuts') continue
+    const unusual = share((deployment) => String(deployment[option as keyof Deployment]) !== String(plain))
+    assert.ok(unusual > 0.1 && unusual < 0.9, `${option}: ${unusual}`)
+  }
+  const cuts = manifests.flatMap(drawFaults).flatMap((fault) => ('cut' in fault ? [fault.cut] : []))
+  assert.deepEqual(new Set(cuts), new Set(['silent', 'reset', 'black-hole']))
+})
+
+test('the last release runs only where its known halts cannot occur', () => {
+  for (const { deployment } of manifests) {
+    const { validators, released, isFirstNameServerDown, remoteSigner } = deployment
+    for (const node of released) {
+      assert.ok(node < validators && sentriesOf(deployment, node) === undefined)
+      const direct = nodesIn(deployment).filter(
+        (peer) => peer < validators && areLinked(deployment, node, peer),
+      )
+      assert.ok(direct.length >= 2, 'it has direct connections to a quorum')
+      assert.ok(!isFirstNameServerDown && remoteSigner !== node)
     }
   }
 })
