@@ -18,3 +18,4 @@ export {
   verifySelection,
 } from './light/index.ts'
 export * from './proofs/index.ts'
+export * from './replicate/index.ts'

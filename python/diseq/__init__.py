@@ -16,14 +16,19 @@ from ._errors import (
 )
 from ._items import Cursor, Entry, Item, Progress, Skipped
 from ._messages import Message, Position, Sent
+from ._replica import AsyncReplica, Replica, replicate
+from ._replica_core import Comparison, ReplicaStatus
+from ._replica_store import ReplicaError
 from ._signing import Sender
 from ._verify import Trust
 
 __all__ = [
     'AbortedError',
     'AsyncClient',
+    'AsyncReplica',
     'BusyError',
     'Client',
+    'Comparison',
     'Cursor',
     'DeadlineError',
     'DeniedError',
@@ -35,6 +40,9 @@ __all__ = [
     'Position',
     'Progress',
     'RefusedError',
+    'Replica',
+    'ReplicaError',
+    'ReplicaStatus',
     'Sender',
     'Sent',
     'Skipped',
@@ -42,4 +50,5 @@ __all__ = [
     'UnavailableError',
     'VerificationError',
     'WaitTimeoutError',
+    'replicate',
 ]

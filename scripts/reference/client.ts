@@ -53,7 +53,7 @@ export function clientReference(): string {
   })
   const intro = `The package runs in Node and in browsers, and includes its types. Start with \`connect\`, as the [client guide](../guides/client-guide.md) does.
 \`import … from 'diseq'\` also exports the parts below it: \`diseq/client\`, \`diseq/verify\` and \`consume\`.`
-  return `${[notice, '# Client API reference', intro, connectText(), choice.trim(), ...sections].join('\n\n')}\n`
+  return `${[notice, '# Client API reference', intro, connectText(), replicateText(), choice.trim(), ...sections].join('\n\n')}\n`
 }
 
 function connectText(): string {
@@ -67,6 +67,18 @@ function connectText(): string {
     ),
     ...named('ConnectOptions', 'CallLimits', 'SubmitOptions').map(optionsText),
     ...named('MessageInput', 'Sent', 'MessagePosition', 'Entry').map(resultText),
+  ].join('\n\n')
+}
+
+function replicateText(): string {
+  const all = exportsOf(sourceOf('replicate/index.ts'))
+  const named = (...names: string[]) => names.flatMap((name) => all.get(name) ?? [])
+  return [
+    '## replicate\n\nSee [A replicated application](../guides/replicated-application.md).',
+    table(['function', 'result'], named('replicate')),
+    ...named('Replica').map(({ members }) => `### Replica\n\n${table(['member', 'description'], members)}`),
+    ...named('ReplicateOptions', 'RequestOptions').map(optionsText),
+    ...named('ReplicaRequest', 'ReplicaStatus', 'Digest', 'Comparison').map(resultText),
   ].join('\n\n')
 }
 

@@ -43,7 +43,7 @@ const entries: Readonly<Record<string, RegExp>> = {
 const portFiles = /^ports\.ts$/
 /** Code for browsers, with everything that it imports. */
 const portable =
-  /^(types|util|codec|quorum|proofs|client|connect|light|sealed|ethereum|explorer)\/|^crypto\/(index|domain)\.ts$|^crypto\/portable\/|^trie\/verify\.ts$|^sequencing\/(evidence|merkle|roots|spans)\.ts$/
+  /^(types|util|codec|quorum|proofs|client|connect|replicate|light|sealed|ethereum|explorer)\/|^crypto\/(index|domain)\.ts$|^crypto\/portable\/|^trie\/verify\.ts$|^sequencing\/(evidence|merkle|roots|spans)\.ts$/
 
 interface Import {
   readonly from: string

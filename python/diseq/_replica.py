@@ -1,0 +1,250 @@
+"""A replicated application on SQLite (docs/guides/replicated-application.md), for threads and for asyncio."""
+
+import asyncio
+import json
+import math
+import sqlite3
+import threading
+import time
+from collections.abc import AsyncGenerator, Awaitable, Callable, Iterator, Mapping, Sequence
+from contextlib import aclosing, suppress
+from typing import Any, TypeVar, overload
+
+from ._async_client import AsyncClient
+from ._client import Client
+from ._errors import Error
+from ._items import Item
+from ._messages import Message
+from ._outcomes import Outcome
+from ._replica_core import BUSY_PAUSE_SECONDS, Comparison, Deadline, ReplicaCore, is_hearsay, with_nonce
+from ._replica_store import Apply, Init
+from ._signing import Sender
+
+T = TypeVar('T')
+
+# A signal that reaches another thread does not interrupt a wait, so waits are short.
+_WAKE_SECONDS = 0.25
+
+
+class Replica(ReplicaCore):
+    """Applies messages in a thread of its own. Any thread may call its methods. Durations are in seconds."""
+
+    def _run(self, client: Client) -> None:
+        self._client, self._changes = client, threading.Condition(self.lock)
+        items = client.consume(namespaces=self._names, cursor=self._store.position()[1], first=self._first)
+        threading.Thread(target=self._follow, args=[items], name='diseq-replica', daemon=True).start()
+
+    def __enter__(self) -> 'Replica':
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.close()
+
+    def close(self) -> None:
+        """Stops using the database. The client and the connection stay open."""
+        with self._using():
+            self._stop()
+            self._changes.notify_all()
+
+    def join(self) -> None:
+        """Waits until the replica or its client is closed, or raises the error that has stopped the replica."""
+        self._until(self._has_stopped, Deadline(math.inf, ''))
+
+    def caught_up(self, *, timeout: float = math.inf) -> None:
+        """Waits until the lag is 0. Raises WaitTimeoutError, or the error that has stopped the replica."""
+        self._until(self._is_caught_up, Deadline(timeout, 'the replica has not caught up'))
+
+    def submit(self, message: Message, *, key: str, timeout: float = 60) -> Outcome:
+        """Signs the message once for this key, sends it, and returns this replica's outcome.
+
+        Raises ReplicaError `expired` if it will never be applied, and `key-conflict` if the key has another message.
+        After any other error, or a crash, repeat the call with the same key.
+        """
+        sender, deadline = self._signer_of(message, key), Deadline(timeout, f'the request {key!r} has no outcome')
+        while (request := self._find(sender, key, message)) is None:
+            self._until(self._has_begun, deadline)
+            self._add(sender, key, self._client.sign(with_nonce(message), sender, timeout=deadline.left()))
+        if request.outcome is None:
+            try:
+                self._client.wait(self._client.send(request.message, timeout=deadline.left()), timeout=deadline.left())
+            except Error as error:
+                if self._outcome(sender, key, message) is None and not is_hearsay(error):
+                    raise
+        return json.loads(request.outcome or self._until(lambda: self._outcome(sender, key, message), deadline))
+
+    def compare(self, other: Callable[[int], Mapping[str, Any]]) -> Comparison:
+        """Finds the first message at which two replicas differ. `other(number)` gets the other's `digest(number)`."""
+        steps, answer = self._bisection(), None
+        while not isinstance(step := _next_step(steps, answer), Comparison):
+            answer = other(step)
+        return step
+
+    def _follow(self, items: Iterator[Item]) -> None:
+        try:
+            self._require_shared_connection()
+            for item in items:
+                while not self._take(item):
+                    time.sleep(BUSY_PAUSE_SECONDS)
+                if not self._page:
+                    with self.lock:
+                        self._changes.notify_all()
+        except BaseException as error:
+            self._stop(error)
+        self.close()
+
+    def _require_shared_connection(self) -> None:
+        with self.lock:
+            self._require_running()
+            try:
+                self._store.position()
+            except sqlite3.ProgrammingError as error:
+                raise ValueError('db: expected an open connection with check_same_thread=False') from error
+
+    def _until(self, find: Callable[[], T | None], deadline: Deadline) -> T:
+        with self._using():
+            while not (found := find()):
+                self._changes.wait(min(deadline.left(), _WAKE_SECONDS))
+            return found
+
+
+class AsyncReplica(ReplicaCore):
+    """Applies messages in a task. No transaction spans an `await`, so other tasks may read the same connection."""
+
+    def _run(self, client: AsyncClient) -> None:
+        self._client, self._change = client, asyncio.Event()
+        items = client.consume(namespaces=self._names, cursor=self._store.position()[1], first=self._first)
+        self._task = asyncio.get_running_loop().create_task(self._follow(items))
+
+    async def __aenter__(self) -> 'AsyncReplica':
+        return self
+
+    async def __aexit__(self, *_: object) -> None:
+        await self.close()
+
+    async def close(self) -> None:
+        """Stops using the database. The client and the connection stay open."""
+        self._stop()
+        self._notify()
+        self._task.cancel()
+        await asyncio.wait([self._task])
+
+    async def join(self) -> None:
+        """Waits until the replica or its client is closed, or raises the error that has stopped the replica."""
+        await self._until(self._has_stopped, Deadline(math.inf, ''))
+
+    async def caught_up(self, *, timeout: float = math.inf) -> None:
+        """Waits until the lag is 0. Raises WaitTimeoutError, or the error that has stopped the replica."""
+        await self._until(self._is_caught_up, Deadline(timeout, 'the replica has not caught up'))
+
+    async def submit(self, message: Message, *, key: str, timeout: float = 60) -> Outcome:
+        """Signs the message once for this key, sends it, and returns this replica's outcome.
+
+        Raises ReplicaError `expired` if it will never be applied, and `key-conflict` if the key has another message.
+        After any other error, or a crash, repeat the call with the same key.
+        """
+        sender, deadline = self._signer_of(message, key), Deadline(timeout, f'the request {key!r} has no outcome')
+        while (request := self._find(sender, key, message)) is None:
+            await self._until(self._has_begun, deadline)
+            self._add(sender, key, await self._client.sign(with_nonce(message), sender, timeout=deadline.left()))
+        if request.outcome is None:
+            try:
+                sent = await self._client.send(request.message, timeout=deadline.left())
+                await self._client.wait(sent, timeout=deadline.left())
+            except Error as error:
+                if self._outcome(sender, key, message) is None and not is_hearsay(error):
+                    raise
+        return json.loads(request.outcome or await self._until(lambda: self._outcome(sender, key, message), deadline))
+
+    async def compare(self, other: Callable[[int], Awaitable[Mapping[str, Any]]]) -> Comparison:
+        """Finds the first message at which two replicas differ. `other(number)` gets the other's `digest(number)`."""
+        steps, answer = self._bisection(), None
+        while not isinstance(step := _next_step(steps, answer), Comparison):
+            answer = await other(step)
+        return step
+
+    async def _follow(self, items: AsyncGenerator[Item, None]) -> None:
+        try:
+            async with aclosing(items):
+                async for item in items:
+                    while not self._take(item):
+                        await asyncio.sleep(BUSY_PAUSE_SECONDS)
+                    if not self._page:
+                        self._notify()
+        except Exception as error:
+            self._stop(error)
+        finally:
+            self._stop()
+            self._notify()
+
+    def _notify(self) -> None:
+        self._change.set()
+        self._change = asyncio.Event()
+
+    async def _until(self, find: Callable[[], T | None], deadline: Deadline) -> T:
+        while not (found := find()):
+            seconds = deadline.left()
+            with suppress(asyncio.TimeoutError):
+                await asyncio.wait_for(self._change.wait(), seconds)
+        return found
+
+
+def _next_step(steps: Any, answer: object) -> int | Comparison:
+    try:
+        step: int | Comparison = steps.send(answer)
+    except StopIteration as end:
+        step = end.value
+    return step
+
+
+@overload
+def replicate(
+    client: Client,
+    db: sqlite3.Connection,
+    *,
+    namespaces: Sequence[str],
+    apply: Apply,
+    init: Init | None = None,
+    sender: Sender | None = None,
+    first: int = 1,
+) -> Replica: ...
+@overload
+def replicate(
+    client: AsyncClient,
+    db: sqlite3.Connection,
+    *,
+    namespaces: Sequence[str],
+    apply: Apply,
+    init: Init | None = None,
+    sender: Sender | None = None,
+    first: int = 1,
+) -> AsyncReplica: ...
+def replicate(
+    client: Client | AsyncClient,
+    db: sqlite3.Connection,
+    *,
+    namespaces: Sequence[str],
+    apply: Apply,
+    init: Init | None = None,
+    sender: Sender | None = None,
+    first: int = 1,
+) -> Replica | AsyncReplica:
+    """Starts applying the messages of `namespaces` to a database, each exactly once and in the chain's order.
+
+    db: with a blocking `Client`, open it with `check_same_thread=False`.
+    apply: `apply(db, entry)` changes the tables, and returns the outcome as JSON. It must be deterministic, and must
+        not commit. If it raises, the replica stops before that message.
+    init: `init(db)` writes the initial state, once for each database.
+    sender: signs for `submit`.
+    first: the application's first block.
+    """
+    if not isinstance(client, Client | AsyncClient) or not isinstance(db, sqlite3.Connection):
+        raise TypeError('expected replicate(client, db, ...), with a diseq client and an sqlite3 connection')
+    # Checks the arguments before the database is changed.
+    client.consume(namespaces=namespaces)
+    if isinstance(client, AsyncClient):
+        asynchronous = AsyncReplica(db, namespaces, apply, init, sender, first)
+        asynchronous._run(client)
+        return asynchronous
+    blocking = Replica(db, namespaces, apply, init, sender, first)
+    blocking._run(client)
+    return blocking

@@ -1,0 +1,230 @@
+"""What the blocking replica and the one for asyncio share: everything but waiting."""
+
+import inspect
+import logging
+import os
+import re
+import secrets
+import sqlite3
+import threading
+import time
+from collections.abc import Generator, Iterator, Sequence
+from contextlib import contextmanager
+from dataclasses import dataclass, replace
+from datetime import datetime
+from typing import Any, Literal
+
+from ._errors import AbortedError, Error, WaitTimeoutError
+from ._items import Entry, Item, Progress
+from ._messages import Message, require_message
+from ._replica_store import Apply, Digest, Init, ReplicaError, Request, Store, is_busy
+from ._signing import Sender
+
+BUSY_PAUSE_SECONDS = 0.05
+
+_ENVELOPE_BYTES = 111
+_LAST = 2**53 - 1
+
+
+@dataclass(frozen=True)
+class ReplicaStatus:
+    number: int
+    """How many messages are applied."""
+    digest: str
+    """The running digest after them."""
+    height: int
+    """The last block that is applied in full."""
+    lag: int | None
+    """How many later blocks the nodes last reported: 0 when caught up, None if unknown."""
+
+
+@dataclass(frozen=True)
+class Comparison:
+    result: Literal['equal', 'diverged', 'diverged-earlier']
+    """`equal` up to message `number`; `diverged` at it; or at or before it, where one replica has pruned."""
+    number: int
+
+
+class Deadline:
+    def __init__(self, timeout: float, what: str) -> None:
+        if not timeout >= 0:
+            raise ValueError('timeout: expected a number of seconds, or math.inf')
+        self._end, self._sentence = time.monotonic() + timeout, f'{what} after {timeout:g} s'
+
+    def left(self) -> float:
+        """Seconds that any wait accepts. Raises WaitTimeoutError if there are none."""
+        if (seconds := self._end - time.monotonic()) <= 0:
+            raise WaitTimeoutError(self._sentence, code='timeout')
+        return min(seconds, threading.TIMEOUT_MAX)
+
+
+class ReplicaCore:
+    def __init__(
+        self,
+        db: sqlite3.Connection,
+        namespaces: Sequence[str],
+        apply: Apply,
+        init: Init | None,
+        sender: Sender | None,
+        first: int,
+    ) -> None:
+        if not callable(apply) or any(map(inspect.iscoroutinefunction, [apply, init])):
+            raise TypeError('apply and init: expected synchronous functions, because they run in a transaction')
+        if type(first) is not int or first < 1:
+            raise ValueError('first: expected a block height, the same for every replica')
+        self.lock = threading.RLock()
+        """Held during each use of the connection. Hold it to use the connection yourself, or open another."""
+        self._store, self._names, self._sender, self._first = Store(db, apply, init), list(namespaces), sender, first
+        self._page: list[Entry] = []
+        self._lag: int | None = None
+        self._end: BaseException | None = None
+        self._is_closed, self._process = False, os.getpid()
+
+    @property
+    def status(self) -> ReplicaStatus:
+        with self._using():
+            return ReplicaStatus(**self.digest(), height=self._store.position()[0], lag=self._lag)
+
+    def digest(self, number: int | None = None) -> Digest:
+        """The running digest after a message, by default the last; or after the nearest one that is retained."""
+        if number is not None and (type(number) is not int or number < 0):
+            raise ValueError(f"number: expected a message's number, got {number!r}")
+        with self._using():
+            return self._store.digest(_LAST if number is None else min(number, _LAST))
+
+    def prune(self, before: datetime) -> None:
+        """Deletes the outcomes of blocks before this time, except the last, and their keys. A pruned key is new."""
+        if not isinstance(before, datetime) or before.utcoffset() is None:
+            raise TypeError('before: expected a datetime with a time zone')
+        with self._using():
+            self._store.prune(round(1_000 * before.timestamp()))
+
+    @contextmanager
+    def _using(self) -> Iterator[None]:
+        if os.getpid() != self._process:
+            raise RuntimeError('a replica does not survive a fork; call replicate in each process')
+        with self.lock:
+            yield
+
+    def _take(self, item: Item) -> bool:
+        """Commits at the end of a page. Returns False if the database is busy, and the item must be offered again."""
+        if isinstance(item, Entry):
+            self._page.append(item)
+        elif isinstance(item, Progress):
+            with self.lock:
+                self._require_running()
+                try:
+                    self._store.commit(self._page, item.height, item.cursor)
+                except sqlite3.Error as error:
+                    if is_busy(error):
+                        return False
+                    raise
+                self._page, self._lag = [], item.lag
+        return True
+
+    def _stop(self, error: BaseException | None = None) -> None:
+        """Without an error, the replica or its client was closed."""
+        with self.lock:
+            if self._end is not None:
+                return
+            self._end = error or AbortedError('the replica was closed', code='aborted')
+            self._is_closed, self._lag = error is None, None
+            if error:
+                logging.getLogger('diseq').error('the replica has stopped: %s', error, exc_info=error)
+
+    def _require_running(self) -> None:
+        if self._end is not None:
+            raise self._end.with_traceback(None)
+
+    def _has_stopped(self) -> bool:
+        """Raises the error that stopped it, if any."""
+        if not self._is_closed:
+            self._require_running()
+        return self._is_closed
+
+    def _is_caught_up(self) -> bool:
+        self._require_running()
+        return self._lag == 0
+
+    def _signer_of(self, message: Message, key: str) -> Sender:
+        """Also checks the arguments of `submit`."""
+        if self._sender is None:
+            raise ValueError('submit needs a key to sign with: pass sender=diseq.Sender.load(file) to replicate')
+        if not isinstance(key, str) or not key:
+            raise ValueError('key: expected a non-empty string')
+        name = require_message(message).namespace
+        # The replica would never see such a message, and would report it as expired.
+        if not name or not any(name.startswith(each[:-1]) if each[-1] == '*' else name == each for each in self._names):
+            raise ValueError(f'namespace: expected one that the replica reads, got {name!r}')
+        return self._sender
+
+    def _has_begun(self) -> bool:
+        """Before block `first`, a message could become final where the replica does not look."""
+        self._require_running()
+        return self._first == 1 or self._store.position()[0] >= self._first
+
+    def _find(self, sender: Sender, key: str, message: Message) -> Request | None:
+        """Raises if the request has no outcome, and will get none from this replica."""
+        with self._using():
+            if self._is_closed:
+                self._require_running()
+            request = self._store.request(sender.public_key, key)
+        if request:
+            stored = request.message
+            if (stored.namespace, stored.data[_ENVELOPE_BYTES:]) != (message.namespace, message.data):
+                raise ReplicaError(f'the key {key!r} belongs to a different request', code='key-conflict')
+            if request.has_expired:
+                raise ReplicaError(f'the request {key!r} has expired; submit it with a new key', code='expired')
+        if request is None or request.outcome is None:
+            self._require_running()
+        return request
+
+    def _outcome(self, sender: Sender, key: str, message: Message) -> str | None:
+        if request := self._find(sender, key, message):
+            return request.outcome
+        raise ReplicaError(f'the request {key!r} was pruned before its outcome was read', code='pruned')
+
+    def _add(self, sender: Sender, key: str, signed: Message) -> None:
+        with self._using():
+            self._require_running()
+            self._store.add_request(sender.public_key, key, signed)
+
+    def _bisection(self) -> Generator[int, Any, Comparison]:
+        """Yields message numbers, and is sent the other replica's digests. Replicas that differ once stay different."""
+        agreed = 0
+        differing, is_equal = yield from self._probe(_LAST)
+        if is_equal:
+            return Comparison('equal', differing)
+        while differing - agreed > 1:
+            middle = (agreed + differing) // 2
+            number, is_equal = yield from self._probe(middle)
+            if number < middle:
+                raise ValueError(f'the other replica no longer has message {middle}')
+            if is_equal:
+                agreed = number
+            elif number > middle:
+                return Comparison('diverged-earlier', number)
+            else:
+                differing = number
+        return Comparison('diverged', differing)
+
+    def _probe(self, number: int) -> Generator[int, Any, tuple[int, bool]]:
+        """Compares the nearest message that both replicas retain."""
+        match (yield self.digest(number)['number']):
+            case {'number': int(found), 'digest': str(digest)} if re.fullmatch('[0-9a-f]{64}', digest):
+                own = self.digest(found)
+            case _:
+                raise TypeError("expected the result of the other replica's digest(number)")
+        if own['number'] != found:
+            raise ReplicaError('the replicas retain no message in common', code='pruned')
+        return found, own['digest'] == digest
+
+
+def with_nonce(message: Message) -> Message:
+    """Equal requests with different keys are different messages."""
+    return replace(message, timestamp=secrets.randbits(32))
+
+
+def is_hearsay(error: Error) -> bool:
+    """A node that reports `expired` may be faulty, or the message may be final already. Only the replica can tell."""
+    return error.code == 'expired'

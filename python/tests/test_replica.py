@@ -1,0 +1,318 @@
+"""`replicate` on a model log. test/full/ledger.test.ts has real nodes, kills and TypeScript."""
+
+import asyncio
+import hashlib
+import json
+import sqlite3
+import tempfile
+import threading
+import unittest
+from collections.abc import AsyncIterator, Iterator
+from concurrent.futures import ThreadPoolExecutor
+from dataclasses import replace
+from datetime import datetime, timezone
+from pathlib import Path
+from typing import Any
+from unittest import mock
+
+from fake_node import wait_for
+
+import diseq
+from diseq import Comparison, Entry, Message, Progress
+from diseq._outcomes import FIRST_DIGEST, canonical_json, next_digest
+
+VECTORS = Path(__file__).parents[2] / 'test' / 'vectors'
+TRUST = diseq.Trust(json.loads((VECTORS / 'signed-messages.json').read_text())['genesis'])
+SENDER = diseq.Sender()
+
+
+class Log(diseq.Client):
+    """A client of a log in memory. Each argument is a block, and each word a message. A block takes one second."""
+
+    def __init__(self, *blocks: str) -> None:
+        self.blocks = [[Message(word.encode(), 'app') for word in each.split()] for each in blocks]
+        self.sent: list[Message] = []
+        self.error: diseq.Error | None = None
+        self.is_closed, self.changes = False, threading.Condition()
+
+    def add(self, *messages: Message) -> None:
+        with self.changes:
+            self.blocks.append(list(messages))
+            self.changes.notify_all()
+
+    def close(self) -> None:
+        with self.changes:
+            self.is_closed = True
+            self.changes.notify_all()
+
+    def sign(self, message: Message, sender: diseq.Sender, **_: float) -> Message:
+        return sender.sign(replace(message, expires_at=len(self.blocks) + 3), TRUST)
+
+    def send(self, message: Message, **_: float) -> None:
+        with self.changes:
+            self.sent.append(message)
+            if self.error:
+                raise self.error
+            if not any(message in each for each in self.blocks):
+                self.add(message)
+
+    def wait(self, *_: object, **__: float) -> None:
+        pass
+
+    def consume(self, *, namespaces: list[str], cursor: Any = None, first: int = 1) -> Iterator[Entry | Progress]:
+        start = {'checkpoint': {'genesis': ''}, 'namespace': '', 'namespaces': namespaces, 'from': first, 'number': 1}
+        cursor = cursor or start
+        while not self.is_closed:
+            blocks = list(enumerate(self.blocks, 1))
+            placed = [(height, *each) for height, block in blocks[first - 1 :] for each in enumerate(block)]
+            for number, (height, index, message) in list(enumerate(placed, 1))[cursor['number'] - 1 :]:
+                cursor, content = {**cursor, 'number': number + 1}, message.data[111 if message.expires_at else 0 :]
+                fields = message.id, 'app', message.data, content, 0, message.expires_at, None, None, cursor
+                yield Entry(number, height, index, 1_000 * height, *fields)
+            yield Progress(len(blocks), 0, cursor, lag=0)
+            with self.changes:
+                while not self.is_closed and len(self.blocks) == len(blocks):
+                    self.changes.wait()
+
+
+def append(db: sqlite3.Connection, entry: Entry) -> object:
+    db.execute('INSERT INTO lines VALUES (?)', [entry.content.decode()])
+    return db.execute('SELECT count(*) FROM lines').fetchone()[0]
+
+
+def init(db: sqlite3.Connection) -> None:
+    db.execute('CREATE TABLE lines (text TEXT)')
+
+
+def submit(replica: Any, text: str, key: str, timeout: float = 20) -> Any:
+    return replica.submit(Message(text.encode(), 'app'), key=key, timeout=timeout)
+
+
+def at(seconds: float) -> datetime:
+    return datetime.fromtimestamp(seconds, timezone.utc)
+
+
+class Outcomes(unittest.TestCase):
+    def test_have_the_form_and_the_digest_of_the_vectors(self) -> None:
+        digest = FIRST_DIGEST
+        for vector in json.loads((VECTORS / 'outcomes.json').read_text())['outcomes']:
+            self.assertEqual(canonical_json(json.loads(vector['json'])), vector['canonical'])
+            digest = next_digest(digest, vector['id'], vector['canonical'])
+            self.assertEqual(digest.hex(), vector['digest'])
+        self.assertNotEqual(digest, FIRST_DIGEST)
+
+    def test_may_have_tuples_and_surrogate_pairs(self) -> None:
+        self.assertEqual(canonical_json((1, chr(0xD83D) + chr(0xDE00))), '[1,"\U0001f600"]')
+
+    def test_exclude_what_json_or_typescript_would_change(self) -> None:
+        for value in float('nan'), float('inf'), 2**53, -(2**53), b'', {1}, {1: 2}, at(0):
+            with self.subTest(value), self.assertRaisesRegex(TypeError, 'an outcome must be JSON'):
+                canonical_json({'nested': [value]})
+
+
+class Replicas(unittest.TestCase):
+    def setUp(self) -> None:
+        folder = tempfile.TemporaryDirectory()
+        self.addCleanup(folder.cleanup)
+        self.file = str(Path(folder.name, 'app.sqlite'))
+
+    def open(self, file: str = '', **options: Any) -> sqlite3.Connection:
+        db = sqlite3.connect(file or self.file, **{'check_same_thread': False, **options})
+        self.addCleanup(db.close)
+        return db
+
+    def start(self, log: Log, db: sqlite3.Connection | None = None, **options: Any) -> diseq.Replica:
+        defaults = {'namespaces': ['app'], 'init': init, 'apply': append, 'sender': SENDER}
+        replica = diseq.replicate(log, db or self.open(), **{**defaults, **options})
+        self.addCleanup(log.close)
+        self.addCleanup(replica.close)
+        return replica
+
+    def column(self, query: str = 'SELECT text FROM lines') -> str:
+        return ' '.join(text for (text,) in self.open().execute(query))
+
+    def assert_fails(self, code: str, call: Any, *arguments: object) -> Any:
+        with self.assertRaises(diseq.Error) as caught:
+            call(*arguments)
+        self.assertEqual(caught.exception.code, code, caught.exception)
+        return caught.exception
+
+    def test_status_has_the_digest_of_ids_and_outcomes(self) -> None:
+        log, db = Log('a', ''), self.open()
+        db.row_factory = lambda _, row: {'row': row}
+        with self.start(log, db, apply=lambda *_: None) as replica:
+            replica.caught_up()
+            digest = hashlib.sha256(bytes(32) + bytes.fromhex(log.blocks[0][0].id) + b'null').hexdigest()
+            self.assertEqual(replica.status, diseq.ReplicaStatus(1, digest, 2, 0))
+        replica.join()
+        self.assert_fails('aborted', submit, replica, 'b', 'k')
+
+    def test_makes_commits_durable_and_waits_for_locks(self) -> None:
+        db = self.open(timeout=0)
+        db.execute('PRAGMA synchronous = NORMAL')
+        self.start(Log(), db).close()
+        settings = [db.execute(f'PRAGMA {each}').fetchone()[0] for each in ['synchronous', 'busy_timeout']]
+        self.assertEqual(settings, [2, 5_000])
+
+    def test_refuses_calls_after_a_fork(self) -> None:
+        replica = self.start(Log())
+        replica.caught_up()
+        with mock.patch('os.getpid', return_value=0):
+            self.assertRaisesRegex(RuntimeError, 'fork', submit, replica, 'a', 'k')
+
+    def test_threads_and_connections_share_a_database_and_its_keys(self) -> None:
+        log = Log('a b', 'c')
+        both = self.start(log), self.start(log)
+        with ThreadPoolExecutor(16) as pool:
+            outcomes = list(pool.map(lambda n: submit(both[n % 2], 'x', str(n // 4)), range(32)))
+        self.assertEqual(sorted(outcomes[::4]), list(range(4, 12)))
+        self.assertEqual(outcomes, [each for each in outcomes[::4] for _ in range(4)])
+        self.assertEqual(self.column(), 'a b c' + ' x' * 8)
+        self.assert_fails('key-conflict', submit, both[0], 'y', '0')
+
+    def test_waits_while_another_connection_holds_the_write_lock(self) -> None:
+        log, db, holder, statements = Log('a'), self.open(timeout=0.001), self.open(), []
+        replica = self.start(log, db)
+        replica.caught_up()
+        holder.execute('BEGIN IMMEDIATE')
+        db.set_trace_callback(statements.append)
+        log.add(Message(b'b', 'app'))
+        wait_for(lambda: statements.count('BEGIN IMMEDIATE') >= 2)
+        holder.commit()
+        wait_for(lambda: replica.status.number == 2)
+
+    def test_stops_just_before_a_message_for_which_apply_fails(self) -> None:
+        log = Log('a', 'b bad c')
+        for fail in (lambda: 1 / 0), set:
+
+            def apply(db: sqlite3.Connection, entry: Entry, fail: Any = fail) -> object:
+                return append(db, entry) and entry.content == b'bad' and fail()
+
+            with self.assertLogs('diseq'), self.start(log, apply=apply) as replica:
+                error = self.assert_fails('apply-failed', replica.join)
+            self.assertRegex(str(error), f'message 3 \\(block 2, index 1, id {log.blocks[1][1].id}\\)')
+            self.assertEqual((error.entry.content, self.column(), replica.status.height), (b'bad', 'a b', 1))
+            self.assert_fails('apply-failed', submit, replica, 'd', 'k')
+        self.assertEqual(submit(self.start(log), 'd', 'k'), 5)
+
+    def test_does_not_use_a_database_again_after_apply_has_ended_the_transaction(self) -> None:
+        for end in sqlite3.Connection.commit, sqlite3.Connection.rollback:
+            log, db = Log('a b'), self.open(':memory:')
+            with self.assertLogs('diseq'):
+                replica = self.start(log, db, apply=lambda db, entry, end=end: end(db) or append(db, entry))
+                self.assertIn('must not commit or roll back', str(self.assert_fails('apply-failed', replica.join)))
+            self.assert_fails('bad-database', self.start, log, db)
+
+    def test_names_what_is_wrong_with_its_arguments(self) -> None:
+        async def apply(*_: object) -> None:
+            pass
+
+        log, db = Log(), self.open()
+        self.assertRaisesRegex(TypeError, 'synchronous', self.start, log, apply=apply)
+        with self.assertLogs('diseq'):
+            replica = self.start(log, self.open(':memory:', check_same_thread=True))
+            self.assertRaisesRegex(ValueError, 'check_same_thread=False', replica.caught_up)
+        replica = self.start(log, db, first=2)
+        self.assertRaisesRegex(ValueError, 'namespace', replica.submit, Message(b'', 'app/x'), key='k')
+        self.assert_fails('timeout', submit, replica, 'before the first block', 'k', 0.02)
+        self.assertEqual(log.sent, [])
+        replica.close()
+        db.execute('BEGIN')
+        self.assert_fails('bad-database', self.start, log, db)
+
+    def test_equal_requests_with_different_keys_count_even_if_they_draw_the_same_nonce(self) -> None:
+        log = Log()
+        replica, log.error = self.start(log), diseq.RefusedError('too large', code='message-too-large')
+        with mock.patch('secrets.randbits', side_effect=[7, 7, 8]):
+            for key in 'one', 'two':
+                self.assert_fails('message-too-large', submit, replica, 'a', key)
+        log.error = None
+        self.assertEqual([submit(replica, 'a', key) for key in ['one', 'two', 'one']], [1, 2, 1])
+
+    def test_a_request_expires_when_the_replica_passes_its_last_block_whatever_a_node_says(self) -> None:
+        log = Log()
+        replica, log.error = self.start(log), diseq.NotSequencedError('expired', code='expired')
+        with ThreadPoolExecutor() as pool:
+            calls = {key: pool.submit(submit, replica, key, key) for key in ['late', 'lost']}
+            wait_for(lambda: len(log.sent) == 2)
+            log.add()
+            log.add()
+            wait_for(lambda: replica.status.height == 2)
+            self.assert_fails('timeout', submit, replica, 'lost', 'lost', 0.02)
+            log.add(next(each for each in log.sent if each.data.endswith(b'late')))
+            self.assertEqual(calls['late'].result(), 1)
+            self.assert_fails('expired', calls['lost'].result)
+
+    def test_a_copy_starts_another_member_whose_keys_are_its_own(self) -> None:
+        log, copy = Log('a'), self.open(':memory:')
+        self.assertEqual(submit(self.start(log), 'b', 'k'), 2)
+        self.open().backup(copy)
+        self.assertEqual(submit(self.start(log, copy, sender=diseq.Sender()), 'b', 'k'), 3)
+
+    def test_pruning_keeps_the_digest_and_pending_requests(self) -> None:
+        log = Log()
+        replica, whole = self.start(log), self.start(log, self.open(':memory:'))
+        submit(replica, 'a', 'applied')
+        log.error = diseq.UnavailableError('down', code='unreachable')
+        self.assert_fails('unreachable', submit, replica, 'b', 'expired')
+        for text in b'c', b'd', b'e', b'f':
+            log.add(Message(text, 'app'))
+        self.assert_fails('unreachable', submit, replica, 'g', 'pending')
+        wait_for(lambda: replica.status.height == 5)
+        for seconds, keys, oldest in (
+            (1, 'applied expired pending', 1),
+            (1.001, 'expired pending', 2),
+            (9, 'pending', 5),
+        ):
+            replica.prune(at(seconds))
+            self.assertEqual(self.column('SELECT key FROM diseq_requests ORDER BY key'), keys)
+            self.assertEqual(replica.digest(1)['number'], oldest)
+        log.error = None
+        self.assertEqual(submit(replica, 'g', 'pending'), 6)
+        wait_for(lambda: whole.status == replica.status)
+
+    def test_a_comparison_finds_a_wrong_outcome_however_far_either_replica_has_got_or_pruned(self) -> None:
+        def replica_of(length: int, oldest: int, wrong: int = 0) -> diseq.Replica:
+            replica = self.start(Log(*'abcdefg'[:length]), self.open(':memory:'), apply=lambda _, e: e.number == wrong)
+            replica.caught_up()
+            replica.prune(at(oldest))
+            return replica
+
+        for length, oldest in (7, 1), (4, 1), (7, 4), (5, 5), (0, 1):
+            right = replica_of(length, oldest)
+            for wrong in range(1, 9):
+                other, result = replica_of(7, 1, wrong), 'diverged-earlier' if wrong <= oldest > 1 else 'diverged'
+                expected = Comparison('equal', length) if wrong > length else Comparison(result, max(wrong, oldest))
+                self.assertEqual((right.compare(other.digest), other.compare(right.digest)), (expected, expected))
+        self.assert_fails('pruned', replica_of(3, 1).compare, replica_of(7, 4).digest)
+        self.assertRaises(TypeError, right.compare, lambda _: {'number': 0, 'digest': 'Not Found'})
+
+    def test_with_asyncio(self) -> None:
+        log = Log('a')
+
+        async def consume(**options: Any) -> AsyncIterator[Entry | Progress]:
+            for item in log.consume(**options):
+                yield item
+                while isinstance(item, Progress) and item.height == len(log.blocks):
+                    await asyncio.sleep(0.001)
+
+        async def main() -> None:
+            calls = {name: mock.AsyncMock(side_effect=getattr(log, name)) for name in ['sign', 'send', 'wait']}
+            client = mock.Mock(diseq.AsyncClient, consume=consume, **calls)
+            options = {'namespaces': ['app'], 'init': init, 'apply': append, 'sender': SENDER}
+            async with diseq.replicate(client, self.open(), **options) as replica:
+                await replica.caught_up()
+                self.assertEqual(await asyncio.gather(*(submit(replica, 'b', key) for key in 'kkl')), [2, 2, 3])
+                self.assertEqual(
+                    await replica.compare(mock.AsyncMock(side_effect=replica.digest)), Comparison('equal', 3)
+                )
+                log.error = diseq.RefusedError('expired', code='expired')
+                with self.assertRaises(diseq.WaitTimeoutError):
+                    await submit(replica, 'c', 'm', 0.02)
+                waiting = asyncio.create_task(submit(replica, 'c', 'm'))
+                await asyncio.sleep(0)
+            await replica.join()
+            with self.assertRaises(diseq.AbortedError):
+                await waiting
+
+        asyncio.run(main())

@@ -1,0 +1,323 @@
+// A running replica: it feeds the consumer's pages to the store, and lets callers wait for what the store holds.
+/// <reference lib="esnext.disposable" preserve="true" />
+import { requireDuration } from '../client/core/durations.ts'
+import { ClientError } from '../client/core/errors.ts'
+import { type OptionNames, warnOfUnknown } from '../client/core/option-names.ts'
+import { childOf, sleep } from '../client/core/signals.ts'
+import { decodeEnvelope, isBytes } from '../codec/index.ts'
+import { type CallLimits, type Connection, type Entry, NotSequencedError } from '../connect/index.ts'
+import { subjectOf } from '../light/cursor.ts'
+import type { Cursor, ProgressItem } from '../light/index.ts'
+import { equalBytes } from '../util/bytes.ts'
+import { type Comparison, compare, type Digest, type DigestSource } from './compare.ts'
+import { ReplicaError } from './errors.ts'
+import type { Outcome } from './outcomes.ts'
+import type { SqliteDatabase } from './ports.ts'
+import { isBusy, Store, type StoredRequest } from './store.ts'
+
+/** The options of `replicate`. All replicas of an application must agree on them. */
+export interface ReplicateOptions<Db, Result> {
+  /** Up to 32 names, in which a final `*` matches any rest. */
+  readonly namespaces: readonly string[]
+  /** Changes the tables, and returns the outcome: JSON, or nothing for null. It must be synchronous and deterministic,
+   *  and must not commit. If it throws, the replica stops before that message. */
+  readonly apply: (db: Db, message: Entry) => Result
+  /** Writes the initial state, once for each database. */
+  readonly init?: ((db: Db) => unknown) | undefined
+  /** The application's first block, 1 by default. */
+  readonly from?: number | undefined
+}
+
+/** A message for `Replica.submit`. */
+export interface ReplicaRequest {
+  /** One that the replica reads. */
+  readonly namespace: string
+  /** Text is sent as UTF-8. */
+  readonly data: string | Uint8Array
+  /** The last block that may include the message; by default as for `sign`. A repeated request keeps the first. */
+  readonly expiresAt?: number | undefined
+}
+
+/** The options of `Replica.submit`. `timeoutMs` is 60 s by default. */
+export interface RequestOptions extends CallLimits {
+  /** The idempotency key. It is local to this database and this sender. */
+  readonly key: string
+}
+
+/** How far a replica has got. `number` counts the applied messages. */
+export interface ReplicaStatus extends Digest {
+  /** The last block that is applied in full. */
+  readonly height: number
+  /** How many later blocks the nodes last reported: 0 when caught up, undefined if unknown. */
+  readonly lag: number | undefined
+}
+
+interface Call {
+  readonly signal: AbortSignal
+  readonly leftMs: () => number
+  /** Resolves when `find` has a result, which it is asked for after each page. */
+  readonly until: <T>(find: () => T | undefined) => Promise<T>
+}
+
+const optionNames: OptionNames<ReplicateOptions<never, never>> = {
+  namespaces: true,
+  apply: true,
+  init: true,
+  from: true,
+}
+const busyPauseMs = 50
+
+/** Starts applying the messages of `namespaces` to a database, each exactly once and in the chain's order.
+ *  @throws TypeError, RangeError for an invalid option; ReplicaError `bad-database` */
+export function replicate<Db extends SqliteDatabase, Result = Outcome>(
+  diseq: Connection,
+  db: Db,
+  options: ReplicateOptions<Db, Result>,
+): Replica<Result> {
+  const { namespaces, apply, init, from = 1 } = options
+  warnOfUnknown('replicate', options, optionNames)
+  subjectOf({ namespaces: namespaces ?? [] })
+  if (typeof apply !== 'function' || [apply, init].some((each) => each?.constructor.name === 'AsyncFunction'))
+    throw new TypeError('apply and init: expected synchronous functions, because they run in a transaction')
+  if (!Number.isSafeInteger(from) || from < 1)
+    throw new RangeError('from: expected a block height, the same for every replica')
+  const store = new Store(
+    db,
+    (entry) => apply(db, entry),
+    () => init?.(db),
+  )
+  return new Replica(diseq, store, [...namespaces], from)
+}
+
+/** The result of `replicate`. No transaction spans an `await`, so the program may read the same connection. */
+export class Replica<Result = Outcome> {
+  readonly #diseq: Connection
+  readonly #store: Store
+  readonly #namespaces: readonly string[]
+  readonly #from: number
+  /** Its reason is the error that calls get from then on. */
+  readonly #end = new AbortController()
+  readonly #closed: ClientError
+  readonly #following: Promise<void>
+  readonly #waiters = new Set<AbortController>()
+  #lag: number | undefined
+
+  constructor(diseq: Connection, store: Store, namespaces: readonly string[], from: number) {
+    this.#diseq = diseq
+    this.#store = store
+    this.#namespaces = namespaces
+    this.#from = from
+    this.#closed = new ClientError('aborted', 'the replica was closed', { node: '' })
+    this.#following = this.#follow(store.position().cursor).then(
+      () => this.#end.abort(this.#closed),
+      (error: unknown) => {
+        if (!this.#end.signal.aborted) console.error(`diseq: the replica has stopped: ${printable(error)}`)
+        this.#end.abort(error)
+      },
+    )
+  }
+
+  /** The replica's progress and digest. */
+  get status(): ReplicaStatus {
+    const lag = this.#end.signal.aborted ? undefined : this.#lag
+    return { ...this.digest(), height: this.#store.position().height, lag }
+  }
+
+  /** Resolves when the lag is 0. @throws ClientError `timeout` or `aborted`; the error that has stopped the replica */
+  async caughtUp(limits: CallLimits = {}): Promise<void> {
+    this.#end.signal.throwIfAborted()
+    await this.#call('the replica has not caught up', limits, ({ until }) =>
+      until(() => this.#lag === 0 || undefined),
+    )
+  }
+
+  /** Signs the message once for this key, sends it, and resolves to this replica's outcome.
+   *  @throws ReplicaError `expired` if it will never be applied, and `key-conflict` if the key has another message.
+   *  After any other error, or a crash, repeat the call with the same key. */
+  async submit(request: ReplicaRequest, options: RequestOptions): Promise<Result> {
+    const { key, timeoutMs = 60_000, ...limits } = options ?? {}
+    const { sender, ...message } = this.#checked(request, key)
+    const find = () => this.#find(sender, key, message)
+    const outcomeOf = () => {
+      const stored = find()
+      if (stored !== undefined) return stored.outcome
+      throw new ReplicaError(
+        'pruned',
+        `the request ${JSON.stringify(key)} was pruned before its outcome was read`,
+      )
+    }
+    const what = `the request ${JSON.stringify(key)} has no outcome`
+    const outcome = await this.#call(what, { ...limits, timeoutMs }, async ({ signal, leftMs, until }) => {
+      let stored = find()
+      for (; stored === undefined; stored = find()) {
+        // Before block `from`, a message could become final where the replica does not look.
+        await until(() => this.#from === 1 || this.#store.position().height >= this.#from || undefined)
+        const [timestamp = 0] = crypto.getRandomValues(new Uint32Array(1))
+        const signed = await this.#diseq.sign({ ...message, timestamp }, { signal, timeoutMs: leftMs() })
+        this.#end.signal.throwIfAborted()
+        this.#store.addRequest(sender, key, signed)
+      }
+      if (stored.outcome !== undefined) return stored.outcome
+      try {
+        await this.#diseq.send(stored.message, { wait: 'final', signal, timeoutMs: leftMs() })
+      } catch (error) {
+        if (outcomeOf() === undefined && !isHearsay(error)) throw error
+      }
+      return until(outcomeOf)
+    })
+    return JSON.parse(outcome)
+  }
+
+  /** The running digest after a message, by default the last; or after the nearest one that is retained. */
+  digest(number: number = Number.MAX_SAFE_INTEGER): Digest {
+    if (!Number.isInteger(number) || number < 0)
+      throw new RangeError(`number: expected a message's number, got ${String(number)}`)
+    return this.#store.digest(number)
+  }
+
+  /** Finds the first message at which two replicas differ, with about log₂ of their length in calls of `other`.
+   *  @throws ReplicaError `pruned` if they retain no message in common */
+  compare(other: DigestSource): Promise<Comparison> {
+    return compare((number) => this.digest(number), other)
+  }
+
+  /** Deletes the outcomes of blocks before this time, except the last, and their keys. A pruned key counts as new. */
+  prune(before: Date): void {
+    if (!Number.isFinite(before?.getTime?.())) throw new TypeError('before: expected a Date')
+    this.#store.prune(before.getTime())
+  }
+
+  /** Resolves when the replica or its client is closed. @throws the error that has stopped the replica */
+  async join(): Promise<void> {
+    await this.#following
+    if (this.#end.signal.reason !== this.#closed) throw this.#end.signal.reason
+  }
+
+  /** Stops using the database. The client and the database stay open. */
+  async close(): Promise<void> {
+    this.#end.abort(this.#closed)
+    await this.#following
+  }
+
+  /** Closes the replica. */
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close()
+  }
+
+  async #follow(cursor: Cursor | undefined): Promise<void> {
+    const { signal } = this.#end
+    let page: Entry[] = []
+    for await (const item of this.#diseq.consume({
+      namespaces: this.#namespaces,
+      from: this.#from,
+      cursor,
+      signal,
+    })) {
+      if (item.kind === 'message') page.push(item)
+      if (item.kind !== 'progress') continue
+      while (!this.#commit(page, item)) await sleep(busyPauseMs, signal)
+      page = []
+      this.#lag = item.lag
+      for (const waiter of this.#waiters) waiter.abort()
+    }
+  }
+
+  /** False if the database is busy. */
+  #commit(page: readonly Entry[], end: ProgressItem): boolean {
+    this.#end.signal.throwIfAborted()
+    try {
+      this.#store.commit(page, end)
+      return true
+    } catch (error) {
+      if (isBusy(error)) return false
+      throw error
+    }
+  }
+
+  #checked({ namespace, data, expiresAt }: ReplicaRequest, key: unknown) {
+    const sender = this.#diseq.sender?.publicKey
+    if (sender === undefined) throw new TypeError('submit needs a key to sign with: pass keyFile to connect')
+    if (typeof key !== 'string' || key === '' || !key.isWellFormed())
+      throw new TypeError('key: expected a non-empty string')
+    const isRead = (name: string) =>
+      name.endsWith('*') ? namespace.startsWith(name.slice(0, -1)) : namespace === name
+    // The replica would never see such a message, and would report it as expired.
+    if (typeof namespace !== 'string' || !this.#namespaces.some(isRead))
+      throw new RangeError(`namespace: expected one that the replica reads, got ${JSON.stringify(namespace)}`)
+    if (typeof data === 'string' ? !data.isWellFormed() : !isBytes(data))
+      throw new TypeError('data: expected a Uint8Array, or text without unpaired surrogates')
+    // The caller may reuse its buffer.
+    const bytes = typeof data === 'string' ? new TextEncoder().encode(data) : new Uint8Array(data)
+    return { sender, namespace, data: bytes, ...(expiresAt !== undefined && { expiresAt }) }
+  }
+
+  /** Throws if the request has no outcome, and will get none from this replica. */
+  #find(
+    sender: string,
+    key: string,
+    wanted: { namespace: string; data: Uint8Array },
+  ): StoredRequest | undefined {
+    if (this.#end.signal.reason === this.#closed) throw this.#closed
+    const stored = this.#store.request(sender, key)
+    if (stored !== undefined) {
+      const { namespace, data } = stored.message
+      const content = decodeEnvelope(data)?.content ?? data
+      if (namespace !== wanted.namespace || !equalBytes(content, wanted.data))
+        throw new ReplicaError(
+          'key-conflict',
+          `the key ${JSON.stringify(key)} belongs to a different request`,
+        )
+      if (stored.hasExpired)
+        throw new ReplicaError(
+          'expired',
+          `the request ${JSON.stringify(key)} has expired; submit it with a new key`,
+        )
+    }
+    if (stored?.outcome === undefined) this.#end.signal.throwIfAborted()
+    return stored
+  }
+
+  /** Runs work that ends at its deadline, at its signal, or when the replica stops. */
+  async #call<T>(what: string, limits: CallLimits, work: (call: Call) => Promise<T>): Promise<T> {
+    const { signal: own, timeoutMs = Infinity, ...others } = limits
+    warnOfUnknown('the replica', others, {})
+    const endMs = performance.now() + requireDuration('timeoutMs', timeoutMs)
+    const call = childOf(own, this.#end.signal)
+    const leftMs = () => {
+      this.#end.signal.throwIfAborted()
+      if (own?.aborted)
+        throw new ClientError('aborted', 'the call was aborted', { node: '', cause: own.reason })
+      const ms = endMs - performance.now()
+      if (ms > 0) return ms
+      throw new ClientError('timeout', `${what} after ${timeoutMs} ms`, { node: '' })
+    }
+    const until = async <Found>(find: () => Found | undefined): Promise<Found> => {
+      for (let found = find(); ; found = find()) {
+        if (found !== undefined) return found
+        const [ms, waiter] = [leftMs(), childOf(call.signal)]
+        this.#waiters.add(waiter)
+        await sleep(ms, waiter.signal)
+        this.#waiters.delete(waiter)
+        waiter.abort()
+      }
+    }
+    try {
+      return await work({ signal: call.signal, leftMs, until })
+    } catch (error) {
+      if (error instanceof ClientError) this.#end.signal.throwIfAborted()
+      throw error
+    } finally {
+      call.abort()
+    }
+  }
+}
+
+/** A node that reports `expired` (422) may be faulty, or the message may be final already. Only the replica can tell. */
+function isHearsay(error: unknown): boolean {
+  return error instanceof NotSequencedError ? error.state === 'expired' : Object(error).status === 422
+}
+
+/** The text may quote a message, which must not control a terminal. */
+function printable(error: unknown): string {
+  return String(Object(error).message ?? error).replace(/\p{C}/gu, ' ')
+}

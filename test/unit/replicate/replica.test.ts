@@ -1,0 +1,353 @@
+// `replicate` on a model log. test/full/ledger.test.ts has real nodes, kills and Python.
+import assert from 'node:assert/strict'
+import { join } from 'node:path'
+import { DatabaseSync } from 'node:sqlite'
+import { type TestContext, test } from 'node:test'
+import { ClientError } from '../../../src/client/index.ts'
+import { type Entry, NotSequencedError } from '../../../src/connect/index.ts'
+import { type ReplicateOptions, replicate } from '../../../src/replicate/index.ts'
+import { ModelLog } from '../../support/model-log.ts'
+import { defer, tempDir } from '../../support/scope.ts'
+import { waitFor } from '../../support/wait.ts'
+
+function append(db: DatabaseSync, { text }: Entry): unknown {
+  db.prepare('INSERT INTO lines VALUES (?)').run(text)
+  return { text, count: Number(db.prepare('SELECT count(*) AS n FROM lines').get()?.n) }
+}
+
+type Options = Partial<ReplicateOptions<DatabaseSync, unknown>> & { sender?: string }
+
+function start(t: TestContext, log: ModelLog, file = ':memory:', { sender, ...options }: Options = {}) {
+  const db = new DatabaseSync(file)
+  defer(t, () => db.close())
+  const init = () => db.exec('CREATE TABLE lines (text TEXT)')
+  const replica = replicate(log.connect(sender), db, { namespaces: ['app'], init, apply: append, ...options })
+  defer(t, () => replica.close())
+  return {
+    db,
+    replica,
+    lines: () =>
+      db
+        .prepare('SELECT text FROM lines')
+        .all()
+        .map(({ text }) => text)
+        .join(' '),
+    submit: (data: string, key: string, timeoutMs?: number) =>
+      replica.submit({ namespace: 'app', data }, { key, timeoutMs }),
+    atTip: () => waitFor('the last block is applied', () => replica.status.height === log.blocks.length),
+  }
+}
+
+/** Each argument is a block, and each of its words a message. */
+function logOf(...blocks: string[]): ModelLog {
+  const log = new ModelLog()
+  for (const block of blocks) log.add(...block.split(' ').filter(Boolean))
+  return log
+}
+
+const aFile = (t: TestContext) => join(tempDir(t), 'app.sqlite')
+const silence = (t: TestContext) => t.mock.method(console, 'error', () => undefined).mock
+
+test('a replica shows its lag, catches up, and resumes with the same digest as one that never stopped', async (t) => {
+  const [log, file] = [logOf('a b', '', 'c'), aFile(t)]
+  log.pageBlocks = 1
+  const first = start(t, log, file)
+  const other = start(t, log)
+  assert.deepEqual(first.replica.status, { number: 0, digest: '0'.repeat(64), height: 0, lag: undefined })
+  while (first.replica.status.height === 0) await undefined
+  assert.deepEqual(first.replica.status, { ...first.replica.digest(2), height: 1, lag: 2 })
+  await first.replica.caughtUp()
+  assert.deepEqual(first.replica.status, { ...first.replica.digest(3), height: 3, lag: 0 })
+  await first.replica.close()
+  await first.replica.join()
+  await assert.rejects(first.replica.caughtUp(), { code: 'aborted' })
+  await assert.rejects(first.submit('x', 'k'), { code: 'aborted' })
+  log.add('d')
+  const second = start(t, log, file)
+  await Promise.all([second.atTip(), other.atTip()])
+  assert.equal(second.lines(), 'a b c d')
+  assert.deepEqual(second.replica.status, other.replica.status)
+})
+
+test('a replica makes commits durable, and waits for locks', async (t) => {
+  using db = new DatabaseSync(aFile(t))
+  db.exec('PRAGMA synchronous = NORMAL')
+  await replicate(logOf().connect(), db, { namespaces: ['app'], apply: append }).close()
+  const settings = { ...db.prepare('PRAGMA synchronous').get(), ...db.prepare('PRAGMA busy_timeout').get() }
+  assert.deepEqual(settings, { synchronous: 2, timeout: 5_000 })
+})
+
+test('two replicas on one database apply each message once, and sign once for a key', async (t) => {
+  const [log, file] = [logOf('a b', 'c', 'd e'), aFile(t)]
+  log.pageBlocks = 2
+  const both = [start(t, log, file), start(t, log, file)]
+  const outcomes = await Promise.all([...both, ...both].map(({ submit }) => submit('f', 'k')))
+  assert.deepEqual(outcomes, Array(4).fill({ text: 'f', count: 6 }))
+  assert.equal(both[0].lines(), 'a b c d e f')
+})
+
+test('a replica waits while another connection holds the write lock', async (t) => {
+  const [log, file] = [logOf('a'), aFile(t)]
+  const { db, lines, atTip } = start(t, log, file)
+  await atTip()
+  db.exec('PRAGMA busy_timeout = 0')
+  using holder = new DatabaseSync(file)
+  holder.exec('BEGIN IMMEDIATE')
+  const attempts = t.mock.method(db, 'exec').mock
+  log.add('b')
+  await waitFor('the replica has tried twice', () => attempts.callCount() >= 2)
+  holder.exec('COMMIT')
+  await atTip()
+  assert.equal(lines(), 'a b')
+})
+
+test('a database is refused for other namespaces, and a connection with an open transaction too', async (t) => {
+  silence(t)
+  const [log, file] = [logOf('a'), aFile(t)]
+  const [first, second] = [start(t, log, file), start(t, log, file, { namespaces: ['*'] })]
+  await assert.rejects(second.replica.join(), { code: 'bad-database', message: /other namespaces/ })
+  first.db.exec('BEGIN')
+  await assert.rejects(first.submit('b', 'k'), { code: 'bad-database', message: /open transaction/ })
+  assert.deepEqual([first.db.isTransaction, log.sent], [true, []])
+})
+
+const failures: Record<string, () => unknown> = {
+  throws: () => assert.fail('no such rule'),
+  'returns a promise': async () => 'paid',
+  'returns no outcome': () => ({ at: new Date() }),
+}
+for (const [name, fail] of Object.entries(failures))
+  test(`a replica stops just before a message for which apply ${name}, and resumes there`, async (t) => {
+    const errors = silence(t)
+    const [log, file] = [logOf('a', 'b bad c'), aFile(t)]
+    const apply = (db: DatabaseSync, entry: Entry) => {
+      const outcome = append(db, entry)
+      return entry.text === 'bad' ? fail() : outcome
+    }
+    const { replica, lines, submit } = start(t, log, file, { apply })
+    const named = {
+      code: 'apply-failed',
+      message: /^apply failed at message 3 \(block 2, index 1, id [\da-f]{64}\): /,
+    }
+    await Promise.all(
+      [replica.caughtUp(), replica.join(), submit('d', 'k')].map((call) => assert.rejects(call, named)),
+    )
+    assert.equal(await replica.join().catch(({ entry }) => entry.text), 'bad')
+    assert.deepEqual([lines(), errors.callCount()], ['a b', 1])
+    assert.deepEqual(replica.status, { ...replica.digest(2), height: 1, lag: undefined })
+    const fixed = start(t, log, file)
+    await fixed.submit('d', 'k')
+    assert.equal(fixed.lines(), 'a b bad c d')
+  })
+
+for (const statement of ['COMMIT', 'ROLLBACK'])
+  test(`a database is not used again after a ${statement} in apply`, async (t) => {
+    silence(t)
+    const [log, file] = [logOf('a b'), aFile(t)]
+    const apply = (db: DatabaseSync, entry: Entry) => db.exec(statement) ?? append(db, entry)
+    await assert.rejects(
+      start(t, log, file, { apply }).replica.join(),
+      /message 1 .* must not commit or roll back/,
+    )
+    assert.throws(() => start(t, log, file), { code: 'bad-database', message: /rebuild it/ })
+  })
+
+test('a replica recovers from a failure at any of its writes, and applies a request once', async (t) => {
+  silence(t)
+  let failedCount = 0
+  // The countdown stays positive once a run has fewer writes than that.
+  for (let countdown = 0; countdown <= 0; failedCount++) {
+    const log = logOf('a b', 'c')
+    using db = new DatabaseSync(':memory:')
+    countdown = failedCount + 1
+    const step = <T>(run: () => T) => (--countdown === 0 ? assert.fail('disk full') : run())
+    const failing = {
+      exec: (sql: string) => step(() => db.exec(sql)),
+      prepare: (sql: string) => ({
+        run: (...values: never[]) => step(() => db.prepare(sql).run(...values)),
+        get: (...values: never[]) => db.prepare(sql).get(...values),
+      }),
+      get inTransaction() {
+        return db.isTransaction
+      },
+    }
+    const run = async () => {
+      const init = () => failing.exec('CREATE TABLE lines (text TEXT)')
+      const apply = (_: unknown, entry: Entry) => step(() => append(db, entry))
+      await using replica = replicate(log.connect(), failing, { namespaces: ['app'], init, apply })
+      return await replica.submit({ namespace: 'app', data: 'd' }, { key: 'k' })
+    }
+    assert.deepEqual(await run().catch(run), { text: 'd', count: 4 }, `write ${failedCount}`)
+    assert.equal(log.blocks.length, 3)
+  }
+  assert.ok(failedCount > 20)
+})
+
+test('a key stands for one message: equal content under another key counts, and other content is refused', async (t) => {
+  const log = logOf()
+  const { replica, submit, lines } = start(t, log, ':memory:', { namespaces: ['app', 'more/*'] })
+  // Even if two requests draw the same nonce.
+  const nonces = t.mock.method(crypto, 'getRandomValues').mock
+  for (const call of [0, 1]) nonces.mockImplementationOnce(() => Uint32Array.of(7), call)
+  await Promise.all([submit('é', 'one'), submit('é', 'two')])
+  assert.deepEqual(await submit('é', 'one'), { text: 'é', count: 1 })
+  await assert.rejects(submit('e', 'one'), { code: 'key-conflict' })
+  await assert.rejects(replica.submit({ namespace: 'more/x', data: 'é' }, { key: 'one' }), {
+    code: 'key-conflict',
+  })
+  const racing = await Promise.allSettled([submit('x', 'three'), submit('y', 'three')])
+  assert.deepEqual(
+    racing.map((each) => each.reason?.code),
+    [undefined, 'key-conflict'],
+  )
+  assert.deepEqual([lines(), log.sent.length], ['é é x', 3])
+})
+
+test('a request expires when the replica passes its last block, whatever a node says', async (t) => {
+  const log = logOf()
+  const { submit, atTip } = start(t, log)
+  const verdicts = [
+    new ClientError('refused', 'expired', { node: 'node', status: 422 }),
+    new NotSequencedError({ id: 'id', state: 'expired' }),
+  ]
+  log.onSend = () => Promise.reject(verdicts[log.sent.length % 2])
+  const [late, lost] = [submit('late', 'late'), submit('lost', 'lost')]
+  await waitFor('both are sent', () => log.sent.length === 2)
+  log.add()
+  log.add()
+  await atTip()
+  await assert.rejects(submit('lost', 'lost', 20), { code: 'timeout' })
+  log.add(log.sent[0])
+  await assert.rejects(lost, { code: 'expired' })
+  assert.deepEqual(await late, { text: 'late', count: 1 })
+  await assert.rejects(submit('lost', 'lost'), { code: 'expired' })
+})
+
+test('a request ends at a refusal, at its signal and at close', async (t) => {
+  const log = logOf()
+  const { replica, submit } = start(t, log)
+  log.onSend = () => Promise.reject(new ClientError('refused', 'too large', { node: 'node', status: 413 }))
+  await assert.rejects(submit('a', 'k'), { status: 413 })
+  log.onSend = () => undefined
+  const caller = new AbortController()
+  const aborted = replica.submit({ namespace: 'app', data: 'a' }, { key: 'k', signal: caller.signal })
+  const closed = assert.rejects(submit('a', 'k', Infinity), { code: 'aborted', message: /closed/ })
+  await waitFor('both are sent', () => log.sent.length === 3)
+  caller.abort()
+  await assert.rejects(aborted, { code: 'aborted' })
+  await Promise.all([replica.close(), closed])
+})
+
+test('nothing is sent that the replica would not read', async (t) => {
+  const log = logOf('before')
+  const { replica, submit, lines } = start(t, log, ':memory:', { from: 3 })
+  await assert.rejects(
+    replica.submit({ namespace: 'app/x', data: 'a' }, { key: 'k' }),
+    /^RangeError: namespace/,
+  )
+  await assert.rejects(submit('a', ''), /^TypeError: key/)
+  await assert.rejects(submit('a', 'k', 20), { code: 'timeout' })
+  assert.deepEqual(log.sent, [])
+  log.add('before')
+  log.add('first')
+  await submit('a', 'k')
+  assert.equal(lines(), 'first a')
+  assert.throws(() => start(t, log, ':memory:', { apply: async () => 1 }), /^TypeError: apply/)
+  assert.throws(() => start(t, log, ':memory:', { namespaces: 'app' as never }), /^RangeError: namespaces/)
+})
+
+test('a copy of the database starts another member, whose keys are its own', async (t) => {
+  const [log, copy] = [logOf('a'), aFile(t)]
+  const first = start(t, log)
+  await first.submit('b', 'k')
+  first.db.prepare('VACUUM INTO ?').run(copy)
+  const late = start(t, log, copy, { sender: 'b' })
+  assert.deepEqual(await late.submit('b', 'k'), { text: 'b', count: 3 })
+  await first.atTip()
+  assert.deepEqual(await late.replica.compare((at) => first.replica.digest(at)), {
+    result: 'equal',
+    number: 3,
+  })
+})
+
+test('a replay with corrected rules keeps the keys', async (t) => {
+  const [log, file] = [logOf('a'), aFile(t)]
+  const wrong = start(t, log, file, { apply: () => undefined })
+  assert.equal(await wrong.submit('b', 'k'), null)
+  for (const _ of [1, 2, 3]) log.add()
+  await wrong.replica.close()
+  wrong.db.exec('DROP TABLE lines; DROP TABLE diseq_state; DROP TABLE diseq_outcomes')
+  assert.deepEqual(await start(t, log, file).submit('b', 'k'), { text: 'b', count: 2 })
+})
+
+test('pruning keeps the digest and pending requests, and never turns an outcome into an expiry', async (t) => {
+  const log = logOf()
+  const [{ replica, db, submit, atTip }, whole] = [start(t, log), start(t, log)]
+  const keys = () =>
+    db
+      .prepare('SELECT key FROM diseq_requests ORDER BY key')
+      .all()
+      .map(({ key }) => key)
+  replica.prune(new Date())
+  await submit('a', 'applied')
+  log.onSend = () => Promise.reject(new ClientError('unreachable', 'down', { node: 'node' }))
+  await assert.rejects(submit('b', 'expired'), { code: 'unreachable' })
+  for (const text of 'cdef') log.add(text)
+  await assert.rejects(submit('g', 'pending'), { code: 'unreachable' })
+  await atTip()
+  replica.prune(new Date(1_000))
+  assert.deepEqual([keys(), replica.digest(1).number], [['applied', 'expired', 'pending'], 1])
+  replica.prune(new Date(1_001))
+  assert.deepEqual([keys(), replica.digest(1).number], [['expired', 'pending'], 2])
+  replica.prune(new Date())
+  assert.deepEqual([keys(), replica.digest(1).number], [['pending'], 5])
+  log.add(log.sent[2])
+  await Promise.all([atTip(), whole.atTip()])
+  assert.deepEqual(await submit('g', 'pending'), { text: 'g', count: 6 })
+  assert.deepEqual(replica.status, whole.replica.status)
+})
+
+test('a comparison finds a wrong outcome at any message, however far either replica has got or pruned', async (t) => {
+  const texts = [...'abcdefg']
+  const replicaOf = async (length: number, oldest: number, wrong = 0) => {
+    const apply = (_: unknown, { number }: Entry) => number === wrong
+    const { replica } = start(t, logOf(...texts.slice(0, length)), ':memory:', { apply })
+    await replica.caughtUp()
+    replica.prune(new Date(1_000 * oldest))
+    return replica
+  }
+  for (const [length, oldest] of [
+    [7, 1],
+    [4, 1],
+    [7, 4],
+    [5, 5],
+    [0, 1],
+  ]) {
+    const right = await replicaOf(length, oldest)
+    for (let wrong = 1; wrong <= 8; wrong++) {
+      const other = await replicaOf(7, 1, wrong)
+      const expected =
+        wrong > length
+          ? { result: 'equal', number: length }
+          : {
+              result: wrong <= oldest && oldest > 1 ? 'diverged-earlier' : 'diverged',
+              number: Math.max(wrong, oldest),
+            }
+      assert.deepEqual(await right.compare((at) => other.digest(at)), expected)
+      assert.deepEqual(await other.compare(async (at) => right.digest(at)), expected)
+    }
+  }
+  const [short, pruned] = [await replicaOf(3, 1), await replicaOf(7, 4)]
+  await assert.rejects(
+    short.compare((at) => pruned.digest(at)),
+    { code: 'pruned' },
+  )
+  await assert.rejects(
+    pruned.compare((at) => short.digest(at)),
+    { code: 'pruned' },
+  )
+  await assert.rejects(
+    short.compare(() => ({ number: 3, digest: 'Not Found' })),
+    TypeError,
+  )
+})
