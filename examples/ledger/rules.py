@@ -1,12 +1,19 @@
 """The ledger's rules: a deterministic function of the state and one message. rules.ts has the same ones."""
 
 import re
+from pathlib import Path
 from sqlite3 import Connection
 
 from diseq import Entry
 
 NAMESPACES = ['ledger/members', 'ledger/payments/*']
+SCHEMA = Path(__file__).with_name('schema.sql').read_text()
 CREDIT_LIMIT = 1_000
+
+
+def init(db: Connection) -> None:
+    """Every company starts with the same first member: a public key and a name."""
+    db.execute('INSERT INTO members VALUES (?, ?)', Path('founder.txt').read_text('utf-8-sig').split())
 
 
 def apply(db: Connection, entry: Entry) -> str:

@@ -1,14 +1,23 @@
 // The ledger's rules: a deterministic function of the state and one message. rules.py has the same ones.
+import { readFileSync } from 'node:fs'
 import type { DatabaseSync } from 'node:sqlite'
-import type { MessageItem } from 'diseq'
+import type { Entry } from 'diseq'
 
 export const namespaces = ['ledger/members', 'ledger/payments/*']
+export const schema = readFileSync(new URL('schema.sql', import.meta.url), 'utf8')
 const creditLimit = 1_000
 
+/** Every company starts with the same first member: a public key and a name. */
+export function init(db: DatabaseSync): void {
+  db.prepare('INSERT INTO members VALUES (?, ?)').run(
+    ...readFileSync('founder.txt', 'utf8').trim().split(/\s+/),
+  )
+}
+
 /** Applies a message and returns its outcome. Anyone can send any bytes, so no message may make it throw. */
-export function apply(db: DatabaseSync, { namespace, sender, content }: MessageItem): string {
+export function apply(db: DatabaseSync, { namespace, sender, content }: Entry): string {
   const member = db.prepare('SELECT name FROM members WHERE key = ?').get(sender ?? '')
-  if (member === undefined || content === undefined) return 'not a member'
+  if (member === undefined) return 'not a member'
   // Latin-1 decodes any bytes, and the same way in every language.
   const text = `${namespace} ${Buffer.from(content).toString('latin1')}`
   const [, motion, verb, name, key] =

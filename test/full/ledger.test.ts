@@ -1,29 +1,48 @@
-// The replicated ledger of examples/: its three replicas are killed at random, and must end with the same state.
+// The replicated ledger of examples/, in both languages, on two nodes that need tokens.
 import assert from 'node:assert/strict'
 import { generateKeyPairSync } from 'node:crypto'
-import { writeFileSync } from 'node:fs'
-import { join } from 'node:path'
+import { cpSync, readFileSync, writeFileSync } from 'node:fs'
+import { join, resolve } from 'node:path'
 import { DatabaseSync } from 'node:sqlite'
-import { test } from 'node:test'
-import { senderOfKey } from '../../src/client/index.ts'
+import { type TestContext, test } from 'node:test'
+import { apply, namespaces } from '../../examples/ledger/rules.ts'
 import { homePaths } from '../../src/home/home-paths.ts'
+import { connect, replicate, senderOfKey } from '../../src/index.ts'
+import { closed, setAccounts, tokenOf, tokensOf } from '../support/accounts.ts'
 import { isLong } from '../support/extent.ts'
 import { aLocalNetwork } from '../support/local-network.ts'
 import { root } from '../support/manual/steps.ts'
 import { clientPython, lacksPythonClient, pythonFolder } from '../support/python.ts'
 import { Random } from '../support/random.ts'
 import { testSeed } from '../support/seed.ts'
-import { type Child, childEnvironment, spawn } from '../support/spawn.ts'
+import { type Child, childEnvironment, runProgram, spawn } from '../support/spawn.ts'
+import { waitFor } from '../support/wait.ts'
 
 const names = ['acme', 'bolt', 'cask']
 
-test('three replicas of the ledger agree, and apply each request once, although they are killed', {
-  skip: lacksPythonClient(),
-}, async (t) => {
-  const random = new Random(testSeed)
-  const { folder, addresses, testnet, client } = await aLocalNetwork(t, { validators: 1 })
+const example = join(root, 'examples', 'ledger')
+const env = { ...childEnvironment, PYTHONPATH: pythonFolder, PYTHONDONTWRITEBYTECODE: '1' }
+
+type Ledger = Awaited<ReturnType<typeof aLedger>>
+
+test('the replicas of the ledger', { skip: lacksPythonClient() }, async (t) => {
+  const ledger = await aLedger(t)
+  await t.test('agree, and apply each request once, although they are killed', () => killAndRepeat(ledger))
+  await t.test('find the message at which one with a wrong rule diverged', () => plantWrongRule(ledger))
+  await t.test('take a pruned copy of the database as a snapshot', () => joinLate(ledger))
+  await t.test('report a request as expired only if it was not applied', (t) => expire(t, ledger))
+})
+
+async function aLedger(t: TestContext) {
+  const { folder, addresses: nodes, testnet } = await aLocalNetwork(t, { validators: 2 })
+  const [genesisFile, tokenFile] = [homePaths(testnet.nodes[0].home).genesis, join(folder, 'tokens')]
+  writeFileSync(tokenFile, nodes.map((url, at) => `${url} ${tokenOf(`node${at}x`)}\n`).join(''))
+  for (const [at, { home }] of testnet.nodes.entries()) {
+    const account = { namespaces: ['ledger/*'], read: 'own', ...tokensOf(`node${at}x`) } as const
+    await setAccounts(home, { ...closed, accounts: { account } })
+  }
   const keys: Record<string, string> = {}
-  for (const name of names) {
+  for (const name of [...names, 'dune', 'wrong']) {
     const pem = generateKeyPairSync('ed25519').privateKey.export({ type: 'pkcs8', format: 'pem' })
     writeFileSync(join(folder, `${name}.key`), pem)
     keys[name] = senderOfKey(pem).publicKey
@@ -31,26 +50,55 @@ test('three replicas of the ledger agree, and apply each request once, although 
   writeFileSync(join(folder, 'founder.txt'), `${keys.acme} acme\n`)
 
   const replicas: Record<string, Child> = {}
-  const start = (name: string) => {
-    const [program, file] =
-      name === 'cask' ? [clientPython(), 'service.py'] : [process.execPath, 'service.ts']
-    const network = ['--genesis', homePaths(testnet.nodes[0].home).genesis, '--node', addresses[0]]
-    const args = [join(root, 'examples', 'ledger', file), '--company', name, '--port', '0', ...network]
-    const env = { ...childEnvironment, PYTHONPATH: pythonFolder, PYTHONDONTWRITEBYTECODE: '1' }
-    replicas[name] = spawn(t, program, args, { cwd: folder, env })
+  const start = (
+    name: string,
+    { company = name, file = name === 'cask' ? 'service.py' : 'service.ts' } = {},
+  ) => {
+    const network = [
+      '--genesis',
+      genesisFile,
+      '--token-file',
+      tokenFile,
+      ...nodes.flatMap((url) => ['--node', url]),
+    ]
+    const args = [resolve(example, file), '--company', company, '--port', '0', ...network]
+    replicas[name] = spawn(t, file.endsWith('.py') ? clientPython() : process.execPath, args, {
+      cwd: folder,
+      env,
+    })
   }
   const urlOf = async (name: string) => (await replicas[name].waitForOutput(/serving (\S+)\n/))[1]
   const put = async (name: string, path: string, key: string, body: string | Uint8Array) => {
     const response = await fetch(`${await urlOf(name)}/${path}?key=${key}`, { method: 'PUT', body })
     return `${response.status} ${(await response.text()).trim()}`
   }
+  const get = async (name: string, path: string) =>
+    (await (await fetch(`${await urlOf(name)}/${path}`)).text()).trim()
+  const compare = async (name: string, other: string) => get(name, `compare?with=${await urlOf(other)}`)
+  const open = (name: string) => new DatabaseSync(join(folder, `${name}.sqlite`), { timeout: 5_000 })
   const rowsOf = (name: string, table: string) => {
-    using db = new DatabaseSync(join(folder, `${name}.sqlite`), { timeout: 5_000 })
+    using db = open(name)
     return db.prepare(`SELECT * FROM ${table} ORDER BY 1, 2`).all()
   }
-  names.forEach(start)
+  const diseq = await connect({ nodes, genesisFile, tokenFile, keyFile: join(folder, 'acme.key') })
+  const network = [genesisFile, tokenFile, ...nodes]
+  return { folder, network, keys, replicas, diseq, start, urlOf, put, get, compare, open, rowsOf }
+}
 
-  await client.send({ namespace: 'ledger/payments/\0é', data: Uint8Array.of(255) })
+async function killAndRepeat({
+  keys,
+  replicas,
+  diseq,
+  start,
+  urlOf,
+  put,
+  get,
+  rowsOf,
+}: Ledger): Promise<void> {
+  const random = new Random(testSeed)
+  for (const name of names) start(name)
+
+  await diseq.send({ namespace: 'ledger/payments/\0é', data: Uint8Array.of(255) })
   const script: [name: string, path: string, body: string | Uint8Array, outcome: string][] = [
     ['cask', 'members', `admit cask ${keys.cask}`, 'not a member'],
     ['acme', 'members', `admit bolt ${keys.bolt}`, 'passed'],
@@ -70,30 +118,37 @@ test('three replicas of the ledger agree, and apply each request once, although 
   for (const name of ['acme', 'cask'])
     assert.match(await put(name, 'members', 'large', 'x'.repeat(300_000)), /^413 /)
 
+  // A second process, in the other language, shares Acme's database and gets the same requests.
+  start('twin', { company: 'acme', file: 'service.py' })
+  await urlOf('twin')
   const balances = { acme: 0, bolt: 0, cask: 0 }
   const [rounds, paymentsPerRound] = [isLong ? 30 : 3, 12]
   for (let round = 0; round < rounds; round++) {
     const payments = Array.from({ length: paymentsPerRound }, (_, at) => {
       const [payer, payee, amount] = [names[at % 3], random.pick(names), 1 + random.below(900)]
-      const send = () => put(payer, 'payments/EUR', `${round}.${at}`, `pay ${payee} ${amount}`)
+      const send = (name = payer) => put(name, 'payments/EUR', `${round}.${at}`, `pay ${payee} ${amount}`)
       return { payer, payee, amount, send }
     })
     // The victim dies while requests are being signed, sent and applied. Then every request is repeated.
     const victim = names[(testSeed + round) % 3]
     const attempts = payments.map(({ send }) => send().catch(() => undefined))
+    const doubled = payments.filter(({ payer }) => payer === 'acme').map(({ send }) => send('twin'))
     await Promise.race([random.pick(attempts), random.pick(attempts)])
     assert.equal(await replicas[victim].stop('SIGKILL'), 'SIGKILL', replicas[victim].output)
     const early = await Promise.all(attempts)
     start(victim)
+    const twins = await Promise.all(doubled)
     for (const [at, { payer, payee, amount, send }] of payments.entries()) {
       const outcome = await send()
       assert.match(outcome, /^200 (paid|over the limit)$/)
       assert.equal(early[at] ?? outcome, outcome)
+      if (payer === 'acme') assert.equal(twins.shift(), outcome)
       if (outcome !== '200 paid') continue
       balances[payer] -= amount
       balances[payee] += amount
     }
   }
+  await replicas.twin.stop('SIGKILL')
 
   const removal = `remove bolt ${keys.bolt}`
   assert.equal(await put('acme', 'members', 'removal', removal), '200 voted')
@@ -105,9 +160,78 @@ test('three replicas of the ledger agree, and apply each request once, although 
     start(name)
   }
   const euros = names.map((name) => `EUR ${name} ${balances[name]}\n`).join('')
-  for (const name of names)
-    assert.equal(await (await fetch(await urlOf(name))).text(), `${euros}USD acme 1000\nUSD cask -1000\n`)
-  assert.equal(rowsOf('acme', 'outcomes').length, 1 + script.length + rounds * paymentsPerRound + 3)
-  for (const table of ['members', 'votes', 'balances', 'outcomes'])
+  for (const name of names) assert.equal(await get(name, ''), `${euros}USD acme 1000\nUSD cask -1000`)
+  assert.equal(rowsOf('acme', 'diseq_outcomes').length, 1 + script.length + rounds * paymentsPerRound + 3)
+  for (const table of ['members', 'votes', 'balances', 'diseq_outcomes'])
     for (const name of ['bolt', 'cask']) assert.deepEqual(rowsOf(name, table), rowsOf('acme', table))
-})
+}
+
+/** Python with a credit limit that is off by one: it first matters for the script's payment of 1 over the limit. */
+async function plantWrongRule({ folder, replicas, start, compare, rowsOf }: Ledger): Promise<void> {
+  const copy = join(folder, 'planted')
+  cpSync(example, copy, { recursive: true })
+  const rules = readFileSync(join(copy, 'rules.py'), 'utf8')
+  writeFileSync(join(copy, 'rules.py'), rules.replace('CREDIT_LIMIT = 1_000', 'CREDIT_LIMIT = 1_001'))
+  start('wrong', { file: join(copy, 'service.py') })
+  const outcomes = rowsOf('acme', 'diseq_outcomes')
+  const first = outcomes.find(({ outcome }) => outcome === '"over the limit"')
+  assert.equal(await compare('acme', 'wrong'), `diverged at message ${first?.number}`)
+  assert.equal(await compare('wrong', 'acme'), `diverged at message ${first?.number}`)
+  assert.equal(await compare('acme', 'cask'), `equal at message ${outcomes.length}`)
+  assert.equal(await compare('cask', 'bolt'), `equal at message ${outcomes.length}`)
+  await replicas.wrong.stop('SIGKILL')
+}
+
+async function joinLate({ folder, diseq, start, put, get, compare, open, rowsOf }: Ledger): Promise<void> {
+  using original = open('acme')
+  original.prepare('VACUUM INTO ?').run(join(folder, 'dune.sqlite'))
+  using copy = open('dune')
+  const { length } = rowsOf('dune', 'diseq_outcomes')
+  const pruner = replicate(diseq, copy, { namespaces, apply })
+  pruner.prune(new Date(Number(rowsOf('dune', 'diseq_outcomes')[2].time)))
+  await pruner.close()
+  assert.ok(rowsOf('dune', 'diseq_outcomes').length < length)
+  assert.equal(await put('acme', 'payments/USD', 'after', 'pay cask 5'), '200 paid')
+  start('dune', { file: 'service.py' })
+  // The copy has this request of Acme's, under the same key.
+  assert.equal(await put('dune', 'payments/EUR', '0.0', 'pay acme 1'), '200 not a member')
+  await waitFor('Acme has it too', () => rowsOf('acme', 'diseq_outcomes').length === length + 2)
+  assert.equal(await compare('dune', 'acme'), `equal at message ${length + 2}`)
+  assert.equal(await get('dune', ''), await get('acme', ''))
+}
+
+/** A new replica has to learn from the log what the nodes now refuse as expired. */
+async function expire(t: TestContext, { folder, network, diseq, open }: Ledger): Promise<void> {
+  using db = open('expiry')
+  const options = { namespaces: ['ledger/expiry'], apply: () => 'applied' }
+  const { height } = await diseq.send({ namespace: 'ledger/other', data: 'now' }, { wait: 'final' })
+  const [timely, late] = [height + 5, height].map((expiresAt) => ({
+    namespace: 'ledger/expiry',
+    data: 'a',
+    expiresAt,
+  }))
+  for (const _ of ['first', 'replayed']) {
+    await using replica = replicate(diseq, db, options)
+    await Promise.all([
+      replica.submit(timely, { key: 'timely' }).then((outcome) => assert.equal(outcome, 'applied')),
+      assert.rejects(replica.submit(late, { key: 'late' }), { code: 'expired' }),
+    ])
+    await waitFor('the chain has passed both', async () => {
+      const filler = { namespace: 'ledger/other', data: String(replica.status.height) }
+      return (await diseq.send(filler, { wait: 'final' })).height > timely.expiresAt
+    })
+    await replica.close()
+    db.exec('DROP TABLE diseq_state; DROP TABLE diseq_outcomes')
+  }
+  const program = `
+import asyncio, sqlite3, sys, diseq
+async def main(genesis, token_file, *nodes):
+    client = diseq.AsyncClient(nodes, trust=diseq.Trust(genesis), token_file=token_file)
+    options = {'namespaces': ['ledger/expiry'], 'apply': lambda *_: 'applied', 'sender': diseq.Sender.load('acme.key')}
+    async with client, diseq.replicate(client, sqlite3.connect('expiry.sqlite'), **options) as replica:
+        calls = (replica.submit(diseq.Message(b'a', 'ledger/expiry'), key=key) for key in ['timely', 'late', 'new'])
+        print(*(getattr(each, 'code', each) for each in await asyncio.gather(*calls, return_exceptions=True)))
+asyncio.run(main(*sys.argv[1:]))`
+  const { out, err } = await runProgram(t, clientPython(), ['-c', program, ...network], { cwd: folder, env })
+  assert.deepEqual([out, err], ['applied expired applied\n', ''])
+}

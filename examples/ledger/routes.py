@@ -1,0 +1,52 @@
+"""The ledger's HTTP API, for a company's own programs. routes.ts has the same one."""
+
+import json
+import re
+import threading
+from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from sqlite3 import Connection
+from urllib.parse import parse_qsl, urlsplit
+from urllib.request import urlopen
+
+import diseq
+
+STATUS_OF_CODE = {'expired': 410, 'key-conflict': 422}
+USAGE = 'expected PUT /members?key=KEY or /payments/EUR?key=KEY, or GET /, /digest?number=N or /compare?with=URL'
+
+
+def respond(replica: diseq.Replica, db: Connection, http: BaseHTTPRequestHandler) -> tuple[int, str]:
+    url, body = urlsplit(http.path), http.rfile.read(int(http.headers.get('content-length', 0)))
+    route, query = f'{http.command} {url.path}', dict(parse_qsl(url.query))
+    if 'key' in query and re.fullmatch('PUT /(members|payments/[A-Z]{3})', route):
+        return 200, replica.submit(diseq.Message(body, f'ledger{url.path}'), key=query['key'])
+    if route == 'GET /':
+        with replica.lock:
+            rows = db.execute('SELECT * FROM balances ORDER BY currency, name').fetchall()
+        return 200, '\n'.join(' '.join(map(str, row)) for row in rows)
+    if route == 'GET /digest' and query.get('number', '').isdecimal():
+        return 200, json.dumps(replica.digest(int(query['number'])))
+    if route == 'GET /compare' and 'with' in query:
+        found = replica.compare(lambda at: json.load(urlopen(f'{query["with"]}/digest?number={at}', timeout=30)))
+        return 200, f'{found.result} at message {found.number}'
+    return 400, USAGE
+
+
+def serve(replica: diseq.Replica, db: Connection, port: int) -> None:
+    class Handler(BaseHTTPRequestHandler):
+        def do_GET(self) -> None:
+            try:
+                status, text = respond(replica, db, self)
+            except diseq.Error as error:
+                status, text = STATUS_OF_CODE.get(error.code, 413 if error.status == 413 else 503), str(error)
+            except (OSError, ValueError) as error:
+                status, text = 503, str(error)
+            self.send_response_only(status)
+            self.end_headers()
+            self.wfile.write(f'{text}\n'.encode())
+
+        do_PUT = do_GET
+
+    ThreadingHTTPServer.request_queue_size = 128
+    server = ThreadingHTTPServer(('127.0.0.1', port), Handler)
+    threading.Thread(target=server.serve_forever, daemon=True).start()
+    print(f'Caught up; serving http://127.0.0.1:{server.server_port}', flush=True)
