@@ -63,13 +63,13 @@ async function measure(system: System): Promise<void> {
     }
     const handled = await program({ system, client, topic: `topic${at}`, seconds: options.duration, begin })
     if (handled === undefined) continue
-    const { count, latenciesMs = [] } = handled
+    const { count, latenciesMs = [], note } = handled
     const end = now()
     const rate = (1_000 * count) / (end.ms - start.ms)
     arraysRate ??= rate
     const median = latenciesMs.sort((a, b) => a - b)[latenciesMs.length >> 1]
     const cpu = end.cpu.map((seconds, each) => Math.round((1e6 * (seconds - (start.cpu[each] ?? 0))) / count))
-    printRow([system.name, name], rate, arraysRate, median, cpu)
+    printRow([system.name, note ? `${name}: ${note}` : name], rate, arraysRate, median, cpu)
   }
 }
 

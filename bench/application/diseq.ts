@@ -1,5 +1,9 @@
 // Four validators with default settings, through the built library.
 import { randomBytes } from 'node:crypto'
+import { mkdtempDisposableSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { DatabaseSync } from 'node:sqlite'
 import { fileURLToPath } from 'node:url'
 import { BenchNetwork } from '../../src/cli/commands/bench/bench-network.ts'
 import { genesisToJson } from '../../src/codec/index.ts'
@@ -42,6 +46,17 @@ export async function startDiseq(options: {
       async *consume(namespace) {
         for await (const item of consume({ nodes, trust, namespace }))
           if (item.kind === 'message') yield item.data
+      },
+      async replicate(namespace, onMessage) {
+        using folder = mkdtempDisposableSync(join(tmpdir(), 'diseq-bench-'))
+        using db = new DatabaseSync(join(folder.path, 'replica.sqlite'))
+        db.exec('PRAGMA journal_mode = WAL')
+        await using diseq = await library.connect({ nodes, trust })
+        await using replica = library.replicate(diseq, db, {
+          namespaces: [namespace],
+          apply: (_, { number }) => onMessage(number),
+        })
+        await replica.caughtUp()
       },
       sign: async (namespace, all) => {
         const sender = library.senderOfSeed(randomBytes(32))

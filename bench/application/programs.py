@@ -7,11 +7,14 @@ import asyncio
 import json
 import os
 import resource
+import sqlite3
 import statistics
 import sys
+import tempfile
 import time
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import closing
 from itertools import islice
 
 import diseq
@@ -70,11 +73,35 @@ def consume(run: Run, messages: list[diseq.Message]) -> int:
     return sum(1 for _ in islice(entries, len(messages)))
 
 
+def peak_mib() -> int:
+    return resource.getrusage(resource.RUSAGE_SELF).ru_maxrss // (2**20 if sys.platform == 'darwin' else 2**10)
+
+
+def replicate(run: Run, count: int) -> int:
+    """With a trivial rule. The note has the peak memory after each fifth of the messages."""
+    sizes: list[str] = []
+
+    def apply(_: sqlite3.Connection, entry: diseq.Entry) -> None:
+        if entry.number % (count // 5) == 0:
+            sizes.append(str(peak_mib()))
+
+    for _ in range(count // 10_000):
+        run.client.wait(run.client.send_many(run.message() for _ in range(10_000))[-1])
+    run.begin()
+    with tempfile.TemporaryDirectory() as folder:
+        db = sqlite3.connect(os.path.join(folder, 'replica.sqlite'), check_same_thread=False)
+        db.execute('PRAGMA journal_mode = WAL')
+        with closing(db), diseq.replicate(run.client, db, namespaces=[run.namespace], apply=apply) as replica:
+            replica.caught_up()
+    run.note = f'{", ".join(sizes)} MiB'
+    return count
+
+
 def memory(run: Run) -> int:
     def pass_on(count: int) -> int:
         for _ in range(count // 10_000):
             run.client.send_many(run.message() for _ in range(10_000))
-        return resource.getrusage(resource.RUSAGE_SELF).ru_maxrss // (2**20 if sys.platform == 'darwin' else 2**10)
+        return peak_mib()
 
     run.note = f'{pass_on(MEMORY_MESSAGES // 5)} MiB after a fifth, {pass_on(MEMORY_MESSAGES * 4 // 5)} MiB at the end'
     return run.drained(MEMORY_MESSAGES)
@@ -138,6 +165,9 @@ if hasattr(diseq, 'AsyncClient'):
         'asyncio: 256 tasks that await `send`': in_asyncio(async_loops),
         'asyncio: `consume` of signed messages': in_asyncio(async_consume),
     }
+if hasattr(diseq, 'replicate'):
+    PROGRAMS['`replicate`, catching up'] = lambda run: replicate(run, BACKLOG_MESSAGES)
+    PROGRAMS['`replicate`, memory over a million messages'] = lambda run: replicate(run, MEMORY_MESSAGES)
 PROGRAMS['memory over a million messages'] = memory
 
 if len(sys.argv) == 1:

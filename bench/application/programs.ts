@@ -16,11 +16,13 @@ export interface Run {
 export interface Handled {
   readonly count: number
   readonly latenciesMs?: number[]
+  readonly note?: string
 }
 
 const messageBytes = 200
 const arrayMessages = 500
 const backlogMessages = 100_000
+const memoryMessages = 1_000_000
 const signedMessages = 10_000
 const lightLoadPerSecond = 20
 
@@ -86,6 +88,18 @@ async function read(
   return { count }
 }
 
+/** The note has the process's resident memory, after each fifth of the messages. */
+async function replicate(run: Run, messages: number): Promise<Handled | undefined> {
+  if (run.client.replicate === undefined) return undefined
+  await many(run, arrayMessages, (count) => count < messages)
+  run.begin()
+  const sizes: number[] = []
+  await run.client.replicate(run.topic, (number) => {
+    if (number % (messages / 5) === 0) sizes.push(Math.round(process.memoryUsage.rss() / 2 ** 20))
+  })
+  return { count: messages, note: `${sizes.join(', ')} MiB` }
+}
+
 /** Resolves to undefined if the system cannot run the program. */
 export const programs: Record<string, (run: Run) => Promise<Handled | undefined>> = {
   '`sendMany` of arrays': (run) => many(run, arrayMessages, timer(run.seconds)),
@@ -105,6 +119,7 @@ export const programs: Record<string, (run: Run) => Promise<Handled | undefined>
     run.begin()
     return read(run, (_, count) => count === backlogMessages)
   },
+  '`replicate`, catching up': (run) => replicate(run, backlogMessages),
   '`consume` of signed messages': async (run) => {
     const send = await run.client.sign?.(run.topic, dataOf(signedMessages))
     if (send === undefined) return undefined
@@ -127,4 +142,5 @@ export const programs: Record<string, (run: Run) => Promise<Handled | undefined>
     const [{ count }] = await Promise.all([read(run, isLast), steadily(run)])
     return { count, latenciesMs }
   },
+  '`replicate`, memory over a million messages': (run) => replicate(run, memoryMessages),
 }

@@ -20,6 +20,9 @@ export interface Connection {
   drain(topic: string): Promise<unknown>
   /** Yields the topic's messages from the first on, verified if the system can do that. */
   consume(topic: string): AsyncIterable<Uint8Array>
+  /** Applies the topic to a new SQLite file with a trivial rule, until it has caught up. Only DISEQ has it.
+   *  @param onMessage is called with each message's number. */
+  replicate?(topic: string, onMessage: (number: number) => void): Promise<void>
   /** Absent if messages cannot be signed. @returns a function that sends the signed messages. */
   sign?(topic: string, data: readonly Uint8Array[]): Promise<() => Promise<unknown>>
 }
