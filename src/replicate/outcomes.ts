@@ -14,14 +14,16 @@ export type Outcome =
 export const firstDigest: Uint8Array = new Uint8Array(32)
 
 const encoder = new TextEncoder()
+/** Reused, because allocating a short input costs more than hashing it. */
+const scratch = new Uint8Array(4_096)
 
 export function nextDigest(digest: Uint8Array, id: string, canonical: string): Uint8Array {
-  const outcome = encoder.encode(canonical)
-  const input = new Uint8Array(64 + outcome.length)
+  const maxBytes = 64 + 3 * canonical.length
+  const input = maxBytes <= scratch.length ? scratch : new Uint8Array(maxBytes)
   input.set(digest)
   input.set(fromHex(id), 32)
-  input.set(outcome, 64)
-  return sha256(input)
+  const { written } = encoder.encodeInto(canonical, input.subarray(64))
+  return sha256(input.subarray(0, 64 + written))
 }
 
 /** RFC 8785, with lone surrogates escaped. @throws TypeError for anything that is not an outcome. */

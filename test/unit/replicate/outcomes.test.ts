@@ -1,5 +1,6 @@
 // python/tests/test_replica.py checks the same vectors.
 import assert from 'node:assert/strict'
+import { createHash } from 'node:crypto'
 import { readFileSync } from 'node:fs'
 import { test } from 'node:test'
 import { runInNewContext } from 'node:vm'
@@ -15,6 +16,14 @@ test('outcomes have the canonical form and the running digest of the vectors', (
     assert.equal(canonicalJson(JSON.parse(json)), canonical)
     running = nextDigest(running, id, canonical)
     assert.equal(Buffer.from(running).toString('hex'), digest)
+  }
+})
+
+test('the digest covers the whole of a long outcome', () => {
+  for (const length of [1_344, 1_345, 100_000]) {
+    const text = '€'.repeat(length)
+    const expected = createHash('sha256').update(new Uint8Array(64)).update(text).digest()
+    assert.deepEqual(Buffer.from(nextDigest(firstDigest, '0'.repeat(64), text)), expected)
   }
 })
 
