@@ -35,12 +35,22 @@ export function holdingOf(core: CoreState): Holding {
   return { height: core.context.height, view: core.view, commitments, views }
 }
 
-/** Whether a summary shows any frame. A leader has an empty first view even while the chain is idle. */
-export function holdsFrames({ commitments, views }: Holding): boolean {
-  const isEmpty = (view: ViewHolding) =>
-    !(view.hasProposal || view.hasNotarization || view.hasNullification) &&
-    view.notarizes.length + view.nullifies.length + view.finalizes.length === 0
-  return commitments.length > 0 || !views.every(isEmpty)
+/** Whether a peer's summary of this height shows a frame that this node lacks. */
+export function showsMore(core: CoreState, { commitments, views }: Holding): boolean {
+  const hasMore = (theirs: ViewHolding) => {
+    const own = core.views.get(theirs.view)
+    const isNotarized = own?.notarization !== undefined
+    const isNullified = own?.nullification !== undefined
+    return (
+      (theirs.hasProposal && own?.proposal === undefined && theirs.view >= core.view) ||
+      (!isNotarized &&
+        (theirs.hasNotarization || theirs.notarizes.some((voter) => !own?.notarizes.has(voter)))) ||
+      (!isNullified &&
+        (theirs.hasNullification || theirs.nullifies.some((voter) => !own?.nullifies.has(voter)))) ||
+      theirs.finalizes.some((voter) => !own?.finalizes.has(voter))
+    )
+  }
+  return commitments.some((validator) => !core.commitments.has(validator)) || views.some(hasMore)
 }
 
 /** The frames of this height that the requester lacks, as many as fit in one reply, most useful first: those that end

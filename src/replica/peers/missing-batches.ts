@@ -32,6 +32,9 @@ export class MissingBatches {
   readonly #options: MissingBatchesOptions
   /** Each validator's first commitment, by height. */
   readonly #first = new Map<Height, Map<ValidatorIndex, PoolCommitment>>()
+  /** The batches of the stalled height that may not exist, and whether each has arrived. None is fetched twice, or a
+   *  list of more batches than this node keeps would have it evict and fetch them without end. */
+  readonly #unconfirmed = new Map<BatchId, 'requested' | 'arrived'>()
   readonly #relays = new Rotation<ConnectedPeer>()
 
   constructor(options: MissingBatchesOptions) {
@@ -93,14 +96,21 @@ export class MissingBatches {
       if (exceedsByzantine(thresholds, powerOf(powers, holders))) {
         batches.need(batchId)
         fetcher.want(batchId, { height, holders, isUrgent: true })
-      } else if (unconfirmedCount++ < unconfirmedMax) {
+      } else if (this.#unconfirmed.get(batchId) !== 'arrived' && unconfirmedCount++ < unconfirmedMax) {
+        this.#unconfirmed.set(batchId, 'requested')
         fetcher.want(batchId, { height, holders, isUrgent: false, relays: peers })
       }
     }
   }
 
+  /** Call with every verified batch. */
+  arrived(id: BatchId): void {
+    if (this.#unconfirmed.has(id)) this.#unconfirmed.set(id, 'arrived')
+  }
+
   /** Call when blocks up to this height are final. */
   onFinal(finalHeight: Height): void {
+    this.#unconfirmed.clear()
     for (const height of this.#first.keys()) if (height <= finalHeight) this.#first.delete(height)
   }
 

@@ -39,6 +39,8 @@ export interface RecoverySituation {
   /** True if a relay has replied for lack of other validators, and was not ahead of this node. A relay is a node that
    *  forwards the validators' messages. */
   readonly hasRelay?: boolean
+  /** When a peer first replied. Before that, this node may have been cut off from the blocks that it lacks. */
+  readonly firstReplyMs?: number | undefined
   /** Whether a block that this node lacks is known to be final. */
   readonly isBehind?: boolean
   /** This node's current height. */
@@ -65,7 +67,7 @@ export interface RecoveryEnd {
 /** Quiet period: no message sent before the signing record was lost is still in flight after this long. */
 export const quietMs = 60_000
 /** Time allowed for connecting to directly reachable validators. */
-const connectMs = 5_000
+export const connectMs = 5_000
 /** How long a sole validator looks for a peer with more blocks. */
 const quietAloneMs = 5_000
 
@@ -76,8 +78,8 @@ const quietAloneMs = 5_000
  *  then suffice, once the quiet period has passed. The wait is only `connectMs` if heartbeats show that enough other
  *  validators to complete a quorum are not ahead of this node.
  *
- *  A connected validator may be faulty, and never reply or always claim to be ahead. So one reply suffices once no block
- *  has arrived for the quiet period and none is known to be missing, as it would if that validator had disconnected. */
+ *  A connected validator may be faulty, and never reply or always claim to be ahead. So one reply suffices once peers
+ *  have brought no block for the quiet period and none is known to be missing, as if that validator had disconnected. */
 export function hasAsked(situation: RecoverySituation): boolean {
   const { rules, self, reports, reached, claimed = [], hasRelay = false, next, sinceMs, nowMs } = situation
   const answered = [...reports]
@@ -85,8 +87,8 @@ export function hasAsked(situation: RecoverySituation): boolean {
     .map(([validator]) => validator)
   const isQuorumWith = (validators: readonly ValidatorIndex[]) => areQuorum(rules, [...validators, self])
   if (isQuorumWith(answered)) return true
-  const { isBehind = false, grewMs = sinceMs } = situation
-  const isHalted = !isBehind && nowMs - Math.max(sinceMs, grewMs) > quietMs
+  const { isBehind = false, grewMs = sinceMs, firstReplyMs = nowMs } = situation
+  const isHalted = !isBehind && nowMs - Math.max(firstReplyMs, grewMs) > quietMs
   if (isHalted && (answered.length > 0 || hasRelay)) return true
   const others = [...reached].filter((each) => each !== self)
   const areAllReached = (others.length > 0 || hasRelay) && others.every((each) => answered.includes(each))

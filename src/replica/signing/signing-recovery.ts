@@ -14,6 +14,7 @@ import type { ValidatorSets } from '../validator-sets.ts'
 import {
   type RecoveryEnd,
   type RecoverySituation,
+  connectMs,
   decideRecovery,
   hasAsked,
   needsDecision,
@@ -76,6 +77,7 @@ export class SigningRecovery {
   /** The local tip, and when it arrived. */
   #grown: { readonly height: Height; readonly atMs?: number }
   #hasRelay = false
+  #firstReplyMs: number | undefined
   /** Set when the remote signer has refused requests because its record was stale. The consensus core does not retry
    *  those requests. */
   #wasRefused = false
@@ -131,12 +133,12 @@ export class SigningRecovery {
 
   /** Whether this validator still needs a reply from a relay, a node that forwards the validators' messages. A
    *  validator that is connected to no other validator assumes that it is behind relays. It makes that assumption once
-   *  it learns another validator's height. After `quietMs` without enough replies, any validator makes it. */
+   *  it learns another validator's height. So does any validator that lacks replies after `connectMs`. */
   get #needsRelay(): boolean {
     const { transport, heights, clock, signingGate } = this.#options
-    const isLate = clock.elapsedMs() - this.#sinceMs > quietMs
-    if (this.#hasRelay || (heights.claimed.size === 0 && !isLate)) return false
-    if (isLate && !signingGate.hasAsked) return true
+    const waitedMs = clock.elapsedMs() - this.#sinceMs
+    if (this.#hasRelay || (heights.claimed.size === 0 && waitedMs <= quietMs)) return false
+    if (waitedMs > connectMs && !signingGate.hasAsked) return true
     return transport.peers().every((peer) => this.#otherValidatorOf(peer) === undefined)
   }
 
@@ -189,6 +191,7 @@ export class SigningRecovery {
       for (const frame of frames) onFrame(frame, peer)
       onStatus(peerId, status)
       if (gap !== this.#gap) return
+      this.#firstReplyMs ??= clock.elapsedMs()
       const final = status.finalHeight
       if (validator === undefined) {
         this.#hasRelay ||= this.#needsRelay && final <= height
@@ -235,6 +238,7 @@ export class SigningRecovery {
       reached: new Set(transport.peers().flatMap(({ validator }) => validator ?? [])),
       claimed: this.#options.heights.claimed,
       isBehind: this.#isBehind,
+      firstReplyMs: this.#firstReplyMs,
       hasRelay: this.#hasRelay,
       next: height + 1,
       sinceMs: this.#sinceMs,

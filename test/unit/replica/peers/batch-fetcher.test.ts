@@ -176,3 +176,21 @@ test('batches that a peer lacks do not fill every request to it', async () => {
   }
   assert.equal(new Set(requests.flatMap(({ wanted }) => wanted)).size, 200)
 })
+
+test('a peer that did not list a batch is asked again only after all the others', async () => {
+  const peers = Array.from({ length: 5 }, (_, at) => ({ peerId: `relay ${at}`, validator: null }))
+  const { fetcher, requests, runDue, pass } = aFetcher(peers, { requestMs: 0 })
+  fetcher.want('needed', { height: 1, holders: [2], isUrgent: true })
+  runDue()
+  for (let at = 0; at < 10; at++) {
+    // Each round trip is longer than the pause for a peer that has failed, and the last peer is the slowest.
+    pass(requests[at].peer === 'relay 4' ? 900 : 600)
+    requests[at].reply([])
+    await turn()
+  }
+  const ids = peers.map(({ peerId }) => peerId)
+  assert.deepEqual(
+    requests.slice(0, 10).map(({ peer }) => peer),
+    [...ids, ...ids],
+  )
+})

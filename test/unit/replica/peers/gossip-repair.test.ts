@@ -218,6 +218,17 @@ test("a node that has heard nothing of a height asks for it only while a peer's 
   assert.equal(seen.views, 2)
 })
 
+test('among many relays, one whose status shows more is asked in the next round', async () => {
+  const { core, gossipRepair, seen, pass } = await anExchange({
+    peers: Array(30).fill(null),
+    status: noStatus,
+  })
+  core.heardFrom.add(1)
+  gossipRepair.takeStatus('f29', { finalHeight: 0, holding: { commitments: [2], views: [] } })
+  await pass(400)
+  assert.deepEqual([seen.views, seen.asked[0].peer], [8, 'f29'])
+})
+
 test('peers beyond the limit of a status round are polled in the next', async () => {
   const asked: PeerId[] = []
   const status = async (peer: PeerId) => {

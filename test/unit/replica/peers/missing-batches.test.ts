@@ -120,7 +120,7 @@ function aStalledNode(lists: readonly (readonly number[])[]) {
     missing.onStalled()
     await turn()
   }
-  return { held, needed, wanted, round }
+  return { missing, held, needed, wanted, round }
 }
 
 const numbersFrom = (first: number, length: number) => Array.from({ length }, (_, at) => first + at)
@@ -142,4 +142,12 @@ test('batches that one validator may have made up cost a stalled node 64 ids for
   for (const number of numbersFrom(1, 64)) held.add(idOf(number))
   await round()
   assert.deepEqual([wanted.size, wanted.get(idOf(70)).relays], [64 + 6, [8, 9, 10, 11, 0, 1, 2, 3]])
+})
+
+test('a batch that only one validator lists is not fetched again after it was evicted', async () => {
+  const { missing, wanted, round } = aStalledNode([[1, 2]])
+  await round()
+  missing.arrived(idOf(1))
+  await round()
+  assert.deepEqual([...wanted.keys()], [idOf(2)])
 })
