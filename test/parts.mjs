@@ -22,7 +22,7 @@ export const parts = {
   ],
   bench: ['full/tcp-links'],
   cli: ['full/process/starters', 'full/process/states', 'full/position-file'],
-  clients: ['full/cpu/readers', 'full/http/credentials', 'full/ledger'],
+  clients: ['full/cpu/readers', 'full/http/credentials'],
   consensus: [
     'full/cpu/spec-searches',
     'full/simulation/exhaustive-search',
