@@ -110,7 +110,10 @@ function initHome(
   if (trusted !== undefined)
     terminal.print(`It will accept only block ${trusted.blockId} at height ${trusted.height}.`)
   terminal.print(`Peer id: ${peerId}. Configuration: ${homePaths(home).config}.`)
-  if (loadConfig({ home, env: {} }).closed === 'on') {
+  const { closed, permissioned } = loadConfig({ home, env: {} })
+  if (permissioned === 'off')
+    terminal.print('This node is open: any peer that reaches it can connect and read.')
+  else if (closed === 'on') {
     terminal.print('This node is closed: it admits only validators, listed peers and clients with a token.')
     if (validatorIndex === undefined)
       terminal.print(`Unless it is a validator, a validator's operator must put ${peerId} on the allowlist.`)
