@@ -77,6 +77,14 @@ interface Entry extends ListedSender {
 /** Parses a list of senders, given as text or a file's bytes. A line is `KEY NAME [from=HEIGHT] [to=HEIGHT]`. The
  *  reason for a failure names the line but does not quote it, because it may be a secret. */
 export function parseSenders(file: string | Uint8Array): Decoded<Senders> {
+  return parseSendersWith(file, isValidPublicKey)
+}
+
+/** Like `parseSenders`, for a bundle that has no curve arithmetic to check keys with. */
+export function parseSendersWith(
+  file: string | Uint8Array,
+  isKey: (hex: string) => boolean,
+): Decoded<Senders> {
   const decoded = typeof file === 'string' ? ({ ok: true, value: file } as const) : decodeText(file)
   if (!decoded.ok) return decoded
   const lines = decoded.value
@@ -96,7 +104,7 @@ export function parseSenders(file: string | Uint8Array): Decoded<Senders> {
     const [text, comment] = [whole.slice(0, end), whole.slice(end + 1)]
     const version = /^version (\d+)$/i.exec(bare(text))?.[1]
     if (version === undefined) {
-      const entry = entryOf(text.replace(margin, ''), comment, hasHeights)
+      const entry = entryOf(text.replace(margin, ''), comment, { hasHeights, isKey })
       if (typeof entry === 'string') return refused(at + 1, entry)
       entries.push({ ...entry, line: at + 1 })
     } else if (version === '2' && entries.length === 0) hasHeights = true
@@ -108,7 +116,11 @@ export function parseSenders(file: string | Uint8Array): Decoded<Senders> {
 }
 
 /** An entry, or the reason why the line is refused. */
-function entryOf(line: string, comment: string, hasHeights: boolean): Omit<Entry, 'line'> | string {
+function entryOf(
+  line: string,
+  comment: string,
+  { hasHeights, isKey }: { readonly hasHeights: boolean; readonly isKey: (hex: string) => boolean },
+): Omit<Entry, 'line'> | string {
   const bounds = [...line.matchAll(bound)]
   const text = line.replace(bound, '')
   const [before = '', digits, after = '', second] = text.split(hexKey)
@@ -116,7 +128,7 @@ function entryOf(line: string, comment: string, hasHeights: boolean): Omit<Entry
   if (second !== undefined) return 'several keys; put each on its own line'
   if (!entryStart.test(text)) return 'expected a key or a name first; comments start with #'
   const key = digits.toLowerCase()
-  if (!isValidPublicKey(key)) return 'not an Ed25519 public key; check it for typos'
+  if (!isKey(key)) return 'not an Ed25519 public key; check it for typos'
   const [name = key, excess] = [before, after].map(bare).filter((side) => side !== '')
   if (excess !== undefined || hasExtraColumn(text))
     return 'expected only a key and a name; comments start with #'

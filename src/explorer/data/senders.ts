@@ -1,9 +1,10 @@
 // The reader's list of senders. It is stored in the browser, for each chain, and never sent to the node.
 import { computed, signal } from '@preact/signals'
-import { parseSenders, type Senders } from '../../client/index.ts'
+import { parseSendersWith, type Senders } from '../../client/signing/senders.ts'
 import { decodeText } from '../../codec/index.ts'
 import { readPreference, writePreference } from '../preferences.ts'
 import { genesis } from './feed.ts'
+import { verify } from './verifier.ts'
 
 /** What the reader loaded or removed since the page was opened. */
 const changed = signal<{ readonly senders?: Senders } | undefined>(undefined)
@@ -11,15 +12,20 @@ const preference = computed(() => `senders ${genesis.value?.hash}`)
 
 export const senders = computed((): Senders | undefined => {
   if (changed.value !== undefined) return changed.value.senders
-  const stored = parseSenders(readPreference(preference.value) ?? '')
+  // Its keys were checked when it was loaded.
+  const stored = parseSendersWith(readPreference(preference.value) ?? '', () => true)
   return stored.ok ? stored.value : undefined
 })
 
 /** Replaces the list with a file's, and returns a sentence if something went wrong. */
-export function loadSenders(file: Uint8Array): string | undefined {
+export async function loadSenders(file: Uint8Array): Promise<string | undefined> {
   const text = decodeText(file)
   if (!text.ok) return `Not loaded: ${text.reason}.`
-  const parsed = parseSenders(text.value)
+  // Only the worker has the curve, which would add 7 KB to the page.
+  const keys = new Set<string>()
+  parseSendersWith(text.value, (key) => keys.add(key).has(key))
+  const { invalid } = await verify({ kind: 'keys', keys: [...keys] })
+  const parsed = parseSendersWith(text.value, (key) => !invalid.has(key))
   if (!parsed.ok) return `Not loaded: ${parsed.reason}.`
   // If the new list cannot be stored, the old one must not return after a reload.
   removeSenders()

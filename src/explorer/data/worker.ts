@@ -1,5 +1,6 @@
 // Verifies proofs in a web worker. Each signature takes milliseconds, which would block the UI.
 
+import { isValidPublicKey } from '../../crypto/portable/index.ts'
 import type { Trust } from '../../proofs/index.ts'
 import {
   type Proven,
@@ -54,6 +55,7 @@ export type Job =
     }
   /** A proof of validator set changes, which later proofs depend on. */
   | { readonly kind: 'sets'; readonly proof: unknown }
+  | { readonly kind: 'keys'; readonly keys: readonly string[] }
 
 export interface VerifiedHeader {
   readonly height: number
@@ -72,6 +74,7 @@ export interface Results {
   readonly order: VerifiedOrder
   /** `from` is the first height of the newest known validator set. */
   readonly sets: { readonly ok: boolean; readonly from: number }
+  readonly keys: { readonly invalid: ReadonlySet<string> }
 }
 
 let trust: Trust | undefined
@@ -84,6 +87,7 @@ function run(job: Job): Results[Job['kind']] {
     const { hash, chainId } = trust.genesis
     return { ok: true, info: { hash, chainId } }
   }
+  if (job.kind === 'keys') return { invalid: new Set(job.keys.filter((key) => !isValidPublicKey(key))) }
   if (trust === undefined) return { ok: false, reason: 'no genesis is trusted yet' }
   if (job.kind === 'proof') return verifyProofOf(trust, job)
   if (job.kind === 'content') return decodeContent(trust, job)

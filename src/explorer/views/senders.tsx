@@ -15,7 +15,7 @@ export function SendersView() {
     setProblem(
       file.size > fileMaxBytes
         ? 'Not loaded: the file is larger than 1 MiB.'
-        : loadSenders(new Uint8Array(await file.arrayBuffer())),
+        : await loadSenders(new Uint8Array(await file.arrayBuffer())),
     )
     // Otherwise choosing the same file again, after an edit, fires no event.
     input.value = ''
