@@ -81,7 +81,10 @@ async function aNode(t, chains: Map<string, ChainBuilder>, { isOld = false, ...o
   const until = (what, holds) =>
     waitFor(what, () => {
       for (const [peer, { state }] of chains)
-        node.replica.onPeerStatus(peer, { finalHeight: state.height, holding: { height: 0, view: 0 } })
+        node.replica.onPeerStatus(peer, {
+          finalHeight: state.height,
+          holding: { height: 0, view: 0, commitments: [], views: [] },
+        })
       return holds()
     })
   return { ...node, reported, until }
