@@ -53,6 +53,7 @@ test('a contract on Ethereum accepts a message', async (t) => {
 test('four operators begin a network, one joins, one leaves, and eras begin', async (t) => {
   const manual = await Manual.open(t, { people: ['anna', 'ben', 'cleo', 'dan', 'dora', 'emil'] })
   await manual.follow('docs/run/join.md', 'Launch an open network')
+  await manual.machine('anna').type('diseq send --wait first', { shown: [], place: 'after the launch' })
   await manual.follow('docs/run/monitoring.md')
   await manual.follow('docs/run/join.md', '')
   await manual.follow('docs/run/join.md', 'Checkpoints')
