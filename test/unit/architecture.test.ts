@@ -1,4 +1,4 @@
-// Checks the imports between modules against the tables of docs/internals/architecture.md. If a new import breaks them, first ask
+// Checks the imports between modules against the tables in imports.md. If a new import breaks them, first ask
 // whether the code is in the right module, then whether the table should change.
 import assert from 'node:assert/strict'
 import { readdirSync, readFileSync } from 'node:fs'
@@ -8,10 +8,11 @@ import { fileURLToPath } from 'node:url'
 
 const source = fileURLToPath(new URL('../../src', import.meta.url))
 const architecture = readFileSync(new URL('../../docs/internals/architecture.md', import.meta.url), 'utf8')
+const tables = readFileSync(new URL('imports.md', import.meta.url), 'utf8')
 
 /** Allowed imports of each module besides itself, `types` and `util`: a module with its index and entries,
  *  `module/folder` for entries in that folder only, or `module/file` for one entry. */
-const core = codesIn(/\*The core\* is ([^.]*)\./.exec(architecture)?.[1])
+const core = codesIn(/\*The core\* is ([^.]*)\./.exec(tables)?.[1])
 const allowed: Readonly<Record<string, readonly string[]>> = Object.fromEntries(
   rowsOf('module').map(([module, , imports = '']) => [
     codesIn(module)[0],
@@ -161,12 +162,12 @@ test('exports have a user in another file', () => {
   assert.ok(unused.length <= unusedExportsMax, `${unused.length} exports have none:\n${unused.join('\n')}`)
 })
 
-/** Cells of the rows of a table in docs/internals/architecture.md, by the title of its first column. */
+/** Cells of the rows of a table, by the title of its first column. */
 function rowsOf(title: string): string[][] {
-  const lines = architecture.split('\n')
+  const lines = tables.split('\n')
   const from = lines.findIndex((line) => line.startsWith(`| ${title} |`)) + 2
   const rows = lines.slice(from, lines.indexOf('', from))
-  assert.ok(from > 1 && rows.length > 0, `docs/internals/architecture.md has no table of each ${title}`)
+  assert.ok(from > 1 && rows.length > 0, `there is no table of each ${title}`)
   return rows.map((row) => row.slice(2, -2).split(' | '))
 }
 

@@ -1,4 +1,4 @@
-// Holds the table "What may be deleted or overwritten" of docs/internals/architecture.md to the source.
+// Holds the table in deletions.md to the source.
 import assert from 'node:assert/strict'
 import { globSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -19,10 +19,9 @@ const destructive = [
   /(?<!readonly )type: 'del'/,
 ]
 
-test('every file that deletes or overwrites stored data has a row in the docs, with the reason why it may', () => {
+test('every file that deletes or overwrites stored data has a row in deletions.md, with the reason why it may', () => {
   const found = sources.filter(({ code }) => destructive.some((pattern) => pattern.test(code)))
-  const text = readFileSync(join(root, 'docs/internals/architecture.md'), 'utf8')
-  const table = text.split('### What may be deleted or overwritten')[1] ?? ''
+  const table = readFileSync(join(import.meta.dirname, 'deletions.md'), 'utf8')
   const listed = table.match(/^\|[^|]*/gm)?.flatMap((cell) => cell.match(/[\w/-]+\.ts/g) ?? []) ?? []
   // These overwrite by ordinary writes to the database, which no pattern finds.
   const repairs = ['storage/chain-repair.ts', 'storage/message-index/repair.ts']
