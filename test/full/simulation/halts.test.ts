@@ -10,7 +10,7 @@ import mutants from '../../mutants/areas/relays.ts'
 import { patchedEnvironment } from '../../mutants/patch.ts'
 
 const main = join(import.meta.dirname, '../../../src/cli/main.ts')
-const seeds = { 'sentry-asks-only-its-validator': 1_048, 'relays-carry-only-the-oldest-batches': 1_205 }
+const seeds = { 'sentry-asks-only-its-validator': 1_109, 'relays-carry-only-the-oldest-batches': 1_205 }
 
 for (const [name, seed] of Object.entries(seeds))
   test(`seed ${seed} halts with the mutant ${name}, and only with it`, async () => {
