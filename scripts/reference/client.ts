@@ -21,8 +21,8 @@ const rooms = [
   ['diseq/verify', 'proofs', 'Verify proofs offline.'],
 ] as const
 
-/** The values that iterators yield. */
-const resultTypes = /^(FollowedBlock|BlockMessage|\w+Item|Cursor|Round|TestNetwork)$/
+/** Other types whose fields the page lists. */
+const resultTypes = /^(FollowedBlock|BlockMessage|\w+Item|Cursor|Round|TestNetwork|ClientCertificate)$/
 
 /** Methods of `Client` whose results are for a verifier or a contract. */
 const rawMethods = /Promise<unknown>$|^(evidence|\w*[aA]ttest\w+)\(/
@@ -33,7 +33,8 @@ export function clientReference(): string {
     .replace(/ {2,}/g, ' ')
     .replace(/-{4,}/g, '---')
   const sections = rooms.map(([name, folder, job]) => {
-    const all = exportsOf(sourceOf(`${folder}/index.ts`))
+    const index = sourceOf(`${folder}/index.ts`)
+    const all = folder === 'tls' ? declarationsOf(index) : exportsOf(index)
     const found = [...all.values()]
     const classes = found.filter(({ kind, name }) => kind === 'class' && !name.endsWith('Error'))
     // The other functions of light are those of verify.

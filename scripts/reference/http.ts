@@ -1,4 +1,5 @@
 // Makes docs/reference/http.md from the OpenAPI document of a node.
+import assert from 'node:assert/strict'
 import { formOfPattern } from '../../src/api/schemas/patterns.ts'
 import { capital, cell, notice, sentence } from './text.ts'
 
@@ -50,6 +51,25 @@ const intros: Readonly<Record<string, string>> = {
     'The original DISEQ is an earlier implementation in Rust ([differences](../protocol.md#differences-from-the-original)). These routes keep its clients working.',
 }
 
+/** Routes that differ from another only in where the namespace goes. */
+const twins: Readonly<Record<string, string>> = {
+  'GET /v1/namespace-messages': 'GET /v1/namespaces/{namespace}/messages',
+  'GET /v1/namespaces/{namespace}/blocks/{height}': 'GET /v1/namespace-proofs/{height}',
+  'GET /v1/namespaces/{namespace}/blocks': 'GET /v1/namespace-proofs',
+}
+/** Objects that proofs.md specifies, with their sections. */
+const proofSections: Readonly<Record<string, string>> = {
+  FinalityProof: 'finality-proof',
+  NamespaceProof: 'namespace-proof',
+  SpanProof: 'span-proof',
+  SelectionProof: 'selection-proof',
+  TrieProof: 'trie-proof',
+  TrieRangeProof: 'trie-range-proof',
+  HeaderChain: 'header-chain',
+  SetChain: 'set-chains',
+  Receipt: 'receipt',
+}
+
 export function httpReference({ tags, paths, components }: Description): string {
   const operations = Object.entries(paths).flatMap(([path, methods]) =>
     Object.entries(methods).map(([method, operation]) => ({
@@ -57,16 +77,25 @@ export function httpReference({ tags, paths, components }: Description): string 
       operation,
     })),
   )
+  const shapeOf = (name: string) => {
+    const { parameters = [], responses } = operations.find(({ route }) => route === name)?.operation ?? {}
+    return [parameters.map((parameter) => parameter.name).sort(), responses]
+  }
+  for (const [route, twin] of Object.entries(twins)) assert.deepEqual(shapeOf(route), shapeOf(twin), route)
   const groups = tags.map(({ name, description }) => {
     const routes = operations.filter(({ operation }) => operation.tags.includes(name))
     const intro = intros[name] ?? sentence(description)
     return `## ${titles[name] ?? capital(name)}\n\n${intro}\n\n${routes.map(routeText).join('\n')}`
   })
-  const objects = Object.entries(components.schemas).map(([name, schema]) => objectText(name, schema))
-  return `${notice}\n\n# HTTP API\n\nEvery node serves these routes at its HTTP address, \`http://127.0.0.1:8080\` by default. \`/openapi.json\` describes them for client\ngenerators. For Node and browsers, use the [client library](client.md).\n\nRequests and responses are JSON. Bytes are base64, hashes and keys are hex, and times are milliseconds since the Unix epoch. Path\nparameters are required; query parameters are optional unless marked. Fields marked with \`?\` are optional.\nAn error is a [\`Problem\`](#problem), with a stable \`code\` and a\nhuman-readable \`detail\`. Any route can return 400 \`bad-url\` or \`invalid-parameter\`, 429 \`rate-limited\`, 500 \`internal\` and 503 \`busy\`,\nand on a node with accounts 401 \`unauthorized\` and 403 \`forbidden\`.\nRoutes that take a body can also return 400 \`invalid-json\`, 408 \`request-timeout\`, 413 \`body-too-large\`, 415 \`unsupported-media-type\` and\n422 \`invalid-body\`.\n\n${groups.join('\n')}\n## Objects\n\n${objects.join('\n')}`
+  const objects = Object.entries(components.schemas)
+    .filter(([name]) => !(name in proofSections))
+    .map(([name, schema]) => objectText(name, schema))
+  return `${notice}\n\n# HTTP API\n\nEvery node serves these routes at its HTTP address, \`http://127.0.0.1:8080\` by default. \`/openapi.json\` describes them for client\ngenerators. For Node and browsers, use the [client library](client.md).\n\nRequests and responses are JSON. Bytes are base64, hashes and keys are hex, and times are milliseconds since the Unix epoch. Path\nparameters are required; query parameters are optional unless marked. Fields marked with \`?\` are optional.\nAn error is a [\`Problem\`](#problem), with a stable \`code\` and a\nhuman-readable \`detail\`. Any route can return 400 \`bad-url\` or \`invalid-parameter\`, 429 \`rate-limited\`, 500 \`internal\` and 503 \`busy\`,\nand on a node with accounts 401 \`unauthorized\` and 403 \`forbidden\`.\nRoutes that take a body can also return 400 \`invalid-json\`, 408 \`request-timeout\`, 413 \`body-too-large\`, 415 \`unsupported-media-type\` and\n422 \`invalid-body\`.\n\n${groups.join('\n')}\n## Objects\n\n[Proofs](proofs.md#json) specifies the proofs and the receipt.\n\n${objects.join('\n')}`
 }
 
 function routeText({ route, operation }: { route: string; operation: Operation }): string {
+  const twin = twins[route]
+  if (twin !== undefined) return twinText(route, twin)
   const { summary, description = '', parameters = [], requestBody, responses } = operation
   const errors = Object.entries(responses).flatMap(([status, { description: codes }]) => {
     const own = codes.split(', ').filter((code) => !everywhere.includes(code))
@@ -92,6 +121,12 @@ function routeText({ route, operation }: { route: string; operation: Operation }
   const [only = []] = rows
   if (rows.length === 1 && only[0] === '200') return `### ${route}\n\n${text} Response: ${only[1]}\n`
   return `### ${route}\n\n${text}\n\n${table(rows)}`
+}
+
+function twinText(route: string, twin: string): string {
+  const anchor = twin.toLowerCase().replace(/[/{}]/g, '').replace(' ', '-')
+  const place = route.includes('{namespace}') ? 'the path' : '`?namespace=`, where proxies leave `%2F` alone'
+  return `### ${route}\n\nThe same as [\`${twin}\`](#${anchor}), with the namespace in ${place}.\n`
 }
 
 /** The values that a parameter allows, as a sentence; empty for free text. */
@@ -136,7 +171,8 @@ function typeOf(schema: Schema): string {
   const { $ref, type, enum: values, items, maxItems, anyOf, properties, required = [], format } = schema
   if ($ref !== undefined) {
     const name = $ref.split('/').at(-1) ?? ''
-    return `[${name}](#${name.toLowerCase()})`
+    const section = proofSections[name]
+    return `[${name}](${section === undefined ? `#${name.toLowerCase()}` : `proofs.md#${section}`})`
   }
   if (values !== undefined) return values.map((value) => `\`${JSON.stringify(value)}\``).join(', ')
   if (anyOf !== undefined) return anyOf.map(typeOf).join(' or ')

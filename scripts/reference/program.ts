@@ -1,10 +1,10 @@
 // Makes docs/reference/cli.md and docs/reference/configuration.md from the program and the table of options.
 import type { Command, Option } from 'commander'
 import { stringify } from 'yaml'
-import { environmentNameOf, flagNameOf, optionKeys, optionOf } from '../../src/home/config.ts'
 import { shownCommands } from '../../src/cli/command.ts'
 import { exitCodes } from '../../src/cli/errors.ts'
 import { makeProgram } from '../../src/cli/program.ts'
+import { environmentNameOf, flagNameOf, optionKeys, optionOf } from '../../src/home/config.ts'
 import { capital, cell, notice } from './text.ts'
 
 /** docs/reference/cli.md */
@@ -29,6 +29,7 @@ export async function commandReference(): Promise<string> {
 const commonFlags = ['--help', '--json', '--log-level', '--token-file', '--client-cert', '--client-key']
 /** Commands that take options of the node's config, which have a page of their own. */
 const configRows: Readonly<Record<string, string>> = {
+  init: '[configuration](configuration.md) options, which it writes to `config.yaml`',
   start: 'any [configuration](configuration.md) option',
   devnet:
     'applied to all nodes: any [configuration](configuration.md) option that `diseq devnet --help` lists',
@@ -39,7 +40,13 @@ function sectionsOf(command: Command, before: string): string[] {
   if (command.commands.length > 0) return shownCommands(command).flatMap((child) => sectionsOf(child, name))
   const help = command.createHelp()
   const configRow = configRows[command.name()]
-  const leftOut = [...commonFlags, ...(configRow === undefined ? [] : optionKeys.map(flagNameOf))]
+  const configFlags = configRow === undefined ? [] : optionKeys.map(flagNameOf)
+  const leftOut = [...commonFlags, ...configFlags]
+  // Only `init` takes few enough of them to list.
+  const taken = command.options.flatMap(({ long = '' }) =>
+    configFlags.includes(long) && !commonFlags.includes(long) ? [long] : [],
+  )
+  const configNames = (command.name() === 'init' ? taken : ['--<option>']).map((flag) => `\`${flag}\``)
   const options = help.visibleOptions(command).filter(({ long }) => !leftOut.includes(long ?? ''))
   const usage = [
     name,
@@ -54,7 +61,7 @@ function sectionsOf(command: Command, before: string): string[] {
       help.argumentDescription(argument),
     ]),
     ...options.map((option) => [`\`${option.flags}\``, descriptionOf(option)]),
-    ...(configRow === undefined ? [] : [['`--<option>`', configRow]]),
+    ...(configRow === undefined ? [] : [[configNames.join(', '), configRow]]),
   ]
   const table = rows.map(([left = '', right = '']) => `| ${cell(left)} | ${cell(right)} |`).join('\n')
   return [`## ${usage.join(' ')}\n\n${capital(command.description())}.\n\n| | |\n| --- | --- |\n${table}\n`]
