@@ -82,18 +82,24 @@ export function httpReference({ tags, paths, components }: Description): string 
     return [parameters.map((parameter) => parameter.name).sort(), responses]
   }
   for (const [route, twin] of Object.entries(twins)) assert.deepEqual(shapeOf(route), shapeOf(twin), route)
+  const explained = new Map<string, string>()
   const groups = tags.map(({ name, description }) => {
     const routes = operations.filter(({ operation }) => operation.tags.includes(name))
     const intro = intros[name] ?? sentence(description)
-    return `## ${titles[name] ?? capital(name)}\n\n${intro}\n\n${routes.map(routeText).join('\n')}`
+    return `## ${titles[name] ?? capital(name)}\n\n${intro}\n\n${routes.map((route) => routeText(route, explained)).join('\n')}`
   })
+  const described = new Set<string>()
   const objects = Object.entries(components.schemas)
     .filter(([name]) => !(name in proofSections))
-    .map(([name, schema]) => objectText(name, schema))
-  return `${notice}\n\n# HTTP API\n\nEvery node serves these routes at its HTTP address, \`http://127.0.0.1:8080\` by default. \`/openapi.json\` describes them for client\ngenerators. For Node and browsers, use the [client library](client.md).\n\nRequests and responses are JSON. Bytes are base64, hashes and keys are hex, and times are milliseconds since the Unix epoch. Path\nparameters are required; query parameters are optional unless marked. Fields marked with \`?\` are optional.\nAn error is a [\`Problem\`](#problem), with a stable \`code\` and a\nhuman-readable \`detail\`. Any route can return 400 \`bad-url\` or \`invalid-parameter\`, 429 \`rate-limited\`, 500 \`internal\` and 503 \`busy\`,\nand on a node with accounts 401 \`unauthorized\` and 403 \`forbidden\`.\nRoutes that take a body can also return 400 \`invalid-json\`, 408 \`request-timeout\`, 413 \`body-too-large\`, 415 \`unsupported-media-type\` and\n422 \`invalid-body\`.\n\n${groups.join('\n')}\n## Objects\n\n[Proofs](proofs.md#json) specifies the proofs and the receipt.\n\n${objects.join('\n')}`
+    .map(([name, schema]) => objectText(name, schema, described))
+  return `${notice}\n\n# HTTP API\n\nEvery node serves these routes at its HTTP address, \`http://127.0.0.1:8080\` by default. \`/openapi.json\` describes them for client\ngenerators. For Node and browsers, use the [client library](client.md).\n\nRequests and responses are JSON. Bytes are base64, hashes and keys are hex, and times are milliseconds since the Unix epoch. Path\nparameters are required; query parameters are optional unless marked. Fields marked with \`?\` are optional.\nAn error is a [\`Problem\`](#problem), with a stable \`code\` and a\nhuman-readable \`detail\`. Any route can return 400 \`bad-url\` or \`invalid-parameter\`, 429 \`rate-limited\`, 500 \`internal\` and 503 \`busy\`,\nand on a node with accounts 401 \`unauthorized\` and 403 \`forbidden\`.\nRoutes that take a body can also return 400 \`invalid-json\`, 408 \`request-timeout\`, 413 \`body-too-large\`, 415 \`unsupported-media-type\` and\n422 \`invalid-body\`.\n\n${groups.join('\n')}\n## Objects\n\n[Proofs](proofs.md#json) specifies the proofs and the receipt. A field that several objects share is described where it first appears.\n\n${objects.join('\n')}`
 }
 
-function routeText({ route, operation }: { route: string; operation: Operation }): string {
+/** `explained` collects the route at which each long description of a parameter first appears. */
+function routeText(
+  { route, operation }: { route: string; operation: Operation },
+  explained: Map<string, string>,
+): string {
   const twin = twins[route]
   if (twin !== undefined) return twinText(route, twin)
   const { summary, description = '', parameters = [], requestBody, responses } = operation
@@ -106,7 +112,10 @@ function routeText({ route, operation }: { route: string; operation: Operation }
   const rows = [
     ...parameters.map(({ name, in: place, required, schema, description: meaning = '' }) => {
       const shown = place === 'path' ? `\`{${name}}\`` : `\`?${name}=\`${required ? ' (required)' : ''}`
-      return [shown, `${valuesOf(schema)} ${meaning}`.trim()]
+      const whole = `${valuesOf(schema)} ${meaning}`.trim()
+      const first = explained.get(whole)
+      if (first === undefined && whole.length > 100) explained.set(whole, route)
+      return [shown, first === undefined ? whole : `As in ${linkTo(first)}.`]
     }),
     ...(requestBody === undefined ? [] : [['body', contentText(requestBody.content)]]),
     ...Object.entries(responses)
@@ -124,9 +133,12 @@ function routeText({ route, operation }: { route: string; operation: Operation }
 }
 
 function twinText(route: string, twin: string): string {
-  const anchor = twin.toLowerCase().replace(/[/{}]/g, '').replace(' ', '-')
   const place = route.includes('{namespace}') ? 'the path' : '`?namespace=`, where proxies leave `%2F` alone'
-  return `### ${route}\n\nThe same as [\`${twin}\`](#${anchor}), with the namespace in ${place}.\n`
+  return `### ${route}\n\nThe same as ${linkTo(twin)}, with the namespace in ${place}.\n`
+}
+
+function linkTo(route: string): string {
+  return `[\`${route}\`](#${route.toLowerCase().replace(/[/{}]/g, '').replace(' ', '-')})`
 }
 
 /** The values that a parameter allows, as a sentence; empty for free text. */
@@ -143,16 +155,25 @@ function contentText(content: Content = {}): string {
     .join(', or ')
 }
 
-function objectText(name: string, { description, properties = {}, required = [] }: Schema): string {
+/** `described` collects the fields, with their descriptions, that the page has explained so far. */
+function objectText(
+  name: string,
+  { description, properties = {}, required = [] }: Schema,
+  described: Set<string>,
+): string {
   const fields = Object.entries(properties).map(([field, schema]) => ({
     name: fieldName(field, required),
     type: typeOf(schema),
     // Ranges matter only in what clients send.
     meaning: `${name.endsWith('Input') ? valuesOf(schema) : ''} ${schema.description ?? ''}`.trim(),
+    key: `${field} ${schema.description}`,
   }))
-  // Names that explain themselves share a line.
-  const plain = fields.filter(({ meaning }) => meaning === '')
-  const rows = fields.filter(({ meaning }) => meaning !== '').map((field) => Object.values(field))
+  // Names that explain themselves, or have been explained, share a line.
+  const plain = fields.filter(({ meaning, key }) => meaning === '' || described.has(key))
+  const rows = fields
+    .filter((field) => !plain.includes(field))
+    .map((field) => [field.name, field.type, field.meaning])
+  for (const { key } of fields) described.add(key)
   const rest = plain.map((field) => `${field.name} (${field.type})`).join(', ')
   const parts = [
     description === undefined ? '' : `${sentence(description)}\n`,
