@@ -160,7 +160,8 @@ spec:
             httpGet: { path: /health/ready, port: http }
             periodSeconds: 5
             timeoutSeconds: 5
-            # Lets a validator resume signing before an update or an eviction stops the next one.
+            # Lets a validator resume signing before an update or an eviction stops the next one. minReadySeconds is no
+            # substitute, because some Kubernetes versions ignore it with Parallel.
             successThreshold: 3
           resources:
             requests: { cpu: '1', memory: 1Gi }
