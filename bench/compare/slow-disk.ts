@@ -9,11 +9,17 @@ export function areWritesDelayed(): boolean {
   return process.env[marker] !== undefined
 }
 
+/** Flags with which `strace` sees every synced write of a node as a call of fsync or fdatasync. */
+export function explicitSyncFlags(): string[] {
+  const preload = new URL('./explicit-syncs.mjs', import.meta.url)
+  return ['-E', `NODE_OPTIONS=${process.env.NODE_OPTIONS ?? ''} --import=${preload}`]
+}
+
 /** Flags with which `strace` delays each sync, and stops its program for no other system call. */
 export function writeDelayFlags(delayMs: number): string[] {
   const calls = 'fsync,fdatasync'
   const inject = ['-e', `trace=${calls}`, '-e', `inject=${calls}:delay_exit=${1_000 * delayMs}`]
-  return ['-f', '-qq', '-o', '/dev/null', '--seccomp-bpf', ...inject]
+  return ['-f', '-qq', '-o', '/dev/null', '--seccomp-bpf', ...explicitSyncFlags(), ...inject]
 }
 
 /** Runs this program again under `strace`. @returns its exit code. */

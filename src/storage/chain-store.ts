@@ -111,6 +111,8 @@ export class ChainStore extends RepairingChain {
   readonly #evidence: EvidenceLog
   #tip: Tip
   #signingNumber: number
+  /** Settles when `#signingNumber` is written. */
+  #numberWrite: Promise<void> | undefined
   /** The latest write of the signing number, if no save has repeated it yet. */
   #unsynced: WriteOperation[] = []
 
@@ -208,11 +210,13 @@ export class ChainStore extends RepairingChain {
    *  stale record would double-sign. By default the write is not fsynced, to avoid one fsync per signature, so a power
    *  loss can still lose the number until the next save repeats it. */
   async noteSigningNumber(number: number, { sync } = { sync: false }): Promise<void> {
-    if (number <= this.#signingNumber) return
-    this.#signingNumber = number
-    const put = putSigningNumber(number)
-    this.#unsynced = sync ? [] : [put]
-    await this.store.write([put], { sync })
+    if (number > this.#signingNumber) {
+      this.#signingNumber = number
+      const put = putSigningNumber(number)
+      this.#unsynced = sync ? [] : [put]
+      this.#numberWrite = this.store.write([put], { sync })
+    }
+    await this.#numberWrite
   }
 
   #save(operations: Iterable<WriteOperation>): Promise<void> {

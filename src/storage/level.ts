@@ -153,11 +153,11 @@ export class LevelStore implements KeyValueStore {
     if (this.#isClosing) throw new StorageError('closed', 'the store is closed')
     this.#guard.assertWhole()
     const all = [...operations]
-    try {
-      if (!sync && this.#number.tryWrite(all)) return
-    } catch (error) {
-      throw this.#guard.fail(writeFailure(error))
-    }
+    const numberWrite = !sync && this.#number.tryWrite(all)
+    if (numberWrite)
+      return numberWrite.catch((error: unknown) => {
+        throw this.#guard.fail(writeFailure(error))
+      })
     this.#hasWritten = true
     const diverted = this.#values.divert(all)
     const writing = this.#write(diverted.operations, { sync, appended: diverted.appended })
@@ -348,7 +348,7 @@ export class LevelStore implements KeyValueStore {
     await this.#written
     await this.#values.close()
     await this.pages.close()
-    this.#number.close()
+    await this.#number.close()
     // Closed last, because it holds the home lock.
     await this.#database.close()
   }

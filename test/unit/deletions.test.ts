@@ -49,3 +49,18 @@ test('only the signing number and the scratch database of a check are written wi
   const users = sources.filter(({ code }) => code.includes('sync: false')).map(({ file }) => file)
   assert.deepEqual(users.sort(), ['check/check.ts', 'storage/chain-store.ts'])
 })
+
+test('a running node leaves its writes to the thread pool, because a frozen file system blocks them', () => {
+  const blocking =
+    /\b(write|writeFile|appendFile|replaceFile|makeFolder|mkdir|rm|unlink|rename|f?truncate|fsync|fdatasync)Sync\(/
+  const users = sources.filter(
+    ({ file, code }) => !/^(cli|home|check|bench|testing)\//.test(file) && blocking.test(code),
+  )
+  // These write only while a process starts or stops, or define the calls for commands.
+  assert.deepEqual(users.map(({ file }) => file).sort(), [
+    'node/accounts/accounts-watch.ts',
+    'node/signing/signer-process.ts',
+    'storage/leveldb/database.ts',
+    'storage/whole-file.ts',
+  ])
+})

@@ -1,5 +1,5 @@
 // Loads the accounts file, and reloads it while the node runs.
-import { rmSync } from 'node:fs'
+import { rm } from 'node:fs/promises'
 import { type Accounts, type AccountsFile, loopholesOf, newToken, tokenHashOf } from '../../accounts/index.ts'
 import type { WarningView } from '../../api/index.ts'
 import {
@@ -13,7 +13,7 @@ import { accountsPathOf, reloadSettings, sourceOf } from '../../home/config.ts'
 import { recordGuards } from '../../home/guards.ts'
 import { isThere, readTextFile } from '../../home/text.ts'
 import type { Network } from '../../network/index.ts'
-import { replaceFileSync } from '../../storage/whole-file.ts'
+import { replaceFile, replaceFileSync } from '../../storage/whole-file.ts'
 import type { OpenHome } from '../open-home.ts'
 import { FileWatch } from '../settings/file-watch.ts'
 
@@ -21,6 +21,8 @@ import { FileWatch } from '../settings/file-watch.ts'
 const homeAccount = '(home)'
 
 export class AccountsWatch {
+  /** Resolves when the latest write of the token has ended. */
+  tokenWritten: Promise<void> = Promise.resolve()
   readonly #home: OpenHome
   readonly #accounts: Accounts
   readonly #network: Network
@@ -36,7 +38,7 @@ export class AccountsWatch {
     this.#network = network
     const { paths, config, settings, parts, log } = home
     const path = accountsPathOf(home.home, config)
-    parts.add(() => rmSync(paths.token, { force: true }))
+    parts.add(() => this.tokenWritten.then(() => rm(paths.token, { force: true })))
     // Read again: the node may have had the file since this process read its settings.
     if (!isThere(path) && awaitsAccounts(reloadSettings(home.home, settings.layers))) {
       replaceFileSync(path, newAccountsText)
@@ -83,12 +85,10 @@ export class AccountsWatch {
     const own = { tokens: [tokenHashOf(this.#token)], bytesPerDay: 0, read: 'all' } as const
     this.#accounts.replace({ ...file, accounts: { ...file.accounts, [homeAccount]: own } })
     this.#recordGuards()
-    try {
-      // Written at every load, which tells `diseq accounts` that its change applies.
-      replaceFileSync(paths.token, `${this.#token}\n`, { mode: 0o600 })
-    } catch (error) {
-      log.warn({ error }, 'cannot write the token for commands that use this home')
-    }
+    // Written at every load, which tells `diseq accounts` that its change applies.
+    this.tokenWritten = replaceFile(paths.token, Buffer.from(`${this.#token}\n`), 0o600).catch(
+      (error: unknown) => log.warn({ error }, 'cannot write the token for commands that use this home'),
+    )
   }
 
   #recordGuards(): void {

@@ -3,21 +3,21 @@
 // (signed lists of pending batches), and core-timers.ts sets timers.
 import { heightOf } from '../../codec/index.ts'
 import type { Output } from '../../consensus/index.ts'
-import { InvariantBroken } from '../../util/assert.ts'
 import type { ChainStore, HeightFrame } from '../../storage/index.ts'
 import type { Block, BlockId, Statement, ValidatorIndex, Vote } from '../../types/index.ts'
+import { InvariantBroken } from '../../util/assert.ts'
 import type { BlockWork } from '../blocks/block-work.ts'
 import type { ChainHead } from '../blocks/chain-head.ts'
 import type { HeldBatches } from '../blocks/held-batches.ts'
 import { isUnsigned } from '../blocks/unsigned.ts'
 import { type Transport, trustedFrame } from '../ports.ts'
+import type { Unsigned } from '../signing/own-statements.ts'
+import type { AnySigning } from '../signing/signing.ts'
 import type { CommitmentTiming } from './commitment-timing.ts'
 import type { CoreTimers } from './core-timers.ts'
 import type { InputQueue } from './input-queue.ts'
 import type { LeaderTurns } from './leader-turns.ts'
-import type { Unsigned } from '../signing/own-statements.ts'
 import type { PoolCommitments } from './pool-commitments.ts'
-import type { AnySigning } from '../signing/signing.ts'
 import type { UnbackedCommitments } from './unbacked-commitments.ts'
 import type { VrfProofs } from './vrf-proofs.ts'
 
@@ -150,21 +150,22 @@ export class Outputs {
     const onSigned = timing?.startSigning()
     await batches.save(this.#frames.splice(0))
     const signed = signing.signAll(allowed?.(unsigned) ?? unsigned)
-    const send = (statements: readonly Statement[]): void => {
+    const send = (statements: readonly Statement[]): Promise<void> => {
       onSigned?.()
-      this.#send(statements, signing)
+      return this.#send(statements, signing)
     }
     // Do not wait for a remote signer, which may be offline. The node keeps following the chain, and the core accepts
     // this validator's votes whenever they arrive.
     if (signing.answersLater === true) signed.then(send).catch(onFatal)
-    else send(await signed)
+    else await send(await signed)
   }
 
-  #send(signed: readonly Statement[], signing: AnySigning): void {
-    const { store, transport, inputs, onFatal } = this.#options
+  async #send(signed: readonly Statement[], signing: AnySigning): Promise<void> {
+    const { store, transport, inputs } = this.#options
     if (inputs.isClosed) return
-    // Not awaited: the write only needs to start before the next save, and the record itself is already on disk.
-    store.noteSigningNumber(signing.number).catch(onFatal)
+    // D3: if the process dies once a signature has left, the number must expose a record that lacks that signature.
+    await store.noteSigningNumber(signing.number)
+    if (inputs.isClosed) return
     for (const item of signed) {
       if (item.kind === 'proposal') fillBlockSignature(item)
       transport.publish(item)

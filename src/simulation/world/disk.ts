@@ -3,7 +3,7 @@
 // synced write. It may drop any unsynced one and keep later ones, even synced ones, because LevelDB starts a new log
 // without syncing the old one.
 import type { KeyRange, KeyValueEntry, KeyValueStore, WriteOperation } from '../../storage/index.ts'
-import { StorageError, syncsOf } from '../../storage/index.ts'
+import { metaKeys, StorageError, syncsOf } from '../../storage/index.ts'
 import { Hardware } from './hardware.ts'
 import { type PageImage, SimulatedPages } from './page-disk.ts'
 import type { Random } from './random.ts'
@@ -97,7 +97,13 @@ export class SimulatedDisk {
       },
       write: (operations, { sync }) => {
         assertOpen()
-        return this.#write(generation, { operations: [...operations], isSynced: sync })
+        const all = [...operations]
+        const writing = this.#write(generation, { operations: all, isSynced: sync })
+        if (sync || !isSigningNumber(all)) return writing
+        // The number has its own file, so a signature does not wait for the database's queue. Losing the number in
+        // a crash afterwards is harsher than a real disk, and a full disk fails the next save too.
+        writing.catch(() => undefined)
+        return Promise.resolve()
       },
       iterate: (range) => {
         assertOpen()
@@ -266,6 +272,10 @@ export class SimulatedDisk {
     }
     yield* entries
   }
+}
+
+function isSigningNumber([first, ...others]: readonly WriteOperation[]): boolean {
+  return first !== undefined && others.length === 0 && Buffer.compare(first.key, metaKeys.signingNumber) === 0
 }
 
 function textOf(key: Uint8Array): string {

@@ -1,7 +1,7 @@
 // LevelDB itself: opens it, reads it, and translates its errors.
 import { randomInt } from 'node:crypto'
 import { rmSync, writeFileSync } from 'node:fs'
-import { mkdir } from 'node:fs/promises'
+import { mkdir, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { Level } from 'level'
 import { errorMessage } from '../../util/errors.ts'
@@ -112,7 +112,8 @@ function markUntilStable(database: Database, marker: string): void {
     }
   }
   writeFileSync(marker, '')
-  const timer = setTimeout(unmark, probation.ms).unref()
+  // The node is running by then, and a frozen file system must not block its main thread.
+  const timer = setTimeout(() => rm(marker, { force: true }).catch(() => undefined), probation.ms).unref()
   database.once('closed', () => {
     clearTimeout(timer)
     unmark()

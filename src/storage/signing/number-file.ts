@@ -1,21 +1,25 @@
 // Keeps the signing number between two synced writes of the database, in a file beside LevelDB's. The number must outlive
-// the process as soon as a signature is sent, but needs no fsync. Overwriting twelve bytes in the page cache takes
-// microseconds, whereas a write to LevelDB wakes another thread, three times for each block.
+// the process as soon as a signature is sent, but needs no fsync. Overwriting twelve bytes in the page cache costs less
+// than a write to LevelDB, and does not wait for another write's fsync. It runs in the thread pool, because a frozen file
+// system blocks even such a write.
 //
 // The database's next write repeats the number, so a file that is missing, outdated or fails its checksum is ignored.
-import { closeSync, openSync, writeSync } from 'node:fs'
+import { type FileHandle, open } from 'node:fs/promises'
 import { join } from 'node:path'
+import { SerialQueue } from '../../util/serial-queue.ts'
 import { checksumFault } from '../checksummed.ts'
 import type { WriteOperation } from '../key-value.ts'
 import { metaKeys } from '../keys.ts'
-import { readIfThere } from '../whole-file.ts'
+import { readIfThere, writeAll } from '../whole-file.ts'
 
 const key = metaKeys.signingNumber
 
 export class NumberFile {
   readonly #path: string
   #value: Uint8Array | undefined
-  #descriptor: number | undefined
+  #handle: FileHandle | undefined
+  /** The thread pool could let a lower number overwrite a higher one. */
+  readonly #writes = new SerialQueue()
 
   private constructor(path: string, value: Uint8Array | undefined) {
     this.#path = path
@@ -44,19 +48,22 @@ export class NumberFile {
       : stored
   }
 
-  /** Performs an unsynced write if it has nothing but the signing number. Returns whether it has. */
-  tryWrite([operation, ...others]: readonly WriteOperation[]): boolean {
-    if (operation?.type !== 'put' || others.length > 0 || !isNumberKey(operation.key)) return false
-    // A damaged file may be too long.
-    this.#descriptor ??= openSync(this.#path, this.#value === undefined ? 'w' : 'r+', 0o600)
-    writeSync(this.#descriptor, operation.value, 0, operation.value.length, 0)
-    this.#value = operation.value
-    return true
+  /** Performs an unsynced write if it has nothing but the signing number. Returns undefined for any other write. */
+  tryWrite([operation, ...others]: readonly WriteOperation[]): Promise<void> | undefined {
+    if (operation?.type !== 'put' || others.length > 0 || !isNumberKey(operation.key)) return undefined
+    return this.#writes.run(async () => {
+      // A damaged file may be too long.
+      this.#handle ??= await open(this.#path, this.#value === undefined ? 'w' : 'r+', 0o600)
+      await writeAll(this.#handle, operation.value, 0)
+      this.#value = operation.value
+    })
   }
 
-  close(): void {
-    if (this.#descriptor !== undefined) closeSync(this.#descriptor)
-    this.#descriptor = undefined
+  close(): Promise<void> {
+    return this.#writes.run(async () => {
+      await this.#handle?.close()
+      this.#handle = undefined
+    })
   }
 }
 

@@ -5,7 +5,7 @@
 // directory while a node is running, a second node can start with the same keys. So `NodeRecordFile` detects other
 // writers itself: a signature counts only if the file grew by exactly the appended bytes. If two processes append
 // concurrently, at most one passes that check.
-import { constants, statSync, writeFileSync } from 'node:fs'
+import { constants, statSync } from 'node:fs'
 import { type FileHandle, mkdir, open, readFile } from 'node:fs/promises'
 import { dirname, resolve } from 'node:path'
 import { errorCode, errorMessage } from '../../util/errors.ts'
@@ -29,6 +29,7 @@ export interface RecordFile {
 
 export class NodeRecordFile implements RecordFile {
   readonly #path: string
+  readonly #writesThrough: boolean
   /** Opened by the first append. */
   #handle: FileHandle | undefined
   /** Distinguishes the open file from a replacement with the same name. */
@@ -36,8 +37,11 @@ export class NodeRecordFile implements RecordFile {
   /** Size that this process last read or wrote; 0 if there was no file, undefined before the first access. */
   #sizeBytes: number | undefined
 
-  /** @param path the file's path. The first `replace` creates its directory. */
-  constructor(path: string) {
+  /** @param path the file's path. The first `replace` creates its directory.
+   *  @param writesThrough append with O_DSYNC, which saves a trip to the thread pool. On Linux that equals a write and
+   *  an fdatasync. On macOS and Windows it may leave the data in the drive's cache, which `datasync` flushes. */
+  constructor(path: string, { writesThrough = process.platform === 'linux' } = {}) {
+    this.#writesThrough = writesThrough
     this.#path = resolve(path)
   }
 
@@ -60,10 +64,9 @@ export class NodeRecordFile implements RecordFile {
       // Does not create the file: a directory entry that has not been fsynced could vanish in a power loss.
       const handle = this.#handle ?? (await this.#open())
       this.#assertUntouched()
-      // This only copies a line into the page cache, which is faster than a trip to the thread pool.
-      writeFileSync(handle.fd, bytes)
+      for (let at = 0; at < bytes.length; ) at += (await handle.write(bytes, at)).bytesWritten
       this.#sizeBytes = (this.#sizeBytes ?? 0) + bytes.length
-      await handle.datasync()
+      if (!this.#writesThrough) await handle.datasync()
       this.#assertUntouched()
     } catch (error) {
       throw this.#writeFailure(error)
@@ -102,7 +105,8 @@ export class NodeRecordFile implements RecordFile {
   }
 
   async #open(): Promise<FileHandle> {
-    const handle = await open(this.#path, constants.O_WRONLY | constants.O_APPEND)
+    const syncFlag = this.#writesThrough ? constants.O_DSYNC : 0
+    const handle = await open(this.#path, constants.O_WRONLY | constants.O_APPEND | syncFlag)
     this.#handle = handle
     const { ino, size } = await handle.stat()
     this.#inode = ino
@@ -110,7 +114,8 @@ export class NodeRecordFile implements RecordFile {
     return handle
   }
 
-  /** Synchronous, because it takes microseconds and every vote waits for it.
+  /** Synchronous, because every vote waits for it. The inode of an open file is cached, so it takes microseconds
+   *  even while the file system is frozen.
    *  @throws StorageError `home-locked` if the file changed since this process last read or wrote it. */
   #assertUntouched(): void {
     if (this.#sizeBytes === undefined) return

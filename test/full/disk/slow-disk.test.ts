@@ -18,7 +18,8 @@ const skip =
 
 const stalls = [
   { path: '/values/', place: 'the database', sizeBytes: 40_000 },
-  { path: 'signing', place: 'the signing record', sizeBytes: 10 },
+  { path: 'signing-record', place: 'the signing record', sizeBytes: 10 },
+  { path: 'signing-number', place: 'the database', sizeBytes: 10 },
   ...(isLong ? [{ path: '.log', place: 'the database', sizeBytes: 10 }] : []),
 ]
 

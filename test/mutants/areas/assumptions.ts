@@ -95,8 +95,13 @@ export default [
   },
   {
     name: 'append-not-synced',
-    patch: { file: 'storage/signing/record-file.ts', from: 'await handle.datasync()\n', to: '\n' },
+    patch: { file: 'storage/signing/record-file.ts', from: 'await handle.datasync()\n', to: ';\n' },
     killedBy: 'resolves a write only after its syncs have ended',
+  },
+  {
+    name: 'append-not-written-through',
+    patch: { file: 'storage/signing/record-file.ts', from: ' | syncFlag', to: '' },
+    killedBy: 'appends with one synchronized write in the thread pool',
   },
   {
     name: 'inherited-record-not-synced',

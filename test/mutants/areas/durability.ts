@@ -83,7 +83,11 @@ export default [
   },
   {
     name: 'signing-number-written-at-the-cursor',
-    patch: { file: numberFile, from: 'operation.value.length, 0)', to: 'operation.value.length)' },
+    patch: {
+      file: numberFile,
+      from: 'writeAll(this.#handle, operation.value, 0)',
+      to: 'this.#handle.write(operation.value)',
+    },
     killedBy: 'each signing number overwrites the last',
   },
   {
@@ -105,5 +109,41 @@ export default [
     name: 'synced-number-only-in-its-file',
     patch: { file: 'storage/level.ts', from: '!sync && this.#number.tryWrite', to: 'this.#number.tryWrite' },
     killedBy: 'the signing number outlives the process at once',
+  },
+  {
+    name: 'signature-sent-before-its-number',
+    patch: {
+      file: 'replica/voting/outputs.ts',
+      from: 'await store.noteSigningNumber(',
+      to: 'void store.noteSigningNumber(',
+    },
+    killedBy: 'is saved for, signed, numbered and published, in that order',
+  },
+  {
+    name: 'signing-numbers-written-concurrently',
+    patch: {
+      file: numberFile,
+      from: 'undefined\n    return this.#writes.run(',
+      to: 'undefined\n    return new SerialQueue().run(',
+    },
+    killedBy: 'a write that hangs holds back its callers and later numbers',
+  },
+  {
+    name: 'repeated-signing-number-not-awaited',
+    patch: {
+      file: 'storage/chain-store.ts',
+      from: '    }\n    await this.#numberWrite',
+      to: '      await this.#numberWrite\n    }',
+    },
+    killedBy: 'a write that hangs holds back its callers and later numbers',
+  },
+  {
+    name: 'signing-number-written-on-the-main-thread',
+    patch: {
+      file: numberFile,
+      from: 'await writeAll(this.#handle, operation.value, 0)',
+      to: "process.getBuiltinModule('fs').writeSync(this.#handle.fd, operation.value, 0, 12, 0)",
+    },
+    killedBy: 'a write that hangs holds back its callers and later numbers',
   },
 ] satisfies Mutant[]

@@ -82,8 +82,8 @@ export default [
     patch: [
       {
         file: 'storage/chain-store.ts',
-        from: 'await this.store.write([put], { sync })',
-        to: 'await Promise.resolve()',
+        from: 'this.store.write([put], { sync })',
+        to: 'Promise.resolve()',
       },
       {
         file: 'storage/chain-store.ts',

@@ -3,7 +3,8 @@
 import { spawnSync } from 'node:child_process'
 import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { tempDir, type TestScope } from '../scope.ts'
+import { explicitSyncFlags } from '../../../bench/compare/slow-disk.ts'
+import { type TestScope, tempDir } from '../scope.ts'
 
 const syncDelayMs = 40
 
@@ -40,6 +41,7 @@ export class DiskTrace {
     const syncs = 'fsync,fdatasync'
     this.launcher = [
       ...['strace', '-D', '-ff', '--seccomp-bpf', '-o', join(this.#folder, 'thread')],
+      ...explicitSyncFlags(),
       ...['-qq', '-ttt', '-T', '-y', '-xx', '-s', '1000000'],
       ...['-e', `trace=write,pwrite64,/^rename,${syncs}`],
       ...['-e', `inject=${syncs}:delay_enter=${1_000 * syncDelayMs}`],

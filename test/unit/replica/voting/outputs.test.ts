@@ -77,7 +77,7 @@ function anOutputs(other: object = {}, { answersLater = false, height = 0 } = {}
   const outputs = new Outputs({
     signing,
     inputs,
-    store: { noteSigningNumber: async (number) => effects.push(`number ${number}`) },
+    store: { noteSigningNumber: (number) => later(() => `number ${number}`) },
     batches: {
       keep: (batch, until) => effects.push(`kept ${batch} for ${until}`),
       save: (frames) => later(() => `saved ${frames.map(({ kind }) => kind)}`),
@@ -111,6 +111,7 @@ for (const [name, output] of Object.entries(statements))
       await outputs.perform([saveCertificate])
       await outputs.perform([{ kind: 'arm-timer' }, output, { kind: 'save-block', block }])
       await turn()
+      await turn()
       const kind = output.kind === 'sign-vote' ? 'vote' : name
       const sending = [`signed ${kind}`, 'number 1', `published ${kind}`, 'core got 1']
       assert.deepEqual(effects.splice(0), [
@@ -139,11 +140,20 @@ test('nothing is signed after a failed write, and nothing is sent after a failed
   await performing
   assert.deepEqual(stopped.effects, ['saved ', 'signed vote'])
 
+  const unnumbered = anOutputs({ store: { noteSigningNumber: fail } })
+  await assert.rejects(unnumbered.outputs.perform([vote]), /full/)
+  assert.deepEqual(unnumbered.effects, ['saved ', 'signed vote'])
+
+  const stop = async () => Object.assign(stoppedLate.inputs, { isClosed: true })
+  const stoppedLate = anOutputs({ store: { noteSigningNumber: stop } })
+  await stoppedLate.outputs.perform([vote])
+  assert.deepEqual(stoppedLate.effects, ['saved ', 'signed vote'])
+
   for (const other of [
     { store: { noteSigningNumber: fail } },
     { signing: { answersLater: true, signAll: fail } },
   ]) {
-    const { outputs, effects } = anOutputs(other)
+    const { outputs, effects } = anOutputs(other, { answersLater: true })
     await outputs.perform([vote])
     await turn()
     assert.equal(effects.at(-1), 'fatal Error: full')

@@ -1,7 +1,9 @@
 import assert from 'node:assert/strict'
 import { cpSync, rmSync, writeFileSync } from 'node:fs'
+import { type FileHandle, open } from 'node:fs/promises'
 import { join } from 'node:path'
 import { test } from 'node:test'
+import { setImmediate as turn } from 'node:timers/promises'
 import { ChainStore, LevelStore, readSigningNumber } from '../../../../src/storage/index.ts'
 import { ChainBuilder } from '../../../support/chain-builder.ts'
 import { defer, tempDir } from '../../../support/scope.ts'
@@ -28,7 +30,7 @@ test('the signing number outlives the process at once, and its file is needed on
   const losses = [rmSync, (file: string) => writeFileSync(file, Buffer.alloc(12, 0xff))]
   await chain.store.noteSigningNumber(3, { sync: true })
 
-  void chain.store.noteSigningNumber(256)
+  await chain.store.noteSigningNumber(256)
   assert.equal(await numberAfterCrash(t, folder), 256)
   for (const lose of losses) assert.equal(await numberAfterCrash(t, folder, lose), 3)
 
@@ -68,4 +70,29 @@ test('each signing number overwrites the last, within a run and after a restart'
     }
     await store.close()
   }
+})
+
+test('a write that hangs holds back its callers and later numbers, but not the main thread', async (t) => {
+  const folder = tempDir(t)
+  const { genesis } = await ChainBuilder.create()
+  const store = await ChainStore.open({ store: await LevelStore.open(folder), genesis })
+  defer(t, () => store.close())
+  await store.noteSigningNumber(1)
+  const any = await open(join(folder, 'signing-number'))
+  await any.close()
+  const thaw = Promise.withResolvers<void>()
+  defer(t, () => thaw.resolve())
+  const { write } = any
+  const writes = t.mock.method(Object.getPrototypeOf(any), 'write', function (this: FileHandle, ...call) {
+    return thaw.promise.then(() => Reflect.apply(write, this, call))
+  })
+
+  const noted: number[] = []
+  const noting = [2, 2, 3].map((number) => store.noteSigningNumber(number).then(() => noted.push(number)))
+  await turn()
+  assert.deepEqual([writes.mock.callCount(), noted], [1, []])
+  thaw.resolve()
+  await Promise.all(noting)
+  assert.deepEqual(noted, [2, 2, 3])
+  assert.equal(await numberAfterCrash(t, folder), 3)
 })

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { readdirSync, readFileSync } from 'node:fs'
+import { constants, readdirSync, readFileSync } from 'node:fs'
 import { type FileHandle, open, readdir, readFile, rm, stat, symlink, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { describe, it, type TestContext } from 'node:test'
@@ -43,7 +43,7 @@ describe('NodeRecordFile', () => {
   }, async (t) => {
     const path = aPath()
     const syncs = await watchSyncs(t, path)
-    const file = new NodeRecordFile(path)
+    const file = new NodeRecordFile(path, { writesThrough: false })
     await file.replace(bytes('a'))
     assert.deepEqual(syncs.splice(0), ['folder above', 'draft with a', 'folder with a'])
     for (const [line, content] of [
@@ -57,6 +57,37 @@ describe('NodeRecordFile', () => {
     assert.deepEqual(syncs.splice(0), ['draft with x', 'folder with x'])
     await file.append(bytes('y'))
     assert.deepEqual(syncs.splice(0), ['file with xy'])
+    await file.close()
+  })
+
+  it('appends with one synchronized write in the thread pool, and checks its outcome', {
+    skip: process.platform !== 'linux',
+  }, async (t) => {
+    const path = aPath()
+    const file = new NodeRecordFile(path)
+    await file.replace(bytes('a'))
+    const syncs = await watchSyncs(t, path)
+    const any = await open(path)
+    await any.close()
+    const { write } = any
+    const areSynced: boolean[] = []
+    let trouble = async () => {}
+    t.mock.method(Object.getPrototypeOf(any), 'write', async function (this: FileHandle, line, at) {
+      const flags = /^flags:\s+(\d+)/m.exec(readFileSync(`/proc/self/fdinfo/${this.fd}`, 'utf8'))?.[1]
+      areSynced.push((Number.parseInt(String(flags), 8) & constants.O_DSYNC) !== 0)
+      await trouble()
+      // The system may take fewer bytes than it is given.
+      return Reflect.apply(write, this, [line, at, 1])
+    })
+    await file.append(bytes('b'))
+    assert.deepEqual([areSynced, syncs], [[true], []])
+    await file.append(bytes('cd'))
+    assert.equal(await readFile(path, 'utf8'), 'abcd')
+
+    trouble = () => Promise.reject(new Error('EIO'))
+    await assert.rejects(file.append(bytes('e')), { code: 'write-failed' })
+    trouble = () => writeFile(path, 'other', { flag: 'a' })
+    await assert.rejects(file.append(bytes('f')), { code: 'home-locked' })
     await file.close()
   })
 
@@ -88,7 +119,7 @@ describe('NodeRecordFile', () => {
 
   it('fails a write whose sync fails, or during whose sync another process appends', async (t) => {
     const path = aPath()
-    const file = new NodeRecordFile(path)
+    const file = new NodeRecordFile(path, { writesThrough: false })
     await file.replace(bytes('a'))
     let trouble = (): Promise<void> => Promise.reject(new Error('EIO'))
     await watchSyncs(t, path, () => trouble())
