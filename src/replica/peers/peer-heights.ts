@@ -60,6 +60,13 @@ export class PeerHeights {
     return powers.reduce((sum, power) => sum + power, 0)
   }
 
+  /** Whether `height` is proven final, or every quorum includes a validator that claims it. In the crash model this asks
+   *  more than `knownFinal`, for which one claim is enough, even that of a validator that has failed since. */
+  isFinalInEveryQuorum(height: Height): boolean {
+    const { provenFrom, newest } = this.#sets
+    return height < provenFrom || this.powerAt(height) > newest.thresholds.faultyMax
+  }
+
   /** The highest height known to be final: either more than the tolerated Byzantine power claims it, so that one claim
    *  is honest, or a later set is proven. 0 if neither applies. */
   get knownFinal(): Height {

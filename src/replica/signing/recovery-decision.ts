@@ -41,7 +41,7 @@ export interface RecoverySituation {
   readonly hasRelay?: boolean
   /** When a peer first replied. Before that, this node may have been cut off from the blocks that it lacks. */
   readonly firstReplyMs?: number | undefined
-  /** Whether a block that this node lacks is known to be final. */
+  /** Whether a block that this node lacks is final in every quorum, so that a connected quorum will bring it. */
   readonly isBehind?: boolean
   /** This node's current height. */
   readonly next: Height

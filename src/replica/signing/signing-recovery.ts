@@ -42,7 +42,7 @@ export interface SigningRecoveryOptions {
     ): Promise<void>
   }
   readonly store: Pick<ChainStore, 'loadFrames'>
-  readonly heights: Pick<PeerHeights, 'knownFinal' | 'claimed'>
+  readonly heights: Pick<PeerHeights, 'knownFinal' | 'claimed' | 'isFinalInEveryQuorum'>
   readonly head: { readonly state: Pick<ChainHead['state'], 'height' | 'set' | 'nextSet'> }
   readonly transport: Pick<Transport<'status' | 'view'>, 'ask' | 'peers'>
   readonly answers: Pick<PeerAnswers, 'status'>
@@ -237,7 +237,7 @@ export class SigningRecovery {
       reports: this.#reports,
       reached: new Set(transport.peers().flatMap(({ validator }) => validator ?? [])),
       claimed: this.#options.heights.claimed,
-      isBehind: this.#isBehind,
+      isBehind: this.#options.heights.isFinalInEveryQuorum(height + 1),
       firstReplyMs: this.#firstReplyMs,
       hasRelay: this.#hasRelay,
       next: height + 1,

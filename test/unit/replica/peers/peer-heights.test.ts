@@ -43,6 +43,15 @@ test('one validator is trusted if no fault is tolerated', () => {
   assert.equal(heights.knownFinal, 5)
 })
 
+test('a height is final in every quorum once it is proven, or more than the tolerated failures claim it', () => {
+  const heights = heightsOf([1, 1, 1], 'crash', 4)
+  const areFinal = () => [3, 4, 5].map((height) => heights.isFinalInEveryQuorum(height))
+  heights.noteHeartbeat(peerOf(2), 5)
+  assert.deepEqual(areFinal(), [true, false, false])
+  heights.note(peerOf(1), statusAt(4))
+  assert.deepEqual(areFinal(), [true, true, false])
+})
+
 test('heights of untrusted peers do not count, and the oldest are evicted', () => {
   const heights = heightsOf([1, 1, 1], 'crash')
   heights.note(peerOf(0), statusAt(3))

@@ -29,6 +29,7 @@ function aValidator(powers: number[], gap?: Gap) {
     claimed: new Map<number, number>(),
     infos: [] as string[],
     knownFinal: 0,
+    isFinalInEveryQuorum: (_height: number) => false,
     /** A peer's reply with the frames that it holds. */
     reply: async (_peer: string): Promise<string[]> => [],
     frames: [] as string[],
@@ -148,6 +149,19 @@ test('a validator that reaches only followers signs after a minute, once one of 
   assert.equal(await maySignAfter(1), false)
   status.finalHeight = 10
   assert.equal(await maySignAfter(1), true)
+})
+
+test('a block that only a failed validator has claimed does not keep another from signing', async () => {
+  for (const isInEveryQuorum of [false, true]) {
+    const { signingGate, world, poll } = aValidator([1, 1, 1, 1, 1])
+    world.peers.splice(2)
+    world.reply = (peer) => (peer === 'peer 2' ? new Promise(nothing) : Promise.resolve([]))
+    world.knownFinal = 10
+    world.isFinalInEveryQuorum = (height) => isInEveryQuorum && height <= 10
+    await poll()
+    await poll(60_001)
+    assert.equal(signingGate.maySign, !isInEveryQuorum)
+  }
 })
 
 test('a validator behind sentries signs after five seconds, once heartbeats show that a quorum is not ahead', async () => {
