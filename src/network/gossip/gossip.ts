@@ -87,9 +87,12 @@ export class Gossip {
     return peers.every((peer) => listening.has(peer))
   }
 
-  stop(): void {
+  /** Publishes the queued frames, without waiting for slow peers: a node's last batch is among them (protocol O6). */
+  async stop(): Promise<void> {
     this.#isStopped = true
     clearTimeout(this.#pumpTimer)
+    for (let next = this.#next(); next !== undefined; next = this.#next())
+      await this.#publish(next.channel, next.bytes)
   }
 
   /** Bytes queued for publishing. */

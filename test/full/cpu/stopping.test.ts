@@ -1,9 +1,14 @@
-// O6 in a whole node: it publishes what it has acknowledged before it stops. Whether a peer still reads that is a race with the
-// closing connections, which handover repairs at the next start. The node runs in this process, so that mutants reach it.
+// O6 in a whole node: it publishes what it has acknowledged before it stops. The nodes run in this process, so that mutants
+// reach them.
 import assert from 'node:assert/strict'
+import { join } from 'node:path'
 import { test } from 'node:test'
+import { Client } from '../../../src/client/index.ts'
+import { homePaths } from '../../../src/home/home-paths.ts'
 import { Network } from '../../../src/network/index.ts'
-import { aLocalNetwork } from '../../support/local-network.ts'
+import { aLocalNetwork, startLocalNode } from '../../support/local-network.ts'
+import { diseq } from '../../support/operators.ts'
+import { waitFor } from '../../support/wait.ts'
 
 test('a stopping validator hands its logged messages to its peers', async (t) => {
   const network = await aLocalNetwork(t, { validators: 1, flags: { batchMaxDelayMs: '10000' } })
@@ -20,4 +25,20 @@ test('a stopping validator hands its logged messages to its peers', async (t) =>
   assert.deepEqual(published, [])
   await network.stop(0)
   assert.ok(published.includes(sent.id))
+})
+
+test('a stopping validator hands its logged messages to its sentry, which only gossip reaches', async (t) => {
+  const network = await aLocalNetwork(t, { validators: 1, flags: { batchMaxDelayMs: '10000' } })
+  const { genesis } = homePaths(network.testnet.nodes[0]?.home ?? '')
+  const home = join(network.folder, 'sentry')
+  const bootstrap = network.running(0).p2pAddresses[0] ?? ''
+  const ports = ['--http', '127.0.0.1:0', '--p2p', '/ip4/127.0.0.1/tcp/0', '--bootstrap', bootstrap]
+  assert.equal((await diseq(['init', '--home', home, '--genesis', genesis, ...ports])).code, 0)
+  const { httpAddress } = await startLocalNode(t, home)
+  await new Client({ nodes: [httpAddress] }).send([{ data: Buffer.from('joined') }], { isFinalAwaited: true })
+  await network.finalize('first', 0)
+  const [sent] = await network.client.send([{ data: Buffer.from('logged') }])
+  await network.stop(0)
+  const isKnown = async () => (await fetch(`${httpAddress}/v1/messages/${sent.id}`)).ok
+  await assert.doesNotReject(waitFor('the sentry has the message', isKnown, { timeoutMs: 30_000 }))
 })
