@@ -52,6 +52,15 @@ export default [
     killedBy: 'a stopping validator hands its logged messages to its peers',
   },
   {
+    name: 'stopping-node-drops-its-gossip',
+    patch: {
+      file: 'network/gossip/gossip.ts',
+      from: 'next !== undefined; next = this.#next())',
+      to: 'false; )',
+    },
+    killedBy: 'a stopping validator hands its logged messages to its sentry',
+  },
+  {
     name: 'outgoing-ignores-its-log',
     patch: { file: leaving, from: ' + Math.sign(mempool.logged.count)', to: '' },
     killedBy: 'an outgoing validator must not stop while its submission log has messages',
