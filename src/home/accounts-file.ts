@@ -68,9 +68,16 @@ export function accountsOfHome(home: string, settings: Settings): AccountsFile |
   if (isThere(path)) return readAccountsFile(readTextFile(path), path)
   if (settings.config.requireAccounts === 'off') return undefined
   if (awaitsAccounts(settings)) return readAccountsFile(newAccountsText, path)
+  throw missingAccounts(path, settings)
+}
+
+/** The error for a required accounts file that is not there. */
+export function missingAccounts(path: string, settings: Settings): HomeError {
   const isKept = sourceOf(settings, 'requireAccounts') === 'guards.yaml'
   const cause = isKept ? ', but this node or its network has had accounts' : ''
-  throw new HomeError('missing', `${path}: not found${cause}; restore it, or set requireAccounts to off`)
+  const remedy =
+    'restore it, start a new one with "diseq accounts add NAME --new-file", or set requireAccounts to off'
+  return new HomeError('missing', `${path}: not found${cause}; ${remedy}`)
 }
 
 /** Whether the node is closed and has never had accounts, so that a missing file is new rather than lost. */

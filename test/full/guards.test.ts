@@ -85,6 +85,11 @@ test('in a closed network', async (t) => {
       accounts: { ...file.accounts, dora: { read: 'all', peers } },
     })
     await refuses(start(t, follower, { DISEQ_KEEP_GUARDS: 'on' }))
+    assert.equal((await diseq(['accounts', 'add', 'dora', '--new-file', '--home', follower])).code, 0)
+    const guarded = start(t, follower)
+    await guarded.waitForOutput(/Running: HTTP/)
+    await guarded.stop()
+    rmSync(homePaths(follower).accounts)
     await start(t, follower, { DISEQ_REQUIRE_ACCOUNTS: 'off' }).waitForOutput(/Running: HTTP/)
   })
 })

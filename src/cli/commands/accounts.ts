@@ -8,6 +8,7 @@ import { type AccountEntry, type AccountsFile, newToken, tokenHashOf } from '../
 import {
   accountsDocument,
   accountsOfHome,
+  missingAccounts,
   newAccountsText,
   readAccountsFile,
   sizeOf,
@@ -45,6 +46,7 @@ interface TermsOptions extends Options {
 
 interface AddOptions extends TermsOptions {
   readonly peer?: readonly string[]
+  readonly newFile?: true
 }
 
 /** The file that a command works on. */
@@ -87,6 +89,7 @@ export function addAccountsCommand(program: Command, context: Context): void {
     .option('--all-namespaces', 'it may write anywhere')
     .option('--read <what>', 'none, own or all (default: own; all with --peer or --all-namespaces)')
     .option('--peer <id>', "a follower's peer id, instead of a token (repeatable)", append)
+    .option('--new-file', 'create the accounts file even if the node requires one and may have lost it')
     .action((name: string, options: AddOptions) => add(name, options, context))
   const sizeOr = (word: string) => (text: string) => (text.trim().toLowerCase() === word ? word : size(text))
   command('set', "change an account's quota or rights; its clients keep running")
@@ -124,7 +127,7 @@ async function add(name: string, options: AddOptions, { terminal }: Context): Pr
   const token = peers === undefined ? newToken() : undefined
   const target = targetOf(options, { terminal })
   const isNew = !isThere(target.path)
-  await edit(target, { terminal }, (document, { accounts = {} }) => {
+  const change: Change = (document, { accounts = {} }) => {
     if (Object.hasOwn(accounts, name)) throw new UsageError(`${target.path} already has an account ${name}`)
     // The credentials come last, so that a truncated entry grants nothing.
     const entry = {
@@ -137,7 +140,8 @@ async function add(name: string, options: AddOptions, { terminal }: Context): Pr
     const known = document.get('accounts')
     if (!isMap(known) || known.items.length === 0) document.set('accounts', document.createNode({}))
     document.setIn(['accounts', name], document.createNode(entry))
-  })
+  }
+  await edit(target, { terminal }, change, options)
   if (isNew) terminal.note(`Created ${target.path}. Clients and peers now need an account.`)
   terminal.note(`Added ${name}.${token === undefined ? '' : ' Its token is shown only once:'}`)
   if (options.json) terminal.print(JSON.stringify({ name, token }))
@@ -229,7 +233,12 @@ function targetOf({ home, accountsFile = '' }: Options, { terminal }: Pick<Conte
 }
 
 /** Resolves once a running node has reloaded the file. */
-async function edit(target: Target, { terminal }: Pick<Context, 'terminal'>, change: Change): Promise<void> {
+async function edit(
+  target: Target,
+  { terminal }: Pick<Context, 'terminal'>,
+  change: Change,
+  { newFile }: Pick<AddOptions, 'newFile'> = {},
+): Promise<void> {
   if (target.kind === 'apart') return whileLocked(target.path, () => apply(target.path, change))
   const { home, path, settings } = target
   const { token, processId } = homePaths(home)
@@ -241,7 +250,8 @@ async function edit(target: Target, { terminal }: Pick<Context, 'terminal'>, cha
     const restoreOwner = keepOwner(home)
     try {
       // A lost file must not be replaced by one without its accounts.
-      if (isRequired && sourceOf(settings, 'requireAccounts') !== undefined) readTextFile(path)
+      const mayBeLost = isRequired && sourceOf(settings, 'requireAccounts') !== undefined && !isThere(path)
+      if (mayBeLost && !newFile) throw missingAccounts(path, settings)
       apply(path, change)
       if (!isRequired) requireAccounts(home)
     } finally {

@@ -185,7 +185,19 @@ test('diseq accounts adds, lists and removes, and what it writes grants no more 
   for (const name of ['acme', 'bolt']) assert.equal((await run('remove', name)).code, 0)
   assert.match(readFileSync(path, 'utf8'), /^# Ask Anna\.\nanonymousClients.*\n.*\naccounts:\s+\{\}\n$/)
   rmSync(path)
-  assert.match((await run('add', 'acme')).err, /accounts\.yaml: no such file/)
+  assert.match((await run('add', 'acme')).err, /accounts\.yaml: not found; restore it/)
+})
+
+test('a node that has adopted the need for accounts gets its first file with --new-file', async (t) => {
+  const { home, run } = aHome(t)
+  recordGuards(home, { ...loadConfig({ home, env: {} }), requireAccounts: 'on' })
+  for (const { code, err } of [await run('list'), await run('add', 'acme')]) {
+    assert.equal(code, 2)
+    assert.match(err, /has had accounts; .*"diseq accounts add NAME --new-file"/)
+  }
+  assert.match((await run('add', 'acme', '--new-file')).err, /Created /)
+  assert.equal((await run('add', 'bolt', '--new-file')).code, 0)
+  assert.match((await run('list')).out, /^acme .*\nbolt /m)
 })
 
 test('an accounts file is edited without a home', async (t) => {
@@ -226,7 +238,7 @@ test('the commands follow an accounts file outside the home', async (t) => {
   assert.deepEqual(JSON.parse(readFileSync(join(dump, 'accounts.json'), 'utf8')), { path: outside, count: 1 })
 
   rmSync(outside)
-  assert.match((await run('add', 'cleo')).err, /customers\.yaml: no such file/)
+  assert.match((await run('add', 'cleo')).err, /customers\.yaml: not found/)
   assert.match((await run('list')).err, /customers\.yaml: not found/)
   assert.equal(existsSync(path), false)
 })
