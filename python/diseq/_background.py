@@ -14,8 +14,9 @@ import selectors
 import sys
 import threading
 from collections import deque
-from collections.abc import Callable
-from contextlib import suppress
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager, suppress
+from contextvars import ContextVar
 from functools import partial
 from typing import TypeVar
 
@@ -29,6 +30,8 @@ _logger = logging.getLogger('diseq')
 
 # A signal that reaches another thread does not interrupt a wait, so waits are short.
 _WAKE_SECONDS = 0.25
+
+_check: ContextVar[Callable[[], object]] = ContextVar('check', default=lambda: None)
 
 
 # Threads are told apart by `_this_thread`, and `queue` is used by its full name, because gevent may patch both modules
@@ -50,6 +53,16 @@ def log(level: int, text: str) -> None:
         running.records.append((level, text))
     else:
         _logger.log(level, '%s', text)
+
+
+@contextmanager
+def interrupted_by(check: Callable[[], object]) -> Iterator[None]:
+    """Calls `check` from time to time while this thread blocks in a call. If it raises, the call is cancelled."""
+    token = _check.set(check)
+    try:
+        yield
+    finally:
+        _check.reset(token)
 
 
 def background() -> 'Background':
@@ -89,6 +102,7 @@ class Background:
             self.loop.call_soon_threadsafe(start, partial(ended.put, None))
             while not self._has_ended(ended):
                 self._emit_records()
+                _check.get()()
                 if os.getpid() != self._process:
                     raise AbortedError('the process was forked during the call', code='aborted')
         except BaseException:

@@ -1,24 +1,31 @@
 """A replicated application on SQLite (docs/guides/replicated-application.md), for threads and for asyncio."""
 
+from __future__ import annotations
+
 import asyncio
 import json
 import math
-import sqlite3
 import threading
 import time
 from collections.abc import AsyncGenerator, Awaitable, Callable, Iterator, Mapping, Sequence
 from contextlib import aclosing, suppress
-from typing import Any, TypeVar, overload
+from typing import TYPE_CHECKING, Any, TypeVar, overload
 
 from ._async_client import AsyncClient
+from ._background import interrupted_by
 from ._client import Client
-from ._errors import Error
+from ._errors import Error, aborted
 from ._items import Item
 from ._messages import Message
 from ._outcomes import Outcome
 from ._replica_core import BUSY_PAUSE_SECONDS, Comparison, Deadline, ReplicaCore, is_hearsay, with_nonce
 from ._replica_store import Apply, Init
 from ._signing import Sender
+from ._tasks import Work
+from ._verifier.tasks import stop
+
+if TYPE_CHECKING:
+    import sqlite3
 
 T = TypeVar('T')
 
@@ -34,7 +41,7 @@ class Replica(ReplicaCore):
         items = client.consume(namespaces=self._names, cursor=self._store.position()[1], first=self._first)
         threading.Thread(target=self._follow, args=[items], name='diseq-replica', daemon=True).start()
 
-    def __enter__(self) -> 'Replica':
+    def __enter__(self) -> Replica:
         return self
 
     def __exit__(self, *_: object) -> None:
@@ -63,10 +70,13 @@ class Replica(ReplicaCore):
         sender, deadline = self._signer_of(message, key), Deadline(timeout, f'the request {key!r} has no outcome')
         while (request := self._find(sender, key, message)) is None:
             self._until(self._has_begun, deadline)
-            self._add(sender, key, self._client.sign(with_nonce(message), sender, timeout=deadline.left()))
+            with interrupted_by(self._require_running):
+                self._add(sender, key, self._client.sign(with_nonce(message), sender, timeout=deadline.left()))
         if request.outcome is None:
             try:
-                self._client.wait(self._client.send(request.message, timeout=deadline.left()), timeout=deadline.left())
+                with interrupted_by(self._abort_if_stopped):
+                    sent = self._client.send(request.message, timeout=deadline.left())
+                    self._client.wait(sent, timeout=deadline.left())
             except Error as error:
                 if self._outcome(sender, key, message) is None and not is_hearsay(error):
                     raise
@@ -82,17 +92,25 @@ class Replica(ReplicaCore):
     def _follow(self, items: Iterator[Item]) -> None:
         try:
             self._require_shared_connection()
-            for item in items:
-                while not self._take(item):
-                    time.sleep(BUSY_PAUSE_SECONDS)
-                if not self._page:
-                    with self.lock:
-                        self._changes.notify_all()
+            with interrupted_by(self._require_running):
+                for item in items:
+                    while not self._take(item):
+                        time.sleep(BUSY_PAUSE_SECONDS)
+                    if not self._page:
+                        with self.lock:
+                            self._changes.notify_all()
         except BaseException as error:
             self._stop(error)
         self.close()
 
+    def _abort_if_stopped(self) -> None:
+        """Raises a new error, because `send` records the fate of its message on it."""
+        if self._end is not None:
+            raise aborted()
+
     def _require_shared_connection(self) -> None:
+        import sqlite3
+
         with self.lock:
             self._require_running()
             try:
@@ -115,7 +133,7 @@ class AsyncReplica(ReplicaCore):
         items = client.consume(namespaces=self._names, cursor=self._store.position()[1], first=self._first)
         self._task = asyncio.get_running_loop().create_task(self._follow(items))
 
-    async def __aenter__(self) -> 'AsyncReplica':
+    async def __aenter__(self) -> AsyncReplica:
         return self
 
     async def __aexit__(self, *_: object) -> None:
@@ -145,11 +163,12 @@ class AsyncReplica(ReplicaCore):
         sender, deadline = self._signer_of(message, key), Deadline(timeout, f'the request {key!r} has no outcome')
         while (request := self._find(sender, key, message)) is None:
             await self._until(self._has_begun, deadline)
-            self._add(sender, key, await self._client.sign(with_nonce(message), sender, timeout=deadline.left()))
+            signed = await self._unless_stopped(self._client.sign(with_nonce(message), sender, timeout=deadline.left()))
+            self._add(sender, key, signed)
         if request.outcome is None:
             try:
-                sent = await self._client.send(request.message, timeout=deadline.left())
-                await self._client.wait(sent, timeout=deadline.left())
+                sent = await self._unless_stopped(self._client.send(request.message, timeout=deadline.left()))
+                await self._unless_stopped(self._client.wait(sent, timeout=deadline.left()))
             except Error as error:
                 if self._outcome(sender, key, message) is None and not is_hearsay(error):
                     raise
@@ -165,6 +184,7 @@ class AsyncReplica(ReplicaCore):
     async def _follow(self, items: AsyncGenerator[Item, None]) -> None:
         try:
             async with aclosing(items):
+                self._require_running()
                 async for item in items:
                     while not self._take(item):
                         await asyncio.sleep(BUSY_PAUSE_SECONDS)
@@ -175,6 +195,16 @@ class AsyncReplica(ReplicaCore):
         finally:
             self._stop()
             self._notify()
+
+    async def _unless_stopped(self, work: Work[T]) -> T:
+        call = asyncio.create_task(work)
+        try:
+            await asyncio.wait([call, self._task], return_when=asyncio.FIRST_COMPLETED)
+            if not call.done():
+                self._require_running()
+            return call.result()
+        finally:
+            await stop([call])
 
     def _notify(self) -> None:
         self._change.set()
@@ -237,14 +267,16 @@ def replicate(
     sender: signs for `submit`.
     first: the application's first block.
     """
+    import sqlite3
+
     if not isinstance(client, Client | AsyncClient) or not isinstance(db, sqlite3.Connection):
         raise TypeError('expected replicate(client, db, ...), with a diseq client and an sqlite3 connection')
     # Checks the arguments before the database is changed.
     client.consume(namespaces=namespaces)
     if isinstance(client, AsyncClient):
-        asynchronous = AsyncReplica(db, namespaces, apply, init, sender, first)
+        asynchronous = AsyncReplica(client._closes, db, namespaces, apply, init, sender, first)
         asynchronous._run(client)
         return asynchronous
-    blocking = Replica(db, namespaces, apply, init, sender, first)
+    blocking = Replica(client._core._closes, db, namespaces, apply, init, sender, first)
     blocking._run(client)
     return blocking

@@ -1,24 +1,29 @@
 """What the blocking replica and the one for asyncio share: everything but waiting."""
 
+from __future__ import annotations
+
 import inspect
 import logging
 import os
 import re
 import secrets
-import sqlite3
 import threading
 import time
 from collections.abc import Generator, Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, replace
 from datetime import datetime
-from typing import Any, Literal
+from typing import TYPE_CHECKING, Any, Literal
 
 from ._errors import AbortedError, Error, WaitTimeoutError
 from ._items import Entry, Item, Progress
 from ._messages import Message, require_message
+from ._reading import Closes
 from ._replica_store import Apply, Digest, Init, ReplicaError, Request, Store, is_busy
 from ._signing import Sender
+
+if TYPE_CHECKING:
+    import sqlite3
 
 BUSY_PAUSE_SECONDS = 0.05
 
@@ -61,6 +66,7 @@ class Deadline:
 class ReplicaCore:
     def __init__(
         self,
+        closes: Closes,
         db: sqlite3.Connection,
         namespaces: Sequence[str],
         apply: Apply,
@@ -79,6 +85,7 @@ class ReplicaCore:
         self._lag: int | None = None
         self._end: BaseException | None = None
         self._is_closed, self._process = False, os.getpid()
+        self._closes, self._closes_before = closes, closes.count
 
     @property
     def status(self) -> ReplicaStatus:
@@ -115,7 +122,7 @@ class ReplicaCore:
                 self._require_running()
                 try:
                     self._store.commit(self._page, item.height, item.cursor)
-                except sqlite3.Error as error:
+                except Exception as error:
                     if is_busy(error):
                         return False
                     raise
@@ -132,13 +139,20 @@ class ReplicaCore:
             if error:
                 logging.getLogger('diseq').error('the replica has stopped: %s', error, exc_info=error)
 
+    def _stop_with_client(self) -> None:
+        """The consumer alone would miss a `close` that precedes its first step."""
+        if self._closes.count != self._closes_before:
+            self._stop()
+
     def _require_running(self) -> None:
+        self._stop_with_client()
         if self._end is not None:
             raise self._end.with_traceback(None)
 
     def _has_stopped(self) -> bool:
         """Raises the error that stopped it, if any."""
-        if not self._is_closed:
+        self._stop_with_client()
+        if self._end is not None and not self._is_closed:
             self._require_running()
         return self._is_closed
 

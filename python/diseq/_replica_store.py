@@ -3,19 +3,24 @@
 Every decision is made from the tables within one transaction, so processes may share the file, and die at any point.
 """
 
+from __future__ import annotations
+
 import json
-import sqlite3
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager, suppress
-from typing import Any, NamedTuple, TypedDict
+from typing import TYPE_CHECKING, Any, NamedTuple, TypedDict
 
 from ._errors import Error
 from ._items import Cursor, Entry
 from ._messages import Message
 from ._outcomes import FIRST_DIGEST, Outcome, canonical_json, next_digest
 
-Apply = Callable[[sqlite3.Connection, Entry], Outcome]
-Init = Callable[[sqlite3.Connection], object]
+# Some builds of Python lack sqlite3, and the rest of the package works without it.
+if TYPE_CHECKING:
+    import sqlite3
+
+Apply = Callable[['sqlite3.Connection', Entry], Outcome]
+Init = Callable[['sqlite3.Connection'], object]
 
 _SCHEMA = [
     'diseq_state (height INTEGER NOT NULL, cursor TEXT, is_applying INTEGER NOT NULL)',
@@ -52,7 +57,7 @@ class Request(NamedTuple):
 
 def is_busy(error: BaseException) -> bool:
     """Whether another connection has held a lock for too long. Python 3.10 has no error codes."""
-    return isinstance(error, sqlite3.OperationalError) and str(error) == 'database is locked'
+    return str(error) == 'database is locked'
 
 
 class Store:
@@ -172,7 +177,7 @@ class Store:
 
     def _require_same_transaction(self, name: str) -> None:
         if not self._db.in_transaction:
-            with suppress(sqlite3.Error):
+            with suppress(self._db.Error):
                 self._row('UPDATE diseq_state SET is_applying = 1')
             why = f'{name} must not commit or roll back, as "with db" and executescript do; use a savepoint'
             raise ReplicaError(why, code='bad-database')

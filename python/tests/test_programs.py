@@ -170,6 +170,11 @@ class Programs(unittest.TestCase):
         self.finish()
         self.assertEqual(self.node.stored, [b'first', b'last'])
 
+    def test_the_client_works_in_a_python_without_sqlite(self) -> None:
+        self.start("send('a')", "import sys; sys.modules['_sqlite3'] = None")
+        self.finish()
+        self.assertEqual(self.node.stored, [b'a'])
+
     def check_green_threads(self, patch: str) -> None:
         """Two greenlets send and two consume, while the main one uses asyncio."""
         self.node.is_open.clear()

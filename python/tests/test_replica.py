@@ -3,6 +3,7 @@
 import asyncio
 import hashlib
 import json
+import math
 import sqlite3
 import tempfile
 import threading
@@ -15,7 +16,7 @@ from pathlib import Path
 from typing import Any
 from unittest import mock
 
-from fake_node import wait_for
+from fake_node import PATIENCE_SECONDS, FakeNode, wait_for
 
 import diseq
 from diseq import Comparison, Entry, Message, Progress
@@ -30,6 +31,7 @@ class Log(diseq.Client):
     """A client of a log in memory. Each argument is a block, and each word a message. A block takes one second."""
 
     def __init__(self, *blocks: str) -> None:
+        super().__init__('http://127.0.0.1:1')
         self.blocks = [[Message(word.encode(), 'app') for word in each.split()] for each in blocks]
         self.sent: list[Message] = []
         self.error: diseq.Error | None = None
@@ -287,6 +289,50 @@ class Replicas(unittest.TestCase):
         self.assert_fails('pruned', replica_of(3, 1).compare, replica_of(7, 4).digest)
         self.assertRaises(TypeError, right.compare, lambda _: {'number': 0, 'digest': 'Not Found'})
 
+    def test_a_closed_replica_stops_reading_although_no_block_comes(self) -> None:
+        node, others = FakeNode(self), set(threading.enumerate())
+        with diseq.Client(node.url, trust=TRUST) as client:
+            with diseq.replicate(client, self.open(), namespaces=['app'], apply=append):
+                wait_for(lambda: node.held_count)
+                (thread,) = (each for each in set(threading.enumerate()) - others if each.name == 'diseq-replica')
+            thread.join(PATIENCE_SECONDS)
+            self.assertFalse(thread.is_alive())
+
+    def test_ends_with_a_client_that_is_closed_before_its_first_request(self) -> None:
+        node, options = FakeNode(self), {'namespaces': ['app'], 'apply': append}
+
+        async def main() -> None:
+            async with diseq.AsyncClient(node.url, trust=TRUST) as client:
+                replica = diseq.replicate(client, self.open(), **options)
+            await asyncio.wait_for(replica.join(), PATIENCE_SECONDS)
+            await asyncio.wait_for(replica._task, PATIENCE_SECONDS)
+
+        asyncio.run(main())
+        with diseq.Client(node.url, trust=TRUST) as client, mock.patch('diseq._replica.threading') as threads:
+            threads.Condition = threading.Condition
+            replica = diseq.replicate(client, self.open(), **options)
+        threading.Thread(**threads.Thread.call_args.kwargs).start()
+        self.assert_fails('aborted', replica.caught_up)
+        replica.join()
+
+    def test_close_ends_a_request_that_is_waiting_for_a_node(self) -> None:
+        node, options = FakeNode(self), {'namespaces': ['app'], 'apply': append, 'sender': SENDER}
+        node.is_open.clear()
+        with ThreadPoolExecutor() as pool, diseq.Client(node.url, trust=TRUST) as client:
+            with diseq.replicate(client, self.open(), **options) as replica:
+                call = pool.submit(submit, replica, 'a', 'k', math.inf)
+                wait_for(lambda: len(node.stored) == 1)
+            self.assert_fails('aborted', call.result, PATIENCE_SECONDS)
+
+        async def main() -> None:
+            async with diseq.AsyncClient(node.url, trust=TRUST) as client:
+                async with diseq.replicate(client, self.open(), **options) as replica:
+                    call = asyncio.create_task(submit(replica, 'b', 'l', math.inf))
+                    await asyncio.to_thread(wait_for, lambda: len(node.stored) == 2)
+                await asyncio.wait_for(call, PATIENCE_SECONDS)
+
+        self.assert_fails('aborted', asyncio.run, main())
+
     def test_with_asyncio(self) -> None:
         log = Log('a')
 
@@ -298,7 +344,8 @@ class Replicas(unittest.TestCase):
 
         async def main() -> None:
             calls = {name: mock.AsyncMock(side_effect=getattr(log, name)) for name in ['sign', 'send', 'wait']}
-            client = mock.Mock(diseq.AsyncClient, consume=consume, **calls)
+            client = diseq.AsyncClient('http://127.0.0.1:1')
+            vars(client).update(consume=consume, **calls)
             options = {'namespaces': ['app'], 'init': init, 'apply': append, 'sender': SENDER}
             async with diseq.replicate(client, self.open(), **options) as replica:
                 await replica.caught_up()
