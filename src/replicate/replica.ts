@@ -4,7 +4,7 @@ import { requireDuration } from '../client/core/durations.ts'
 import { ClientError } from '../client/core/errors.ts'
 import { type OptionNames, warnOfUnknown } from '../client/core/option-names.ts'
 import { childOf, sleep } from '../client/core/signals.ts'
-import { decodeEnvelope, isBytes } from '../codec/index.ts'
+import { decodeEnvelope, isBytes, isReserved } from '../codec/index.ts'
 import { type CallLimits, type Connection, type Entry, NotSequencedError } from '../connect/index.ts'
 import { subjectOf } from '../light/cursor.ts'
 import type { Cursor, ProgressItem } from '../light/index.ts'
@@ -244,6 +244,9 @@ export class Replica<Result = Outcome> {
     // The replica would never see such a message, and would report it as expired.
     if (typeof namespace !== 'string' || !this.#namespaces.some(isRead))
       throw new RangeError(`namespace: expected one that the replica reads, got ${JSON.stringify(namespace)}`)
+    // A node refuses it with the status of an expired message.
+    if (isReserved({ namespace }))
+      throw new RangeError(`namespace: ${JSON.stringify(namespace)} is reserved for the protocol`)
     if (typeof data === 'string' ? !data.isWellFormed() : !isBytes(data))
       throw new TypeError('data: expected a Uint8Array, or text without unpaired surrogates')
     // The caller may reuse its buffer.

@@ -256,6 +256,16 @@ test('nothing is sent that the replica would not read', async (t) => {
   assert.throws(() => start(t, log, ':memory:', { namespaces: 'app' as never }), /^RangeError: namespaces/)
 })
 
+test('a request for a reserved namespace fails at once, although a pattern matches it', async (t) => {
+  const log = logOf()
+  log.onSend = () => Promise.reject(new ClientError('refused', 'reserved', { node: 'node', status: 422 }))
+  const { replica } = start(t, log, ':memory:', { namespaces: ['*'] })
+  await assert.rejects(
+    replica.submit({ namespace: 'diseq/x', data: 'a' }, { key: 'k', timeoutMs: 1_000 }),
+    /^RangeError: namespace: "diseq\/x" is reserved/,
+  )
+})
+
 test('a copy of the database starts another member, whose keys are its own', async (t) => {
   const [log, copy] = [logOf('a'), aFile(t)]
   const first = start(t, log)
