@@ -1,6 +1,6 @@
 // One call of `Client.send`, as it waits for a request.
-import { sha256 } from '#crypto'
-import { messageIdOf } from '../../codec/index.ts'
+import { sha256Hex } from '#crypto'
+import { encodeMessage } from '../../codec/index.ts'
 import type { Message, MessageId } from '../../types/index.ts'
 import { type ClientError, withOutcome } from '../core/errors.ts'
 import type { MessageState, OutgoingMessage } from '../json/replies.ts'
@@ -131,7 +131,7 @@ function idOf({ data, namespace, timestamp, expiresAt }: OutgoingMessage): Messa
     expiresAt: Number.isFinite(expiresAt) ? expiresAt : undefined,
   }
   try {
-    return messageIdOf(fields as Message, sha256)
+    return sha256Hex(encodeMessage(fields as Message)) as string as MessageId
   } catch {
     return undefined
   }

@@ -3,5 +3,5 @@
 // package.json selects it by the condition `node`, on which runtimes, bundlers and tracers agree. Deno gets the portable
 // code, because it would ask its user for permission to load libsodium.
 export { createSigner, verifySignature } from './ed25519.ts'
-export { sha256 } from './hash.ts'
+export { sha256, sha256Hex } from './hash.ts'
 export { verifyMany } from './verify-many.ts'

@@ -2,7 +2,7 @@
 import { type SignedBytes, verifySignature } from './ed25519.ts'
 
 export { createSigner, verifySignature } from './ed25519.ts'
-export { sha256 } from './hash.ts'
+export { sha256, sha256Hex } from './hash.ts'
 
 /** Returns a function that gives the verdict of `verifySignature` on the claim with an index. */
 export function verifyMany(claims: readonly SignedBytes[]): (index: number) => boolean {
