@@ -1,7 +1,8 @@
 // A strict JSON parser for the original DISEQ's routes that matches serde: integers must be in plain form (120, not
 // 120.0 or 1.2e2), duplicate fields are refused, unknown fields and trailing text are ignored, and a struct may be
 // given as an array of its fields. `JSON.parse` cannot do this. It builds the value in one pass. Only unknown fields
-// can nest, and their depth is bounded.
+// can nest, and their depth is bounded. They may hold millions of values, so they are skipped in steps.
+import type { Steps } from '../util/steps.ts'
 
 /** A body's fields, in order. Each is a byte array or a u32. */
 export type BodyShape = Readonly<Record<string, 'bytes' | 'u32'>>
@@ -20,6 +21,7 @@ type Fault = 'syntax' | 'shape' | 'size'
 /** serde_json's own recursion limit. */
 const maxDepth = 128
 const shortTextBytes = 12
+const skippedPerStep = 1_024
 const maxU32 = 0xffff_ffff
 const utf8 = new TextDecoder('utf-8', { fatal: true })
 const numberForm = /^-?(0|[1-9][0-9]*)(\.[0-9]+)?([eE][+-]?[0-9]+)?$/
@@ -35,22 +37,30 @@ const closeObject = 0x7d
 const zero = 0x30
 const nine = 0x39
 
-/** Parses a body that is an object of `shape`, or an array of its fields in order.
+/** Parses a body that is an object of `shape`, or an array of its fields in order. Yields only if unknown fields hold many values.
  *  @param maxBytes maximum length of each byte array. */
-export function readJsonBody<S extends BodyShape>(
+export function* jsonBodySteps<S extends BodyShape>(
   body: Uint8Array,
   shape: S,
   maxBytes = body.length,
-): JsonRead<BodyOf<S>> {
-  return reading(new StrictReader(body, maxBytes), (reader) => reader.struct(shape))
+): Steps<JsonRead<BodyOf<S>>> {
+  try {
+    return { ok: true, value: yield* new StrictReader(body, maxBytes).struct(shape) }
+  } catch (error) {
+    return refusalOf(error)
+  }
 }
 
 /** Reads a body that is an array of bytes. */
 export function readJsonBytes(body: Uint8Array, maxBytes = body.length): JsonRead<Uint8Array> {
-  return reading(new StrictReader(body, maxBytes), (reader) => reader.byteArray('the body'))
+  try {
+    return { ok: true, value: new StrictReader(body, maxBytes).byteArray('the body') }
+  } catch (error) {
+    return refusalOf(error)
+  }
 }
 
-/** JSON schema of the bodies that `readJsonBody` accepts, for the OpenAPI document. `lengths`: the sizes of
+/** JSON schema of the bodies that `jsonBodySteps` accepts, for the OpenAPI document. `lengths`: the sizes of
  *  fixed-length byte fields. */
 export function schemaOfShape(
   shape: BodyShape,
@@ -79,29 +89,26 @@ class JsonFault extends Error {
   }
 }
 
-function reading<T>(reader: StrictReader, read: (reader: StrictReader) => T): JsonRead<T> {
-  try {
-    return { ok: true, value: read(reader) }
-  } catch (error) {
-    if (error instanceof JsonFault) return { ok: false, fault: error.fault, reason: error.message }
-    throw error
-  }
+function refusalOf(error: unknown): JsonRead<never> {
+  if (error instanceof JsonFault) return { ok: false, fault: error.fault, reason: error.message }
+  throw error
 }
 
 class StrictReader {
   readonly #bytes: Uint8Array
   readonly #arrayMaxBytes: number
   #at = 0
+  #skippedCount = 0
 
   constructor(bytes: Uint8Array, arrayMaxBytes: number) {
     this.#bytes = bytes
     this.#arrayMaxBytes = arrayMaxBytes
   }
 
-  struct<S extends BodyShape>(shape: S): BodyOf<S> {
+  *struct<S extends BodyShape>(shape: S): Steps<BodyOf<S>> {
     const first = this.#peek()
     const fields = new Map<string, Uint8Array | number>()
-    if (first === openObject) this.#fieldsByName(shape, fields)
+    if (first === openObject) yield* this.#fieldsByName(shape, fields)
     else if (first === openList) this.#fieldsInOrder(shape, fields)
     else throw this.#otherThan('an object', 'the body')
     return Object.fromEntries(fields) as BodyOf<S>
@@ -122,12 +129,12 @@ class StrictReader {
     return bytes.slice(0, count)
   }
 
-  #fieldsByName(shape: BodyShape, fields: Map<string, Uint8Array | number>): void {
+  *#fieldsByName(shape: BodyShape, fields: Map<string, Uint8Array | number>): Steps<void> {
     this.#at += 1
     for (let isFirst = true; this.#hasItem(closeObject, isFirst); isFirst = false) {
       const name = this.#fieldName()
       const kind = Object.hasOwn(shape, name) ? shape[name] : undefined
-      if (kind === undefined) this.#skipValue()
+      if (kind === undefined) yield* this.#skipValue()
       else if (fields.has(name)) throw this.#shape(`duplicate field "${name}"`)
       else fields.set(name, this.#field(kind, name))
     }
@@ -221,9 +228,11 @@ class StrictReader {
   }
 
   /** Skips the value of an unknown field without recursion. */
-  #skipValue(): void {
+  *#skipValue(): Steps<void> {
     const open: number[] = []
     do {
+      this.#skippedCount += 1
+      if (this.#skippedCount % skippedPerStep === 0) yield
       const first = this.#peek()
       if (first === openList || first === openObject) {
         if (open.length === maxDepth) throw this.#syntax(`values are nested more than ${maxDepth} deep`)

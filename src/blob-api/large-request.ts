@@ -2,13 +2,17 @@
 // none matches.
 
 const [quote, backslash] = [0x22, 0x5c]
-const opening = new Set([0x5b, 0x7b])
-const closing = new Set([0x5d, 0x7d])
+const [openList, closeList, openObject, closeObject] = [0x5b, 0x5d, 0x7b, 0x7d]
 /** A request's top-level fields are short; its blobs are nested deeper. */
 const keptBytes = 4_096
 
-/** Bytes scanned at a time. */
+/** Bytes searched at a time. */
 const windowBytes = 4_096
+/** A search costs as much as reading this many bytes one by one, so it starts only after as many plain ones. */
+const runBytes = 256
+/** Bytes of one part that are read one by one, in 0.1 to 0.3 s. Only a WebSocket message of several times the request limit
+ *  has more, and an id behind them is not found. */
+const readBytesMax = 12_000_000
 
 export class LargeRequest {
   /** The request's top level, without nested values. */
@@ -17,11 +21,27 @@ export class LargeRequest {
   #isText = false
   #isEscaped = false
 
+  /** The loop keeps its state in local variables, which is faster. */
   add(part: Uint8Array): this {
-    for (let at = 0; at < part.length; at += 1) {
-      if (this.#isText && this.#depth > 1 && !this.#isEscaped) at += plainLength(part, at)
-      if (at < part.length) this.#read(part[at] ?? 0)
+    const outline = this.#outline
+    let depth = this.#depth
+    let isText = this.#isText
+    let isEscaped = this.#isEscaped
+    let searchAt = runBytes
+    for (let at = 0, readBytes = 0; at < part.length && readBytes < readBytesMax; at += 1, readBytes += 1) {
+      const byte = part[at] ?? 0
+      if (depth <= 1 && outline.length < keptBytes) outline.push(byte)
+      if (isEscaped || byte === quote) {
+        if (!isEscaped) isText = !isText
+        isEscaped = false
+        searchAt = at + runBytes
+      } else if (!isText) depth += depthChangeOf(byte)
+      else if (byte === backslash) isEscaped = true
+      else if (at >= searchAt && depth > 1) at += plainLength(part, at + 1)
     }
+    this.#depth = depth
+    this.#isText = isText
+    this.#isEscaped = isEscaped
     return this
   }
 
@@ -30,16 +50,11 @@ export class LargeRequest {
     const text = Buffer.from(this.#outline).toString()
     return /"id"\s*:\s*("(?:[^"\\]|\\.)*"|-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?)/.exec(text)?.[1]
   }
+}
 
-  #read(byte: number): void {
-    const isOwn = this.#depth <= 1
-    if (this.#isEscaped) this.#isEscaped = false
-    else if (this.#isText && byte === backslash) this.#isEscaped = true
-    else if (byte === quote) this.#isText = !this.#isText
-    else if (!this.#isText && opening.has(byte)) this.#depth += 1
-    else if (!this.#isText && closing.has(byte)) this.#depth -= 1
-    if (isOwn && this.#outline.length < keptBytes) this.#outline.push(byte)
-  }
+function depthChangeOf(byte: number): number {
+  if (byte === openList || byte === openObject) return 1
+  return byte === closeList || byte === closeObject ? -1 : 0
 }
 
 /** Number of bytes from `start` until the next quote or backslash. */

@@ -8,7 +8,7 @@ import type { Submitter } from '../api/ports.ts'
 import { FinalityWaiters } from '../api/waiting.ts'
 import type { Height, Message } from '../types/index.ts'
 import { BlobAdmissions, type Operation, type Patience } from './admitting.ts'
-import { commitmentOf } from './commitment.ts'
+import { commitmentSteps } from './commitment.ts'
 import { cutBlob, lastMessageOf, lastNamespaceOf, type PiecePosition } from './cut-blobs.ts'
 import { noBlobs, overSizeLimit, RpcError, timedOut, wrongParams } from './errors.ts'
 import { maxBlobBytes, pieceNamespaceOf, pieceWindowBlocks } from './large-blobs.ts'
@@ -24,6 +24,8 @@ const largeAdmissionMs = 40_000
 /** Maximum number of messages awaited by all calls combined. */
 const maxWaitedMessages = 100_000
 const u32Range = 2 ** 32
+/** A step of a commitment hashes up to 16 KiB, which takes as long as parsing twice as much. */
+const stepCostBytes = 32 * 1024
 
 /** A message without its timestamp, which is assigned on submission. */
 interface Part {
@@ -31,6 +33,11 @@ interface Part {
   readonly data: Uint8Array
   /** Lowest height of its pieces. */
   readonly oldestPiece?: Height
+}
+
+/** A blob with the commitment that its client sent, if any. */
+interface Claimed extends Part {
+  readonly claim?: { readonly namespace: Uint8Array; readonly commitment: Uint8Array }
 }
 
 interface Cut {
@@ -49,6 +56,8 @@ export class BlobSubmissions {
   readonly #waiters: FinalityWaiters
   readonly #admissions = new BlobAdmissions()
   readonly #queue = new WriteQueue()
+  /** Apart from `#queue`, whose turns last until the disk has answered. */
+  readonly #hashing = new WriteQueue()
   #timestamp = randomInt(u32Range)
 
   constructor(ports: BlobPorts) {
@@ -86,6 +95,7 @@ export class BlobSubmissions {
     try {
       const patience = patienceOf(options, { end, hasLarge, turn })
       admission = caller && (await this.#admissions.admit(caller, operationOf(cuts), patience))
+      await this.#checkCommitments(wholes)
       const wait = { address, caller, admission, end }
       const parts: Part[] = []
       for (const cut of cuts) parts.push(await this.#fitting(cut, wait))
@@ -96,6 +106,18 @@ export class BlobSubmissions {
     } finally {
       turn?.end()
       admission?.end()
+    }
+  }
+
+  /** The commitments of one call take up to 300 ms, so they are computed in steps. @throws RpcError */
+  async #checkCommitments(blobs: readonly Claimed[]): Promise<void> {
+    for (const [at, { data, claim }] of blobs.entries()) {
+      if (claim === undefined) continue
+      const steps = commitmentSteps(claim.namespace, data)
+      let step = steps.next()
+      for (; step.done !== true; step = steps.next()) await this.#hashing.pass(stepCostBytes)
+      if (Buffer.compare(step.value, claim.commitment) !== 0)
+        throw wrongParams(`blob ${at}: commitment: does not match the data`)
     }
   }
 
@@ -160,7 +182,7 @@ export class BlobSubmissions {
     }
   }
 
-  #blobOf(value: unknown, at: string): Part {
+  #blobOf(value: unknown, at: string): Claimed {
     const fields = fieldsOf(value, at)
     const namespace = namespaceOf(fields.namespace, `${at}: namespace`)
     const data = bytesOf(fields.data, `${at}: data`)
@@ -168,12 +190,9 @@ export class BlobSubmissions {
     if ((fields.share_version ?? 0) !== 0)
       throw wrongParams(`${at}: share_version: only 0 is supported, because DISEQ blobs have no signer`)
     const claimed = fields.commitment ?? ''
-    if (claimed !== '') {
-      const isRight =
-        Buffer.compare(bytesOf(claimed, `${at}: commitment`), commitmentOf(namespace, data)) === 0
-      if (!isRight) throw wrongParams(`${at}: commitment: does not match the data`)
-    }
-    return { namespace: messageNamespaceOf(namespace), data }
+    const blob = { namespace: messageNamespaceOf(namespace), data }
+    if (claimed === '') return blob
+    return { ...blob, claim: { namespace, commitment: bytesOf(claimed, `${at}: commitment`) } }
   }
 
   #timed(namespace: string, data: Uint8Array): Message {

@@ -11,6 +11,8 @@ const closeObject = 0x7d
 
 /** Maximum nesting depth of arrays and objects. No request needs a third of it. */
 const maxDepth = 32
+/** Bytes of a string that are read one by one before each search. */
+const scannedBytes = 32
 
 export interface JsonWeight {
   /** Arrays, objects and separating commas counted before the scan stopped. */
@@ -40,12 +42,18 @@ export function weighJson(text: Uint8Array, maxParts: number): JsonWeight {
   return { parts }
 }
 
-/** Index of the closing quote. Strings make up most of a body, and `indexOf` skips them ten times faster. */
+/** Index of the closing quote. Strings make up most of a body, and `indexOf` skips them ten times faster. But a call
+ *  costs as much as 30 bytes, so a text that is full of quotes must not cause one for each. */
 function endOfString(text: Uint8Array, start: number): number {
-  for (let end = text.indexOf(quote, start + 1); end !== -1; end = text.indexOf(quote, end + 1)) {
+  for (let at = start + 1; at < text.length; ) {
+    for (const stop = at + scannedBytes; at < stop; at += text[at] === backslash ? 2 : 1)
+      if (text[at] === quote) return at
+    const end = text.indexOf(quote, at)
+    if (end === -1) break
     let before = end - 1
     while (text[before] === backslash) before -= 1
     if ((end - before) % 2 === 1) return end
+    at = end + 1
   }
   return text.length
 }

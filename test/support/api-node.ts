@@ -470,6 +470,10 @@ export class FakeNode implements ApiPorts {
     ]
   }
 
+  async wholePool() {
+    return this.pool({})
+  }
+
   pool({ limit }: { readonly limit?: number }) {
     const all = [...this.#pending].map(([id, message]) => ({
       id,

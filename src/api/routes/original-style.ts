@@ -2,6 +2,7 @@
 // body, and plain-text responses and errors.
 import { Readable } from 'node:stream'
 import type { FastifyInstance, FastifyReply, FastifyRequest, RouteShorthandOptions } from 'fastify'
+import { paced, type Steps } from '../../util/steps.ts'
 import { compressedBody, isCompressed, jsonType, unsupportedMediaType } from '../body-type.ts'
 import { inTurn, type Reader } from '../budget/read-budget.ts'
 import { readerOf } from '../budget/requests.ts'
@@ -50,6 +51,13 @@ export function originalRoute(about: {
 
 export function sendText(reply: FastifyReply, text: string | Buffer): FastifyReply {
   return reply.header('content-type', plainText).send(text)
+}
+
+/** Parses a usual body at once, and the rest of any other within the read budget. @throws ReadRefused */
+export async function parseInTurn<T>(reply: FastifyReply, steps: Steps<T>): Promise<T> {
+  const first = steps.next()
+  if (first.done === true) return first.value
+  return inTurn(readerOf(reply).begin('single'), (pace) => paced(steps, pace))
 }
 
 /** @param tooLarge creates the route's error for an array that exceeds its limit. */

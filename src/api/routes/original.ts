@@ -5,13 +5,20 @@ import type { FastifyInstance } from 'fastify'
 import { endTurn, readerOf, takeTurn } from '../budget/requests.ts'
 import { type ApiContext, submitBody } from '../context.ts'
 import { ApiError } from '../errors.ts'
-import { requireKept } from './pruned.ts'
 import { debugMessage, jsonBlock, jsonMessage, jsonStateRoot } from '../original-text.ts'
 import { bytesOf } from '../pieces.ts'
 import { bodyProblems, plain } from '../schemas/routes.ts'
 import { listOf } from '../schemas/shared.ts'
-import { readJsonBody, readJsonBytes, schemaOfShape } from '../strict-json.ts'
-import { listReply, originalRoute, readOrRefuse, sendText, takeJsonBodies } from './original-style.ts'
+import { jsonBodySteps, readJsonBytes, schemaOfShape } from '../strict-json.ts'
+import {
+  listReply,
+  originalRoute,
+  parseInTurn,
+  readOrRefuse,
+  sendText,
+  takeJsonBodies,
+} from './original-style.ts'
+import { requireKept } from './pruned.ts'
 import { commitmentsOfHeight } from './signed.ts'
 
 const messageShape = { data: 'bytes', timestamp: 'u32' } as const
@@ -42,7 +49,8 @@ function addSchedule(scope: FastifyInstance, context: ApiContext): void {
     '/schedule',
     { ...route, config: { ...route.config, shows: 'write' } },
     async (request, reply) => {
-      const read = readJsonBody(request.body as Uint8Array, messageShape, ports.limits().maxMessageBytes)
+      const steps = jsonBodySteps(request.body as Uint8Array, messageShape, ports.limits().maxMessageBytes)
+      const read = await parseInTurn(reply, steps)
       const message = readOrRefuse(read, (reason) => new ApiError('message-too-large', reason))
       await submitBody(context, request, [message])
       return sendText(reply, `[Ok] Message is being sequenced: ${debugMessage(message)}`)
@@ -121,8 +129,7 @@ function addLists(scope: FastifyInstance, { ports }: ApiContext): void {
     response: { 200: plain("In Rust's debug format, or as JSON.", { pattern: '^\\[', also: jsonMessages }) },
   })
   scope.get('/get/pool', pool, async (request, reply) => {
-    await takeTurn(reply, 'single')
-    const { messages, sizeBytes } = ports.pool({})
+    const { messages, sizeBytes } = await ports.wholePool(await takeTurn(reply, 'single'))
     const items = messages.map(({ message }) => message)
     // The list keeps its messages in memory after they have left the pool.
     readerOf(reply).hold({ length: sizeBytes })

@@ -16,8 +16,8 @@ import { debugSigned, jsonSigned } from '../original-text.ts'
 import type { CommitmentsView, SignedKindOfRoute, SignedSubmission } from '../ports.ts'
 import { bodyProblems, plain } from '../schemas/routes.ts'
 import { listOf } from '../schemas/shared.ts'
-import { type BodyOf, readJsonBody, schemaOfShape } from '../strict-json.ts'
-import { originalRoute, readOrRefuse, sendText, takeJsonBodies } from './original-style.ts'
+import { type BodyOf, jsonBodySteps, schemaOfShape } from '../strict-json.ts'
+import { originalRoute, parseInTurn, readOrRefuse, sendText, takeJsonBodies } from './original-style.ts'
 
 const signedShape = { bytes: 'bytes', signature: 'bytes', validator: 'bytes' } as const
 /** The largest statement is a pool commitment. */
@@ -59,7 +59,10 @@ function addSignedRoute(
     refusals: [...bodyProblems, 'rejected'],
   })
   scope.post(`/${about.kind}`, route, async (request, reply) => {
-    const read = readJsonBody(request.body as Uint8Array, signedShape, signedMaxBytes)
+    const read = await parseInTurn(
+      reply,
+      jsonBodySteps(request.body as Uint8Array, signedShape, signedMaxBytes),
+    )
     const signed = signedOf(readOrRefuse(read, (reason) => new ApiError('rejected', reason)))
     const outcome = await ports.submitSigned(about.kind, signed)
     if (outcome.kind === 'rejected') throw new ApiError('rejected', `Rejected: ${outcome.reason}.`)

@@ -25,6 +25,17 @@ const seenMs = 60_000
 /** Score weight, multiplied by the square of the number of invalid frames. The tenth invalid frame disconnects the
  *  peer, as in peer-scores.ts. */
 const invalidWeight = -10
+/** The library's limits, except that it allows 5,000 lists of each kind: one envelope then decodes to a million ids and
+ *  150 MB. A node sends at most one list of each kind for each of its six topics. */
+const decodeRpcLimits = {
+  maxSubscriptions: 5_000,
+  maxMessages: 5_000,
+  maxIhaveMessageIDs: 5_000,
+  maxIwantMessageIDs: 5_000,
+  maxIdontwantMessageIDs: 512,
+  maxPeerInfos: 16,
+  maxControlMessages: 16,
+}
 const utf8 = new TextEncoder()
 
 /** Gossip from a peer below this score is ignored. network.ts also closes the connection. */
@@ -63,6 +74,7 @@ export function gossipOptions({
     mcacheLength: 3,
     mcacheGossip: 2,
     maxInboundDataLength: envelopeMaxBytes,
+    decodeRpcLimits,
     maxOutboundBufferSize: unsentMaxBytes,
     // One per direction, plus another while it is being reopened.
     maxInboundStreams: 2,

@@ -3,13 +3,14 @@ import type { ApiPorts, PoolMessage, PoolView } from '../../api/index.ts'
 import { isTrailer } from '../../codec/index.ts'
 import type { Replica } from '../../replica/index.ts'
 import type { BatchId, MessageId, ValidatorIndex } from '../../types/index.ts'
+import { atOnce, endsStep, paced, type Steps } from '../../util/steps.ts'
 
 interface PoolOptions {
   readonly replica: Replica
   readonly poolMaxBytes: number
 }
 
-export function poolPorts(options: PoolOptions): Pick<ApiPorts, 'pool' | 'onPending'> {
+export function poolPorts(options: PoolOptions): Pick<ApiPorts, 'pool' | 'wholePool' | 'onPending'> {
   const { replica } = options
   const pendingListeners = new Set<(messages: readonly PoolMessage[]) => void>()
   replica.onPooled((ids) => {
@@ -18,7 +19,8 @@ export function poolPorts(options: PoolOptions): Pick<ApiPorts, 'pool' | 'onPend
     for (const listener of pendingListeners) listener(messages)
   })
   return {
-    pool: ({ limit }) => poolView(options, limit),
+    pool: ({ limit }) => atOnce(poolSteps(options, limit)),
+    wholePool: (pace) => paced(poolSteps(options, Number.POSITIVE_INFINITY), pace),
     onPending: (listener) => {
       pendingListeners.add(listener)
       return () => pendingListeners.delete(listener)
@@ -26,7 +28,8 @@ export function poolPorts(options: PoolOptions): Pick<ApiPorts, 'pool' | 'onPend
   }
 }
 
-function poolView({ replica, poolMaxBytes }: PoolOptions, limit = Number.POSITIVE_INFINITY): PoolView {
+/** Messages that arrive between steps are not listed. */
+function* poolSteps({ replica, poolMaxBytes }: PoolOptions, limit: number): Steps<PoolView> {
   const { mempool, core, expectedWaitMs } = replica
   const listers = new Map<BatchId, ValidatorIndex[]>()
   const listersOf = (id: BatchId): ValidatorIndex[] => {
@@ -36,9 +39,13 @@ function poolView({ replica, poolMaxBytes }: PoolOptions, limit = Number.POSITIV
   }
   const messages: PoolMessage[] = []
   const seen = new Set<MessageId>()
+  const { messages: messageCount, bytes } = mempool.stats()
+  const unbatched = mempool.logged.all()
   for (const { batch, receivedAt } of mempool.oldest(Number.MAX_SAFE_INTEGER)) {
+    yield
     for (const [at, message] of batch.messages.entries()) {
       if (messages.length >= limit) break
+      if (endsStep(at)) yield
       const id = batch.messageIds[at]
       if (id === undefined || seen.has(id) || !mempool.hasMessage(id)) continue
       seen.add(id)
@@ -46,9 +53,8 @@ function poolView({ replica, poolMaxBytes }: PoolOptions, limit = Number.POSITIV
     }
     if (messages.length >= limit) break
   }
-  for (const logged of mempool.logged.all())
+  for (const logged of unbatched)
     if (messages.length < limit && !seen.has(logged.id)) messages.push({ ...logged, listedBy: [] })
-  const { messages: messageCount, bytes } = mempool.stats()
   const wait = expectedWaitMs === undefined ? null : Math.round(expectedWaitMs)
   return { messageCount, sizeBytes: bytes, maxBytes: poolMaxBytes, expectedWaitMs: wait, messages }
 }

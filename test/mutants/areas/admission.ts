@@ -129,4 +129,19 @@ export default [
     },
     killedBy: 'a received batch is hashed twice',
   },
+  {
+    name: 'unknown-fields-skipped-at-once',
+    patch: { file: 'api/strict-json.ts', from: 'this.#skippedCount % skippedPerStep === 0', to: 'false' },
+    killedBy: 'skips unknown values in steps',
+  },
+  {
+    name: 'blob-commitments-checked-at-once',
+    patch: { file: 'blob-api/submitting.ts', from: 'pass(stepCostBytes)', to: 'pass(0)' },
+    killedBy: 'other work runs while the commitments of a call are checked',
+  },
+  {
+    name: 'gossip-control-lists-unbounded',
+    patch: { file: 'network/gossip/gossip-options.ts', from: '    decodeRpcLimits,\n', to: '' },
+    killedBy: 'an envelope may have two control lists of a kind for each topic',
+  },
 ] satisfies readonly Mutant[]

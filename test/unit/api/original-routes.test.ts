@@ -378,3 +378,14 @@ test('answers HEAD where it answers GET', async (t) => {
     assert.deepEqual([reply.statusCode, reply.body, reply.headers['content-type']], [200, '', plain], url)
   }
 })
+
+test('parses a body with many unknown values within the read budget, and no other', async (t) => {
+  const { server, post } = callsTo(t)
+  const opened = t.mock.method(server.app.readBudget, 'open')
+  assert.equal((await post('/schedule', schedulable)).statusCode, 200)
+  assert.equal(opened.mock.callCount(), 0)
+  const x = Array(5_000).fill(1)
+  assert.match((await post('/schedule', { x, data: [8], timestamp: 1 })).body, /^\[Ok\].*data: \[8\]/)
+  assert.match((await post('/commit', { x })).body, /missing field "bytes"/)
+  assert.equal(opened.mock.callCount(), 2)
+})

@@ -1,9 +1,13 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { type JsonRead, readJsonBody, readJsonBytes, schemaOfShape } from '../../../src/api/strict-json.ts'
+import { type JsonRead, jsonBodySteps, readJsonBytes, schemaOfShape } from '../../../src/api/strict-json.ts'
+import { atOnce } from '../../../src/util/steps.ts'
 import { fc } from '../../support/fast-check.ts'
 
 const shape = { data: 'bytes', timestamp: 'u32' } as const
+
+const readJsonBody = (body: Uint8Array, fields: typeof shape, maxBytes?: number) =>
+  atOnce(jsonBodySteps(body, fields, maxBytes))
 
 function read(text: string): JsonRead<{ readonly data: Uint8Array; readonly timestamp: number }> {
   return readJsonBody(Buffer.from(text), shape)
@@ -177,4 +181,14 @@ test('describes what it takes', () => {
       timestamp: { type: 'integer', format: 'int64', minimum: 0, maximum: 4294967295 },
     },
   })
+})
+
+test('skips unknown values in steps, and reads a usual body in one', () => {
+  const pausesOf = (text: string) => [...jsonBodySteps(Buffer.from(text), shape)].length
+  assert.equal(pausesOf(`{"data":[${'1,'.repeat(10_000)}1],"x":[1,2],"timestamp":1}`), 0)
+  for (const unknown of [`"x":[${'1,'.repeat(10_240)}1],`, '"x":1,'.repeat(10_240)]) {
+    const text = `{"data":[7],${unknown}"timestamp":1}`
+    assert.equal(pausesOf(text), 10)
+    assert.deepEqual(contentOf(text), { data: [7], timestamp: 1 })
+  }
 })

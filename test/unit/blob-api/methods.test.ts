@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
+import { commitmentOf } from '../../../src/blob-api/commitment.ts'
 import { Methods } from '../../../src/blob-api/methods.ts'
 import { requestOf } from '../../../src/blob-api/rpc.ts'
 import { Turns } from '../../../src/blob-api/turns.ts'
@@ -233,4 +234,17 @@ test('calls of one connection keep their order past a large blob and a full pool
   for (const height of new Set((heights as number[]).sort((a, b) => a - b)))
     for (const { data } of await call<BlobJson[]>('blob.GetAll', height, [rollup])) firsts.push(atob(data)[0])
   assert.deepEqual(firsts, ['1', '2', '3', '4'])
+})
+
+test('other work runs while the commitments of a call are checked', async (t) => {
+  const { call } = methodsOf(t)
+  const commitment = commitmentOf(Buffer.from(rollup, 'base64'), Buffer.from('a=1'))
+  const blob = { ...blobOf(rollup, 'a=1'), commitment: Buffer.from(commitment).toString('base64') }
+  const blobs = [...Array(300).fill(blob), { ...blob, commitment: btoa('another') }]
+  let hasRun = false
+  setImmediate(() => {
+    hasRun = true
+  })
+  await assert.rejects(call('blob.Submit', blobs, null), /blob 300: commitment: does not match/)
+  assert.ok(hasRun)
 })

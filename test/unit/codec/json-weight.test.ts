@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { weighJson } from '../../../src/codec/index.ts'
+import { fc } from '../../support/fast-check.ts'
 
 const weigh = (text: string, maxParts = 10) => weighJson(Buffer.from(text), maxParts)
 
@@ -20,4 +21,18 @@ test('refuses what is one part too many, and nesting beyond any request', () => 
 test('leaves it to the parser to find a text without an end', () => {
   assert.deepEqual(weigh('{"a'), { parts: 1 })
   assert.deepEqual(weigh('"\\'), { parts: 0 })
+})
+
+test('finds the end of any text, with one search for many quotes', (t) => {
+  const pieces = fc.array(fc.constantFrom('"', '\\', ',', '[', 'a'.repeat(13)), {
+    maxLength: 60,
+    size: 'max',
+  })
+  fc.assert(
+    fc.property(pieces, (text) => assert.deepEqual(weigh(JSON.stringify([text.join(''), 1])), { parts: 2 })),
+  )
+  const quotes = Buffer.from(JSON.stringify(['"'.repeat(1_600)]))
+  const searches = t.mock.method(quotes, 'indexOf')
+  assert.deepEqual(weighJson(quotes, 10), { parts: 1 })
+  assert.ok(searches.mock.callCount() <= 100)
 })
