@@ -12,12 +12,25 @@ const eventMessagesMax = 10_000
 /** Maximum data per event. A busy pool receives megabytes per second. */
 const eventBytesMax = 256 * 1024
 
+/** Messages that entered the pool together: all of them, or those of one namespace. Readers share it, and look at its
+ *  messages only in their turns, because a thousand readers may each match ten thousand. */
+interface Group {
+  /** `order` rises with each message that enters the pool. */
+  readonly entries: { readonly order: number; readonly pooled: PoolMessage }[]
+  sizeBytes: number
+}
+
+/** The key of the group of all messages. */
+const everything = Symbol('everything')
+type GroupKey = string | typeof everything
+
 interface PendingReader {
   readonly sink: StreamSink
-  readonly namespaces: readonly string[] | undefined
+  readonly keys: ReadonlySet<GroupKey>
   /** `collecting`: its next event waits for a turn. `sending`: its last event has not left yet. */
   phase: 'idle' | 'collecting' | 'sending'
-  collected: PoolMessage[]
+  collected: Group[]
+  collectedCount: number
   collectedBytes: number
   missedCount: number
 }
@@ -26,6 +39,7 @@ export class PendingReaders {
   readonly #subscribe: (listener: (messages: readonly PoolMessage[]) => void) => () => void
   readonly #readers = new Set<PendingReader>()
   #unsubscribe: (() => void) | undefined
+  #order = 0
 
   /** @param subscribe subscribes to messages entering the pool and returns the unsubscribe function. */
   constructor(subscribe: (listener: (messages: readonly PoolMessage[]) => void) => () => void) {
@@ -37,15 +51,17 @@ export class PendingReaders {
   add(sink: StreamSink, namespaces: readonly string[] | undefined): () => void {
     const reader: PendingReader = {
       sink,
-      namespaces,
+      keys: new Set<GroupKey>(namespaces ?? [everything]),
       phase: 'idle',
       collected: [],
+      collectedCount: 0,
       collectedBytes: 0,
       missedCount: 0,
     }
     this.#readers.add(reader)
     this.#unsubscribe ??= this.#subscribe((messages) => {
-      for (const each of this.#readers) this.#notify(each, messages)
+      const groups = this.#groupsOf(messages)
+      for (const each of this.#readers) this.#notify(each, groups)
     })
     return () => {
       this.#readers.delete(reader)
@@ -55,18 +71,32 @@ export class PendingReaders {
     }
   }
 
-  #notify(reader: PendingReader, messages: readonly PoolMessage[]): void {
-    const { namespaces } = reader
+  #groupsOf(messages: readonly PoolMessage[]): Map<GroupKey, Group> {
+    const groups = new Map<GroupKey, Group>()
     for (const pooled of messages) {
+      const entry = { order: this.#order++, pooled }
       const { namespace, data } = pooled.message
-      if (namespaces !== undefined && (namespace === undefined || !namespaces.includes(namespace))) continue
-      const count = reader.collected.length
-      const isFull =
-        count >= eventMessagesMax || (count > 0 && reader.collectedBytes + data.length > eventBytesMax)
-      if (isFull || reader.phase === 'sending') reader.missedCount += 1
+      const keys: GroupKey[] = namespace === undefined ? [everything] : [everything, namespace]
+      for (const key of keys) {
+        const group = groups.get(key) ?? { entries: [], sizeBytes: 0 }
+        groups.set(key, group)
+        group.entries.push(entry)
+        group.sizeBytes += data.length
+      }
+    }
+    return groups
+  }
+
+  #notify(reader: PendingReader, groups: ReadonlyMap<GroupKey, Group>): void {
+    const isFull = reader.collectedCount >= eventMessagesMax || reader.collectedBytes >= eventBytesMax
+    for (const key of reader.keys) {
+      const group = groups.get(key)
+      if (group === undefined) continue
+      if (isFull || reader.phase === 'sending') reader.missedCount += group.entries.length
       else {
-        reader.collected.push(pooled)
-        reader.collectedBytes += data.length
+        reader.collected.push(group)
+        reader.collectedCount += group.entries.length
+        reader.collectedBytes += group.sizeBytes
       }
     }
     if (reader.phase === 'idle' && reader.collected.length > 0) void this.#send(reader)
@@ -76,14 +106,15 @@ export class PendingReaders {
     const { sink } = reader
     reader.phase = 'collecting'
     const bytes = await inTurn(sink.reads.begin('live', 'stream'), (pace) => {
-      const messages = onDemand(reader.collected, ({ id, receivedAt, message }) => ({
+      const taken = fitting(reader.collected)
+      const messages = onDemand(taken, ({ id, receivedAt, message }) => ({
         id,
         receivedAt,
         ...messageToJson(message),
       }))
-      const { missedCount } = reader
+      const missedCount = reader.missedCount + reader.collectedCount - taken.length
       // Messages that arrive meanwhile are collected for the next event.
-      Object.assign(reader, { collected: [], collectedBytes: 0, missedCount: 0 })
+      Object.assign(reader, { collected: [], collectedCount: 0, collectedBytes: 0, missedCount: 0 })
       return bytesOf(eventPieces('pending', jsonPieces({ messages, missedCount })), pace)
     }).catch(() => undefined)
     if (bytes === undefined || !this.#readers.has(reader)) {
@@ -95,7 +126,21 @@ export class PendingReaders {
     sink.write(bytes, () => {
       release()
       reader.phase = 'idle'
-      this.#notify(reader, [])
+      this.#notify(reader, new Map())
     })
   }
+}
+
+/** The messages that fit in one event, in the order of their arrival. The first always fits. */
+function fitting(groups: readonly Group[]): PoolMessage[] {
+  const taken: PoolMessage[] = []
+  let sizeBytes = 0
+  for (const { pooled } of groups.flatMap(({ entries }) => entries).sort((a, b) => a.order - b.order)) {
+    const { length } = pooled.message.data
+    if (taken.length === eventMessagesMax) break
+    if (taken.length > 0 && sizeBytes + length > eventBytesMax) continue
+    taken.push(pooled)
+    sizeBytes += length
+  }
+  return taken
 }

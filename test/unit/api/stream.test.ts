@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
+import { EventEmitter } from 'node:events'
 import { type TestContext, test } from 'node:test'
 import { setImmediate as nextTurn } from 'node:timers/promises'
-import { EventEmitter } from 'node:events'
 import { ReadBudget, type Reader } from '../../../src/api/budget/read-budget.ts'
 import { StreamEvents } from '../../../src/api/stream/events.ts'
 import { PendingReaders } from '../../../src/api/stream/pending.ts'
@@ -299,6 +299,41 @@ test('streams messages as they enter the mempool, and reports to a slow reader h
     [
       [['Ag=='], 0],
       [['BQ=='], 2],
+    ],
+  )
+})
+
+test('pending messages are looked at once for all readers, and each gets what fits, in order', async () => {
+  let enter = (_messages) => {}
+  const pending = new PendingReaders((listener) => {
+    enter = listener
+    return () => {}
+  })
+  const budget = new ReadBudget({ now: () => 0 })
+  const events = [['b', 'a', 'b'], ['c'], undefined].map((namespaces) => {
+    const { promise, resolve } = Promise.withResolvers()
+    pending.add({ reads: budget.open('client', new EventEmitter()), write: resolve }, namespaces)
+    return promise.then((bytes) => JSON.parse(/data: (.*)/.exec(String(bytes))[1]))
+  })
+  let looks = 0
+  const pooled = (namespace, timestamp) => ({
+    get message() {
+      looks += 1
+      return { namespace, timestamp, data: new Uint8Array(60_000) }
+    },
+  })
+  enter(['a', 'b', undefined, 'a', 'c', 'b', 'a'].map(pooled))
+  assert.equal(looks, 7)
+  enter([pooled('a', 7), pooled('c', 8)])
+  assert.deepEqual(
+    (await Promise.all(events)).map(({ messages, missedCount }) => [
+      messages.map((each) => each.timestamp),
+      missedCount,
+    ]),
+    [
+      [[0, 1, 3, 5], 2],
+      [[4, 8], 0],
+      [[0, 1, 2, 3], 5],
     ],
   )
 })
