@@ -39,8 +39,9 @@ async function publishedOf(unread: Record<string, number>): Promise<number> {
   const { gossip, published } = aGossip(unread)
   for (let number = 0; number < 3; number++) gossip.publish('messages', new Uint8Array(300 * 1024))
   await pause(30)
-  gossip.stop()
-  return published.length
+  const { length } = published
+  await gossip.stop()
+  return length
 }
 
 test('untrusted peers that read nothing do not stall gossip while validators read', async () => {
