@@ -30,14 +30,16 @@ export function queuesOf({
   height,
   set,
   block,
+  weigh,
 }: {
   readonly pool: Queue
   readonly previous: readonly Listed[]
   readonly height: Height
   readonly set: ValidatorSet
   readonly block: { readonly bytes: number; readonly batches: number }
+  readonly weigh: (batch: Batch) => number
 }): { heads: Queue; merged: Queue } {
-  const cost: Cost = ({ batch }) => batch.bytes.length / block.bytes + 1 / block.batches
+  const cost: Cost = ({ batch }) => weigh(batch) / block.bytes + 1 / block.batches
   const carried = carriedOver(pool, previous, height)
   return {
     heads: [carried, pool].flatMap((queue) => queue.slice(0, 1)),

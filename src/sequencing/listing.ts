@@ -4,8 +4,9 @@
 // before it.
 import type { SetRules } from '../codec/index.ts'
 import { exceedsFaulty } from '../quorum/index.ts'
-import type { BatchId, Height, PoolCommitment, PoolCommitmentEntry, TimeMs } from '../types/index.ts'
+import type { Batch, BatchId, Height, PoolCommitment, PoolCommitmentEntry, TimeMs } from '../types/index.ts'
 import { type Candidate, type Listed, queuesOf } from './inclusion-queues.ts'
+import { weightOf } from './weight.ts'
 
 /** Fraction of a block that the fair queues (inclusion-queues.ts) fill under overload. The rest is headroom. Validators
  *  choose slightly different batches, which together can overfill a block, and a full block drops its newest batches
@@ -77,7 +78,8 @@ function choose({ pool, previous, height, rules }: Choice): Set<BatchId> {
   const { limits, entriesMax, set } = rules
   const block = { bytes: limits.maxBlockBytes, batches: Math.min(entriesMax, limits.maxBlockBatches) }
   const left = new Set(pool.map(({ batch }) => batch.id))
-  const poolBytes = pool.reduce((sum, { batch }) => sum + batch.bytes.length, 0)
+  const weigh = (batch: Batch): number => weightOf(batch, limits)
+  const poolBytes = pool.reduce((sum, { batch }) => sum + weigh(batch), 0)
   if (pool.length <= block.batches && poolBytes <= block.bytes) return left
 
   const chosen = new Set<BatchId>()
@@ -85,14 +87,14 @@ function choose({ pool, previous, height, rules }: Choice): Set<BatchId> {
   let newest = -Infinity
   const take = (candidates: readonly Candidate[], max: typeof block) => {
     for (const { batch, receivedAt, after } of candidates) {
-      const fits = chosen.size + 1 <= max.batches && chosenBytes + batch.bytes.length <= max.bytes
+      const fits = chosen.size + 1 <= max.batches && chosenBytes + weigh(batch) <= max.bytes
       if (!fits || after.some((id) => left.has(id)) || !left.delete(batch.id)) continue
       chosen.add(batch.id)
-      chosenBytes += batch.bytes.length
+      chosenBytes += weigh(batch)
       newest = Math.max(newest, receivedAt)
     }
   }
-  const { heads, merged } = queuesOf({ pool, previous, height, set, block })
+  const { heads, merged } = queuesOf({ pool, previous, height, set, block, weigh })
   take(heads, { bytes: Infinity, batches: entriesMax })
   take(merged, {
     bytes: block.bytes * queuedPart,

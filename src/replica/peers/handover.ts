@@ -6,6 +6,7 @@ import { type CoreState, hasQuorumCommitted } from '../../consensus/index.ts'
 import type { Mempool } from '../../mempool/index.ts'
 import { inTurn, validatorsPerRound } from '../../util/in-turn.ts'
 import { mark } from '../../util/marks.ts'
+import { weightOf } from '../../sequencing/index.ts'
 import type { Batch, BatchId, PeerId } from '../../types/index.ts'
 import { logFailure } from '../failed-requests.ts'
 import type { BlockInterval, Clock, ConnectedPeer, Log, Transport } from '../ports.ts'
@@ -83,7 +84,7 @@ export class Handover {
    *  were left over from the last one. */
   onFinal(batches: readonly Batch[]): void {
     const { limits, entriesMax } = this.#options.sets.next
-    const sizeBytes = batches.reduce((sum, { bytes }) => sum + bytes.length, 0)
+    const sizeBytes = batches.reduce((sum, batch) => sum + weightOf(batch, limits), 0)
     const isFull =
       2 * sizeBytes > limits.maxBlockBytes ||
       2 * batches.length > Math.min(entriesMax, limits.maxBlockBatches)

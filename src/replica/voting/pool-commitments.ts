@@ -9,7 +9,7 @@ import { isListable } from '../../codec/index.ts'
 import type { CoreState } from '../../consensus/index.ts'
 import type { Mempool } from '../../mempool/index.ts'
 import { assert } from '../../util/assert.ts'
-import { certainBatches, listBatches } from '../../sequencing/index.ts'
+import { certainBatches, listBatches, weightOf } from '../../sequencing/index.ts'
 import type { Batch, BatchId, BlockId, Height, PoolCommitment, ProtocolLimits } from '../../types/index.ts'
 import type { HeldBatches } from '../blocks/held-batches.ts'
 import type { BlockWork } from '../blocks/block-work.ts'
@@ -99,7 +99,7 @@ export class PoolCommitments {
     const { work, timing } = this.#options
     const beacon = work.executed(assuming)?.beacon
     if (beacon === undefined || timing?.isLast(beacon) !== true) return false
-    return pool.reduce((sum, { batch }) => sum + batch.bytes.length, 0) < limits.maxBlockBytes
+    return pool.reduce((sum, { batch }) => sum + weightOf(batch, limits), 0) < limits.maxBlockBytes
   }
 
   #certainAt(height: Height): ReadonlySet<BatchId> {

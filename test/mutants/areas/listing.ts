@@ -263,4 +263,9 @@ export default [
     patch: { file: 'replica/voting/outputs.ts', from: "(kind === 'finalize' &&", to: '(false &&' },
     killedBy: 'a leader of four lists its batches last',
   },
+  {
+    name: 'tiny-messages-weigh-their-bytes',
+    patch: { file: 'sequencing/weight.ts', from: 'leastBytes * messages.length', to: '0' },
+    killedBy: 'fill a default block at 16,384 messages',
+  },
 ] satisfies Mutant[]

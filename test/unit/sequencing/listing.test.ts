@@ -28,9 +28,9 @@ function idOf(name) {
   return hashOf(name)
 }
 
-function aBatch(name, { by = 'v0', bytes = 100, at = 0, after = [] } = {}) {
+function aBatch(name, { by = 'v0', bytes = 100, at = 0, after = [], messages = 1 } = {}) {
   return {
-    batch: { id: idOf(name), author: by, bytes: { length: bytes } },
+    batch: { id: idOf(name), author: by, bytes: { length: bytes }, messages: { length: messages } },
     receivedAt: at,
     after: after.map(idOf),
   }
@@ -250,5 +250,20 @@ describe('bounded wait', () => {
       isDone: (final) => final.filter((name) => !name.startsWith('spam')).length === 40,
     })
     assert.ok(blocks.length <= 100, `${blocks.length}`)
+  })
+})
+
+describe('tiny messages', () => {
+  const listedOf = (maxBlockBytes, messageBytes) => {
+    const pool = aChain('tiny', 400, { messages: 1_024, bytes: 1_024 * messageBytes })
+    return 1_024 * list(pool, { rules: rulesWith({ maxBlockBytes }) }).entries.length
+  }
+
+  test('fill a default block at 16,384 messages, and a larger block in proportion', () => {
+    assert.deepEqual([listedOf(2 ** 21, 10), listedOf(2 ** 23, 10)], [16_384, 65_536])
+  })
+
+  test('count by their bytes if they are larger, or in a block too small for that many', () => {
+    assert.deepEqual([listedOf(2 ** 21, 256), listedOf(2 ** 17, 16)], [8_192, 8_192])
   })
 })

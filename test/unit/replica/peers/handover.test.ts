@@ -157,7 +157,7 @@ test('while blocks are full, a chain is offered only if its first batch does not
   const fullBlocks = async (count, takes) => {
     for (let at = 0; at < count; at++) {
       mempool.settle({ batchIds: ids.splice(0, takes), messageIds: [], nextHeight: 1 })
-      handover.onFinal([{ bytes: { length: rules.limits.maxBlockBytes } }])
+      handover.onFinal([{ bytes: { length: rules.limits.maxBlockBytes }, messages: [] }])
       await pass(250)
     }
   }
@@ -177,7 +177,7 @@ test('while blocks are full, a batch is not offered for following one that was o
   const ids = [large(0, [])]
   const fullBlocks = async (count) => {
     for (let at = 0; at < count; at++) {
-      handover.onFinal([{ bytes: { length: rules.limits.maxBlockBytes } }])
+      handover.onFinal([{ bytes: { length: rules.limits.maxBlockBytes }, messages: [] }])
       await pass(250)
     }
   }
