@@ -3,6 +3,7 @@
 import { isUtf8 } from 'node:buffer'
 import type { Readable } from 'node:stream'
 import { ByteCollector } from '../util/byte-collector.ts'
+import { smallBytes } from './budget/write-queue.ts'
 import { takeBuffer } from './compact-request.ts'
 import { ApiError } from './errors.ts'
 
@@ -23,12 +24,13 @@ export class BodyBudget {
     return 2 * this.#usedBytes >= this.#maxBytes
   }
 
+  /** @throws ApiError if there is no room for this much. */
+  requireRoom(sizeBytes: number): void {
+    if (this.#usedBytes + sizeBytes > this.#maxBytes)
+      throw new ApiError('busy', 'The node is overloaded; retry shortly.', { retryAfterSeconds: 1 })
+  }
+
   take(sizeBytes: number): void {
-    if (this.#usedBytes + sizeBytes > this.#maxBytes) {
-      throw new ApiError('busy', 'The node is overloaded; retry shortly.', {
-        retryAfterSeconds: 1,
-      })
-    }
     this.#usedBytes += sizeBytes
   }
 
@@ -67,6 +69,7 @@ export class BodyReader {
   read(payload: Readable, announcedBytes: number, maxBytes: number, onStart = () => {}): Promise<Buffer> {
     return new Promise((resolve, reject) => {
       if (announcedBytes > maxBytes) return reject(tooLarge(maxBytes))
+      if (announcedBytes > smallBytes) this.#budget.requireRoom(announcedBytes)
       const body = new ByteCollector()
       let received = 0
       const settle = (error?: unknown): void => {
@@ -154,8 +157,15 @@ export class BodyReader {
     this.forget(this.#heldBytes)
   }
 
-  /** Counts memory against the budget until `forget` or `release`. @throws ApiError if there is no room. */
+  /** Counts memory against the budget until `forget` or `release`. Small requests always have room, so that uploads
+   *  cannot make them fail. @throws ApiError if there is no room. */
   hold(sizeBytes: number): void {
+    if (this.#heldBytes + sizeBytes > smallBytes) this.#budget.requireRoom(sizeBytes)
+    this.overdraw(sizeBytes)
+  }
+
+  /** Like `hold`, even without room. Other bodies are then refused unread until the budget has recovered. */
+  overdraw(sizeBytes: number): void {
     this.#budget.take(sizeBytes)
     this.#heldBytes += sizeBytes
   }

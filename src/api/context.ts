@@ -139,9 +139,8 @@ export function readJsonBodies(scope: FastifyInstance, context: ApiContext): voi
     charge.add(costBytes - body.length)
     if (excess !== undefined)
       throw new ApiError('invalid-body', `The body is too large to process: ${excess}.`)
-    // Any allowed body fits in the budget on its own.
-    const heldBytes = Math.min(costBytes, context.options.maxBodyBytesInFlight)
-    request.bodyReader?.hold(Math.max(0, heldBytes - body.length))
+    // Refusing it now would waste the work of reading and weighing it, at each of its client's retries.
+    request.bodyReader?.overdraw(costBytes - body.length)
     const due = turnToParse(context, request, costBytes)
     if (due !== undefined) await due
     return parseJson(body, 'The body')

@@ -78,7 +78,9 @@ export class ApiServer {
     readonly port: number
   }): Promise<{ host: string; port: number }> {
     const [host, ...others] = await AllAddresses.of(at.host)
-    await this.app.listen({ ...at, host, listenTextResolver: (address) => `HTTP on ${address}` })
+    // A client whose connection does not fit in the backlog tries again only after a second.
+    const backlog = this.#context.options.maxConnections
+    await this.app.listen({ ...at, host, backlog, listenTextResolver: (address) => `HTTP on ${address}` })
     const { address, port } = this.app.server.address() as AddressInfo
     for (const other of others) await this.#addresses.add(other, port)
     return { host: address, port }

@@ -10,20 +10,17 @@ import {
   toBase64,
 } from '../codec/index.ts'
 import { MerkleTree } from '../sequencing/merkle-tree.ts'
-import { compareNamespaces, encodeNamespaceLeaf, type NamespaceLeaf } from '../sequencing/roots.ts'
+import {
+  compareNamespaces,
+  encodeNamespaceLeaf,
+  type NamespaceLeaf,
+  namespaceLeaves,
+  rootOfPairs,
+} from '../sequencing/roots.ts'
 import { blockDigest, foldDigest, spanLengths, spanNamespace } from '../sequencing/spans.ts'
 import type { AbsenceProof, MerkleProof } from '../trie/verify.ts'
-import type {
-  Finalization,
-  Hash,
-  Header,
-  Height,
-  MessageId,
-  SequencedMessage,
-  SetLink,
-  TimeMs,
-} from '../types/index.ts'
-import { endsStep, mapInSteps, type Steps } from '../util/steps.ts'
+import type { Finalization, Hash, Header, Height, SequencedMessage, SetLink, TimeMs } from '../types/index.ts'
+import { mapInSteps, type Steps } from '../util/steps.ts'
 import {
   type FinalHeaderJson,
   type FinalityProofJson,
@@ -118,20 +115,8 @@ export function* blockTable(
   spanLeaves: readonly NamespaceLeaf[],
   sha256: Sha256,
 ): Steps<LeafTable> {
-  const pairsOf = new Map<string, { index: number; id: MessageId }[]>()
-  let next = 0
-  for (const { id, message } of messages) {
-    const [index, { namespace }] = [next++, message]
-    if (namespace !== undefined && pairsOf.get(namespace)?.push({ index, id }) === undefined)
-      pairsOf.set(namespace, [{ index, id }])
-    if (endsStep(index)) yield
-  }
-  const leaves = spanLeaves.map(leafOfRow)
-  for (const [namespace, pairs] of pairsOf) {
-    leaves.push({ namespace, count: pairs.length, root: yield* rootOfPairs(pairs, sha256) })
-    yield
-  }
-  return yield* tableOfLeaves(leaves, sha256)
+  const rows = (yield* namespaceLeaves(messages, sha256)).concat(spanLeaves)
+  return yield* tableOfLeaves(yield* mapInSteps(rows, leafOfRow), sha256)
 }
 
 /** The namespaces tree with these leaves, in any order. */
@@ -316,17 +301,6 @@ function messageJson({ index, message }: Omit<IndexedMessage, 'id'>): NamespaceM
 
 export function leafOfRow({ namespace, pairs, root }: NamespaceLeaf): LeafTable['leaves'][number] {
   return { namespace, count: pairs.length, root }
-}
-
-/** `namespaceRoot`, in steps. */
-function* rootOfPairs(pairs: NamespaceLeaf['pairs'], sha256: Sha256): Steps<Hash> {
-  const leaf = new Uint8Array(36)
-  const bytesOf = ({ index, id }: NamespaceLeaf['pairs'][number]): Uint8Array => {
-    for (let at = 0; at < 4; at += 1) leaf[at] = index >>> (24 - 8 * at)
-    leaf.set(hexToBytes(id), 4)
-    return leaf
-  }
-  return bytesToHex((yield* MerkleTree.of(pairs, bytesOf, sha256)).root) as Hash
 }
 
 function headerText(header: Header): string {

@@ -3,6 +3,7 @@ import type { ChainStore } from '../storage/index.ts'
 import type { StateTrie, TrieSettings } from '../trie/index.ts'
 import type { SyncPorts } from '../sync/index.ts'
 import type { Checkpoint, Genesis } from '../types/index.ts'
+import type { ExecutionOptions } from './blocks/execution.ts'
 import type { OldBlocks } from './sync/old-blocks.ts'
 import type { AttesterStore, AttestingKey, Clock, Keys, Log, Transport, Verifier } from './ports.ts'
 import type { ValidatorSets } from './validator-sets.ts'
@@ -37,6 +38,7 @@ export interface ReplicaOptions {
     options: TrieSettings & { readonly store: ChainStore },
     onMissing?: () => void,
   ) => Promise<StateTrie>
+  readonly newPace?: ExecutionOptions['newPace']
   readonly keys: Keys
   /** Undefined on a follower, which signs nothing. */
   readonly signing: AnySigning | undefined

@@ -200,6 +200,7 @@ function createBlockParts(
     schemes,
     batchOf: (id) => batches.get(id),
     isPending: (id) => mempool.hasMessage(id),
+    newPace: options.newPace,
   })
   const work = new BlockWork({
     genesis,

@@ -23,7 +23,7 @@ import type {
   ValidatorIndex,
   View,
 } from '../types/index.ts'
-import { type NamespaceLeaf, namespaceTree, sequenceRoot } from './roots.ts'
+import { type NamespaceLeaf, type NamespaceTree, namespaceTree, sequenceRoot } from './roots.ts'
 
 type AttachedFault = 'unknown-validator' | 'doubled-validator' | 'other-height' | 'no-quorum'
 
@@ -98,8 +98,8 @@ export interface HeaderParts {
   readonly commitments: readonly PoolCommitment[]
   readonly powers: readonly number[]
   readonly content: Pick<BlockContent, 'batchIds' | 'messages'>
-  /** The leaves of the spans that the block closes (NS4). */
-  readonly spanLeaves?: readonly NamespaceLeaf[]
+  /** The namespaces tree, if the caller has built it, as it must for a block that closes spans (NS4). */
+  readonly namespaces?: NamespaceTree
   readonly stateHeight: Height
   readonly stateRoot: Hash
   readonly validatorsHash: Hash
@@ -119,7 +119,7 @@ export function makeHeader(parts: HeaderParts): {
 } {
   const { commitments, powers, content, previous, sha256 } = parts
   const messageIds = content.messages.map((message) => message.id)
-  const namespaces = namespaceTree(content.messages, sha256, parts.spanLeaves)
+  const namespaces = parts.namespaces ?? namespaceTree(content.messages, sha256)
   const header: Header = {
     version: headerVersion,
     chainId: parts.chainId,

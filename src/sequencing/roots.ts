@@ -9,7 +9,9 @@
 //   From protocol 4 on, some blocks have further leaves with count 0 (spans.ts).
 import { ByteWriter, bytesToHex, hexToBytes, isHexOf, type Sha256 } from '../codec/index.ts'
 import type { Hash, MessageId, SequencedMessage } from '../types/index.ts'
+import { atOnce, endsStep, type Steps } from '../util/steps.ts'
 import { merklePath, merkleRoot, verifyMerklePath } from './merkle.ts'
+import { MerkleTree } from './merkle-tree.ts'
 
 /** Root over the block's message ids in order. */
 export function sequenceRoot(messageIds: readonly MessageId[], sha256: Sha256): Hash {
@@ -71,26 +73,53 @@ export interface NamespaceTree {
 
 /** Builds the namespaces tree from a block's messages, given in block order, and the leaves of the spans that it
  *  closes. */
-export function namespaceTree(
+export function namespaceTree(...block: Parameters<typeof namespaceTreeInSteps>): NamespaceTree {
+  return atOnce(namespaceTreeInSteps(...block))
+}
+
+export function* namespaceTreeInSteps(
   messages: readonly SequencedMessage[],
   sha256: Sha256,
   spanLeaves: readonly NamespaceLeaf[] = [],
-): NamespaceTree {
+): Steps<NamespaceTree> {
+  const leaves = (yield* namespaceLeaves(messages, sha256))
+    .concat(spanLeaves)
+    .sort((a, b) => compareNamespaces(a.namespace, b.namespace))
+  const bytesOf = (leaf: NamespaceLeaf): Uint8Array =>
+    encodeNamespaceLeaf({ ...leaf, count: leaf.pairs.length })
+  return { root: bytesToHex((yield* MerkleTree.of(leaves, bytesOf, sha256)).root) as Hash, leaves }
+}
+
+/** The leaves for a block's messages, in the order of each namespace's first message. */
+export function* namespaceLeaves(
+  messages: readonly SequencedMessage[],
+  sha256: Sha256,
+): Steps<NamespaceLeaf[]> {
   const pairsOf = new Map<string, NamespacePair[]>()
   let next = 0
   for (const { id, message } of messages) {
-    const index = next++
-    if (message.namespace === undefined) continue
-    const pairs = pairsOf.get(message.namespace)
-    if (pairs === undefined) pairsOf.set(message.namespace, [{ index, id }])
-    else pairs.push({ index, id })
+    const [index, { namespace }] = [next++, message]
+    if (namespace !== undefined && pairsOf.get(namespace)?.push({ index, id }) === undefined)
+      pairsOf.set(namespace, [{ index, id }])
+    if (endsStep(index)) yield
   }
-  const leaves = [...pairsOf]
-    .map(([namespace, pairs]): NamespaceLeaf => ({ namespace, pairs, root: namespaceRoot(pairs, sha256) }))
-    .concat(spanLeaves)
-    .sort((a, b) => compareNamespaces(a.namespace, b.namespace))
-  const encoded = leaves.map((leaf) => encodeNamespaceLeaf({ ...leaf, count: leaf.pairs.length }))
-  return { root: bytesToHex(merkleRoot(encoded, sha256)) as Hash, leaves }
+  const leaves: NamespaceLeaf[] = []
+  for (const [namespace, pairs] of pairsOf) {
+    leaves.push({ namespace, pairs, root: yield* rootOfPairs(pairs, sha256) })
+    yield
+  }
+  return leaves
+}
+
+/** `namespaceRoot`, in steps. */
+export function* rootOfPairs(pairs: readonly NamespacePair[], sha256: Sha256): Steps<Hash> {
+  const leaf = new Uint8Array(36)
+  const bytesOf = ({ index, id }: NamespacePair): Uint8Array => {
+    for (let at = 0; at < 4; at += 1) leaf[at] = index >>> (24 - 8 * at)
+    leaf.set(hexToBytes(id), 4)
+    return leaf
+  }
+  return bytesToHex((yield* MerkleTree.of(pairs, bytesOf, sha256)).root) as Hash
 }
 
 /** Root over one namespace's pairs. */

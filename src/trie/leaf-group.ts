@@ -1,6 +1,7 @@
 // A block's leaves, stored as column arrays. They all stay live until the last branch above them is hashed, so as
 // individual objects they would fill the garbage collector's young generation and be promoted to the old one.
 
+import { atOnce, endsStep, type Steps } from '../util/steps.ts'
 import { HASH_BYTES, LeafHashing } from './encoding.ts'
 import { copyHash } from './page-layout.ts'
 import type { Hasher, LeafReference } from './ports.ts'
@@ -29,6 +30,10 @@ export class LeafGroup {
 
   /** Builds the leaves for a block's messages, given in block order. */
   static ofBlock(height: number, data: readonly Uint8Array[], hash: Hasher): LeafGroup {
+    return atOnce(LeafGroup.ofBlockInSteps(height, data, hash))
+  }
+
+  static *ofBlockInSteps(height: number, data: readonly Uint8Array[], hash: Hasher): Steps<LeafGroup> {
     const group = new LeafGroup(data.length)
     const hashing = new LeafHashing(hash)
     group.#heights.fill(height)
@@ -38,7 +43,7 @@ export class LeafGroup {
       copyHash(key, 0, group.keys, index * HASH_BYTES)
       copyHash(leafHash, 0, group.hashes, index * HASH_BYTES)
       group.#indexes[index] = index
-      index += 1
+      if (endsStep(index++)) yield
     }
     return group
   }

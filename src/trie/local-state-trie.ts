@@ -2,6 +2,7 @@
 
 import { BoundedMap } from '../util/bounded-map.ts'
 import { equalBytes } from '../util/bytes.ts'
+import { paced, unpaced } from '../util/steps.ts'
 import { createBranchHasher } from './branch-lanes.ts'
 import { type Checkpoint, decodeForestCheckpoint, emptyCheckpoint } from './checkpoint.ts'
 import { inClosedTrie, type TrieFailure } from './errors.ts'
@@ -138,15 +139,18 @@ export class LocalStateTrie implements RepairableTrie {
     base: number,
     data: readonly Uint8Array[],
     rules: TrieRules = {},
+    pace = unpaced,
   ): Promise<ExecutedTrie | undefined> {
+    const height = base + 1
+    const { hash } = this.#latest.pages
+    const leaves = await paced(LeafGroup.ofBlockInSteps(height, data, hash), pace)
+    // There must be no await from here on, because an append frees pages.
     const before = this.#after(base)
     if (before === undefined) return undefined
-    const height = base + 1
     const isFull = rules.isForest === true && data.length > 0 && this.#isFull(before)
     const start = rules.beginsEra === true ? 'era' : isFull ? 'full' : undefined
     const { root, pages } = start === undefined ? before : { root: EMPTY_TRIE, pages: this.#emptyPages(base) }
-    const { hash } = pages
-    const inserted = insertGroup(root, LeafGroup.ofBlock(height, data, hash), pages)
+    const inserted = insertGroup(root, leaves, pages)
     let joined = start === 'era' ? undefined : before.closed.at(-1)?.joined
     if (start === 'full') {
       const heights = { first: Math.max(1, before.firstHeight), last: base }

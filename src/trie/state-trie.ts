@@ -3,6 +3,7 @@
 // (threads/trie-thread.ts).
 
 import type { Hash } from '../types/index.ts'
+import type { Pace } from '../util/steps.ts'
 import type { TrieFailure } from './errors.ts'
 import type { TrieTop } from './root.ts'
 import type { SearchResult, SearchScope } from './search.ts'
@@ -45,8 +46,14 @@ export interface StateTrie {
    *  already in the trie changes nothing, so its leaf still refers to the message that first added it. Rejects with
    *  `TrieError` if a page is missing from the store.
    *  @param base height of the last appended block, or of its predecessor, whose pages are kept until the next append
-   *  (but not across a restart). For any other height, resolves to undefined. */
-  execute(base: number, data: readonly Uint8Array[], rules?: TrieRules): Promise<ExecutedTrie | undefined>
+   *  (but not across a restart). For any other height, resolves to undefined.
+   *  @param pace for the hashing, if that runs on the caller's thread. */
+  execute(
+    base: number,
+    data: readonly Uint8Array[],
+    rules?: TrieRules,
+    pace?: Pace,
+  ): Promise<ExecutedTrie | undefined>
   /** Appends an executed block that has become final, and discards all other executions at its height. The previous
    *  append's writes must already be in the store. Returns undefined and changes nothing if this execution was evicted;
    *  the block can then be executed again. */

@@ -1,5 +1,6 @@
 // Divides the main thread's time between the running reads and the rest of the node. Reads get one short slice per
 // iteration of the event loop, in rotation.
+import { afterNewConnections } from './long-work.ts'
 import { TokenBucket } from '../../util/token-bucket.ts'
 
 /** A running read. */
@@ -79,7 +80,7 @@ export class Slices {
     const nowMs = this.#now()
     this.#isScheduled = this.#nextIndex(nowMs) >= 0
     if (this.#isScheduled) {
-      setImmediate(() => this.#begin(nowMs))
+      void afterNewConnections().then(() => this.#begin(nowMs))
       return
     }
     const restMs = (-this.#allowance.balance(nowMs) * 1000) / activeMsPerSecond

@@ -3,6 +3,7 @@
 // server's memory budget meanwhile, which bounds the queue.
 import type { Message } from '../../types/index.ts'
 import { BoundedMap } from '../../util/bounded-map.ts'
+import { afterOtherWork } from './long-work.ts'
 import { TokenBucket } from '../../util/token-bucket.ts'
 import type { Submission, SubmitRefusal } from '../ports.ts'
 
@@ -10,10 +11,10 @@ import type { Submission, SubmitRefusal } from '../ports.ts'
 const bytesPerPart = 64
 /** A usual message has three parts. */
 export const messageCostBytes = 3 * bytesPerPart
-/** About 20,000 small messages. */
-const windowBytes = 4 * 1024 * 1024
+/** About 5,000 small messages. */
+const windowBytes = 1024 * 1024
 /** A request up to this cost waits only for earlier ones on its connection. */
-const smallBytes = 4 * 1024
+export const smallBytes = 4 * 1024
 const refusedClientsMax = 10_000
 
 /** What a JSON text costs in time and memory: many small values cost as much as a large body. */
@@ -110,16 +111,19 @@ export class WriteQueue {
     return submission
   }
 
-  /** The window reopens only in the event loop's next iteration, so that one iteration does at most a window's work. */
+  /** The window reopens only in a later iteration of the event loop, so that one iteration does at most a window's work. */
   #free(costBytes: number): void {
     const isScheduled = this.#endedBytes > 0
     this.#endedBytes += costBytes
     if (isScheduled) return
-    setImmediate(() => {
-      this.#runningBytes -= this.#endedBytes
-      this.#endedBytes = 0
-      this.#startNext()
-    })
+    if (this.#runningBytes < windowBytes) setImmediate(() => this.#reopen())
+    else void afterOtherWork().then(() => this.#reopen())
+  }
+
+  #reopen(): void {
+    this.#runningBytes -= this.#endedBytes
+    this.#endedBytes = 0
+    this.#startNext()
   }
 
   #startNext(): void {

@@ -11,6 +11,7 @@ import {
   checkReservedMessage,
   makeHeader,
   type NamespaceLeaf,
+  namespaceTreeInSteps,
   oldestThatCounts,
   orderBatches,
   type SelectedContent,
@@ -32,6 +33,7 @@ import type {
   ValidatorIndex,
   View,
 } from '../../types/index.ts'
+import { type Pace, paced, unpaced } from '../../util/steps.ts'
 import { takesRequests } from '../validator-sets.ts'
 import { nativeSchemes, type Schemes } from '../signature-schemes.ts'
 
@@ -72,6 +74,8 @@ export interface ExecutionOptions {
   readonly isPending?: (id: MessageId) => boolean
   /** Minimum length of an era, in blocks; defaults to the production minimum. */
   readonly fewestEraBlocks?: number | undefined
+  /** Lets other work run while a large block is hashed. By default nothing interrupts that. */
+  readonly newPace?: (() => Pace) | undefined
 }
 
 interface BlockParts {
@@ -205,10 +209,16 @@ export class BlockExecution {
         })
     if (selection.kind === 'missing') return selection
     const { content } = selection
+    const pace = this.#options.newPace?.() ?? unpaced
+    const namespaces = await paced(
+      namespaceTreeInSteps(content.messages, sha256, chain.summaries.leaves),
+      pace,
+    )
     const state = await trie.execute(
       chain.height,
       content.messages.map(({ message }) => message.data),
       trieRulesAt(set, height),
+      pace,
     )
     if (state === undefined) return { kind: 'overtaken' }
     const made = makeHeader({
@@ -220,7 +230,7 @@ export class BlockExecution {
       commitments,
       powers,
       content,
-      spanLeaves: chain.summaries.leaves,
+      namespaces,
       previous: { id: chain.blockId, time: chain.time },
       stateHeight: height,
       stateRoot: state.stateRoot,

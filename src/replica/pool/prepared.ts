@@ -178,5 +178,5 @@ export function refused(code: SubmitRefusal['code'], reason: string, index?: num
 
 function hasGoodNamespace({ namespace }: Message): boolean {
   if (namespace === undefined) return true
-  return namespace.length > 0 && namespace.isWellFormed() && new TextEncoder().encode(namespace).length <= 64
+  return namespace.length > 0 && namespace.isWellFormed() && Buffer.byteLength(namespace) <= 64
 }

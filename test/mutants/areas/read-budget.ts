@@ -29,4 +29,14 @@ export default [
     patch: { file: 'api/budget/slices.ts', from: 'this.#allowance.charge(chargedMs, this.#now())', to: '' },
     killedBy: 'a long read runs in short slices',
   },
+  {
+    name: 'long-work-ignores-new-connections',
+    patch: { file: 'api/budget/long-work.ts', from: 'seenCount !== acceptedCount &&', to: 'false &&' },
+    killedBy: 'long work pauses until all waiting connections are accepted',
+  },
+  {
+    name: 'large-requests-overtake-long-work',
+    patch: { file: 'api/budget/long-work.ts', from: 'while (pausedCount > 0)', to: 'if (false)' },
+    killedBy: 'a large request starts only after long work that is under way',
+  },
 ] satisfies Mutant[]

@@ -45,10 +45,15 @@ test('refuses a body over the limit, announced or not', async () => {
   })
 })
 
-test('refuses a body where all bodies together are more than the budget', async () => {
-  const budget = new BodyBudget(4)
-  await new BodyReader(budget).read(Readable.from(pieces('123')), 3, 10)
-  await assert.rejects(new BodyReader(budget).read(Readable.from(pieces('45')), 2, 10), { code: 'busy' })
+test('refuses a body where all bodies together are more than the budget, unless it is small', async () => {
+  const budget = new BodyBudget(10_000)
+  const read = (bytes, announcedBytes = bytes) =>
+    new BodyReader(budget).read(Readable.from(pieces('1'.repeat(bytes))), announcedBytes, 10_000)
+  await read(9_000)
+  await assert.rejects(read(4_097, Number.NaN), { code: 'busy' })
+  // Refused for its announced size, unread.
+  await assert.rejects(read(0, 4_097), { code: 'busy' })
+  await read(4_096)
 })
 
 test('refuses a body that is cut off', async () => {

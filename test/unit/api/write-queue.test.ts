@@ -11,7 +11,7 @@ import { FakeNode } from '../../support/api-node.ts'
 import { waitFor } from '../../support/wait.ts'
 
 const listOf = (count: number): string => JSON.stringify(Array(count).fill({ namespace: 'n', data: '' }))
-/** Costs 1.92 MB, so three fill the window. */
+/** Costs 1.92 MB, which fills the window. */
 const list = listOf(10_000)
 const single = { data: '' }
 const ndjson = { 'content-type': 'application/x-ndjson' }
@@ -38,42 +38,44 @@ function rawPost(body: string, query = ''): string {
 }
 
 test('large lists wait for a turn, a small write does not, and lists beyond the budget are refused', async (t) => {
-  const { node, post, reported } = callsTo(t, { maxBodyBytesInFlight: 11_000_000 }, new SlowNode())
+  const { node, post } = callsTo(t, { maxBodyBytesInFlight: 11_000_000 }, new SlowNode())
   const replies = Array.from({ length: 6 }, () => post('/v1/messages', list))
-  await waitFor('the refusal', () => reported.includes('POST /v1/messages 503'))
+  await waitFor('a full window', () => node.counts.length === 1)
+  // Six lists have 1.6 MB, but cost 11.5 MB.
+  assert.equal((await post('/v1/messages', list)).json().code, 'busy')
   assert.equal((await post('/v1/messages', single)).statusCode, 202)
-  assert.deepEqual(node.counts, [10_000, 10_000, 10_000, 1])
+  assert.deepEqual(node.counts, [10_000, 1])
   node.opened.resolve()
   const codes = (await Promise.all(replies)).map((reply) => reply.json().code ?? reply.statusCode)
-  assert.deepEqual(codes.sort(), [202, 202, 202, 202, 202, 'busy'])
+  assert.deepEqual(codes.sort(), Array(6).fill(202))
 })
 
 test('lines and large bodies on /schedule wait for the same turns', async (t) => {
   const { node, post } = callsTo(t, {}, new SlowNode())
-  const replies = Array.from({ length: 3 }, () => post('/v1/messages', list))
-  await waitFor('a full window', () => node.counts.length === 3)
+  const replies = [post('/v1/messages', list)]
+  await waitFor('a full window', () => node.counts.length === 1)
   replies.push(post('/v1/messages', '{"data":""}\n'.repeat(100), ndjson))
   replies.push(post('/schedule', { data: Array(5_000).fill(1), timestamp: 0 }))
   for (let count = 0; count < 20; count++) await turn()
-  assert.equal(node.counts.length, 3)
+  assert.equal(node.counts.length, 1)
   node.opened.resolve()
   const statuses = (await Promise.all(replies)).map(({ statusCode }) => statusCode)
-  assert.deepEqual(statuses, [202, 202, 202, 202, 200])
+  assert.deepEqual(statuses, [202, 202, 200])
 })
 
 test('a small write does not overtake a waiting list on its connection', async (t) => {
   const { node, post, server } = callsTo(t, {}, new SlowNode())
   const { port } = await server.listen({ host: '127.0.0.1', port: 0 })
-  const replies = Array.from({ length: 3 }, () => post('/v1/messages', list))
-  await waitFor('a full window', () => node.counts.length === 3)
+  const replies = [post('/v1/messages', list)]
+  await waitFor('a full window', () => node.counts.length === 1)
   let arrived = 0
   server.app.server.on('request', (request) => request.on('end', () => arrived++))
   const socket = connect(port, '127.0.0.1').resume()
   socket.write(rawPost(listOf(100)) + rawPost(JSON.stringify(single)))
   await waitFor('both bodies', () => arrived === 2)
   node.opened.resolve()
-  await waitFor('both submissions', () => node.counts.length === 5)
-  assert.deepEqual(node.counts.slice(3), [100, 1])
+  await waitFor('both submissions', () => node.counts.length === 3)
+  assert.deepEqual(node.counts.slice(1), [100, 1])
   await Promise.all(replies)
   socket.destroy()
 })
@@ -87,12 +89,12 @@ test('a request that fails gives its turn back', async (t) => {
 })
 
 test('a client that disconnects before its response gives its memory back', async (t) => {
-  const { node, post, server } = callsTo(t, { maxBodyBytesInFlight: 3_000_000 }, new SlowNode())
+  const { node, post, server } = callsTo(t, { maxBodyBytesInFlight: 1_500_000 }, new SlowNode())
   const { port } = await server.listen({ host: '127.0.0.1', port: 0 })
   let isClosed = false
   server.app.server.on('connection', (accepted) => accepted.on('close', () => (isClosed = true)))
   const socket = connect(port, '127.0.0.1')
-  socket.write(rawPost(list) + rawPost(listOf(5_000)))
+  socket.write(rawPost(listOf(4_000)) + rawPost(listOf(3_000)))
   await waitFor('the submissions', () => node.counts.length === 2)
   socket.destroy()
   await waitFor('the disconnect', () => isClosed)
@@ -100,7 +102,7 @@ test('a client that disconnects before its response gives its memory back', asyn
   node.opened.resolve()
   await waitFor(
     'the memory',
-    async () => (await post('/v1/messages', listOf(10_000) + ' '.repeat(2_500_000))).statusCode === 202,
+    async () => (await post('/v1/messages', listOf(10_000) + ' '.repeat(1_000_000))).statusCode === 202,
   )
 })
 
@@ -113,7 +115,7 @@ test('while the pool keeps refusing a client, its lists are refused unread, and 
     const reply = await post('/v1/messages', list)
     assert.deepEqual([reply.json().code, reply.headers['retry-after']], ['pool-full', '1'])
   }
-  assert.equal(node.counts.length, 3)
+  assert.equal(node.counts.length, 2)
   node.isFull = false
   assert.equal((await post('/v1/messages', single)).statusCode, 202)
   const headers = { 'content-type': 'application/json' }

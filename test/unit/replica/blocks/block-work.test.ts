@@ -15,6 +15,7 @@ import { PoolCommitments } from '../../../../src/replica/voting/pool-commitments
 import { ChainStore } from '../../../../src/storage/index.ts'
 import { type CheckpointRule, executionsMax } from '../../../../src/trie/index.ts'
 import type { Batch, BlockId, Height } from '../../../../src/types/index.ts'
+import { unpaced } from '../../../../src/util/steps.ts'
 import { aMessage, ChainBuilder } from '../../../support/chain-builder.ts'
 import { fixedSets } from '../../../support/fixed-sets.ts'
 import { MemoryStore } from '../../../support/memory-store.ts'
@@ -54,6 +55,7 @@ async function aFollowerOf(
   held: readonly Batch[] = [],
   disk: MemoryStore = new LateStore(),
   rule?: CheckpointRule,
+  newPace = () => unpaced,
 ) {
   const { genesis } = chain
   const store = await ChainStore.open({ store: disk, genesis })
@@ -75,6 +77,7 @@ async function aFollowerOf(
     ...shared,
     verifySigned: () => true,
     batchOf: (id) => batches.get(id),
+    newPace,
   })
   const appended: Height[] = []
   const work = new BlockWork({
@@ -370,4 +373,29 @@ test('the batches of a block are in hand for the whole of its height, however ma
   assert.equal(work.executed(last.id)?.id, last.id)
   work.settle()
   assert.equal(work.batchesOf(first.id), undefined)
+})
+
+test('an execution that is paused at any step ends without a result if blocks are synced meanwhile', async () => {
+  const chain = await ChainBuilder.create()
+  const messages = Array.from({ length: 40 }, (_, at) => ({ ...aMessage(`m${at}`), namespace: 'n' }))
+  await chain.addBlock({ messages })
+  await chain.addBlock({ messages: [aMessage('next')] })
+  const finals = [await chain.readFinal(1), await chain.readFinal(2)]
+  for (let step = 0; ; step++) {
+    let pauses = 0
+    const pause = async () => {
+      if (pauses++ === step)
+        for (const final of finals) assert.equal(await work.applySynced(final), 'applied')
+    }
+    const newPace = () => ({ pageShare: 1, isDue: () => true, pause })
+    const { work, head } = await aFollowerOf(chain, finals[0].batches, undefined, undefined, newPace)
+    const executed = await work.execute(finals[0].block)
+    if (head.state.height === 2) {
+      assert.equal(executed, undefined)
+      continue
+    }
+    assert.equal(executed.id, finals[0].block.id)
+    assert.ok(step >= 5, `only ${step} steps`)
+    break
+  }
 })
