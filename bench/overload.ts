@@ -1,0 +1,52 @@
+// Overloads a validator in a container's memory with valid requests, and exits with 1 if it misses a goal of
+// docs/performance.md. Run after `npm run build`, as root on Linux with cgroup v1; elsewhere only the heap is limited:
+// `node bench/overload.ts [--limit MIB] [--duration SECONDS] [--only healthy|halted] [--profile DIR] [LOAD+LOAD…]…`.
+// The loads are `tiny`, `large` and `readers` (overload/clients.ts).
+import { parseArgs } from 'node:util'
+import type { Load } from './overload/clients.ts'
+import { type Figures, overload } from './overload/run.ts'
+import './steal-time.ts'
+
+const { values, positionals } = parseArgs({
+  allowPositionals: true,
+  options: {
+    limit: { type: 'string', default: '1024' },
+    duration: { type: 'string', default: '25' },
+    only: { type: 'string' },
+    profile: { type: 'string' },
+  },
+})
+const mixes = positionals.length > 0 ? positionals : ['tiny', 'large', 'tiny+large+readers']
+const chains = ['healthy', 'halted'].filter((chain) => chain === (values.only ?? chain))
+
+function meetsGoals({ isAlive, peakMiB, slowestProbeMs, chain }: Figures): boolean {
+  const isMoving = chain === undefined || chain.longestGapMs < 5_000
+  return isAlive && peakMiB < 800 && slowestProbeMs <= 1_000 && isMoving
+}
+
+console.log(
+  '| load | chain | peak MiB | slowest probe, ms | longest gap, ms | slowest small write, ms | responses |',
+)
+console.log('|---|---|---:|---:|---:|---:|---|')
+for (const mix of mixes) {
+  for (const chain of chains) {
+    const figures = await overload({
+      loads: mix.split('+') as Load[],
+      isHalted: chain === 'halted',
+      limitMiB: Number(values.limit),
+      durationMs: 1_000 * Number(values.duration),
+      profileTo: values.profile,
+    })
+    const cells = [
+      mix,
+      chain,
+      `${figures.isAlive ? figures.peakMiB : 'died'}${figures.hasCgroup ? '' : ' (no cgroup)'}`,
+      figures.slowestProbeMs,
+      figures.chain?.longestGapMs ?? '',
+      figures.chain?.slowestWriteMs ?? '',
+      JSON.stringify(figures.responses),
+    ]
+    console.log(`| ${cells.join(' | ')} |`)
+    if (!meetsGoals(figures)) process.exitCode = 1
+  }
+}
