@@ -1,6 +1,7 @@
 // `diseq status`: shows the network's health and a node's status.
 import type { Command } from 'commander'
 import { Client, type NodeStatus } from '../../client/index.ts'
+import { verdictOf } from '../../util/verdict.ts'
 import { type CommonOptions, type Context, newCommand, nodeOption } from '../command.ts'
 import { exitCodes, Failure } from '../errors.ts'
 import { formatBytes, formatText, formatTime, plural, table } from '../format.ts'
@@ -72,12 +73,14 @@ async function detailsAt(node: string, path: string): Promise<Details> {
   }
 }
 
-/** The network's health, then each alarm with its remedy. Nodes of earlier releases report neither. */
+/** The verdict, then each alarm with its remedy. Nodes of earlier releases report neither. */
 export function headlinesOf({ health, alarms = [] }: NodeStatus): readonly string[] {
   const problems = alarms.map(({ name, problem, remedy }) => `${name}: ${problem}\n  Action: ${remedy}`)
   return health === undefined
     ? []
-    : [health.sentence, ...problems, ''].map((line) => line.split('\n').map(formatText).join('\n'))
+    : [verdictOf(health, alarms).sentence, ...problems, ''].map((line) =>
+        line.split('\n').map(formatText).join('\n'),
+      )
 }
 
 /** Human-readable labels and values. */

@@ -1,4 +1,5 @@
 // The home view: network health, headline figures, and the latest blocks and messages.
+import { verdictOf } from '../../util/verdict.ts'
 import { FinalityChart } from '../components/chart.tsx'
 import { countOf, isActive, Link, Page, Stats, sizeOf, Verdict } from '../components/common.tsx'
 import { useAsync, useNow } from '../components/hooks.ts'
@@ -45,7 +46,7 @@ function Alarms() {
   return (
     <div>
       {alarms.map(({ name, problem }) => (
-        <Verdict key={name} ok={false}>
+        <Verdict key={name + problem} ok={false}>
           <strong>{name}</strong>: {problem}. <Link to={{ view: 'node' }}>Remedy</Link>
         </Verdict>
       ))}
@@ -107,6 +108,7 @@ function Untrusted({ height, reason }: Failure) {
 
 const healthLabels = {
   well: 'Healthy',
+  alarm: 'Alarm',
   weak: 'Degraded',
   halted: 'Halted',
   behind: 'Not ready',
@@ -118,16 +120,13 @@ const unreachable = {
 } as const
 
 function Health() {
-  const health = isReachable.value ? status.value?.health : unreachable
+  const node = status.value
+  const health = isReachable.value ? node?.health && verdictOf(node.health, node.alarms) : unreachable
   const label = health && healthLabels[health.state]
-  // The chain may run well while the node needs its operator.
-  const isAlarmed = health?.state === 'well' && (status.value?.alarms?.length ?? 0) > 0
   return (
     <div class="health" role="status">
       <h1>
-        {health && (
-          <span class={`badge ${isAlarmed ? 'weak' : health.state}`}>{isAlarmed ? 'Alarm' : label}</span>
-        )}{' '}
+        {health && <span class={`badge ${health.state === 'alarm' ? 'weak' : health.state}`}>{label}</span>}{' '}
         {health?.sentence.replace(`${label}: `, '') ?? 'Connecting…'}
       </h1>
     </div>

@@ -5,6 +5,7 @@
 import type { AlarmView, HealthView } from '../../api/index.ts'
 import type { Clock, Log } from '../../replica/ports.ts'
 import type { Height, ValidatorIndex, View } from '../../types/index.ts'
+import { verdictOf } from '../../util/verdict.ts'
 
 /** A snapshot of the node's state. */
 export interface NodeSnapshot {
@@ -133,8 +134,9 @@ export class OperatorLog {
   }
 
   /** Skips the `behind` state, which the readiness message already covers. */
-  #reportHealth({ health, absent, finalHeight }: NodeSnapshot): void {
-    const { state, sentence } = health
+  #reportHealth({ health, alarms, absent, finalHeight }: NodeSnapshot): void {
+    const { state } = health
+    const { sentence } = verdictOf(health, alarms)
     const news = [state, ...absent].join()
     this.#healthDiffersFor = news === this.#health || state === 'behind' ? 0 : this.#healthDiffersFor + 1
     if (this.#healthDiffersFor < unreadyAfterPolls) return

@@ -93,6 +93,18 @@ test('says in the words of the status how the network is, when that lasts', () =
   ])
 })
 
+test('does not report that all is well while an alarm is raised', () => {
+  const { node, lines, pass } = anObservedNode()
+  node.readiness = { isReady: true }
+  node.alarms = [{ name: 'DiseqClockOff', problem: 'the clock is wrong', remedy: 'set it' }]
+  const { health } = node
+  node.health = { state: 'weak', sentence: 'd has been offline for 10 s.' }
+  pass(30)
+  node.health = health
+  pass(30)
+  assert.equal(lines.at(-1), 'info The chain is running, but this node has raised an alarm. {"height":0}')
+})
+
 test('says why a node never became ready', () => {
   const { lines, pass } = anObservedNode()
   pass(30)

@@ -1,0 +1,48 @@
+// The explorer's overview, `diseq status` and the log show the same alarms, and none of them calls the node healthy.
+import assert from 'node:assert/strict'
+import { appendFileSync, readFileSync, writeFileSync } from 'node:fs'
+import { test } from 'node:test'
+import { homePaths } from '../../../src/home/home.ts'
+import { setAccounts } from '../../support/accounts.ts'
+import { diseq } from '../../support/operators.ts'
+import { TestNetwork } from '../../support/processes.ts'
+import { aBrowser, noBrowser } from '../../support/programs/browser.ts'
+import { waitFor } from '../../support/wait.ts'
+
+const namesIn = (text: string) => [...new Set(text.match(/Diseq[A-Z]\w+/g))].sort()
+
+test('the explorer, the status command and the log agree on alarms', { skip: noBrowser }, async (t) => {
+  const node = (await TestNetwork.running(t, { powers: [1] })).node(0)
+  const paths = homePaths(node.home)
+  await setAccounts(node.home, { anonymousClients: { bytesPerDay: 1e9, read: 'all' } })
+  const [config, accounts] = [readFileSync(paths.config), readFileSync(paths.accounts)]
+  const page = await (await aBrowser(t)).newPage()
+  await page.goto(node.url)
+  await page.getByText('Healthy').waitFor()
+  const status = () => diseq(['status', '--fail-on-alarm', '--node', node.url])
+
+  const logStart = node.log.length
+  const log = () => node.log.slice(logStart).join('\n')
+  appendFileSync(paths.config, 'maxPeers: 7\n')
+  writeFileSync(paths.accounts, '[')
+  const raised = ['DiseqReloadFailed', 'DiseqRestartRequired']
+  for (const name of raised) {
+    await waitFor(`the log names ${name}`, () => log().includes(name))
+    await page.getByText(name).waitFor()
+  }
+  const [overview, { code, out }] = [await page.locator('article').textContent(), await status()]
+  for (const text of [overview, out, log()]) {
+    assert.deepEqual(namesIn(text), raised, text)
+    assert.doesNotMatch(text, /Healthy|All validators online/i)
+  }
+  for (const text of [overview, out]) assert.match(text, /this node has raised 2 alarms\./)
+  assert.equal(code, 1)
+
+  writeFileSync(paths.config, config)
+  writeFileSync(paths.accounts, accounts)
+  for (const name of raised) await waitFor(`${name} is resolved`, () => log().includes(`${name} resolved`))
+  await page.getByText('Healthy').waitFor()
+  const after = await status()
+  assert.match(after.out, /^.*All validators online\./)
+  assert.deepEqual([after.code, namesIn(after.out + (await page.locator('article').textContent()))], [0, []])
+})
