@@ -71,11 +71,18 @@ test('promtool finds nothing wrong with the rules and the scrape config', { skip
   }
 })
 
-test('the rules about limits fire at their thresholds, and stay quiet below them and for other jobs', {
+test('the rules fire at their thresholds and for older nodes, but not below them or for other jobs', {
   skip,
 }, (t) => {
   const heap = 'nodejs_heap_size_used_bytes'
   const errors = 'diseq_http_requests_total'
+  /** A node of 0.5.0, which does not export its alarms. */
+  const cutOff = {
+    diseq_network_connected_power: '2x10',
+    diseq_network_quorum_power: '3x10',
+    diseq_node_ready: '0x10',
+    diseq_sync_blocks_behind: '0x10',
+  }
   /** An alert, whether it fires after ten minutes, and series with one value a minute. */
   const cases: readonly (readonly [string, boolean, Record<string, string>])[] = [
     ['DiseqPoolNearlyFull', true, { diseq_pool_client_usage_ratio: '0.81x10' }],
@@ -95,6 +102,10 @@ test('the rules about limits fire at their thresholds, and stay quiet below them
       false,
       { diseq_node_memory_used_bytes: '89x10', diseq_node_memory_limit_bytes: '100x10' },
     ],
+    ['DiseqNoQuorum', true, cutOff],
+    ['DiseqNoQuorum', false, { ...cutOff, 'diseq_node_alarm{job="diseq",alarm="DiseqNoQuorum"}': '0x10' }],
+    ['DiseqNodeBehind', true, { ...cutOff, diseq_sync_blocks_behind: '2x10' }],
+    ['DiseqNodeBehind', false, cutOff],
     ['DiseqServerErrors', true, { [`${errors}{status="500"}`]: '_x8 1x2' }],
     ['DiseqServerErrors', true, { [`${errors}{status="500"}`]: '1x8 2x1' }],
     ['DiseqServerErrors', false, { [`${errors}{status="500"}`]: '1x10' }],

@@ -56,6 +56,7 @@ function nodeInstruments({ gauge, counter }: Make) {
       'diseq_node_clock_ahead_seconds',
       "Offset of the local clock from the other validators' (positive if ahead); 0 if unknown",
     ),
+    alarm: gauge('diseq_node_alarm', '1 if /v1/status reports this alarm', ['alarm']),
     warning: gauge('diseq_node_warning', '1 if /v1/status reports this warning', ['code']),
 
     // Delays, only in the synchronous model

@@ -6,7 +6,7 @@ import type { Accounts } from '../../accounts/index.ts'
 import {
   type ReadFigures,
   type ReplyTime,
-  type SigningView,
+  type StatusView,
   type WarningView,
   warningCodes,
 } from '../../api/index.ts'
@@ -19,6 +19,7 @@ import { type Repairs, sizeOfFolder } from '../../storage/index.ts'
 import type { Genesis, Height, ValidatorIndex } from '../../types/index.ts'
 import { memoryView } from '../memory-limit.ts'
 import type { NodeSynchrony } from '../synchronous/warnings.ts'
+import { remedies } from '../status/alarms.ts'
 import type { Disk } from '../status/disk-forecast.ts'
 import type { DiskStall } from '../status/disk-stall.ts'
 import type { PhaseTime } from '../status/height-clock.ts'
@@ -41,8 +42,7 @@ interface MetricsSources {
   readonly delays: Pick<ValidatorDelays, 'figures'>
   readonly poolMaxBytes: number
   readonly version: string
-  /** Whether this node's validator is currently signing. */
-  readonly ownSigning: () => SigningView
+  readonly status: () => Pick<StatusView, 'signing' | 'alarms'>
   readonly clockAheadMs: () => number | undefined
   readonly warnings: () => readonly WarningView[]
   readonly isReady: () => boolean
@@ -196,12 +196,15 @@ export class NodeMetrics {
     const set = this.#instruments
     set.isReady.set(sources.isReady() ? 1 : 0)
     this.#nameNode(sources)
-    const { isSigning, code } = sources.ownSigning()
+    const { signing, alarms } = sources.status()
+    const { isSigning, code } = signing
     set.isSigning.set(isSigning ? 1 : 0)
     set.keyUsedElsewhere.set(code === 'used-elsewhere' ? 1 : 0)
     set.clockAhead.set((sources.clockAheadMs() ?? 0) / 1_000)
     const warnings = sources.warnings().map(({ code }) => code)
     for (const code of warningCodes) set.warning.set({ code }, warnings.includes(code) ? 1 : 0)
+    for (const alarm of Object.keys(remedies))
+      set.alarm.set({ alarm }, alarms.some(({ name }) => name === alarm) ? 1 : 0)
     set.finalHeight.set(state.height)
     set.bestKnownHeight.set(replica.bestKnownHeight)
     set.finalBlockTime.set(state.time / 1000)

@@ -127,7 +127,7 @@ export function createViews(home: OpenHome, chain: OpenChain, servers: readonly 
     databasePath: paths.database,
     clockAheadMs: () => clocks.aheadMs,
     isReady: () => ports.readiness().isReady,
-    ownSigning: () => ports.status().signing,
+    status: () => ports.status(),
     streamFigures: () => totalOf(servers),
     readFigures: () => readBudget.figures(),
   })
