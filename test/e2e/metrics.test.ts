@@ -6,6 +6,7 @@ import { test } from 'node:test'
 import { fileURLToPath } from 'node:url'
 import { parse } from 'yaml'
 import { bearerOf, setAccounts } from '../support/accounts.ts'
+import { scenes } from '../support/alarms/table.ts'
 import { aLocalNetwork } from '../support/local-network.ts'
 import { waitFor } from '../support/wait.ts'
 
@@ -97,6 +98,13 @@ test('every alert is explained to operators', () => {
   assert.deepEqual(
     alertRules().filter(({ alert }) => !text.includes(alert)),
     [],
+  )
+})
+
+test('every alert has a row in the table that provokes it', () => {
+  assert.deepEqual(
+    new Set(scenes.flatMap(({ rows }) => rows.map(({ alert }) => alert))),
+    new Set(alertRules().map(({ alert }) => alert)),
   )
 })
 
