@@ -1,0 +1,27 @@
+// Prints the table of docs/performance.md: `node bench/table.ts DIR [SETUP…]`, after `npm run build` and with `cometbft`,
+// `nats-server` and `etcd` on the PATH. It measures the setups (table/setups.ts) whose results are not in DIR yet.
+import { execFileSync } from 'node:child_process'
+import { existsSync, readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { fileURLToPath } from 'node:url'
+import type { Turn } from './compare/ratios.ts'
+import { rowsOf, tableHead } from './table/rows.ts'
+import { setups } from './table/setups.ts'
+
+const compare = fileURLToPath(new URL('./compare.ts', import.meta.url))
+const [directory, ...names] = process.argv.slice(2)
+if (directory === undefined || names.some((name) => setups[name] === undefined)) {
+  console.error(`Usage: node bench/table.ts DIR [${Object.keys(setups).join('|')}]…`)
+  process.exit(2)
+}
+
+console.log(tableHead.join('\n'))
+for (const [name, setup] of Object.entries(setups)) {
+  if (names.length > 0 && !names.includes(name)) continue
+  const output = join(directory, name)
+  const results = join(output, 'compare.json')
+  const args = [compare, ...setup.options.split(' '), '--rounds', '3', '--output', output]
+  if (!existsSync(results)) execFileSync(process.execPath, args, { stdio: ['ignore', 2, 2] })
+  const { turns } = JSON.parse(readFileSync(results, 'utf8')) as { turns: Turn[] }
+  console.log(rowsOf(setup, turns).join('\n'))
+}

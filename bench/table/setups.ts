@@ -1,0 +1,46 @@
+// The comparisons of docs/performance.md, as options of `bench/compare.ts`.
+
+export interface Setup {
+  readonly title: string
+  readonly options: string
+  /** A label for each load of `--rate`. */
+  readonly loads: readonly string[]
+}
+
+const rates = ['20', '100', '300', '1,000']
+/** Each load runs twice: within the first minute of new nodes, and then again. */
+const twice = {
+  options: '--peers cometbft --form single --rate 20,100,300,1000,20,100,300,1000 --warm-up 2 --duration 8',
+  loads: [...rates.map((rate) => `${rate}/s, first minute`), ...rates.map((rate) => `${rate}/s, warm`)],
+}
+const light = '--peers cometbft --rate 20 --duration 12'
+const distant = `${light} --delay 100 --bandwidth 100`
+
+export const setups: Readonly<Record<string, Setup>> = {
+  max: { title: 'arrays of 100', options: '--rate max --warm-up 10 --duration 10', loads: ['full load'] },
+  shared: { title: 'single messages', ...twice },
+  'core-each': {
+    ...twice,
+    title: 'two validators with a core each',
+    options: `${twice.options} --validators 2 --core-each`,
+  },
+  regions: { title: 'regions', options: `${distant} --warm-up 12`, loads: ['20/s'] },
+  'regions-busy': {
+    title: 'regions',
+    options: `${distant} --warm-up 12 --background 1`,
+    loads: ['20/s and 1 MB/s'],
+  },
+  sentries: { title: 'regions, sentries', options: `${distant} --warm-up 25 --sentries`, loads: ['20/s'] },
+  'sentries-busy': {
+    title: 'regions, sentries',
+    options: `${distant} --warm-up 15 --sentries --background 1`,
+    loads: ['20/s and 1 MB/s'],
+  },
+  dead: { title: 'one validator killed', options: `${light} --warm-up 10 --dead-validator`, loads: ['20/s'] },
+  slow: { title: 'one slow disk', options: `${light} --warm-up 10 --slow-validator 500`, loads: ['20/s'] },
+  ten: {
+    title: 'ten validators',
+    options: '--peers cometbft --rate max --validators 10 --warm-up 20 --duration 12',
+    loads: ['full load'],
+  },
+}

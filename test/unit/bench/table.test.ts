@@ -1,0 +1,30 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { rowsOf } from '../../../bench/table/rows.ts'
+import { setups } from '../../../bench/table/setups.ts'
+
+function turn(round, target, p50) {
+  const processes = [1, 2].map((share) => ({ cpuShare: share / 10, residentMaxBytes: share * 2 ** 20 }))
+  return { round, figures: { target, offered: 20, latency: { p50, p99: 2 * p50 }, processes } }
+}
+
+test('a row has the median and range of its load, divides within each round, and counts missing rounds', () => {
+  const ours = [10, 30, 20].flatMap((p50, round) => [turn(round, 'diseq', 1_000), turn(round, 'diseq', p50)])
+  const theirs = [
+    turn(0, 'peer', 1),
+    turn(0, 'peer', 40),
+    turn(1, 'peer', 1),
+    turn(2, 'peer', 1),
+    turn(2, 'peer', 10),
+  ]
+  const [, warm] = rowsOf({ title: 'setup', options: '', loads: ['cold', 'warm'] }, [...ours, ...theirs])
+  assert.equal(
+    warm,
+    '| setup | warm | p50 ms | 20 (10–30) | 25 (10–40, 2 of 3 rounds) | 1.13 (0.25–2.00, 2 of 3 rounds) | 40 / 50 | 0.30 / 0.30 | 2 / 2 |',
+  )
+})
+
+test('every load of a setup has a label', () => {
+  for (const { options, loads } of Object.values(setups))
+    assert.equal(/--rate (\S+)/.exec(options)[1].split(',').length, loads.length)
+})
