@@ -19,15 +19,15 @@ const { values, positionals } = parseArgs({
 const mixes = positionals.length > 0 ? positionals : ['tiny', 'large', 'tiny+large+readers']
 const chains = ['healthy', 'halted'].filter((chain) => chain === (values.only ?? chain))
 
-function meetsGoals({ isAlive, peakMiB, slowestProbeMs, chain }: Figures): boolean {
+function meetsGoals({ isAlive, peakMiB, lateProbeCount, chain }: Figures): boolean {
   const isMoving = chain === undefined || chain.longestGapMs < 5_000
-  return isAlive && peakMiB < 800 && slowestProbeMs <= 1_000 && isMoving
+  return isAlive && peakMiB < 800 && lateProbeCount === 0 && isMoving
 }
 
 console.log(
-  '| load | chain | peak MiB | slowest probe, ms | longest gap, ms | slowest small write, ms | responses |',
+  '| load | chain | peak MiB | slowest probe, ms | probes over 1 s | longest gap, ms | slowest small write, ms | responses |',
 )
-console.log('|---|---|---:|---:|---:|---:|---|')
+console.log('|---|---|---:|---:|---:|---:|---:|---|')
 for (const mix of mixes) {
   for (const chain of chains) {
     const figures = await overload({
@@ -42,6 +42,7 @@ for (const mix of mixes) {
       chain,
       `${figures.isAlive ? figures.peakMiB : 'died'}${figures.hasCgroup ? '' : ' (no cgroup)'}`,
       figures.slowestProbeMs,
+      `${figures.lateProbeCount} of ${figures.probeCount}`,
       figures.chain?.longestGapMs ?? '',
       figures.chain?.slowestWriteMs ?? '',
       JSON.stringify(figures.responses),

@@ -27,6 +27,9 @@ export interface Figures {
   /** Resident memory without mapped files, which the kernel can drop. */
   readonly peakMiB: number
   readonly slowestProbeMs: number
+  readonly probeCount: number
+  /** Probes that took more than a second. */
+  readonly lateProbeCount: number
   readonly responses: Responses
   /** Undefined on a halted chain. */
   readonly chain: ChainFigures | undefined
@@ -40,6 +43,7 @@ interface ChainFigures {
 
 const main = fileURLToPath(new URL('../../dist/cli/main.js', import.meta.url))
 const pollMs = 100
+const probeGoalMs = 1_000
 
 export async function overload({
   loads,
@@ -66,14 +70,19 @@ export async function overload({
     worker = new Worker(new URL('./clients.ts', import.meta.url), { workerData })
     const stop = new AbortController()
     const { signal } = stop
-    const [[responses], peakMiB, slowestProbeMs, chain] = await Promise.all([
+    const [[responses], peakMiB, probesMs, chain] = await Promise.all([
       once(worker, 'message').finally(() => stop.abort()),
       highestOf(async () => anonymousMiB(pid), signal),
-      highestOf(() => timeOf(() => isLive(url)), signal),
+      samplesOf(() => timeOf(() => isLive(url)), signal),
       isHalted ? undefined : watchChain(url, otherUrl, signal),
     ])
     const hasCgroup = limit.launcher.length > 0
-    return { hasCgroup, isAlive: await isLive(url), peakMiB, slowestProbeMs, responses, chain }
+    const probes = {
+      slowestProbeMs: Math.max(...probesMs),
+      probeCount: probesMs.length,
+      lateProbeCount: probesMs.filter((ms) => ms > probeGoalMs).length,
+    }
+    return { hasCgroup, isAlive: await isLive(url), peakMiB, ...probes, responses, chain }
   } finally {
     await worker?.terminate()
     await network.stop()
@@ -151,7 +160,11 @@ async function timeOf(work: () => Promise<unknown>): Promise<number> {
 }
 
 async function highestOf(measure: () => Promise<number>, signal: AbortSignal): Promise<number> {
-  let highest = 0
-  for (; !signal.aborted; await sleep(pollMs)) highest = Math.max(highest, await measure())
-  return Math.round(highest)
+  return Math.max(...(await samplesOf(measure, signal)))
+}
+
+async function samplesOf(measure: () => Promise<number>, signal: AbortSignal): Promise<number[]> {
+  const samples: number[] = []
+  for (; !signal.aborted; await sleep(pollMs)) samples.push(Math.round(await measure()))
+  return samples
 }
