@@ -1,7 +1,7 @@
 // The order in which work gets the main thread under overload: short work, such as votes and probes, comes first, then
 // long work that is under way, such as executing a large block, and then further large requests.
 import { subscribe } from 'node:diagnostics_channel'
-import { setImmediate as nextIteration } from 'node:timers/promises'
+import { setImmediate as nextIteration, setTimeout as sleep } from 'node:timers/promises'
 import type { Pace } from '../../util/steps.ts'
 
 const sliceMs = 50
@@ -31,7 +31,8 @@ export function longWork(): Pace {
 }
 
 /** Resolves when a further large request may start. */
-export async function afterOtherWork(): Promise<void> {
+export async function afterOtherWork(restMs = 0): Promise<void> {
+  if (restMs > 0) await sleep(restMs)
   await afterShortWork()
   while (pausedCount > 0) await nextIteration()
 }

@@ -15,6 +15,8 @@ export const messageCostBytes = 3 * bytesPerPart
 const windowBytes = 1024 * 1024
 /** A request up to this cost waits only for earlier ones on its connection. */
 export const smallBytes = 4 * 1024
+/** After a request that overfills the window by itself, the queue rests for as long as it took, up to this time. */
+const restMaxMs = 100
 const refusedClientsMax = 10_000
 
 /** What a JSON text costs in time and memory: many small values cost as much as a large body. */
@@ -52,6 +54,7 @@ export class WriteQueue {
   readonly #waste: TokenBucket
   #runningBytes = 0
   #endedBytes = 0
+  #startedAtMs = 0
 
   constructor(now: () => number = () => performance.now()) {
     this.#now = now
@@ -63,7 +66,7 @@ export class WriteQueue {
     if (costBytes <= smallBytes && (connection === undefined || !this.#connections.has(connection)))
       return freeTurn
     let due: Promise<void> | undefined
-    if (this.#waiting.length === 0 && this.#runningBytes < windowBytes) this.#runningBytes += costBytes
+    if (this.#waiting.length === 0 && this.#runningBytes < windowBytes) this.#start(costBytes)
     else {
       due = new Promise((start) => this.#waiting.push({ costBytes, connection, start }))
       this.#count(connection, 1)
@@ -117,7 +120,17 @@ export class WriteQueue {
     this.#endedBytes += costBytes
     if (isScheduled) return
     if (this.#runningBytes < windowBytes) setImmediate(() => this.#reopen())
-    else void afterOtherWork().then(() => this.#reopen())
+    else void afterOtherWork(costBytes > windowBytes ? this.#restMs() : 0).then(() => this.#reopen())
+  }
+
+  #start(costBytes: number): void {
+    this.#runningBytes += costBytes
+    this.#startedAtMs = this.#now()
+  }
+
+  /** A vote takes several iterations of the event loop, and must not wait for a huge request in each. */
+  #restMs(): number {
+    return Math.min(restMaxMs, this.#now() - this.#startedAtMs)
   }
 
   #reopen(): void {
@@ -130,7 +143,7 @@ export class WriteQueue {
     while (this.#runningBytes < windowBytes) {
       const next = this.#waiting.shift()
       if (next === undefined) return
-      this.#runningBytes += next.costBytes
+      this.#start(next.costBytes)
       this.#count(next.connection, -1)
       next.start()
     }

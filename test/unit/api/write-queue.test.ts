@@ -3,6 +3,7 @@ import assert from 'node:assert/strict'
 import { connect } from 'node:net'
 import { test } from 'node:test'
 import { setImmediate as turn } from 'node:timers/promises'
+import { WriteQueue } from '../../../src/api/budget/write-queue.ts'
 import type { Submission } from '../../../src/api/index.ts'
 import { RequestBudget } from '../../../src/blob-api/request-budget.ts'
 import type { Message } from '../../../src/types/index.ts'
@@ -152,4 +153,24 @@ test('the blob API charges a request by its items until it is answered, and pars
   assert.ok(first !== undefined && 'release' in first)
   first.release()
   assert.ok('value' in (await budget.parse(large, connection)))
+})
+
+test('the queue rests after a request that overfills the window by itself, but not after smaller ones', async () => {
+  const startsAtOnce = async (costs) => {
+    let nowMs = 0
+    const queue = new WriteQueue(() => nowMs)
+    const turns = costs.map((costBytes) => queue.take(costBytes))
+    let hasStarted = false
+    const next = queue.take(10_000).due.then(() => (hasStarted = true))
+    nowMs += 1_000
+    for (const each of turns) each.end()
+    for (let count = 0; count < 4; count++) await turn()
+    const result = hasStarted
+    await next
+    return result
+  }
+  assert.deepEqual(
+    [await startsAtOnce([1_000_000, 1_000_000]), await startsAtOnce([2_000_000])],
+    [true, false],
+  )
 })
