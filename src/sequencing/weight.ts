@@ -7,8 +7,13 @@ const messageBytes = 128
 /** A block of any size has room for this many messages. */
 const blockMessages = 16_384
 
-/** A batch's weight, in bytes. A block is full at `maxBlockBytes`. */
-export function weightOf({ bytes, messages }: Batch, { maxBlockBytes }: ProtocolLimits): number {
-  const leastBytes = Math.min(messageBytes, maxBlockBytes / blockMessages)
-  return Math.max(bytes.length, leastBytes * messages.length)
+/** The least weight of a message, in bytes. */
+export function leastWeightOf({ maxBlockBytes }: ProtocolLimits): number {
+  return Math.min(messageBytes, maxBlockBytes / blockMessages)
+}
+
+/** A batch's weight, in bytes; a block is full at `maxBlockBytes`. None weighs more than the largest batch, because a
+ *  quiet node's batch must fit beside those that are always listed. */
+export function weightOf({ bytes, messages }: Batch, limits: ProtocolLimits): number {
+  return Math.max(bytes.length, Math.min(leastWeightOf(limits) * messages.length, limits.maxBatchBytes))
 }

@@ -3,6 +3,7 @@
 // for the last heights that enabling eras would add, because renewal never splits a batch.
 import { batchOverheadBytes, isReserved, trailerBytes } from '../../codec/index.ts'
 import type { Mempool } from '../../mempool/index.ts'
+import { leastWeightOf } from '../../sequencing/index.ts'
 import type { BatchId, ProtocolLimits } from '../../types/index.ts'
 import { leasedSizeOf, type Pending } from './prepared.ts'
 
@@ -41,6 +42,7 @@ export function* pack(
     return (
       batch.length + 1 + Math.sign(predecessors) <= limits.maxBatchMessages &&
       trailer <= limits.maxMessageBytes &&
+      (batch.length + 1) * leastWeightOf(limits) <= limits.maxBatchBytes &&
       sizeBytes + leasedSizeOf(item) <= Math.min(targetBytes, limits.maxBatchBytes - trailer)
     )
   }

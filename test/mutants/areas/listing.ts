@@ -265,7 +265,7 @@ export default [
   },
   {
     name: 'tiny-messages-weigh-their-bytes',
-    patch: { file: 'sequencing/weight.ts', from: 'leastBytes * messages.length', to: '0' },
+    patch: { file: 'sequencing/weight.ts', from: 'leastWeightOf(limits) * messages.length', to: '0' },
     killedBy: 'fill a default block at 16,384 messages',
   },
 ] satisfies Mutant[]

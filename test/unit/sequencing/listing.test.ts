@@ -263,6 +263,12 @@ describe('tiny messages', () => {
     assert.deepEqual([listedOf(2 ** 21, 10), listedOf(2 ** 23, 10)], [16_384, 65_536])
   })
 
+  test("do not keep a quiet node's large batch from fitting beside a flood's", () => {
+    const large = { messages: 10_000, bytes: 460_000 }
+    const pool = [...aChain('flood', 80, large), aBatch('quiet', { ...large, by: 'v1', at: 1_000 })]
+    assert.equal(countIn(list(pool, { rules: rulesWith(defaultLimits) }), 'quiet'), 1)
+  })
+
   test('count by their bytes if they are larger, or in a block too small for that many', () => {
     assert.deepEqual([listedOf(2 ** 21, 256), listedOf(2 ** 17, 16)], [8_192, 8_192])
   })
