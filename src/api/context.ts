@@ -8,7 +8,7 @@ import type { BlockWaits } from './block-waits.ts'
 import { BodyCharge } from './body-charge.ts'
 import { asUtf8 } from './body-text.ts'
 import { charsetOf, jsonType, nameBodyTypes } from './body-type.ts'
-import { costOfJson, type WriteQueue, type WriteTurn } from './budget/write-queue.ts'
+import { costOfJson, smallBytes, type WriteQueue, type WriteTurn } from './budget/write-queue.ts'
 import { askForBody } from './continuing.ts'
 import { ApiError, errorOfRefusal } from './errors.ts'
 import type { ApiOptions } from './options.ts'
@@ -139,8 +139,10 @@ export function readJsonBodies(scope: FastifyInstance, context: ApiContext): voi
     charge.add(costBytes - body.length)
     if (excess !== undefined)
       throw new ApiError('invalid-body', `The body is too large to process: ${excess}.`)
-    // Refusing it now would waste the work of reading and weighing it, at each of its client's retries.
-    request.bodyReader?.overdraw(costBytes - body.length)
+    // Refusing a large body now would waste the work of reading and weighing it, at each of its client's retries. A small
+    // one has passed no check yet.
+    if (body.length > smallBytes) request.bodyReader?.overdraw(costBytes - body.length)
+    else request.bodyReader?.hold(costBytes - body.length)
     const due = turnToParse(context, request, costBytes)
     if (due !== undefined) await due
     return parseJson(body, 'The body')

@@ -80,7 +80,7 @@ export class Slices {
     const nowMs = this.#now()
     this.#isScheduled = this.#nextIndex(nowMs) >= 0
     if (this.#isScheduled) {
-      void afterNewConnections().then(() => this.#begin(nowMs))
+      void afterNewConnections(sliceMaxMs).then(() => this.#begin(nowMs))
       return
     }
     const restMs = (-this.#allowance.balance(nowMs) * 1000) / activeMsPerSecond

@@ -43,7 +43,7 @@ test('large lists wait for a turn, a small write does not, and lists beyond the 
   const replies = Array.from({ length: 6 }, () => post('/v1/messages', list))
   await waitFor('a full window', () => node.counts.length === 1)
   // Six lists have 1.6 MB, but cost 11.5 MB.
-  assert.equal((await post('/v1/messages', list)).json().code, 'busy')
+  for (const body of [list, listOf(100)]) assert.equal((await post('/v1/messages', body)).json().code, 'busy')
   assert.equal((await post('/v1/messages', single)).statusCode, 202)
   assert.deepEqual(node.counts, [10_000, 1])
   node.opened.resolve()
