@@ -1,6 +1,6 @@
 // Puts an ordinary random run on a graph with relays, and adds an outage, faults of relays and links, and Byzantine
 // relays. The honest nodes always remain connected to each other, once the faults have healed.
-import { copiedHomeBehaviour, twinBehaviour } from '../byzantine/index.ts'
+import { copiedHomeBehaviour, queueFlooderBehaviour, twinBehaviour } from '../byzantine/index.ts'
 import { relayBehaviours } from '../byzantine/relays.ts'
 import type { FaultGroup } from '../fault-schedule.ts'
 import type { ByzantineValidator, Scenario, Submission } from '../scenario.ts'
@@ -69,6 +69,7 @@ export function withTopology(plain: Scenario, options: TopologyOptions): Scenari
   const scenario: Scenario = {
     ...base,
     ...drawLoad(base, { nodes: graph.nodes, honest, outage, longer, random }),
+    ...withRoomForFlood(base),
     observers: base.observers + relays.length,
     links: withTwins(graph, byzantine),
     stopsOutgoing: false,
@@ -77,6 +78,14 @@ export function withTopology(plain: Scenario, options: TopologyOptions): Scenari
     healMs,
   }
   return isLivenessMode ? withLiveness(scenario, { graph, honest, groups, random }) : scenario
+}
+
+/** Lifts the limit on bandwidth if a validator floods the queue. A relay sends the flood to each of its peers, and again
+ *  in every era of a few blocks, so the backlog's transfer would outlast the run. */
+function withRoomForFlood({ byzantine, hardware }: Scenario): Pick<Scenario, 'hardware'> {
+  if (hardware === undefined || !byzantine.some(({ lies }) => lies.includes(queueFlooderBehaviour))) return {}
+  const { uplinkMegabits: _, ...others } = hardware
+  return { hardware: others }
 }
 
 /** The liveness mode heals a quorum of one validator set. */

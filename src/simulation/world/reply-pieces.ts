@@ -1,5 +1,10 @@
 // Cuts a reply into the pieces in which it crosses a link.
-import type { ReplyPiece } from './wire.ts'
+
+export interface ReplyPiece {
+  readonly sizeBytes: number
+  readonly records: readonly Uint8Array[]
+  readonly isLast: boolean
+}
 
 /** How a Byzantine node sends a reply. */
 export interface ReplyPace {

@@ -6,6 +6,7 @@ import { type AskingRules, type Carrier, createRequester } from '../../network/r
 import type { ConnectedPeer, Transport } from '../../replica/ports.ts'
 import type { PeerId } from '../../types/index.ts'
 import { RequestFailed } from '../../util/errors.ts'
+import { frameBytes, type ReplyPiece } from './reply-pieces.ts'
 
 /** Shorter than a real node's, so that runs meet it often. */
 const shortRequestTimeoutMs = 2_000
@@ -19,12 +20,6 @@ export interface CarriedRequest {
   readonly isWanted: () => boolean
   /** Called with each piece of the reply, and with the records that it completes. */
   readonly onPiece: (piece: ReplyPiece) => void
-}
-
-export interface ReplyPiece {
-  readonly sizeBytes: number
-  readonly records: readonly Uint8Array[]
-  readonly isLast: boolean
 }
 
 /** What the transport needs from its node and the network. */
@@ -76,7 +71,10 @@ export function createWire(options: WireOptions): Transport {
       const cancel = () => end('cancelled')
       watch?.signal.addEventListener('abort', cancel)
       carry({ peer, name, body, onPiece, isWanted: () => state === 'open' && isAlive() })
-      after(requestTimeoutMs, checkProgress)
+      // So does a large request. Its sender would otherwise repeat it faster than a slow link can carry it.
+      const sendingMs =
+        body.length < frameBytes ? 0 : Math.min(body.length / progressMinBytesPerMs, slowLinkMaxMs)
+      after(requestTimeoutMs + sendingMs, checkProgress)
       try {
         while (state === 'open' || records.length > 0) {
           const record = records.shift()
