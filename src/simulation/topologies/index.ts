@@ -53,6 +53,9 @@ export function withTopology(plain: Scenario, options: TopologyOptions): Scenari
   // An incoming validator must follow the chain to confirm its readiness, even if it is faulty.
   if (base.plannedChanges.length > 0)
     for (const node of graph.nodes.slice(0, size)) connect(graph, [...honest, node], random)
+  // So must a validator that stops signing because its home was rolled back.
+  for (const fault of base.faults)
+    if (fault.kind === 'stale-database' && fault.withRecord) connect(graph, [...honest, fault.node], random)
 
   const startMs = base.healMs - plain.healMs
   const outage = {

@@ -73,3 +73,16 @@ test('seeds from 1,000 on draw the liveness mode by themselves, unless they are 
   assert.equal(healing(1_000, { faultModel: 'synchronous' }), 0)
   assert.equal(healing(1, { isLivenessMode: true }), 40)
 })
+
+test('a validator whose home is rolled back has a path of honest nodes, and a flood has the bandwidth', () => {
+  const rolledBack = generateScenario({ seed: 7_311_149, topology: 'any' })
+  const flooded = generateScenario({ seed: 7_311_045, topology: 'any' })
+  for (const scenario of [rolledBack, flooded, ...sparse]) {
+    const { seed, faults, links = [], byzantine, hardware } = scenario
+    for (const fault of faults)
+      if (fault.kind === 'stale-database' && fault.withRecord)
+        assert.ok(areConnected([...honestNodesOf(scenario), fault.node], links), `seed ${seed}`)
+    if (byzantine.some(({ lies }) => lies.includes('line-filler')))
+      assert.equal(hardware?.uplinkMegabits, undefined, `seed ${seed}`)
+  }
+})
