@@ -290,11 +290,11 @@ test('says which of the messages sent add nothing', async (t) => {
 })
 
 test('gives back the room of bodies once they are answered', async (t) => {
-  const { post } = callsTo(t, { maxBodyBytesInFlight: 40 })
+  const { post } = callsTo(t, { maxBodyBytesInFlight: 10_000 })
   for (let times = 0; times < 5; times += 1) {
-    assert.equal((await post('/v1/messages', { data: encode('a') })).statusCode, 202)
+    assert.equal((await post('/v1/messages', { data: encode('a'.repeat(4_000)) })).statusCode, 202)
   }
-  const reply = await post('/v1/messages', { data: encode('a'.repeat(40)) })
+  const reply = await post('/v1/messages', { data: encode('a'.repeat(10_000)) })
   assert.deepEqual([reply.statusCode, reply.json().code, reply.headers['retry-after']], [503, 'busy', '1'])
 })
 
