@@ -5,7 +5,7 @@ import { overload } from '../../../bench/overload/run.ts'
 import '../../support/command.ts'
 
 const mix = { loads: ['tiny', 'large', 'readers'], durationMs: 6_000 } as const
-/** Only a node that starves them takes this long, however busy the machine is. */
+/** Only a node that starves them takes this long. The runner gives this file the whole machine. */
 const starvedMs = 20_000
 
 function assertSurvived({ isAlive, responses, slowestProbeMs }) {
