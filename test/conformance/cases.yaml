@@ -520,6 +520,7 @@ Starting and catching up:
       - { read: *resume, yields: [b6, b7], cursor: { since: null, from: 6, number: 3 } }
 
   - title: a consumer whose first node is stale has caught up only with the other, $name
+    isLarge: true
     client: { nodes: [a, b], hasGenesis: true }
     each: { without an end: { to: 99 }, up to the latest block: { to: latest } }
     steps:
