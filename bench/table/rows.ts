@@ -6,8 +6,8 @@ import type { Setup } from './setups.ts'
 type Figure = (figures: StageFigures) => number
 
 export const tableHead = [
-  '| setup | load | figure | DISEQ | peer | DISEQ ÷ peer | p99 ms | CPU, cores | MiB per node |',
-  '|---|---|---|---:|---:|---:|---:|---:|---:|',
+  '| setup | load | figure | DISEQ | peer | DISEQ ÷ peer | p99 ms | CPU, cores | MiB per node | steal % |',
+  '|---|---|---|---:|---:|---:|---:|---:|---:|---:|',
 ]
 
 const p50: Figure = ({ latency }) => latency.p50
@@ -16,6 +16,7 @@ const throughput: Figure = ({ finalPerSecond }) => finalPerSecond
 const cores: Figure = ({ processes }) => processes.reduce((sum, { cpuShare }) => sum + cpuShare, 0)
 const memoryMiB: Figure = ({ processes }) =>
   Math.max(...processes.map(({ residentMaxBytes }) => residentMaxBytes)) / 2 ** 20
+const stealPercent: Figure = ({ stealShare = Number.NaN }) => 100 * stealShare
 
 /** One row for each load and peer. */
 export function rowsOf({ title, loads }: Setup, turns: readonly Turn[]): string[] {
@@ -52,6 +53,7 @@ function cellsOf(...sides: [(StageFigures | undefined)[], (StageFigures | undefi
     isFullLoad ? '' : pair(p99, 0),
     pair(cores, 2),
     pair(memoryMiB, 0),
+    shown(Math.max(...valuesOf(stealPercent).flat().filter(Number.isFinite)), 0),
   ]
 }
 

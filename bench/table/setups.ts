@@ -13,11 +13,13 @@ const twice = {
   options: '--peers cometbft --form single --rate 20,100,300,1000,20,100,300,1000 --warm-up 2 --duration 8',
   loads: [...rates.map((rate) => `${rate}/s, first minute`), ...rates.map((rate) => `${rate}/s, warm`)],
 }
+/** A block takes seconds at full load, so a short stage would count only a few. */
+const full = '--rate max --warm-up 15 --duration 30'
 const light = '--peers cometbft --rate 20 --duration 12'
 const distant = `${light} --delay 100 --bandwidth 100`
 
 export const setups: Readonly<Record<string, Setup>> = {
-  max: { title: 'arrays of 100', options: '--rate max --warm-up 10 --duration 10', loads: ['full load'] },
+  max: { title: 'arrays of 100', options: full, loads: ['full load'] },
   shared: { title: 'single messages', ...twice },
   'core-each': {
     ...twice,
@@ -38,9 +40,5 @@ export const setups: Readonly<Record<string, Setup>> = {
   },
   dead: { title: 'one validator killed', options: `${light} --warm-up 10 --dead-validator`, loads: ['20/s'] },
   slow: { title: 'one slow disk', options: `${light} --warm-up 10 --slow-validator 500`, loads: ['20/s'] },
-  ten: {
-    title: 'ten validators',
-    options: '--peers cometbft --rate max --validators 10 --warm-up 20 --duration 12',
-    loads: ['full load'],
-  },
+  ten: { title: 'ten validators', options: `${full} --peers cometbft --validators 10`, loads: ['full load'] },
 }

@@ -5,7 +5,8 @@ import { setups } from '../../../bench/table/setups.ts'
 
 function turn(round, target, p50) {
   const processes = [1, 2].map((share) => ({ cpuShare: share / 10, residentMaxBytes: share * 2 ** 20 }))
-  return { round, figures: { target, offered: 20, latency: { p50, p99: 2 * p50 }, processes } }
+  const latency = { p50, p99: 2 * p50 }
+  return { round, figures: { target, offered: 20, latency, processes, stealShare: round / 100 } }
 }
 
 test('a row has the median and range of its load, divides within each round, and counts missing rounds', () => {
@@ -20,7 +21,7 @@ test('a row has the median and range of its load, divides within each round, and
   const [, warm] = rowsOf({ title: 'setup', options: '', loads: ['cold', 'warm'] }, [...ours, ...theirs])
   assert.equal(
     warm,
-    '| setup | warm | p50 ms | 20 (10–30) | 25 (10–40, 2 of 3 rounds) | 1.13 (0.25–2.00, 2 of 3 rounds) | 40 / 50 | 0.30 / 0.30 | 2 / 2 |',
+    '| setup | warm | p50 ms | 20 (10–30) | 25 (10–40, 2 of 3 rounds) | 1.13 (0.25–2.00, 2 of 3 rounds) | 40 / 50 | 0.30 / 0.30 | 2 / 2 | 2 |',
   )
 })
 
