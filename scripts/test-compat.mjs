@@ -6,7 +6,7 @@ import { homedir } from 'node:os'
 import { delimiter, join } from 'node:path'
 import { root } from './paths.mjs'
 import { TestRun } from './test-jobs.mjs'
-import { buildJob } from './tests.mjs'
+import { buildJob, isExclusive } from './tests.mjs'
 
 const folder = join(root, 'test', 'compat')
 /** Installed tools and compiled Rust crates, which later runs reuse. */
@@ -41,9 +41,10 @@ export async function runCompat(args) {
     timeoutMs: 30 * 60_000,
     env: { PATH: path.filter(Boolean).join(delimiter), CARGO_TARGET_DIR: join(cache, 'cargo') },
   })
-  const files = chosen.map((name) => `test/compat/${name}.test.ts`)
-  if (await run.runAlone(buildJob))
-    await run.runLanes({ networks: files.map((file) => ({ name: file, file })), networksAtOnce: 2 })
+  const jobs = chosen.map((name) => `test/compat/${name}.test.ts`).map((file) => ({ name: file, file }))
+  if (!(await run.runAlone(buildJob))) return run.finish()
+  await run.runLanes({ networks: jobs.filter((job) => !isExclusive(job)), networksAtOnce: 2 })
+  for (const job of jobs.filter(isExclusive)) await run.runAlone(job)
   return run.finish()
 }
 
