@@ -1,6 +1,6 @@
 // Measures `/v1/usage` over HTTP on a namespace index in LevelDB, with one message per block. The blocks themselves are
-// generated on demand, because a query reads only the few headers that find its period. Prints the table of
-// docs/performance.md. Run: `node bench/usage.ts [BLOCKS]`.
+// generated on demand, because a query reads only the few headers that find its period.
+// Run: `node bench/usage.ts [BLOCKS]`.
 import assert from 'node:assert/strict'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
