@@ -127,6 +127,13 @@ function isGroup({ messages, messageIds }: Batch, ids: readonly MessageId[]): bo
   return ids.every((id, at) => id === messageIds[at]) && messages.slice(ids.length).every(isTrailer)
 }
 
+/** The messages of a batch that no other node will renew: this node's own, and those past their `expiresAt`. */
+function unrenewableIn({ batch, isPinned }: Entry, nextHeight: Height): MessageId[] {
+  return batch.messageIds.filter(
+    (_, at) => isPinned || (batch.messages[at]?.expiresAt ?? Infinity) < nextHeight,
+  )
+}
+
 export class Mempool {
   readonly logged = new LoggedMessages()
   readonly #entries = new Map<BatchId, Entry>()
@@ -265,8 +272,8 @@ export class Mempool {
   }
 
   /** Applies a final block: removes the block's batches, and any other batch left with no live message. The block's
-   *  messages stop being live, as do expired and invalid messages. The cost depends on the block and the expired
-   *  messages, not on the pool size.
+   *  messages stop being live, as do expired and invalid messages. The cost depends on the block and the batches with
+   *  expiring messages, not on the pool size.
    *  @throws RangeError if the height would decrease. */
   settle(settlement: Settlement): Settled {
     const { batchIds, messageIds, nextHeight, invalid = [] } = settlement
@@ -332,12 +339,16 @@ export class Mempool {
     )
   }
 
-  /** Dry run of `settle`: the pending messages whose last copy would expire. */
+  /** Dry run of `settle`: the pending messages whose last copy would expire. The end of another node's lease does not
+   *  count, because that node renews it (E6). */
   expiredWith({ messageIds, nextHeight, invalid = [] }: Settlement): MessageId[] {
-    const pooled = [...this.#live.expiringBy(nextHeight)]
+    const copies = [...this.#live.expiringBy(nextHeight)]
+    const holders = new Set(copies.flatMap(([, entries]) => entries))
+    const unrenewable = new Set([...holders].flatMap((entry) => unrenewableIn(entry, nextHeight)))
+    const pooled = copies
       .filter(([id, entries]) => entries.length === [...this.#live.holdersOf(id)].length)
       .map(([id]) => id)
-      .filter((id) => !this.logged.has(id))
+      .filter((id) => unrenewable.has(id) && !this.logged.has(id))
     const expiring = [...pooled, ...this.logged.expiringBy(nextHeight)]
     const others = new Set(expiring.length === 0 ? [] : [...messageIds, ...invalid])
     return expiring.filter((id) => !others.has(id))

@@ -33,7 +33,7 @@ import { BlockExecution, type Executed } from '../../src/replica/blocks/executio
 import { openTrie } from '../../src/replica/blocks/open-trie.ts'
 import { ValidatorSets } from '../../src/replica/index.ts'
 import { nativeSchemes, createSignedVerifier } from '../../src/replica/signature-schemes.ts'
-import { makeEvidence, messageOfEvidence } from '../../src/sequencing/index.ts'
+import { lastHeightOf, makeEvidence, messageOfEvidence } from '../../src/sequencing/index.ts'
 import {
   ChainStore,
   defaultPartMessages,
@@ -143,7 +143,13 @@ export class ChainBuilder {
     this.keys = keys
     this.store = store
     this.trie = openTrie({ store, rule, fullTrieLeaves })
-    this.mempool = new Mempool({ maxBytes: 1 << 24, maxBatches: 1_000, reservedAuthors: [], nextHeight: 1 })
+    this.mempool = new Mempool({
+      maxBytes: 1 << 24,
+      maxBatches: 1_000,
+      reservedAuthors: [],
+      nextHeight: 1,
+      lastHeightOf: (message) => lastHeightOf(this.#head.state.set, message),
+    })
     this.#voters = keys.map(({ votingSeed }) => createSigner(votingSeed))
     this.#nodes = keys.map(({ nodeSeed }) => createSigner(nodeSeed))
     const state = genesisState(genesis, sha256)

@@ -13,13 +13,7 @@ import { sha256 } from '../../crypto/native/index.ts'
 import type { Mempool } from '../../mempool/index.ts'
 import { assert } from '../../util/assert.ts'
 import { mark } from '../../util/marks.ts'
-import {
-  absentValidators,
-  type EraPlan,
-  lastHeightOf,
-  nextSet,
-  protocolOfSpans,
-} from '../../sequencing/index.ts'
+import { absentValidators, nextSet, protocolOfSpans } from '../../sequencing/index.ts'
 import type { ChainStore } from '../../storage/index.ts'
 import type { StateTrie, TrieWrites } from '../../trie/index.ts'
 import type {
@@ -155,9 +149,7 @@ export class ChainHead {
       nextHeight: height + 1,
       invalid: refused.map(({ id }) => id),
     }
-    // A pending message may have a renewed copy, so the pool decides whether it has expired.
-    const skipped = expiredIn(executed, this.#state.set).filter((id) => !this.#mempool.hasMessage(id))
-    const expired = [...new Set([...skipped, ...this.#mempool.expiredWith(settlement)])]
+    const expired = [...new Set([...expiredIn(executed), ...this.#mempool.expiredWith(settlement)])]
     this.#batches?.moveToChain(content.batchIds)
     await this.#store.saveFinal({
       final,
@@ -220,12 +212,13 @@ export class ChainHead {
 
 const expiredReason = 'its expiresAt passed'
 
-function expiredIn({ content, header }: Executed, eras: EraPlan): MessageId[] {
+/** The skipped messages whose `expiresAt` has passed. One that has only outlived its lease may be renewed (E6). */
+function expiredIn({ content, header }: Executed): MessageId[] {
   return content.skipped.flatMap(({ batch, message }) => {
     const skipped = content.batches[batch]
     const id = skipped?.messageIds[message]
     const body = skipped?.messages[message]
     if (id === undefined || body === undefined) return []
-    return (lastHeightOf(eras, body) ?? header.height) < header.height ? [id] : []
+    return (body.expiresAt ?? header.height) < header.height ? [id] : []
   })
 }

@@ -19,7 +19,7 @@ test('a simulated client keeps every rule under random faults', async () => {
 })
 
 test('a simulated client keeps the rules with the seeds that once broke one', async () => {
-  for (const seed of [21_113, 21_537, 21_583, 21_594])
+  for (const seed of [21_113, 21_537, 21_583, 21_594, 112_959_979])
     assert.equal((await run(generateScenario(seed))).violation, undefined, `seed ${seed}`)
 })
 

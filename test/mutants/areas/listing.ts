@@ -163,6 +163,11 @@ export default [
     killedBy: 'a batch leaves when its copy of a message expires',
   },
   {
+    name: 'renewable-message-reported-expired',
+    patch: { file: 'mempool/mempool.ts', from: 'unrenewable.has(id) && ', to: '' },
+    killedBy: 'lease is not reported as an expiry',
+  },
+  {
     name: 'no-room-left-for-last-heights',
     patch: {
       file: 'replica/pool/packing.ts',
