@@ -116,7 +116,7 @@ test('a program gets the client and the verifier by the name of the package', {
     "import { Client, trustGenesis, verifyProof } from 'diseq'\nconsole.log(typeof Client, typeof trustGenesis, typeof verifyProof)",
   )
   assert.equal(run(process.execPath, ['main.js'], { cwd: app }).stdout, 'function function function\n')
-  assert.match(readFileSync(join(app, 'node_modules/diseq/examples/chat.ts'), 'utf8'), /from 'diseq\/client'/)
+  assert.match(readFileSync(join(app, 'node_modules/diseq/examples/chat.ts'), 'utf8'), /from 'diseq'/)
 })
 
 const noAnalyzer =
