@@ -120,3 +120,15 @@ test('the only validator goes on when its signer loses the record in the middle 
       submissions: [1_000, 3_000, 8_000].map((atMs) => sent(atMs, 0)),
     })
 })
+
+test('an operator does not decide again at a standby once the other node has ended the recovery', async () => {
+  const { trace } = await passes({
+    powers: [5, 3, 1, 1],
+    observers: 1,
+    standbys: [{ node: 4, validator: 0 }],
+    operators: { mayDecide: true },
+    faults: [losesRecord(3_000, false)],
+    submissions: [1_000, 5_000].map((atMs) => sent(atMs, 1)),
+  })
+  assert.equal(trace.filter((line) => line.includes('resume --now')).length, 1)
+})

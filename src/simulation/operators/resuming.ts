@@ -61,7 +61,7 @@ export class Resuming {
     const waiting = nodes.find(awaitsHeight)
     this.#waitedTicks = waiting === undefined ? 0 : this.#waitedTicks + 1
     const undecided =
-      nodes.find((node) => node.replica?.recovery?.needsDecision === true) ??
+      nodes.find(asksForDecision) ??
       (this.#waitedTicks > waitTicksMax ? waiting : undefined)
     // Only one operator decides; the others may then recover on their own.
     if (
@@ -95,6 +95,11 @@ export class Resuming {
     await (node.signer ?? node).resume(how)
     node.start()
   }
+}
+
+/** Whether a node's status advises `--now`. It does not once another node of the validator has ended the recovery. */
+function asksForDecision({ replica, signing }: SimulatedNode): boolean {
+  return signing?.gap !== undefined && replica?.recovery?.needsDecision === true
 }
 
 /** Whether a validator has finished recovery, but the chain has not reached the first height that it may sign. */
