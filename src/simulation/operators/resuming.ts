@@ -60,9 +60,7 @@ export class Resuming {
     }
     const waiting = nodes.find(awaitsHeight)
     this.#waitedTicks = waiting === undefined ? 0 : this.#waitedTicks + 1
-    const undecided =
-      nodes.find(asksForDecision) ??
-      (this.#waitedTicks > waitTicksMax ? waiting : undefined)
+    const undecided = nodes.find(asksForDecision) ?? (this.#waitedTicks > waitTicksMax ? waiting : undefined)
     // Only one operator decides; the others may then recover on their own.
     if (
       undecided !== undefined &&
