@@ -242,10 +242,11 @@ describe('with eras', () => {
     let node = await aPoolNode({ chain: await ChainBuilder.create({ validatorCount: 1, limits }) })
     const overheadBytes = encodeMessage(aMessage('')).length
     const sized = (bytes, name) => aMessage(`${name}`.padEnd(bytes - overheadBytes))
-    const hundred = (name) => Array.from({ length: 100 }, (_, at) => sized(80, `${name} ${at}`))
+    const hundred = (name, bytes) => Array.from({ length: 100 }, (_, at) => sized(bytes, `${name} ${at}`))
     const [first, large, last] = [sized(4_088, 'first'), sized(4_089, 'large'), sized(20, 'last')]
-    await send(node, first, sized(20, 'beside'), large, ...hundred('single'))
-    assert.equal((await node.submissions.submitGroup(hundred('group'))).kind, 'accepted')
+    // Below 128 bytes, their number would fill a batch before their size does.
+    await send(node, first, sized(20, 'beside'), large, ...hundred('single', 130))
+    assert.equal((await node.submissions.submitGroup(hundred('group', 80))).kind, 'accepted')
     await send(node, last)
     const texts = textsOf(pendingOf(node))
     const sizes = () => pendingOf(node).map((batch) => textsOf([batch]).length)
