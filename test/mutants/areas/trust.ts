@@ -17,7 +17,7 @@ export default [
   {
     name: 'state-sync-forgets-own-chain',
     patch: { file: 'replica/history/state-sync.ts', from: 'own: replica.ownChain,', to: '' },
-    killedBy: nodes,
+    killedBy: 'a node joins no history whose validators contradict its own blocks',
   },
   {
     name: 'blocks-below-checkpoint-by-signatures',

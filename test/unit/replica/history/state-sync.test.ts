@@ -13,8 +13,12 @@ const firstEra = 4 + eraBlocks
 const newestBase = firstEra + 2 * eraBlocks - 1
 const quiet = () => undefined
 
-/** Joins from a peer that has only the newest era. Resolves with the height after which the node goes on. */
-async function joinBeside(oldOf: (peer: ChainStore) => object): Promise<number> {
+/** Joins from a peer that has only the newest era. Resolves with the height after which the node goes on, or with
+ *  undefined if three attempts fail. */
+async function joinBeside(
+  oldOf: (peer: ChainStore) => object | undefined,
+  ownChain?: ChainStore,
+): Promise<number | undefined> {
   const chain = await ChainBuilder.create({ validatorCount: 1 })
   await chain.addBlock()
   await chain.addBlock({ messages: [powerChange(chain, [1], { protocol: 2, eraBlocks })] })
@@ -23,6 +27,8 @@ async function joinBeside(oldOf: (peer: ChainStore) => object): Promise<number> 
   for await (const _ of store.prune(keptFrom(state.set, firstEra + 2 * eraBlocks)));
   const old = oldOf(store)
   const { newest } = networkOf(genesis).sets
+  const { promise, resolve: onJoined, reject: onFatal } = Promise.withResolvers<number | undefined>()
+  let failedCount = 0
   const options = {
     ...{ genesis, old, isWanted: true, roundsMax: 1 },
     openStore: async () => new MemoryStore(),
@@ -35,7 +41,10 @@ async function joinBeside(oldOf: (peer: ChainStore) => object): Promise<number> 
       bestKnownHeight: state.height,
       head: { state: { height: 0, set: store.genesisSet } },
       sets: { newest: { ...newest, set: state.set } },
-      pauseSync: async () => quiet,
+      ownChain,
+      pauseSync: async () => () => {
+        if (++failedCount === 3) onJoined(undefined)
+      },
     },
     clock: {
       schedule: (_: number, action: () => void) => {
@@ -45,10 +54,23 @@ async function joinBeside(oldOf: (peer: ChainStore) => object): Promise<number> 
     },
     log: { debug: quiet, info: quiet, warn: quiet, error: quiet },
   }
-  return new Promise<number>((onJoined, onFatal) => {
-    new StateSync({ ...options, onJoined, onFatal } as unknown as StateSyncOptions).start()
-  })
+  const sync = new StateSync({ ...options, onJoined, onFatal } as unknown as StateSyncOptions)
+  sync.start()
+  return promise.finally(() => sync.stop())
 }
+
+test('a node joins no history whose validators contradict its own blocks', async () => {
+  for (const [power, joined] of [
+    [1, newestBase],
+    [2, undefined],
+  ]) {
+    const own = await ChainBuilder.create({ validatorCount: 1 })
+    await own.addBlock()
+    await own.addBlock({ messages: [powerChange(own, [power], { protocol: 2, eraBlocks })] })
+    await own.addBlocksUpTo(5)
+    assert.equal(await joinBeside(quiet, own.store), joined)
+  }
+})
 
 test('a node whose damaged database begins at an era that nobody has any more joins the newest one', async () => {
   // Only the links to its validators are whole.
