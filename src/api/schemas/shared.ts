@@ -93,7 +93,7 @@ const knownState = objectOf(
   },
   {
     optional: ['height', 'index', 'reason'],
-    description: 'As in MessageState, plus "unknown" if this node has never seen it.',
+    description: 'As in MessageState, plus "unknown" if this node has no record of it.',
   },
 )
 
