@@ -16,8 +16,8 @@ import { corrections } from './last-release/corrections.ts'
 
 /** Patterns of the release's test files, without `test/` and `.test.ts`. */
 const patterns = [
-  'unit/{client,light}/*',
-  'unit/{ethereum/calls,sealed/reader}',
+  'unit/{client,connect,light}/*',
+  'unit/{ethereum/calls,replicate/replica,sealed/reader}',
   'unit/proofs/{forest,forged,honest,one-file,set-vectors,sets,spans,state-height,vectors}',
   'full/cpu/{audit,client-connections,client-waiting,conformance,consumer-transport,python-*,readers,selection-python}',
   'full/{consumer,examples,interop,ledger,manual,position-file,process/temporary-network,python-package}',
@@ -25,8 +25,8 @@ const patterns = [
 /** Titles of tests in those files that are about operators or the project's own tools, not about programs. */
 const leftOut = [
   'four operators begin a network',
-  'a permissioned network admits',
-  'a server runs a node',
+  'a closed network admits',
+  'an installed command names its version',
   'two customers share a network',
   'passes its unit tests, ruff and mypy',
   'becomes a wheel',
