@@ -6,7 +6,7 @@
 // per-block limit instead, an attacker could hide everyone's blobs with a few small messages.
 import { ByteWriter, decodeAll, messageIdOf } from '../codec/index.ts'
 import { sha256 } from '../crypto/native/index.ts'
-import type { Height, MessageId } from '../types/index.ts'
+import type { Height, MessageId, ProtocolLimits } from '../types/index.ts'
 import { type Pace, unpaced } from '../util/steps.ts'
 import { belowTail } from './errors.ts'
 import { maxBlobBytes, pieceNamespaceOf, pieceWindowBlocks } from './large-blobs.ts'
@@ -29,6 +29,14 @@ export interface PiecePosition {
   readonly index: number
 }
 
+export interface CutData {
+  readonly pieces: readonly Uint8Array[]
+  /** The data of the blob's last, or only, message. */
+  readonly rest: Uint8Array
+}
+
+type MessageLimit = Pick<ProtocolLimits, 'maxMessageBytes'>
+
 /** Namespace of the last messages. */
 export function lastNamespaceOf(namespace: string): string {
   return `${namespace}/b`
@@ -36,24 +44,32 @@ export function lastNamespaceOf(namespace: string): string {
 
 /** Splits a blob into pieces (none if it fits in one message) and the remainder for the last message. Returns undefined
  *  if the message size limit is too small for this blob. */
-export function cutBlob(
-  data: Uint8Array,
-  { maxMessageBytes }: { readonly maxMessageBytes: number },
-): { readonly pieces: readonly Uint8Array[]; readonly rest: Uint8Array } | undefined {
+export function cutBlob(data: Uint8Array, limits: MessageLimit): CutData | undefined {
+  const isSmall = data.length <= limits.maxMessageBytes - fieldsBytes
+  return isSmall ? { pieces: [], rest: data } : splitBlob(data, limits)
+}
+
+/** Like `cutBlob`, but also splits a blob that fits in one message. Undefined if nothing would be left for a piece. */
+export function splitBlob(data: Uint8Array, { maxMessageBytes }: MessageLimit): CutData | undefined {
   const mostBytes = maxMessageBytes - fieldsBytes
-  if (data.length <= mostBytes) return { pieces: [], rest: data }
   const most = Math.ceil(data.length / mostBytes)
   const restBytes = Math.max(Math.ceil(data.length / leastPart), most * bytesForPiece)
-  if (restBytes + most * placeBytes > mostBytes) return undefined
+  if (mostBytes <= 0 || restBytes >= data.length || restBytes + most * placeBytes > mostBytes)
+    return undefined
   const end = data.length - restBytes
   const pieces: Uint8Array[] = []
   for (let at = 0; at < end; at += mostBytes) pieces.push(data.subarray(at, Math.min(end, at + mostBytes)))
   return { pieces, rest: data.subarray(end) }
 }
 
+/** The length of the last message's data. */
+export function lastMessageBytes(pieceCount: number, rest: Uint8Array): number {
+  return 2 + pieceCount * placeBytes + rest.length
+}
+
 /** Encodes the last message's data. */
 export function lastMessageOf(places: readonly PiecePosition[], rest: Uint8Array): Uint8Array {
-  const writer = new ByteWriter(2 + places.length * placeBytes + rest.length).u16(places.length)
+  const writer = new ByteWriter(lastMessageBytes(places.length, rest)).u16(places.length)
   for (const { id, height, index } of places) writer.hex(id, 32).u64(height).u32(index)
   return writer.raw(rest).finish()
 }

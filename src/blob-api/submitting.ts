@@ -8,10 +8,11 @@ import type { Submitter } from '../api/ports.ts'
 import { FinalityWaiters } from '../api/waiting.ts'
 import type { Height, Message } from '../types/index.ts'
 import { BlobAdmissions, type Operation, type Patience } from './admitting.ts'
+import { type Cut, cutAll, fitGroup, isSplit, stepsOf } from './call-layout.ts'
 import { commitmentSteps } from './commitment.ts'
-import { cutBlob, lastMessageOf, lastNamespaceOf, type PiecePosition } from './cut-blobs.ts'
+import { lastMessageOf, lastNamespaceOf, type PiecePosition } from './cut-blobs.ts'
 import { noBlobs, overSizeLimit, RpcError, timedOut, wrongParams } from './errors.ts'
-import { maxBlobBytes, pieceNamespaceOf, pieceWindowBlocks } from './large-blobs.ts'
+import { pieceNamespaceOf, pieceWindowBlocks } from './large-blobs.ts'
 import { messageNamespaceOf, namespaceOf } from './namespace.ts'
 import { bytesOf, fieldsOf, listOf } from './params.ts'
 import type { BlobPorts } from './ports.ts'
@@ -38,12 +39,6 @@ interface Part {
 /** A blob with the commitment that its client sent, if any. */
 interface Claimed extends Part {
   readonly claim?: { readonly namespace: Uint8Array; readonly commitment: Uint8Array }
-}
-
-interface Cut {
-  readonly blob: Part
-  readonly pieces: readonly Uint8Array[]
-  readonly rest: Uint8Array
 }
 
 interface Wait extends Submitter {
@@ -88,17 +83,18 @@ export class BlobSubmissions {
       throw new RpcError(`${overSizeLimit}: a call may have at most ${maxBatchMessages} blobs`)
     const wholes = items.map((item, at) => this.#blobOf(item, `blob ${at}`))
     const end = AbortSignal.any([signal, AbortSignal.timeout(submitTimeoutMs)])
-    const cuts = wholes.map((whole) => this.#cut(whole))
-    const hasLarge = cuts.some(({ pieces }) => pieces.length > 0)
+    const bySize = cutAll(wholes, this.#ports.limits())
+    const hasLarge = bySize.some(isSplit)
     const turn = turns?.take(new Set(wholes.map(({ namespace }) => namespace)), hasLarge)
     let admission: Admission | undefined
     try {
+      // Small blobs alone stay plain messages, which an inbox sees. The node accepts or refuses them in one step.
+      const cuts = hasLarge ? await this.#fitted(bySize, caller) : bySize
       const patience = patienceOf(options, { end, hasLarge, turn })
       admission = caller && (await this.#admissions.admit(caller, operationOf(cuts), patience))
       await this.#checkCommitments(wholes)
       const wait = { address, caller, admission, end }
-      const parts: Part[] = []
-      for (const cut of cuts) parts.push(await this.#fitting(cut, wait))
+      const parts = await this.#sendPieces(cuts, wait)
       // This wait is bounded: earlier calls time out before this one does.
       await turn?.isDue
       if (wait.end.aborted) throw new RpcError(timedOut)
@@ -132,23 +128,31 @@ export class BlobSubmissions {
     }
   }
 
-  #cut(blob: Part): Cut {
-    const cut = blob.data.length > maxBlobBytes ? undefined : cutBlob(blob.data, this.#ports.limits())
-    if (cut === undefined) throw new RpcError(overSizeLimit)
-    return { blob, ...cut }
+  /** @throws RpcError if the group that follows the pieces would be refused for its size. */
+  async #fitted(cuts: readonly Cut[], caller: Submitter['caller']): Promise<readonly Cut[]> {
+    const newest = await this.#ports.validatorSet(this.#ports.tipHeight() + 2)
+    return fitGroup(cuts, {
+      limits: this.#ports.limits(),
+      hasEras: newest?.set.eraBlocks !== 0,
+      maySplit: (namespace) => splitNamespacesOf(namespace).every((each) => caller?.mayWriteTo(each) ?? true),
+    })
   }
 
-  /** Returns a small blob as is. For a large one, submits the pieces, waits for finality and returns the last
-   *  message. */
-  async #fitting({ blob, pieces, rest }: Cut, wait: Wait): Promise<Part> {
-    const { namespace } = blob
-    if (pieces.length === 0) return blob
-    const places = await this.#send(
-      pieces.map((piece) => ({ namespace: pieceNamespaceOf(namespace), data: piece })),
-      wait,
-    )
-    const oldestPiece = Math.min(...places.map(({ height }) => height))
-    return { namespace: lastNamespaceOf(namespace), data: lastMessageOf(places, rest), oldestPiece }
+  /** Submits the pieces and waits for their finality. Returns the group: each blob, or its last message. */
+  async #sendPieces(cuts: readonly Cut[], wait: Wait): Promise<Part[]> {
+    const places: PiecePosition[] = []
+    for (const step of stepsOf(cuts, this.#ports.limits())) {
+      const parts = step.flatMap(({ blob, pieces }) =>
+        pieces.map((data) => ({ namespace: pieceNamespaceOf(blob.namespace), data })),
+      )
+      places.push(...(await this.#send(parts, wait)))
+    }
+    return cuts.map(({ blob, pieces, rest }) => {
+      if (pieces.length === 0) return blob
+      const own = places.splice(0, pieces.length)
+      const oldestPiece = Math.min(...own.map(({ height }) => height))
+      return { namespace: lastNamespaceOf(blob.namespace), data: lastMessageOf(own, rest), oldestPiece }
+    })
   }
 
   /** Submits the messages and returns their positions once all are final. */
@@ -201,9 +205,13 @@ export class BlobSubmissions {
   }
 }
 
+function splitNamespacesOf(namespace: string): string[] {
+  return [pieceNamespaceOf(namespace), lastNamespaceOf(namespace)]
+}
+
 function operationOf(cuts: readonly Cut[]): Operation {
   const namespaces = cuts.flatMap(({ blob: { namespace }, pieces }) =>
-    pieces.length === 0 ? namespace : [pieceNamespaceOf(namespace), lastNamespaceOf(namespace)],
+    pieces.length === 0 ? namespace : splitNamespacesOf(namespace),
   )
   return {
     namespaces: new Set(namespaces),

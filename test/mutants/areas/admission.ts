@@ -140,6 +140,15 @@ export default [
     killedBy: 'other work runs while the commitments of a call are checked',
   },
   {
+    name: 'blob-pieces-precede-size-check',
+    patch: {
+      file: 'blob-api/submitting.ts',
+      from: 'hasLarge ? await this.#fitted(bySize, caller) : bySize',
+      to: 'bySize',
+    },
+    killedBy: 'a call whose group is one byte too large stores no piece',
+  },
+  {
     name: 'gossip-control-lists-unbounded',
     patch: { file: 'network/gossip/gossip-options.ts', from: '    decodeRpcLimits,\n', to: '' },
     killedBy: 'an envelope may have two control lists of a kind for each topic',
