@@ -106,6 +106,7 @@ class Node implements RunningNode {
       parts: this.#parts,
       fail: (error) => this.#fail(error),
     })
+    this.#parts.add(metrics.watchDatabase(home.paths.database))
     const chain = await openChain(home).catch((error: Error & { code?: string }) => {
       if (error.code !== 'other-history') throw error
       throw new HomeError('contradiction', `${home.paths.checkpoint}: ${error.message}`)
@@ -131,6 +132,7 @@ class Node implements RunningNode {
         sets.onChange(listener)
         chain.network.onListedChange(listener)
       },
+      beforeListen: () => home.slowStart?.end(),
       onReply: (reply) => metrics.onReply(reply),
       startPart: (start, stop) => this.#parts.start(start, stop),
     })

@@ -24,6 +24,7 @@ import { openFileLimit, sharesOf } from './open-files.ts'
 import type { Parts } from './parts.ts'
 import { type LocalIdentity, openSigning, type Role } from './signing/own-keys.ts'
 import { reachSigner } from './signing/remote-signer.ts'
+import type { SlowStart } from './slow-start.ts'
 import type { DiskStall } from './status/disk-stall.ts'
 
 export interface NodeOptions {
@@ -33,6 +34,8 @@ export interface NodeOptions {
   readonly log: Log & { level?: string }
   /** Aborting it stops the node, even during startup. */
   readonly signal?: AbortSignal
+  /** Answers probes until the API listens. */
+  readonly slowStart?: Pick<SlowStart, 'onProgress' | 'end'>
 }
 
 /** Context passed to the functions that start the node's components. */
@@ -78,6 +81,7 @@ export async function openHome(node: NodeContext): Promise<OpenHome> {
     log,
     maxOpenFiles: sharesOf(fileLimit).database,
     onFailure: fail,
+    onProgress: node.slowStart?.onProgress,
     onWrite: metrics.onWrite('database'),
     onWriteStart: node.stall.tracker('the database'),
     onOpen: (close) => parts.add(close),

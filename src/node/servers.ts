@@ -31,6 +31,8 @@ interface ServerOptions {
   /** Calls `listener` when the limit may have changed, because the validator set or the listed peers did. */
   readonly onShareChange: (listener: () => void) => void
   readonly onReply: (reply: ReplyTime) => void
+  /** Called just before a server takes its address. */
+  readonly beforeListen: () => Promise<void> | undefined
   /** Starts a component that is stopped with the node. */
   readonly startPart: (start: () => Promise<void>, stop: () => Promise<void>) => Promise<void>
 }
@@ -60,6 +62,8 @@ export async function openServers(options: ServerOptions): Promise<ServerAddress
     options.onShareChange(() => server.limitConnections(shares()[share]))
     await startPart(
       async () => {
+        if (!(server instanceof BlobServer)) await server.app.ready()
+        await options.beforeListen()
         bound = await server.listen(at)
       },
       () => server.close(),

@@ -1,20 +1,26 @@
-// Measures how much disk space a directory's files take.
-import { readdir, stat } from 'node:fs/promises'
+// Measures how much disk space a directory's files take. An old database has hundreds of thousands, and synced writes
+// use the same thread pool, so only one request is in progress at a time.
+import { opendir, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 
-/** Total size of the files under a directory. What cannot be read counts as empty: a file that is deleted meanwhile, or
- *  the `lost+found` of a volume. */
-export async function sizeOfFolder(path: string): Promise<number> {
-  const entries = await readdir(path, { withFileTypes: true }).catch(() => [])
-  const sizes = await Promise.all(
-    entries.map((entry) => sizeOfEntry(join(path, entry.name), entry.isSymbolicLink())),
-  )
-  return sizes.reduce((total, size) => total + size, 0)
+/** Yields the size of each file under a directory. What cannot be read counts as empty: a file that is deleted
+ *  meanwhile, or the `lost+found` of a volume. Links to directories are not followed, because they may form a cycle. */
+export async function* fileSizesIn(directory: string): AsyncGenerator<number, void> {
+  try {
+    for await (const entry of await opendir(directory)) {
+      const path = join(directory, entry.name)
+      const found = await stat(path).catch(() => undefined)
+      if (found?.isDirectory() !== true) yield found?.size ?? 0
+      else if (!entry.isSymbolicLink()) yield* fileSizesIn(path)
+    }
+  } catch {
+    // The rest of this directory counts as empty.
+  }
 }
 
-/** Links to directories are not followed, because they may form a cycle. */
-async function sizeOfEntry(path: string, isLink: boolean): Promise<number> {
-  const found = await stat(path).catch(() => undefined)
-  if (found?.isDirectory() === true) return isLink ? 0 : sizeOfFolder(path)
-  return found?.size ?? 0
+/** The sum of `fileSizesIn`. */
+export async function sizeOfFolder(directory: string): Promise<number> {
+  let totalBytes = 0
+  for await (const sizeBytes of fileSizesIn(directory)) totalBytes += sizeBytes
+  return totalBytes
 }

@@ -14,6 +14,7 @@ import {
   readFailure,
   writeFailure,
 } from './leveldb/database.ts'
+import type { FullCheck } from './leveldb/full-check.ts'
 import { type Finding, inspectFiles } from './leveldb/inspection.ts'
 import { pagesDirectory } from './pages/page-bytes.ts'
 import { PageFiles } from './pages/page-files.ts'
@@ -99,9 +100,14 @@ export class LevelStore implements KeyValueStore {
       maxOpenFiles = defaultMaxOpenFiles,
       fileBytesMax,
       isSalvaged = false,
-    }: { maxOpenFiles?: number; fileBytesMax?: number; isSalvaged?: boolean } = {},
+      onProgress,
+    }: Pick<FullCheck, 'onProgress'> & {
+      maxOpenFiles?: number
+      fileBytesMax?: number
+      isSalvaged?: boolean
+    } = {},
   ): Promise<LevelStore> {
-    const { database, isNew, ...found } = await openLevel(directory, { maxOpenFiles, isSalvaged })
+    const { database, isNew, ...found } = await openLevel(directory, { maxOpenFiles, isSalvaged, onProgress })
     const guard = new WriteGuard(onFailure)
     try {
       const copies = new Copies(rawStoreOf(database), isSalvaged ? 'salvaged' : isNew ? 'new' : 'existing')

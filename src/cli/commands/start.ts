@@ -55,10 +55,13 @@ async function runNode(options: Options, context: Context): Promise<void> {
   const { startNode } = await import('../../node/node.ts')
   const { GuardsAdopted } = await import('../../node/settings/network-guards.ts')
   const { Restarts } = await import('../../node/history/restarts.ts')
-  const restarts = new Restarts({ home, log, signal: stopping.signal })
+  const { SlowStart } = await import('../../node/slow-start.ts')
+  const slowStart = new SlowStart(settings.config, log)
+  const restarts = new Restarts({ home, log, signal: stopping.signal, onProgress: slowStart.onProgress })
   let isFirstStart = !existsSync(homePaths(home).database)
   const run = async () => {
-    const node = await startNode({ home, settings, log, signal: stopping.signal })
+    slowStart.begin()
+    const node = await startNode({ home, settings, log, signal: stopping.signal, slowStart })
     if (isFirstStart)
       log.info(
         {},
@@ -83,6 +86,7 @@ async function runNode(options: Options, context: Context): Promise<void> {
         settings = reloadSettings(home, settings.layers)
         if (!stopping.signal.aborted) continue
       }
+      slowStart.begin()
       if (await restarts.after(ended)) continue
       if (isStarted) throw new Failure(`${home}: the node stopped unexpectedly: ${lineOf(error)}`)
       throw error
@@ -92,6 +96,7 @@ async function runNode(options: Options, context: Context): Promise<void> {
     if (!(error instanceof Error && error.name === 'AbortError')) throw error
   } finally {
     terminal.endSoon?.()
+    await slowStart.end()
   }
 }
 

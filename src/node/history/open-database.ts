@@ -5,6 +5,7 @@ import { type HomePaths, homePaths } from '../../home/home-paths.ts'
 import type { Log } from '../../replica/ports.ts'
 import {
   ChainStore,
+  type FullCheck,
   heightKey,
   LevelStore,
   movePeers,
@@ -24,7 +25,7 @@ import { noteFinding } from './scrub.ts'
 /** Two logs of 20 MiB hold fewer blocks than this. */
 const loggedBlocksMax = 50_000
 
-interface OpenDatabaseOptions {
+interface OpenDatabaseOptions extends Pick<FullCheck, 'onProgress'> {
   readonly home: string
   readonly localIdentity: LocalIdentity
   readonly log: Log
@@ -46,12 +47,12 @@ export async function openDatabase(options: OpenDatabaseOptions): Promise<{
   readonly peerFile: PeerFile
   readonly namespaces: NamespaceIndex
 }> {
-  const { home, localIdentity, log, maxOpenFiles, onWrite, onFailure, onOpen } = options
+  const { home, localIdentity, log, maxOpenFiles, onWrite, onFailure, onOpen, onProgress } = options
   const { genesis } = localIdentity
   const paths = homePaths(home)
   requireDisk(home, paths)
   await takeJoinedDatabase({ paths, genesis, log })
-  const level = await LevelStore.open(paths.database, onFailure, { maxOpenFiles })
+  const level = await LevelStore.open(paths.database, onFailure, { maxOpenFiles, onProgress })
   onOpen(() => level.close())
   const repairs = new Repairs({
     pause: nextTurn,

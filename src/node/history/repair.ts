@@ -9,9 +9,10 @@ import type { Replica } from '../../replica/index.ts'
 import type { Log } from '../../replica/ports.ts'
 import {
   type ChainStore,
-  findingsIn,
+  type FullCheck,
   OldDatabase,
   pagesDirectory,
+  repairAllFiles,
   sizeOfFolder,
   StorageError,
 } from '../../storage/index.ts'
@@ -46,7 +47,8 @@ export async function prepareRepair({
   home,
   error,
   log,
-}: {
+  ...check
+}: FullCheck & {
   readonly home: string
   readonly error: unknown
   readonly log: Log
@@ -62,7 +64,7 @@ export async function prepareRepair({
     await rename(pages, damagedPages(paths.database))
     return true
   }
-  if (!(error instanceof LogGap) && (await repairTables(paths.database))) {
+  if (!(error instanceof LogGap) && (await repairTables(paths.database, check))) {
     log.warn({ reason: message }, "LevelDB's files were corrupted and are repaired; restarting")
     return true
   }
@@ -106,8 +108,8 @@ export async function removeDamagedPages(database: string): Promise<void> {
 
 /** A compaction that meets one flipped bit stops all writes until LevelDB is opened again.
  *  @returns whether any file was repaired, and none is lost. */
-async function repairTables(database: string): Promise<boolean> {
-  const findings = await findingsIn(database, { repairs: true })
+async function repairTables(database: string, check: FullCheck): Promise<boolean> {
+  const findings = await repairAllFiles(database, check)
   return (
     findings.some(({ droppedBytes }) => droppedBytes === undefined) && !findings.some(({ isLost }) => isLost)
   )

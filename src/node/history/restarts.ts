@@ -2,7 +2,7 @@
 // that it can repair, and after an I/O error, which may go away.
 import { setTimeout as pause } from 'node:timers/promises'
 import type { Log } from '../../replica/ports.ts'
-import { isIoError, ReadFailure } from '../../storage/index.ts'
+import { type CheckProgress, type FullCheck, isIoError, ReadFailure } from '../../storage/index.ts'
 import { errorCode, errorMessage } from '../../util/errors.ts'
 import { JoinedEra } from './history.ts'
 import { prepareRepair } from './repair.ts'
@@ -14,7 +14,7 @@ const defaultPausesMs = [1_000, 2_000, 4_000, 8_000, 15_000]
 /** An error that comes this long after the last restart is a new one. */
 const recoveredMs = 60_000
 
-interface RestartOptions {
+interface RestartOptions extends Pick<FullCheck, 'onProgress'> {
   readonly home: string
   readonly log: Log
   /** Aborted when the process is asked to stop. */
@@ -46,9 +46,13 @@ export class Restarts {
     this.#hasRun ||= isStarted
     if (signal.aborted) return false
     if (error instanceof JoinedEra || (await this.#waitOut(error))) return true
+    const onProgress = (progress: CheckProgress) => {
+      signal.throwIfAborted()
+      this.#options.onProgress?.(progress)
+    }
     while (this.#repairs < repairsMax)
       try {
-        const isPrepared = await prepareRepair({ home, error, log })
+        const isPrepared = await prepareRepair({ home, error, log, onProgress })
         this.#repairs += 1
         return isPrepared
       } catch (failure) {

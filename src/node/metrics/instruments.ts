@@ -256,7 +256,10 @@ function machineInstruments({ gauge, counter, histogram }: Make) {
       ['file', 'sync'],
       fineMilliseconds,
     ),
-    databaseBytes: gauge('diseq_storage_database_size_bytes', 'Size of the database on disk'),
+    databaseBytes: gauge(
+      'diseq_storage_database_size_bytes',
+      'Size of the database on disk. Measured every 15 s, and less often beyond 1,500 files',
+    ),
     repairs: counter('diseq_storage_repairs_total', 'Damaged parts of the database that were repaired', [
       'kind',
     ]),

@@ -15,7 +15,7 @@ import type { CoreState, Input, Output } from '../../consensus/index.ts'
 import type { Network } from '../../network/index.ts'
 import { powerOf } from '../../quorum/index.ts'
 import type { FinalEvent, Replica } from '../../replica/index.ts'
-import { type Repairs, sizeOfFolder } from '../../storage/index.ts'
+import { fileSizesIn, type Repairs } from '../../storage/index.ts'
 import type { Genesis, Height, ValidatorIndex } from '../../types/index.ts'
 import { memoryView } from '../memory-limit.ts'
 import type { NodeSynchrony } from '../synchronous/warnings.ts'
@@ -24,6 +24,7 @@ import type { Disk } from '../status/disk-forecast.ts'
 import type { DiskStall } from '../status/disk-stall.ts'
 import type { PhaseTime } from '../status/height-clock.ts'
 import type { ValidatorDelays } from '../status/validator-delays.ts'
+import { watchDatabaseSize } from './database-size.ts'
 import { type Instruments, makeInstruments } from './instruments.ts'
 import { networkFigures } from './network-figures.ts'
 import type { OnWrite } from './timed-storage.ts'
@@ -34,7 +35,6 @@ interface MetricsSources {
   readonly replica: Replica
   readonly network: Network
   readonly accounts: Pick<Accounts, 'all'>
-  readonly databasePath: string
   readonly store: { readonly repairs: Pick<Repairs, 'counts'> }
   readonly unrepaired: () => readonly string[]
   readonly disk: Pick<Disk, 'forecast'>
@@ -52,19 +52,25 @@ interface MetricsSources {
   readonly readFigures: () => ReadFigures
 }
 
-/** Minimum interval between measurements of the database size. */
-const databaseSizeMs = 15_000
-
 export class NodeMetrics {
   readonly registry = new Registry()
   readonly #instruments: Instruments = makeInstruments(this.registry)
   #finalByVoting: Height = -1
-  #databaseSize = { bytes: 0, lookedUpAt: -databaseSizeMs }
   #sources: MetricsSources | undefined
 
   /** Starts collecting the default process metrics. Not called for nodes without metrics. */
   start(): void {
     collectDefaultMetrics({ register: this.registry })
+  }
+
+  /** Measures the database until the returned function is called. Its size has no sample before the first result. */
+  watchDatabase(path: string): () => void {
+    const { databaseBytes } = this.#instruments
+    databaseBytes.remove()
+    return watchDatabaseSize({
+      fileSizes: () => fileSizesIn(path),
+      onSize: (bytes) => databaseBytes.set(bytes),
+    })
   }
 
   attach(sources: MetricsSources): void {
@@ -96,7 +102,7 @@ export class NodeMetrics {
 
   /** Renders the body of `/metrics`. */
   async text(): Promise<string> {
-    if (this.#sources !== undefined) await this.#poll(this.#sources)
+    if (this.#sources !== undefined) this.#poll(this.#sources)
     if (this.#sources?.stall.reason === undefined) return this.registry.metrics()
     // libp2p's metric of the file system would wait for the disk.
     const names = this.registry.getMetricsAsArray().map(({ name }) => name)
@@ -189,7 +195,7 @@ export class NodeMetrics {
     }
   }
 
-  async #poll(sources: MetricsSources): Promise<void> {
+  #poll(sources: MetricsSources): void {
     const { replica } = sources
     const { state } = replica.head
     const { core } = replica
@@ -233,10 +239,7 @@ export class NodeMetrics {
     set.unrepaired.set(sources.unrepaired().length)
     set.freeBytes.set(freeBytes)
     set.daysLeft.set(daysLeft ?? Number.POSITIVE_INFINITY)
-    const isStalled = sources.stall.reason !== undefined
-    set.isDiskStalled.set(isStalled ? 1 : 0)
-    // Listing the database would hang too.
-    if (!isStalled) set.databaseBytes.set(await this.#databaseBytes(sources.databasePath))
+    set.isDiskStalled.set(sources.stall.reason === undefined ? 0 : 1)
   }
 
   #checkDelays({ replica, synchrony }: MetricsSources): void {
@@ -343,14 +346,6 @@ export class NodeMetrics {
     setTotal(signaturesVerified, signatures_verified)
     for (const family of Object.values(network)) family.reset()
     for (const { family, labels, value } of networkFigures(counters)) network[family].inc(labels, value)
-  }
-
-  async #databaseBytes(path: string): Promise<number> {
-    const now = performance.now()
-    if (now - this.#databaseSize.lookedUpAt >= databaseSizeMs) {
-      this.#databaseSize = { bytes: await sizeOfFolder(path), lookedUpAt: now }
-    }
-    return this.#databaseSize.bytes
   }
 }
 

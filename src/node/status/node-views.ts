@@ -39,7 +39,7 @@ interface NodeViews {
 
 /** @param servers the API servers started so far. */
 export function createViews(home: OpenHome, chain: OpenChain, servers: readonly ApiServer[]): NodeViews {
-  const { genesis, genesisText, store, localIdentity, role, config, paths, metrics, parts, log } = home
+  const { genesis, genesisText, store, localIdentity, role, config, metrics, parts, log } = home
   const { replica, network, synchrony, clocks, heights, attendance, presence } = chain
   const pendingKeys = new PendingKeys(replica.mempool, sha256)
   replica.onPooled((ids) => pendingKeys.add(ids))
@@ -124,7 +124,6 @@ export function createViews(home: OpenHome, chain: OpenChain, servers: readonly 
   metrics.attach({
     accounts: chain.accounts,
     ...view,
-    databasePath: paths.database,
     clockAheadMs: () => clocks.aheadMs,
     isReady: () => ports.readiness().isReady,
     status: () => ports.status(),

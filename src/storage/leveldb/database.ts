@@ -11,6 +11,7 @@ import { lockFailure } from '../home-lock.ts'
 import type { KeyRange, KeyValueEntry } from '../key-value.ts'
 import { exists } from '../whole-file.ts'
 import type { RawStore } from './copies.ts'
+import { type FullCheck, finishCheck, hasUnfinishedCheck, uncheckedTables } from './full-check.ts'
 import { type Finding, type Inspection, inspectFiles, isUnused, pathOf, readLiveFiles } from './inspection.ts'
 import type { Log } from './log.ts'
 import { finishRecovery, hasGap, keepLogs } from './recovery.ts'
@@ -35,7 +36,7 @@ const tableBytesAtOpen = 128 * 1024 * 1024
  *  minutes of a run that left tables out. If the next start finds it, it verifies all of them. */
 const probation = { name: 'starting', ms: 5 * 60_000 }
 
-interface OpenOptions {
+interface OpenOptions extends FullCheck {
   readonly maxOpenFiles: number
   /** The database was given up, and its files are as repaired as they can be. */
   readonly isSalvaged?: boolean
@@ -55,21 +56,24 @@ interface Opened {
  *  @throws StorageError `home-locked`, `corrupted`, `read-failed` or `open-failed`. */
 export async function openLevel(
   directory: string,
-  { maxOpenFiles, isSalvaged = false, tableBytesMax = tableBytesAtOpen }: OpenOptions,
+  { maxOpenFiles, isSalvaged = false, tableBytesMax = tableBytesAtOpen, ...check }: OpenOptions,
 ): Promise<Opened> {
   let opened: Database | undefined
   try {
     await mkdir(directory, { recursive: true })
     const isNew = await isUnused(directory)
     const marker = join(directory, probation.name)
-    let isOnProbation = exists(marker)
+    let isOnProbation = exists(marker) || hasUnfinishedCheck(directory)
     const onPartial = () => {
       isOnProbation = true
     }
-    const limit = isOnProbation ? {} : { tableBytesMax, onPartial }
     const logs = new Map<number, Log>()
     const onLog = (number: number, log: Log) => void logs.set(number, log)
-    const findings = isSalvaged ? [] : await findingsIn(directory, { repairs: true, onLog, ...limit })
+    const inspect = () =>
+      isOnProbation
+        ? repairAllFiles(directory, { ...check, onLog })
+        : findingsIn(directory, { repairs: true, onLog, tableBytesMax, onPartial })
+    const findings = isSalvaged ? [] : await inspect()
     const lost = findings.find(({ isLost }) => isLost)
     if (lost !== undefined) throw lostError(lost)
     const due = logs.size > 0 && (await requireUnused(directory)) ? await keepLogs(directory, logs) : logs
@@ -126,13 +130,29 @@ export async function findingsIn(
   {
     repairs,
     ...limit
-  }: { readonly repairs: boolean } & Pick<Inspection, 'tableBytesMax' | 'onPartial' | 'onLog'>,
+  }: { readonly repairs: boolean } & Pick<Inspection, 'select' | 'tableBytesMax' | 'onPartial' | 'onLog'>,
 ): Promise<Finding[]> {
   const mayWrite = async () => repairs && (await requireUnused(directory))
   const findings = (await Array.fromAsync(inspectFiles(directory, { ...limit, mayWrite }))).flatMap(
     (finding) => finding ?? [],
   )
   if (findings.length > 0) await requireUnused(directory)
+  return findings
+}
+
+/** Verifies and repairs all files of a database that is not open. Resumes a check that was interrupted.
+ *  @throws StorageError `home-locked`. */
+export async function repairAllFiles(
+  directory: string,
+  check: FullCheck & Pick<Inspection, 'onLog'>,
+): Promise<Finding[]> {
+  await requireUnused(directory)
+  const findings = await findingsIn(directory, {
+    ...check,
+    repairs: true,
+    select: (tables) => uncheckedTables(directory, tables, check),
+  })
+  await finishCheck(directory)
   return findings
 }
 

@@ -17,8 +17,15 @@ export interface Finding extends Verdict {
   readonly droppedBytes?: number
 }
 
+export type TableEntry = readonly [
+  number: number,
+  table: { readonly sizeBytes: number; readonly firstKey: Uint8Array },
+]
+
 export interface Inspection {
-  /** Tables are verified newest first, until this many bytes were read. Default: all. */
+  /** Selects the tables to verify, and their order. Default: newest first. */
+  readonly select?: (tables: readonly TableEntry[]) => AsyncIterable<TableEntry>
+  /** Tables are verified until this many bytes were read. Default: all. */
   readonly tableBytesMax?: number
   /** Called if that leaves tables out. */
   readonly onPartial?: () => void
@@ -121,7 +128,8 @@ async function* inspectTables(
   inspection: Inspection,
 ): AsyncGenerator<Finding | undefined, void> {
   let leftBytes = inspection.tableBytesMax ?? Number.POSITIVE_INFINITY
-  for (const [number, { sizeBytes, firstKey }] of [...live.tables].sort(([a], [b]) => b - a)) {
+  const { select = newestFirst } = inspection
+  for await (const [number, { sizeBytes, firstKey }] of select([...live.tables])) {
     if (leftBytes <= 0) return inspection.onPartial?.()
     if (!live.tables.has(number)) continue
     leftBytes -= sizeBytes
@@ -138,6 +146,10 @@ async function* inspectTables(
     if (isLost === true) yield { path, fault: fault ?? '', isLost }
     else yield fault === undefined ? undefined : await repaired(file, { fault, isLossy }, inspection)
   }
+}
+
+function newestFirst(tables: readonly TableEntry[]): TableEntry[] {
+  return tables.toSorted(([a], [b]) => b - a)
 }
 
 async function repaired(

@@ -135,4 +135,19 @@ export default [
     patch: { file: 'storage/old-database.ts', from: 'found, this.#newestSigningNumber)', to: 'found)' },
     killedBy: 'the signing number is the latest one, even if an older table has a higher file number',
   },
+  {
+    name: 'full-check-starts-over',
+    patch: { file: 'storage/leveldb/full-check.ts', from: 'number > last', to: 'number > 0 * last' },
+    killedBy: 'resumes after an interruption',
+  },
+  {
+    name: 'full-check-keeps-its-progress',
+    patch: { file: 'storage/leveldb/database.ts', from: 'await finishCheck(directory)', to: '' },
+    killedBy: 'starts with the oldest table after one that finished',
+  },
+  {
+    name: 'database-measured-without-pauses',
+    patch: { file: 'node/metrics/database-size.ts', from: 'count % filesPerStep === 0', to: 'false' },
+    killedBy: 'the database is measured in steps',
+  },
 ] satisfies Mutant[]
