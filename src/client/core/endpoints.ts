@@ -53,10 +53,11 @@ export class Endpoints {
   readonly lostTrials: LostTrials = new Map()
   readonly reports: FailureReports
   #genesisHash: string | undefined
-  /** Whether a request has succeeded. A node that is too old to name its chain leaves the client without one. */
-  #hasSucceeded = false
+  /** Whether a node has responded. One that is too old to name its chain leaves the client without one. */
+  #hasMetNode = false
   /** While the client's first request is in flight: resolves to whether that is overdue. */
   #firstRequest: Promise<boolean> | undefined
+  #endTurn: (() => void) | undefined
   readonly #endpoints = new Map<string, Endpoint>()
   /** The earliest failure first. */
   readonly #failedAtMs = new Map<string, number>()
@@ -92,20 +93,28 @@ export class Endpoints {
     if (status === 502 || status === 504) return
     this.of(node).heard()
     if (status >= 300 && status !== 404) return
-    this.#hasSucceeded ||= status < 300
+    if (status < 300) this.noteNode()
     this.reports.recovered(node)
+  }
+
+  /** Records a response of a node itself. Other requests need not wait while the first one is retried there. */
+  noteNode(): void {
+    this.#hasMetNode = true
+    this.#endTurn?.()
+    this.#endTurn = undefined
   }
 
   /** Runs one of several concurrent requests. A client without a chain makes them one at a time, or the fastest node
    *  would decide its chain, and messages could reach two. After `hedgeMs`, all go ahead. */
   async inTurn<T>(node: string, signal: AbortSignal | undefined, ask: () => Promise<T>): Promise<T> {
-    const isSettled = () => this.#genesisHash !== undefined || this.#hasSucceeded
+    const isSettled = () => this.#genesisHash !== undefined || this.#hasMetNode
     for (let turns = 0; this.#firstRequest !== undefined && !isSettled(); turns++) {
       if (turns === this.#writeOrder.length) return ask()
       if (await unlessAborted(this.#firstRequest, signal, (aborted) => cancelled(node, aborted))) return ask()
     }
     if (isSettled()) return ask()
     const ended = new AbortController()
+    this.#endTurn = () => ended.abort()
     this.#firstRequest = sleep(hedgeMs, ended.signal).then(() => {
       this.#firstRequest = undefined
       return !ended.signal.aborted

@@ -26,6 +26,8 @@ export interface Reply {
   readonly genesisHash: string | undefined
   /** Tells the nodes behind a load balancer apart; undefined if the node is too old to send it. */
   readonly nodeId?: string | undefined
+  /** Of an acknowledgement: the lowest block that may contain one of its messages, if the node says. */
+  readonly minHeight?: number | undefined
 }
 
 export interface ReceivedReply extends Reply {
@@ -108,6 +110,7 @@ export async function replyOf(
     body: parseBody(await textOf(node, roundTrip, response), response, node),
     genesisHash: headers.get(chainHeader) ?? undefined,
     nodeId: headers.get(nodeIdHeader) ?? undefined,
+    minHeight: Number(headers.get('diseq-min-height')) || undefined,
     retryAfter: headers.get('retry-after'),
   }
 }
@@ -126,6 +129,11 @@ export function isNodesNotFound({ status, body }: Pick<Reply, 'status' | 'body'>
   return (
     status === 404 && (body as { type?: unknown } | null | undefined)?.type === `${problemPrefix}not-found`
   )
+}
+
+/** Whether an error response is a node's own, and not a proxy's. */
+export function isNodesProblem({ body }: Pick<Reply, 'body'>): boolean {
+  return String((body as { type?: unknown } | null | undefined)?.type).startsWith(problemPrefix)
 }
 
 /** Whether a busy node would refuse any other request of this client too. */

@@ -16,6 +16,7 @@ import {
   exchange,
   isBusyForAll,
   isNodesNotFound,
+  isNodesProblem,
   isNotThere,
   isOverQuota,
   type ReceivedReply,
@@ -107,6 +108,7 @@ function noteBusy(
   reply: ReceivedReply,
   cause: ClientError,
 ): Busy {
+  if (isNodesProblem(reply)) endpoints.noteNode()
   const asked = { askedMs: retryAfterMs(reply.retryAfter), isThrottled: !isBusyForAll(reply) }
   const isSpent = asked.isThrottled && reply.status === 429 && asked.askedMs > busyTimeoutMs
   const error = new (isSpent || isOverQuota(reply) ? OverQuota : Busy)(cause, asked)

@@ -105,6 +105,7 @@ test('a throttled namespace holds up no other, whether or not they shared a requ
       held.push(client.send(message(number, 'busy')))
       await other
     }
+    assert.ok(node.requests.length < 30, 'the others wait for no timer')
     node.throttled.clear()
     await Promise.all(held)
     assert.deepEqual(
