@@ -4,7 +4,8 @@ import type { FastifyInstance } from 'fastify'
 // Includes headers that libraries send but the node ignores, and `authorization` in case a proxy requires it.
 const allowedHeaders =
   'accept, authorization, cache-control, content-type, diseq-genesis-hash, diseq-node, if-none-match, last-event-id, pragma, x-requested-with'
-const exposedHeaders = 'allow, diseq-final-height, diseq-genesis-hash, diseq-node, etag, retry-after'
+const exposedHeaders =
+  'allow, diseq-final-height, diseq-genesis-hash, diseq-min-height, diseq-node, etag, retry-after'
 const preflightSeconds = '86400'
 
 /** Does nothing if no origin is allowed. Cookies and credentials are not supported. */

@@ -1,7 +1,7 @@
 // Retention rules for pruning and state sync: the blocks and ids that a node needs on a chain divided into eras, or
 // epochs (protocol §3.9).
 import type { Height, KeptFrom } from '../types/index.ts'
-import { type EraPlan, eraStart, previousEraStart } from './eras.ts'
+import { type EraPlan, eraStart, oldestThatCounts, previousEraStart } from './eras.ts'
 
 /** Number of blocks before an era that are retained in full along with the era. These blocks determine the era's first
  *  leaders (L2). Peers of every release request this many during state sync. */
@@ -28,4 +28,12 @@ export function keptAt(plan: EraPlan, height: Height, delay = pruningDelayBlocks
 export function isErasBehind(plan: EraPlan, height: Height, best: Height): boolean {
   const start = eraStart(plan, best + 1)
   return start !== undefined && height + 1 < start - plan.eraBlocks
+}
+
+/** Whether a node whose blocks start at `firstHeight` lacks the ids of a block that could have included a message with this
+ *  `expiresAt`. */
+export function mayHaveForgotten(plan: EraPlan, firstHeight: Height, expiresAt: Height): boolean {
+  return (
+    firstHeight > 1 && oldestThatCounts(plan, expiresAt) < keptFrom(plan, firstHeight + eraLeadBlocks).ids
+  )
 }

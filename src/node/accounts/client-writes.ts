@@ -4,7 +4,7 @@ import type { ApiPorts, Submission } from '../../api/index.ts'
 import { messageIdOf } from '../../codec/index.ts'
 import { sha256 } from '../../crypto/native/index.ts'
 import type { Replica } from '../../replica/index.ts'
-import { isReserved, oldestThatCounts } from '../../sequencing/index.ts'
+import { isReserved } from '../../sequencing/index.ts'
 import type { Message } from '../../types/index.ts'
 
 type Ports = Pick<ApiPorts, 'submitMessages' | 'messageStates'>
@@ -24,8 +24,7 @@ export function chargeWrites(ports: Ports, accounts: Accounts, head: Head): Port
     if (account === undefined) return ports.submitMessages(messages, context)
     const all = writeOf(messages)
     const admission =
-      context.admission ??
-      account.admit(account.admits(all) ? all : writeOf(await newAmong(messages, ports, head)))
+      context.admission ?? account.admit(account.admits(all) ? all : writeOf(await newAmong(messages, ports)))
     if (admission.kind === 'refused') return admission
     const { height } = head.state
     try {
@@ -54,13 +53,8 @@ function writeOf(messages: readonly Message[]): Write {
 }
 
 /** The messages that are no duplicates. A client that has used up its quota must still be able to repeat a request. */
-async function newAmong(messages: readonly Message[], ports: Ports, head: Head): Promise<readonly Message[]> {
+async function newAmong(messages: readonly Message[], ports: Ports): Promise<readonly Message[]> {
   const ids = messages.map((message) => messageIdOf(message, sha256))
   const states = await ports.messageStates(ids)
-  // A message of an earlier era would be sequenced again.
-  const oldest = oldestThatCounts(head.state.set, head.state.height + 1)
-  return messages.filter((_, at) => {
-    const found = states[at]
-    return found?.state === 'final' ? found.height < oldest : found?.state !== 'pending'
-  })
+  return messages.filter((_, at) => states[at]?.state !== 'final' && states[at]?.state !== 'pending')
 }

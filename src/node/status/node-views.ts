@@ -84,6 +84,7 @@ export function createViews(home: OpenHome, chain: OpenChain, servers: readonly 
     ],
     lag: new LagWatch(() => performance.now()),
     poolMaxBytes: config.poolMaxBytes,
+    usesStateSync: config.history === 'eras',
     signing: role.signing,
     signingProblem: role.problem,
     warnings: () => [

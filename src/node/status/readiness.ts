@@ -78,7 +78,10 @@ function anchorProblem({ anchor, head }: Pick<Replica, 'anchor' | 'head'>): stri
 }
 
 /** Online validators whose heights this node learns, directly or through its peers. */
-function heardValidators({ network, presence }: ReadinessSources): ValidatorIndex[] {
+export function heardValidators({
+  network,
+  presence,
+}: Pick<ReadinessSources, 'network' | 'presence'>): ValidatorIndex[] {
   const peers = network.peers().filter(({ greeted, isSilent }) => greeted && !isSilent)
   if (peers.length === 0) return []
   return [...peers.flatMap(({ validator }) => validator ?? []), ...presence.relayed()]

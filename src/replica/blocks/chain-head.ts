@@ -13,7 +13,7 @@ import { sha256 } from '../../crypto/native/index.ts'
 import type { Mempool } from '../../mempool/index.ts'
 import { assert } from '../../util/assert.ts'
 import { mark } from '../../util/marks.ts'
-import { absentValidators, nextSet, protocolOfSpans } from '../../sequencing/index.ts'
+import { absentValidators, mayHaveForgotten, nextSet, protocolOfSpans } from '../../sequencing/index.ts'
 import type { ChainStore } from '../../storage/index.ts'
 import type { StateTrie, TrieWrites } from '../../trie/index.ts'
 import type {
@@ -136,20 +136,22 @@ export class ChainHead {
       current.protocol < protocolOfSpans
         ? noSummaries
         : await summariesAfter(this.#state.summaries, executed, sets, spanToolsOf(this.#store))
+    const late = await this.#withoutFinal(this.#expiredIn(executed))
     const trie = await this.#appendToTrie(executed)
     const allConvicted = [...this.#state.convicted, ...convicted]
-    const refused = refusedWith(
+    const useless = refusedWith(
       executed,
       { convicted: allConvicted, newlyConvicted: convicted, set: changed, previousSet: current },
       this.#mempool,
     )
+    const refused = await this.#withoutFinal(useless)
     const settlement = {
       batchIds: content.batchIds,
       messageIds,
       nextHeight: height + 1,
-      invalid: refused.map(({ id }) => id),
+      invalid: useless.map(({ id }) => id),
     }
-    const expired = [...new Set([...expiredIn(executed), ...this.#mempool.expiredWith(settlement)])]
+    const expired = [...new Set([...late.map(({ id }) => id), ...this.#mempool.expiredWith(settlement)])]
     this.#batches?.moveToChain(content.batchIds)
     await this.#store.saveFinal({
       final,
@@ -197,6 +199,25 @@ export class ChainHead {
     }
   }
 
+  /** The skipped messages whose `expiresAt` has passed, unless they may be in a pruned block. One that has only outlived its
+   *  lease may be renewed (E6). */
+  #expiredIn({ content, header }: Executed): { readonly id: MessageId }[] {
+    return content.skipped.flatMap(({ batch, message }) => {
+      const skipped = content.batches[batch]
+      const id = skipped?.messageIds[message]
+      const { expiresAt = Infinity } = skipped?.messages[message] ?? {}
+      if (id === undefined || expiresAt >= header.height) return []
+      return mayHaveForgotten(this.#state.set, this.#store.firstHeight, expiresAt) ? [] : { id }
+    })
+  }
+
+  /** A block also skips a late copy of a final message, which is neither expired nor refused. */
+  async #withoutFinal<T extends { readonly id: MessageId }>(skipped: readonly T[]): Promise<T[]> {
+    if (skipped.length === 0) return []
+    const positions = await this.#store.messagePositions(skipped.map(({ id }) => id))
+    return skipped.filter((_, at) => positions[at] === undefined)
+  }
+
   async #appendToTrie({ state, content }: Executed): Promise<TrieWrites> {
     const writes = await this.#trie.append(state)
     if (writes !== undefined) return writes
@@ -211,14 +232,3 @@ export class ChainHead {
 }
 
 const expiredReason = 'its expiresAt passed'
-
-/** The skipped messages whose `expiresAt` has passed. One that has only outlived its lease may be renewed (E6). */
-function expiredIn({ content, header }: Executed): MessageId[] {
-  return content.skipped.flatMap(({ batch, message }) => {
-    const skipped = content.batches[batch]
-    const id = skipped?.messageIds[message]
-    const body = skipped?.messages[message]
-    if (id === undefined || body === undefined) return []
-    return (body.expiresAt ?? header.height) < header.height ? [id] : []
-  })
-}

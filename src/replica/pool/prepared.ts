@@ -4,6 +4,7 @@ import { batchOverheadBytes, encodeMessage, trailerBytes } from '../../codec/ind
 import { sha256Hex } from '../../crypto/native/index.ts'
 import { checkReservedMessage, isInItsTime, isReserved } from '../../sequencing/index.ts'
 import type { Batch, Message, MessageId, ProtocolLimits, SequencedMessage } from '../../types/index.ts'
+import { expiring } from './expiry.ts'
 import { type AdmissionContext, nextBlockOf } from './next-block.ts'
 
 export type SubmitRefusal = {
@@ -14,6 +15,7 @@ export type SubmitRefusal = {
     | 'invalid-namespace'
     | 'reserved-namespace-invalid'
     | 'expired'
+    | 'pruned'
     | 'not-a-group'
     | 'not-ready'
   readonly reason: string
@@ -36,6 +38,8 @@ export interface Pending {
   readonly id: MessageId
   readonly message: Message
   readonly sizeBytes: number
+  /** Set instead of validating a message that is final, or that this node has accepted. It must not enter a batch. */
+  readonly isHeld?: true
   /** Shared by all messages of a group, which get their own batch. */
   readonly group?: { readonly size: number }
   /** The client's address; absent for local clients, since many may be behind one proxy. */
@@ -75,19 +79,26 @@ export interface CheckOptions extends AdmissionContext {
   readonly verifySigned: Parameters<typeof checkReservedMessage>[0]['verify']
 }
 
-/** Returns the messages with their ids, or the first validation error. */
-export function prepare(messages: readonly Message[], options: CheckOptions): Pending[] | SubmitRefusal {
-  const { maxMessageBytes } = options.head.state.set.limits
+/** Returns the messages with their ids and last heights, or the first validation error.
+ *  @param areHeld by index: whether the node has the message already, which is then not validated. */
+export function prepare(
+  messages: readonly Message[],
+  options: CheckOptions,
+  areHeld: readonly boolean[] = [],
+): Pending[] | SubmitRefusal {
+  const { set, height } = options.head.state
+  const { maxMessageBytes } = set.limits
   const prepared: Pending[] = []
-  for (const [index, message] of messages.entries()) {
-    const refusal = refusalOf(message, index, options)
+  for (const [index, message] of expiring(messages, { plan: set, nextHeight: height + 1 }).entries()) {
+    const isHeld = areHeld[index] === true
+    const refusal = isHeld ? undefined : refusalOf(message, index, options)
     if (refusal !== undefined) return refusal
     const bytes = encodeMessage(message)
     const sizeBytes = sizeOf(message, bytes)
-    if (sizeBytes > maxMessageBytes)
+    if (sizeBytes > maxMessageBytes && !isHeld)
       return refused('too-large', `a message may be at most ${maxMessageBytes} bytes when encoded`, index)
     const id = sha256Hex(bytes) as string as MessageId
-    prepared.push({ id, message, sizeBytes })
+    prepared.push(isHeld ? { id, message, sizeBytes, isHeld } : { id, message, sizeBytes })
   }
   return prepared
 }
@@ -176,7 +187,7 @@ export function refused(code: SubmitRefusal['code'], reason: string, index?: num
   return { kind: 'refused', code, reason, ...(index === undefined ? {} : { index }) }
 }
 
-function hasGoodNamespace({ namespace }: Message): boolean {
+export function hasGoodNamespace({ namespace }: Message): boolean {
   if (namespace === undefined) return true
   return namespace.length > 0 && namespace.isWellFormed() && Buffer.byteLength(namespace) <= 64
 }

@@ -2,13 +2,11 @@
 // are on this node's disk, which takes one write. Messages that arrive during a write share the next (group commit).
 // They are stored as a batch if one is due (batch-timer.ts), and otherwise in the log (submission-log.ts).
 import type { Mempool } from '../../mempool/index.ts'
-import { oldestThatCounts } from '../../sequencing/index.ts'
-import type { ChainStore, MessagePosition } from '../../storage/index.ts'
+import type { ChainStore } from '../../storage/index.ts'
 import type { Message, MessageId, ProtocolLimits } from '../../types/index.ts'
 import type { HeldBatches } from '../blocks/held-batches.ts'
 import type { Clock, Keys } from '../ports.ts'
 import { BatchTimer, type BatchTimerOptions } from './batch-timer.ts'
-import { expiring } from './expiry.ts'
 import type { OwnBatches } from './own-batches.ts'
 import {
   accepted,
@@ -22,6 +20,7 @@ import {
   type SubmitRefusal,
   sizeOfAll,
 } from './prepared.ts'
+import { prepareRetry } from './retries.ts'
 import type { SubmissionLog } from './submission-log.ts'
 
 export interface SubmissionOptions extends CheckOptions, Omit<BatchTimerOptions, 'clock' | 'mempool'> {
@@ -76,16 +75,22 @@ export class Submissions {
     from: 'client' | 'node' = 'client',
     client?: string,
   ): Promise<Submission> {
-    const prepared = this.#prepare(messages, client)
+    const checked = prepare(messages, this.#options)
+    const prepared = ofClient(
+      'kind' in checked ? await prepareRetry(messages, this.#options) : checked,
+      client,
+    )
     if ('kind' in prepared) return prepared
     const ids = prepared.map(({ id }) => id)
     const fresh = new Map<MessageId, Pending>()
     const known = new Set<MessageId>()
     for (const item of prepared) {
-      if (this.#waiters.has(item.id) || this.#options.mempool.hasMessage(item.id)) known.add(item.id)
+      if (item.isHeld || this.#waiters.has(item.id) || this.#options.mempool.hasMessage(item.id))
+        known.add(item.id)
       // A message that this node has accepted (pinned) is on disk, unless a request is still waiting for its write.
       // Whether a message is already in the chain is checked later, for the whole batch at once.
-      const isStored = !this.#waiters.has(item.id) && this.#options.mempool.pinnedHasMessage(item.id)
+      const isStored =
+        !this.#waiters.has(item.id) && (item.isHeld || this.#options.mempool.pinnedHasMessage(item.id))
       if (!isStored) fresh.set(item.id, item)
     }
     if (fresh.size === 0) return accepted(ids, known)
@@ -101,14 +106,18 @@ export class Submissions {
   /** Like `submit`, for an atomic group: one block includes all the messages, contiguously and in order, or none of
    *  them. A group gets its own batch. Resubmitting it is idempotent. */
   async submitGroup(messages: readonly Message[], client?: string): Promise<Submission> {
-    const prepared = this.#prepare(messages, client)
+    const checked = prepare(messages, this.#options)
+    const prepared = ofClient(
+      'kind' in checked ? await prepareRetry(messages, this.#options) : checked,
+      client,
+    )
     if ('kind' in prepared) return prepared
     const unfit = groupRefusal(prepared, this.#limits)
     if (unfit !== undefined) return unfit
     const { keys, mempool, batches } = this.#options
     const ids = prepared.map(({ id }) => id)
     const known = new Set(ids)
-    const positions = await this.#positionsOf(ids)
+    const positions = await this.#options.store.messagePositions(ids)
     const [first] = positions
     const isFinal = positions.every(
       (position, at) =>
@@ -167,26 +176,6 @@ export class Submissions {
     this.#isStopped = true
     this.#timer.cancel()
     for (const id of [...this.#waiters.keys()]) this.#answer(id, false)
-  }
-
-  /** Assigns each message its expiry height and validates it. Returns the messages or the first error. */
-  #prepare(messages: readonly Message[], client: string | undefined): Pending[] | SubmitRefusal {
-    const { set, height } = this.#options.head.state
-    const prepared = prepare(expiring(messages, { plan: set, nextHeight: height + 1 }), this.#options)
-    return 'kind' in prepared || client === undefined
-      ? prepared
-      : prepared.map((item) => ({ ...item, client }))
-  }
-
-  /** Each message's position in the chain; undefined if it is absent or older than the deduplication window. */
-  async #positionsOf(ids: readonly MessageId[]): Promise<(MessagePosition | undefined)[]> {
-    const { store, head } = this.#options
-    const positions = await store.messagePositions(ids)
-    const { set, height } = head.state
-    const oldest = oldestThatCounts(set, height + 1)
-    return positions.map((position) =>
-      position !== undefined && position.height >= oldest ? position : undefined,
-    )
   }
 
   /** Limits of the next height, which apply to this node's new batches. */
@@ -321,7 +310,7 @@ export class Submissions {
 
   /** Returns the messages that are not in the chain, and acknowledges the rest. */
   async #newOf(items: readonly Pending[]): Promise<Pending[]> {
-    const positions = await this.#positionsOf(items.map(({ id }) => id))
+    const positions = await this.#options.store.messagePositions(items.map(({ id }) => id))
     for (const [at, { id }] of items.entries()) {
       if (positions[at] === undefined) continue
       for (const { known } of this.#waiters.get(id) ?? []) known.add(id)
@@ -339,4 +328,11 @@ export class Submissions {
       if (waiter.remaining === 0) waiter.done(waiter.rejected.size === 0)
     }
   }
+}
+
+function ofClient(
+  prepared: Pending[] | SubmitRefusal,
+  client: string | undefined,
+): Pending[] | SubmitRefusal {
+  return 'kind' in prepared || client === undefined ? prepared : prepared.map((item) => ({ ...item, client }))
 }

@@ -328,3 +328,30 @@ test('reports no message as pending or unknown while the node lacks blocks that 
   Object.assign(node, { lacksBlocks: () => true })
   for (const id of [pending, '0'.repeat(64)]) assert.deepEqual(await statuses(id), [503, 503, 503])
 })
+
+test('an acknowledgement names the lowest block that may contain its messages, if the node knows', async (t) => {
+  const { node, post } = callsTo(t)
+  const minHeightIf = async (isNearTip, state) => {
+    Object.assign(node, {
+      tipHeight: () => 50,
+      isNearTip: () => isNearTip,
+      submitMessages: async () => ({ kind: 'accepted', ids: ['a'], duplicates: [0] }),
+      messageStates: async () => [{ state, height: 7 }],
+    })
+    return (await post('/v1/messages', { data: '' })).headers['diseq-min-height']
+  }
+  assert.equal(await minHeightIf(true, 'pending'), '51')
+  assert.equal(await minHeightIf(true, 'final'), '7')
+  assert.equal(await minHeightIf(false, 'final'), '7')
+  assert.equal(await minHeightIf(false, 'pending'), undefined)
+})
+
+test('a node that may be behind says so instead of reporting states', async (t) => {
+  const { node, post } = callsTo(t)
+  node.vouchesFor = () => false
+  for (const [waitMs, wanted] of ['no-validator', 'not-ready'].entries()) {
+    const reply = await post(`/v1/messages/states?waitMs=${waitMs}`, { ids: ['a'.repeat(64)] })
+    const { code, reasonCode } = reply.json()
+    assert.deepEqual([reply.statusCode, code, reasonCode], [503, wanted, 'catching-up'])
+  }
+})

@@ -1,0 +1,73 @@
+// What a node may tell writers, given how far behind it may be (protocol CL7). Readiness is not enough for that: a follower
+// that is cut off together with one validator is ready, however far the chain has moved on.
+import type { MessageState, Readiness, Submission } from '../../api/index.ts'
+import { isQuorum, powerOf } from '../../quorum/index.ts'
+import { behindMax, type Replica } from '../../replica/index.ts'
+import type { Message, MessageId, ValidatorIndex } from '../../types/index.ts'
+import { blocksBehind } from './readiness.ts'
+
+interface StandingSources {
+  readonly replica: Pick<
+    Replica,
+    'sets' | 'head' | 'bestKnownHeight' | 'claimedHeights' | 'validator' | 'mempool'
+  >
+  /** The other validators that are online. */
+  readonly heard: () => readonly ValidatorIndex[]
+  readonly readiness: () => Readiness
+  /** Whether the node skips blocks when it is far behind (protocol E8). */
+  readonly usesStateSync: boolean
+}
+
+export class Standing {
+  readonly #sources: StandingSources
+
+  constructor(sources: StandingSources) {
+    this.#sources = sources
+  }
+
+  /** Whether every quorum includes a validator that is online, and at most a quarter of an era ahead of this node. */
+  get isNearTip(): boolean {
+    const { replica, heard } = this.#sources
+    const { powers, thresholds, set } = replica.sets.newest
+    const nearMax = replica.head.state.height + Math.max(behindMax, set.eraBlocks / 4)
+    if (replica.bestKnownHeight > nearMax) return false
+    const { claimedHeights, validator } = replica
+    const near = heard().filter((each) => (claimedHeights.get(each) ?? 0) <= nearMax)
+    const power = powerOf(powers, new Set(validator === undefined ? near : [...near, validator]))
+    // A validator may have been restored from an old backup, so it needs a witness unless it decides alone.
+    return near.length === 0
+      ? isQuorum(thresholds, power)
+      : !isQuorum(thresholds, thresholds.powerTotal - power)
+  }
+
+  /** Whether these states may be reported. A client resends the messages that are not settled, and a node that then skips
+   *  their blocks would sequence them again. */
+  vouchesFor(ids: readonly MessageId[], states: readonly MessageState[]): boolean {
+    const { replica, readiness, usesStateSync } = this.#sources
+    const hasUnknown = states.some(({ state }) => state === 'unknown')
+    if (hasUnknown && isCatchingUp(readiness())) return false
+    if (!usesStateSync) return true
+    const isOfPeer = (id: MessageId, at: number) =>
+      states[at]?.state === 'pending' && !replica.mempool.pinnedHasMessage(id)
+    return !(hasUnknown || ids.some(isOfPeer)) || this.isNearTip
+  }
+
+  /** Replaces a refusal that later blocks may overturn with one after which clients of every release try another node. */
+  qualify(messages: readonly Message[], submission: Submission): Submission {
+    if (submission.kind !== 'refused') return submission
+    const { replica } = this.#sources
+    const { set, height } = replica.head.state
+    const { expiresAt = 0 } = messages[submission.index ?? 0] ?? {}
+    const mayBeOverturned =
+      submission.code === 'expired'
+        ? expiresAt > height && (expiresAt <= replica.bestKnownHeight + set.eraBlocks || !this.isNearTip)
+        : ['too-large', 'reserved-namespace-invalid'].includes(submission.code) && blocksBehind(replica) > 0
+    if (!mayBeOverturned) return submission
+    const reason = `this node may be behind the chain, so try another; by its own blocks, ${submission.reason}`
+    return { ...submission, code: 'no-validator', reasonCode: 'catching-up', reason }
+  }
+}
+
+function isCatchingUp(readiness: Readiness): boolean {
+  return !readiness.isReady && readiness.code === 'catching-up'
+}

@@ -1,0 +1,68 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { Standing } from '../../../../src/node/status/standing.ts'
+
+/** A node at height 1,000, with eras of 400 blocks. `claims` has the heights of the online validators from 0 on. */
+function standingOf({ claims = [], best = 1_000, validator, count = 4, usesStateSync = true }) {
+  const set = { eraBlocks: 400 }
+  const thresholds = { powerTotal: count, quorum: Math.floor((2 * count) / 3) + 1 }
+  return new Standing({
+    replica: {
+      sets: { newest: { set, thresholds, powers: Array(count).fill(1) } },
+      head: { state: { set, height: 1_000 } },
+      bestKnownHeight: best,
+      claimedHeights: new Map(claims.entries()),
+      validator,
+      mempool: { pinnedHasMessage: (id) => id === 'own' },
+    },
+    heard: () => [...claims.keys()],
+    readiness: () => (best > 1_001 ? { isReady: false, code: 'catching-up' } : { isReady: true }),
+    usesStateSync,
+  })
+}
+
+const current = { claims: [1_000, 1_000] }
+const behind = { claims: [1_050, 1_050], best: 1_050 }
+
+test('a node is near the tip only if no quorum can have moved on without a validator that it hears', () => {
+  for (const [node, isNear] of [
+    [{}, false],
+    [{ claims: [1_000] }, false],
+    [{ claims: [1_000], validator: 3 }, true],
+    [{ claims: [1_000, 1_100] }, true],
+    [{ claims: [1_000, 1_101] }, false],
+    [{ claims: [1_000, 1_000, 9e9] }, true],
+    [{ ...current, best: 1_101 }, false],
+    [{ count: 1, validator: 0 }, true],
+    [{ count: 3, validator: 0 }, false],
+  ])
+    assert.equal(standingOf(node).isNearTip, isNear, JSON.stringify(node))
+})
+
+test('a node that may be behind reports no state that would cause an unsafe resend', () => {
+  const states = { final: 'final', own: 'pending', heard: 'pending', unknown: 'unknown' }
+  const withheldBy = (node) =>
+    Object.keys(states).filter((id) => !standingOf(node).vouchesFor([id], [{ state: states[id] }]))
+  assert.deepEqual(withheldBy(current), [])
+  assert.deepEqual(withheldBy(behind), ['unknown'])
+  assert.deepEqual(withheldBy({ ...behind, usesStateSync: false }), ['unknown'])
+  assert.deepEqual(withheldBy({}), ['heard', 'unknown'])
+  assert.deepEqual(withheldBy({ usesStateSync: false }), [])
+})
+
+test('a refusal that later blocks may overturn sends the client to another node', () => {
+  for (const [node, code, expiresAt, wanted] of [
+    [{}, 'expired', 9_000, 'no-validator'],
+    [{}, 'expired', 1_000, 'expired'],
+    [current, 'expired', 1_401, 'expired'],
+    [behind, 'expired', 1_450, 'no-validator'],
+    [behind, 'expired', 1_451, 'expired'],
+    [behind, 'too-large', undefined, 'no-validator'],
+    [behind, 'reserved-namespace-invalid', undefined, 'no-validator'],
+    [behind, 'invalid-namespace', undefined, 'invalid-namespace'],
+    [current, 'too-large', undefined, 'too-large'],
+  ]) {
+    const refusal = { kind: 'refused', code, index: 1, reason: '' }
+    assert.equal(standingOf(node).qualify([{}, { expiresAt }], refusal).code, wanted, `${code} ${expiresAt}`)
+  }
+})

@@ -1,0 +1,74 @@
+// A node acknowledges a retry of any message that it holds, and calls none expired that may be final (protocol E4, CL7).
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { mayHaveForgotten } from '../../../../src/sequencing/index.ts'
+import { aMessage, ChainBuilder } from '../../../support/chain-builder.ts'
+import { powerChange } from '../../../support/power-change.ts'
+import { aPoolNode } from '../../../support/submissions.ts'
+
+const eraBlocks = 8
+
+/** Block 1 has these messages, and block 2 the request for eras. */
+async function aNodeAt(height, messages) {
+  const chain = await ChainBuilder.create()
+  const request = powerChange(chain, [1, 1, 1, 1], { protocol: 2, eraBlocks })
+  await chain.addBlock({ messages })
+  await chain.addBlock({ messages: [request] })
+  while (chain.state.height < height) await chain.addBlock()
+  return { ...(await aPoolNode({ chain })), request }
+}
+
+for (const [when, fields] of [
+  ['eras later', {}],
+  ['after its expiresAt', { expiresAt: 3 }],
+  ['whose expiresAt has been too far ahead since eras began', { expiresAt: 1_000 }],
+])
+  test(`a retry of a final message or group ${when} is a duplicate`, async () => {
+    const group = [aMessage('a', fields), aMessage('b', fields)]
+    const { submissions, mempool } = await aNodeAt(3 * eraBlocks, group)
+    assert.deepEqual((await submissions.submitGroup(group)).duplicates, [0, 1])
+    assert.deepEqual((await submissions.submit([group[1], aMessage('new')])).duplicates, [0])
+    assert.equal(mempool.stats().messages, 1)
+  })
+
+test('a retry of a final change request is a duplicate', async () => {
+  const { submissions, request } = await aNodeAt(5, [aMessage('a')])
+  assert.deepEqual((await submissions.submit([request])).duplicates, [0])
+})
+
+test('a retry does not excuse an invalid message beside it', async () => {
+  const final = aMessage('a', { expiresAt: 3 })
+  const { submissions, mempool } = await aNodeAt(5, [final])
+  for (const [fields, wanted] of [
+    [{ expiresAt: 5 }, 'expired'],
+    [{ namespace: 'n'.repeat(300) }, 'invalid-namespace'],
+  ]) {
+    const { code, index } = await submissions.submit([final, aMessage('new'), aMessage('b', fields)])
+    assert.deepEqual([code, index, mempool.stats().messages], [wanted, 2, 0])
+  }
+})
+
+test('a block does not record a late copy of a final message as expired or refused', async () => {
+  const final = aMessage('a', { expiresAt: 3 })
+  const { chain, request } = await aNodeAt(5, [final])
+  const event = await chain.addBlock({ messages: [final, aMessage('late', { expiresAt: 3 })] })
+  assert.deepEqual(event.expired, [event.final.batches[0].messageIds[1]])
+  assert.deepEqual((await chain.addBlock({ messages: [aMessage('b'), request] })).refused, [])
+})
+
+test('a node calls a message expired only if it has every block that could contain it', async () => {
+  const { chain, store, submissions } = await aNodeAt(30, [aMessage('a')])
+  await Array.fromAsync(store.prune({ whole: 20, ids: 20 }))
+  const messages = [26, 27].map((expiresAt) => aMessage('b', { expiresAt, lastHeight: expiresAt }))
+  assert.equal((await submissions.submit([messages[0]])).code, 'pruned')
+  assert.equal((await submissions.submit([messages[1]])).code, 'expired')
+  const event = await chain.addBlock({ messages })
+  assert.deepEqual(event.expired, [event.final.batches[0].messageIds[1]])
+})
+
+test('the ids that a pruned node keeps reach an era below its blocks', () => {
+  const plan = { eraBlocks: 10_000, firstEra: 10_001 }
+  assert.equal(mayHaveForgotten(plan, 600_000_001 - 64, 600_000_000), true)
+  assert.equal(mayHaveForgotten(plan, 600_000_001 - 64, 600_000_001), false)
+  assert.equal(mayHaveForgotten(plan, 1, 5), false)
+})
