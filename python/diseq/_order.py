@@ -6,12 +6,17 @@ sequence, so it does not matter whose batches reach a block first. A load balanc
 address, so every request names the node that it is meant for.
 """
 
+import logging
+import math
 import time
 from collections import OrderedDict
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Mapping, Sequence
+from contextlib import suppress
 from itertools import groupby
 from typing import Any, NamedTuple
 
+from ._background import log
+from ._coverage import Age, Coverage, coverage_of, look_up, require_repeatable
 from ._errors import BusyError, Error, RefusedError, UnavailableError
 from ._failover import POLL_SECONDS, Failover, is_invalid
 from ._messages import MAX_REQUEST_MESSAGES, Message, in_requests, size_of, to_json
@@ -21,15 +26,14 @@ from ._states import OPEN_STATES, OVERDUE_SECONDS, States, states_of
 _MAX_LOG_BYTES, _BYTES_PER_RECORD = 32 * 2**20, 400
 _MAX_EVICTED_NAMESPACES = 10_000
 _MAX_BALANCED_NODES = 16
-# Gives a lower bound on an era's duration.
-_MIN_BLOCK_SECONDS = 0.005
+_IDS_PER_REPORT = 1_000
 
 
 class _Record(NamedTuple):
     message: Message
     group: tuple[str, ...] | None
     """The ids of its atomic group."""
-    at: float
+    age: Age
     size: int
 
 
@@ -42,11 +46,11 @@ class _Log:
         """The last evicted message of each namespace. Once it is final, so are those before it."""
         self._size = 0
 
-    def add(self, messages: Sequence[Message], ids: Sequence[str], *, is_group: bool) -> None:
-        group, now = tuple(ids) if is_group else None, time.time()
+    def add(self, messages: Sequence[Message], ids: Sequence[str], age: Age, *, is_group: bool) -> None:
+        group = tuple(ids) if is_group else None
         for message, message_id in zip(messages, ids, strict=True):
             if message_id not in self.records:
-                record = self.records[message_id] = _Record(message, group, now, size_of(message) + _BYTES_PER_RECORD)
+                record = self.records[message_id] = _Record(message, group, age, size_of(message) + _BYTES_PER_RECORD)
                 self._size += record.size
         while self._size > _MAX_LOG_BYTES:
             message_id, oldest = self.records.popitem(last=False)
@@ -84,6 +88,12 @@ class Order:
         self._failover, self._log = failover, _Log()
         self._holder: _Holder | None = None
         self._caught_up_at: dict[Node, float] = {}
+        # That of the last acknowledgement. It holds for later messages too.
+        self._min_height = 1
+
+    def age_of_new(self) -> Age:
+        """That of a message whose first attempt starts now."""
+        return Age(self._min_height, time.time())
 
     async def prepare(self, node: Node, move: OtherNodeError | None = None) -> None:
         """Makes the node at this address the holder. `move` is what `post` has just raised."""
@@ -94,12 +104,24 @@ class Order:
         if self._holder is None or self._holder[:2] != (node, node.failures):
             self._holder, _ = await self._catch_up(node, move.node_id if move else None)
 
-    async def post(self, messages: Sequence[Message], *, is_group: bool, is_repeated: bool) -> set[str]:
-        """Sends one request to the holder. Returns the indexes of the duplicates, as text. Raises Error."""
-        assert self._holder is not None
-        ids = [message.id for message in messages]
-        body, self._holder = await self._post(self._holder, messages, ids, is_group=is_group, is_repeated=is_repeated)
-        self._log.add(messages, ids, is_group=is_group)
+    async def post(
+        self, messages: Sequence[Message], earlier: Mapping[str, Age], *, is_group: bool, is_repeated: bool
+    ) -> set[str]:
+        """Sends one request to the holder. Returns the indexes of the duplicates, as text. Raises Error.
+
+        `earlier` has the messages whose response was lost.
+        """
+        holder, ids = self._holder, [message.id for message in messages]
+        assert holder is not None
+        age = min([self.age_of_new(), *earlier.values()], key=lambda each: each.sent_at)
+        if time.time() - age.sent_at > OVERDUE_SECONDS:
+            await require_repeatable(self._failover, holder.node, earlier)
+        body, headers = await self._post(holder, messages, ids, is_group=is_group, is_repeated=is_repeated)
+        self._holder = holder._replace(id=headers.get('diseq-node'))
+        with suppress(ValueError):
+            age = Age(int(headers.get('diseq-min-height', '')))
+            self._min_height = age.min_height
+        self._log.add(messages, ids, age, is_group=is_group)
         listed = body.get('duplicates')
         return set(map(str, listed)) if isinstance(listed, list) else set()
 
@@ -144,36 +166,44 @@ class Order:
         return holder, status
 
     async def _due_at(self, node: Node, status: dict[str, Any]) -> list[_Record]:
-        heights = [status.get(name) or 0 for name in ('finalHeight', 'firstHeight', 'eraBlocks')]
-        if not all(isinstance(each, int) for each in heights):
-            raise node.bad_reply()
-        final_height, first_height, era_blocks = heights
-        # A node that has pruned an era no longer knows its messages, and would sequence them again (E4).
-        known_since = time.time() - era_blocks * _MIN_BLOCK_SECONDS if first_height > 1 and era_blocks else 0
-        states = await states_of(self._failover, node, list(self._log.records))
+        final_height, records = Coverage.of(node, status).final_height, self._log.records
+        states, unsafe = await look_up(self._failover, node, {each: record.age for each, record in records.items()})
         self.note(states)
-        return [
-            record
-            for message_id, record in self._log.records.items()
-            if states[message_id]['state'] == 'pending' or record.at >= known_since
-            if record.message.expires_at is None or record.message.expires_at > final_height
-        ]
+        uncertain = [each for each, state in unsafe.items() if state == 'uncertain']
+        self._abandon(
+            node, uncertain, 'they may be final in blocks that it has pruned; look them up at an archive node'
+        )
+        for message_id in unsafe:
+            self._log.discard(message_id)
+        expired = [each for each, record in records.items() if (record.message.expires_at or math.inf) <= final_height]
+        self._abandon(node, expired, 'their expires_at has passed; look them up before you replace them')
+        return list(records.values())
+
+    def _abandon(self, node: Node, ids: Sequence[str], why: str) -> None:
+        """Stops resending these messages, and reports every id."""
+        for message_id in ids:
+            self._log.discard(message_id)
+        for at in range(0, len(ids), _IDS_PER_REPORT):
+            listed = ' '.join(ids[at : at + _IDS_PER_REPORT])
+            log(logging.WARNING, f'acknowledged messages were not resent to {node.url} ({why}): {listed}')
 
     async def _resend(self, holder: _Holder, messages: Sequence[Message], *, is_group: bool) -> None:
-        """One message that is no longer valid fails its whole request, so bisection finds and drops it."""
+        """One message that is no longer valid fails its whole request, so bisection finds and reports it."""
         try:
             await self._post(holder, messages, [each.id for each in messages], is_group=is_group, is_repeated=True)
         except RefusedError as error:
-            if error.status in (413, 422) and len(messages) > 1 and not is_group:
+            if error.status in (410, 413, 422) and len(messages) > 1 and not is_group:
                 half = len(messages) // 2
                 await self._resend(holder, messages[:half], is_group=False)
                 await self._resend(holder, messages[half:], is_group=False)
-            elif error.status != 422:
+            elif error.status in (410, 422):
+                self._abandon(holder.node, [each.id for each in messages], str(error))
+            else:
                 raise
 
     async def _post(
         self, holder: _Holder, messages: Sequence[Message], ids: list[str], *, is_group: bool, is_repeated: bool
-    ) -> tuple[dict[str, Any], _Holder]:
+    ) -> tuple[dict[str, Any], Mapping[str, str]]:
         node, query = holder.node, {'group': 'true'} if is_group else {}
         listed = list(map(to_json, messages))
         request = Request('messages', query, listed, holder.id, self._failover.genesis_hash, is_urgent=True)
@@ -189,10 +219,13 @@ class Order:
         # A node refuses a group that is pending in another node's batch, but accepts it once that is final.
         if response.status == 409 and is_group and is_repeated:
             raise _still_pending(node)
+        # Nodes of release 0.6.0 and earlier refuse this even while they are behind, and say so only in words.
+        if response.status == 422 and b'is too far ahead' in response.body:
+            (await coverage_of(self._failover, node)).require_current(node)
         body = node.body_of(request, response)
         if body.get('ids') != ids:
             raise node.bad_reply('acknowledged other messages than it was sent')
-        return body, holder._replace(id=response.headers.get('diseq-node'))
+        return body, response.headers
 
     async def _await_pending(self, node: Node, ids: Sequence[str], seconds: float) -> None:
         """Raises BusyError if one is still pending after this time."""

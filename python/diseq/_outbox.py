@@ -7,7 +7,7 @@ from collections.abc import Iterable
 from dataclasses import dataclass
 from itertools import takewhile
 
-from ._errors import Error, RefusedError, UnavailableError, aborted, copy_of, timed_out
+from ._errors import BusyError, Error, RefusedError, UnavailableError, aborted, copy_of, timed_out
 from ._failover import POLL_SECONDS, Failover, RoundError
 from ._messages import Message, Room, Sent, size_of
 from ._node import Node
@@ -198,18 +198,26 @@ class Outbox:
     async def _post(self) -> None:
         parts = self._last_request = self._next_request()
         messages = [message for _, part in parts for message in part]
-        first = parts[0][0]
+        first, age = parts[0][0], self._order.age_of_new()
+        earlier = {
+            message.id: submission.unanswered
+            for submission, part in parts
+            if submission.unanswered
+            for message in part[: submission.delivered_count]
+        }
         for submission, part in parts:
             submission.posted_count = len(part)
         try:
             duplicates = await self._order.post(
-                messages, is_group=first.is_group, is_repeated=first.delivered_count > 0
+                messages, earlier, is_group=first.is_group, is_repeated=first.delivered_count > 0
             )
         except Error as error:
             may_be_stored = isinstance(error, UnavailableError) and error.status != 429 and not error._is_undelivered
             for submission, part in parts:
                 submission.delivered_count = max(submission.delivered_count, len(part) * may_be_stored)
                 submission.posted_count = 0
+                if may_be_stored and not isinstance(error, BusyError):
+                    submission.unanswered = submission.unanswered or age
             raise
         start = 0
         for submission, part in parts:
@@ -294,7 +302,7 @@ class Outbox:
         if len(parts) > 1:
             for submission, _ in parts:
                 submission.max_submissions = len(parts) // 2
-        elif len(messages) > 1 and not first.is_group and error.status in (403, 413, 422):
+        elif len(messages) > 1 and not first.is_group and error.status in (403, 410, 413, 422):
             first.max_messages = len(messages) // 2
         else:
             self.end(first, error)

@@ -7,6 +7,7 @@ from collections.abc import Callable
 from contextlib import suppress
 from typing import TypeVar
 
+from ._coverage import Age
 from ._errors import Error
 from ._failover import Patience
 from ._messages import MAX_REQUEST_MESSAGES, Message, Room, Sent, require_message
@@ -27,6 +28,8 @@ class Submission:
     has_ended = False
     delivered_count = 0
     """How many of `unsent` a node may have stored without acknowledging them."""
+    unanswered: Age | None = None
+    """That of the first attempt with those messages to which no node responded."""
     posted_count = 0
     """How many of `unsent` are in the request that is under way."""
     max_messages = MAX_REQUEST_MESSAGES
@@ -56,6 +59,8 @@ class Submission:
             self.sent.append(Sent(self.unsent[at].id, is_duplicate))
         del self.unsent[:count]
         self.delivered_count, self.posted_count = max(0, self.delivered_count - count), 0
+        if not self.delivered_count:
+            self.unanswered = None
         self.max_submissions = MAX_REQUEST_MESSAGES
 
     def wake(self) -> None:

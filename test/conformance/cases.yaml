@@ -557,3 +557,105 @@ Mistyped options:
     steps:
       - set: { a: { height: 1 } }
       - { read: { namespace: orders/eu, since: 1900000000, to: latest }, gives: invalid, says: milliseconds }
+
+Exactly once:
+  - title: a failover skips a node that $name, and resends nothing that is final
+    each:
+      says that it is behind: { saysBehind: true }
+      is catching up: { status: &catchingUp { isReady: false, reasonCode: catching-up, finalHeight: 0, eraBlocks: 8192 } }
+      has heard neither of validators nor of eras: { status: { isReady: false, reasonCode: no-validators, finalHeight: 0 } }
+    client: { nodes: [a, b], busyTimeoutMs: 0 }
+    steps:
+      - set: { a: { minHeight: 100 }, b: { lacks: [m1] } }
+      - send: [m1, m2]
+      - { finalize: a, count: 1 }
+      - set: { a: { fault: down }, b: $value }
+      - { send: m3, gives: [unavailable, busy] }
+      - expect: { b: { requests: [] } }
+      - set: { b: { saysBehind: false, lacks: [], status: &archive { finalHeight: 40000, firstHeight: 1, eraBlocks: 8192 } } }
+      - send: m3
+      - expect: { b: { requests: [m2, m3] } }
+      - reports: []
+
+  - title: a node that is catching up takes a client's first messages at once
+    client: { nodes: [a], busyTimeoutMs: 0 }
+    steps:
+      - set: { a: { saysBehind: true, status: *catchingUp } }
+      - send: [m1, m2]
+
+  - title: a failover reports once what may be in a pruned block, and resends what cannot be
+    client: { nodes: [a, b] }
+    steps:
+      - set: { a: { minHeight: 19999 }, all: { status: &pruned { finalHeight: 40000, firstHeight: 20000, eraBlocks: 8192 } } }
+      - send: [awaited, old]
+      - finalize: a
+      - wait: awaited
+      - set: { a: { minHeight: 20000 } }
+      - send: recent
+      - set: { a: { fault: down }, all: { lacks: [awaited, old] } }
+      - send: m1
+      - expect: { b: { requests: [recent, m1] } }
+      - set: { a: { fault: null, queue: [] }, b: { fault: down } }
+      - send: m2
+      - expect: { a: { queue: [recent, m1, m2] } }
+      - reports: [old]
+
+  - title: a failover to a pruned node asks an archive node that $name
+    each:
+      is up to date: { status: *archive, requests: [lost, m1], reported: [] }
+      ends before the pruned node starts: { status: { finalHeight: 19000, eraBlocks: 8192 }, requests: [m1], reported: [lost] }
+    steps:
+      - set: { a: { minHeight: 100 } }
+      - send: [old, lost]
+      - { finalize: a, count: 1 }
+      - set: { a: { fault: down }, b: { lacks: [old], status: *pruned }, c: { status: $value.status } }
+      - send: m1
+      - expect: { b: { requests: $value.requests } }
+      - reports: $value.reported
+
+  - title: a request whose response was lost an era ago is not repeated at a node that has pruned that era
+    client: { nodes: [a], busyTimeoutMs: 60000 }
+    steps:
+      - set: { a: { isFinalizing: true } }
+      - send: m1
+      - wait: m1
+      - set: { a: { fault: loses-reply } }
+      - { on: a accepts, do: [finalize: a, set: { a: { fault: down } }] }
+      - { send: m2, as: call }
+      - until: { chain: [m1, m2] }
+      - pauseMs: 5100
+      - set: { a: { fault: null, lacks: [m2], status: { finalHeight: 900, firstHeight: 500, eraBlocks: 100 } } }
+      - { await: call, gives: unavailable, says: archive node, mayBecomeFinal: true }
+      - expect: { a: { requests: [m1, m2] } }
+
+  - title: a message goes to the next node if one that $name refuses its expiresAt
+    each:
+      lags: &lagging { status: *catchingUp, fault: &tooFar { status: 422, code: expired, detail: expiresAt 30000 is too far ahead } }
+      has pruned its blocks: { fault: { status: 410, code: pruned } }
+    steps:
+      - set: { a: $value }
+      - send: { text: m1, expiresAt: 30000 }
+      - expect: { b: { requests: [m1] } }
+
+  - title: a resend goes to the next node if one that lags refuses its expiresAt
+    steps:
+      - send: { text: m1, expiresAt: 30000 }
+      - set: { a: { fault: down }, b: *lagging }
+      - { on: b refuses, do: [set: { b: { fault: null } }] }
+      - send: m2
+      - expect: { b: { requests: [] }, c: { requests: [m1, m2] } }
+
+  - title: a node that is up to date decides that an expiresAt is too far ahead
+    steps:
+      - set: { a: { fault: *tooFar } }
+      - { send: { text: m1, expiresAt: 30000 }, gives: refused }
+      - expect: { b: { requests: [] } }
+
+  - title: a failover reports messages that have expired, or that the next node refuses
+    steps:
+      - send: [{ text: m1, expiresAt: 9 }, m2]
+      - set: { a: { fault: down }, b: { status: { finalHeight: 9 }, fault: { status: 422, code: invalid-body } } }
+      - { on: b refuses, do: [set: { b: { fault: null } }] }
+      - send: m3
+      - expect: { b: { requests: [m3] } }
+      - reports: [{ text: m1, expiresAt: 9 }, m2]

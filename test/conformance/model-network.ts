@@ -18,6 +18,7 @@ export interface Message {
 interface Refusal {
   readonly status: number
   readonly code?: string
+  readonly detail?: string
   readonly retryAfter?: number
   /** Instead of a node's problem document. */
   readonly body?: string
@@ -66,6 +67,12 @@ export class ModelNode {
   /** Messages of other nodes' batches. */
   heard: readonly string[] = []
   status: object = {}
+  /** Final messages whose blocks it has pruned, or not yet fetched. */
+  lacks: readonly string[] = []
+  /** Its acknowledgements' `diseq-min-height`. Releases up to 0.6.0 send none. */
+  minHeight: number | null = null
+  /** It refuses to report a message as unknown. */
+  saysBehind = false
   /** Accepted requests, such as "m1 m2", or "[m1 m2]" for a group. */
   readonly requests: string[] = []
   /** Requests that it holds, and that their client has not given up. */
@@ -213,6 +220,7 @@ export class ModelNetwork extends EventEmitter {
     if (fault === 'loses-reply') return void response.destroy()
     if (fault === 'slow') await this.#hold(node, response, () => false, 2_000)
     await this.#hold(node, response, () => node.fault !== 'holds')
+    if (node.minHeight !== null) response.setHeader('diseq-min-height', node.minHeight)
     node.lastAcknowledgement = { ids, duplicates }
     reply(response, 202, node.lastAcknowledgement)
   }
@@ -230,6 +238,8 @@ export class ModelNetwork extends EventEmitter {
       waitMs,
     )
     const messages = states()
+    if (node.saysBehind && messages.some(({ state }) => state === 'unknown'))
+      return refuse(response, { status: 503, code: waitMs > 0 ? 'not-ready' : 'no-validator' })
     if (typeof asked !== 'string') return reply(response, 200, { messages })
     if (messages[0]?.state === 'unknown') return refuse(response, { status: 404, code: 'not-found' })
     reply(response, 200, messages[0])
@@ -252,7 +262,8 @@ export class ModelNetwork extends EventEmitter {
 
   #stateOf(node: ModelNode, id: string) {
     const name = this.#names.get(id) ?? ''
-    if (this.chain.includes(name)) return { id, state: 'final', height: 1, index: this.chain.indexOf(name) }
+    if (this.chain.includes(name) && !node.lacks.includes(name))
+      return { id, state: 'final', height: 1, index: this.chain.indexOf(name) }
     return { id, state: node.queue.includes(name) || node.heard.includes(name) ? 'pending' : 'unknown' }
   }
 }
@@ -273,9 +284,12 @@ function reply(response: ServerResponse, status: number, body: unknown): void {
   response.writeHead(status, { 'content-type': 'application/json' }).end(JSON.stringify(body))
 }
 
-function refuse(response: ServerResponse, { status, code, retryAfter, body, isJson }: Refusal): void {
+function refuse(
+  response: ServerResponse,
+  { status, code, detail = code, retryAfter, body, isJson }: Refusal,
+): void {
   if (retryAfter !== undefined) response.setHeader('retry-after', retryAfter)
   if (body !== undefined)
     response.writeHead(status, isJson ? { 'content-type': 'application/json' } : {}).end(body)
-  else reply(response, status, { type: `urn:diseq:problem:${code}`, detail: code })
+  else reply(response, status, { type: `urn:diseq:problem:${code}`, detail })
 }

@@ -125,6 +125,14 @@ class Stage {
       read: (options: Fields) => this.#read(step, options),
       warns: (text: string) =>
         waitFor(`the warning ${text}`, () => this.#warnings.some((each) => each.includes(text))),
+      reports: async (texts: Text[]) => {
+        const reported = () =>
+          this.#warnings
+            .filter((each) => each.includes(`${network.host}/`))
+            .flatMap((each) => each.match(/[\da-f]{64}/g) ?? [])
+        await waitFor('a report', () => reported().length >= texts.length)
+        assert.deepEqual(reported(), texts.map(messageOf).map(idOf))
+      },
       neverWarned: (text: string) =>
         assert.deepEqual(
           this.#warnings.filter((each) => each.includes(text)),

@@ -36,7 +36,8 @@ export class ClientError extends Error {
   readonly node: string
   /** The HTTP status, if there was a response. */
   readonly status: number | undefined
-  /** Messages that a node accepted before the wait for finality failed. They may still become final. */
+  /** Messages that a node accepted before the wait for finality failed, or, in `onFailure`, that the client no longer
+   *  resends. They may be final, or still become so. */
   readonly ids: readonly MessageId[] | undefined
   /** For a call that sends or awaits messages: whether they may still become final. If false, no node has stored them
    *  for this call, and none will. */

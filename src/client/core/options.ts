@@ -39,7 +39,8 @@ export interface ClientOptions extends Partial<RequestOptions> {
    *  except in `NamespaceSequencer`. Verifiers from release 0.1.0 need false once the validator set has changed. */
   readonly withSets?: boolean
   /** Called once for each cause when the client retries or skips a node. By default it prints a warning: at once if the
-   *  cause cannot heal by itself, and otherwise after 30 s. */
+   *  cause cannot heal by itself, and otherwise after 30 s. An error with `ids` names acknowledged messages that the
+   *  client no longer resends. */
   readonly onFailure?: ((error: ClientError) => void) | undefined
 }
 

@@ -1,9 +1,11 @@
 // Reports the failures that a client works around, so that none is retried in silence (protocol CL5).
-import { type ClientError, isDenied, isPruned } from './errors.ts'
+import type { MessageId } from '../../types/index.ts'
+import { ClientError, isDenied, isPruned } from './errors.ts'
 import { isMisconfigured } from './unreachable.ts'
 
 /** Without a callback, a failure that may heal gets a warning only once it has lasted this long. */
 const outageMs = 30_000
+const idsPerReport = 1_000
 
 export class FailureReports {
   readonly #onFailure: ((error: ClientError) => void) | undefined
@@ -19,6 +21,16 @@ export class FailureReports {
   /** The client goes on despite these errors. Reports each lasting cause once, and any other once for each outage. */
   noteRetried(errors: readonly ClientError[]): void {
     for (const error of errors) if (this.#isDue(error)) (this.#onFailure ?? warn)(error)
+  }
+
+  /** The client stops resending these acknowledged messages. Every id is reported. */
+  noteAbandoned(node: string, all: readonly MessageId[], why: string): void {
+    const report = this.#onFailure ?? warn
+    for (let at = 0; at < all.length; at += idsPerReport) {
+      const ids = all.slice(at, at + idsPerReport)
+      const sentence = `acknowledged messages were not resent to ${node} (${why}): ${ids.join(' ')}`
+      report(new ClientError('failed', sentence, { node, ids }))
+    }
   }
 
   recovered(node: string): void {

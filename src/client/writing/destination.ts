@@ -90,7 +90,7 @@ export class Destination {
         })
     }
     try {
-      return await resend(context, { sent, before, post, isHandover: this.#isHandover })
+      return await resend(context, { log: this.#log, sent, before, post, isHandover: this.#isHandover })
     } catch (error) {
       if (!(error instanceof ClientError) || !isInvalid(error) || error.status === 412) throw error
       // The refusal concerns earlier messages, so another node may still accept the new ones.

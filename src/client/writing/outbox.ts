@@ -3,13 +3,14 @@
 // A node preserves the order of the messages that it acknowledges. The client adds one rule: before a node gets a new
 // submission, it gets every earlier acknowledged one that may still be pending. Each node then holds a prefix of the
 // same sequence, so it does not matter whose batches reach a block first.
+import type { MessageId } from '../../types/index.ts'
 import { Cancelled, ClientError, isInvalid, OverQuota } from '../core/errors.ts'
 import { forNode, type ClientOptions, type CallContext, type OneNode } from '../core/options.ts'
 import { unlessFrozen } from '../core/probes.ts'
 import { retry, retryDuringRestart, isDown } from '../core/retries.ts'
 import { overdueMs, type ResendHook, statesOf } from './finality.ts'
 import { Destinations } from './destinations.ts'
-import { statusOf } from './resend.ts'
+import { type Age, statusOf } from './lookup.ts'
 import { type Entry, SentLog } from './sent-log.ts'
 import type { Submission } from './submission.ts'
 import { type Accepted, type Reader, WriteRound } from './write-round.ts'
@@ -22,23 +23,24 @@ interface Sent<T> extends Accepted<T> {
 
 export class Outbox {
   readonly isSpread: boolean
-  readonly #context: CallContext
   readonly #fanout: number
   readonly #log = new SentLog()
   readonly #destinations: Destinations
+  /** That of the last acknowledgement. It holds for later messages too. */
+  #minHeight = 1
 
   /** @throws RangeError for an invalid `fanout`. */
   constructor(context: CallContext, { isSpread, fanout = 1 }: ClientOptions) {
     if (!(fanout >= 1 && (Number.isInteger(fanout) || fanout === Infinity)))
       throw new RangeError(`fanout: expected a positive number of nodes, got ${fanout}`)
     this.isSpread = isSpread === true
-    this.#context = context
     this.#destinations = new Destinations(context, this.#log, { isSpread: this.isSpread })
     this.#fanout = Math.min(fanout, context.endpoints.writeOrder.length)
   }
 
   /** Resolves once a node has acknowledged the messages. @throws ClientError for a refusal, or the last node's error. */
-  async send<T>(context: CallContext, submission: Submission, read: Reader<T>): Promise<Sent<T>> {
+  async send<T>(context: CallContext, given: Submission, read: Reader<T>): Promise<Sent<T>> {
+    const submission = { ...given, age: { minHeight: this.#minHeight, sentAtMs: context.now() } }
     /** Those of the last round. */
     let errors: readonly ClientError[] = []
     const round = () => {
@@ -67,6 +69,11 @@ export class Outbox {
     }
   }
 
+  /** Call when a node reports a message as settled. It then needs no resend, and no report. */
+  noteSettled(id: string): void {
+    this.#log.close(id as MessageId)
+  }
+
   /** The resend hook for `wait(id)`. It does nothing if this client did not send the message or no longer has it. */
   resendHookOf(id: string): ResendHook {
     let resendHook: ResendHook | undefined
@@ -77,15 +84,20 @@ export class Outbox {
     }
   }
 
-  #record<T>(all: readonly [Accepted<T>, ...Accepted<T>[]], { isGroup }: Submission): Sent<T> {
+  #record<T>(
+    all: readonly [Accepted<T>, ...Accepted<T>[]],
+    { isGroup, age }: Submission & { readonly age: Age },
+  ): Sent<T> {
     const [first] = all
+    const { minHeight } = first.reply
+    this.#minHeight = minHeight ?? this.#minHeight
     const entry = this.#log.add({
       json: first.json,
       isGroup,
       ids: first.answer.ids,
       namespaces: first.calls.flatMap((call) => call.namespaces),
       holders: all.map(({ reply: { node, nodeId } }) => ({ node, nodeId })),
-      atMs: this.#context.now(),
+      age: minHeight === undefined ? age : { minHeight },
     })
     for (const { destination, reply } of all) destination.add(entry, reply)
     return { ...first, resendHook: this.#createResendHook(entry), onSettled: () => this.#log.delete(entry) }

@@ -1,21 +1,17 @@
 // Resends acknowledged messages to another node, oldest first and merged into few requests (protocol O5).
 import type { MessageId } from '../../types/index.ts'
-import { ClientError } from '../core/errors.ts'
+import { ClientError, isPruned } from '../core/errors.ts'
 import type { CallContext, OneNode } from '../core/options.ts'
-import { requestJson } from '../core/requests.ts'
 import { poll, within } from '../core/retries.ts'
-import type { NodeStatus } from '../json/replies.ts'
-import { type KnownState, overdueMs, statesOf } from './finality.ts'
-import type { Entry } from './sent-log.ts'
+import { overdueMs } from './finality.ts'
+import { type Age, type Lookup, lookUp, statusAfter, unsafeAmong } from './lookup.ts'
+import type { Entry, SentLog } from './sent-log.ts'
 import { maxMessagesPerRequest, mergedBytesMax, type Submission } from './submission.ts'
-
-/** Assumed minimum block interval, which gives a lower bound on an era's duration. */
-const blockMinMs = 5
-const statusRepeatsMax = 8
 
 type Post = (submission: Submission) => Promise<void>
 
 interface Resending {
+  readonly log: Pick<SentLog, 'isOpen' | 'close'>
   readonly sent: readonly Entry[]
   /** Older messages that cannot be resent. Any that are pending at the node are awaited first. */
   readonly before: readonly MessageId[]
@@ -36,61 +32,68 @@ interface Part {
   sizeBytes: number
 }
 
-/** The states of the messages that are not settled. */
-interface Lookup {
-  readonly open: Map<MessageId, KnownState['state']>
-  /** The nodes that have answered. */
-  readonly nodeIds: Set<string | undefined>
-}
+type Abandon = (ids: readonly MessageId[], why: string) => void
 
-/** Resolves once the node has acknowledged all messages in `sent` that can still become final.
- *  @returns the entries of those messages. @throws ClientError */
+/** Resolves once the node has acknowledged all messages in `sent` that are not settled, or they have been reported (CL8).
+ *  @returns the entries of which it got messages. @throws ClientError */
 export async function resend(
   context: OneNode,
-  { sent, before, post, isHandover }: Resending,
+  { log, sent, before, post, isHandover }: Resending,
 ): Promise<ReadonlySet<Entry>> {
-  const all = sent.flatMap(({ ids }) => ids)
+  const ages = agesOf(sent, log)
+  const all = [...ages.keys()]
   if (!isHandover) await untilNonePending(context, before, 0)
-  const { open, nodeIds } = await (isHandover
+  const lookup = await (isHandover
     ? untilNonePending(context, [...before, ...all], overdueMs)
-    : lookUp(context, all, 0))
+    : lookUp(context, all))
+  const { open } = lookup
+  for (const id of all) if (!open.has(id)) log.close(id)
   const resent = new Set<Entry>()
   const unsettled = sent.filter(({ ids }) => ids.some((id) => open.has(id)))
   if (unsettled.length === 0) return resent
-  const { finalHeight = 0, firstHeight = 1, eraBlocks = 0, nodeId } = await statusOfAny(context, nodeIds)
-  // A node that has pruned an era no longer knows its messages, so resending them would sequence them twice (E4).
-  const mayBePruned = firstHeight > 1 || [...nodeIds].some((other) => other !== nodeId)
-  const knownSinceMs = mayBePruned && eraBlocks > 0 ? context.now() - eraBlocks * blockMinMs : -Infinity
+  const abandon: Abandon = (ids, why) => {
+    const unreported = ids.filter((id) => log.isOpen(id))
+    for (const id of ids) log.close(id)
+    context.endpoints.reports.noteAbandoned(context.node, unreported, why)
+  }
+  const status = await statusAfter(context, lookup)
+  const unsafe = await unsafeAmong(
+    context,
+    status,
+    new Map([...ages].filter(([id]) => open.get(id) === 'unknown')),
+  )
+  for (const [id, state] of unsafe) if (state === 'settled') log.close(id)
+  abandon(
+    all.filter((id) => unsafe.get(id) === 'uncertain'),
+    'they may be final in blocks that it has pruned; look them up at an archive node',
+  )
   const parts: Part[] = []
+  const expired: MessageId[] = []
   for (const entry of unsettled) {
-    const { json, ids, isGroup, atMs } = entry
+    const { json, ids, isGroup } = entry
     const messages = (JSON.parse(json) as { expiresAt?: number | null }[]).flatMap((message, at) => {
       const id = ids[at] as MessageId
-      const state = open.get(id)
-      if (state === undefined || (message.expiresAt ?? Infinity) <= finalHeight) return []
-      return atMs >= knownSinceMs || state === 'pending' ? { id, json: JSON.stringify(message) } : []
+      if (!open.has(id) || unsafe.has(id)) return []
+      if ((message.expiresAt ?? Infinity) > (status.finalHeight ?? 0))
+        return { id, json: JSON.stringify(message) }
+      expired.push(id)
+      return []
     })
     if (messages.length > 0) resent.add(entry)
     if (isGroup && messages.length === ids.length) parts.push({ messages, isGroup, sizeBytes: 0 })
     else for (const message of messages) append(parts, message)
   }
-  for (const part of parts) await submitPart(post, part)
+  abandon(expired, 'their expiresAt has passed; look them up before you replace them')
+  for (const part of parts) await submitPart({ post, abandon }, part)
   return resent
 }
 
-export async function statusOf(
-  context: OneNode,
-): Promise<Partial<NodeStatus> & { readonly nodeId: string | undefined }> {
-  const { body, nodeId } = await requestJson(context, { path: '/v1/status' })
-  return { ...(body as Partial<NodeStatus> | null), nodeId }
-}
-
-/** Behind a load balancer, only the status of the node that has looked messages up says what its "unknown" is worth. */
-async function statusOfAny(context: OneNode, nodeIds: Lookup['nodeIds']): ReturnType<typeof statusOf> {
-  for (let repeats = 0; ; repeats++) {
-    const status = await statusOf(context)
-    if (nodeIds.has(status.nodeId) || repeats === statusRepeatsMax) return status
-  }
+/** Of the messages that may need a resend. If the application has sent one twice, the first time counts. */
+function agesOf(sent: readonly Entry[], log: Resending['log']): Map<MessageId, Age> {
+  const ages = new Map<MessageId, Age>()
+  for (const { ids, age } of sent)
+    for (const id of ids) if (log.isOpen(id) && !ages.has(id)) ages.set(id, age)
+  return ages
 }
 
 function append(parts: Part[], message: Resent): void {
@@ -104,23 +107,23 @@ function append(parts: Part[], message: Resent): void {
 }
 
 /** A node refuses a whole request if one message is no longer valid, so a refused part is bisected until that message
- *  is isolated and dropped. This also handles a node or proxy with a lower size limit. */
+ *  is isolated and reported. This also handles a node or proxy with a lower size limit. */
 async function submitPart(
-  post: Post,
+  to: { readonly post: Post; readonly abandon: Abandon },
   { messages, isGroup }: Pick<Part, 'messages' | 'isGroup'>,
 ): Promise<void> {
   const json = `[${messages.map((each) => each.json).join()}]`
   const content = { json, ids: messages.map(({ id }) => id), calls: [] }
   try {
-    await post({ content: () => content, isGroup, copyCount: 1 })
+    await to.post({ content: () => content, isGroup, copyCount: 1 })
   } catch (error) {
     if (!(error instanceof ClientError)) throw error
     const canSplit = !isGroup && messages.length > 1
-    if (error.status !== 422 && !(error.status === 413 && canSplit)) throw error
-    if (!canSplit) return
+    if (error.status !== 422 && !isPruned(error) && !(error.status === 413 && canSplit)) throw error
+    if (!canSplit) return to.abandon(content.ids, error.message)
     const half = messages.length >> 1
-    await submitPart(post, { messages: messages.slice(0, half), isGroup })
-    await submitPart(post, { messages: messages.slice(half), isGroup })
+    await submitPart(to, { messages: messages.slice(0, half), isGroup })
+    await submitPart(to, { messages: messages.slice(half), isGroup })
   }
 }
 
@@ -143,21 +146,4 @@ async function untilNonePending(
   throw new ClientError('busy', `${node} is busy: earlier messages of this client are still pending`, {
     node,
   })
-}
-
-/** @param waitMs how long all requests together may be held. */
-async function lookUp(context: OneNode, ids: readonly MessageId[], waitMs: number): Promise<Lookup> {
-  const lookup: Lookup = { open: new Map(ids.map((id) => [id, 'unknown'])), nodeIds: new Set() }
-  const untilMs = context.now() + waitMs
-  for (let at = 0; at < ids.length; at += maxMessagesPerRequest) {
-    const some = ids.slice(at, at + maxMessagesPerRequest)
-    const { states, nodeId } = await statesOf(context, some, {
-      waitMs: Math.max(0, Math.round(untilMs - context.now())),
-    })
-    lookup.nodeIds.add(nodeId)
-    for (const [index, { id = some[index] as MessageId, state }] of states.entries())
-      if (state === 'pending' || state === 'unknown') lookup.open.set(id, state)
-      else lookup.open.delete(id)
-  }
-  return lookup
 }

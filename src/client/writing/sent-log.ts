@@ -1,6 +1,7 @@
 // A bounded log of the submissions that nodes have acknowledged, in that order, for resending after a failover.
 import type { MessageId } from '../../types/index.ts'
 import type { Reply } from '../core/exchange.ts'
+import type { Age } from './lookup.ts'
 
 /** The log's memory limit. The oldest entries are evicted first. */
 const logBytesMax = 32 * 1024 * 1024
@@ -18,8 +19,7 @@ export interface Entry {
   readonly ids: readonly MessageId[]
   /** Of each message. */
   readonly namespaces: readonly (string | undefined)[]
-  /** When it was acknowledged, on the client's clock. */
-  readonly atMs: number
+  readonly age: Age
   /** The nodes that acknowledged it, initially or when it was resent as overdue. */
   readonly holders: Pick<Reply, 'node' | 'nodeId'>[]
 }
@@ -27,6 +27,7 @@ export interface Entry {
 export class SentLog {
   readonly #entries = new Map<number, Entry>()
   readonly #evicted = new Map<string | undefined, MessageId>()
+  readonly #closed = new Set<MessageId>()
   #start = 0
   #end = 0
   #sizeBytes = 0
@@ -64,6 +65,7 @@ export class SentLog {
     const entry = { ...fields, at: this.#end++ }
     this.#entries.set(entry.at, entry)
     this.#sizeBytes += sizeOf(entry)
+    if (this.#closed.size > 0) for (const id of entry.ids) this.#closed.delete(id)
     while (this.#start < entry.at && (this.#sizeBytes > logBytesMax || !this.#entries.has(this.#start))) {
       const oldest = this.#entries.get(this.#start++)
       if (oldest !== undefined) this.#evict(oldest)
@@ -74,6 +76,18 @@ export class SentLog {
   /** Call once none of the entry's messages is pending. */
   delete(entry: Entry): void {
     if (this.#entries.delete(entry.at)) this.#sizeBytes -= sizeOf(entry)
+  }
+
+  /** Whether a message may still need a resend. */
+  isOpen(id: MessageId): boolean {
+    return !this.#closed.has(id)
+  }
+
+  /** Call when a message is settled, or has been reported to the application. */
+  close(id: MessageId): void {
+    if (this.#closed.add(id).size <= (2 * this.#sizeBytes) / bytesPerId) return
+    const logged = new Set(this.from(0).flatMap(({ ids }) => ids))
+    for (const each of this.#closed) if (!logged.has(each)) this.#closed.delete(each)
   }
 
   #evict(entry: Entry): void {

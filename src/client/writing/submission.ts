@@ -8,6 +8,8 @@ import { requestOnce, whileBusy } from '../core/requests.ts'
 import { pollMs, retry } from '../core/retries.ts'
 import { isUnsent } from '../core/unreachable.ts'
 import type { Call } from './call.ts'
+import { overdueMs } from './finality.ts'
+import { type Age, requireCurrent, requireRepeatable, statusIfShown } from './lookup.ts'
 
 /** The API's limit on messages per request. */
 export const maxMessagesPerRequest = 10_000
@@ -33,6 +35,8 @@ export interface Submission {
   readonly onOverQuota?: ((error: ClientError) => void) | undefined
   /** The content of the next attempt. */
   readonly content: () => Content
+  /** As of its first attempt; absent for a resend, which has just been looked up. */
+  readonly age?: Required<Age>
   /** How many attempts a node may have accepted. */
   copyCount: number
 }
@@ -68,10 +72,16 @@ export function submitTo(
   submission: Submission,
   nodeId: string | undefined,
 ): Promise<Acknowledgement> {
-  const { isGroup, withReceipt, onThrottled } = submission
+  const { isGroup, withReceipt, onThrottled, age } = submission
   const query = [...(isGroup ? ['group=true'] : []), ...(withReceipt ? ['receipt=true'] : [])].join('&')
   const path = `/v1/messages${query === '' ? '' : '?'}${query}`
   const attempt = async (): Promise<Acknowledgement> => {
+    if (age !== undefined && submission.copyCount > 0 && context.now() - age.sentAtMs > overdueMs)
+      await requireRepeatable(
+        context,
+        submission.content().ids.filter((id) => id !== undefined),
+        age,
+      )
     const { json, ids, calls } = submission.content()
     submission.copyCount += 1
     for (const call of calls) call.copyCount += 1
@@ -84,6 +94,7 @@ export function submitTo(
       const isRefused = error instanceof ClientError && isCertainlyRefused(error)
       if (isRefused) for (const call of calls) call.copyCount -= 1
       if (isRefused || (error as ClientError).code === 'busy') submission.copyCount -= 1
+      if (isRefused && isTooFarAhead(error)) requireCurrent(context.node, await statusIfShown(context))
       throw error
     }
   }
@@ -113,4 +124,9 @@ function requireIds(reply: Reply, wanted: Content['ids']): void {
 function isCertainlyRefused(error: ClientError): boolean {
   const { status = 0 } = error
   return (status >= 400 && status < 500 && status !== 408) || isUnsent(error)
+}
+
+/** Nodes of release 0.6.0 and earlier refuse such an `expiresAt` even while they are behind, and say so only in words. */
+function isTooFarAhead({ status, message }: ClientError): boolean {
+  return status === 422 && message.includes('is too far ahead')
 }
