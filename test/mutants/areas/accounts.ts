@@ -150,11 +150,6 @@ export default [
     killedBy: 'a quota allows its burst',
   },
   {
-    name: 'earlier-era-is-free',
-    patch: { file: 'node/accounts/client-writes.ts', from: 'found.height < oldest', to: 'false' },
-    killedBy: 'duplicates and rejected writes are free',
-  },
-  {
     name: 'lost-value-opens-node',
     patch: { file: 'home/config.ts', from: ' && !guards.includes(key)', to: '' },
     killedBy: 'a lost value does not open a node',

@@ -16,7 +16,7 @@ export default [
   },
   {
     name: 'python-ignores-load-balancer',
-    patch: { file: order, from: "holder._replace(id=response.headers.get('diseq-node'))", to: 'holder' },
+    patch: { file: order, from: "holder._replace(id=headers.get('diseq-node'))", to: 'holder' },
     killedBy: 'another node behind a load balancer gets a message only when the earlier ones are final',
   },
   {

@@ -73,7 +73,7 @@ test('a quota allows its burst, says when it allows more, and refills evenly', a
   assert.deepEqual(caller.account?.usage, { bytes: 12_000, messages: 3, refusals })
 })
 
-test('duplicates and rejected writes are free, but a message of an earlier era is not', async () => {
+test('duplicates and rejected writes are free, also in a later era', async () => {
   const { send, pool, head, caller } = aNode(small)
   pool.isFull = true
   assert.equal(await send(aMessage(1), aMessage(2)), 'pool-full')
@@ -83,7 +83,8 @@ test('duplicates and rejected writes are free, but a message of an earlier era i
   assert.equal(await send(aMessage(1), aMessage(2)), 'accepted')
   assert.equal(caller.account?.usage.bytes, 8_000)
   head.state = { height: 100, set: { eraBlocks: 10, firstEra: 1 } }
-  assert.equal(await send(aMessage(1)), 'over-quota 40')
+  assert.equal(await send(aMessage(1)), 'accepted')
+  assert.equal(await send(aMessage(3)), 'over-quota 40')
 })
 
 test('a rejected write pays for the messages that the node has stored', async () => {

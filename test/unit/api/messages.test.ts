@@ -335,7 +335,7 @@ test('an acknowledgement names the lowest block that may contain its messages, i
     Object.assign(node, {
       tipHeight: () => 50,
       isNearTip: () => isNearTip,
-      submitMessages: async () => ({ kind: 'accepted', ids: ['a'], duplicates: [0] }),
+      submitMessages: async () => ({ kind: 'accepted', ids: ['a'.repeat(64)], duplicates: [0] }),
       messageStates: async () => [{ state, height: 7 }],
     })
     return (await post('/v1/messages', { data: '' })).headers['diseq-min-height']

@@ -11,10 +11,11 @@ const eraBlocks = 8
 /** Block 1 has these messages, and block 2 the request for eras. */
 async function aNodeAt(height, messages) {
   const chain = await ChainBuilder.create()
-  const request = powerChange(chain, [1, 1, 1, 1], { protocol: 2, eraBlocks })
   await chain.addBlock({ messages })
+  const request = powerChange(chain, [1, 1, 1, 1], { protocol: 2, eraBlocks })
   await chain.addBlock({ messages: [request] })
   while (chain.state.height < height) await chain.addBlock()
+  assert.equal(chain.state.set.eraBlocks, eraBlocks)
   return { ...(await aPoolNode({ chain })), request }
 }
 

@@ -1,0 +1,49 @@
+// Retries and resends at nodes that lag or prune.
+import type { Mutant } from '../index.ts'
+
+export default [
+  {
+    name: 'refused-retry-not-looked-up',
+    patch: { file: 'replica/pool/retries.ts', from: 'positions[at] !== undefined || ', to: '' },
+    killedBy: 'a retry of a final message or group',
+  },
+  {
+    name: 'retry-after-an-era-is-new',
+    patch: {
+      file: 'replica/pool/submission.ts',
+      from: 'if (positions[at] === undefined) continue',
+      to: 'if ((positions[at]?.height ?? 0) < 2) continue',
+    },
+    killedBy: 'a retry of a final message or group',
+  },
+  {
+    name: 'late-copy-counts-as-expired',
+    patch: { file: 'replica/blocks/chain-head.ts', from: 'positions[at] === undefined', to: 'true' },
+    killedBy: 'a block does not record a late copy',
+  },
+  {
+    name: 'forgotten-message-called-expired',
+    patch: { file: 'sequencing/history.ts', from: 'firstHeight > 1 &&', to: 'false &&' },
+    killedBy: 'a node calls a message expired only if',
+  },
+  {
+    name: 'cut-off-pruning-node-says-unknown',
+    patch: { file: 'node/status/standing.ts', from: 'if (!usesStateSync) return true', to: 'return true' },
+    killedBy: 'a node that may be behind reports no state',
+  },
+  {
+    name: 'lagging-node-trusted-for-resend',
+    patch: { file: 'client/writing/lookup.ts', from: 'if (isLagging(status)) return false', to: '' },
+    killedBy: 'and resends nothing that is final',
+  },
+  {
+    name: 'python-trusts-lagging-node',
+    patch: { file: '../python/diseq/_coverage.py', from: 'not self.lag and ', to: '' },
+    killedBy: 'and resends nothing that is final',
+  },
+  {
+    name: 'lost-response-repeated-eras-later',
+    patch: { file: 'client/writing/lookup.ts', from: 'if (unsafe.size === 0) return', to: 'return' },
+    killedBy: 'a request whose response was lost an era ago',
+  },
+] satisfies Mutant[]
