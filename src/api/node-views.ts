@@ -212,8 +212,13 @@ export type NotReadyCode = (typeof notReadyCodes)[number]
 
 export type Readiness =
   | { readonly isReady: true }
-  /** The reason, as a sentence and as a machine-readable code. */
-  | { readonly isReady: false; readonly reason: string; readonly code: NotReadyCode }
+  /** The reason, as a sentence and as a machine-readable code. `remedy` replaces that of the code's alarm. */
+  | {
+      readonly isReady: false
+      readonly reason: string
+      readonly code: NotReadyCode
+      readonly remedy?: string
+    }
 
 export const logLevels = ['trace', 'debug', 'info', 'warn', 'error', 'fatal', 'silent'] as const
 export type LogLevel = (typeof logLevels)[number]

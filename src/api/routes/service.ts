@@ -24,7 +24,8 @@ export function registerProbes(scope: FastifyInstance, { ports }: ApiContext): v
 
   const ready = {
     summary: 'Readiness check: whether the node is in sync with the chain',
-    description: 'A node that is not ready still accepts messages.',
+    description:
+      'A node that is not ready still accepts messages, unless its disk has stalled or it cannot catch up.',
     tags,
     response: { ...problems(['not-ready']), 200: json('The node is ready.', { ...probe('ready') }) },
   }

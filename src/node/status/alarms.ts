@@ -82,7 +82,12 @@ const alarmOfWarning: Record<WarningView['code'], keyof typeof remedies | undefi
 type SlowValidator = DelaysView & { readonly name: string }
 
 interface AlarmFacts {
-  readonly readiness: { readonly isReady: boolean; readonly code?: string; readonly reason?: string }
+  readonly readiness: {
+    readonly isReady: boolean
+    readonly code?: string
+    readonly reason?: string
+    readonly remedy?: string
+  }
   readonly signing: { readonly isSigning: boolean; readonly code: string; readonly reason: string }
   readonly warnings: readonly WarningView[]
   /** Names of validators that double-signed. */
@@ -108,17 +113,18 @@ const daysLeftMin = 3
 export function alarmsOf(facts: AlarmFacts): readonly Alarm[] {
   const { readiness, signing, warnings, caught, pool, waitingMs, disk } = facts
   const alarms: Alarm[] = []
-  const raise = (name: keyof typeof remedies, problem: string): void => {
+  const raise = (name: keyof typeof remedies, problem: string, remedy: string = remedies[name]): void => {
     if (alarms.some((alarm) => alarm.name === name && alarm.problem === problem)) return
-    alarms.push({ name, problem, remedy: remedies[name] })
+    alarms.push({ name, problem, remedy })
   }
-  if (waitingMs > stalledAfterMs && readiness.code !== 'disk-stalled')
+  const isOwnFault = readiness.code === 'disk-stalled' || readiness.remedy !== undefined
+  if (waitingMs > stalledAfterMs && !isOwnFault)
     raise(
       'DiseqChainStalled',
       `messages are pending, but no block has been finalized for two minutes; waiting for ${facts.awaited}`,
     )
   if (!readiness.isReady)
-    raise(alarmOfReadiness[readiness.code ?? ''] ?? 'DiseqNoQuorum', readiness.reason ?? '')
+    raise(alarmOfReadiness[readiness.code ?? ''] ?? 'DiseqNoQuorum', readiness.reason ?? '', readiness.remedy)
   if (signing.code === 'used-elsewhere') raise('DiseqKeyUsedElsewhere', signing.reason)
   else if (!signing.isSigning && !reportedElsewhere.includes(signing.code))
     raise('DiseqNotSigning', signing.reason)

@@ -18,7 +18,7 @@ import type { Presence } from './presence.ts'
 
 export interface HealthSources {
   readonly replica: Replica
-  readonly presence: Pick<Presence, 'offlineMs' | 'contactOf'>
+  readonly presence: Pick<Presence, 'offlineMs' | 'contactOf' | 'stuckAt'>
   readonly heights: Pick<HeightLog, 'timesToFinal'>
   readonly disk: Pick<Disk, 'forecast'>
   readonly poolMaxBytes: number
@@ -46,10 +46,11 @@ export function healthAt(sources: HealthSources, findings: Findings): HealthView
     const { isSigning, code } = findings.signingOf(index)
     const isOwn = index === replica.validator
     const offlineMs = isOwn ? undefined : presence.offlineMs(index)
+    const stuckAt = isOwn ? undefined : presence.stuckAt(index)
     const contact = isOwn ? 'connected' : presence.contactOf(index).kind
     const isSilent = !isSigning && code !== 'unknown'
     const isSlow = findings.slow.some(([slow]) => slow === index)
-    return { name: nameIn(replica, index), power, offlineMs, isSilent, isSlow, contact }
+    return { name: nameIn(replica, index), power, offlineMs, stuckAt, isSilent, isSlow, contact }
   })
   const now = Date.now()
   return healthOf({

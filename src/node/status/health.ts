@@ -15,6 +15,8 @@ export interface HealthFacts {
     readonly power: number
     /** How long the validator has been offline; undefined if online. */
     readonly offlineMs?: number | undefined
+    /** Its height, if it is behind and gets no blocks. It then counts as offline. */
+    readonly stuckAt?: Height | undefined
     /** Whether it is online but not signing. */
     readonly isSilent?: boolean
     readonly isSlow?: boolean
@@ -43,8 +45,10 @@ export function healthOf(facts: HealthFacts): HealthView {
 
 function availabilityOf(facts: HealthFacts): HealthView {
   const { readiness, validators, quorum, waitingMs } = facts
-  const offline = validators.filter(({ offlineMs }) => offlineMs !== undefined)
-  const silent = validators.filter(({ offlineMs, isSilent }) => offlineMs === undefined && isSilent === true)
+  const offline = validators.filter(
+    ({ offlineMs, stuckAt }) => offlineMs !== undefined || stuckAt !== undefined,
+  )
+  const silent = validators.filter((each) => !offline.includes(each) && each.isSilent === true)
   if (!readiness.isReady && readiness.code === 'forked')
     return { state: 'halted', sentence: `Halted: ${readiness.reason}.` }
   const present = powerOf(validators) - powerOf(offline)
@@ -52,12 +56,12 @@ function availabilityOf(facts: HealthFacts): HealthView {
     const needs = `a quorum needs ${quorum} of ${powerOf(validators)} voting power`
     return {
       state: 'halted',
-      sentence: `Halted: ${describeOffline(offline)}; ${needs}.`,
+      sentence: `Halted: ${describeAbsent(offline)}; ${needs}.`,
     }
   }
   if (!readiness.isReady) return { state: 'behind', sentence: `This node is not ready: ${readiness.reason}.` }
   const missing = [
-    ...(offline.length === 0 ? [] : [`${describeOffline(offline)}.`]),
+    ...(offline.length === 0 ? [] : [`${describeAbsent(offline)}.`]),
     ...(silent.length === 0 ? [] : [silenceOf(silent)]),
   ]
   if (waitingMs > standsStillAfterMs) {
@@ -100,6 +104,16 @@ function paceOf({ finalHeight, timesToFinal, lastBlockAgeMs, waitingMs }: Health
   const sorted = [...timesToFinal].sort((a, b) => a - b)
   const median = sorted[Math.floor(sorted.length / 2)]
   return median === undefined ? 'Finalizing blocks.' : `Finality ${durationOf(median)}.`
+}
+
+function describeAbsent(absent: HealthFacts['validators']): string {
+  const offline = absent.filter(({ stuckAt }) => stuckAt === undefined)
+  const stuck = absent.filter(({ stuckAt }) => stuckAt !== undefined)
+  const where = stuck.length === 1 ? `is stuck at block ${stuck[0]?.stuckAt}` : 'are stuck at earlier blocks'
+  return [
+    ...(offline.length === 0 ? [] : [describeOffline(offline)]),
+    ...(stuck.length === 0 ? [] : [`${namesOf(stuck)} ${where}`]),
+  ].join(', and ')
 }
 
 function describeOffline(offline: HealthFacts['validators']): string {

@@ -14,6 +14,7 @@ import { chargeWrites } from '../accounts/client-writes.ts'
 import { watchWrites } from '../accounts/write-watch.ts'
 import { systemClock } from '../clock.ts'
 import { budgetShare } from '../memory-limit.ts'
+import { createTransport } from '../network-ports.ts'
 import type { OpenChain } from '../open-chain.ts'
 import type { OpenHome } from '../open-home.ts'
 import { totalOf } from '../servers.ts'
@@ -29,6 +30,7 @@ import { PendingKeys } from './pending-keys.ts'
 import { accountWarnings, closedWarnings, permissionWarnings } from './permissions-view.ts'
 import { ProofMaker } from './proof-maker.ts'
 import { releaseProblem } from './readiness.ts'
+import { Stranding } from './stranding.ts'
 
 interface NodeViews {
   readonly ports: ApiPorts
@@ -59,6 +61,16 @@ export function createViews(home: OpenHome, chain: OpenChain, servers: readonly 
   parts.add(() => disk.stop())
   const { trie } = replica
   const lost = lostBlocksOf({ replica, old: home.old, signing: role.signing })
+  const transport = createTransport(network)
+  const stranding = new Stranding({
+    replica,
+    transport,
+    history: config.history,
+    lost,
+    log,
+    clock: systemClock,
+  })
+  parts.add(stranding.start())
   const view: ApiViewOptions = {
     genesis,
     genesisText,
@@ -76,6 +88,7 @@ export function createViews(home: OpenHome, chain: OpenChain, servers: readonly 
     trie,
     namespaces: home.namespaces,
     lost,
+    stranding,
     stall: home.stall,
     unrepaired: () => [
       ...(lost.isRebuilding() ? ['the whole database'] : []),
@@ -120,7 +133,7 @@ export function createViews(home: OpenHome, chain: OpenChain, servers: readonly 
   const ports: ApiPorts = {
     ...direct,
     submitMessages: async (...request) =>
-      writes.refusal ?? home.stall.unlessStalled(() => charged(...request)),
+      stranding.refusal ?? writes.refusal ?? home.stall.unlessStalled(() => charged(...request)),
   }
   metrics.attach({
     accounts: chain.accounts,

@@ -1,7 +1,8 @@
 // Tracks which other validators are online, and how long the rest have been offline. A validator is online if it
 // responds on a connection to this node, or if peers relay its heartbeats. Earlier releases send no heartbeats, so
-// votes in new blocks also count.
+// votes in new blocks also count. One that responds, but is behind and gets no blocks, is stuck.
 import { heartbeatIntervalMs } from '../../network/index.ts'
+import { behindMax } from '../../replica/index.ts'
 import type { Height, ValidatorIndex } from '../../types/index.ts'
 
 interface PresenceOptions {
@@ -10,6 +11,8 @@ interface PresenceOptions {
   /** Whether this node votes. A follower need not be connected to every validator. */
   readonly isValidator: () => boolean
   readonly finalHeight: () => Height
+  /** The final height that each validator last claimed. */
+  readonly claimedHeights: () => ReadonlyMap<ValidatorIndex, Height>
   /** Total number of validator nodes. */
   readonly memberCount: () => number
   /** Monotonic time. */
@@ -45,6 +48,8 @@ export class Presence {
   readonly #beats = new Map<ValidatorIndex, { readonly atMs: number; readonly since: Height }>()
   /** Connected validators, with the final height at which each connection began. */
   #connected: ReadonlyMap<ValidatorIndex, Height> = new Map()
+  /** Validators that are heard from and behind this node, and since when each has been at its height. */
+  #behind: ReadonlyMap<ValidatorIndex, { readonly height: Height; readonly sinceMs: number }> = new Map()
   #polledAt = Number.NEGATIVE_INFINITY
   #timer: NodeJS.Timeout | undefined
 
@@ -72,6 +77,29 @@ export class Presence {
       this.#reachedByOthers.delete(validator)
       this.#beats.delete(validator)
     }
+    this.#pollHeights()
+  }
+
+  #pollHeights(): void {
+    const { claimedHeights, finalHeight } = this.#options
+    const isHeard = (each: ValidatorIndex) =>
+      this.#connected.has(each) || this.#freshBeatOf(each) !== undefined
+    const behind = [...claimedHeights()].filter(
+      ([each, height]) => isHeard(each) && finalHeight() - height > behindMax,
+    )
+    this.#behind = new Map(
+      behind.map(([validator, height]) => {
+        const known = this.#behind.get(validator)
+        return [validator, known?.height === height ? known : { height, sinceMs: this.#polledAt }]
+      }),
+    )
+  }
+
+  /** The height of a validator that is behind and has not advanced for five heartbeats. It cannot vote. */
+  stuckAt(validator: ValidatorIndex): Height | undefined {
+    const behind = this.#behind.get(validator)
+    const patienceMs = 5 * heartbeatIntervalMs(this.#options.memberCount())
+    return behind !== undefined && this.#polledAt - behind.sinceMs >= patienceMs ? behind.height : undefined
   }
 
   noteHeartbeat(validator: ValidatorIndex): void {

@@ -10,6 +10,7 @@ import type { DiskStall } from './disk-stall.ts'
 import type { LagWatch } from './lag-watch.ts'
 import type { LostBlocks } from './lost-blocks.ts'
 import type { Presence } from './presence.ts'
+import type { Stranding } from './stranding.ts'
 
 interface ReadinessSources {
   /** `sets`: the newest set is used, since a lagging node's current set may contain only former validators. */
@@ -21,6 +22,7 @@ interface ReadinessSources {
   readonly presence: Pick<Presence, 'relayed'>
   readonly lost?: Pick<LostBlocks, 'reason'>
   readonly stall?: Pick<DiskStall, 'reason'>
+  readonly stranding?: Pick<Stranding, 'readiness'>
   readonly lag: Pick<LagWatch, 'stuckMs'>
   readonly validator: ValidatorIndex | undefined
 }
@@ -35,6 +37,8 @@ export function readinessOf(sources: ReadinessSources): Readiness {
   if (outdated !== undefined && replica.sets.isOutdated) return notReady('outdated', outdated.reason)
   const stalled = sources.stall?.reason
   if (stalled !== undefined) return notReady('disk-stalled', stalled)
+  const stranded = sources.stranding?.readiness
+  if (stranded !== undefined) return stranded
   const lacking = sources.lost?.reason() ?? anchorProblem(replica)
   if (lacking !== undefined) return notReady('catching-up', lacking)
   const heard = heardValidators(sources)

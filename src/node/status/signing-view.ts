@@ -24,7 +24,7 @@ export interface SigningSources {
   readonly signingProblem: SigningProblem | undefined
   readonly lost?: Pick<LostBlocks, 'isRebuilding'>
   readonly attendance: Pick<Attendance, 'missedInARow' | 'lastSignedBy'>
-  readonly presence: Pick<Presence, 'offlineMs' | 'contactOf'>
+  readonly presence: Pick<Presence, 'offlineMs' | 'contactOf' | 'stuckAt'>
 }
 
 /** Consecutive blocks without a validator's signature after which it counts as absent. At that point it also moves to
@@ -199,6 +199,8 @@ export function signingOf(validator: ValidatorIndex, sources: SigningSources): S
   const offlineMs = presence.offlineMs(validator)
   if (offlineMs !== undefined)
     return { isSigning: false, code: 'absent', reason: `offline for ${durationOf(offlineMs)}` }
+  const stuckAt = presence.stuckAt(validator)
+  if (stuckAt !== undefined) return not('catching-up', `it is stuck at block ${stuckAt}; see its own status`)
   const first = replica.firstHeightOf(validator)
   if (first !== undefined) return not('awaits-height', `it starts signing at block ${first}`)
   const missed = attendance.missedInARow(validator)

@@ -11,7 +11,7 @@ import type { ValidatorSets } from '../validator-sets.ts'
 import { askPeer, followLinks } from './asking.ts'
 
 export interface SetLinksOptions {
-  readonly transport: Pick<Transport<'sets'>, 'peers' | 'ask' | 'reportPeer'>
+  readonly transport: Pick<Transport<'sets'>, 'ask' | 'reportPeer'>
   readonly trust: ChainTrust
   readonly sets: ValidatorSets
   readonly anchor: { setAfter(peer: PeerId, height: Height): Promise<unknown> }
@@ -38,9 +38,6 @@ export class SetLinks {
    *  remaining validators might not reach a quorum without this node's vote, so it sends them the finalization
    *  instead. */
   #held: LinkedSet | undefined
-  /** The first retained block of each peer that was asked. */
-  readonly #firstBlocks = new Map<PeerId, Height>()
-  #hasWarned = false
 
   constructor(options: SetLinksOptions) {
     this.#options = options
@@ -83,8 +80,7 @@ export class SetLinks {
       sets.trust(height, trust.newest)
     }
     const linksAfter = async (after: Height) => {
-      const { firstBlock, links } = await transport.ask(peer, 'sets', after)
-      this.#noteFirst(peer, firstBlock)
+      const { links } = await transport.ask(peer, 'sets', after)
       // Blocks may have arrived meanwhile.
       trust.advance(head.state)
       return links
@@ -108,21 +104,5 @@ export class SetLinks {
     mark('a node that was behind learned of later validators by their proofs')
     log.info({ from, number: set.number }, 'learned of a later validator set')
     return judged
-  }
-
-  /** Warns once if all connected peers have pruned the next block. */
-  #noteFirst(peer: PeerId, firstBlock: Height): void {
-    const { transport, head, log } = this.#options
-    const next = head.state.height + 1
-    const connected = transport.peers().map(({ peerId }) => peerId)
-    for (const known of this.#firstBlocks.keys())
-      if (!connected.includes(known)) this.#firstBlocks.delete(known)
-    this.#firstBlocks.set(peer, firstBlock)
-    if (this.#hasWarned || connected.some((each) => (this.#firstBlocks.get(each) ?? 0) <= next)) return
-    this.#hasWarned = true
-    log.warn(
-      { firstBlock },
-      `all connected peers have pruned block ${next}; catching up needs state sync ("history: eras") or a peer that keeps all blocks`,
-    )
   }
 }

@@ -74,6 +74,15 @@ test('a node joins by the newest era, also after kill -9 at any moment of it, an
     async () => (await attesterList({ nodes: [joiner.url], trust: trust.value }))?.power === 1,
   )
 
-  await Promise.all([source, joiner].map((node) => node.stop()))
+  // A node that keeps all blocks, and has only that peer, is stranded.
+  const archive = await aNode('archive', { pex: 'off', persistentPeers: [joiner.p2pAddress] })
+  await archive.start()
+  assert.equal((await archive.post('/v1/messages', { data: 'b25l' })).status, 202)
+  await waitFor('it says why', async () => /pruned block 1\b/.test((await archive.get('/health/ready')).text))
+  assert.match((await archive.get('/v1/status')).text, /DiseqNodeBehind[^}]*history: eras/)
+  const refusal = JSON.parse((await archive.post('/v1/messages', { data: 'dHdv' })).text)
+  assert.deepEqual([refusal.code, refusal.reasonCode], ['no-validator', 'catching-up'])
+
+  await Promise.all([source, joiner, archive].map((node) => node.stop()))
   assert.deepEqual((await checkHome({ home: joiner.home })).problems, [])
 })

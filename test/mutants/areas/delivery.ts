@@ -213,4 +213,23 @@ export default [
     patch: { file: 'node/status/validator-delays.ts', from: ' && frame.vote.validator === sender', to: '' },
     killedBy: "an unverified vote in another validator's name is not measured",
   },
+  {
+    name: 'stranded-by-a-claim',
+    patch: { file: 'node/status/stranding.ts', from: 'firstBlocks.some(', to: 'firstBlocks.every(' },
+    killedBy: 'is not stranded while any peer may have its next block',
+  },
+  {
+    name: 'stranded-during-state-sync',
+    patch: {
+      file: 'node/status/stranding.ts',
+      from: "history === 'eras' &&",
+      to: 'history === undefined &&',
+    },
+    killedBy: 'is not stranded while it has another way forward',
+  },
+  {
+    name: 'stuck-validator-counts-as-online',
+    patch: { file: 'node/status/health.ts', from: ' || stuckAt !== undefined', to: '' },
+    killedBy: 'a stuck validator does not count as online',
+  },
 ] satisfies Mutant[]

@@ -45,7 +45,7 @@ export function portsOf(chain: Chain, node: SimulatedNode, peerId: PeerId): ApiP
     proofs,
     poolMaxBytes: 64 * 1024 * 1024,
     network: { peers },
-    presence: { relayed: () => [] },
+    presence: { relayed: () => [], stuckAt: () => undefined },
     lost: { reason: () => undefined },
     lag: new LagWatch(() => performance.now()),
   } as unknown as ApiViewOptions & { readonly validator: number | undefined }

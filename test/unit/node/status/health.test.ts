@@ -125,3 +125,15 @@ test('calls nobody here or connected of whom this node has not heard', () => {
       /ms\. Signatures from d are missing\. One more failure halts the chain\.$/,
     )
 })
+
+test('a stuck validator does not count as online', () => {
+  const d = { stuckAt: 0, isSilent: true }
+  assert.deepEqual(healthOf(facts({ validators: here('abcd', { d }) })), {
+    state: 'weak',
+    sentence: 'Finality 24 ms. d is stuck at block 0. One more failure halts the chain.',
+  })
+  assert.match(
+    healthOf(facts({ validators: here('abcd', { c: away, d }) })).sentence,
+    /^Halted: c has been offline for 4 minutes, and d is stuck at block 0;/,
+  )
+})

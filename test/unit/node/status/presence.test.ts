@@ -3,11 +3,12 @@ import { test } from 'node:test'
 import { Presence } from '../../../../src/node/status/presence.ts'
 
 function aPresence({ isValidator = true } = {}) {
-  const state = { now: 1_000, height: 0, connected: new Set([1, 2]) }
+  const state = { now: 1_000, height: 0, connected: new Set([1, 2]), claimed: new Map<number, number>() }
   const presence = new Presence({
     connected: () => state.connected,
     isValidator: () => isValidator,
     finalHeight: () => state.height,
+    claimedHeights: () => state.claimed,
     memberCount: () => 4,
     elapsedMs: () => state.now,
   })
@@ -98,4 +99,19 @@ test('without heartbeats, a relayed vote shows for 30 s that a validator is runn
   assert.deepEqual(presence.relayed(), [3])
   pass(1_000)
   assert.deepEqual(presence.relayed(), [])
+})
+
+test('a validator is stuck once it has been behind at one height for ten seconds while it was heard from', () => {
+  const { state, presence, pass } = aPresence()
+  const stuck = () => [1, 2, 3].map((validator) => presence.stuckAt(validator))
+  state.height = 50
+  state.claimed.set(1, 7).set(2, 49).set(3, 7)
+  pass(10_000)
+  assert.deepEqual(stuck(), [undefined, undefined, undefined])
+  state.connected.add(3)
+  pass(1_000)
+  assert.deepEqual(stuck(), [7, undefined, undefined])
+  state.claimed.set(1, 8)
+  pass(10_000)
+  assert.deepEqual(stuck(), [undefined, undefined, 7])
 })

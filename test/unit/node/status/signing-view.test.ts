@@ -12,7 +12,11 @@ function setOf(powers: number[]) {
   return { powers, thresholds: thresholdsOf(powers, 'byzantine'), set: { validators: [] } }
 }
 
-const inContact = (contact: Contact) => ({ offlineMs: () => undefined, contactOf: () => contact })
+const inContact = (contact: Contact) => ({
+  offlineMs: () => undefined,
+  contactOf: () => contact,
+  stuckAt: () => undefined,
+})
 
 function sources(
   changes: Partial<SigningSources> & {

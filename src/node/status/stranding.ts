@@ -1,0 +1,102 @@
+// Detects that the node is stranded: it cannot catch up, because its peers have pruned its next block. Peers only name
+// the cause. That the node is behind follows from `bestKnownHeight`, and that it gets no blocks from its own height, so
+// no peer can make a healthy node refuse writes.
+import type { Readiness, SubmitRefusal } from '../../api/index.ts'
+import type { NodeConfig } from '../../home/options.ts'
+import { behindMax, type Replica } from '../../replica/index.ts'
+import type { Clock, Log, Transport } from '../../replica/ports.ts'
+import { isErasBehind } from '../../sequencing/index.ts'
+import type { Height } from '../../types/index.ts'
+import { LagWatch } from './lag-watch.ts'
+import type { LostBlocks } from './lost-blocks.ts'
+
+interface StrandingOptions {
+  readonly replica: Pick<Replica, 'head' | 'sets' | 'bestKnownHeight' | 'statusOf'>
+  readonly transport: Pick<Transport<'sets'>, 'peers' | 'ask'>
+  readonly history: NodeConfig['history']
+  readonly lost: Pick<LostBlocks, 'isRebuilding'>
+  readonly clock: Pick<Clock, 'elapsedMs'>
+  readonly log: Pick<Log, 'warn'>
+}
+
+const checkMs = 3_000
+/** Gives a new node time to find an archive node. */
+const patienceMs = 10_000
+
+export class Stranding {
+  readonly #options: StrandingOptions
+  readonly #lag: LagWatch
+  /** The block that the peers have pruned. Losing those peers changes nothing about it. */
+  #pruned: Height | undefined
+  #isAsking = false
+
+  constructor(options: StrandingOptions) {
+    this.#options = options
+    this.#lag = new LagWatch(() => options.clock.elapsedMs())
+  }
+
+  /** Checks periodically, until the returned function is called. */
+  start(): () => void {
+    const timer = setInterval(() => void this.check(), checkMs).unref()
+    return () => clearInterval(timer)
+  }
+
+  /** If blocks are overdue, asks the peers that are ahead for their first block. One that does not answer may have all. */
+  async check(): Promise<void> {
+    const { replica, transport } = this.#options
+    const [{ height }, best] = [replica.head.state, replica.bestKnownHeight]
+    if (this.#lag.stuckMs(height, this.#needsPeers ? best : height) < patienceMs || this.#isAsking) return
+    const ahead = transport
+      .peers()
+      .filter(({ peerId }) => (replica.statusOf(peerId)?.finalHeight ?? 0) > height)
+    this.#isAsking = true
+    const replies = await Promise.allSettled(
+      ahead.map(async ({ peerId }) => transport.ask(peerId, 'sets', best)),
+    )
+    this.#isAsking = false
+    const firstBlocks = replies.flatMap((reply) =>
+      reply.status === 'fulfilled' ? reply.value.firstBlock : [],
+    )
+    if (firstBlocks.some((first) => first <= height + 1)) this.#pruned = undefined
+    else if (ahead.length > 0 && firstBlocks.length === ahead.length) this.#notePruned(height + 1)
+  }
+
+  #notePruned(height: Height): void {
+    if (this.#pruned === height) return
+    this.#pruned = height
+    const { readiness } = this
+    if (readiness !== undefined) this.#options.log.warn({}, `${readiness.reason}; ${readiness.remedy}`)
+  }
+
+  /** Undefined unless the node is stranded. The code tells clients not to trust its height. */
+  get readiness(): Extract<Readiness, { isReady: false }> | undefined {
+    const next = this.#options.replica.head.state.height + 1
+    if (this.#pruned !== next || !this.#needsPeers) return undefined
+    const reason = `cannot catch up: its peers have pruned block ${next}`
+    const connect = 'add a node that has that block ("history: all") to `persistentPeers`'
+    const skip = this.#isErasBehind
+      ? 'set "history: eras" to skip to the latest era and give up older blocks; then restart this node'
+      : 'wait for the next era, to which a node with "history: eras" skips; restart this node after a change'
+    return { isReady: false, code: 'catching-up', reason, remedy: `${connect}, or ${skip}` }
+  }
+
+  /** Released clients fail over at once after this code, whereas they retry `not-ready` at the same node. */
+  get refusal(): SubmitRefusal | undefined {
+    const { readiness } = this
+    if (readiness === undefined) return undefined
+    const reason = `this node ${readiness.reason}; send the messages to another node`
+    return { kind: 'refused', code: 'no-validator', reasonCode: readiness.code, reason }
+  }
+
+  /** Whether the node is behind, and neither state sync nor its old database will take it further. */
+  get #needsPeers(): boolean {
+    const { replica, history, lost } = this.#options
+    if (lost.isRebuilding() || (history === 'eras' && this.#isErasBehind)) return false
+    return replica.bestKnownHeight - replica.head.state.height > behindMax
+  }
+
+  get #isErasBehind(): boolean {
+    const { sets, head, bestKnownHeight } = this.#options.replica
+    return isErasBehind(sets.newest.set, head.state.height, bestKnownHeight)
+  }
+}
