@@ -9,6 +9,7 @@ from functools import partial
 from typing import Any, Literal
 
 from ._background import log
+from ._contact import wanted_contact
 from ._errors import AbortedError, aborted, checking, reading_arguments, sentence_of
 from ._items import Cursor, Item, item_of
 from ._messages import require_namespace
@@ -80,6 +81,7 @@ class Reading:
         warn = once_a_minute(_warn)
         self._start = partial(Consumer, trust._genesis, nodes, subject, *arguments, warn, since)
         self._consumer: Any = None
+        self._contact = wanted_contact.get()
         self._is_endless, self._closes, self._closes_before = last is None, closes, 0
         self.thread: int | None = None
         """The one that reads, for the blocking client."""
@@ -89,6 +91,8 @@ class Reading:
         with checking():
             if self._consumer is None:
                 self._consumer, self._closes_before = self._start(), self._closes.count
+                if self._contact:
+                    self._contact.attach(self._consumer)
             try:
                 page = None if self._is_stopped() else await calls.run(self._consumer.next_page())
             except AbortedError:

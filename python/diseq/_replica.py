@@ -7,18 +7,20 @@ import json
 import math
 import threading
 import time
-from collections.abc import AsyncGenerator, Awaitable, Callable, Iterator, Mapping, Sequence
-from contextlib import aclosing, suppress
+from collections.abc import AsyncGenerator, Awaitable, Callable, Generator, Iterator, Mapping, Sequence
+from contextlib import aclosing, contextmanager, suppress
+from itertools import count
 from typing import TYPE_CHECKING, Any, TypeVar, overload
 
 from ._async_client import AsyncClient
 from ._background import interrupted_by
 from ._client import Client
 from ._errors import Error, aborted
-from ._items import Item
+from ._items import Entry, Item
 from ._messages import Message
 from ._outcomes import Outcome
-from ._replica_core import BUSY_PAUSE_SECONDS, Comparison, Deadline, ReplicaCore, is_hearsay, with_nonce
+from ._replica_core import Comparison, Deadline, Pause, ReplicaCore, busy_pause
+from ._replica_steps import Reread, Send, Sign, Step, Until
 from ._replica_store import Apply, Init
 from ._signing import Sender
 from ._tasks import Work
@@ -28,9 +30,7 @@ if TYPE_CHECKING:
     import sqlite3
 
 T = TypeVar('T')
-
-# A signal that reaches another thread does not interrupt a wait, so waits are short.
-_WAKE_SECONDS = 0.25
+Yielded = TypeVar('Yielded')
 
 
 class Replica(ReplicaCore):
@@ -38,7 +38,8 @@ class Replica(ReplicaCore):
 
     def _run(self, client: Client) -> None:
         self._client, self._changes = client, threading.Condition(self.lock)
-        items = client.consume(namespaces=self._names, cursor=self._store.position()[1], first=self._first)
+        with self._contact.of_new_consumer():
+            items = client.consume(namespaces=self._names, cursor=self._store.position()[1], first=self._first)
         threading.Thread(target=self._follow, args=[items], name='diseq-replica', daemon=True).start()
 
     def __enter__(self) -> Replica:
@@ -55,32 +56,24 @@ class Replica(ReplicaCore):
 
     def join(self) -> None:
         """Waits until the replica or its client is closed, or raises the error that has stopped the replica."""
-        self._until(self._has_stopped, Deadline(math.inf, ''))
+        self._until(lambda: self._has_stopped() or None, Deadline(math.inf, ''))
 
     def caught_up(self, *, timeout: float = math.inf) -> None:
         """Waits until the lag is 0. Raises WaitTimeoutError, or the error that has stopped the replica."""
-        self._until(self._is_caught_up, Deadline(timeout, 'the replica has not caught up'))
+        self._until(lambda: self._is_caught_up() or None, Deadline(timeout, 'the replica has not caught up'))
 
     def submit(self, message: Message, *, key: str, timeout: float = 60) -> Outcome:
         """Signs the message once for this key, sends it, and returns this replica's outcome.
 
-        Raises ReplicaError `expired` if it will never be applied, and `key-conflict` if the key has another message.
-        After any other error, or a crash, repeat the call with the same key.
+        Raises ReplicaError `expired` if it will never be applied, and `key-conflict` if the key has another message;
+        `pruned` if it may have been applied, and its outcome is gone. After any other error, or a crash, repeat the
+        call with the same key.
         """
-        sender, deadline = self._signer_of(message, key), Deadline(timeout, f'the request {key!r} has no outcome')
-        while (request := self._find(sender, key, message)) is None:
-            self._until(self._has_begun, deadline)
-            with interrupted_by(self._require_running):
-                self._add(sender, key, self._client.sign(with_nonce(message), sender, timeout=deadline.left()))
-        if request.outcome is None:
-            try:
-                with interrupted_by(self._abort_if_stopped):
-                    sent = self._client.send(request.message, timeout=deadline.left())
-                    self._client.wait(sent, timeout=deadline.left())
-            except Error as error:
-                if self._outcome(sender, key, message) is None and not is_hearsay(error):
-                    raise
-        return json.loads(request.outcome or self._until(lambda: self._outcome(sender, key, message), deadline))
+        deadline = Deadline(timeout, f'the request {key!r} has no outcome')
+        steps, result = self._submission(message, key), None
+        while not isinstance(step := _next_step(steps, result), str):
+            result = self._perform(step, deadline)
+        return json.loads(step)
 
     def compare(self, other: Callable[[int], Mapping[str, Any]]) -> Comparison:
         """Finds the first message at which two replicas differ. `other(number)` gets the other's `digest(number)`."""
@@ -89,13 +82,43 @@ class Replica(ReplicaCore):
             answer = other(step)
         return step
 
+    def _perform(self, step: Step, deadline: Deadline) -> object:
+        match step:
+            case Until(find):
+                return self._until(find, deadline)
+            case Sign(message, sender):
+                with interrupted_by(self._require_running):
+                    return self._client.sign(message, sender, timeout=deadline.left())
+            case Send(message):
+                try:
+                    with interrupted_by(self._abort_if_stopped):
+                        sent = self._client.send(message, timeout=deadline.left())
+                        return self._client.wait(sent, timeout=deadline.left())
+                except Error as error:
+                    return error
+            case Reread():
+                return self._reread(step, deadline)
+
+    def _reread(self, step: Reread, deadline: Deadline) -> bool:
+        def check() -> None:
+            self._require_running()
+            deadline.left()
+
+        with interrupted_by(check), _unless_pruned():
+            for item in self._client.consume(namespaces=self._names, first=step.blocks.start):
+                if step.ends_at(item):
+                    return isinstance(item, Entry)
+                check()
+            raise aborted()
+        return True
+
     def _follow(self, items: Iterator[Item]) -> None:
         try:
             self._require_shared_connection()
             with interrupted_by(self._require_running):
                 for item in items:
                     while not self._take(item):
-                        time.sleep(BUSY_PAUSE_SECONDS)
+                        time.sleep(busy_pause(self._busy_count))
                     if not self._page:
                         with self.lock:
                             self._changes.notify_all()
@@ -120,8 +143,9 @@ class Replica(ReplicaCore):
 
     def _until(self, find: Callable[[], T | None], deadline: Deadline) -> T:
         with self._using():
-            while not (found := find()):
-                self._changes.wait(min(deadline.left(), _WAKE_SECONDS))
+            attempts = count(1)
+            while isinstance(found := self._poll(find, deadline, attempts), Pause):
+                self._changes.wait(found.seconds)
             return found
 
 
@@ -130,7 +154,8 @@ class AsyncReplica(ReplicaCore):
 
     def _run(self, client: AsyncClient) -> None:
         self._client, self._change = client, asyncio.Event()
-        items = client.consume(namespaces=self._names, cursor=self._store.position()[1], first=self._first)
+        with self._contact.of_new_consumer():
+            items = client.consume(namespaces=self._names, cursor=self._store.position()[1], first=self._first)
         self._task = asyncio.get_running_loop().create_task(self._follow(items))
 
     async def __aenter__(self) -> AsyncReplica:
@@ -148,31 +173,24 @@ class AsyncReplica(ReplicaCore):
 
     async def join(self) -> None:
         """Waits until the replica or its client is closed, or raises the error that has stopped the replica."""
-        await self._until(self._has_stopped, Deadline(math.inf, ''))
+        await self._until(lambda: self._has_stopped() or None, Deadline(math.inf, ''))
 
     async def caught_up(self, *, timeout: float = math.inf) -> None:
         """Waits until the lag is 0. Raises WaitTimeoutError, or the error that has stopped the replica."""
-        await self._until(self._is_caught_up, Deadline(timeout, 'the replica has not caught up'))
+        await self._until(lambda: self._is_caught_up() or None, Deadline(timeout, 'the replica has not caught up'))
 
     async def submit(self, message: Message, *, key: str, timeout: float = 60) -> Outcome:
         """Signs the message once for this key, sends it, and returns this replica's outcome.
 
-        Raises ReplicaError `expired` if it will never be applied, and `key-conflict` if the key has another message.
-        After any other error, or a crash, repeat the call with the same key.
+        Raises ReplicaError `expired` if it will never be applied, and `key-conflict` if the key has another message;
+        `pruned` if it may have been applied, and its outcome is gone. After any other error, or a crash, repeat the
+        call with the same key.
         """
-        sender, deadline = self._signer_of(message, key), Deadline(timeout, f'the request {key!r} has no outcome')
-        while (request := self._find(sender, key, message)) is None:
-            await self._until(self._has_begun, deadline)
-            signed = await self._unless_stopped(self._client.sign(with_nonce(message), sender, timeout=deadline.left()))
-            self._add(sender, key, signed)
-        if request.outcome is None:
-            try:
-                sent = await self._unless_stopped(self._client.send(request.message, timeout=deadline.left()))
-                await self._unless_stopped(self._client.wait(sent, timeout=deadline.left()))
-            except Error as error:
-                if self._outcome(sender, key, message) is None and not is_hearsay(error):
-                    raise
-        return json.loads(request.outcome or await self._until(lambda: self._outcome(sender, key, message), deadline))
+        deadline = Deadline(timeout, f'the request {key!r} has no outcome')
+        steps, result = self._submission(message, key), None
+        while not isinstance(step := _next_step(steps, result), str):
+            result = await self._perform(step, deadline)
+        return json.loads(step)
 
     async def compare(self, other: Callable[[int], Awaitable[Mapping[str, Any]]]) -> Comparison:
         """Finds the first message at which two replicas differ. `other(number)` gets the other's `digest(number)`."""
@@ -181,13 +199,37 @@ class AsyncReplica(ReplicaCore):
             answer = await other(step)
         return step
 
+    async def _perform(self, step: Step, deadline: Deadline) -> object:
+        match step:
+            case Until(find):
+                return await self._until(find, deadline)
+            case Sign(message, sender):
+                return await self._unless_stopped(self._client.sign(message, sender, timeout=deadline.left()))
+            case Send(message):
+                try:
+                    sent = await self._unless_stopped(self._client.send(message, timeout=deadline.left()))
+                    return await self._unless_stopped(self._client.wait(sent, timeout=deadline.left()))
+                except Error as error:
+                    return error
+            case Reread():
+                return await self._unless_stopped(self._reread(step), deadline)
+
+    async def _reread(self, step: Reread) -> bool:
+        with _unless_pruned():
+            async with aclosing(self._client.consume(namespaces=self._names, first=step.blocks.start)) as items:
+                async for item in items:
+                    if step.ends_at(item):
+                        return isinstance(item, Entry)
+            raise aborted()
+        return True
+
     async def _follow(self, items: AsyncGenerator[Item, None]) -> None:
         try:
             async with aclosing(items):
                 self._require_running()
                 async for item in items:
                     while not self._take(item):
-                        await asyncio.sleep(BUSY_PAUSE_SECONDS)
+                        await asyncio.sleep(busy_pause(self._busy_count))
                     if not self._page:
                         self._notify()
         except Exception as error:
@@ -196,12 +238,14 @@ class AsyncReplica(ReplicaCore):
             self._stop()
             self._notify()
 
-    async def _unless_stopped(self, work: Work[T]) -> T:
+    async def _unless_stopped(self, work: Work[T], deadline: Deadline | None = None) -> T:
         call = asyncio.create_task(work)
         try:
-            await asyncio.wait([call, self._task], return_when=asyncio.FIRST_COMPLETED)
-            if not call.done():
-                self._require_running()
+            while not call.done():
+                seconds = deadline.left() if deadline else None
+                await asyncio.wait([call, self._task], timeout=seconds, return_when=asyncio.FIRST_COMPLETED)
+                if not call.done():
+                    self._require_running()
             return call.result()
         finally:
             await stop([call])
@@ -211,19 +255,29 @@ class AsyncReplica(ReplicaCore):
         self._change = asyncio.Event()
 
     async def _until(self, find: Callable[[], T | None], deadline: Deadline) -> T:
-        while not (found := find()):
-            seconds = deadline.left()
+        attempts = count(1)
+        while isinstance(found := self._poll(find, deadline, attempts), Pause):
             with suppress(asyncio.TimeoutError):
-                await asyncio.wait_for(self._change.wait(), seconds)
+                await asyncio.wait_for(self._change.wait(), found.seconds)
         return found
 
 
-def _next_step(steps: Any, answer: object) -> int | Comparison:
+def _next_step(steps: Generator[Yielded, Any, T], answer: object) -> Yielded | T:
     try:
-        step: int | Comparison = steps.send(answer)
+        step: Yielded | T = steps.send(answer)
     except StopIteration as end:
         step = end.value
     return step
+
+
+@contextmanager
+def _unless_pruned() -> Iterator[None]:
+    """Leaves the block if the nodes have pruned what it reads."""
+    try:
+        yield
+    except Error as error:
+        if error.code != 'pruned':
+            raise
 
 
 @overload

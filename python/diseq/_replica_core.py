@@ -9,24 +9,32 @@ import re
 import secrets
 import threading
 import time
-from collections.abc import Generator, Iterator, Sequence
+from collections.abc import Callable, Generator, Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, replace
 from datetime import datetime
-from typing import TYPE_CHECKING, Any, Literal
+from functools import partial
+from typing import TYPE_CHECKING, Any, Literal, TypeVar
 
+from ._contact import Contact
 from ._errors import AbortedError, Error, WaitTimeoutError
 from ._items import Entry, Item, Progress
-from ._messages import Message, require_message
+from ._messages import Message, Position, require_message
 from ._reading import Closes
+from ._replica_steps import Reread, Send, Sign, Step, Until
 from ._replica_store import Apply, Digest, Init, ReplicaError, Request, Store, is_busy
 from ._signing import Sender
 
 if TYPE_CHECKING:
     import sqlite3
 
-BUSY_PAUSE_SECONDS = 0.05
+T = TypeVar('T')
 
+# Neither a signal that reaches another thread nor a node's return interrupts a wait, so waits are short.
+_WAKE_SECONDS = 0.25
+# About 5 s.
+_QUIET_ATTEMPTS = 100
+_LOCKED = 'the database is locked by another connection, or by a query that was not read to its end'
 _ENVELOPE_BYTES = 111
 _LAST = 2**53 - 1
 
@@ -40,7 +48,8 @@ class ReplicaStatus:
     height: int
     """The last block that is applied in full."""
     lag: int | None
-    """How many later blocks the nodes last reported: 0 when caught up, None if unknown."""
+    """How many later blocks the nodes last reported: 0 when caught up, None if unknown, as while no node responds or
+    the database is locked."""
 
 
 @dataclass(frozen=True)
@@ -50,16 +59,21 @@ class Comparison:
     number: int
 
 
+@dataclass(frozen=True)
+class Pause:
+    seconds: float
+
+
 class Deadline:
     def __init__(self, timeout: float, what: str) -> None:
         if not timeout >= 0:
             raise ValueError('timeout: expected a number of seconds, or math.inf')
         self._end, self._sentence = time.monotonic() + timeout, f'{what} after {timeout:g} s'
 
-    def left(self) -> float:
+    def left(self, is_locked: bool = False) -> float:
         """Seconds that any wait accepts. Raises WaitTimeoutError if there are none."""
         if (seconds := self._end - time.monotonic()) <= 0:
-            raise WaitTimeoutError(self._sentence, code='timeout')
+            raise WaitTimeoutError(f'{self._sentence}: {_LOCKED}' if is_locked else self._sentence, code='timeout')
         return min(seconds, threading.TIMEOUT_MAX)
 
 
@@ -82,7 +96,8 @@ class ReplicaCore:
         """Held during each use of the connection. Hold it to use the connection yourself, or open another."""
         self._store, self._names, self._sender, self._first = Store(db, apply, init), list(namespaces), sender, first
         self._page: list[Entry] = []
-        self._lag: int | None = None
+        self._reported_lag: int | None = None
+        self._contact, self._busy_count = Contact(), 0
         self._end: BaseException | None = None
         self._is_closed, self._process = False, os.getpid()
         self._closes, self._closes_before = closes, closes.count
@@ -106,6 +121,10 @@ class ReplicaCore:
         with self._using():
             self._store.prune(round(1_000 * before.timestamp()))
 
+    @property
+    def _lag(self) -> int | None:
+        return None if self._contact.is_lost or self._busy_count or self._end else self._reported_lag
+
     @contextmanager
     def _using(self) -> Iterator[None]:
         if os.getpid() != self._process:
@@ -123,11 +142,25 @@ class ReplicaCore:
                 try:
                     self._store.commit(self._page, item.height, item.cursor)
                 except Exception as error:
-                    if is_busy(error):
-                        return False
-                    raise
-                self._page, self._lag = [], item.lag
+                    if not is_busy(error):
+                        raise
+                    self._busy_count += 1
+                    if self._busy_count == _QUIET_ATTEMPTS:
+                        logging.getLogger('diseq').warning('the replica is waiting: %s', _LOCKED)
+                    return False
+                self._page, self._reported_lag, self._busy_count = [], item.lag, 0
         return True
+
+    def _poll(self, find: Callable[[], T | None], deadline: Deadline, busy_attempts: Iterator[int]) -> T | Pause:
+        """The result of `find`, or else the longest pause before it is called again."""
+        try:
+            with self._using():
+                found = find()
+        except Exception as error:
+            if not is_busy(error):
+                raise
+            return Pause(min(deadline.left(is_locked=True), busy_pause(next(busy_attempts))))
+        return Pause(min(deadline.left(self._busy_count > 0), _WAKE_SECONDS)) if found is None else found
 
     def _stop(self, error: BaseException | None = None) -> None:
         """Without an error, the replica or its client was closed."""
@@ -135,7 +168,7 @@ class ReplicaCore:
             if self._end is not None:
                 return
             self._end = error or AbortedError('the replica was closed', code='aborted')
-            self._is_closed, self._lag = error is None, None
+            self._is_closed = error is None
             if error:
                 logging.getLogger('diseq').error('the replica has stopped: %s', error, exc_info=error)
 
@@ -178,7 +211,7 @@ class ReplicaCore:
         return self._first == 1 or self._store.position()[0] >= self._first
 
     def _find(self, sender: Sender, key: str, message: Message) -> Request | None:
-        """Raises if the request has no outcome, and will get none from this replica."""
+        """Raises if the replica is closed, or the key has another message."""
         with self._using():
             if self._is_closed:
                 self._require_running()
@@ -187,21 +220,71 @@ class ReplicaCore:
             stored = request.message
             if (stored.namespace, stored.data[_ENVELOPE_BYTES:]) != (message.namespace, message.data):
                 raise ReplicaError(f'the key {key!r} belongs to a different request', code='key-conflict')
-            if request.has_expired:
-                raise ReplicaError(f'the request {key!r} has expired; submit it with a new key', code='expired')
-        if request is None or request.outcome is None:
-            self._require_running()
         return request
 
-    def _outcome(self, sender: Sender, key: str, message: Message) -> str | None:
-        if request := self._find(sender, key, message):
-            return request.outcome
-        raise ReplicaError(f'the request {key!r} was pruned before its outcome was read', code='pruned')
+    def _over_or(
+        self, sender: Sender, key: str, message: Message, is_ready: Callable[[Request], bool]
+    ) -> Request | None:
+        if (request := self._find(sender, key, message)) is None:
+            raise _pruned(key)
+        if request.is_over or is_ready(request):
+            return request
+        self._require_running()
+        return None
 
-    def _add(self, sender: Sender, key: str, signed: Message) -> None:
+    def _add(self, sender: Sender, key: str, signed: Message) -> str:
         with self._using():
             self._require_running()
             self._store.add_request(sender.public_key, key, signed)
+        return signed.id
+
+    def _submission(self, message: Message, key: str) -> Generator[Step, Any, str]:
+        """The rules of `submit`. Yields what takes time, is sent the result, and returns the outcome."""
+        sender, signed_id = self._signer_of(message, key), None
+        while (yield Until(lambda: self._find(sender, key, message) is None)):
+            yield Until(lambda: self._has_begun() or None)
+            signed = yield Sign(_with_nonce(message), sender)
+            signed_id = yield Until(partial(self._add, sender, key, signed))
+        return (yield from self._settlement(sender, key, message, signed_id))
+
+    def _settlement(
+        self, sender: Sender, key: str, message: Message, signed_id: str | None
+    ) -> Generator[Step, Any, str]:
+        """Sends a stored request if need be. `signed_id` is set if this call has signed."""
+
+        def over_or(is_ready: Callable[[Request], bool]) -> Until:
+            return Until(partial(self._over_or, sender, key, message, is_ready))
+
+        request: Request = yield over_or(lambda _: True)
+        if is_repeated := request.id != signed_id:
+            if found := request.outcome or (yield Until(lambda: self._store.search(request) or '')):
+                return found
+            # Nodes recognize any other copy as a duplicate, because no era is shorter than a signed message's life.
+            request = yield over_or(lambda each: not each.is_long_lived or self._lag == 0)
+            if not request.is_over and request.is_long_lived:
+                yield from self._require_not_final(key, request)
+        if not request.is_over:
+            missing = (yield Until(lambda: self._store.missing_blocks(request))) if is_repeated else ()
+            self._require_running()
+            sent = yield Send(request.message)
+            if isinstance(sent, Position) and sent.height in missing:
+                sent = _pruned(key)
+            has_failed = isinstance(sent, Error) and not _is_hearsay(sent)
+            request = yield over_or(lambda _: has_failed)
+            if not request.is_over:
+                self._require_running()
+                raise sent
+        if request.outcome is not None:
+            return request.outcome
+        if is_repeated:
+            yield from self._require_not_final(key, request)
+        raise ReplicaError(f'the request {key!r} has expired; submit it with a new key', code='expired')
+
+    def _require_not_final(self, key: str, request: Request) -> Generator[Step, Any, None]:
+        """The database speaks only for the blocks whose outcomes it has, so the others are read again."""
+        missing = yield Until(lambda: self._store.missing_blocks(request))
+        if request.was_applied or (missing and (yield Reread(request.id, missing))):
+            raise _pruned(key)
 
     def _bisection(self) -> Generator[int, Any, Comparison]:
         """Yields message numbers, and is sent the other replica's digests. Replicas that differ once stay different."""
@@ -234,11 +317,20 @@ class ReplicaCore:
         return found, own['digest'] == digest
 
 
-def with_nonce(message: Message) -> Message:
+def busy_pause(attempt: int) -> float:
+    """Another worker usually holds the lock for one commit, so the first pauses are short."""
+    return min(2.0 ** min(attempt - 1, 6), 50) / 1_000
+
+
+def _pruned(key: str) -> ReplicaError:
+    return ReplicaError(f'the request {key!r} may have been applied, but its outcome is pruned', code='pruned')
+
+
+def _with_nonce(message: Message) -> Message:
     """Equal requests with different keys are different messages."""
     return replace(message, timestamp=secrets.randbits(32))
 
 
-def is_hearsay(error: Error) -> bool:
+def _is_hearsay(error: Error) -> bool:
     """A node that reports `expired` may be faulty, or the message may be final already. Only the replica can tell."""
     return error.code == 'expired'

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import json
 from collections.abc import Callable, Iterator, Sequence
-from contextlib import contextmanager, suppress
+from contextlib import contextmanager, nullcontext, suppress
 from typing import TYPE_CHECKING, Any, NamedTuple, TypedDict
 
 from ._errors import Error
@@ -32,6 +32,7 @@ _SCHEMA = [
 ]
 _SYNCHRONOUS_FULL = 2
 _BUSY_TIMEOUT_MS = 5_000
+_SIGNED_LIFE_BLOCKS = 8_192
 
 
 class ReplicaError(Error):
@@ -52,11 +53,31 @@ class Request(NamedTuple):
     message: Message
     outcome: str | None
     """As canonical JSON, once the message is applied."""
-    has_expired: bool
+    id: str
+    expires_at: int
+    was_applied: bool
+    """Whether this database, or the one that the request comes from, has applied it."""
+    blocks_left: int
+    """From the last applied block to `expires_at`."""
+
+    @property
+    def is_over(self) -> bool:
+        """Whether no later block can give it an outcome."""
+        return self.outcome is not None or self.blocks_left <= 0
+
+    @property
+    def is_long_lived(self) -> bool:
+        """Whether a block could have it long before `expires_at`. Nodes may forget it while it is still valid."""
+        return self.blocks_left > _SIGNED_LIFE_BLOCKS
+
+    @property
+    def first_block(self) -> int:
+        """The first block that may have it."""
+        return 1 if self.is_long_lived else max(1, self.expires_at - _SIGNED_LIFE_BLOCKS + 1)
 
 
 def is_busy(error: BaseException) -> bool:
-    """Whether another connection has held a lock for too long. Python 3.10 has no error codes."""
+    """Whether another connection's lock, or an unfinished query, is in the way. Python 3.10 has no error codes."""
     return str(error) == 'database is locked'
 
 
@@ -99,31 +120,51 @@ class Store:
         return {'number': found, 'digest': digest.hex()}
 
     def request(self, sender: str, key: str) -> Request | None:
-        row = self._row(
-            'SELECT data, namespace, timestamp, expires_at, outcome, '
-            'r.number IS NULL AND expires_at <= (SELECT height FROM diseq_state) '
-            'FROM diseq_requests r LEFT JOIN diseq_outcomes o ON o.number = r.number AND o.id = r.id '
-            'WHERE sender = ? AND key = ?',
-            sender,
-            key,
-        )
-        return Request(Message(*row[:4]), row[4], bool(row[5])) if row else None
+        """It has its outcome only if it was in the table when the message was applied; otherwise see `search`."""
+        with self._at_once():
+            row = self._row(
+                'SELECT data, namespace, timestamp, expires_at, outcome, r.id, r.number, '
+                'expires_at - (SELECT height FROM diseq_state) '
+                'FROM diseq_requests r LEFT JOIN diseq_outcomes o ON o.number = r.number AND o.id = r.id '
+                'WHERE sender = ? AND key = ?',
+                sender,
+                key,
+            )
+        return Request(Message(*row[:4]), row[4], row[5], row[3], row[6] is not None, row[7]) if row else None
+
+    def search(self, request: Request) -> str | None:
+        """Finds an outcome by id, because a request may come from another database, with no number or a wrong one. It
+        reads only the outcomes since the request's first block. An index of ids would slow down every page."""
+        sql = 'SELECT id, outcome FROM diseq_outcomes WHERE id = ? OR height < ? ORDER BY number DESC LIMIT 1'
+        row = self._row(sql, request.id, request.first_block)
+        return row[1] if row and row[0] == request.id else None
+
+    def missing_blocks(self, request: Request) -> range:
+        """Those that may have the request, and whose outcomes are pruned or precede the first block."""
+        number, height = self._row('SELECT number, height FROM diseq_outcomes ORDER BY number LIMIT 1') or (1, 0)
+        if number == 1:
+            cursor = self.position()[1]
+            height = cursor['from'] - 1 if cursor else 0
+        return range(request.first_block, min(height, request.expires_at) + 1)
 
     def add_request(self, sender: str, key: str, signed: Message) -> None:
         """Does nothing if the key or the id is taken."""
         row = sender, key, signed.id, signed.namespace, signed.data, signed.timestamp, signed.expires_at
-        with self._transaction():
+        with self._transaction(at_once=True):
             self._row('INSERT OR IGNORE INTO diseq_requests VALUES (?, ?, ?, ?, ?, ?, ?, NULL)', *row)
 
     def prune(self, before_ms: int) -> None:
-        """Keeps the last outcome, from which the digest continues. A request goes with its outcome."""
+        """Keeps the last outcome, from which the digest continues. A request goes with the outcome of its id."""
         columns = 'SELECT number, height FROM diseq_outcomes'
         with self._transaction():
             kept = self._row(f'{columns} WHERE time >= ? ORDER BY number LIMIT 1', before_ms)
             number, height = kept or self._row(f'{columns} ORDER BY number DESC LIMIT 1') or (0, 0)
+            # The giver of a snapshot may have pruned beyond this time, so the requests before `height` need not be old.
+            if not self._row(f'{columns} WHERE number < ? LIMIT 1', number):
+                return
+            ids = 'SELECT id FROM diseq_outcomes o CROSS JOIN diseq_requests USING (id) WHERE o.number < ?'
+            self._row(f'DELETE FROM diseq_requests WHERE expires_at < ? OR id IN ({ids})', height, number)
             self._row('DELETE FROM diseq_outcomes WHERE number < ?', number)
-            where = 'number < ? OR number IS NULL AND expires_at < ?'
-            self._row(f'DELETE FROM diseq_requests WHERE {where}', number, height)
 
     def _exists(self) -> bool:
         return bool(self._row("SELECT 1 FROM sqlite_master WHERE name = 'diseq_state'"))
@@ -141,7 +182,7 @@ class Store:
             self._row('UPDATE diseq_state SET is_applying = 0')
 
     def _commit(self, entries: Sequence[Entry], height: int, cursor: Cursor) -> None:
-        with self._transaction():
+        with self._transaction(at_once=True):
             stored_height, stored = self.position()
             last = self._row('SELECT number, digest FROM diseq_outcomes ORDER BY number DESC LIMIT 1')
             number, digest = last or (0, FIRST_DIGEST)
@@ -188,12 +229,23 @@ class Store:
             raise ReplicaError(why, code='bad-database')
 
     @contextmanager
-    def _transaction(self) -> Iterator[None]:
+    def _at_once(self) -> Iterator[None]:
+        """Fails instead of waiting for a lock, because SQLite's wait blocks every caller, or the event loop."""
+        (timeout,) = self._row('PRAGMA busy_timeout')
+        try:
+            self._row('PRAGMA busy_timeout = 0')
+            yield
+        finally:
+            self._row(f'PRAGMA busy_timeout = {timeout}')
+
+    @contextmanager
+    def _transaction(self, *, at_once: bool = False) -> Iterator[None]:
         self._require_no_transaction()
         # Otherwise sqlite3 would hide the end of this transaction by opening another.
         level, self._db.isolation_level = self._db.isolation_level, None
         try:
-            self._row('BEGIN IMMEDIATE')
+            with self._at_once() if at_once else nullcontext():
+                self._row('BEGIN IMMEDIATE')
             yield
             self._row('COMMIT')
         finally:

@@ -4,14 +4,17 @@ import asyncio
 import hashlib
 import json
 import math
+import shutil
 import sqlite3
 import tempfile
 import threading
+import time
 import unittest
 from collections.abc import AsyncIterator, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
 from datetime import datetime, timezone
+from itertools import product
 from pathlib import Path
 from typing import Any
 from unittest import mock
@@ -50,16 +53,17 @@ class Log(diseq.Client):
     def sign(self, message: Message, sender: diseq.Sender, **_: float) -> Message:
         return sender.sign(replace(message, expires_at=len(self.blocks) + 3), TRUST)
 
-    def send(self, message: Message, **_: float) -> None:
+    def send(self, message: Message, **_: float) -> Message:
         with self.changes:
             self.sent.append(message)
             if self.error:
                 raise self.error
             if not any(message in each for each in self.blocks):
                 self.add(message)
+        return message
 
-    def wait(self, *_: object, **__: float) -> None:
-        pass
+    def wait(self, message: Message, **_: float) -> diseq.Position:
+        return mock.Mock(diseq.Position, height=next(at for at, each in enumerate(self.blocks, 1) if message in each))
 
     def consume(self, *, namespaces: list[str], cursor: Any = None, first: int = 1) -> Iterator[Entry | Progress]:
         start = {'checkpoint': {'genesis': ''}, 'namespace': '', 'namespaces': namespaces, 'from': first, 'number': 1}
@@ -273,6 +277,113 @@ class Replicas(unittest.TestCase):
         self.assertEqual(submit(replica, 'g', 'pending'), 6)
         wait_for(lambda: whole.status == replica.status)
 
+    def returning(self, number: int | None, later: str, first: int = 1, pruned_to: int = 0) -> diseq.Replica:
+        """A member has sent `paid`, which is in block 2, and `lost`. It takes its requests to another's database."""
+        log, old, db = Log('a'), self.open(':memory:'), self.open(':memory:', isolation_level=None)
+        with self.start(log, old) as replica:
+            submit(replica, 'paid', 'paid')
+            log.error = diseq.UnavailableError('down', code='unreachable')
+            self.assert_fails('unreachable', submit, replica, 'lost', 'lost')
+        log.error = None
+        old.execute("UPDATE diseq_requests SET number = ? WHERE key = 'paid'", [number])
+        for text in later:
+            log.add(Message(text.encode(), 'app'))
+        with self.start(log, db, first=first) as giver:
+            giver.caught_up()
+            giver.prune(at(pruned_to))
+        rows = old.execute('SELECT * FROM diseq_requests')
+        db.executemany('INSERT INTO diseq_requests VALUES (?, ?, ?, ?, ?, ?, ?, ?)', rows)
+        return self.start(log, db, first=first)
+
+    def test_a_request_from_another_database_finds_its_outcome_by_id_and_is_pruned_only_with_it(self) -> None:
+        for number, later in product([None, 1, 2, 9], ['bcd', '']):
+            replica = self.returning(number, later)
+            replica.prune(at(2))
+            self.assertEqual(submit(replica, 'paid', 'paid'), 2)
+            if later:
+                self.assert_fails('expired', submit, replica, 'lost', 'lost')
+
+    def test_a_request_in_blocks_whose_outcomes_the_database_lacks_is_neither_expired_nor_new(self) -> None:
+        for number, later, gap in product([None, 2], ['bcde', 'b'], [{'first': 3}, {'pruned_to': 9}]):
+            replica = self.returning(number, later, **gap)
+            replica.prune(at(1))
+            self.assert_fails('pruned', submit, replica, 'paid', 'paid')
+            if later != 'b':
+                self.assert_fails('expired', submit, replica, 'lost', 'lost')
+                with mock.patch.object(Log, 'consume', side_effect=diseq.RefusedError('gone', code='pruned')):
+                    self.assertRaisesRegex(diseq.ReplicaError, 'may have been applied', submit, replica, 'lost', 'lost')
+
+    def test_a_request_that_nodes_may_have_forgotten_is_resent_only_once_caught_up(self) -> None:
+        log = Log()
+        log.sign = lambda message, sender, **_: sender.sign(replace(message, expires_at=10**6), TRUST)
+        replica, log.error = self.start(log), diseq.UnavailableError('down', code='unreachable')
+        self.assert_fails('unreachable', submit, replica, 'a', 'k')
+        log.error = None
+        with mock.patch.object(diseq.Replica, '_lag', 1):
+            self.assert_fails('timeout', submit, replica, 'a', 'k', 0.05)
+        self.assertEqual((len(log.sent), submit(replica, 'a', 'k')), (1, 1))
+
+    def test_does_not_look_current_during_an_unfinished_read_and_resumes_after_it(self) -> None:
+        log, db = Log('a b c'), self.open()
+        db.execute('PRAGMA journal_mode = WAL')
+        reader, writer = self.start(log, db), self.start(log)
+        reader.caught_up()
+        with reader.lock:
+            rows = db.execute('SELECT text FROM lines')
+        submit(writer, 'd', 'd')
+        wait_for(lambda: reader.status.lag is None)
+        self.assertIn('not read to its end', str(self.assert_fails('timeout', lambda: reader.caught_up(timeout=0))))
+        with reader.lock:
+            rows.close()
+        reader.caught_up()
+        self.assertEqual(reader.status.number, 4)
+
+    def test_a_request_waits_for_another_writer_until_its_own_deadline(self) -> None:
+        for mode in 'WAL', 'DELETE':
+            log, db, holder = Log(), self.open(self.file + mode), self.open(self.file + mode)
+            db.execute(f'PRAGMA journal_mode = {mode}')
+            replica = self.start(log, db)
+            replica.caught_up()
+            holder.execute('BEGIN EXCLUSIVE')
+            log.add(Message(b'a', 'app'))
+            with ThreadPoolExecutor() as pool:
+                started, waiting = time.monotonic(), pool.submit(submit, replica, 'b', 'b')
+                self.assert_fails('timeout', submit, replica, 'c', 'c', 0.05)
+                self.assertLess(time.monotonic() - started, 5)
+                holder.commit()
+                self.assertEqual(waiting.result(), 2)
+
+    def test_the_lag_is_unknown_while_its_node_fails_or_is_catching_up(self) -> None:
+        node, fault = FakeNode(self), ''
+
+        def respond(handler: Any) -> None:
+            if handler.path == '/v1/status':
+                return handler.respond(200, {'finalHeight': 0, 'reasonCode': fault})
+            return handler.respond(500 if fault == 'down' else 404, {'type': 'urn:diseq:problem:not-found'})
+
+        with (
+            mock.patch.object(node.RequestHandlerClass, 'do_GET', respond),
+            self.assertLogs('diseq'),
+            diseq.Client(node.url, trust=TRUST) as client,
+            diseq.replicate(client, self.open(), namespaces=['app'], apply=append) as replica,
+        ):
+            replica.caught_up()
+            for each in 'down', 'catching-up':
+                fault = each
+                wait_for(lambda: replica.status.lag is None)
+                fault = ''
+                replica.caught_up(timeout=PATIENCE_SECONDS)
+
+    def test_a_database_of_release_0_6_0_keeps_its_digest_and_its_keys(self) -> None:
+        shutil.copy(VECTORS.parent / 'data' / 'replica-of-0.6.0.sqlite', self.file)
+        sender = mock.Mock(public_key=self.column('SELECT DISTINCT sender FROM diseq_requests'))
+        replica = self.start(Log('a b', '', 'c d e', '', 'f'), namespaces=['log'], sender=sender)
+        replica.caught_up()
+        digest = '4999958005a85313ab1ece85c12874343ae9bf4ebe720c5a41bf491f3c6eff63'
+        self.assertEqual((replica.status.number, replica.digest(5)['digest']), (6, digest))
+        self.assertEqual(replica.submit(Message(b'two', 'log'), key='applied'), 5)
+        self.assert_fails('expired', lambda: replica.submit(Message(b'lost', 'log'), key='expired'))
+
     def test_a_comparison_finds_a_wrong_outcome_however_far_either_replica_has_got_or_pruned(self) -> None:
         def replica_of(length: int, oldest: int, wrong: int = 0) -> diseq.Replica:
             replica = self.start(Log(*'abcdefg'[:length]), self.open(':memory:'), apply=lambda _, e: e.number == wrong)
@@ -356,7 +467,12 @@ class Replicas(unittest.TestCase):
                 log.error = diseq.RefusedError('expired', code='expired')
                 with self.assertRaises(diseq.WaitTimeoutError):
                     await submit(replica, 'c', 'm', 0.02)
-                waiting = asyncio.create_task(submit(replica, 'c', 'm'))
+                replica.prune(at(9))
+                for _ in range(3):
+                    log.add()
+                with self.assertRaisesRegex(diseq.ReplicaError, 'has expired'):
+                    await submit(replica, 'c', 'm')
+                waiting = asyncio.create_task(submit(replica, 'c', 'n'))
                 await asyncio.sleep(0)
             await replica.join()
             with self.assertRaises(diseq.AbortedError):

@@ -22,7 +22,10 @@ export interface SubmitOptions extends CallLimits {
 }
 
 type FinalOptions = SubmitOptions & { readonly wait: 'final' }
-type Range = Pick<ConsumeOptions, 'cursor' | 'from' | 'since' | 'to' | 'senders' | 'signal' | 'onTrust'>
+type Range = Pick<
+  ConsumeOptions,
+  'cursor' | 'from' | 'since' | 'to' | 'senders' | 'signal' | 'onTrust' | 'onContact'
+>
 
 export type ConsumerOptions = Range & { readonly sendersFile?: string | URL | undefined } & (
     | { readonly namespace: string }
@@ -66,7 +69,8 @@ export interface Connection {
     options?: CallLimits,
   ): Promise<object>
   /** Yields the verified items of `namespace` or `namespaces`. It takes `cursor`, `from`, `since`, `to`, `senders` (or
-   *  `sendersFile`), `signal` and `onTrust` of [ConsumeOptions](#consumeoptions), and throws as `consume` does. */
+   *  `sendersFile`), `signal`, `onTrust` and `onContact` of [ConsumeOptions](#consumeoptions), and throws as
+   *  `consume` does. */
   consume(options: ConsumerOptions): AsyncGenerator<ConsumedItem, void>
   /** Fetches the validator set changes that the nodes can prove, and resolves with the updated `trust`. */
   updateTrust(options?: CallLimits): Promise<Trust>

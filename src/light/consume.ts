@@ -39,6 +39,9 @@ export interface ConsumeOptions extends FollowerOptions {
   readonly signal?: AbortSignal | undefined
   /** Called before the items of each page with the validator sets proven so far, for `isOutgrown`. */
   readonly onTrust?: (trust: Trust) => void
+  /** Called with true when a node responds and is not behind, and with false while none does. The last `lag` may then be
+   *  outdated. It costs a status request for each response without a block. */
+  readonly onContact?: (hasNode: boolean) => void
 }
 
 /** The options of `consume` for several namespaces. */
@@ -142,6 +145,7 @@ const optionNames: OptionNames<ConsumeOptions & SelectionOptions> = {
   senders: true,
   signal: true,
   onTrust: true,
+  onContact: true,
 }
 
 /** Yields every message of a namespace, or of several, in the chain's order, verified and without gaps. A program that

@@ -9,6 +9,7 @@ import { type KnownBlock, lacking, reportOf } from '../client/reading/latest.ts'
 import { rangeMax, type RangeNode } from '../client/verifying/fetch-proof.ts'
 import { KnownSets } from '../client/verifying/known-sets.ts'
 import type { TrustedBlock } from '../proofs/index.ts'
+import type { Contact } from './contact.ts'
 import { ForkWatch, type Headers } from './fork-watch.ts'
 import { provenHeight } from './heights.ts'
 import { LongPolls } from './long-polls.ts'
@@ -129,7 +130,12 @@ export class PageFetcher {
       giveUp,
       to = Infinity,
       isQuiet,
-    }: Polling & { readonly to?: number; readonly isQuiet?: (page: T) => boolean },
+      contact,
+    }: Polling & {
+      readonly to?: number
+      readonly isQuiet?: (page: T) => boolean
+      readonly contact?: Contact | undefined
+    },
   ): AsyncGenerator<T | undefined> {
     const stop = childOf(signal)
     const requests = new PageRequests(to, stop.signal)
@@ -157,12 +163,14 @@ export class PageFetcher {
       isPauseSkipped: () => polls.start(),
     }
     const isStaying = () => this.#checkedNode === undefined
-    const readHeld = (context: OneNode, waitMs: number) => {
+    const readHeld = (context: OneNode, holdMs: number) => {
+      // A held request would hide that a node is back.
+      const waitMs = contact?.hasNode === false ? 0 : holdMs
       const node: RangeNode = {
         ...context,
         requestRange: (own, range) => requests.request(own, range, { waitMs, isStaying }),
       }
-      return read(node)
+      return contact?.watch(context, read(node)) ?? read(node)
     }
     try {
       for (;;) {
@@ -186,6 +194,7 @@ export class PageFetcher {
         if (failure !== undefined) throw failure.error
         if (page === undefined) return
         yield page
+        contact?.report()
       }
     } finally {
       stop.abort()

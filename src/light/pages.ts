@@ -26,6 +26,7 @@ import {
   trustedBlockOf,
 } from '../proofs/index.ts'
 import { protocolOfSpans } from '../sequencing/spans.ts'
+import { Contact } from './contact.ts'
 import { anchorAt, isAfter, knownBlockOf, type Pin, type Position, type Subject } from './cursor.ts'
 import { PageFetcher, type GiveUp, lagWatch, type PageReader } from './page-fetcher.ts'
 import { type Anchor, anchorOf, provenLatest } from './heights.ts'
@@ -134,6 +135,7 @@ interface Step {
 type ReaderOptions = FollowerOptions & {
   readonly from?: number | 'latest' | undefined
   readonly to: number | 'latest'
+  readonly onContact?: (hasNode: boolean) => void
   readonly signal?: AbortSignal | undefined
 }
 
@@ -177,11 +179,17 @@ export async function* stepsAfter(
     ...(checkpoint ? [{ ...checkpoint, source: 'the checkpoint' }] : []),
     ...(cursor.pin ? [{ ...cursor.pin, source: "the cursor's pin", isPassable: true }] : []),
   ].filter(({ height }) => height >= from)
+  const contact = Contact.of(() => query.trusted?.height ?? 0, options.onContact)
   const sources = [
     tiedPages(fetcher, anchor.block.height < from ? trust : own, { query, pins }, reading),
     fetcher.follow(
       reading.watched((context) => readPage(context, fetcher.sets, query)),
-      { ...reading, to, isQuiet: ({ blocks }) => blocks.every(({ messages }) => messages.length === 0) },
+      {
+        ...reading,
+        to,
+        contact,
+        isQuiet: ({ blocks }) => blocks.every(({ messages }) => messages.length === 0),
+      },
     ),
   ]
   const lag = new Lag(

@@ -9,7 +9,7 @@ export type ReplicaErrorCode =
   | 'apply-failed'
   /** The database or its connection is not fit for this replica. */
   | 'bad-database'
-  /** The outcomes that the call needs are pruned. */
+  /** The outcomes that the call needs are pruned. A request may have been applied, so do not give it a new key. */
   | 'pruned'
 
 /** An error of `replicate`. Branch on `code`. */

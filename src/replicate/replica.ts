@@ -1,7 +1,7 @@
 // A running replica: it feeds the consumer's pages to the store, and lets callers wait for what the store holds.
 /// <reference lib="esnext.disposable" preserve="true" />
 import { requireDuration } from '../client/core/durations.ts'
-import { ClientError } from '../client/core/errors.ts'
+import { ClientError, isPruned } from '../client/core/errors.ts'
 import { type OptionNames, warnOfUnknown } from '../client/core/option-names.ts'
 import { childOf, sleep } from '../client/core/signals.ts'
 import { decodeEnvelope, isBytes, isReserved } from '../codec/index.ts'
@@ -13,7 +13,7 @@ import { type Comparison, compare, type Digest, type DigestSource } from './comp
 import { ReplicaError } from './errors.ts'
 import type { Outcome } from './outcomes.ts'
 import type { SqliteDatabase } from './ports.ts'
-import { isBusy, Store, type StoredRequest } from './store.ts'
+import { firstBlockOf, isBusy, isLongLived, Store, type StoredRequest } from './store.ts'
 
 /** The options of `replicate`. All replicas of an application must agree on them. */
 export interface ReplicateOptions<Db, Result> {
@@ -48,14 +48,15 @@ export interface RequestOptions extends CallLimits {
 export interface ReplicaStatus extends Digest {
   /** The last block that is applied in full. */
   readonly height: number
-  /** How many later blocks the nodes last reported: 0 when caught up, undefined if unknown. */
+  /** How many later blocks the nodes last reported: 0 when caught up, undefined if unknown, as while no node
+   *  responds or the database is locked. */
   readonly lag: number | undefined
 }
 
 interface Call {
   readonly signal: AbortSignal
   readonly leftMs: () => number
-  /** Resolves when `find` has a result, which it is asked for after each page. */
+  /** Resolves when `find` has a result, which it is asked for after each page, and while the database is busy. */
   readonly until: <T>(find: () => T | undefined) => Promise<T>
 }
 
@@ -65,7 +66,11 @@ const optionNames: OptionNames<ReplicateOptions<never, never>> = {
   init: true,
   from: true,
 }
-const busyPauseMs = 50
+/** Another worker usually holds the lock for one commit, so the first pauses are short. */
+const busyPauseMs = (attempt: number) => Math.min(2 ** attempt, 50)
+/** About 5 s. */
+const quietAttempts = 100
+const locked = 'the database is locked by another connection, or by a query that was not read to its end'
 
 /** Starts applying the messages of `namespaces` to a database, each exactly once and in the chain's order.
  *  @throws TypeError, RangeError for an invalid option; ReplicaError `bad-database` */
@@ -100,7 +105,10 @@ export class Replica<Result = Outcome> {
   readonly #closed: ClientError
   readonly #following: Promise<void>
   readonly #waiters = new Set<AbortController>()
-  #lag: number | undefined
+  /** After the last page. */
+  #reportedLag: number | undefined
+  #hasNode = true
+  #isLocked = false
 
   constructor(diseq: Connection, store: Store, namespaces: readonly string[], from: number) {
     this.#diseq = diseq
@@ -119,8 +127,7 @@ export class Replica<Result = Outcome> {
 
   /** The replica's progress and digest. */
   get status(): ReplicaStatus {
-    const lag = this.#end.signal.aborted ? undefined : this.#lag
-    return { ...this.digest(), height: this.#store.position().height, lag }
+    return { ...this.digest(), height: this.#store.position().height, lag: this.#lag }
   }
 
   /** Resolves when the lag is 0. @throws ClientError `timeout` or `aborted`; the error that has stopped the replica */
@@ -132,38 +139,30 @@ export class Replica<Result = Outcome> {
   }
 
   /** Signs the message once for this key, sends it, and resolves to this replica's outcome.
-   *  @throws ReplicaError `expired` if it will never be applied, and `key-conflict` if the key has another message.
+   *  @throws ReplicaError `expired` if it will never be applied, and `key-conflict` if the key has another message;
+   *  `pruned` if it may have been applied, and its outcome is gone.
    *  After any other error, or a crash, repeat the call with the same key. */
   async submit(request: ReplicaRequest, options: RequestOptions): Promise<Result> {
     const { key, timeoutMs = 60_000, ...limits } = options ?? {}
     const { sender, ...message } = this.#checked(request, key)
     const find = () => this.#find(sender, key, message)
-    const outcomeOf = () => {
-      const stored = find()
-      if (stored !== undefined) return stored.outcome
-      throw new ReplicaError(
-        'pruned',
-        `the request ${JSON.stringify(key)} was pruned before its outcome was read`,
-      )
-    }
-    const what = `the request ${JSON.stringify(key)} has no outcome`
-    const outcome = await this.#call(what, { ...limits, timeoutMs }, async ({ signal, leftMs, until }) => {
-      let stored = find()
-      for (; stored === undefined; stored = find()) {
+    const name = `the request ${JSON.stringify(key)}`
+    const outcome = await this.#call(`${name} has no outcome`, { ...limits, timeoutMs }, async (call) => {
+      const { signal, leftMs, until } = call
+      let signedId: string | undefined
+      while (await until(() => find() === undefined)) {
+        this.#end.signal.throwIfAborted()
         // Before block `from`, a message could become final where the replica does not look.
         await until(() => this.#from === 1 || this.#store.position().height >= this.#from || undefined)
         const [timestamp = 0] = crypto.getRandomValues(new Uint32Array(1))
         const signed = await this.#diseq.sign({ ...message, timestamp }, { signal, timeoutMs: leftMs() })
-        this.#end.signal.throwIfAborted()
-        this.#store.addRequest(sender, key, signed)
+        signedId = await until(() => {
+          this.#end.signal.throwIfAborted()
+          this.#store.addRequest(sender, key, signed)
+          return signed.id
+        })
       }
-      if (stored.outcome !== undefined) return stored.outcome
-      try {
-        await this.#diseq.send(stored.message, { wait: 'final', signal, timeoutMs: leftMs() })
-      } catch (error) {
-        if (outcomeOf() === undefined && !isHearsay(error)) throw error
-      }
-      return until(outcomeOf)
+      return this.#settle(call, name, find, signedId)
     })
     return JSON.parse(outcome)
   }
@@ -204,6 +203,74 @@ export class Replica<Result = Outcome> {
     return this.close()
   }
 
+  get #lag(): number | undefined {
+    return this.#hasNode && !this.#isLocked && !this.#end.signal.aborted ? this.#reportedLag : undefined
+  }
+
+  /** Sends a stored request if need be, and resolves to its outcome. @param signedId set if this call has signed. */
+  async #settle(
+    call: Call,
+    name: string,
+    find: () => StoredRequest | undefined,
+    signedId: string | undefined,
+  ): Promise<string> {
+    const { signal, leftMs, until } = call
+    const pruned = () =>
+      new ReplicaError('pruned', `${name} may have been applied, but its outcome is pruned`)
+    const overOr = (isReady: (request: StoredRequest) => boolean) =>
+      until(() => {
+        const request = find()
+        if (request === undefined) throw pruned()
+        return isOver(request) || isReady(request) ? request : undefined
+      })
+    let request = await overOr(() => true)
+    const isRepeated = request.id !== signedId
+    if (isRepeated) {
+      const found = request.outcome ?? (await until(() => this.#store.search(request) ?? null))
+      if (found !== null) return found
+      // Nodes recognize any other copy as a duplicate, because no era is shorter than a signed message's life.
+      request = await overOr((each) => !isLongLived(each) || this.#lag === 0)
+      if (!isOver(request) && isLongLived(request) && (await this.#mayBeMissing(call, request)))
+        throw pruned()
+    }
+    if (!isOver(request)) {
+      const missingHeight = isRepeated ? await until(() => this.#store.missingHeight()) : 0
+      try {
+        const sent = await this.#diseq.send(request.message, { wait: 'final', signal, timeoutMs: leftMs() })
+        if (sent?.height <= missingHeight) throw pruned()
+      } catch (error) {
+        if (!isOver(await overOr(() => true)) && !isHearsay(error)) throw error
+      }
+      request = await overOr(() => false)
+    }
+    if (request.outcome !== undefined) return request.outcome
+    if (isRepeated && (await this.#mayBeMissing(call, request))) throw pruned()
+    throw new ReplicaError('expired', `${name} has expired; submit it with a new key`)
+  }
+
+  /** Whether a request without an outcome may be final. The database speaks only for the blocks whose outcomes it has,
+   *  so the others are read again. */
+  async #mayBeMissing({ signal, leftMs, until }: Call, request: StoredRequest): Promise<boolean> {
+    if (request.wasApplied) return true
+    const from = firstBlockOf(request)
+    const last = Math.min(request.message.expiresAt, await until(() => this.#store.missingHeight()))
+    if (last < from) return false
+    const reading = childOf(signal)
+    void sleep(leftMs(), reading.signal).then(() => reading.abort())
+    const range = { namespaces: this.#namespaces, from, signal: reading.signal }
+    try {
+      for await (const item of this.#diseq.consume(range)) {
+        if (item.kind === 'message' && item.id === request.id) return true
+        if (item.kind === 'progress' && item.height >= last) return false
+      }
+    } catch (error) {
+      if (isPruned(Object(error))) return true
+      throw error
+    }
+    // The call or the connection has ended, and this throws the reason.
+    return until<never>(() => undefined)
+  }
+
   async #follow(cursor: Cursor | undefined): Promise<void> {
     const { signal } = this.#end
     let page: Entry[] = []
@@ -212,14 +279,27 @@ export class Replica<Result = Outcome> {
       from: this.#from,
       cursor,
       signal,
+      onContact: (hasNode) => {
+        this.#hasNode = hasNode
+        this.#wake()
+      },
     })) {
       if (item.kind === 'message') page.push(item)
       if (item.kind !== 'progress') continue
-      while (!this.#commit(page, item)) await sleep(busyPauseMs, signal)
+      for (let attempt = 0; !this.#commit(page, item); attempt++) {
+        this.#isLocked = true
+        if (attempt === quietAttempts) console.warn(`diseq: the replica is waiting: ${locked}`)
+        await sleep(busyPauseMs(attempt), signal)
+      }
       page = []
-      this.#lag = item.lag
-      for (const waiter of this.#waiters) waiter.abort()
+      this.#isLocked = false
+      this.#reportedLag = item.lag
+      this.#wake()
     }
+  }
+
+  #wake(): void {
+    for (const waiter of this.#waiters) waiter.abort()
   }
 
   /** False if the database is busy. */
@@ -254,7 +334,7 @@ export class Replica<Result = Outcome> {
     return { sender, namespace, data: bytes, ...(expiresAt !== undefined && { expiresAt }) }
   }
 
-  /** Throws if the request has no outcome, and will get none from this replica. */
+  /** Throws if the replica is closed, or the key has another message. */
   #find(
     sender: string,
     key: string,
@@ -270,13 +350,7 @@ export class Replica<Result = Outcome> {
           'key-conflict',
           `the key ${JSON.stringify(key)} belongs to a different request`,
         )
-      if (stored.hasExpired)
-        throw new ReplicaError(
-          'expired',
-          `the request ${JSON.stringify(key)} has expired; submit it with a new key`,
-        )
     }
-    if (stored?.outcome === undefined) this.#end.signal.throwIfAborted()
     return stored
   }
 
@@ -286,18 +360,28 @@ export class Replica<Result = Outcome> {
     warnOfUnknown('the replica', others, {})
     const endMs = performance.now() + requireDuration('timeoutMs', timeoutMs)
     const call = childOf(own, this.#end.signal)
-    const leftMs = () => {
+    const leftMs = (isLocked = this.#isLocked) => {
       this.#end.signal.throwIfAborted()
       if (own?.aborted)
         throw new ClientError('aborted', 'the call was aborted', { node: '', cause: own.reason })
       const ms = endMs - performance.now()
       if (ms > 0) return ms
-      throw new ClientError('timeout', `${what} after ${timeoutMs} ms`, { node: '' })
+      throw new ClientError('timeout', `${what} after ${timeoutMs} ms${isLocked ? `: ${locked}` : ''}`, {
+        node: '',
+      })
     }
     const until = async <Found>(find: () => Found | undefined): Promise<Found> => {
-      for (let found = find(); ; found = find()) {
-        if (found !== undefined) return found
-        const [ms, waiter] = [leftMs(), childOf(call.signal)]
+      for (let attempt = 0; ; ) {
+        let ms: number
+        try {
+          const found = find()
+          if (found !== undefined) return found
+          ms = leftMs()
+        } catch (error) {
+          if (!isBusy(error)) throw error
+          ms = Math.min(leftMs(true), busyPauseMs(attempt++))
+        }
+        const waiter = childOf(call.signal)
         this.#waiters.add(waiter)
         await sleep(ms, waiter.signal)
         this.#waiters.delete(waiter)
@@ -313,6 +397,11 @@ export class Replica<Result = Outcome> {
       call.abort()
     }
   }
+}
+
+/** Whether no later block can give the request an outcome. */
+function isOver({ outcome, blocksLeft }: StoredRequest): boolean {
+  return outcome !== undefined || blocksLeft <= 0
 }
 
 /** A node that reports `expired` (422) may be faulty, or the message may be final already. Only the replica can tell. */

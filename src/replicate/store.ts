@@ -1,5 +1,6 @@
 // A replica's tables in the user's SQLite database. python/diseq/_replica_store.py reads and writes the same ones.
 // Every decision is made from the tables within one transaction, so processes may share the file, and die at any point.
+import { signedLifeBlocks } from '../client/index.ts'
 import type { Entry, SignedMessage } from '../connect/index.ts'
 import { toHex } from '../crypto/portable/hex.ts'
 import type { Cursor } from '../light/index.ts'
@@ -22,10 +23,14 @@ const busyTimeoutMs = 5_000
 type Row = Readonly<Record<string, SqliteValue | bigint | null>>
 
 export interface StoredRequest {
+  readonly id: string
   readonly message: Omit<SignedMessage, 'id'>
   /** As canonical JSON, once the message is applied. */
   readonly outcome: string | undefined
-  readonly hasExpired: boolean
+  /** Whether this database, or the one that the request comes from, has applied it. */
+  readonly wasApplied: boolean
+  /** From the last applied block to the message's `expiresAt`. */
+  readonly blocksLeft: number
 }
 
 interface PageEnd {
@@ -34,9 +39,22 @@ interface PageEnd {
   readonly cursor: Cursor
 }
 
-/** Whether another connection has held a lock for too long. Drivers agree only on SQLite's own text. */
+/** Drivers agree only on SQLite's own text. The second is that of better-sqlite3 while an iterator is open. */
+const busyTexts = ['database is locked', 'This database connection is busy executing a query']
+
+/** Whether another connection's lock, or an unfinished query, is in the way. */
 export function isBusy(error: unknown): boolean {
-  return Object(error).message === 'database is locked'
+  return busyTexts.includes(Object(error).message)
+}
+
+/** Whether a block could have the request long before its `expiresAt`. Nodes may forget it while it is still valid. */
+export function isLongLived({ blocksLeft }: StoredRequest): boolean {
+  return blocksLeft > signedLifeBlocks
+}
+
+/** The first block that may have the request. */
+export function firstBlockOf(request: StoredRequest): number {
+  return isLongLived(request) ? 1 : Math.max(1, request.message.expiresAt - signedLifeBlocks + 1)
 }
 
 export class Store {
@@ -69,7 +87,7 @@ export class Store {
   /** Applies a page. If `apply` fails, the replica ends up just before that message, however pages were cut. */
   commit(entries: readonly Entry[], end: PageEnd): void {
     try {
-      this.#transaction(() => this.#applyPage(entries, end))
+      this.#transaction(() => this.#applyPage(entries, end), 'at-once')
     } catch (error) {
       const failed = error instanceof ReplicaError ? error.entry : undefined
       if (failed !== undefined) this.#commitBefore(failed, entries)
@@ -88,14 +106,17 @@ export class Store {
       : { number: 0, digest: toHex(firstDigest) }
   }
 
+  /** It has its outcome only if it was in the table when the message was applied; otherwise see `search`. */
   request(sender: string, key: string): StoredRequest | undefined {
-    const row = this.#row(
-      `SELECT data, namespace, timestamp, expires_at, outcome,
-         r.number IS NULL AND expires_at <= (SELECT height FROM diseq_state) AS has_expired
+    const row = this.#atOnce(() =>
+      this.#row(
+        `SELECT r.id, r.number, data, namespace, timestamp, expires_at, outcome,
+         expires_at - (SELECT height FROM diseq_state) AS blocks_left
        FROM diseq_requests r LEFT JOIN diseq_outcomes o ON o.number = r.number AND o.id = r.id
        WHERE sender = ? AND key = ?`,
-      sender,
-      key,
+        sender,
+        key,
+      ),
     )
     if (row === undefined) return undefined
     const message = {
@@ -104,7 +125,28 @@ export class Store {
       timestamp: Number(row.timestamp),
       expiresAt: Number(row.expires_at),
     }
-    return { message, outcome: row.outcome?.toString(), hasExpired: Boolean(row.has_expired) }
+    return {
+      id: String(row.id),
+      message,
+      outcome: row.outcome?.toString(),
+      wasApplied: row.number !== null,
+      blocksLeft: Number(row.blocks_left),
+    }
+  }
+
+  /** Finds an outcome by id, because a request may come from another database, with no number or a wrong one. It reads
+   *  only the outcomes since the request's first block. An index of ids would slow down every page. */
+  search(request: StoredRequest): string | undefined {
+    const sql =
+      'SELECT id, outcome FROM diseq_outcomes WHERE id = ? OR height < ? ORDER BY number DESC LIMIT 1'
+    const row = this.#row(sql, request.id, firstBlockOf(request))
+    return row?.id === request.id ? String(row.outcome) : undefined
+  }
+
+  /** The last block whose outcomes may be missing, because they are pruned or precede the first block; or 0. */
+  missingHeight(): number {
+    const oldest = this.#row('SELECT number, height FROM diseq_outcomes ORDER BY number LIMIT 1')
+    return Number(oldest?.number) > 1 ? Number(oldest?.height) : (this.position().cursor?.from ?? 1) - 1
   }
 
   /** Does nothing if the key or the id is taken. */
@@ -114,10 +156,10 @@ export class Store {
     { id, namespace = '', data, timestamp, expiresAt }: SignedMessage,
   ): void {
     const insert = this.#prepared('INSERT OR IGNORE INTO diseq_requests VALUES (?, ?, ?, ?, ?, ?, ?, NULL)')
-    this.#transaction(() => insert.run(sender, key, id, namespace, data, timestamp, expiresAt))
+    this.#transaction(() => insert.run(sender, key, id, namespace, data, timestamp, expiresAt), 'at-once')
   }
 
-  /** Keeps the last outcome, from which the digest continues. A request goes with its outcome. */
+  /** Keeps the last outcome, from which the digest continues. A request goes with the outcome that has its id. */
   prune(beforeMs: number): void {
     const columns = 'SELECT number, height FROM diseq_outcomes'
     this.#transaction(() => {
@@ -125,10 +167,27 @@ export class Store {
         this.#row(`${columns} WHERE time >= ? ORDER BY number LIMIT 1`, beforeMs) ??
         this.#row(`${columns} ORDER BY number DESC LIMIT 1`)
       const [number, height] = [Number(kept?.number ?? 0), Number(kept?.height ?? 0)]
+      // The giver of a snapshot may have pruned beyond this time, so the requests before `height` need not be old.
+      if (this.#row(`${columns} WHERE number < ?`, number) === undefined) return
+      this.#prepared(
+        `DELETE FROM diseq_requests WHERE expires_at < ? OR id IN
+           (SELECT id FROM diseq_outcomes o CROSS JOIN diseq_requests USING (id) WHERE o.number < ?)`,
+      ).run(height, number)
       this.#prepared('DELETE FROM diseq_outcomes WHERE number < ?').run(number)
-      const where = 'number < ? OR number IS NULL AND expires_at < ?'
-      this.#prepared(`DELETE FROM diseq_requests WHERE ${where}`).run(number, height)
     })
+  }
+
+  /** Fails instead of waiting for a lock, because SQLite's wait blocks the whole thread. */
+  #atOnce<T>(work: () => T): T {
+    // This pragma runs when it is compiled, so its statements cannot be reused.
+    const pragma = (value = '') => this.#db.prepare(`PRAGMA busy_timeout ${value}`).get() as Row
+    const { timeout } = pragma()
+    pragma('= 0')
+    try {
+      return work()
+    } finally {
+      pragma(`= ${timeout}`)
+    }
   }
 
   #exists(): boolean {
@@ -208,9 +267,11 @@ export class Store {
     return isOpen
   }
 
-  #transaction(work: () => unknown): void {
+  #transaction(work: () => unknown, start?: 'at-once'): void {
     this.#requireNoTransaction()
-    this.#db.exec('BEGIN IMMEDIATE')
+    const begin = () => this.#db.exec('BEGIN IMMEDIATE')
+    if (start === 'at-once') this.#atOnce(begin)
+    else begin()
     try {
       work()
       this.#db.exec('COMMIT')

@@ -42,6 +42,8 @@ export class ModelLog {
       send: async (message: MessageInput) => {
         this.sent.push(message)
         await this.onSend(message)
+        const at = this.blocks.findIndex((block) => block.some((each) => idOf(each) === idOf(message)))
+        return { height: at < 0 ? Infinity : at + 1 }
       },
     } as unknown as Connection
   }

@@ -317,6 +317,119 @@ test('pruning keeps the digest and pending requests, and never turns an outcome 
   assert.deepEqual(replica.status, whole.replica.status)
 })
 
+/** A member has sent `paid`, which is in block 2, and `lost`. It returns with its requests to another's database. */
+async function returning(t: TestContext, number: number | null, laterBlocks: string, options?: Options) {
+  const [log, file] = [logOf('a'), aFile(t)]
+  const old = start(t, log, file)
+  await old.submit('paid', 'paid')
+  log.onSend = () => Promise.reject(new Error('down'))
+  await assert.rejects(old.submit('lost', 'lost'))
+  await old.replica.close()
+  log.onSend = () => undefined
+  old.db.prepare("UPDATE diseq_requests SET number = ? WHERE key = 'paid'").run(number)
+  for (const text of laterBlocks) log.add(text)
+  const member = start(t, log, ':memory:', options)
+  await member.atTip()
+  const addRequests = () => {
+    member.db.prepare('ATTACH ? AS old').run(file)
+    member.db.exec('INSERT INTO diseq_requests SELECT * FROM old.diseq_requests')
+  }
+  const verdictOf = (key: string) => member.submit(key, key, 5_000).catch(({ code }) => code)
+  return { ...member, addRequests, verdictOf }
+}
+
+test('a request from another database finds its outcome by id, and is pruned only with it', async (t) => {
+  for (const number of [null, 1, 2, 9])
+    for (const later of ['bcd', '']) {
+      const { replica, addRequests, verdictOf } = await returning(t, number, later)
+      addRequests()
+      replica.prune(new Date(2_000))
+      assert.deepEqual(await verdictOf('paid'), { text: 'paid', count: 2 })
+      if (later) assert.equal(await verdictOf('lost'), 'expired')
+    }
+})
+
+test('a request in blocks whose outcomes the database lacks is neither expired nor new', async (t) => {
+  for (const number of [null, 2])
+    for (const later of ['bcde', 'b'])
+      for (const from of [1, 3]) {
+        const { replica, addRequests, verdictOf } = await returning(t, number, later, { from })
+        if (from === 1) replica.prune(new Date())
+        addRequests()
+        replica.prune(new Date(1_000))
+        assert.equal(await verdictOf('paid'), 'pruned')
+        if (later !== 'b') assert.equal(await verdictOf('lost'), 'expired')
+      }
+})
+
+test('a request that nodes may have forgotten is resent only by a replica that has caught up', async (t) => {
+  const [log, file] = [logOf(...Array(50).fill('')), aFile(t)]
+  const request = { namespace: 'app', data: 'a', expiresAt: 1e6 }
+  log.onSend = (message) => log.add(message)
+  const first = start(t, log, file)
+  await first.replica.submit(request, { key: 'k' })
+  await first.replica.close()
+  first.db.exec('DROP TABLE lines; DROP TABLE diseq_state; DROP TABLE diseq_outcomes')
+  first.db.exec('UPDATE diseq_requests SET number = NULL')
+  log.pageBlocks = 1
+  const { replica, lines } = start(t, log, file)
+  await replica.submit(request, { key: 'k' })
+  assert.equal(log.sent.length, 1)
+  log.onSend = (message) => (log.sent.length === 2 ? assert.fail('down') : log.add(message))
+  await assert.rejects(replica.submit(request, { key: 'l' }), /down/)
+  await replica.submit(request, { key: 'l' })
+  assert.equal(lines(), 'a a')
+})
+
+test('a replica does not look current during an unfinished read, and resumes after it', async (t) => {
+  const [log, file] = [logOf('a b'), aFile(t)]
+  const [reader, writer] = [start(t, log, file), start(t, log, file)]
+  reader.db.exec('PRAGMA journal_mode = WAL')
+  await reader.replica.caughtUp()
+  const query = reader.db.prepare('SELECT text FROM lines')
+  const rows = query.iterate()
+  rows.next()
+  await writer.submit('c', 'c')
+  assert.deepEqual([reader.replica.status.number, reader.replica.status.lag], [2, undefined])
+  await assert.rejects(reader.submit('d', 'd', 20), { code: 'timeout', message: /not read to its end/ })
+  rows.return?.()
+  await reader.replica.caughtUp()
+  assert.equal(query.all().length, 3)
+})
+
+test('a replica waits for an open iterator of better-sqlite3', async (t) => {
+  silence(t)
+  const log = logOf('a')
+  const { db, replica, lines } = start(t, log)
+  await replica.caughtUp()
+  const exec = t.mock.method(db, 'exec', () => {
+    throw new TypeError('This database connection is busy executing a query')
+  }).mock
+  log.add('b')
+  await waitFor('the replica has tried', () => exec.callCount() > 0)
+  exec.restore()
+  await assert.doesNotReject(replica.caughtUp())
+  assert.equal(lines(), 'a b')
+})
+
+test('a request waits for another writer without blocking the thread', async (t) => {
+  for (const mode of ['WAL', 'DELETE']) {
+    const [log, file] = [logOf(), aFile(t)]
+    const { db, submit } = start(t, log, file)
+    db.exec(`PRAGMA journal_mode = ${mode}`)
+    using holder = new DatabaseSync(file)
+    holder.exec('BEGIN EXCLUSIVE')
+    const startMs = performance.now()
+    const waiting = submit('b', 'b')
+    log.add('a')
+    await assert.rejects(submit('c', 'c', 20), { code: 'timeout', message: /database is locked/ })
+    const waitedMs = performance.now() - startMs
+    holder.exec('COMMIT')
+    assert.deepEqual(await waiting, { text: 'b', count: 2 })
+    assert.ok(waitedMs < Number(db.prepare('PRAGMA busy_timeout').get()?.timeout))
+  }
+})
+
 test('a comparison finds a wrong outcome at any message, however far either replica has got or pruned', async (t) => {
   const texts = [...'abcdefg']
   const replicaOf = async (length: number, oldest: number, wrong = 0) => {

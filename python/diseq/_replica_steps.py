@@ -1,0 +1,38 @@
+"""The parts of a replica's `submit` that take time, which threads and asyncio each run in their own way."""
+
+from collections.abc import Callable
+from typing import NamedTuple
+
+from ._items import Item, Progress
+from ._messages import Message
+from ._signing import Sender
+
+
+class Until(NamedTuple):
+    """Gives the first result other than None. `find` is called after each page, and while the database is busy."""
+
+    find: Callable[[], object]
+
+
+class Sign(NamedTuple):
+    message: Message
+    sender: Sender
+
+
+class Send(NamedTuple):
+    """Gives the final position, or the client's error."""
+
+    message: Message
+
+
+class Reread(NamedTuple):
+    """Gives whether one of the blocks has the id, or is pruned."""
+
+    id: str
+    blocks: range
+
+    def ends_at(self, item: Item) -> bool:
+        return item.height >= self.blocks[-1] if isinstance(item, Progress) else item.id == self.id
+
+
+Step = Until | Sign | Send | Reread

@@ -1,0 +1,58 @@
+// The verdicts of `replicate`: a request's outcome, and the lag.
+import type { Mutant } from '../index.ts'
+
+export default [
+  {
+    name: 'request-found-by-number-only',
+    patch: { file: 'replicate/store.ts', from: 'row?.id === request.id ?', to: 'false ?' },
+    killedBy: 'a request from another database finds its outcome by id',
+  },
+  {
+    name: 'request-pruned-by-number',
+    patch: {
+      file: 'replicate/store.ts',
+      from: '(SELECT id FROM diseq_outcomes o CROSS JOIN diseq_requests USING (id)',
+      to: '(SELECT id FROM diseq_requests o',
+    },
+    killedBy: 'a request from another database finds its outcome by id',
+  },
+  {
+    name: 'expired-in-missing-blocks',
+    patch: { file: 'replicate/replica.ts', from: 'if (last < from) return false', to: 'return false' },
+    killedBy: 'a request in blocks whose outcomes the database lacks',
+  },
+  {
+    name: 'requests-pruned-with-the-snapshot',
+    patch: {
+      file: 'replicate/store.ts',
+      from: 'number) === undefined) return',
+      to: 'number) === null) return',
+    },
+    killedBy: 'a request in blocks whose outcomes the database lacks',
+  },
+  {
+    name: 'forgotten-request-resent',
+    patch: { file: 'replicate/store.ts', from: 'blocksLeft > signedLifeBlocks', to: 'false' },
+    killedBy: 'a request that nodes may have forgotten',
+  },
+  {
+    name: 'locked-replica-looks-current',
+    patch: { file: 'replicate/replica.ts', from: ' && !this.#isLocked', to: '' },
+    killedBy: 'a replica does not look current during an unfinished read',
+  },
+  {
+    name: 'replica-without-nodes-looks-current',
+    patch: { file: 'replicate/replica.ts', from: 'this.#hasNode && ', to: '' },
+    killedBy: 'the lag is unknown while all nodes are down',
+  },
+  {
+    name: 'contact-before-its-page',
+    patch: { file: 'light/contact.ts', from: 'page === undefined || !this.hasNode', to: 'true' },
+    killedBy: 'the lag is unknown while all nodes are down',
+  },
+  {
+    name: 'contact-with-a-lagging-node',
+    patch: { file: 'light/contact.ts', from: 'report.height >= this.#height() && ', to: '' },
+    killedBy: 'does not make it current',
+  },
+] satisfies Mutant[]

@@ -1,0 +1,97 @@
+// `replicate` with the real consumer, on nodes in this process.
+import assert from 'node:assert/strict'
+import { copyFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { DatabaseSync } from 'node:sqlite'
+import { type TestContext, test } from 'node:test'
+import { connect } from '../../../src/connect/index.ts'
+import { replicate } from '../../../src/replicate/index.ts'
+import { ChainNode, fetchOf } from '../../support/chain-node.ts'
+import { ann, logChain } from '../../support/consuming.ts'
+import { provenChain } from '../../support/proven-chain.ts'
+import { defer, tempDir } from '../../support/scope.ts'
+import { waitFor } from '../../support/wait.ts'
+
+/** The nodes in `down` refuse connections. None holds a request. */
+async function start(t: TestContext, nodes: Record<string, ChainNode>, file = ':memory:') {
+  const [down, reach] = [new Set<string>(), fetchOf(nodes)]
+  const counts = { polls: 0 }
+  const fetch: typeof reach = (input, init) => {
+    const url = new URL(String(input))
+    url.searchParams.delete('waitMs')
+    if (url.pathname.endsWith('-proofs')) counts.polls++
+    return reach(down.has(url.origin) ? 'http://down' : url, init)
+  }
+  const { trust } = Object.values(nodes)[0].chain
+  const diseq = await connect({
+    nodes: Object.keys(nodes),
+    fetch,
+    trust,
+    sender: ann,
+    pollMs: 5,
+    onFailure: () => undefined,
+  })
+  const db = new DatabaseSync(file)
+  defer(t, () => db.close())
+  const replica = replicate(diseq, db, {
+    namespaces: ['log'],
+    init: () => db.exec('CREATE TABLE lines (text TEXT)'),
+    apply: (_, { id }) => Number(db.prepare('INSERT INTO lines VALUES (?)').run(id).lastInsertRowid),
+  })
+  defer(t, () => replica.close())
+  const lagAfterPolls = async () => {
+    counts.polls = 0
+    await waitFor('the nodes have been polled', () => counts.polls > 20)
+    return replica.status.lag
+  }
+  return { db, down, replica, lagAfterPolls }
+}
+
+test('the lag is unknown while all nodes are down, until the replica has what it missed', async (t) => {
+  const node = new ChainNode(await logChain())
+  const { down, replica, lagAfterPolls } = await start(t, { 'http://a': node, 'http://b': node })
+  await replica.caughtUp()
+  down.add('http://a')
+  assert.equal(await lagAfterPolls(), 0)
+  for (const height of [7, 8]) {
+    down.add('http://b')
+    assert.equal(await lagAfterPolls(), undefined)
+    if (height === 8) await node.makeBlock()
+    const caughtUp = replica.caughtUp()
+    down.delete('http://b')
+    await caughtUp
+    assert.deepEqual([replica.status.height, replica.status.lag], [height, 0])
+  }
+})
+
+test('a node that is catching up, or lacks blocks of the replica, does not make it current', async (t) => {
+  const [node, empty] = [new ChainNode(await logChain()), new ChainNode(await provenChain())]
+  const behind = { ...node.status(), isReady: false, reasonCode: 'catching-up' }
+  const status = t.mock.method(node, 'status', () => behind).mock
+  const { down, replica, lagAfterPolls } = await start(t, { 'http://a': node, 'http://b': empty })
+  assert.deepEqual([await lagAfterPolls(), replica.status.height], [undefined, 7])
+  status.restore()
+  await replica.caughtUp()
+  down.add('http://a')
+  assert.equal(await lagAfterPolls(), undefined)
+})
+
+// Release 0.6.0 applied blocks 1 to 4 of `logChain`, and pruned the outcomes of block 1.
+test('a database of release 0.6.0 resumes with its digest, its keys and its schema', async (t) => {
+  const file = join(tempDir(t), 'app.sqlite')
+  copyFileSync(new URL('../../data/replica-of-0.6.0.sqlite', import.meta.url), file)
+  using other = new DatabaseSync(file)
+  const schema = () => other.prepare('SELECT * FROM sqlite_master').all()
+  const before = schema()
+  const nodes = { 'http://a': new ChainNode(await logChain()) }
+  const [{ replica }, { replica: fresh }] = [await start(t, nodes, file), await start(t, nodes)]
+  await Promise.all([replica.caughtUp(), fresh.caughtUp()])
+  assert.deepEqual(replica.status, fresh.status)
+  assert.equal(fresh.digest(5).digest, '4999958005a85313ab1ece85c12874343ae9bf4ebe720c5a41bf491f3c6eff63')
+  const submit = (data: string, key: string) => replica.submit({ namespace: 'log', data }, { key })
+  assert.deepEqual([await submit('two', 'applied'), await submit('revoked', 'pending')], [5, 6])
+  await assert.rejects(submit('lost', 'expired'), { code: 'expired' })
+  nodes['http://a'].first = 3
+  await assert.rejects(submit('lost', 'expired'), { name: 'ReplicaError', code: 'pruned' })
+  assert.deepEqual(schema(), before)
+})
