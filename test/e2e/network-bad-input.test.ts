@@ -78,6 +78,17 @@ test('a record too large for any frame ends its stream', async () => {
   await assertUnharmed()
 })
 
+test('a peer that repeats the control field of its gossip envelopes is disconnected', async () => {
+  await withOutsider(async ({ connection }) => {
+    const gossip = await connection.newStream('/meshsub/1.2.0')
+    const send = () => sendRecord(gossip, Uint8Array.of(0x1a, 0, 0x1a, 0))
+    await assertCounted('envelope', 'rejected_malformed', send)
+    await Promise.all(Array.from({ length: 10 }, send))
+    await waitFor('it is disconnected', () => connection.status !== 'open')
+  })
+  await assertUnharmed()
+})
+
 test('a connection that brings its bytes one by one is cut: each would be kept apart, at a hundred times its size', async () => {
   await withOutsider(async ({ connection }) => {
     const stream = await connection.newStream(`/diseq/${chainId}/direct/1`)

@@ -26,7 +26,8 @@ const seenMs = 60_000
  *  peer, as in peer-scores.ts. */
 const invalidWeight = -10
 /** The library's limits, except that it allows 5,000 lists of each kind: one envelope then decodes to a million ids and
- *  150 MB. A node sends at most one list of each kind for each of its six topics. */
+ *  150 MB. A node sends at most one list of each kind for each of its six topics. strict-envelopes.ts closes the ways
+ *  around these limits. */
 const decodeRpcLimits = {
   maxSubscriptions: 5_000,
   maxMessages: 5_000,

@@ -16,4 +16,9 @@ export default [
     },
     killedBy: 'ends a proof soon after maxBytes',
   },
+  {
+    name: 'gossip-fields-repeat',
+    patch: { file: 'network/patches/strict-envelopes.ts', from: 'seen |= bit', to: 'seen = 0' },
+    killedBy: 'an envelope that would escape the limits on lists',
+  },
 ] satisfies Mutant[]
