@@ -5,8 +5,10 @@
 // LevelDB and the file system need, and the process cannot exit until every queued lookup has timed out.
 import { type ChildProcess, fork } from 'node:child_process'
 import dns, { type LookupAddress, type LookupAllOptions } from 'node:dns'
+import { access } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import { errorCode } from '../util/errors.ts'
+import { tasksMax } from '../host/index.ts'
 
 interface Request {
   readonly id: number
@@ -18,8 +20,13 @@ type Reply =
   | { readonly id: number; readonly addresses: LookupAddress[] }
   | { readonly id: number; readonly code: string }
 
-/** The child runs lookups on half of its threads, so 32 at once. */
-const threads = 64
+const threadsMax = 64
+/** Below this limit, a child could take the tasks that the node needs for its own threads. */
+const tasksMin = 64
+/** The default size of Node's thread pool. */
+const ownThreads = 4
+/** Node may hang instead of exiting if it cannot start its threads. */
+const startMaxMs = 10_000
 /** A node whose peers are all connected needs no lookups, and should not pay for an idle process. */
 const idleMs = 60_000
 
@@ -31,6 +38,13 @@ export class LookupProcess {
   readonly #pending = new Map<number, (reply: Reply) => void>()
   #lastId = 0
   #idleTimer: NodeJS.Timeout | undefined
+  readonly #tasksMax = tasksMax()
+  readonly #threads = Math.min(threadsMax, Math.floor(this.#tasksMax / 4))
+
+  /** How many lookups run at once: Node gives them half of its thread pool. */
+  get capacity(): number {
+    return Math.floor((this.#tasksMax < tasksMin ? ownThreads : this.#threads) / 2)
+  }
 
   /** Looks a name up as `net.connect` does. The child never keeps this process alive. Where no child can be started, as
    *  under a limit on processes, the lookup runs in this process.
@@ -61,12 +75,15 @@ export class LookupProcess {
   }
 
   #start(): Promise<ChildProcess | undefined> {
+    if (this.#tasksMax < tasksMin) return Promise.resolve(undefined)
     const started = new Promise<ChildProcess | undefined>((resolve) => {
       // The node's own options, such as an inspector's port or a preloaded agent, are not meant for the child.
-      const env = { ...process.env, NODE_OPTIONS: '', UV_THREADPOOL_SIZE: String(threads) }
+      const env = { ...process.env, NODE_OPTIONS: '', UV_THREADPOOL_SIZE: String(this.#threads) }
       const child = fork(ownFile, { env, execArgv: [], stdio: ['ignore', 'ignore', 'ignore', 'ipc'] })
       child.on('error', () => resolve(undefined)).once('exit', () => resolve(undefined))
+      const deadline = setTimeout(() => child.pid && child.kill('SIGKILL'), startMaxMs).unref()
       child.once('message', () => {
+        clearTimeout(deadline)
         child.on('message', (reply: Reply) => this.#pending.get(reply.id)?.(reply))
         child.once('exit', () => {
           if (this.#child !== started) return
@@ -100,5 +117,6 @@ if (process.argv[1] === ownFile && process.send !== undefined) {
   const end = () => process.kill(process.pid, 'SIGKILL')
   process.once('disconnect', end).on('error', end)
   process.on('message', (request: Request) => void answer(request).then((reply) => process.send?.(reply)))
-  process.send('ready')
+  // The first use of the thread pool starts it, and aborts the process if the system refuses a thread.
+  access(ownFile, () => process.send?.('ready'))
 }

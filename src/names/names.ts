@@ -24,8 +24,6 @@ interface Lookup {
 /** How long after a lookup's start its callers give up on it: with a last good answer, and without. */
 const freshWaitMs = 1_000
 const firstWaitMs = 4_000
-/** Peers can advertise any number of names that are slow to resolve. These get half of the resolver's capacity. */
-const learnedLookupsMax = 16
 const answersMax = 4_096
 const addressesMax = 64
 
@@ -37,14 +35,21 @@ const noAnswer =
 export class Names {
   readonly #lookUp: (name: string) => Promise<LookupAddress[]>
   readonly #now: () => number
+  /** Peers can advertise any number of names that are slow to resolve. These get half of the resolver's capacity. */
+  readonly #learnedMax: number
   readonly #lookups = new Map<string, Lookup>()
   readonly #addresses = new BoundedMap<string, LookupAddress[]>(answersMax)
   readonly #texts = new BoundedMap<string, string[]>(answersMax)
 
-  /** @param now monotonic clock, in milliseconds. */
-  constructor(lookUp: (name: string) => Promise<LookupAddress[]>, now = () => performance.now()) {
+  /** @param now monotonic clock, in milliseconds. @param capacity how many calls of `lookUp` run at once. */
+  constructor(
+    lookUp: (name: string) => Promise<LookupAddress[]>,
+    now = () => performance.now(),
+    capacity = 32,
+  ) {
     this.#lookUp = lookUp
     this.#now = now
+    this.#learnedMax = Math.floor(capacity / 2)
   }
 
   /** Call before connecting to a host, and before starting the connection's timeout. Takes at most 4 s.
@@ -96,7 +101,7 @@ export class Names {
   }
 
   #start(name: string, isLearned: boolean): Lookup | undefined {
-    if (isLearned && [...this.#lookups.values()].filter((each) => each.isLearned).length >= learnedLookupsMax)
+    if (isLearned && [...this.#lookups.values()].filter((each) => each.isLearned).length >= this.#learnedMax)
       return undefined
     const result = this.#lookUp(name)
       .then(
@@ -139,4 +144,4 @@ function within(result: Promise<Resolution>, ms: number, signal?: AbortSignal): 
 const system = new LookupProcess()
 
 /** The resolver of this process. Its answers survive a node's restart within the process, as after a repair. */
-export const names = new Names((name) => system.lookup(name))
+export const names = new Names((name) => system.lookup(name), undefined, system.capacity)

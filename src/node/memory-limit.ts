@@ -3,6 +3,7 @@ import { readFileSync } from 'node:fs'
 import { totalmem } from 'node:os'
 import type { MemoryView } from '../api/index.ts'
 import { type NodeConfig, type Settings, sourceOf } from '../home/config.ts'
+import { cgroupMemoryBytes } from '../host/index.ts'
 
 const MiB = 1024 * 1024
 const fullBytes = 1e9
@@ -14,9 +15,13 @@ const poolMinBytes = 128 * MiB
 
 let limitBytes: number | undefined
 
-/** The limit of the process's container or cgroup at startup, or else the machine's memory. */
+/** The lowest limit of the process's cgroups at startup, or else the machine's memory. Node reads only the innermost. */
 export function memoryLimitBytes(): number {
-  limitBytes ??= Math.min(process.constrainedMemory() || Number.POSITIVE_INFINITY, totalmem())
+  limitBytes ??= Math.min(
+    process.constrainedMemory() || Number.POSITIVE_INFINITY,
+    cgroupMemoryBytes(),
+    totalmem(),
+  )
   return limitBytes
 }
 

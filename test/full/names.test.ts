@@ -29,3 +29,35 @@ test('a process that may not start children looks names up itself', async (t) =>
   const { out, err } = await runProgram(t, process.execPath, [...flags, '--input-type=module', '-e', script])
   assert.equal(out.trim(), '{}', err)
 })
+
+// The limit counts all tasks of a user, and does not bind root.
+const unusedId = 50_000 + (process.pid % 10_000)
+const asUnusedUser = [
+  'setpriv',
+  `--reuid=${unusedId}`,
+  '--inh-caps=+dac_override',
+  '--ambient-caps=+dac_override',
+]
+const canLimit = spawnSync('prlimit', [...asUnusedUser, 'true']).status === 0
+
+test('names resolve under a limit on tasks, however many of them are left', {
+  skip: !canLimit && 'needs root, prlimit and setpriv',
+}, async (t) => {
+  const module = new URL('../../src/names/lookup-process.ts', import.meta.url)
+  const script = `
+    const { LookupProcess } = await import('${module}')
+    const alive = setInterval(() => {}, 1_000)
+    console.log((await new LookupProcess().lookup('localhost')).length > 0)
+    clearInterval(alive)`
+  const node = [process.execPath, '--input-type=module', '-e', `await fs.promises.stat('/'); ${script}`]
+  // Room for a child, for one without its thread pool, and for none.
+  for (const [tasks, ownThreads] of [
+    [64, 4],
+    [64, 42],
+    [24, 4],
+  ]) {
+    const limits = [`--nproc=${tasks}`, '--core=0', 'env', `UV_THREADPOOL_SIZE=${ownThreads}`]
+    const { out, err } = await runProgram(t, 'prlimit', [...limits, ...asUnusedUser, ...node])
+    assert.equal(out.trim(), 'true', `${ownThreads} threads of ${tasks}: ${err}`)
+  }
+})

@@ -21,4 +21,9 @@ export default [
     patch: { file: 'signer/client.ts', from: 'if (host === undefined) {', to: 'if (true) {' },
     killedBy: "a signer's time to respond starts after the lookup of its name",
   },
+  {
+    name: 'parent-cgroups-ignored',
+    patch: { file: 'host/process-limits.ts', from: 'parts.slice(0, at + 1)', to: 'parts' },
+    killedBy: 'the limit on tasks is the lowest',
+  },
 ] satisfies Mutant[]

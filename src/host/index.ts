@@ -1,0 +1,1 @@
+export { cgroupMemoryBytes, tasksMax } from './process-limits.ts'
