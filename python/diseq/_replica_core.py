@@ -14,7 +14,7 @@ from contextlib import contextmanager
 from dataclasses import dataclass, replace
 from datetime import datetime
 from functools import partial
-from typing import TYPE_CHECKING, Any, Literal, TypeVar
+from typing import TYPE_CHECKING, Any, Literal, NoReturn, TypeVar
 
 from ._contact import Contact
 from ._errors import AbortedError, Error, WaitTimeoutError
@@ -232,53 +232,51 @@ class ReplicaCore:
         self._require_running()
         return None
 
-    def _add(self, sender: Sender, key: str, signed: Message) -> str:
+    def _add(self, sender: Sender, key: str, signed: Message, signed_at: int) -> bool:
         with self._using():
             self._require_running()
-            self._store.add_request(sender.public_key, key, signed)
-        return signed.id
+            return self._store.add_request(sender.public_key, key, signed, signed_at)
 
     def _submission(self, message: Message, key: str) -> Generator[Step, Any, str]:
         """The rules of `submit`. Yields what takes time, is sent the result, and returns the outcome."""
-        sender, signed_id = self._signer_of(message, key), None
-        while (yield Until(lambda: self._find(sender, key, message) is None)):
-            yield Until(lambda: self._has_begun() or None)
-            signed = yield Sign(_with_nonce(message), sender)
-            signed_id = yield Until(partial(self._add, sender, key, signed))
-        return (yield from self._settlement(sender, key, message, signed_id))
-
-    def _settlement(
-        self, sender: Sender, key: str, message: Message, signed_id: str | None
-    ) -> Generator[Step, Any, str]:
-        """Sends a stored request if need be. `signed_id` is set if this call has signed."""
+        sender = self._signer_of(message, key)
 
         def over_or(is_ready: Callable[[Request], bool]) -> Until:
             return Until(partial(self._over_or, sender, key, message, is_ready))
 
+        while (yield Until(lambda: self._find(sender, key, message) is None)):
+            yield Until(lambda: self._has_begun() or None)
+            signed_at, _ = yield Until(self._store.position)
+            signed = yield Sign(_with_nonce(message), sender)
+            if (yield Until(partial(self._add, sender, key, signed, signed_at))):
+                return (yield from self._sending(key, signed, range(0), over_or)).outcome or _expire(key)
         request: Request = yield over_or(lambda _: True)
-        if is_repeated := request.id != signed_id:
-            if found := request.outcome or (yield Until(lambda: self._store.search(request) or '')):
-                return found
-            # Nodes recognize any other copy as a duplicate, because no era is shorter than a signed message's life.
-            request = yield over_or(lambda each: not each.is_long_lived or self._lag == 0)
-            if not request.is_over and request.is_long_lived:
-                yield from self._require_not_final(key, request)
+        if found := request.outcome or (yield Until(lambda: self._store.search(request) or '')):
+            return found
+        # Nodes recognize any other copy as a duplicate, because no era is shorter than a signed message's life.
+        request = yield over_or(lambda each: not each.is_long_lived or self._lag == 0)
         if not request.is_over:
-            missing = (yield Until(lambda: self._store.missing_blocks(request))) if is_repeated else ()
-            self._require_running()
-            sent = yield Send(request.message)
-            if isinstance(sent, Position) and sent.height in missing:
-                sent = _pruned(key)
-            has_failed = isinstance(sent, Error) and not _is_hearsay(sent)
-            request = yield over_or(lambda _: has_failed)
-            if not request.is_over:
-                self._require_running()
-                raise sent
-        if request.outcome is not None:
-            return request.outcome
-        if is_repeated:
+            if request.is_long_lived:
+                yield from self._require_not_final(key, request)
+            missing = yield Until(lambda: self._store.missing_blocks(request))
+            request = yield from self._sending(key, request.message, missing, over_or)
+        if request.outcome is None:
             yield from self._require_not_final(key, request)
-        raise ReplicaError(f'the request {key!r} has expired; submit it with a new key', code='expired')
+        return request.outcome or _expire(key)
+
+    def _sending(
+        self, key: str, signed: Message, missing: range, over_or: Callable[[Callable[[Request], bool]], Until]
+    ) -> Generator[Step, Any, Request]:
+        """Returns the request once it is over. `missing` are the blocks from which it can get no outcome."""
+        self._require_running()
+        sent = yield Send(signed)
+        if isinstance(sent, Position) and sent.height in missing:
+            sent = _pruned(key)
+        request: Request = yield over_or(lambda _: isinstance(sent, Error) and not _is_hearsay(sent))
+        if request.is_over:
+            return request
+        self._require_running()
+        raise sent
 
     def _require_not_final(self, key: str, request: Request) -> Generator[Step, Any, None]:
         """The database speaks only for the blocks whose outcomes it has, so the others are read again."""
@@ -320,6 +318,10 @@ class ReplicaCore:
 def busy_pause(attempt: int) -> float:
     """Another worker usually holds the lock for one commit, so the first pauses are short."""
     return min(2.0 ** min(attempt - 1, 6), 50) / 1_000
+
+
+def _expire(key: str) -> NoReturn:
+    raise ReplicaError(f'the request {key!r} has expired; submit it with a new key', code='expired')
 
 
 def _pruned(key: str) -> ReplicaError:

@@ -147,11 +147,15 @@ class Store:
             height = cursor['from'] - 1 if cursor else 0
         return range(request.first_block, min(height, request.expires_at) + 1)
 
-    def add_request(self, sender: str, key: str, signed: Message) -> None:
-        """Does nothing if the key or the id is taken."""
+    def add_request(self, sender: str, key: str, signed: Message, signed_at: int) -> bool:
+        """Returns False if the key or the id is taken, or if the message has spent half its life waiting for a lock.
+        `signed_at` is the last applied block when it was signed."""
         row = sender, key, signed.id, signed.namespace, signed.data, signed.timestamp, signed.expires_at
         with self._transaction(at_once=True):
+            if 0 < (signed.expires_at or 0) - signed_at < 2 * (self.position()[0] - signed_at):
+                return False
             self._row('INSERT OR IGNORE INTO diseq_requests VALUES (?, ?, ?, ?, ?, ?, ?, NULL)', *row)
+            return self._sql.rowcount == 1
 
     def prune(self, before_ms: int) -> None:
         """Keeps the last outcome, from which the digest continues. A request goes with the outcome of its id."""

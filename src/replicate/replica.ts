@@ -154,11 +154,12 @@ export class Replica<Result = Outcome> {
         this.#end.signal.throwIfAborted()
         // Before block `from`, a message could become final where the replica does not look.
         await until(() => this.#from === 1 || this.#store.position().height >= this.#from || undefined)
+        const signedAt = await until(() => this.#store.position().height)
         const [timestamp = 0] = crypto.getRandomValues(new Uint32Array(1))
         const signed = await this.#diseq.sign({ ...message, timestamp }, { signal, timeoutMs: leftMs() })
         signedId = await until(() => {
           this.#end.signal.throwIfAborted()
-          this.#store.addRequest(sender, key, signed)
+          this.#store.addRequest(sender, key, signed, signedAt)
           return signed.id
         })
       }

@@ -149,14 +149,15 @@ export class Store {
     return Number(oldest?.number) > 1 ? Number(oldest?.height) : (this.position().cursor?.from ?? 1) - 1
   }
 
-  /** Does nothing if the key or the id is taken. */
-  addRequest(
-    sender: string,
-    key: string,
-    { id, namespace = '', data, timestamp, expiresAt }: SignedMessage,
-  ): void {
+  /** Does nothing if the key or the id is taken, or if the message has spent half its life waiting for a lock.
+   *  @param signedAt the last applied block when it was signed. */
+  addRequest(sender: string, key: string, signed: SignedMessage, signedAt: number): void {
+    const { id, namespace = '', data, timestamp, expiresAt } = signed
     const insert = this.#prepared('INSERT OR IGNORE INTO diseq_requests VALUES (?, ?, ?, ?, ?, ?, ?, NULL)')
-    this.#transaction(() => insert.run(sender, key, id, namespace, data, timestamp, expiresAt), 'at-once')
+    this.#transaction(() => {
+      const isStale = signedAt < expiresAt && this.position().height > (signedAt + expiresAt) / 2
+      if (!isStale) insert.run(sender, key, id, namespace, data, timestamp, expiresAt)
+    }, 'at-once')
   }
 
   /** Keeps the last outcome, from which the digest continues. A request goes with the outcome that has its id. */

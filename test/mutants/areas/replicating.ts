@@ -55,4 +55,9 @@ export default [
     patch: { file: 'light/contact.ts', from: 'report.height >= this.#height() && ', to: '' },
     killedBy: 'does not make it current',
   },
+  {
+    name: 'stale-signature-stored',
+    patch: { file: 'replicate/store.ts', from: 'if (!isStale) ', to: '' },
+    killedBy: 'a request that has outlived its signature',
+  },
 ] satisfies Mutant[]

@@ -430,6 +430,19 @@ test('a request waits for another writer without blocking the thread', async (t)
   }
 })
 
+test('a request that has outlived its signature while waiting for a lock is signed again', async (t) => {
+  const log = logOf()
+  const { db, submit, atTip } = start(t, log)
+  await atTip()
+  db.function('guard', () => (log.blocks.length < 3 ? assert.fail('database is locked') : null))
+  db.exec('CREATE TEMP TRIGGER guard BEFORE INSERT ON diseq_requests BEGIN SELECT guard(); END')
+  const exec = t.mock.method(db, 'exec').mock
+  const outcome = submit('a', 'k').catch(({ code }) => code)
+  await waitFor('it waits', () => exec.calls.some(({ arguments: [sql] }) => sql === 'ROLLBACK'))
+  for (const _ of [1, 2, 3]) log.add()
+  assert.deepEqual(await outcome, { text: 'a', count: 1 })
+})
+
 test('a comparison finds a wrong outcome at any message, however far either replica has got or pruned', async (t) => {
   const texts = [...'abcdefg']
   const replicaOf = async (length: number, oldest: number, wrong = 0) => {
