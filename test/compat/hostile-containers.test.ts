@@ -6,5 +6,5 @@ import { assertSurvivesFaults } from '../hostile/testing.ts'
 const skip = whatIsMissing() ?? false
 
 test('a network in containers survives a minute of faults', { skip }, (t) =>
-  assertSurvivesFaults(t, { ground: 'compose', minutes: 1, seed: 1670177611 }),
+  assertSurvivesFaults(t, { ground: 'compose', file: 'containers.json' }),
 )

@@ -7,5 +7,5 @@ import { assertSurvivesFaults } from '../hostile/testing.ts'
 const skip = whatIsMissing() ?? false
 
 test('a network survives a minute of faults: nothing is lost, duplicated or double-signed', { skip }, (t) =>
-  assertSurvivesFaults(t, { ground: 'namespaces', minutes: 1, seed: 1071541 }),
+  assertSurvivesFaults(t, { ground: 'namespaces', file: 'two-sites.json' }),
 )

@@ -7,17 +7,24 @@ import type { Outcome } from './campaign.ts'
 
 const program = fileURLToPath(new URL('./run.ts', import.meta.url))
 
+/** A file in plans/, as `--print` writes it, or a new plan from a seed. */
+type Plan = { readonly file: string } | { readonly seed: number; readonly minutes: number }
+
 export async function assertSurvivesFaults(
   t: TestContext,
-  { ground, minutes, seed }: { ground: 'namespaces' | 'compose'; minutes: number; seed: number },
+  { ground, ...plan }: { readonly ground: 'namespaces' | 'compose' } & Plan,
 ): Promise<void> {
-  const args = ['--seed', String(seed), '--minutes', String(minutes), '--ground', ground]
+  const source =
+    'file' in plan
+      ? ['--manifest', fileURLToPath(new URL(`./plans/${plan.file}`, import.meta.url))]
+      : ['--seed', String(plan.seed), '--minutes', String(plan.minutes)]
+  const args = [...source, '--ground', ground]
   const { code, out, err } = await runProgram(t, process.execPath, [program, ...args])
   assert.equal(code, 0, `node test/hostile/run.ts ${args.join(' ')}\n${err}`)
   const { deployment, faults, leftOut, messages, blocks, statements } = JSON.parse(out) as Outcome
   const sum = Object.values(faults).reduce((total, count) => total + count, 0)
   t.diagnostic(
-    `seed ${seed} (${deployment}): ${sum} faults, ${messages} messages, ${blocks} blocks, ${statements} signatures`,
+    `${'file' in plan ? plan.file : `seed ${plan.seed}`} (${deployment}): ${sum} faults, ${messages} messages, ${blocks} blocks, ${statements} signatures`,
   )
   for (const [kind, skip] of Object.entries(leftOut)) await t.test(`faults of the kind ${kind}`, { skip })
 }
