@@ -1,7 +1,8 @@
 // The liveness rule in sparse graphs: scripted cuts, after which gossip brings nothing that was lost.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { passes, sent } from './scripted.ts'
+import { forGoodMs } from '../../src/simulation/scenario.ts'
+import { crash, passes, sent } from './scripted.ts'
 
 /** Every validator has done its startup check (D6) by then, even behind a relay. */
 const readyMs = 63_000
@@ -94,5 +95,56 @@ test('relays carry a backlog that the validators have listed before it has cross
     submissions,
     healMs: 6_000,
     settleMs: 15_000,
+  })
+})
+
+test('handover carries a message that no validator has heard of across followers in a row', async () => {
+  // The cut outlasts gossip's announcements, and nobody fetches a batch that no validator lists.
+  const healMs = 30_000
+  await passes({
+    powers: [1, 1],
+    observers: 3,
+    links: linksOf('0-1 1-2 2-3 3-4'),
+    faults: both([2, 3], 1_000, healMs - 1_000),
+    submissions: [sent(2_000, 4)],
+    healMs,
+    // Each of three links takes up to 4 s for the batch, and 2 s for the block.
+    settleMs: 18_000,
+  })
+})
+
+const fourSentries = { observers: 4, links: linksOf('0-4 1-5 2-6 3-7 4-5-6-7') }
+
+test('handover does not keep slow relays congested after a cut', async () => {
+  const healMs = 45_000
+  const submissions = Array.from({ length: 130 }, (_, at) => ({
+    atMs: 10_000 + 1_000 * at,
+    node: at % 4,
+    messages: [{ timestamp: at, data: Buffer.alloc(35_000) }],
+  }))
+  await passes({
+    ...fourSentries,
+    hardware: { uplinkMegabits: 2 },
+    settings: { viewTimeoutMs: 1_500, viewTimeoutCapMs: 30_000, finalizeTimeoutMs: 1_000 },
+    faults: [{ kind: 'partition', groups: linksOf('0-1-4-5 2-3-6-7'), atMs: 15_000, forMs: 30_000 }],
+    submissions,
+    healMs,
+    settleMs: submissions.at(-1).atMs + 10_000 - healMs,
+  })
+})
+
+test('a restarted validator beside a mute one signs after a minute, although the chain keeps growing', async () => {
+  const healMs = 85_000
+  await passes({
+    ...fourSentries,
+    links: [...fourSentries.links, [0, 3]],
+    faults: [
+      { kind: 'link-cut', links: [[0, 3]], isSilent: true, atMs: 9_000, forMs: forGoodMs },
+      crash(0, 10_000, 1_000),
+      { kind: 'gone', node: 1, atMs: healMs - 1 },
+    ],
+    submissions: Array.from({ length: 9 }, (_, at) => sent(5_000 + 10_000 * at, 2)),
+    healMs,
+    settleMs: 10_000,
   })
 })

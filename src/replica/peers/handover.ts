@@ -1,32 +1,26 @@
 // Handover: retransmits overdue batches to this node's peers, because gossip may have lost them (protocol K4). Every
 // node does so for every batch in its pool, and in the end to every peer, so a batch reaches the validators over any
 // number of hops.
-import { encodeFrame } from '../../codec/index.ts'
 import { type CoreState, hasQuorumCommitted } from '../../consensus/index.ts'
 import type { Mempool } from '../../mempool/index.ts'
 import { inTurn, validatorsPerRound } from '../../util/in-turn.ts'
-import { mark } from '../../util/marks.ts'
 import { weightOf } from '../../sequencing/index.ts'
-import type { Batch, BatchId, PeerId } from '../../types/index.ts'
-import { logFailure } from '../failed-requests.ts'
+import type { Batch, BatchId } from '../../types/index.ts'
 import type { BlockInterval, Clock, ConnectedPeer, Log, Transport } from '../ports.ts'
 import type { ValidatorSets } from '../validator-sets.ts'
 import { hasDirectQuorum } from './direct-quorum.ts'
+import { hasRoomFor, OfferQueues } from './offer-queues.ts'
 
 export interface HandoverOptions {
   readonly transport: Pick<Transport<'batches'>, 'peers' | 'ask'>
   readonly clock: Clock
   readonly log: Log
   readonly core: Pick<CoreState, 'context' | 'commitments'>
-  readonly mempool: Pick<Mempool, 'inOrder'>
+  readonly mempool: Pick<Mempool, 'inOrder' | 'get'>
   readonly sets: Pick<ValidatorSets, 'next'>
   readonly blockPace: BlockInterval
 }
 
-/** Limits of one request. Without them, handover would consume most of the capacity under overload. */
-const requestMax = { batches: 64, bytes: 256 * 1024 } as const
-/** Backpressure: a peer with more unacknowledged bytes gets no more offers, which would pile up on a slow link. */
-const unansweredMaxBytes = 2 * requestMax.bytes
 const roundMs = 500
 /** A batch is overdue after this many milliseconds or blocks, whichever is longer. The wait doubles with each offer,
  *  up to `repeatMaxMs`, which a batch may thus still wait when a cut has healed. */
@@ -54,8 +48,8 @@ export class Handover {
   readonly #options: HandoverOptions
   /** One entry per batch in the pool. */
   #waits = new Map<BatchId, Wait>()
-  /** Unacknowledged offer bytes per peer. Zero entries are removed. */
-  readonly #unanswered = new Map<PeerId, number>()
+  /** Separate, so that a node's own batches never wait behind those of others. */
+  readonly #queues: { readonly own: OfferQueues; readonly foreign: OfferQueues }
   #roundCount = 0
   #height = 0
   #roundsAtHeight = 0
@@ -66,6 +60,9 @@ export class Handover {
 
   constructor(options: HandoverOptions) {
     this.#options = options
+    const { transport, log, mempool } = options
+    const queues = () => new OfferQueues({ transport, log, batchOf: (id) => mempool.get(id) })
+    this.#queues = { own: queues(), foreign: queues() }
   }
 
   start(): void {
@@ -93,6 +90,12 @@ export class Handover {
   }
 
   #round(): void {
+    this.#queueOverdue()
+    this.#queues.own.send()
+    this.#queues.foreign.send()
+  }
+
+  #queueOverdue(): void {
     const { own, foreign } = this.#overdue()
     this.#hasMore = false
     if (own.length + foreign.length === 0) return
@@ -107,11 +110,13 @@ export class Handover {
     // One honest validator is enough, because the others fetch what it lists.
     const few = inTurn(validators, validatorsPerRound, this.#roundCount)
     const one = core.context.voters.self === undefined ? inTurn(validators, 1, this.#roundCount) : []
-    this.#offer(own, (offers) => {
+    this.#offer(own, this.#queues.own, (offers) => {
       if (offers >= offersToValidators) return everyone(offers)
       return offers < offersToFew ? few : validators
     })
-    this.#offer(foreign, (offers) => (offers >= offersToValidators ? everyone(offers) : one))
+    this.#offer(foreign, this.#queues.foreign, (offers) =>
+      offers >= offersToValidators ? everyone(offers) : one,
+    )
   }
 
   /** Whether the last round's height is still being decided although a quorum has committed. No offer can change its
@@ -163,44 +168,27 @@ export class Handover {
   /** Offers as many batches as fit in a request. Even rounds start with the oldest, which their successors wait for. Odd
    *  rounds start with the least recently offered, so that batches which no peer takes hold up no others.
    *  @param peersFor the recipients of a batch that has had this many offers. */
-  #offer(overdue: readonly Batch[], peersFor: (offers: number) => readonly ConnectedPeer[]): void {
+  #offer(
+    overdue: readonly Batch[],
+    queues: OfferQueues,
+    peersFor: (offers: number) => readonly ConnectedPeer[],
+  ): void {
     const roundOf = ({ id }: Batch) => this.#waits.get(id)?.round ?? 0
     const batches = this.#roundCount % 2 === 0 ? overdue : overdue.toSorted((a, b) => roundOf(a) - roundOf(b))
     const sinceMs = this.#options.clock.elapsedMs()
-    const requests = new Map<PeerId, Uint8Array[]>()
-    const size = { batches: 0, bytes: 0 }
+    const request: Batch[] = []
     for (const batch of batches) {
       const offers = this.#waits.get(batch.id)?.offers ?? 0
       const peers = peersFor(offers)
       if (peers.length > 0) {
-        size.batches += 1
-        size.bytes += batch.bytes.length
-        if (size.batches > requestMax.batches || (size.batches > 1 && size.bytes > requestMax.bytes)) {
+        if (!hasRoomFor(batch, request)) {
           this.#hasMore = true
           break
         }
-        const frame = encodeFrame({ kind: 'batch', batch })
-        for (const { peerId } of peers) requests.set(peerId, [...(requests.get(peerId) ?? []), frame])
+        request.push(batch)
+        for (const { peerId } of peers) queues.add(peerId, batch.id)
       }
       this.#waits.set(batch.id, { sinceMs, offers: offers + 1, round: this.#roundCount, isOverdue: false })
     }
-    if (requests.size > 0) mark('an overdue batch was handed over')
-    for (const [peer, pushed] of requests) this.#push(peer, pushed)
-  }
-
-  #push(peer: PeerId, pushed: readonly Uint8Array[]): void {
-    const { transport, log } = this.#options
-    if ((this.#unanswered.get(peer) ?? 0) > unansweredMaxBytes) return
-    const sizeBytes = pushed.reduce((sum, { length }) => sum + length, 0)
-    const count = (change: number) => {
-      const unanswered = (this.#unanswered.get(peer) ?? 0) + change
-      if (unanswered === 0) this.#unanswered.delete(peer)
-      else this.#unanswered.set(peer, unanswered)
-    }
-    count(sizeBytes)
-    transport
-      .ask(peer, 'batches', { wanted: [], pushed })
-      .catch((error: unknown) => logFailure(log, { peer, error }, 'batches could not be handed over'))
-      .finally(() => count(-sizeBytes))
   }
 }

@@ -50,6 +50,8 @@ export interface RecoverySituation {
   readonly nowMs: number
   /** When this node last appended a block; undefined if it has appended none since it started. */
   readonly grewMs?: number | undefined
+  /** When it last appended a block whose time is before `sinceMs`, and which it may therefore have voted on. */
+  readonly oldBlockMs?: number | undefined
   /** An operator has confirmed that the reachable validators suffice. */
   readonly isDecided: boolean
   /** Safety margin in heights. Add it to the highest height that the other validators are working on: this validator
@@ -79,7 +81,8 @@ const quietAloneMs = 5_000
  *  validators to complete a quorum are not ahead of this node.
  *
  *  A connected validator may be faulty, and never reply or always claim to be ahead. So one reply suffices once peers
- *  have brought no block for the quiet period and none is known to be missing, as if that validator had disconnected. */
+ *  have brought no old block for the quiet period and no block is known to be missing, as if that validator had
+ *  disconnected. New blocks do not prolong the wait, or it would never end on a busy chain. */
 export function hasAsked(situation: RecoverySituation): boolean {
   const { rules, self, reports, reached, claimed = [], hasRelay = false, next, sinceMs, nowMs } = situation
   const answered = [...reports]
@@ -87,9 +90,9 @@ export function hasAsked(situation: RecoverySituation): boolean {
     .map(([validator]) => validator)
   const isQuorumWith = (validators: readonly ValidatorIndex[]) => areQuorum(rules, [...validators, self])
   if (isQuorumWith(answered)) return true
-  const { isBehind = false, grewMs = sinceMs, firstReplyMs = nowMs } = situation
-  const isHalted = !isBehind && nowMs - Math.max(firstReplyMs, grewMs) > quietMs
-  if (isHalted && (answered.length > 0 || hasRelay)) return true
+  const { isBehind = false, oldBlockMs = sinceMs, firstReplyMs = nowMs } = situation
+  const hasCaughtUp = !isBehind && nowMs - Math.max(firstReplyMs, oldBlockMs) > quietMs
+  if (hasCaughtUp && (answered.length > 0 || hasRelay)) return true
   const others = [...reached].filter((each) => each !== self)
   const areAllReached = (others.length > 0 || hasRelay) && others.every((each) => answered.includes(each))
   const level = [...claimed].filter(([, final]) => final < next).map(([validator]) => validator)

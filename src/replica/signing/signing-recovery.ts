@@ -43,10 +43,10 @@ export interface SigningRecoveryOptions {
   }
   readonly store: Pick<ChainStore, 'loadFrames'>
   readonly heights: Pick<PeerHeights, 'knownFinal' | 'claimed' | 'isFinalInEveryQuorum'>
-  readonly head: { readonly state: Pick<ChainHead['state'], 'height' | 'set' | 'nextSet'> }
+  readonly head: { readonly state: Pick<ChainHead['state'], 'height' | 'time' | 'set' | 'nextSet'> }
   readonly transport: Pick<Transport<'status' | 'view'>, 'ask' | 'peers'>
   readonly answers: Pick<PeerAnswers, 'status'>
-  readonly clock: Pick<Clock, 'elapsedMs' | 'schedule'>
+  readonly clock: Pick<Clock, 'nowMs' | 'elapsedMs' | 'schedule'>
   readonly log: Log
   readonly onFrame: (frame: VerifiedFrame, peer: ConnectedPeer) => void
   readonly onStatus: (peer: PeerId, status: PeerStatus) => void
@@ -76,6 +76,7 @@ export class SigningRecovery {
   #sinceMs: number
   /** The local tip, and when it arrived. */
   #grown: { readonly height: Height; readonly atMs?: number }
+  #oldBlockMs: number | undefined
   #hasRelay = false
   #firstReplyMs: number | undefined
   /** Set when the remote signer has refused requests because its record was stale. The consensus core does not retry
@@ -151,11 +152,20 @@ export class SigningRecovery {
     return this.#options.heights.knownFinal > this.#options.head.state.height
   }
 
+  #noteGrowth(): void {
+    const { head, clock } = this.#options
+    const { height, time } = head.state
+    if (height === this.#grown.height) return
+    const atMs = clock.elapsedMs()
+    this.#grown = { height, atMs }
+    // Compares ages, because the wall clock of a restored machine may be corrected after the start.
+    if (clock.nowMs() - time > atMs - this.#sinceMs) this.#oldBlockMs = atMs
+  }
+
   #poll(): void {
-    const { signing, signingGate, head, clock, onChange } = this.#options
+    const { signing, signingGate, clock, onChange } = this.#options
     const { gap } = signing
-    const { height } = head.state
-    if (height !== this.#grown.height) this.#grown = { height, atMs: clock.elapsedMs() }
+    this.#noteGrowth()
     if (gap?.name !== this.#gap) {
       // The signer lost its record, or another node has closed the gap.
       this.#gap = gap?.name
@@ -244,6 +254,7 @@ export class SigningRecovery {
       sinceMs: this.#sinceMs,
       nowMs: clock.elapsedMs(),
       grewMs: this.#grown.atMs,
+      oldBlockMs: this.#oldBlockMs,
       isDecided: signing.gap !== undefined && isDecidedAt(signing.gap, height + 1),
       above: signsAbove(genesis),
     }

@@ -58,7 +58,48 @@ export default [
   },
   {
     name: 'silent-validator-blocks-signing',
-    patch: { file: 'replica/signing/recovery-decision.ts', from: 'if (isHalted && ', to: 'if (false && ' },
+    patch: { file: 'replica/signing/recovery-decision.ts', from: 'if (hasCaughtUp && ', to: 'if (false && ' },
     killedBy: 'a connected validator that never answers holds another back only until',
+  },
+  {
+    name: 'new-blocks-prolong-the-startup-check',
+    patch: {
+      file: 'replica/signing/signing-recovery.ts',
+      from: 'clock.nowMs() - time > atMs - this.#sinceMs',
+      to: 'true',
+    },
+    killedBy: 'a restarted validator beside a mute one signs after a minute',
+  },
+  {
+    name: 'startup-check-ends-while-catching-up',
+    patch: {
+      file: 'replica/signing/signing-recovery.ts',
+      from: 'clock.nowMs() - time > atMs - this.#sinceMs',
+      to: 'false',
+    },
+    killedBy: 'only blocks from before the start prolong the startup check',
+  },
+  {
+    name: 'nothing-handed-over',
+    patch: { file: 'replica/peers/handover.ts', from: 'if (!this.#isHeightSlow()) this.#round()', to: '' },
+    killedBy: 'handover carries a message that no validator has heard of',
+  },
+  {
+    name: 'offers-pile-up',
+    patch: {
+      file: 'replica/peers/offer-queues.ts',
+      from: 'this.#open.set(peer, new Set(batches.map(({ id }) => id)))',
+      to: '',
+    },
+    killedBy: 'handover does not keep slow relays congested',
+  },
+  {
+    name: 'offers-skip-a-busy-peer',
+    patch: {
+      file: 'replica/peers/offer-queues.ts',
+      from: 'this.#open.get(peer)?.has(id) !== true',
+      to: '!this.#open.has(peer)',
+    },
+    killedBy: 'a batch that falls due while a peer is busy',
   },
 ] satisfies Mutant[]

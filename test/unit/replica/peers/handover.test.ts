@@ -143,10 +143,24 @@ test('offers to a peer on a slow link do not pile up', async () => {
   const { hold, pass, offers } = aNode({ peers: [1], answered })
   hold([aMessage('x'.repeat(200_000))], true)
   await pass(60_000)
-  assert.equal(offers.length, 3)
+  assert.equal(offers.length, 1)
   resolve()
   await pass(4_000)
-  assert.equal(offers.length, 4)
+  assert.equal(offers.length, 2)
+})
+
+test('a batch that falls due while a peer is busy is sent when the peer has answered, unless it is final by then', async () => {
+  const { promise: answered, resolve } = Promise.withResolvers()
+  const { mempool, hold, pass, peersOf } = aNode({ peers: [1], answered })
+  hold([aMessage('first')], true)
+  await pass(500)
+  const ids = ['pending', 'final'].map((text) => hold([aMessage(text, { namespace: text })], true))
+  await pass(8_000)
+  assert.deepEqual(ids.map(peersOf), [[], []])
+  mempool.settle({ batchIds: ids.slice(1), messageIds: [], nextHeight: 1 })
+  resolve()
+  await pass(1_000)
+  assert.deepEqual(ids.map(peersOf), [[1], []])
 })
 
 test('while blocks are full, a chain is offered only if its first batch does not move, and then as a whole', async () => {

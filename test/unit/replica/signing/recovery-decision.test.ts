@@ -49,13 +49,13 @@ test('a validator has asked when it makes a quorum with those who answered, or a
   assert.equal(hasAsked(aSituation([1, 1, 1, 1], {})), false)
 })
 
-test('a connected validator that never answers holds another back only until the chain has stalled for a minute', () => {
+test('a connected validator that never answers holds another back only until a minute after it has caught up', () => {
   const hasAskedWith = (reports, others) =>
     hasAsked(aSituation([1, 1, 1, 1], reports, { reached: new Set([1, 3]), firstReplyMs: 0, ...others }))
   assert.equal(hasAskedWith({ 1: lost }), true)
   assert.equal(hasAskedWith({}, { hasRelay: true }), true)
   assert.equal(hasAskedWith({}), false)
-  for (const others of [{ nowMs: quietMs }, { grewMs: 1 }, { firstReplyMs: 1 }, { isBehind: true }])
+  for (const others of [{ nowMs: quietMs }, { oldBlockMs: 1 }, { firstReplyMs: 1 }, { isBehind: true }])
     assert.equal(hasAskedWith({ 1: lost }, others), false, Object.keys(others)[0])
 })
 

@@ -8,6 +8,7 @@ import { setOfGenesis } from '../../../../src/codec/index.ts'
 import { genesisOf } from '../../../support/set-changes.ts'
 
 const nothing = () => undefined
+const startTime = 1_000_000
 
 /** Validator 0 has block 9. Its peers are witnesses at that height, and its record answers when the test says. */
 function aValidator(powers: number[], gap?: Gap) {
@@ -48,7 +49,7 @@ function aValidator(powers: number[], gap?: Gap) {
       ask: async (peer: string, kind: string) => (kind === 'view' ? world.reply(peer) : status),
     },
     answers: { status: () => world.told++ },
-    clock: { elapsedMs: () => world.nowMs, schedule: () => nothing },
+    clock: { nowMs: () => startTime + world.nowMs, elapsedMs: () => world.nowMs, schedule: () => nothing },
     log: { info: (_: object, text: string) => world.infos.push(text), debug: nothing },
     onFrame: (frame: string) => world.frames.push(frame),
     ...{ onStatus: nothing, onChange: () => world.changes++, onFatal: assert.ifError },
@@ -294,4 +295,18 @@ test('an answer that was requested within the quiet period does not close a gap,
   assert.equal(closings.length, 0)
   await poll(0)
   assert.equal(closings.length, 1)
+})
+
+test('beside a mute validator, only blocks from before the start prolong the startup check', async () => {
+  const { signingGate, world, poll } = aValidator([1, 1, 1, 1])
+  world.reply = (peer) => (peer === 'peer 1' ? Promise.resolve([]) : new Promise(nothing))
+  const append = (time: number) => {
+    Object.assign(world.state, { height: world.state.height + 1, time })
+    return poll(20_000)
+  }
+  for (let count = 0; count < 10; count++) await append(startTime - 1)
+  for (let count = 0; count < 3; count++) await append(startTime)
+  assert.equal(signingGate.hasAsked, false)
+  await append(startTime)
+  assert.equal(signingGate.hasAsked, true)
 })
