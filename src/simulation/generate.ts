@@ -20,7 +20,7 @@ import { withCombinedScenarios } from './combined-scenarios/index.ts'
 import { FaultBudget } from './fault-budget.ts'
 import { drawFaults, type FaultGroup, faultGroups } from './fault-schedule.ts'
 import { drawPlannedChanges } from './planned-changes.ts'
-import { type ByzantineValidator, type Scenario, type Submission, unpinnedFromSeed } from './scenario.ts'
+import type { ByzantineValidator, Scenario, Submission } from './scenario.ts'
 import { withSlowness } from './slowness/random-runs.ts'
 import { drawSynchronousRun } from './synchronous-runs.ts'
 import type { Topology } from './topologies/graphs.ts'
@@ -59,7 +59,7 @@ const requestLimits = { maxMessageBytes: 4_096, maxBatchBytes: 8_192 }
 const changesShare = 0.5
 const newestProtocolShare = 0.8
 const referencesShare = 0.5
-/** The fraction of unrestricted runs, from `unpinnedFromSeed` on, that have a topology. */
+/** The fraction of unrestricted runs that have a topology. */
 const topologyShare = 0.35
 
 export function generateScenario(options: GenerateOptions): Scenario {
@@ -85,7 +85,7 @@ function variedScenarioOf(plain: Scenario, options: GenerateOptions): Scenario {
 function hasTopology({ seed, topology, isLivenessMode, faults, lies, faultModel }: GenerateOptions): boolean {
   if (topology !== undefined || isLivenessMode === true) return true
   const isFree = faults === undefined && lies === undefined && faultModel !== 'synchronous'
-  return isFree && seed >= unpinnedFromSeed && Random.stream(seed, 'has topology').chance(topologyShare)
+  return isFree && Random.stream(seed, 'has topology').chance(topologyShare)
 }
 
 function sparseScenarioOf(plain: Scenario, options: GenerateOptions): Scenario {
@@ -107,7 +107,7 @@ function withForgers(scenario: Scenario): Scenario {
   const byzantine = scenario.byzantine.map(({ node, lies }) => {
     if (lies.includes(copiedHomeBehaviour)) return { node, lies }
     const louder = [replyForgerBehaviour, unjustifiedProposerBehaviour].filter(
-      (name) => scenario.seed >= unpinnedFromSeed && random.chance(0.2) && !lies.includes(name),
+      (name) => random.chance(0.2) && !lies.includes(name),
     )
     return { node, lies: [forgerBehaviour, ...lies, ...louder] }
   })
@@ -117,7 +117,6 @@ function withForgers(scenario: Scenario): Scenario {
 /** Small networks send proposals by reference only if the threshold is 0. */
 function withReferences(scenario: Scenario, mayChangeTiming: boolean): Scenario {
   const { seed } = scenario
-  if (seed < unpinnedFromSeed) return { ...scenario, referenceThresholdBytes: Number.MAX_SAFE_INTEGER }
   const isForced = mayChangeTiming && Random.stream(seed, 'references').chance(referencesShare)
   return isForced ? { ...scenario, referenceThresholdBytes: 0 } : scenario
 }
@@ -128,7 +127,7 @@ function withNewestProtocol(scenario: Scenario, { seed, faults }: GenerateOption
   const { genesisRules, plannedChanges = [] } = scenario
   const random = Random.stream(seed, 'newest protocol')
   const isNamed = faults?.includes('upgrade') === true
-  if (!isNamed && (seed < unpinnedFromSeed || !random.chance(newestProtocolShare))) return scenario
+  if (!isNamed && !random.chance(newestProtocolShare)) return scenario
   const newest = { protocol: protocolNumber }
   const requested = plannedChanges.findIndex(({ protocol }) => protocol !== undefined)
   const from = isNamed ? Math.max(0, requested) : requested

@@ -154,6 +154,7 @@ class Run {
       plans: scenario.plannedChanges,
       nodes,
       isGone: (node) => this.#faults.isGone(node),
+      isLeftBroken: (node) => this.#isLeftBroken(node.number),
       trace,
     })
     if (scenario.stopsOutgoing === true)

@@ -4,9 +4,6 @@ import type { FaultModel, Genesis, Message, ProtocolLimits, VoteKind } from '../
 import type { HardwareSpec } from './world/hardware.ts'
 import type { Distance } from './world/network-conditions.ts'
 
-/** Tests name lower seeds for what happens in their runs, so whatever would change a run applies only from here on. */
-export const unpinnedFromSeed = 1_000
-
 /** The name of a Byzantine behavior; each is a file in byzantine/. */
 type BehaviourName = string
 
@@ -15,7 +12,7 @@ export type Link = readonly [number, number]
 /** The duration of a fault that never ends. */
 export const forGoodMs = Number.MAX_SAFE_INTEGER
 
-/** A quorum and the paths that join it. */
+/** A quorum of every validator set, and the paths that join them. */
 export interface HealedPaths {
   readonly nodes: readonly number[]
   readonly links: readonly Link[]

@@ -16,6 +16,8 @@ interface SetChangesOptions {
   /** Excludes twins. */
   readonly nodes: readonly SimulatedNode[]
   readonly isGone: (node: SimulatedNode) => boolean
+  /** Whether the liveness mode has left a node out. Operators then do without it. */
+  readonly isLeftBroken: (node: SimulatedNode) => boolean
   readonly trace: (text: string) => void
 }
 
@@ -78,9 +80,9 @@ export class SetChanges {
   }
 
   #try(plan: PlannedChange): void {
-    const { common, nodes, trace } = this.#options
+    const { common, nodes, isLeftBroken, trace } = this.#options
     const [best] = nodes
-      .filter((node) => !node.isByzantine && node.replica !== undefined)
+      .filter((node) => !node.isByzantine && node.replica !== undefined && !isLeftBroken(node))
       .sort((a, b) => heightOf(b) - heightOf(a))
     const set = best?.replica?.head.state.nextSet
     if (best !== undefined && set !== undefined) {
@@ -128,11 +130,14 @@ export class SetChanges {
     return this.#changeOf(this.#requestOf(set, { atMs: 0, powers }), set)
   }
 
-  /** An incoming validator that is permanently down can never confirm readiness. */
+  /** An incoming validator that is permanently down or cut off can never confirm readiness. */
   #isUnreachable({ powers }: PlannedChange, set: ValidatorSet): boolean {
-    const { nodes, isGone } = this.#options
+    const { nodes, isGone, isLeftBroken } = this.#options
     return nodes.some(
-      (node, index) => (powers[index] ?? 0) > 0 && (set.validators[index]?.power ?? 0) === 0 && isGone(node),
+      (node, index) =>
+        (powers[index] ?? 0) > 0 &&
+        (set.validators[index]?.power ?? 0) === 0 &&
+        (isGone(node) || isLeftBroken(node)),
     )
   }
 
@@ -172,7 +177,8 @@ export class SetChanges {
     const ready = this.#options.nodes.flatMap((node, validator) => {
       const state = node.replica?.head.state
       const isMember = (request.validators[validator]?.power ?? 0) > 0 && knows(validator)
-      if (!isMember || state === undefined || state.height === 0) return []
+      if (!isMember || state === undefined || state.height === 0 || this.#options.isLeftBroken(node))
+        return []
       const confirmation = { time: node.nowMs(), height: state.height, blockId: state.blockId }
       const signature = this.#sign(validator, 'set-ready', encodeReadyBody(requestHash, confirmation))
       return [{ validator, ...confirmation, signature }]

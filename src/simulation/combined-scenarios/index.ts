@@ -3,7 +3,7 @@
 // ordinary scenario, so validators, limits and protocol versions change at the same time.
 import { eraLeadBlocks } from '../../sequencing/index.ts'
 import type { FaultModel } from '../../types/index.ts'
-import { type Fault, type Scenario, unpinnedFromSeed } from '../scenario.ts'
+import type { Fault, Scenario } from '../scenario.ts'
 import { Random } from '../world/random.ts'
 import { deliveryScenarios } from './delivery.ts'
 import { withFork } from './fork.ts'
@@ -18,7 +18,7 @@ const combinedShare = 0.4
 const rareShare = 0.15
 /** The fraction of all seeds that test the guarantees to clients. */
 const deliveryShare = 0.15
-/** The fraction of seeds from `unpinnedFromSeed` on that have a height of about 100 views. */
+/** The fraction of seeds that have a height of about 100 views. */
 const manyViewsShare = 0.03
 
 /** @param wanted the caller's constraints. Scenarios that define their own network are not applied to constrained
@@ -31,8 +31,7 @@ export function withCombinedScenarios(
   if (scenario.isOverdue === true) return scenario
   const isFree = wanted.faultModel === undefined && wanted.validators === undefined
   const views = Random.stream(scenario.seed, 'many views')
-  if (isFree && scenario.seed >= unpinnedFromSeed && views.chance(manyViewsShare))
-    return withManyViews(scenario, views)
+  if (isFree && views.chance(manyViewsShare)) return withManyViews(scenario, views)
   const delivery = Random.stream(scenario.seed, 'delivery')
   if (isFree && delivery.chance(deliveryShare))
     return delivery.pick(Object.values(deliveryScenarios))(scenario, delivery)

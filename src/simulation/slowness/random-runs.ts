@@ -3,7 +3,7 @@
 import { copiedHomeBehaviour } from '../byzantine/index.ts'
 import { stallers } from '../byzantine/staller.ts'
 import type { FaultGroup } from '../fault-schedule.ts'
-import { type Fault, type Scenario, unpinnedFromSeed } from '../scenario.ts'
+import type { Fault, Scenario } from '../scenario.ts'
 import { Random } from '../world/random.ts'
 
 /** The fraction of eligible runs that get slow validators. */
@@ -22,7 +22,7 @@ const slowHardware = [
 
 export function withSlowness(scenario: Scenario, groups: readonly FaultGroup[]): Scenario {
   // In the synchronous model a slow validator counts as faulty, and synchronous-runs.ts budgets for that.
-  if (scenario.seed < unpinnedFromSeed || scenario.deltaMs !== undefined) return scenario
+  if (scenario.deltaMs !== undefined) return scenario
   return withSlowValidators(withHardware(scenario, groups), groups)
 }
 

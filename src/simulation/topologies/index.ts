@@ -1,10 +1,11 @@
 // Puts an ordinary random run on a graph with relays, and adds an outage, faults of relays and links, and Byzantine
 // relays. The honest nodes always remain connected to each other, once the faults have healed.
-import { copiedHomeBehaviour, queueFlooderBehaviour, twinBehaviour } from '../byzantine/index.ts'
+import { copiedHomeBehaviour, twinBehaviour } from '../byzantine/index.ts'
 import { relayBehaviours } from '../byzantine/relays.ts'
 import type { FaultGroup } from '../fault-schedule.ts'
 import type { ByzantineValidator, Scenario, Submission } from '../scenario.ts'
 import { Random } from '../world/random.ts'
+import { hasFlood, historyMs, withLongEras, withPruning } from './eras.ts'
 import { Graph, type Topology, topologies } from './graphs.ts'
 import { withLiveness } from './liveness.ts'
 import { drawOutage, drawRelayFault, loadDuring, loadMessageBytes, type Period } from './relay-faults.ts'
@@ -21,6 +22,9 @@ interface TopologyOptions {
 }
 
 const livenessShare = 0.6
+const pruningShare = 0.15
+/** The liveness mode heals a quorum of every validator set, so many sets would leave no validator broken. */
+const livenessChangesMax = 3
 const backlogShare = 0.3
 /** A validator behind relays signs about five seconds after its start (protocol D6). Earlier faults would not hit it. */
 const warmUpMs = 6_000
@@ -37,7 +41,12 @@ export function withTopology(plain: Scenario, options: TopologyOptions): Scenari
     isLivenessMode: random.chance(livenessShare),
   }
   const isLivenessMode = options.isLivenessMode ?? drawn.isLivenessMode
-  const base = delayed(isLivenessMode ? withoutChanges(plain) : plain, random.chance(0.85) ? warmUpMs : 0)
+  const pruning = Random.stream(plain.seed, 'pruning')
+  const hasPruning = groups.includes('seams') && pruning.chance(pruningShare)
+  const firstMs = random.chance(0.85) ? warmUpMs : 0
+  const startMs = hasPruning ? warmUpMs + historyMs : firstMs
+  const plannedChanges = plain.plannedChanges.slice(0, isLivenessMode ? livenessChangesMax : undefined)
+  const base = delayed({ ...plain, plannedChanges }, startMs)
   const size = base.powers.length + base.observers + base.incoming
   const graph = new Graph(size)
   topologies[options.topology ?? drawn.topology](graph, random)
@@ -56,8 +65,14 @@ export function withTopology(plain: Scenario, options: TopologyOptions): Scenari
   // So must a validator that stops signing because its home was rolled back.
   for (const fault of base.faults)
     if (fault.kind === 'stale-database' && fault.withRecord) connect(graph, [...honest, fault.node], random)
+  // Added last, so that no other node depends on it while it is offline.
+  const [late] = graph.addNodes(hasPruning ? 1 : 0)
+  if (late !== undefined) {
+    graph.link([late], [pruning.pick(honest), pruning.pick(graph.nodes)])
+    honest.push(late)
+    relays.push(late)
+  }
 
-  const startMs = base.healMs - plain.healMs
   const outage = {
     atMs: random.between(startMs, base.healMs),
     forMs: random.pick([1_000, 5_000, 5_000, 20_000]),
@@ -69,10 +84,10 @@ export function withTopology(plain: Scenario, options: TopologyOptions): Scenari
     return drawRelayFault(targets, { atMs, forMs: random.between(50, healMs - atMs) })
   })
   const faults = [...base.faults, ...drawOutage(targets, outage), ...relayFaults.flat()]
-  const scenario: Scenario = {
-    ...base,
+  const isCongested = hasFlood(base) && base.hardware?.uplinkMegabits !== undefined
+  const sparse: Scenario = {
+    ...(isCongested ? withLongEras(base) : base),
     ...drawLoad(base, { nodes: graph.nodes, honest, outage, longer, random }),
-    ...withRoomForFlood(base),
     observers: base.observers + relays.length,
     links: withTwins(graph, byzantine),
     stopsOutgoing: false,
@@ -80,20 +95,13 @@ export function withTopology(plain: Scenario, options: TopologyOptions): Scenari
     faults: faults.sort((a, b) => a.atMs - b.atMs),
     healMs,
   }
-  return isLivenessMode ? withLiveness(scenario, { graph, honest, groups, random }) : scenario
-}
-
-/** Lifts the limit on bandwidth if a validator floods the queue. A relay sends the flood to each of its peers, and again
- *  in every era of a few blocks, so the backlog's transfer would outlast the run. */
-function withRoomForFlood({ byzantine, hardware }: Scenario): Pick<Scenario, 'hardware'> {
-  if (hardware === undefined || !byzantine.some(({ lies }) => lies.includes(queueFlooderBehaviour))) return {}
-  const { uplinkMegabits: _, ...others } = hardware
-  return { hardware: others }
-}
-
-/** The liveness mode heals a quorum of one validator set. */
-function withoutChanges(scenario: Scenario): Scenario {
-  return { ...scenario, incoming: 0, plannedChanges: [], lateUpgrades: [] }
+  const scenario =
+    late === undefined
+      ? sparse
+      : withPruning(sparse, { nodes: graph.nodes, honest, late, startMs, random: pruning })
+  return isLivenessMode
+    ? withLiveness(scenario, { graph, honest, groups, historyEndMs: hasPruning ? startMs : 0, random })
+    : scenario
 }
 
 function delayed(scenario: Scenario, byMs: number): Scenario {

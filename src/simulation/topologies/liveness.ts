@@ -1,6 +1,6 @@
-// The liveness mode, after TigerBeetle's. It picks a bare quorum of honest validators and one set of honest paths that
-// joins them. Only those heal, and every other fault stays for good. Healing everything would hide a node that waits for
-// the wrong peer.
+// The liveness mode, after TigerBeetle's. It picks a bare quorum of honest validators from every validator set, and one
+// set of honest paths that joins them. Only those heal, and every other fault stays for good. Healing everything would
+// hide a node that waits for the wrong peer.
 import { thresholdsOfModel } from '../checks/context.ts'
 import type { FaultGroup } from '../fault-schedule.ts'
 import { type Fault, forGoodMs, type HealedPaths, type Link, type Scenario } from '../scenario.ts'
@@ -13,6 +13,8 @@ interface LivenessOptions {
   /** The nodes that may be on a path. The graph must connect them. */
   readonly honest: readonly number[]
   readonly groups: readonly FaultGroup[]
+  /** Until then the chain builds a history to prune, which no fault may interrupt. */
+  readonly historyEndMs: number
   readonly random: Random
 }
 
@@ -31,6 +33,8 @@ const gossipLossShare = 0.25
 const quietMs = 60_000
 /** The time allowed for each block of the backlog, apart from failed views. */
 const transferMs = 1_000
+/** A change takes effect two blocks after the one that accepts it (protocol S6). */
+const changeBlocks = 3
 
 export function withLiveness(scenario: Scenario, options: LivenessOptions): Scenario {
   const { random } = options
@@ -42,59 +46,89 @@ export function withLiveness(scenario: Scenario, options: LivenessOptions): Scen
   })
   const faults = [...lasting, ...drawLastingFaults(scenario, healed, options)].sort((a, b) => a.atMs - b.atMs)
   const losesGossip = options.groups.includes('network') && random.chance(gossipLossShare)
-  const chosen = losesGossip ? withoutGossip({ ...scenario, faults }, random) : { ...scenario, faults }
-  return { ...chosen, healed, settleMs: statedTimeMs(chosen, healed, options.graph) }
+  const chosen = losesGossip ? withoutGossip({ ...scenario, faults }, options) : { ...scenario, faults }
+  return { ...chosen, healed, settleMs: statedTimeMs(chosen, healed, options) }
 }
 
 /** The rule must hold by requests alone. That needs views which can outlast a frame's way along the paths, and every block
  *  takes many rounds, so the backlog must fit in a few. */
-function withoutGossip(scenario: Scenario, random: Random): Scenario {
-  const { faults, healMs, settings, limits } = scenario
-  const loss: Fault = { kind: 'gossip-loss', atMs: random.between(0, healMs - 1), forMs: forGoodMs }
+function withoutGossip(scenario: Scenario, { historyEndMs, random }: LivenessOptions): Scenario {
+  const { faults, healMs, settings, limits, plannedChanges } = scenario
+  const loss: Fault = {
+    kind: 'gossip-loss',
+    atMs: random.between(historyEndMs, healMs - 1),
+    forMs: forGoodMs,
+  }
   return {
     ...scenario,
     faults: [...faults, loss].sort((a, b) => a.atMs - b.atMs),
     settings: { ...settings, viewTimeoutCapMs: 30_000, statusIntervalMs: 500 },
     limits: { ...limits, maxBlockBatches: 200, maxCommitmentEntries: 200, maxBlockBytes: 131_072 },
+    // A planned change must not lower a limit.
+    plannedChanges: plannedChanges.map(({ limits: _, ...plan }) => plan),
   }
 }
 
-/** The time that the protocol's liveness rule states, counted from the healing. */
-function statedTimeMs(scenario: Scenario, { nodes, links }: HealedPaths, graph: Graph): number {
-  const { powers, settings, limits, submissions } = scenario
+/** The voting powers of each validator set, in order. */
+function setsOf({ powers, plannedChanges }: Scenario): (readonly number[])[] {
+  return [powers, ...plannedChanges.map((plan) => plan.powers)]
+}
+
+function membersOf(powers: readonly number[]): number[] {
+  return [...powers.keys()].filter((node) => powers[node] !== 0)
+}
+
+/** The time that the protocol's liveness rule states, counted from the healing. Each change request is one more message,
+ *  which is sent after the previous one is final. */
+function statedTimeMs(
+  scenario: Scenario,
+  { nodes, links }: HealedPaths,
+  { graph, historyEndMs }: LivenessOptions,
+): number {
+  const { settings, limits, submissions, plannedChanges } = scenario
+  const sets = setsOf(scenario).map(membersOf)
   const roundsOf = (node: number) => {
     const peers = graph.peersOf(node)
-    const validators = peers.filter((peer) => peer < powers.length).length
-    return Math.ceil(Math.max(1, validators / 4, (peers.length - validators) / 8))
+    const counts = sets.map((members) => peers.filter((peer) => members.includes(peer)).length)
+    return Math.ceil(Math.max(1, ...counts.flatMap((count) => [count / 4, (peers.length - count) / 8])))
   }
   const rotationMs = settings.statusIntervalMs * Math.max(...nodes.map(roundsOf))
   const pathsMs = Math.max(1, links.length) * (10 * rotationMs + 15_000)
-  const absentLeadersMs = [...powers.keys()]
-    .filter((node) => !nodes.includes(node))
-    .reduce(
-      (sum, _, view) => sum + Math.min(settings.viewTimeoutCapMs, settings.viewTimeoutMs * 2 ** view),
-      0,
-    )
-  const batchesMax = submissions.flatMap(({ messages }) => messages).length
-  const blocks = Math.ceil(batchesMax / Math.min(limits.maxBlockBatches, limits.maxCommitmentEntries))
-  return quietMs + pathsMs + blocks * (absentLeadersMs + transferMs)
+  const absentMax = Math.max(...sets.map((members) => members.filter((node) => !nodes.includes(node)).length))
+  const absentLeadersMs = [...Array(absentMax).keys()].reduce(
+    (sum, view) => sum + Math.min(settings.viewTimeoutCapMs, settings.viewTimeoutMs * 2 ** view),
+    0,
+  )
+  const batchesMax = submissions.flatMap(({ atMs, messages }) => (atMs < historyEndMs ? [] : messages)).length
+  const allLimits = [limits, ...plannedChanges.flatMap((plan) => plan.limits ?? [])]
+  const blockBatches = Math.min(
+    ...allLimits.flatMap((each) => [each.maxBlockBatches, each.maxCommitmentEntries]),
+  )
+  const blocks = Math.ceil(batchesMax / blockBatches) + changeBlocks * plannedChanges.length
+  return quietMs + sets.length * pathsMs + blocks * (absentLeadersMs + transferMs)
 }
 
-function drawPaths(
-  { powers, faultModel, faults }: Scenario,
-  { graph, honest, random }: LivenessOptions,
-): HealedPaths {
+function drawPaths(scenario: Scenario, { graph, honest, random }: LivenessOptions): HealedPaths {
+  const { faultModel, faults } = scenario
   const isIntact = (node: number) =>
     honest.includes(node) &&
     !faults.some((fault) => isRepaired(fault) && 'node' in fault && fault.node === node)
-  const { quorum } = thresholdsOfModel(powers, faultModel)
-  const members = new Set(random.shuffle([...powers.keys()].filter(isIntact)))
+  const sets = setsOf(scenario)
+  const validators = [...new Set(sets.flatMap(membersOf))]
+  // An incoming validator must follow the chain to confirm its readiness.
+  const incoming = sets
+    .slice(1)
+    .flatMap((powers, at) => membersOf(powers).filter((node) => !sets[at]?.[node]))
+  const members = new Set(random.shuffle(validators.filter(isIntact)))
   for (const node of [...members]) {
-    const others = [...members].reduce((sum, each) => sum + (each === node ? 0 : (powers[each] ?? 0)), 0)
-    if (others >= quorum) members.delete(node)
+    const isSpare = sets.every((powers) => {
+      const others = [...members].reduce((sum, each) => sum + (each === node ? 0 : (powers[each] ?? 0)), 0)
+      return others >= thresholdsOfModel(powers, faultModel).quorum
+    })
+    if (isSpare && !incoming.includes(node)) members.delete(node)
   }
   // One path may lead on to a node that only accepts messages.
-  const followers = honest.filter((node) => node >= powers.length)
+  const followers = honest.filter((node) => !validators.includes(node))
   const nodes = new Set([...members, ...random.shuffle(followers).slice(0, random.between(0, 1))])
   const links: Link[] = []
   for (const link of graph.treeFrom(random.pick([...members]), honest, random).reverse()) {
@@ -109,10 +143,11 @@ function drawPaths(
 function drawLastingFaults(
   { healMs }: Scenario,
   healed: HealedPaths,
-  { graph, groups, random }: LivenessOptions,
+  { graph, groups, historyEndMs, random }: LivenessOptions,
 ): Fault[] {
   const share = random.pick([0.3, 0.7, 1, 1])
-  const period = () => ({ atMs: random.between(Math.floor(healMs / 3), healMs - 1), forMs: forGoodMs })
+  const fromMs = Math.max(historyEndMs, Math.floor(healMs / 3))
+  const period = () => ({ atMs: random.between(fromMs, healMs - 1), forMs: forGoodMs })
   const isHealed = (link: Link) => healed.links.some(([a, b]) => link.includes(a) && link.includes(b))
   const cuts = graph.links
     .filter((link) => groups.includes('network') && !isHealed(link) && random.chance(share))

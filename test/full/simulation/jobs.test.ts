@@ -16,11 +16,19 @@ test('two processes that share seeds find what one finds', async () => {
   assert.deepEqual(JSON.parse(stdout), JSON.parse(JSON.stringify(tally.summary())))
 })
 
-test('a run that is longer has as many more faults, and gets further', async () => {
-  const [plain, longer] = [generateScenario({ seed: 12 }), generateScenario({ seed: 12, longer: 3 })]
-  assert.equal(longer.healMs, 3 * plain.healMs)
-  assert.ok(longer.faults.length > 2 * plain.faults.length)
-  assert.ok(longer.submissions.length > 2 * plain.submissions.length)
+test('longer runs have as many more faults and messages', () => {
+  const [plain = [], longer = []] = [1, 3].map((longer) =>
+    Array.from({ length: 20 }, (_, seed) => generateScenario({ seed, longer, faults: ['crash', 'clock'] })),
+  )
+  assert.deepEqual(
+    longer.map(({ healMs }) => healMs),
+    plain.map(({ healMs }) => 3 * healMs),
+  )
+  for (const list of ['faults', 'submissions'] as const)
+    assert.ok(
+      longer.flatMap((each) => each[list]).length > 2 * plain.flatMap((each) => each[list]).length,
+      list,
+    )
 })
 
 test('the command runs the topology that it is given, but not in the synchronous model', async () => {

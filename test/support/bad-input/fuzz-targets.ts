@@ -38,7 +38,8 @@ import { parseAddress } from '../../../src/network/peers/address.ts'
 import { decodePeerList, encodePeerList } from '../../../src/network/peers/peer-list.ts'
 import { RecordParser } from '../../../src/network/transport/streams.ts'
 import { trustGenesis, verifyProof } from '../../../src/proofs/index.ts'
-import { run, generateScenario } from '../../../src/simulation/index.ts'
+import { run } from '../../../src/simulation/index.ts'
+import { scripted, traffic } from '../../simulation/scripted.ts'
 import { genesisOf, peerIdOfNode } from '../../../src/simulation/genesis.ts'
 import { realSchemes } from '../../../src/simulation/schemes.ts'
 import { createVerifier } from '../../../src/simulation/verifier.ts'
@@ -56,9 +57,11 @@ const text = new TextEncoder()
 const blocksMax = 12
 
 export async function fuzzTargets(): Promise<readonly FuzzTarget[]> {
-  // A seed that uses the real signatures.
-  const scenario = generateScenario({ seed: 10, validators: 4, faults: [] })
-  assert.ok(scenario.hasRealCrypto)
+  const scenario = scripted({
+    hasRealCrypto: true,
+    submissions: traffic(60, 20, [0, 1, 2, 3]),
+    healMs: 2_000,
+  })
   const finals: FinalBlock[] = []
   await run(scenario, {
     onFinal: (_, __, { height, final }) => {

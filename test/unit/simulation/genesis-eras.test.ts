@@ -13,15 +13,14 @@ test('no scenario requests another era length than that of its genesis', () => {
   }
 })
 
-test('many runs switch to protocol 4, and nearly all in the group "upgrade", but no low seed does by itself', () => {
-  const switching = (first: number, options: Partial<GenerateOptions> = {}) =>
-    Array.from({ length: 100 }, (_, at) => generateScenario({ seed: first + at, ...options })).filter(
+test('many runs switch to protocol 4, and nearly all in the group "upgrade"', () => {
+  const switching = (options: Partial<GenerateOptions> = {}) =>
+    Array.from({ length: 100 }, (_, at) => generateScenario({ seed: 1 + at, ...options })).filter(
       ({ genesisRules, plannedChanges }) =>
         genesisRules?.protocol !== 4 && plannedChanges?.some(({ protocol }) => protocol === 4),
     ).length
-  assert.equal(switching(1), 0)
-  assert.ok(switching(1_000) >= 15)
-  assert.ok(switching(1, { faults: ['upgrade'] }) >= 90)
+  assert.ok(switching() >= 15)
+  assert.ok(switching({ faults: ['upgrade'] }) >= 90)
 })
 
 test('a request that enables eras does not lower the protocol of genesis', () => {

@@ -4,6 +4,8 @@ import { test } from 'node:test'
 import { thresholdsOfModel } from '../../../src/simulation/checks/context.ts'
 import { type GenerateOptions, generateScenario } from '../../../src/simulation/generate.ts'
 import { forGoodMs, type Scenario } from '../../../src/simulation/scenario.ts'
+import { withTopology } from '../../../src/simulation/topologies/index.ts'
+import { scripted } from '../../simulation/scripted.ts'
 import { testSeed } from '../../support/seed.ts'
 
 function generated(first: number, count: number, options: Partial<GenerateOptions> = {}): Scenario[] {
@@ -27,20 +29,22 @@ function honestNodesOf({ powers, observers, incoming, byzantine, faults }: Scena
   )
 }
 
-const sparse = generated(1_000 + testSeed, 200, { topology: 'any' })
+const sparse = generated(testSeed, 400, { topology: 'any' })
 
 test('the honest nodes of a generated graph are connected without the others', () => {
   for (const scenario of sparse)
     assert.ok(areConnected(honestNodesOf(scenario), scenario.links ?? []), `seed ${scenario.seed}`)
 })
 
-test('the liveness mode heals a tree of honest nodes that has a quorum, and no fault of theirs remains', () => {
+test('the liveness mode heals a tree of honest nodes that has a quorum of every set, and no fault of theirs remains', () => {
   for (const scenario of sparse) {
-    const { seed, healed, links = [], powers, faultModel, faults } = scenario
+    const { seed, healed, links = [], plannedChanges, faultModel, faults } = scenario
     if (healed === undefined) continue
     const { nodes } = healed
-    const power = nodes.reduce((sum, node) => sum + (powers[node] ?? 0), 0)
-    assert.ok(power >= thresholdsOfModel(powers, faultModel).quorum, `seed ${seed}`)
+    for (const { powers } of [scenario, ...plannedChanges]) {
+      const power = nodes.reduce((sum, node) => sum + (powers[node] ?? 0), 0)
+      assert.ok(power >= thresholdsOfModel(powers, faultModel).quorum, `seed ${seed}`)
+    }
     assert.ok(areConnected(nodes, healed.links) && healed.links.length === nodes.length - 1, `seed ${seed}`)
     for (const link of healed.links) assert.ok(areConnected(link, links), `seed ${seed}`)
     for (const node of nodes) assert.ok(honestNodesOf(scenario).includes(node), `seed ${seed}`)
@@ -60,29 +64,53 @@ test('generated graphs have crowds of relays, Byzantine relays, backlogs, and on
       faults.some((fault) => fault.kind === 'one-way-cut' && fault.forMs === forGoodMs),
     'a silent cut': ({ faults }) => faults.some((fault) => fault.kind === 'link-cut' && fault.isSilent),
     'a change of validators': ({ plannedChanges }) => plannedChanges.length > 0,
+    'a change in the liveness mode': ({ plannedChanges, healed }) => !!healed && plannedChanges.length > 0,
+    'a pruning validator': ({ eraNodes = [] }) => eraNodes.includes(0),
+    'a pruning relay on a healed path': ({ eraNodes = [], healed, powers }) =>
+      eraNodes.some((node) => node >= powers.length && healed?.nodes.includes(node)),
   }
   for (const [name, has] of Object.entries(features)) assert.ok(sparse.some(has), name)
 })
 
-test('seeds from 1,000 on draw the liveness mode by themselves, unless they are restricted', () => {
-  const healing = (first: number, options?: Partial<GenerateOptions>) =>
-    generated(first, 40, options).filter(({ healed }) => healed !== undefined).length
-  assert.ok(healing(1_000) >= 4)
-  assert.equal(healing(1), 0)
-  assert.equal(healing(1_000, { faults: ['crash'] }), 0)
-  assert.equal(healing(1_000, { faultModel: 'synchronous' }), 0)
-  assert.equal(healing(1, { isLivenessMode: true }), 40)
+test('the first seeds draw the liveness mode by themselves, unless they are restricted', () => {
+  const healing = (options?: Partial<GenerateOptions>) =>
+    generated(1, 40, options).filter(({ healed }) => healed !== undefined).length
+  assert.ok(healing() >= 4)
+  assert.equal(healing({ faults: ['crash'] }), 0)
+  assert.equal(healing({ faultModel: 'synchronous' }), 0)
+  assert.equal(healing({ isLivenessMode: true }), 40)
 })
 
-test('a validator whose home is rolled back has a path of honest nodes, and a flood has the bandwidth', () => {
-  const rolledBack = generateScenario({ seed: 7_311_149, topology: 'any' })
-  const flooded = generateScenario({ seed: 7_311_045, topology: 'any' })
-  for (const scenario of [rolledBack, flooded, ...sparse]) {
-    const { seed, faults, links = [], byzantine, hardware } = scenario
-    for (const fault of faults)
-      if (fault.kind === 'stale-database' && fault.withRecord)
-        assert.ok(areConnected([...honestNodesOf(scenario), fault.node], links), `seed ${seed}`)
-    if (byzantine.some(({ lies }) => lies.includes('line-filler')))
-      assert.equal(hardware?.uplinkMegabits, undefined, `seed ${seed}`)
+test('a validator whose home is rolled back has a path of honest nodes', () => {
+  const plain = scripted({
+    faults: [{ kind: 'stale-database', node: 0, atMs: 2_000, agoMs: 1_000, withRecord: true, forMs: 100 }],
+  })
+  const options = {
+    topology: 'sentries',
+    isLivenessMode: false,
+    groups: ['liars'],
+    hasOwnBehaviours: true,
+    longer: 1,
+  } as const
+  for (let seed = testSeed; seed < testSeed + 100; seed++) {
+    const scenario = withTopology({ ...plain, seed }, options)
+    assert.ok(areConnected([...honestNodesOf(scenario), 0], scenario.links ?? []), `seed ${seed}`)
   }
+})
+
+test('a flood on a graph keeps its limit on bandwidth, and gets eras in which it can cross', () => {
+  const plain = scripted({
+    byzantine: [{ node: 0, lies: ['line-filler'] }],
+    hardware: { uplinkMegabits: 2 },
+    genesisRules: { protocol: 4, eraBlocks: 4 },
+  })
+  const options = {
+    topology: 'hubs',
+    isLivenessMode: false,
+    groups: [],
+    hasOwnBehaviours: false,
+    longer: 1,
+  } as const
+  const { hardware, genesisRules } = withTopology(plain, options)
+  assert.deepEqual([hardware, genesisRules?.eraBlocks], [plain.hardware, 66])
 })

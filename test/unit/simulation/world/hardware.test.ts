@@ -86,16 +86,15 @@ test('a write with 32 KiB of values takes two fsyncs, and a slow disk adds to ea
   assert.equal(await writeMs(32 * 1024), 210)
 })
 
-test('seeds from 1,000 on draw a bandwidth and a write cost, each with its group of faults', () => {
-  const drawn = (first: number, group: 'network' | 'disk') => {
-    const seeds = Array.from({ length: 8 }, (_, at) => first + at)
+test('seeds draw a bandwidth and a write cost, each with its group of faults', () => {
+  const drawn = (group: 'network' | 'disk') => {
+    const seeds = Array.from({ length: 20 }, (_, at) => 1 + at)
     return [
       ...new Set(
         seeds.flatMap((seed) => Object.keys(generateScenario({ seed, faults: [group] }).hardware ?? {})),
       ),
     ]
   }
-  assert.deepEqual(drawn(1_000, 'network'), ['uplinkMegabits'])
-  assert.deepEqual(drawn(1_000, 'disk'), ['syncMs'])
-  assert.deepEqual(drawn(1, 'network'), [])
+  assert.deepEqual(drawn('network'), ['uplinkMegabits'])
+  assert.deepEqual(drawn('disk'), ['syncMs'])
 })

@@ -1,0 +1,71 @@
+// Eras in a run on a graph: nodes that prune and join by state sync, and eras that a flood can cross.
+import { defaultProtocol } from '../../codec/index.ts'
+import { eraLeadBlocks } from '../../sequencing/index.ts'
+import { queueFlooderBehaviour } from '../byzantine/index.ts'
+import type { Scenario } from '../scenario.ts'
+import type { Random } from '../world/random.ts'
+import { crashOf } from './relay-faults.ts'
+
+/** As on a real chain, an era is longer than the run of blocks that is retained before it. */
+const eraBlocks = eraLeadBlocks + 2
+/** Nodes first prune a few blocks after two eras. */
+const historyBlocks = 2 * eraBlocks + 8
+const blockMs = 250
+/** The time in which a run with pruning nodes makes those blocks, before its faults start. */
+export const historyMs = historyBlocks * blockMs
+
+export function hasFlood({ byzantine }: Scenario): boolean {
+  return byzantine.some(({ lies }) => lies.includes(queueFlooderBehaviour))
+}
+
+/** Lengthens the eras of a run, if it has any. A node reissues its backlog twice per era (protocol E6), so with eras of a
+ *  few blocks, relays on slow links would never finish carrying a flood. */
+export function withLongEras(scenario: Scenario): Scenario {
+  const { genesisRules, plannedChanges } = scenario
+  const lengthened = <T extends { readonly eraBlocks?: number }>(rules: T): T =>
+    rules.eraBlocks === undefined ? rules : { ...rules, eraBlocks }
+  return {
+    ...scenario,
+    genesisRules: genesisRules && lengthened(genesisRules),
+    plannedChanges: plannedChanges.map(lengthened),
+  }
+}
+
+interface PruningOptions {
+  readonly nodes: readonly number[]
+  readonly honest: readonly number[]
+  /** A follower that starts during the faults, without data. */
+  readonly late: number
+  /** When the faults start; at least `historyMs`. */
+  readonly startMs: number
+  readonly random: Random
+}
+
+/** Gives the chain two eras of history, and lets some or all nodes prune. */
+export function withPruning(scenario: Scenario, options: PruningOptions): Scenario {
+  const { nodes, honest, late, startMs, random } = options
+  const { genesisRules, faults, submissions, settings, healMs } = scenario
+  // An archive node cannot catch up behind peers that have pruned, so a node that may fall that far behind prunes too.
+  const mayFallBehind = (node: number) =>
+    node === late ||
+    !honest.includes(node) ||
+    faults.some((fault) => fault.kind === 'flipped-byte' && fault.node === node)
+  const share = hasFlood(scenario) ? 1 : random.pick([0.5, 1])
+  const history = Array.from({ length: historyBlocks }, (_, timestamp) => ({
+    atMs: startMs - historyMs + timestamp * blockMs,
+    node: random.pick(honest.filter((node) => node !== late)),
+    messages: [{ data: Buffer.from('history'), timestamp }],
+  }))
+  return {
+    ...withLongEras(scenario),
+    genesisRules: { protocol: genesisRules?.protocol ?? defaultProtocol, eraBlocks },
+    lateUpgrades: [],
+    eraNodes: nodes.filter((node) => mayFallBehind(node) || random.chance(share)),
+    // Each message of the history needs a block of its own, at a low cost in CPU time.
+    hasRealCrypto: false,
+    distance: { kind: 'uniform', minMs: 0.1, maxMs: 5 },
+    settings: { ...settings, viewTimeoutMs: 150, proposalGraceMs: 0 },
+    faults: [crashOf(late, { atMs: 0, forMs: random.between(startMs, healMs) }, random), ...faults],
+    submissions: [...history, ...submissions],
+  }
+}
