@@ -29,11 +29,12 @@ const ethereum = createWalletClient({ account, transport: http(values.rpc) }).ex
 const inbox = { abi: orderedInbox.abi, address: values.inbox ?? (await deploy()) }
 const chain = { abi: lightClient.abi, address: await read(inbox, 'chain') }
 
-const { calls } = await attesterChanges({ nodes, after: await read(chain, 'attesters') })
+const { calls, staleReason } = await attesterChanges({ nodes, after: await read(chain, 'attesters') })
 for (const { list, signatures, height } of calls) {
   await write(chain, 'changeAttesters', [list, signatures])
   console.log(`relayed the validator set of height ${height}`)
 }
+if (staleReason !== undefined) fail(`The validators may have changed: ${staleReason}.`)
 
 const list = await read(chain, 'attesters')
 for (;;) {

@@ -170,7 +170,8 @@ class AsyncClient:
     async def proof(self, message: Position | Sent | Message | str, *, timeout: float = math.inf) -> dict[str, Any]:
         """The verified proof of a final message, as JSON that anybody can check with the genesis file.
 
-        Given a Position, it proves that position. Raises RefusedError if no node has the message as final.
+        Given a Position, it proves that position. Raises RefusedError if no node has the message as final, or
+        BusyError if the nodes are still catching up after `busy_timeout`.
         """
         proofs, position = self._require_proofs('proof'), message if isinstance(message, Position) else None
         require_timeout(timeout)

@@ -22,6 +22,8 @@ class Error(Exception):
     _is_permanent = False
     # No byte of the request has left this machine.
     _is_undelivered = False
+    # The node's reason code, if it is not ready and later blocks may have what it did not find.
+    _not_ready: str | None = None
 
     def __init__(self, message: str, *, code: str = '', node: str | None = None, status: int | None = None) -> None:
         super().__init__(message)

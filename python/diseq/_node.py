@@ -162,6 +162,7 @@ class Node(VerifierNode):
         detail = printable(str(problem.get('detail') or f'HTTP {status}')) + self.token_hint(status)
         error = kind(f'{self.url} responded: {detail}', code=code, node=self.url, status=status)
         error._is_permanent = isinstance(error, DeniedError)
+        error._not_ready = response.headers.get('diseq-not-ready')
         if isinstance(error, BusyError):
             error.retry_after = _seconds_of(response.headers.get('retry-after', ''))
         return error

@@ -1,11 +1,13 @@
 """What the client asks a node to prove: a message's position, and a height from which to count an expiry."""
 
+import asyncio
 import math
 import time
+from collections.abc import Awaitable, Callable
 from typing import Any
 
-from ._errors import VerificationError, checking
-from ._failover import Failover
+from ._errors import BusyError, RefusedError, VerificationError, checking
+from ._failover import POLL_SECONDS, Failover
 from ._messages import Position
 from ._node import Node, Request
 from ._tasks import Sharing
@@ -43,7 +45,32 @@ class Proofs:
                 raise VerificationError(f'{node.url} {why}', code='other-message', node=node.url)
             return proof
 
-        return await self._failover.run(ask)
+        return await self._until_caught_up(ask)
+
+    async def _until_caught_up(self, ask: Callable[[Node], Awaitable[dict[str, Any]]]) -> dict[str, Any]:
+        """A 404 does not count while no node is ready and one knows that it is behind (CL7)."""
+        until = self._failover.patience().until
+        misses: dict[str | None, RefusedError] = {}
+
+        async def noting(node: Node) -> dict[str, Any]:
+            try:
+                return await ask(node)
+            except RefusedError as error:
+                if error.status == 404:
+                    misses[error._not_ready] = error
+                raise
+
+        while True:
+            misses.clear()
+            try:
+                return await self._failover.run(noting, deadline=until)
+            except RefusedError as error:
+                behind = misses.get('catching-up')
+                if error.status != 404 or behind is None or None in misses:
+                    raise
+            if time.monotonic() + POLL_SECONDS >= until:
+                raise BusyError(str(behind), code='not-ready', node=behind.node)
+            await asyncio.sleep(POLL_SECONDS)
 
     async def _find_expiry(self) -> int:
         heights: list[int] = []

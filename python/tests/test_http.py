@@ -59,6 +59,23 @@ class Http(unittest.TestCase):
         self.addCleanup(server.shutdown)
         return f'http://127.0.0.1:{server.server_port}'
 
+    def test_a_missing_proof_does_not_count_at_nodes_that_are_behind(self) -> None:
+        def node(*codes: str | None) -> str:
+            left = itertools.chain(codes, itertools.repeat(codes[-1]))
+            headers = ({'diseq-not-ready': code} if code else {} for code in left)
+            return self.serve(lambda _: (404, next(headers), {'type': 'urn:diseq:problem:not-found'}))
+
+        behind, halted, ready = node('catching-up'), node('no-quorum'), node(None)
+        for nodes, seconds, kind in [
+            ([behind], 0, diseq.BusyError),
+            ([halted, behind], 0, diseq.BusyError),
+            ([behind, ready], 0, diseq.RefusedError),
+            ([halted], 0, diseq.RefusedError),
+            ([node('catching-up', None)], 60, diseq.RefusedError),
+        ]:
+            with self.subTest(nodes), self.assertRaises(kind):
+                Client(nodes, trust=Trust(VECTORS['genesis']), busy_timeout=seconds).proof(MESSAGE)
+
     def test_a_response_that_is_not_from_a_node_is_named(self) -> None:
         cases: dict[str, Response] = {
             'does not respond like a DISEQ node': (200, {}, b'<html>'),

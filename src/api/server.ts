@@ -45,6 +45,7 @@ import { StreamEvents } from './stream/events.ts'
 import { LiveClients } from './stream/live.ts'
 import { PendingReaders } from './stream/pending.ts'
 import { StreamReaders } from './stream/readers.ts'
+import { markStaleRoutes } from './staleness.ts'
 import { compileSchema } from './validator.ts'
 import { FinalityWaiters, WaitingLine, Waits } from './waiting.ts'
 import { refuseWildcards } from './wildcards.ts'
@@ -159,6 +160,7 @@ export function createServer(ports: ApiPorts, overrides: Partial<ApiOptions> = {
   })
   withholdChain(app, ports)
   enforceRights(app, accounts)
+  markStaleRoutes(app, ports)
   app.setErrorHandler<FastifyError>((error, request, reply) => {
     request.write?.turn.end()
     return replyWithError(deniedOr(error, request), request, reply)

@@ -4,15 +4,20 @@
 import type { FastifyInstance } from 'fastify'
 import { ApiError } from './errors.ts'
 import type { ApiPorts } from './ports.ts'
+import { markNotFound, type StalenessPorts } from './staleness.ts'
 
 const aboutTheNode = /^\/(health\/|metrics|openapi\.json|v1\/(account$|status|config|genesis|peers|operator))/
 
-export function withholdChain(app: FastifyInstance, ports: Pick<ApiPorts, 'withheld' | 'lacksBlocks'>): void {
+export function withholdChain(
+  app: FastifyInstance,
+  ports: StalenessPorts & Pick<ApiPorts, 'withheld' | 'lacksBlocks'>,
+): void {
   app.addHook('onRoute', (route) => {
     // The server's handler gets what this one throws.
-    route.errorHandler ??= (error) => {
-      if (error instanceof ApiError && error.code === 'not-found') requireOwnBlocks(ports)
-      throw error
+    route.errorHandler ??= (error, _request, reply) => {
+      if (!(error instanceof ApiError && error.code === 'not-found')) throw error
+      requireOwnBlocks(ports)
+      throw markNotFound(ports, reply, error)
     }
   })
   app.addHook('onRequest', (request, _reply, done) => {

@@ -37,6 +37,11 @@ export function fromTheFuture(tip: Height, height: Height): RpcError {
   return new RpcError(`${inTheFuture}: networkHeight: ${tip}, requestedHeight: ${height}`)
 }
 
+/** For answers that may be in blocks that this node knows it lacks. */
+export function syncing(tip: Height, reason: string): RpcError {
+  return new RpcError(`header: syncing in progress: this node is behind, at block ${tip} (${reason})`)
+}
+
 /** For blocks that this node has pruned. */
 export function belowTail(height: Height, tail: Height): RpcError {
   return new RpcError(`requested header (${height}) is below Tail (${tail})`)

@@ -2,11 +2,12 @@
 
 import { setTimeout as pause } from 'node:timers/promises'
 import type { Lane } from '../api/budget/read-budget.ts'
+import { stalenessOf } from '../api/staleness.ts'
 import { mapInSteps, type Pace, paced, unpaced } from '../util/steps.ts'
 import { maxNamespaces, requireRights, whileAllowed } from './access.ts'
 import type { Call, CallHandler } from './calls.ts'
 import { type Blob, BlobChain } from './chain.ts'
-import { blobNotFound, headerNotFound, noSampling, RpcError, rpcCodes, wrongParams } from './errors.ts'
+import { belowTail, headerNotFound, noSampling, RpcError, rpcCodes, syncing, wrongParams } from './errors.ts'
 import { headerJson, idOf, timeOf } from './headers.ts'
 import { namespaceOf } from './namespace.ts'
 import { bytesOf, fieldsOf, hashOf, heightOf, listOf } from './params.ts'
@@ -19,6 +20,8 @@ type ReadMethod = (params: readonly unknown[], pace: Pace) => unknown
 
 const maxHeaders = 500
 const readinessPollMs = 100
+/** How long `header.NetworkHead` waits for blocks that are known to be final. */
+const catchUpMs = 2_000
 
 export class Methods implements CallHandler {
   readonly #ports: BlobPorts
@@ -96,6 +99,7 @@ export class Methods implements CallHandler {
         await this.#subscriptions.untilFinal(wanted, call.signal)
         return this.#header(wanted, await turnOf(call, 'single'))
       },
+      'header.NetworkHead': (call) => this.#networkHead(call),
       'header.SyncWait': ({ signal }) => this.#untilReady(signal),
     }
   }
@@ -103,7 +107,6 @@ export class Methods implements CallHandler {
   /** The methods that read about one block. */
   #singleReads(): Record<string, ReadMethod> {
     const chain = this.#chain
-    const head: ReadMethod = (_, pace) => this.#header(this.#ports.tipHeight(), pace)
     const find = ([height, namespace, commitment]: readonly unknown[], pace: Pace) =>
       chain.blob(
         heightOf(height),
@@ -126,7 +129,8 @@ export class Methods implements CallHandler {
           { withTrie: false, height: heightOf(params[0]) },
           pace,
         )
-        if (proof === undefined) throw new RpcError(blobNotFound)
+        // The blob exists, so its block has been pruned since.
+        if (proof === undefined) throw belowTail(heightOf(params[0]), this.#ports.firstHeight())
         const nodes = [
           Buffer.from(typeof proof === 'string' ? proof : JSON.stringify(proof)).toString('base64'),
         ]
@@ -140,11 +144,10 @@ export class Methods implements CallHandler {
       'header.GetByHeight': ([height], pace) => this.#header(heightOf(height), pace),
       'header.GetByHash': ([hash], pace) => {
         const height = this.#ports.heightOfBlock(hashOf(hash))
-        if (height === undefined) throw new RpcError(headerNotFound)
+        if (height === undefined) throw this.#behind() ?? new RpcError(headerNotFound)
         return this.#header(height, pace)
       },
-      'header.LocalHead': head,
-      'header.NetworkHead': head,
+      'header.LocalHead': (_, pace) => this.#header(this.#ports.tipHeight(), pace),
       'header.Tail': (_, pace) => this.#header(this.#ports.firstHeight(), pace),
       'header.SyncState': (_, pace) => this.#syncState(pace),
     }
@@ -153,6 +156,26 @@ export class Methods implements CallHandler {
   /** Waits for the turn of a range or a subscription. */
   #turnFrom(height: number, call: Call): Promise<Pace> {
     return turnOf(call, call.reading?.laneFrom(height, this.#ports.tipHeight()) ?? 'backlog')
+  }
+
+  /** Defined while the node knows that it lacks blocks (protocol CL7). */
+  #behind(): RpcError | undefined {
+    const stale = stalenessOf(this.#ports)
+    return stale?.code === 'catching-up' ? syncing(this.#ports.tipHeight(), stale.reason) : undefined
+  }
+
+  /** The node of a busy chain is often behind for a moment, so it is enough to reach the head as of the call. */
+  async #networkHead(call: Call): Promise<unknown> {
+    if (this.#behind() !== undefined) {
+      const wanted = this.#ports.bestKnownHeight()
+      const isAhead = wanted > this.#ports.tipHeight()
+      const timeout = AbortSignal.timeout(catchUpMs)
+      await this.#subscriptions.untilFinal(wanted, AbortSignal.any([call.signal, timeout]))
+      const behind = isAhead && !timeout.aborted ? undefined : this.#behind()
+      if (behind !== undefined) throw behind
+    }
+    const pace = await turnOf(call, 'single')
+    return this.#header(this.#ports.tipHeight(), pace)
   }
 
   /** Polls, because on an idle chain a node becomes ready without a new block. */

@@ -134,7 +134,7 @@ export async function loadCredentials(
   const tokens = tokenFile === undefined ? new Map<string, string>() : readTokenFile(tokenFile)
   const single = tokens.get('') ?? plainValue(terminal.env.DISEQ_TOKEN ?? '')
   // In these commands, the last `--node` used to override the others. It is the first of `urls`.
-  const isOverriding = ['block', 'checkpoint', 'message', 'proof'].includes(command.name())
+  const isOverriding = ['attest', 'block', 'checkpoint', 'message', 'proof'].includes(command.name())
   const receivers = new Set((isOverriding ? urls.slice(0, 1) : urls).map(prefixOf))
   for (const [prefix, url] of new Map(urls.map((url) => [prefixOf(url), url]))) {
     const token = tokens.get(prefix) ?? (receivers.has(prefix) ? single : '')

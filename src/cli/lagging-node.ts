@@ -2,6 +2,7 @@
 // next node before that block does, or right after the node has started.
 import { setTimeout as sleep } from 'node:timers/promises'
 import { Client, ClientError, type NodeStatus } from '../client/index.ts'
+import { Shortfall } from '../client/reading/latest.ts'
 import { Failure } from './errors.ts'
 import type { Terminal } from './terminal.ts'
 
@@ -15,7 +16,7 @@ const graceMs = 3_000
 const waitMaxMs = 30_000
 const pollMs = 200
 
-/** Retries `attempt` while it throws `MaybeLagging`: for 3 s, or for up to 30 s if the failure is a `NotYet` or the
+/** Retries `attempt` while it throws `MaybeLagging` or `Shortfall`: for 3 s, or for up to 30 s if the failure is a `NotYet` or the
  *  node reports that it is behind. Then rethrows the failure. `attempt` must not print before it fails. */
 export async function retryWhileLagging<T>(
   node: string,
@@ -30,7 +31,8 @@ export async function retryWhileLagging<T>(
     try {
       return await attempt()
     } catch (error) {
-      const isTransient = error instanceof NotYet || (error instanceof MaybeLagging && mayLag)
+      const isLag = error instanceof MaybeLagging || error instanceof Shortfall
+      const isTransient = error instanceof NotYet || (isLag && mayLag)
       if (!isTransient || waitedMs > waitMaxMs) throw error
       if (isNoted || waitedMs < graceMs) continue
       terminal.note(`Retrying for up to ${waitMaxMs / 1000} s: ${error.message}`)

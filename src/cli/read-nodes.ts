@@ -2,7 +2,7 @@
 import type { Option } from 'commander'
 import { type CallContext, callContextOf } from '../client/core/options.ts'
 import { highestOf, type KnownBlock, type Latest, latestOf, survey } from '../client/reading/latest.ts'
-import { ClientError } from '../client/index.ts'
+import { ClientError, type ClientOptions } from '../client/index.ts'
 import { nodeAddress, nodeOption } from './command.ts'
 import { formatText } from './format.ts'
 import type { Terminal } from './terminal.ts'
@@ -27,7 +27,12 @@ export function nodesOf({ node }: NodesOption): readonly string[] {
 }
 
 /** How long a command waits for nodes that are catching up. */
-const catchUpMs = 10_000
+export const catchUpMs = 10_000
+
+/** Options of a client that reports at once that its nodes are behind. */
+export function atOnce(...nodes: readonly string[]): ClientOptions {
+  return { nodes, catchUpTimeoutMs: 0 }
+}
 
 /** The caller notes the nodes that fail. */
 export function httpOf(nodes: readonly string[], signal?: AbortSignal, genesisHash?: string): CallContext {
@@ -35,6 +40,12 @@ export function httpOf(nodes: readonly string[], signal?: AbortSignal, genesisHa
     ...callContextOf({ nodes, genesisHash, busyTimeoutMs: catchUpMs, onFailure: () => undefined }),
     signal,
   }
+}
+
+/** For a command that works with one node: the one that is furthest ahead, and of those a ready one. @throws ClientError */
+export async function bestNodeOf(nodes: readonly string[]): Promise<string> {
+  const [only, other] = nodes
+  return only !== undefined && other === undefined ? only : highestOf(await survey(httpOf(nodes))).node
 }
 
 /** The latest block, with a note for each reason to doubt it. @throws as `latestOf` */

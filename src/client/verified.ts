@@ -39,10 +39,12 @@ import { SharedWork } from './core/shared-work.ts'
 import { askAll } from './core/survey.ts'
 import { type MessageProofOptions, messageProofPath } from './json/paths.ts'
 import { checkMessage, duplicatesOf, type NodeStatus, type OutgoingMessage } from './json/replies.ts'
+import { requireCaughtUp, untilCaughtUp } from './reading/latest.ts'
 import { signedLifeBlocks } from './signing/sender-verdict.ts'
 import { type MessageSender, signMessage } from './signing/signing.ts'
 import {
   type Answer,
+  answerOf,
   type BlockRange,
   type Check,
   fetchHeaders,
@@ -109,12 +111,19 @@ export class VerifiedClient {
   }
 
   /** A final message's verified position; undefined if no node has it as final. With eras a message can appear in
-   *  several blocks: `height` selects one, and the result is undefined if no node proves it there. */
+   *  several blocks: `height` selects one, and the result is undefined if no node proves it there.
+   *  @throws ClientError `busy` if the nodes lack it and are still catching up after `catchUpTimeoutMs`. */
   message(
     id: string,
     options: MessageProofOptions & Cancellable = {},
   ): Promise<Answer<ProvenMessage> | undefined> {
-    return this.#message(withSignal(this.#context, options), id, options)
+    const all = withSignal(this.#context, options)
+    return untilCaughtUp(all, async () => {
+      const misses: Reply[] = []
+      const found = await this.#message(all, id, options, (miss) => misses.push(miss))
+      if (found === undefined) requireCaughtUp(misses)
+      return found
+    })
   }
 
   /** Verifies that the messages `ids` are adjacent and in this order in one final block, as a group's are; undefined if
@@ -251,13 +260,19 @@ export class VerifiedClient {
   }
 
   /** Fetches the validator set changes that its nodes can prove, and resolves with the updated `trust`. Nodes that fail
-   *  are skipped. */
+   *  are skipped.
+   *  @throws ClientError `busy` if the others are still catching up after `catchUpTimeoutMs`. */
   async updateTrust(call?: Cancellable): Promise<Trust> {
     const all = withSignal(this.#context, call)
-    await Promise.allSettled(
-      this.nodes.map((node) => unlessFrozen(all, node, (context) => this.#sets.learn(context))),
-    )
-    requireNotAborted(all)
+    await untilCaughtUp(all, async () => {
+      const results = await Promise.allSettled(
+        this.nodes.map((node) => unlessFrozen(all, node, (context) => this.#sets.learn(context))),
+      )
+      requireNotAborted(all)
+      requireCaughtUp(
+        results.flatMap((result) => (result.status === 'fulfilled' ? (result.value ?? []) : [])),
+      )
+    })
     return this.trust
   }
 
@@ -324,6 +339,7 @@ export class VerifiedClient {
     all: CallContext,
     id: string,
     options: MessageProofOptions,
+    onMiss?: (reply: Reply) => void,
   ): Promise<Answer<ProvenMessage> | undefined> {
     const { height } = options
     const path = messageProofPath(id, options)
@@ -332,7 +348,11 @@ export class VerifiedClient {
       if (!verdict.ok || height === undefined || verdict.block.header.height === height) return verdict
       return { ok: false, reason: 'other-block', detail: `it is for block ${verdict.block.header.height}` }
     }
-    return this.#first(all, (context) => fetchProof(context, this.#sets, { path }, check))
+    return this.#first(all, async (context) => {
+      const reply = await requestJson(context, { path })
+      if (reply.status === 404) onMiss?.(reply)
+      return answerOf(context, this.#sets, reply, check)
+    })
   }
 
   /** Concurrent calls share one request, and those of the next second its result. */

@@ -1,6 +1,6 @@
 // Finds the shortest sequence of calls that updates a contract from the attester list that it trusts to the latest
 // one. The contract verifies each call.
-import { type Cancellable, Client, type ClientOptions, fromBase64 } from '../client/index.ts'
+import { type Cancellable, type ClientOptions, fromBase64 } from '../client/index.ts'
 import { contentOfList, decodeAttesters, powerOfAttesters } from '../codec/index.ts'
 import { type BytesLike, type Height, toHeight } from './arguments.ts'
 import { encodeCall } from './calldata.ts'
@@ -16,6 +16,8 @@ export interface AttesterChanges {
   }[]
   /** Whether these calls reach the latest validator set. Otherwise they go as far as the nodes can prove. */
   readonly isComplete: boolean
+  /** Present if no node is current, so that the latest validator set is unknown. It says why. */
+  readonly staleReason?: string
 }
 
 /** @param after the contract's `attesters()`, or just that list's height, which selects the last retained list at or
@@ -27,10 +29,11 @@ export async function attesterChanges({
 }: ClientOptions & Cancellable & { readonly after: BytesLike | Height }): Promise<AttesterChanges> {
   const after = typeof given === 'bigint' ? toHeight('after', given) : given
   const read = (list: string) => sentValue(options, 'list', decodeAttesters(fromBase64(list)))
-  const { newest, changes } = await keptLists(new Client(options), { signal })
+  const { newest, changes, shortfall } = await keptLists(options, { signal })
   const kept = changes.map((each) => ({ ...each, ...read(each.list) }))
   const start = trustedList(after, kept)
-  if (start === undefined) return { calls: [], isComplete: false }
+  const incomplete = { isComplete: false, ...(shortfall && { staleReason: shortfall.message }) }
+  if (start === undefined) return { calls: [], ...incomplete }
   const aim = newest && read(newest.list)
   // Breadth-first search: the loop also visits entries added during iteration, so shorter paths come first.
   const ways = new Map<List, AttesterChanges['calls']>([[start, []]])
@@ -50,7 +53,7 @@ export async function attesterChanges({
       ways.set(next, [...calls, { data, height: next.height, list, signatures }])
     }
   }
-  return { calls: ways.get(furthest) ?? [], isComplete: false }
+  return { calls: ways.get(furthest) ?? [], ...incomplete }
 }
 
 /** Whether a contract that trusts `trusted` is up to date. Matching `aim` is not enough, because the validator set may

@@ -1,6 +1,8 @@
 // Verifies an attester list against the caller's trusted genesis file. A contract trusts its first list without
 // signatures, so that list must be fully verified here.
 import { parseNode } from '../client/core/credentials.ts'
+import { callContextOf } from '../client/core/options.ts'
+import { withSignal } from '../client/core/retries.ts'
 import {
   type AttestersReply,
   type Cancellable,
@@ -10,6 +12,7 @@ import {
   fromBase64,
   VerifiedClient,
 } from '../client/index.ts'
+import { highestOf, survey } from '../client/reading/latest.ts'
 import {
   type Attester,
   type AttesterList,
@@ -22,7 +25,7 @@ import {
   powerOfAttesters,
 } from '../codec/index.ts'
 import { signingInput } from '../crypto/domain.ts'
-import { type Trust, verifySets } from '../proofs/index.ts'
+import { type ProvenHeaders, type Trust, verifySets } from '../proofs/index.ts'
 import { type BytesLike, toListBytes } from './arguments.ts'
 import { encodeValues } from './calldata.ts'
 import { keptLists } from './replies.ts'
@@ -51,7 +54,8 @@ export interface CheckedList {
 type TrustedSet = Trust['sets'][number]
 
 /** Verifies `list`, by default the one for the latest validator set. Undefined if the nodes do not have that list yet.
- *  @throws ClientError `bad-proof` unless the nodes prove that the list belongs to this chain. */
+ *  @throws ClientError `bad-proof` unless the nodes prove that the list belongs to this chain; `busy` if
+ *  the result depends on the latest block, and no node is current. */
 export async function attesterList({
   trust,
   list: given,
@@ -60,11 +64,14 @@ export async function attesterList({
 }: ClientOptions & Cancellable & { readonly trust: Trust; readonly list?: BytesLike | undefined }): Promise<
   CheckedList | undefined
 > {
+  const kept = await keptLists(options, { signal })
+  // A stale node may lack the list's block, or its address bindings.
   const refused = (why: string) =>
+    kept.shortfall ??
     new ClientError('bad-proof', `not a valid attester list for this chain: ${why}`, {
       node: parseNode(options.nodes[0] ?? '').url,
     })
-  const kept = await keptLists(new Client(options), { signal })
+  if (given === undefined && kept.shortfall !== undefined) throw kept.shortfall
   const chosen = given ?? (kept.newest && fromBase64(kept.newest.list))
   if (chosen === undefined) return undefined
   const list = toListBytes(chosen)
@@ -81,6 +88,8 @@ export async function attesterList({
     throw refused(`its addresses, powers or threshold do not match the validators of block ${height + 2}`)
   const power = powerOfAttesters(attesters)
   if (power < threshold) throw refused(`it has only ${power} of the required ${threshold} voting power`)
+  const isNewest = String(sets.at(-1)?.powers) === String(set.powers)
+  if (isNewest && kept.shortfall !== undefined) throw kept.shortfall
   const listed = new Set(attesters.map(({ validator }) => validator))
   return {
     list,
@@ -94,15 +103,17 @@ export async function attesterList({
       power,
     })),
     missing: set.powers.flatMap((each, at) => (each > 0 && !listed.has(at) ? [at] : [])),
-    isNewest: String(sets.at(-1)?.powers) === String(set.powers),
+    isNewest,
   }
 }
 
 async function provenSets(trust: Trust, options: ClientOptions, call: Cancellable) {
   const client = new Client(options)
   const verified = new VerifiedClient({ ...options, trust })
-  const { finalHeight: from } = await client.status(call)
-  const proven = from === 0 ? undefined : await verified.headers({ ...call, from, limit: 1 })
+  const { reports } = highestOf(await survey(withSignal(callContextOf(options), call)))
+  let proven: ProvenHeaders | undefined
+  for (const { height: from } of reports)
+    if (from > 0) proven ??= await verified.headers({ ...call, from, limit: 1 })
   // The validator set may change right after the latest block.
   const proof = await client.setChain({ ...call, after: (verified.trust.sets.at(-1)?.from ?? 1) - 1 })
   const later = proof === undefined ? undefined : verifySets({ trust: verified.trust, proof })

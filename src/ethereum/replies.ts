@@ -1,12 +1,10 @@
 // Helpers that validate nodes' attestation responses and select the signatures for a contract call.
 import { parseNode } from '../client/core/credentials.ts'
-import {
-  type AttestersReply,
-  type Cancellable,
-  type Client,
-  ClientError,
-  type ClientOptions,
-} from '../client/index.ts'
+import { warnOfUnknown } from '../client/core/option-names.ts'
+import { callContextOf, clientOptionNames } from '../client/core/options.ts'
+import { withSignal } from '../client/core/retries.ts'
+import { type AttestersReply, type Cancellable, ClientError, type ClientOptions } from '../client/index.ts'
+import { type AttestersPage, readAttesters } from '../client/reading/attesting.ts'
 import { type Attester, type AttesterList, bytesToHex, type Decoded, hexToBytes } from '../codec/index.ts'
 import { ethereumSignerOf } from '../crypto/portable/ethereum.ts'
 import { type BytesLike, decodeAttesters } from './arguments.ts'
@@ -67,14 +65,19 @@ export function joinSignatures(signed: readonly Signed[]): Uint8Array {
   )
 }
 
-/** Fetches all attester lists that a node retains. */
-export async function keptLists(client: Client, call: Cancellable): Promise<AttestersReply> {
-  let all = await client.attesters(call)
-  for (let page = 1; all.hasMore && page < pagesMax; page += 1) {
-    const next = await client.attesters({ ...call, after: all.changes.at(-1)?.height ?? 0 })
-    all = { ...next, changes: [...all.changes, ...next.changes] }
+/** Fetches all attester lists that the nodes retain. */
+export async function keptLists(
+  options: ClientOptions,
+  call: Cancellable,
+): Promise<AttestersReply & Pick<AttestersPage, 'shortfall'>> {
+  warnOfUnknown('Client', options, clientOptionNames)
+  const context = withSignal(callContextOf(options), call)
+  const changes: AttestersReply['changes'][number][] = []
+  for (let pages = 1; ; pages += 1) {
+    const { page, shortfall } = await readAttesters(context, changes.at(-1)?.height ?? 0)
+    for (const change of page.changes) changes.push(change)
+    if (!page.hasMore || pages === pagesMax) return { ...page, changes, shortfall }
   }
-  return all
 }
 
 export function badReply({ nodes }: ClientOptions, what: string): ClientError {

@@ -158,6 +158,12 @@ function App() {
             This node failed verification. <Link to={{ view: 'verification' }}>Details</Link>
           </Verdict>
         )}
+        {status.value?.isReady === false && (
+          <p class="empty">
+            This node is not ready, so pages and searches cover only the blocks up to{' '}
+            {status.value.finalHeight}.
+          </p>
+        )}
         <View route={route} />
         {failure.value === undefined && (
           <CopyAs key={hrefOf(route)} commands={readCommands(route, ownNode)} />

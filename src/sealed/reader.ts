@@ -12,6 +12,7 @@ import {
   VerifiedClient,
   type VerifiedClientOptions,
 } from '../client/index.ts'
+import { latestOf } from '../client/reading/latest.ts'
 import { isHexOf } from '../codec/index.ts'
 import { type Anchor, anchorBefore, anchorOf, provenLatest } from '../light/heights.ts'
 import { LightClient } from '../light/index.ts'
@@ -313,12 +314,17 @@ function pendingOf({ first }: Auctions): PendingError {
 /** The proven block before an auction's first. */
 async function startOf(
   client: VerifiedClient,
-  { from, signal }: Pick<AuctionOptions, 'from' | 'signal'>,
+  options: SealedReaderOptions & Pick<AuctionOptions, 'from'>,
 ): Promise<TrustedBlock> {
+  const { from, signal } = options
   const first = client.trust.checkpoint ?? genesisBlock(client.trust)
   if (!Number.isSafeInteger(from) || from < 0 || (from <= first.height && first.height > 0))
     throw new RangeError(`from: expected a height of at least ${first.height + 1}, got ${String(from)}`)
-  const start = from - 1 <= first.height ? first : await blockAt(client, from - 1, signal)
+  const found = from - 1 <= first.height ? first : await blockAt(client, from - 1, signal)
+  if (found !== undefined) return found
+  // Nodes that are catching up cannot tell that the block is not final.
+  await latestOf(withSignal(callContextOf(clientOptionsOf(options)), options))
+  const start = await blockAt(client, from - 1, signal)
   if (start === undefined)
     throw new RangeError(`the auction cannot start at block ${from}: block ${from - 1} is not final`)
   return start

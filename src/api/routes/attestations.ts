@@ -26,6 +26,7 @@ import {
   objectOf,
   validatorIndex,
 } from '../schemas/shared.ts'
+import { requireCurrent, stalenessOf } from '../staleness.ts'
 import { requireNamespace, namespaceParam } from './proofs.ts'
 import { requireKept } from './pruned.ts'
 import { heightOf, numberText, sendJson } from './replies.ts'
@@ -64,7 +65,7 @@ const signedList = objectOf({
   cards: { ...listOf(objectOf(card)), description: 'The address bindings that make up the list.' },
   attestations: listOf(objectOf({ ...card, signature })),
 })
-const refusals = problems(['invalid-parameter', 'not-found', 'pruned', 'busy', 'no-validator'])
+const refusals = problems(['invalid-parameter', 'not-found', 'pruned', 'busy', 'no-validator', 'not-ready'])
 const asking =
   'The node requests signatures from the validators and returns them unverified, even if there are too few. Verify and count them as a contract would.'
 
@@ -148,6 +149,8 @@ function addRange(scope: FastifyInstance, { ports }: ApiContext): void {
       const answer = await ports.rangeAttestations({ namespace, from, to }, (read) =>
         inTurn(readerOf(reply).begin(lane), read),
       )
+      // Every run of a relayer ends here. Clients do not retry `no-validator`, so a cut-off node delays none.
+      if (answer === undefined) requireCurrent(ports, 'no-validator')
       const found = requireAnswer(answer, from)
       const range = base64Of(encodeRange(found.range))
       return sendJson(reply, JSON.stringify({ ...found.range, range, ...attestedJson(found) }))
@@ -173,23 +176,33 @@ function addLists(scope: FastifyInstance, { ports }: ApiContext): void {
     summary: 'Get the signed attester lists with which Ethereum contracts track the validator set',
     tags,
     querystring: objectOf(
-      { after: numberText('Only changes above this height. Default: 0.') },
-      { optional: ['after'] },
+      {
+        after: numberText('Only changes above this height. Default: 0.'),
+        stale: {
+          type: 'string',
+          enum: ['true', 'false'],
+          description:
+            'If true, a node that is not ready returns its stored lists, without `newest`, instead of 503.',
+        },
+      },
+      { optional: ['after', 'stale'] },
     ),
     response: {
-      ...problems(['invalid-parameter', 'no-validator']),
+      ...problems(['invalid-parameter', 'no-validator', 'not-ready']),
       200: json(
         'Address bindings and signatures, verified by the node.',
         objectOf(fields, { optional: ['newest'] }),
       ),
     },
   }
-  scope.get<{ Querystring: { after?: string } }>(
+  scope.get<{ Querystring: { after?: string; stale?: string } }>(
     '/v1/attesters',
     { schema, config: { shows: 'chain' } },
     async ({ query }, reply) => {
       const after = heightOf(query.after ?? '0')
-      const { newest, cards, lists } = requireAnswer(await ports.attesters(), after)
+      const { cards, lists, ...kept } = requireAnswer(await ports.attesters(), after)
+      if (query.stale !== 'true') requireCurrent(ports, 'not-ready')
+      const newest = stalenessOf(ports) === undefined ? kept.newest : undefined
       await takeTurn(reply, 'single')
       const later = lists.filter(({ height }) => height > after)
       const last = later[changesMax - 1]?.height ?? Number.POSITIVE_INFINITY

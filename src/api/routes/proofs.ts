@@ -115,6 +115,7 @@ function addFinality(scope: FastifyInstance, { ports }: ApiContext): void {
       if (at.height !== undefined) requireKept(ports, at.height)
       const options = { withTrie: trie === 'true', ...at }
       const id = request.params.id as MessageId
+      const tip = ports.tipHeight()
       const proof = await ports.finalityProof(id, options, pace)
       if (proof !== undefined && !request.caller.allows('all'))
         requireMessageRight(request, namespaceOfProof(proof, ports.limits()))
@@ -123,6 +124,9 @@ function addFinality(scope: FastifyInstance, { ports }: ApiContext): void {
       if (status?.state === 'final') requireKept(ports, status.height)
       const where = height === undefined ? sinceKept(ports) : ` in block ${height}`
       const absent = `No final message with this id was found on this node${where}.`
+      // The proof of a pending message is only awaited, as a block is.
+      const isUnaffectedByLag = status?.state === 'pending' || (at.height ?? Infinity) <= tip
+      if (text === undefined) throw new ApiError('not-found', absent, { isUnaffectedByLag })
       return options.withTrie ? sendProof(reply, text, absent) : sendFixedProof(reply, text, absent, pace)
     },
   )
@@ -410,6 +414,7 @@ function stateNotKept(): ApiError {
   return new ApiError(
     'not-found',
     'That state has been pruned; only those of the latest 65 blocks are kept, and none of an earlier era.',
+    { isUnaffectedByLag: true },
   )
 }
 

@@ -11,13 +11,16 @@ import {
   maxRangeBlocks,
 } from '../../ethereum/index.ts'
 import { plainHex } from '../../home/text.ts'
-import { type Context, hashOf, integerOption, newCommand, nodeOption, noteIdleOptions } from '../command.ts'
+import { type Context, hashOf, integerOption, newCommand, noteIdleOptions } from '../command.ts'
 import { UsageError } from '../errors.ts'
 import { MaybeLagging, retryWhileLagging } from '../lagging-node.ts'
+import { absenceHint, atOnce, bestNodeOf, type NodesOption, nodesOf, nodesOption } from '../read-nodes.ts'
 import { printChanges, printCheck, printList } from './attest/lists.ts'
 import type { AttestOptions } from './attest/output.ts'
 import { creationOf, print, requireThreshold } from './attest/output.ts'
 import { whyNotFinal } from './proof.ts'
+
+type Given = Omit<AttestOptions, 'node'> & NodesOption
 
 const height = integerOption({ min: 1, max: Number.MAX_SAFE_INTEGER })
 
@@ -34,7 +37,7 @@ export function addAttestCommand(program: Command, context: Context): void {
   })
   command
     .argument('[id]', "id of a final message: print the calldata for the contract's finalMessage")
-    .addOption(nodeOption())
+    .addOption(nodesOption())
     .option('--record <height>', 'print the call that records a block in the contract', height)
     .option(
       '--recorded',
@@ -77,13 +80,13 @@ export function addAttestCommand(program: Command, context: Context): void {
       'with --namespace: print the transaction that deploys an inbox, which trusts the contract at this address',
       addressOf,
     )
-    .action((id: string | undefined, options: Omit<AttestOptions, 'terminal'>) =>
+    .action((id: string | undefined, options: Omit<Given, 'terminal'>) =>
       attest(id, { ...options, terminal: context.terminal }),
     )
 }
 
-async function attest(id: string | undefined, options: AttestOptions): Promise<void> {
-  const { record, recorded, contract, attesters, after, check, namespace, inbox, list } = options
+async function attest(id: string | undefined, given: Given): Promise<void> {
+  const { record, recorded, contract, attesters, after, check, namespace, inbox, list } = given
   if (inbox !== undefined && namespace === undefined) throw new UsageError('--inbox requires --namespace')
   if (recorded && id === undefined) throw new UsageError('--recorded requires a message id')
   if (
@@ -97,14 +100,15 @@ async function attest(id: string | undefined, options: AttestOptions): Promise<v
     throw new UsageError(
       '--list applies only to calls with signatures: a message id, --record or --namespace',
     )
+  if (inbox !== undefined && namespace !== undefined) return printInbox(inbox, namespace, given)
+  const options = { ...given, node: await bestNodeOf(nodesOf(given)) }
   // Not retried, because it prints the available calls even if it then fails.
   if (after !== undefined) return printChanges(after, options)
   return retryWhileLagging(options.node, options.terminal, async () => {
     if (id !== undefined) return printMessage(hashOf(id, 'id'), options)
     if (record !== undefined) return printRecord(record, options)
     if (check !== undefined) return printCheck(check, options)
-    if (namespace === undefined) return printList(options)
-    return inbox === undefined ? printRange(namespace, options) : printInbox(inbox, namespace, options)
+    return namespace === undefined ? printList(options) : printRange(namespace, options)
   })
 }
 
@@ -128,9 +132,9 @@ function namespaceOf(text: string): string {
 
 async function printMessage(id: string, options: AttestOptions): Promise<void> {
   const { node, recorded, list } = options
-  const found = await attestedMessage({ nodes: [node], id, list, isRecorded: recorded === true })
+  const found = await attestedMessage({ ...atOnce(node), id, list, isRecorded: recorded === true })
   if (found === undefined)
-    throw new MaybeLagging(`message ${id}: ${await whyNotFinal(new Client({ nodes: [node] }), id, node)}`)
+    throw new MaybeLagging(`message ${id}: ${await whyNotFinal(new Client(atOnce(node)), id, node)}`)
   await requireThreshold(`message ${id}`, found, options)
   print(found, options)
 }
@@ -138,7 +142,8 @@ async function printMessage(id: string, options: AttestOptions): Promise<void> {
 async function printRecord(height: number, options: AttestOptions): Promise<void> {
   const { node, list } = options
   const found = await attestedBlock({ nodes: [node], height, list })
-  if (found === undefined) throw new MaybeLagging(`block ${height}: not final at ${node}`)
+  if (found === undefined)
+    throw new MaybeLagging(`block ${height}: not final at ${node}${await absenceHint([node])}`)
   await requireThreshold(`block ${height}`, found, options)
   print(found, options)
 }
@@ -146,7 +151,7 @@ async function printRecord(height: number, options: AttestOptions): Promise<void
 async function printRange(namespace: string, options: AttestOptions): Promise<void> {
   const { node, height: from = 1, blocks, list, terminal, json } = options
   const to = blocks === undefined ? undefined : from + blocks - 1
-  const found = await attestedBatch({ nodes: [node], namespace, from, to, list })
+  const found = await attestedBatch({ ...atOnce(node), namespace, from, to, list })
   if (found === undefined) throw new MaybeLagging(`block ${from}: not final at ${node}`)
   await requireThreshold(`blocks ${from} to ${found.to}`, found, options)
   print(found, options)
@@ -156,7 +161,7 @@ async function printRange(namespace: string, options: AttestOptions): Promise<vo
     )
 }
 
-function printInbox(lightClient: string, namespace: string, options: AttestOptions): void {
+function printInbox(lightClient: string, namespace: string, options: Given): void {
   const values = inboxConstructorData({ lightClient, namespace, from: options.height ?? 1 })
   print({ data: creationOf('OrderedInbox', values) }, options)
 }

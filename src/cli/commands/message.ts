@@ -5,7 +5,7 @@ import type { MessageId } from '../../types/index.ts'
 import { type CommonOptions, type Context, hashOf, newCommand } from '../command.ts'
 import { Failure } from '../errors.ts'
 import { formatData, formatNamespace, table } from '../format.ts'
-import { absenceHint, type NodesOption, nodesOf, nodesOption } from '../read-nodes.ts'
+import { absenceHint, atOnce, type NodesOption, nodesOf, nodesOption } from '../read-nodes.ts'
 import { senderFields, senderRows, sendersOf } from '../senders.ts'
 
 type Options = CommonOptions & NodesOption
@@ -22,7 +22,7 @@ export function addMessageCommand(program: Command, context: Context): void {
 
 async function printMessage(id: string, options: Options, { terminal }: Context): Promise<void> {
   const nodes = nodesOf(options)
-  const client = new Client({ nodes })
+  const client = new Client(atOnce(...nodes))
   const state = await client.message(id)
   if (state === undefined)
     throw new Failure(

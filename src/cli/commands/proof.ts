@@ -21,7 +21,15 @@ import {
   type Selected,
   selectedOf,
 } from '../namespaces.ts'
-import { absenceHint, findLatest, httpOf, type NodesOption, nodesOf, nodesOption } from '../read-nodes.ts'
+import {
+  absenceHint,
+  atOnce,
+  findLatest,
+  httpOf,
+  type NodesOption,
+  nodesOf,
+  nodesOption,
+} from '../read-nodes.ts'
 import type { Terminal } from '../terminal.ts'
 import { unreadyHint } from '../unready-notes.ts'
 
@@ -190,11 +198,16 @@ async function fetchProof(
 ): Promise<unknown> {
   const { selected, key, height, blocks } = options
   const node = nodes.join(', ')
-  const client = new Client({ nodes, withSets: options.bare !== true })
+  const client = new Client({
+    ...atOnce(...nodes),
+    withSets: options.bare !== true,
+  })
   if (id !== undefined) {
     const found = await client.proof(hashOf(id, 'id'), { withTrie: options.trie === true, height })
     if (height !== undefined)
-      return found ?? fail(`message ${id}: ${node} does not have it in block ${height}`)
+      return (
+        found ?? fail(`message ${id}: ${node} does not have it in block ${height}${await absenceHint(nodes)}`)
+      )
     return found ?? fail(`message ${id}: ${await whyNotFinal(client, hashOf(id, 'id'), ...nodes)}`)
   }
   if (key !== undefined) {
@@ -203,11 +216,19 @@ async function fetchProof(
     const found = await (from === undefined
       ? client.trieProof(hashOf(key, '--key'), height === undefined ? {} : { height })
       : client.trieRangeProof(hashOf(key, '--key'), { from, to, height }))
-    return found ?? fail(`--height: ${node} has no trie for block ${height ?? 1} to prove against`)
+    return (
+      found ??
+      fail(
+        `--height: ${node} has no trie for block ${height ?? 1} to prove against${await absenceHint(nodes)}`,
+      )
+    )
   }
   if (options.evidence !== undefined) {
     const found = (await client.evidence()).find(({ validator }) => validator === options.evidence)
-    return found?.proof ?? fail(`validator ${options.evidence}: ${node} has no evidence against it`)
+    return (
+      found?.proof ??
+      fail(`validator ${options.evidence}: ${node} has no evidence against it${await absenceHint(nodes)}`)
+    )
   }
   if (options.sets === true) {
     const found = await client.setChain({ after: (height ?? 1) - 1 })
@@ -236,6 +257,7 @@ export async function whyNotFinal(client: Client, id: string, ...nodes: readonly
   const hint = await absenceHint(nodes, { mayBePruned: message === undefined })
   if (message === undefined) return `${nodes.join(', ')} does not know it${hint}`
   if (message.state === 'pending') return `still pending; a proof will be available once it is final${hint}`
+  if (message.state === 'final') return `it has just become final; try again${hint}`
   return `it will not be included in the chain: ${message.reason ?? message.state}`
 }
 

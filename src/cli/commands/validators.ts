@@ -28,6 +28,7 @@ import { addHomeOfNode, askNodeOfHome } from '../home-node.ts'
 import { addParameter } from '../parameter-option.ts'
 import { retryWhileLagging } from '../lagging-node.ts'
 import type { Terminal } from '../terminal.ts'
+import { unreadyHint } from '../unready-notes.ts'
 import { noteIncomingGuards } from './validators/incoming-guards.ts'
 import { askOwnNode, requirePossible, ownIndexOf, readRequest } from './validators/own-node.ts'
 import { printReady, submitRequest } from './validators/submit-request.ts'
@@ -130,8 +131,10 @@ async function list(
 ) {
   const client = new Client({ nodes: [node] })
   const reply = await client.validators(height === undefined ? {} : { height })
+  const hint = reply === undefined || height === undefined ? await unreadyHint(node) : ''
   if (reply === undefined)
-    throw new Failure(`${node}: the validator set at height ${height} is not known yet`)
+    throw new Failure(`${node}: the validator set at height ${height} is not known yet${hint}`)
+  if (hint !== '') terminal.note(formatText(`This may not be the latest validator set${hint}.`))
   if (json) return terminal.print(JSON.stringify(reply))
   const { quorum, powerTotal, faultyMax, validators } = reply
   const rows = validators.map(({ index, name, power, signing }): [string, string] => {

@@ -28,6 +28,8 @@ export interface Reply {
   readonly nodeId?: string | undefined
   /** Of an acknowledgement: the lowest block that may contain one of its messages, if the node says. */
   readonly minHeight?: number | undefined
+  /** The node's reason code, if it is not ready and the response may lack what later blocks have (protocol CL7). */
+  readonly notReady?: string | undefined
 }
 
 export interface ReceivedReply extends Reply {
@@ -111,6 +113,7 @@ export async function replyOf(
     genesisHash: headers.get(chainHeader) ?? undefined,
     nodeId: headers.get(nodeIdHeader) ?? undefined,
     minHeight: Number(headers.get('diseq-min-height')) || undefined,
+    notReady: headers.get('diseq-not-ready') ?? undefined,
     retryAfter: headers.get('retry-after'),
   }
 }
@@ -202,7 +205,7 @@ function parseBody(text: string, { ok, status, headers, url }: Response, node: s
 }
 
 /** The message of a problem details document (RFC 9457). */
-function problemDetail(body: unknown): string | undefined {
+export function problemDetail(body: unknown): string | undefined {
   if (typeof body !== 'object' || body === null) return undefined
   const { detail, title } = body as { detail?: unknown; title?: unknown }
   if (typeof detail === 'string' && detail !== '') return detail

@@ -16,6 +16,9 @@ export interface RequestOptions {
   /** How long to retry a node that is full or rate limiting, or that was reachable before and is now down: by default
    *  60 s, and 2 s in `consume`, `LightClient` and the sealed readers. */
   readonly busyTimeoutMs: number
+  /** How long a read waits for nodes that are behind, if its answer depends on blocks that they lack: by default
+   *  `busyTimeoutMs`. */
+  readonly catchUpTimeoutMs?: number | undefined
   /** Makes the pauses between attempts. Resolves after `ms` milliseconds, or immediately when `signal` aborts. */
   readonly sleep: (ms: number, signal?: AbortSignal) => Promise<void>
   /** A monotonic clock in milliseconds for those pauses, by default `performance.now`. Timeouts, hedging and probes use
@@ -79,13 +82,14 @@ export const clientOptionNames: OptionNames<Given> = {
   fetch: true,
   timeoutMs: true,
   busyTimeoutMs: true,
+  catchUpTimeoutMs: true,
   sleep: true,
   now: true,
 }
 
 /** Applies the defaults. @throws TypeError for a missing or invalid address, RangeError for any other invalid option. */
 export function callContextOf(options: Given): CallContext {
-  const { fetch, timeoutMs = 30_000, busyTimeoutMs = 60_000 } = options
+  const { fetch, timeoutMs = 30_000, busyTimeoutMs = 60_000, catchUpTimeoutMs } = options
   // With an empty list, the client would wait forever.
   if (!Array.isArray(options.nodes) || options.nodes.length === 0)
     throw new TypeError('nodes: expected a list of at least one address')
@@ -99,6 +103,8 @@ export function callContextOf(options: Given): CallContext {
     fetch: withCredentials(fetch ?? ((input, init) => globalThis.fetch(input, init)), parsed, reports),
     timeoutMs,
     busyTimeoutMs: requireDuration('busyTimeoutMs', busyTimeoutMs),
+    catchUpTimeoutMs:
+      catchUpTimeoutMs === undefined ? undefined : requireDuration('catchUpTimeoutMs', catchUpTimeoutMs),
     sleep: options.sleep ?? sleep,
     now: options.now ?? (() => performance.now()),
     endpoints: new Endpoints(nodes, genesisHashOf(options), reports),

@@ -34,7 +34,7 @@ interface Request extends Exchange {
   readonly feature?: string
   /** Index of the node to try first. */
   readonly startAt?: number
-  /** After a 404, also try the other nodes, which may be further ahead. */
+  /** After a 404, or the response of a node that is not ready, also try the other nodes, which may be further ahead. */
   readonly isElsewhereAsked?: boolean
 }
 
@@ -47,11 +47,11 @@ export async function requestJson(options: CallContext, request: Request): Promi
   const persist = (context: OneNode) => whileBusy(context, () => requestOnce(context, request))
   const [only, other] = options.nodes
   if (only !== undefined && other === undefined) return persist(forNode(options, only))
-  let notFound: Reply | undefined
+  const inconclusive: Reply[] = []
   const ask = async (context: OneNode): Promise<Reply | undefined> => {
     const reply = await persist(context)
-    if (reply.status !== 404 || request.isElsewhereAsked !== true) return reply
-    notFound = reply
+    if (!isInconclusive(reply) || request.isElsewhereAsked !== true) return reply
+    inconclusive.push(reply)
     return undefined
   }
   const { answer, errors } = await firstAnswer(options, ask, {
@@ -59,10 +59,22 @@ export async function requestJson(options: CallContext, request: Request): Promi
     patience: request.waitMs ? (node, signal) => untilFrozen(options, node, signal) : undefined,
     onFailure: requireValid,
   })
+  const best = mostTelling(inconclusive)
   // If a node has pruned the block, the block exists and a 404 would be misleading.
-  const reply = answer ?? (errors.some(isPruned) ? undefined : notFound)
+  const reply = answer ?? (best?.status === 404 && errors.some(isPruned) ? undefined : best)
   if (reply !== undefined) return reply
   throw worstOf(errors) ?? new TypeError('a client needs the address of at least one node')
+}
+
+/** Whether another node may know more. */
+function isInconclusive(reply: Reply): boolean {
+  return isNotThere(reply) || (reply.status === 200 && reply.notReady !== undefined)
+}
+
+/** Content comes before a 404. Then comes a ready node, and then one that knows of blocks that it lacks. */
+export function mostTelling(replies: readonly Reply[]): Reply | undefined {
+  const rankOf = ({ notReady }: Reply) => (notReady === undefined ? 0 : notReady === 'catching-up' ? 1 : 2)
+  return replies.toSorted((a, b) => a.status - b.status || rankOf(a) - rankOf(b))[0]
 }
 
 /** Ends a race at an error that every node would return. */
@@ -92,7 +104,7 @@ export async function requestOnce(context: OneNode, { olderPath, ...request }: R
   const reply = await fromAnyNode(
     context,
     () => exchange(context, request),
-    request.isElsewhereAsked ? isNotThere : undefined,
+    request.isElsewhereAsked ? isInconclusive : undefined,
   )
   const { status } = reply
   if ((status >= 200 && status < 300) || isNotThere(reply)) return reply

@@ -53,7 +53,7 @@ interface SignedListJson {
 
 /** The attester lists that a node retains. */
 export interface AttestersReply {
-  /** The list for the latest validator set; absent until it is signed. */
+  /** The list for the latest validator set; absent until it is signed, or if no node is current. */
   readonly newest?: SignedListJson
   readonly cards: readonly AddressBindingJson[]
   /** Oldest first. */

@@ -2,9 +2,9 @@
 // always tell that it is behind, so no single one is asked.
 import { hedgeMs } from '../core/endpoints.ts'
 import { ClientError, worstOf } from '../core/errors.ts'
-import { bodyOf } from '../core/exchange.ts'
+import { bodyOf, problemDetail, type Reply } from '../core/exchange.ts'
 import type { CallContext, OneNode } from '../core/options.ts'
-import { requestJson } from '../core/requests.ts'
+import { mostTelling, requestJson } from '../core/requests.ts'
 import { pollMs, retry } from '../core/retries.ts'
 import { sleep } from '../core/signals.ts'
 import { askAll, type Survey } from '../core/survey.ts'
@@ -55,14 +55,28 @@ export function catchingUp(reports: readonly Report[]): Shortfall | undefined {
   return new Shortfall(first.node, problem, 'certain')
 }
 
+/** Call with the nodes' negative responses, before concluding that the chain lacks something (protocol CL7). As in
+ *  `catchingUp`, a node that merely reaches no validator may answer.
+ *  @throws Shortfall if no node is ready, and one knows that it is behind. */
+export function requireCaughtUp(replies: readonly Reply[]): void {
+  const best = mostTelling(replies)
+  if (best?.notReady !== 'catching-up') return
+  const detail = problemDetail(best.body) ?? 'it is catching up'
+  throw new Shortfall(best.node, `is behind: ${detail}`, 'certain')
+}
+
 /** A node can be a few blocks behind without knowing it. */
 const uncertainWaitMs = 3_000
 
-/** Repeats a read after a `Shortfall`: for up to `busyTimeoutMs`, or 3 s if nothing shows that the missing blocks exist. */
+/** Repeats a read after a `Shortfall`: for up to `catchUpTimeoutMs`, or 3 s if nothing shows that the missing blocks exist. */
 export function untilCaughtUp<T>(context: CallContext, read: () => Promise<T>): Promise<T> {
   const lastAtMs = context.now() + uncertainWaitMs - pollMs
-  return retry(context, read, (error) =>
-    error instanceof Shortfall && (error.isCertain || context.now() <= lastAtMs) ? pollMs : undefined,
+  return retry(
+    context,
+    read,
+    (error) =>
+      error instanceof Shortfall && (error.isCertain || context.now() <= lastAtMs) ? pollMs : undefined,
+    context.catchUpTimeoutMs,
   )
 }
 

@@ -76,7 +76,8 @@ export async function fetchProof<T extends OfBlock>(
   return answerOf(context, sets, await requestJson(context, paths), check)
 }
 
-async function answerOf<T extends OfBlock>(
+/** Like `fetchProof`, for a response that has arrived. */
+export async function answerOf<T extends OfBlock>(
   context: OneNode,
   sets: KnownSets,
   { node, status, body }: Reply,

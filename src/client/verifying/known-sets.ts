@@ -11,6 +11,7 @@ import {
   verifySets,
 } from '../../proofs/index.ts'
 import { Cancelled, ClientError } from '../core/errors.ts'
+import type { Reply } from '../core/exchange.ts'
 import type { OneNode } from '../core/options.ts'
 import { requestJson } from '../core/requests.ts'
 import { headersPath, setsPath } from '../json/paths.ts'
@@ -79,20 +80,23 @@ export class KnownSets {
   }
 
   /** Fetches and verifies a node's changes after the latest known set, up to the first invalid page.
-   *  @param anchor the changes count only if they lead to the set that this block names. */
-  async learn(context: OneNode, anchor?: TrustedBlock): Promise<void> {
+   *  @param anchor the changes count only if they lead to the set that this block names.
+   *  @returns the node's response that it has no more changes, if it came to that. */
+  async learn(context: OneNode, anchor?: TrustedBlock): Promise<Reply | undefined> {
     let [before, trust] = [this.#trust, this.#trust]
     let links: KnownLink[] = []
     for (;;) {
       const after = Math.max((trust.sets.at(-1)?.from ?? 1) - 1, this.#knownUpTo)
-      const proof = await this.#changesAfter(context, after)
+      const reply = await this.#changesAfter(context, after)
       // A concurrent request may have fetched some of them.
       if (this.#trust !== before) {
         ;[before, trust, links] = [this.#trust, this.#trust, []]
         continue
       }
-      const verdict = proof === undefined ? undefined : verifySets({ trust, proof })
-      if (verdict?.ok !== true) return
+      if (reply?.status === 404) return reply
+      const proof = reply?.body
+      const verdict = typeof proof === 'object' ? verifySets({ trust, proof }) : undefined
+      if (verdict?.ok !== true) return undefined
       trust = verdict.trust
       for (const [at, link] of (proof as SetChainJson).links.entries())
         links.push({ from: verdict.sets[at]?.from ?? 0, link })
@@ -100,7 +104,7 @@ export class KnownSets {
         this.#links.push(...links.splice(0))
         this.#knownUpTo = anchor?.height ?? this.#knownUpTo
         ;[before, this.#trust] = [trust, trust]
-      } else if ((trust.sets.at(-1)?.from ?? 1) > anchor.height) return
+      } else if ((trust.sets.at(-1)?.from ?? 1) > anchor.height) return undefined
     }
   }
 
@@ -128,11 +132,10 @@ export class KnownSets {
     return status === 404 ? undefined : ((body as { headers?: unknown[] } | null)?.headers?.[0] ?? null)
   }
 
-  /** Undefined if there are none, or if the request fails. */
-  async #changesAfter(context: OneNode, height: number): Promise<unknown> {
+  /** Undefined if the request fails. */
+  async #changesAfter(context: OneNode, height: number): Promise<Reply | undefined> {
     try {
-      const { status, body } = await requestJson(context, { path: setsPath(height) })
-      return status === 404 || typeof body !== 'object' ? undefined : body
+      return await requestJson(context, { path: setsPath(height) })
     } catch (error) {
       if (!(error instanceof ClientError) || error instanceof Cancelled) throw error
       return undefined

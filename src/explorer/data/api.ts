@@ -1,5 +1,6 @@
 // HTTP requests to the node that serves the explorer, and to nodes that the user compares it with.
 import { Client } from '../../client/index.ts'
+import { Shortfall } from '../../client/reading/latest.ts'
 import { syncClock } from './clock.ts'
 
 /** No trailing slash. A proxy may serve the node under a path prefix. */
@@ -9,7 +10,14 @@ const fresh = { cache: 'no-cache' } as const
 export const client = new Client({
   nodes: [ownNode],
   fetch: (input, init) => fetch(input, { ...init, ...fresh }),
+  catchUpTimeoutMs: 0,
 })
+
+/** For a view that is of use without the answer. Every page says so while the node is not ready. */
+export function ignoreLag(error: unknown): undefined {
+  if (error instanceof Shortfall) return undefined
+  throw error
+}
 
 /** A failed request; the message is a sentence for the user. */
 export class NodeError extends Error {

@@ -6,7 +6,7 @@ import type { ProvenKey, Verdict } from '../../proofs/index.ts'
 import { bytesOfInput } from '../logic/message-text.ts'
 import type { Route } from '../logic/routes.ts'
 import { encodingOf, type Lookup } from '../logic/search.ts'
-import { client, getJson } from './api.ts'
+import { client, getJson, ignoreLag } from './api.ts'
 import { loadSummaries } from './blocks.ts'
 import { firstHeight, live, namespaces } from './feed.ts'
 import { findNamespace } from './namespaces.ts'
@@ -19,7 +19,7 @@ export function resolveLookup(lookup: Lookup): Promise<Route | string> {
 }
 
 async function findByHash(id: string): Promise<Route | string> {
-  if ((await client.message(id)) !== undefined) return { view: 'message', id }
+  if ((await client.message(id).catch(ignoreLag)) !== undefined) return { view: 'message', id }
   const block = await getJson<{ height: number }>(`/v1/blocks/${id}`)
   return block === undefined ? 'No message or block has this id.' : { view: 'block', height: block.height }
 }
@@ -38,7 +38,7 @@ async function findByText(text: string): Promise<Route | string> {
   for (const [key, data] of candidates) {
     for (const name of [undefined, ...namespaces.value.slice(-20)]) {
       const id = bytesToHex(sha256(encodingOf(data, name)))
-      if ((await client.message(id)) !== undefined) return { view: 'message', id }
+      if ((await client.message(id).catch(ignoreLag)) !== undefined) return { view: 'message', id }
     }
     const { verdict } = (await loadTrieProof(key).catch(ignoreLongAbsence)) ?? {}
     if (verdict?.ok && verdict.data !== undefined) return { view: 'key', key }

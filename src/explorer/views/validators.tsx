@@ -14,7 +14,7 @@ import {
   validatorName,
 } from '../components/common.tsx'
 import { useAsync } from '../components/hooks.ts'
-import { client } from '../data/api.ts'
+import { client, ignoreLag } from '../data/api.ts'
 import { loadSummaries } from '../data/blocks.ts'
 import { firstHeight, live, status, validators } from '../data/feed.ts'
 import type { HeightSummary, ValidatorReply } from '../data/replies.ts'
@@ -207,10 +207,10 @@ async function loadSets(first: number, last: number): Promise<Sets> {
 
 async function load(last: number) {
   const first = Math.max(firstHeight.value, last - heightsShown + 1)
-  const [heights, sets, evidence] = await Promise.all([
+  const [heights, sets, evidence = []] = await Promise.all([
     loadSummaries(first, heightsShown),
     loadSets(first, last),
-    client.evidence(),
+    client.evidence().catch(ignoreLag),
   ])
   const verified = evidence.map(async (each) => ({
     ...each,

@@ -343,7 +343,7 @@ const readers: Record<string, [Read, string, Partial<Record<Fault, string | RegE
     'bid-4 bid-5',
   ],
   'blob proxy, a block': [proxy('header.GetByHeight', 4), '4'],
-  'blob proxy, the head': [proxy('header.NetworkHead'), '8', { [lags]: '2', [catchesUp]: '2' }],
+  'blob proxy, the head': [proxy('header.NetworkHead'), '8', { [lags]: '2' }],
   'blob proxy, the tail': [proxy('header.Tail'), '1', { [pruned]: '5' }],
   'diseq follow --to latest': [
     follow('--to', 'latest'),

@@ -248,3 +248,19 @@ test('other work runs while the commitments of a call are checked', async (t) =>
   await assert.rejects(call('blob.Submit', blobs, null), /blob 300: commitment: does not match/)
   assert.ok(hasRun)
 })
+
+test('a node that is behind denies no header, and names the head once it has it', async (t) => {
+  const { node, call, submit } = methodsOf(t)
+  const unknown = () => call('header.GetByHash', 'AB'.repeat(32))
+  node.ready = { isReady: false, code: 'no-quorum', reason: 'halted' }
+  await assert.rejects(unknown(), /header: not found/)
+  await call('header.NetworkHead')
+  node.ready = { isReady: false, code: 'catching-up', reason: 'catching up' }
+  await assert.rejects(unknown(), /syncing in progress/)
+  await assert.rejects(call('header.NetworkHead'), /syncing in progress/)
+  await assert.rejects(call('blob.GetAll', 1, [rollup]), /from the future/)
+  node.bestKnownHeight = () => 1
+  const head = call<{ height: string }>('header.NetworkHead')
+  await submit('a=1')
+  assert.equal((await head).height, '1')
+})

@@ -221,3 +221,21 @@ test('a signal ends every call, at whichever of its requests a node freezes', as
       if (code === 'answered') break
     }
 })
+
+test('a node that is not ready confirms no list, even if it serves one as release 0.6.0 does', async (t) => {
+  const node = honest(t)
+  const fetch = async (url) => {
+    const reply = await node.fetch(String(url).replace('stale=', 'unknown='))
+    if (!url.endsWith('/status')) return reply
+    return Response.json({ ...(await reply.json()), isReady: false, reason: 'cut off' })
+  }
+  const options = { ...node, fetch, catchUpTimeoutMs: 0 }
+  const list = bytesOf(world.listOf([0, 1, 2]))
+  const { isComplete, staleReason } = await attesterChanges({ ...options, after: list })
+  assert.deepEqual([isComplete, /cut off/.test(`${staleReason}`)], [false, true])
+  const busy = { code: 'busy', message: /cut off/ }
+  await assert.rejects(attesterList({ ...options, trust }), busy)
+  await assert.rejects(attesterList({ ...options, trust, list }), busy)
+  await assert.rejects(attestedBatch({ ...options, namespace: 'a', from: 3 }), busy)
+  assert.equal((await attestedBatch({ ...options, namespace: 'a', from: 1 }))?.count, 1)
+})

@@ -10,6 +10,7 @@ import {
 import { Failure, UsageError } from '../../errors.ts'
 import { readTrust } from '../../genesis-trust.ts'
 import { MaybeLagging, NotYet } from '../../lagging-node.ts'
+import { atOnce, catchUpMs } from '../../read-nodes.ts'
 import { type AttestOptions, creationOf, requireThreshold, jsonOf, namesOf, print } from './output.ts'
 
 type Report = CheckedList & { readonly absent: readonly number[] | undefined }
@@ -35,8 +36,13 @@ export async function printCheck(list: Uint8Array, options: AttestOptions): Prom
 
 export async function printChanges(after: Uint8Array | number, options: AttestOptions): Promise<void> {
   const { node, terminal } = options
-  const { calls, isComplete } = await attesterChanges({ nodes: [node], after })
+  const { calls, isComplete, staleReason } = await attesterChanges({
+    nodes: [node],
+    after,
+    catchUpTimeoutMs: catchUpMs,
+  })
   for (const call of calls) print(call, options)
+  if (staleReason !== undefined) throw new Failure(`--after: ${staleReason}; ask another node`)
   if (!isComplete) {
     const last = calls.at(-1)
     const list = last === undefined ? 'this list' : `the list at height ${last.height}`
@@ -49,7 +55,7 @@ export async function printChanges(after: Uint8Array | number, options: AttestOp
 
 async function checked(flag: string, { node, genesis }: AttestOptions, list?: Uint8Array): Promise<Report> {
   if (genesis === undefined) throw new UsageError(`${flag} requires --genesis`)
-  const found = await attesterList({ nodes: [node], trust: readTrust(genesis), list })
+  const found = await attesterList({ ...atOnce(node), trust: readTrust(genesis), list })
   if (found === undefined) throw await noList(flag, node)
   return { ...found, absent: await absentOf(found, node) }
 }

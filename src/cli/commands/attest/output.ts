@@ -24,7 +24,10 @@ export interface AttestOptions extends CommonOptions {
 }
 
 /** Prints the data in hex, or the whole result with `--json`. */
-export function print(result: { readonly data: Uint8Array }, { terminal, json }: AttestOptions): void {
+export function print(
+  result: { readonly data: Uint8Array },
+  { terminal, json }: Omit<AttestOptions, 'node'>,
+): void {
   terminal.print(json === true ? jsonOf(result) : hexOf(result.data))
 }
 

@@ -1,0 +1,75 @@
+// The reads by which a relayer decides that a contract is up to date. That takes a node that is ready and has the latest
+// block (protocol CL7): one that is cut off cannot tell a halted chain from one whose validators have been replaced.
+import { ClientError } from '../core/errors.ts'
+import { bodyOf } from '../core/exchange.ts'
+import type { CallContext } from '../core/options.ts'
+import { requestJson } from '../core/requests.ts'
+import type { AttestersReply, RangeAttestationsReply } from '../json/attestations.ts'
+import { catchingUp, highestOf, type Report, Shortfall, survey, untilCaughtUp } from './latest.ts'
+
+export interface AttestersPage {
+  readonly page: AttestersReply
+  /** Why there may be newer lists. The page then has no `newest`. */
+  readonly shortfall?: Shortfall | undefined
+}
+
+/** The lists of a current node, or else those that the node that is furthest ahead has stored. @throws ClientError */
+export async function readAttesters(context: CallContext, after: number): Promise<AttestersPage> {
+  const path = `/v1/attesters?after=${after}`
+  const ask = async (from: readonly Report[], query = '') => {
+    const nodes = from.map(({ node }) => node)
+    return bodyOf<AttestersReply>(await requestJson({ ...context, nodes }, { path: path + query }), 'changes')
+  }
+  let reports: readonly Report[] = []
+  /** The latest block at the start, so that the nodes of a busy chain can reach it. */
+  let wanted: number | undefined
+  try {
+    return await untilCaughtUp(context, async () => {
+      const latest = highestOf(await survey(context))
+      const height = Math.min(wanted ?? Infinity, latest.height)
+      ;[reports, wanted] = [latest.reports, height]
+      const current = reports.filter((report) => isReady(report) && report.height >= height)
+      if (current.length === 0) throw unready(latest, reports)
+      const page = await ask(current).catch((error: unknown) => {
+        const next = reports.find((report) => isReady(report) && report.height < height)
+        if (next === undefined || !(error instanceof ClientError) || context.signal?.aborted) throw error
+        throw new Shortfall(next.node, `lacks block ${height}, and ${error.message}`, 'uncertain')
+      })
+      return { page }
+    })
+  } catch (shortfall) {
+    if (!(shortfall instanceof Shortfall)) throw shortfall
+    const { newest: _, ...page } = await ask(reports, '&stale=true').catch((error: unknown) =>
+      // Nodes up to release 0.6.0 neither know the parameter nor need it.
+      error instanceof ClientError && error.status === 400 ? ask(reports) : Promise.reject(error),
+    )
+    return { page, shortfall }
+  }
+}
+
+/** Undefined if block `from` is not final. @throws ClientError `busy` if no node can tell. */
+export function readRange(
+  context: CallContext,
+  { path, from }: { readonly path: string; readonly from: number },
+): Promise<RangeAttestationsReply | undefined> {
+  return untilCaughtUp(context, async () => {
+    const latest = highestOf(await survey(context))
+    const { reports, height } = latest
+    if (height < from && !isReady(latest)) throw unready(latest, reports)
+    const holders = reports.filter((report) => !isReady(report) && report.height >= from)
+    const nodes = [...reports.filter(isReady), ...holders].map(({ node }) => node)
+    const reply = await requestJson({ ...context, nodes }, { path, isElsewhereAsked: true, startAt: 0 })
+    if (reply.status !== 404) return bodyOf<RangeAttestationsReply>(reply, 'attestations')
+    if (height < from) return undefined
+    throw new Shortfall(latest.node, `has block ${from}, but no node has attested it`, 'uncertain')
+  })
+}
+
+function isReady({ status }: Report): boolean {
+  return status.isReady !== false
+}
+
+function unready({ node, height, status }: Report, reports: readonly Report[]): Shortfall {
+  const problem = `is not ready (${status.reason}), so there may be blocks after ${height}`
+  return catchingUp(reports) ?? new Shortfall(node, problem, 'uncertain')
+}

@@ -1,0 +1,25 @@
+// Reads at nodes that are not ready (protocol CL7).
+import type { Mutant } from '../index.ts'
+
+export default [
+  {
+    name: 'stale-404-is-unmarked',
+    patch: { file: 'api/withholding.ts', from: 'markNotFound(ports, reply, error)', to: 'error' },
+    killedBy: 'absence is not concluded from nodes that know they are behind',
+  },
+  {
+    name: 'stale-node-serves-attesters',
+    patch: { file: 'api/routes/attestations.ts', from: "query.stale !== 'true'", to: 'false' },
+    killedBy: 'a node that is not ready tells no relayer that there is nothing newer',
+  },
+  {
+    name: 'stale-node-confirms-list',
+    patch: { file: 'client/reading/attesting.ts', from: 'status.isReady !== false', to: 'true' },
+    killedBy: 'a node that is not ready confirms no list',
+  },
+  {
+    name: 'stale-response-ends-failover',
+    patch: { file: 'client/core/requests.ts', from: 'reply.notReady !== undefined', to: 'false' },
+    killedBy: 'the latest validators and attesters come from a current node',
+  },
+] satisfies readonly Mutant[]
