@@ -1909,6 +1909,8 @@ class Node:
         self.lost_trial = 0, -math.inf
         # Until when it has asked to be left alone, and until when it counts as too old for `maxBytes` and `waitMs`.
         self.paused_until = self.older_until = -math.inf
+        # The block that its last 404 named as final, or 0 if that named none. It is not verified.
+        self.awaited_height = None
         # The node that responded last, how often in a row, and whether another one did before.
         self.id, self.streak, self.has_changed = None, 0, False
 
@@ -2009,6 +2011,9 @@ class Node:
         demand(not is_too_old, 'too-old', 'it is too old to prove several namespaces or a pattern; upgrade it')
         why = 'it has no route /v1/%s: it is not a DISEQ node, runs another version, or is behind a misconfigured proxy' % path
         demand(status == 200 or is_not_there(response.body), 'bad-reply', why)
+        if status == 404:
+            final = response.headers.get('diseq-final-height', '')
+            self.awaited_height = int(final) if re.fullmatch('[0-9]{1,15}', final) else 0
         return await self.compute(len(response.body), parse_json, response.body.decode(errors='replace')) if status == 200 else None
 
     async def get(self, trust, path, **query):
@@ -2429,7 +2434,10 @@ class Consumer:
         idle = Page(self.anchor, [], self.lag_after(self.start - 1))
         page, ends = await self.failover.first_answer(self.watched(ask), self.lag != idle.lag and (idle, []))
         if not page.blocks:
-            return page
+            # Nodes that are catching up know of later blocks. The lowest claim counts, so one faulty node cannot raise it.
+            awaited = min((each.awaited_height for each in self.failover.nodes if each.awaited_height is not None), default=0)
+            lag = max(page.lag, awaited - (self.start - 1))
+            return await self.read_page() if lag == self.lag else page._replace(lag=lag)
         self.ahead += reversed(ends)
         self.pins = [self.ahead.pop()] if self.ahead else []
         end, have_all_been_asked = page.blocks[-1].height, self.highest is not None or self.failover.is_live

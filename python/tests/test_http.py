@@ -76,6 +76,13 @@ class Http(unittest.TestCase):
             with self.subTest(nodes), self.assertRaises(kind):
                 Client(nodes, trust=Trust(VECTORS['genesis']), busy_timeout=seconds).proof(MESSAGE)
 
+    def test_the_lag_includes_the_blocks_that_all_nodes_know_they_lack(self) -> None:
+        problem = {'type': 'urn:diseq:problem:not-found'}
+        behind = self.serve(lambda _: (404, {'diseq-final-height': '7'}, problem))
+        for nodes, lag in [([behind], 7), ([behind, self.serve(lambda _: (404, {}, problem))], 0)]:
+            with Client(nodes, trust=Trust(VECTORS['genesis'])) as client:
+                self.assertEqual(next(client.consume('log')).lag, lag)
+
     def test_a_response_that_is_not_from_a_node_is_named(self) -> None:
         cases: dict[str, Response] = {
             'does not respond like a DISEQ node': (200, {}, b'<html>'),

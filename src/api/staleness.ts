@@ -37,6 +37,12 @@ export function stalenessOf(
   return ports.bestKnownHeight() > ports.tipHeight() ? { ...readiness, code: 'catching-up' } : readiness
 }
 
+/** Names the block from which consumers count their lag: the node's latest, or the one that it is catching up to. */
+export function nameFinalHeight(ports: StalenessPorts, reply: FastifyReply): void {
+  const [tip, known] = [ports.tipHeight(), ports.bestKnownHeight()]
+  reply.header('diseq-final-height', String(known > tip && !ports.readiness().isReady ? known : tip))
+}
+
 export function markStaleRoutes(app: FastifyInstance, ports: StalenessPorts): void {
   app.addHook('onRequest', (request, reply, done) => {
     const stale = upToTheTip.has(request.routeOptions.url ?? '') ? stalenessOf(ports) : undefined
@@ -50,6 +56,7 @@ export function markNotFound(ports: StalenessPorts, reply: FastifyReply, error: 
   const stale = error.details.isUnaffectedByLag ? undefined : stalenessOf(ports)
   if (stale === undefined) return error
   reply.header(header, stale.code)
+  nameFinalHeight(ports, reply)
   const sentence = `${error.message} This node is not ready (${stale.reason}), and knows only the blocks up to ${ports.tipHeight()}.`
   return new ApiError('not-found', sentence, { ...error.details, reasonCode: stale.code })
 }

@@ -112,8 +112,8 @@ export interface ProgressItem {
   readonly height: number
   /** That block's time, in milliseconds since the Unix epoch. */
   readonly time: number
-  /** How many later blocks the nodes have. It is 0 when the consumer has caught up with all that respond; before that,
-   *  nodes of release 0.4.0 leave it out. */
+  /** How many later blocks the nodes have, or are catching up to. It is 0 when the consumer has caught up with all that
+   *  respond; before that, nodes of release 0.4.0 leave it out. */
   readonly lag?: number
   /** Resumes after that block. */
   readonly cursor: Cursor

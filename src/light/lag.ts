@@ -31,7 +31,10 @@ export class Lag {
   /** The lag when no node has the block after `height`; undefined if it is still that of the last page. */
   withoutPage(height: number): number | undefined {
     this.#latest ??= 0
-    const lag = Math.max(0, this.#latest - height)
+    // Nodes that are catching up know of later blocks. The lowest claim counts, so one faulty node cannot raise it.
+    const { nodes, endpoints } = this.#context
+    const claims = nodes.flatMap((node) => endpoints.of(node).awaitedHeight ?? [])
+    const lag = Math.max(height, this.#latest, claims.length === 0 ? 0 : Math.min(...claims)) - height
     return lag === this.#last ? undefined : lag
   }
 

@@ -173,7 +173,10 @@ class Consumer:
         idle = Page(self.anchor, [], self.lag_after(self.start - 1))
         page, ends = await self.failover.first_answer(self.watched(ask), self.lag != idle.lag and (idle, []))
         if not page.blocks:
-            return page
+            # Nodes that are catching up know of later blocks. The lowest claim counts, so one faulty node cannot raise it.
+            awaited = min((each.awaited_height for each in self.failover.nodes if each.awaited_height is not None), default=0)
+            lag = max(page.lag, awaited - (self.start - 1))
+            return await self.read_page() if lag == self.lag else page._replace(lag=lag)
         self.ahead += reversed(ends)
         self.pins = [self.ahead.pop()] if self.ahead else []
         end, have_all_been_asked = page.blocks[-1].height, self.highest is not None or self.failover.is_live

@@ -47,6 +47,8 @@ class Node:
         self.lost_trial = 0, -math.inf
         # Until when it has asked to be left alone, and until when it counts as too old for `maxBytes` and `waitMs`.
         self.paused_until = self.older_until = -math.inf
+        # The block that its last 404 named as final, or 0 if that named none. It is not verified.
+        self.awaited_height = None
         # The node that responded last, how often in a row, and whether another one did before.
         self.id, self.streak, self.has_changed = None, 0, False
 
@@ -147,6 +149,9 @@ class Node:
         demand(not is_too_old, 'too-old', 'it is too old to prove several namespaces or a pattern; upgrade it')
         why = 'it has no route /v1/%s: it is not a DISEQ node, runs another version, or is behind a misconfigured proxy' % path
         demand(status == 200 or is_not_there(response.body), 'bad-reply', why)
+        if status == 404:
+            final = response.headers.get('diseq-final-height', '')
+            self.awaited_height = int(final) if re.fullmatch('[0-9]{1,15}', final) else 0
         return await self.compute(len(response.body), parse_json, response.body.decode(errors='replace')) if status == 200 else None
 
     async def get(self, trust, path, **query):

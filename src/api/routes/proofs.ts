@@ -17,6 +17,7 @@ import { requireKept, sinceKept } from './pruned.ts'
 import { patterns } from '../schemas/patterns.ts'
 import { json, noContent, problems } from '../schemas/routes.ts'
 import { hexHash, listOf, objectOf, ref, type Schema } from '../schemas/shared.ts'
+import { nameFinalHeight } from '../staleness.ts'
 import { heightOf, immutable, listNamespaces, numberOf, numberText, sendJson, sendTagged } from './replies.ts'
 
 const tags = ['proofs']
@@ -67,7 +68,7 @@ export function registerProofRoutes(scope: FastifyInstance, context: ApiContext)
   // A proof may end before the latest block, so this shows a consumer how far behind it is.
   scope.addHook('onSend', (request, reply, payload, done) => {
     if (request.routeOptions.config.isFollowed && reply.statusCode < 400)
-      reply.header('diseq-final-height', String(context.ports.tipHeight()))
+      nameFinalHeight(context.ports, reply)
     done(null, payload)
   })
   addFinality(scope, context)

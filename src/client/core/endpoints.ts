@@ -23,6 +23,8 @@ export class Endpoint {
   isConnected = false
   /** The latest block that a response has named. It is not verified. */
   finalHeight: number | undefined
+  /** The block that its last 404 named as final, or 0 if that named none. It is not verified. */
+  awaitedHeight: number | undefined
   /** The time until which a busy node has asked to be left alone, on the client's own clock, and its error. */
   pause: { readonly untilMs: number; readonly error: Busy } | undefined
   #suspectedAtMs = -Infinity

@@ -71,7 +71,9 @@ export class RoundTrip {
       throw error
     }
     const finalHeight = Number(response.headers.get('diseq-final-height') ?? undefined)
-    if (Number.isSafeInteger(finalHeight)) this.#endpoint.finalHeight = finalHeight
+    if (response.status === 404)
+      this.#endpoint.awaitedHeight = Number.isSafeInteger(finalHeight) ? finalHeight : 0
+    else if (Number.isSafeInteger(finalHeight)) this.#endpoint.finalHeight = finalHeight
     this.#endpoint.nodeId = nodeId ?? this.#endpoint.nodeId
     return response
   }

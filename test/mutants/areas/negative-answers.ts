@@ -22,4 +22,9 @@ export default [
     patch: { file: 'client/core/requests.ts', from: 'reply.notReady !== undefined', to: 'false' },
     killedBy: 'the latest validators and attesters come from a current node',
   },
+  {
+    name: 'lag-ends-at-stale-tip',
+    patch: { file: 'api/staleness.ts', from: '? known : tip', to: '? tip : tip' },
+    killedBy: 'lag includes the blocks that its nodes know they lack',
+  },
 ] satisfies readonly Mutant[]

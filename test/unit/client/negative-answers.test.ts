@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Client, VerifiedClient } from '../../../src/client/index.ts'
+import { consume } from '../../../src/light/index.ts'
 import { fetchOf } from '../../support/chain-node.ts'
 import { ReadingNode } from '../../support/chains/reading-node.ts'
 import { chainOf, idsOf } from '../../support/proven-chain.ts'
@@ -114,4 +115,21 @@ test('the latest validators and attesters come from a current node', async () =>
   assert.equal((await clientOf('cut-off', 'healthy').validators())?.height, 5)
   assert.equal((await clientOf('cut-off', 'down').validators())?.height, 3)
   assert.equal((await clientOf('cut-off').attesters()).changes.length, 1)
+})
+
+test('a wait for a message does not end with the 404 of a node that is behind', async () => {
+  await assert.rejects(clientOf('syncing').wait(late, { timeoutMs: 0 }), { code: 'timeout' })
+})
+
+test("a consumer's lag includes the blocks that its nodes know they lack", async () => {
+  const progressAt = async (names: string[], cursor?) => {
+    for await (const item of consume({ ...over(...names), namespace: 'log', cursor }))
+      if (item.kind === 'progress') return item
+    return assert.fail()
+  }
+  const { lag, cursor } = await progressAt(['outdated'])
+  assert.equal(lag, 2)
+  assert.equal((await progressAt(['outdated', 'down'], cursor)).lag, 2)
+  assert.equal((await progressAt(['outdated', 'lagging'], cursor)).lag, 0, 'one claim is not enough')
+  assert.equal((await progressAt(['cut-off'], cursor)).lag, 0)
 })
