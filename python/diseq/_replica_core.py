@@ -334,5 +334,5 @@ def _with_nonce(message: Message) -> Message:
 
 
 def _is_hearsay(error: Error) -> bool:
-    """A node that reports `expired` may be faulty, or the message may be final already. Only the replica can tell."""
-    return error.code == 'expired'
+    """A node that reports `expired` may be faulty, and one that has pruned (410) cannot tell. The replica can."""
+    return error.code == 'expired' or error.status == 410

@@ -244,6 +244,7 @@ class Replicas(unittest.TestCase):
             log.add()
             log.add()
             wait_for(lambda: replica.status.height == 2)
+            log.error = diseq.RefusedError('pruned', code='pruned', status=410)
             self.assert_fails('timeout', submit, replica, 'lost', 'lost', 0.02)
             log.add(next(each for each in log.sent if each.data.endswith(b'late')))
             self.assertEqual(calls['late'].result(), 1)

@@ -405,9 +405,12 @@ function isOver({ outcome, blocksLeft }: StoredRequest): boolean {
   return outcome !== undefined || blocksLeft <= 0
 }
 
-/** A node that reports `expired` (422) may be faulty, or the message may be final already. Only the replica can tell. */
+/** A node that reports `expired` (422) may be faulty, and one that has pruned (410) does not know. Only the replica can
+ *  tell whether the message is final. */
 function isHearsay(error: unknown): boolean {
-  return error instanceof NotSequencedError ? error.state === 'expired' : Object(error).status === 422
+  return error instanceof NotSequencedError
+    ? error.state === 'expired'
+    : [410, 422].includes(Object(error).status)
 }
 
 /** The text may quote a message, which must not control a terminal. */

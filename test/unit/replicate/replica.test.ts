@@ -223,6 +223,12 @@ test('a request expires when the replica passes its last block, whatever a node 
   await assert.rejects(submit('lost', 'lost'), { code: 'expired' })
 })
 
+test('a node that has pruned does not end a request', async (t) => {
+  const log = logOf()
+  log.onSend = () => Promise.reject(new ClientError('refused', 'pruned', { node: 'node', status: 410 }))
+  await assert.rejects(start(t, log).submit('a', 'k', 100), { code: 'timeout' })
+})
+
 test('a request ends at a refusal, at its signal and at close', async (t) => {
   const log = logOf()
   const { replica, submit } = start(t, log)
