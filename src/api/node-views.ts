@@ -180,6 +180,7 @@ export const warningCodes = [
   /** Only on a permissioned node. */
   'open-peer',
   'former-validator-allowed',
+  'validators-unconfirmed',
   /** The accounts file or config.yaml has become invalid, is missing, or is a stale mount. */
   'reload-failed',
   'restart-required',

@@ -79,6 +79,8 @@ export interface NetworkHandler {
    *  for each height. */
   onAhead(height: Height, from: PeerId): void
   heightWindow(): HeightWindow
+  /** The time of the node's last final block; absent or undefined if it has none. */
+  lastBlockTime?(): TimeMs | undefined
   status(): PeerStatus
   /** Handlers for peers' requests. */
   readonly answers: Answers
@@ -101,6 +103,8 @@ export interface NetworkSets extends KnownSets {
   /** Current and incoming validators, with their indexes. */
   readonly members: ReadonlyMap<PeerId, ValidatorIndex>
   readonly validatorPeers: ValidatorPeers
+  /** First height of the newest known set. */
+  readonly newestFrom: Height
   /** Whether a peer is always accepted: a current or recent validator. */
   isRecentMember(peer: PeerId): boolean
   /** Treats a peer as one of a validator's nodes. The caller has verified the delegation: the validator's signed
@@ -133,7 +137,7 @@ interface ValidatorPeers {
 export interface PeerPolicy {
   /** Only validators and listed peers are allowed. */
   readonly isPermissioned?: boolean
-  /** Announced to peers: see `Guards`. */
+  /** Announced to peers: see `Guards`. A closed node exchanges no messages with unconfirmed validators (protocol C7). */
   readonly isClosed?: boolean
   /** Peer ids. */
   readonly allowlist?: readonly string[]
@@ -171,6 +175,8 @@ export interface Permissions {
   readonly refused: readonly RefusedPeer[]
   /** Connected peers that are not permissioned themselves. */
   readonly open: readonly PeerId[]
+  /** Connected peers with which this node exchanges no messages (protocol C7). */
+  readonly unconfirmed?: readonly PeerId[]
 }
 
 export interface NetworkOptions extends PeerPolicy {

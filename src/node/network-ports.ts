@@ -45,6 +45,10 @@ export function createNetworkHandler(options: {
     onLateFrame: (frame, sender) => delays.onLateFrame(frame, sender),
     onAhead: () => replica().onAhead(),
     heightWindow: () => options.replica()?.heightWindow() ?? { final: store.tip.height },
+    lastBlockTime: () => {
+      const { height, time } = replica().head.state
+      return height === 0 ? undefined : time
+    },
     status: () => replica().answers.status(),
     get answers() {
       return replica().answers

@@ -10,6 +10,7 @@ export function fixedSets(genesis: Genesis): NetworkSets {
   return {
     at: () => rules,
     newest: rules,
+    newestFrom: 1,
     members,
     validatorPeers: { newest: peers, next: peers, provenFrom: undefined, lastBlockTimes: new Map() },
     isRecentMember: (peer) => members.has(peer),

@@ -70,6 +70,11 @@ export function rulesOfTopic(channel: GossipChannel): Topic {
   return topics[channel]
 }
 
+/** The topics that carry clients' messages. */
+export const batchChannels = gossipChannels.filter((channel) =>
+  rulesOfTopic(channel).carries.includes('batch'),
+)
+
 type CarriedKind = (typeof topics)[Exclude<GossipChannel, 'followers'>]['carries'][number]
 /** The topic for each kind of frame. A kind that no topic carries is a type error here. */
 export const channelOf: Readonly<Record<GossipKind, GossipChannel>> = Object.fromEntries(

@@ -19,6 +19,8 @@ export interface DirectOptions {
   readonly name: 'direct' | 'direct-batches' | 'references'
   /** Whether a peer may open such a stream. By default, any peer may. */
   readonly accepts?: (peer: PeerId) => boolean
+  /** Whether a record must not be sent to a peer. */
+  readonly withholds?: (peer: PeerId, bytes: Uint8Array) => boolean
   /** The connection for a peer's stream, if not its oldest. An open stream moves to it. */
   readonly preferred?: (peer: PeerId) => Connection | undefined
   readonly node: Libp2pNode
@@ -161,8 +163,8 @@ export class DirectStreams {
 
   /** Like `send`, for one peer. */
   sendTo(peer: PeerId, bytes: Uint8Array, withinMs = 0): void {
-    const { counters } = this.#options
-    if (!this.#streams.has(peer)) return
+    const { counters, withholds } = this.#options
+    if (!this.#streams.has(peer) || withholds?.(peer, bytes)) return
     if (!this.#hasRoom(peer, bytes.length)) {
       counters.add('dropped_direct_slow_peer')
       return

@@ -14,6 +14,7 @@ import type { Genesis, PeerId, PublicKey, TimeMs, ValidatorIndex } from '../../t
 import type { Counters } from '../counters.ts'
 import { topicOf } from '../frames/topics.ts'
 import { relayExceptTo } from '../patches/skipped-peers.ts'
+import type { Confirmation } from '../peers/confirmation.ts'
 import type { PeerScores } from '../peers/peer-scores.ts'
 import type { NetworkHandler, NetworkSets } from '../ports.ts'
 
@@ -24,6 +25,7 @@ export interface HeartbeatsOptions {
   readonly peerScores: Pick<PeerScores, 'allowFrame' | 'penalize'>
   readonly counters: Pick<Counters, 'add'>
   readonly handler: Pick<NetworkHandler, 'heightWindow' | 'onHeartbeat'>
+  readonly confirmation?: Pick<Confirmation, 'awaits' | 'noteHeight'> | undefined
   /** Wall-clock time. */
   readonly nowMs: () => TimeMs
 }
@@ -101,12 +103,17 @@ export class Heartbeats {
 
   /** Passes a new, valid heartbeat to the node, and decides whether gossip forwards it. */
   admit(bytes: Uint8Array, from: PeerId): TopicValidatorResult {
-    const { sets, peerScores, counters, handler, nowMs } = this.#options
+    const { sets, peerScores, counters, handler, confirmation, nowMs } = this.#options
     if (!peerScores.allowFrame(from, bytes.length, 'votes')) return TopicValidatorResult.Ignore
     const decoded = decodeHeartbeat(bytes)
     if (!decoded.ok) return this.#reject(from, decoded.reason)
     const { nodeKey, time, finalHeight, signature } = decoded.value
     const peer = peerIdOf(nodeKey)
+    const isSigned = () =>
+      verifySignature({ publicKey: nodeKey, message: this.#inputOf(decoded.value), signature })
+    // Messages depend on this report, so it tolerates more clock skew than forwarding does (protocol C7).
+    if (Math.abs(nowMs() - time) > ageMaxMs && confirmation?.awaits(peer) && isSigned())
+      confirmation.noteHeight(peer, finalHeight, time)
     // The forwarder may know a newer validator set, or its clock may differ.
     const validator = sets.members.get(peer)
     if (validator === undefined || Math.abs(nowMs() - time) > ageMaxMs) return TopicValidatorResult.Ignore
@@ -116,12 +123,12 @@ export class Heartbeats {
     // heartbeats would exhaust the rate limit that peers apply to this node's votes.
     const recent = (this.#acceptedAt.get(validator) ?? []).filter((at) => Math.abs(nowMs() - at) < intervalMs)
     if (recent.length >= perValidatorMax) return TopicValidatorResult.Ignore
-    if (!verifySignature({ publicKey: nodeKey, message: this.#inputOf(decoded.value), signature }))
-      return this.#reject(from, 'invalid signature')
+    if (!isSigned()) return this.#reject(from, 'invalid signature')
     const times = this.#newest.get(peer)?.times.filter((each) => Math.abs(nowMs() - each) <= ageMaxMs) ?? []
     this.#newest.set(peer, { times: [...times, time].slice(-timesMax), arrivedAt: nowMs() })
     this.#acceptedAt.set(validator, [...recent, nowMs()])
     counters.add('heartbeats_in')
+    confirmation?.noteHeight(peer, finalHeight, time)
     // In a separate microtask, because gossipsub swallows exceptions.
     queueMicrotask(() => handler.onHeartbeat?.({ peer, validator, time, finalHeight }))
     return TopicValidatorResult.Accept

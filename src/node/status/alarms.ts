@@ -77,6 +77,7 @@ const alarmOfWarning: Record<WarningView['code'], keyof typeof remedies | undefi
   'accounts-bypassed': undefined,
   // A former validator may legitimately remain as a follower.
   'former-validator-allowed': undefined,
+  'validators-unconfirmed': undefined,
 }
 
 type SlowValidator = DelaysView & { readonly name: string }

@@ -44,6 +44,11 @@ export function permissionWarnings({ network, sets }: Sources): WarningView[] {
     const reason = `former validators are still on the allowlist: ${namesOf(former, sets)}`
     warnings.push({ code: 'former-validator-allowed', reason })
   }
+  const { unconfirmed = [] } = permissions
+  if (unconfirmed.length > 0) {
+    const reason = `exchanging no messages with ${namesOf(unconfirmed, sets)} until a quorum confirms that they are still validators; without a quorum, put a current validator on the allowlist`
+    warnings.push({ code: 'validators-unconfirmed', reason })
+  }
   return warnings
 }
 

@@ -1,0 +1,47 @@
+// Confirmed validators: each mutant lets a former validator through a closed node.
+import type { Mutant } from '../index.ts'
+
+export default [
+  {
+    name: 'peer-ahead-confirms',
+    patch: {
+      file: 'network/peers/confirmation.ts',
+      from: 'finalHeight > this.#options.handler.heightWindow().final',
+      to: 'false',
+    },
+    killedBy: 'a quorum without later blocks confirms',
+  },
+  {
+    name: 'restored-node-confirms-itself',
+    patch: { file: 'network/peers/confirmation.ts', from: ' && handler.status().holding.height > 0', to: '' },
+    killedBy: 'two restored validators and a removed one',
+  },
+  {
+    name: 'replayed-validator-confirmed',
+    patch: {
+      file: 'network/peers/confirmation.ts',
+      from: '#hasQuorum(this.#noLaterBlock)',
+      to: '#hasQuorum(this.#noLaterSet)',
+    },
+    killedBy: 'a node that replays the term of a removed validator',
+  },
+  {
+    name: 'later-link-confirms',
+    patch: { file: 'network/peers/set-queries.ts', from: 'reply.links.length === 0 && ', to: '' },
+    killedBy: 'validators that are ahead confirm the set',
+  },
+  {
+    name: 'unconfirmed-validator-writes',
+    patch: { file: 'network/frames/batch-limits.ts', from: 'access?.withholdsFrom(from)', to: 'false' },
+    killedBy: 'also through a read-only account',
+  },
+  {
+    name: 'unconfirmed-validator-skips-account',
+    patch: {
+      file: 'network/frames/batch-limits.ts',
+      from: 'this.#restsOnUnconfirmed(from, bytes)',
+      to: 'false',
+    },
+    killedBy: 'also through a read-only account',
+  },
+] satisfies readonly Mutant[]
