@@ -63,6 +63,7 @@ export interface PeerView {
   readonly latencyMs: number | null
   /** Undefined until the peer has announced them. */
   readonly guards?: GuardsView | undefined
+  readonly attests?: boolean | undefined
 }
 
 /** The network's health, as seen by this node. */
@@ -111,6 +112,7 @@ export interface StatusView {
   readonly memory?: MemoryView | undefined
   readonly permissioned: boolean
   readonly guards?: GuardsView | undefined
+  readonly attests?: boolean | undefined
   /** Only on a permissioned node. */
   readonly allows?: { readonly validators: number; readonly listedPeers: number }
   readonly startedAt: TimeMs

@@ -50,7 +50,7 @@ function kindOf(known: Validator | undefined, { power }: Validator): ChangedVali
   return power > known.power ? 'more power' : 'less power'
 }
 
-function strengthOf(set: Pick<SetPlan, 'validators' | 'limits'>, faultModel: FaultModel): Strength {
+export function strengthOf(set: Pick<SetPlan, 'validators' | 'limits'>, faultModel: FaultModel): Strength {
   const { powers, thresholds } = rulesOf({ ...set, faultModel })
   const { powerTotal, quorum, faultyMax } = thresholds
   return { memberCount: powers.filter((power) => power > 0).length, powerTotal, quorum, faultyMax }

@@ -192,6 +192,8 @@ export interface NetworkOptions extends PeerPolicy {
   readonly bootstrap?: readonly string[]
   /** The release that this node announces to its peers. */
   readonly version?: string
+  /** Whether this node announces that it signs for contracts on Ethereum. */
+  readonly attests?: boolean
   readonly handler: NetworkHandler
   /** Whether the two payloads of evidence conflict. If unset, only their signatures are checked. */
   readonly convicts?: (evidence: Evidence) => boolean
@@ -263,6 +265,8 @@ export interface PeerInfo {
   readonly latencyMs?: number
   /** The release that it claims to run: null if it names none, undefined until it is identified. */
   readonly version?: string | null | undefined
+  /** Whether it claims to sign for contracts on Ethereum; undefined if it does not say. */
+  readonly attests?: boolean | undefined
   /** Gossip score: 0 is good, negative is bad. */
   readonly score: number
   /** Number of invalid frames and responses. */

@@ -73,6 +73,12 @@ test('four companies and a fifth follow the page, and no outsider gets in', {
   await follow([1, 2, 4, 5, 6, 7], 'dora')
   await manual.follow(page, 'Add a fifth company')
   await follow([8], 'dora')
+  const attesters = 'diseq attest --attesters --genesis genesis.json --token-file app.token'
+  await waitFor('all five attest', async () =>
+    (await type(manual.machine('anna'), `${attesters} || true`)).includes(
+      'Listed voting power: 5; threshold: 4',
+    ),
+  )
 
   const [lost, fresh] = [manual.machine('dan'), manual.machine('new-server')]
   await lost.interrupt('SIGKILL')

@@ -347,6 +347,11 @@ const guards = objectOf(
   },
 )
 
+const attests = {
+  type: 'boolean',
+  description: 'Whether the node says that it has `attest: on`.',
+} as const
+
 const peer = objectOf(
   {
     peerId: text,
@@ -360,8 +365,9 @@ const peer = objectOf(
       description: 'Round-trip time of the latest ping or request.',
     },
     guards,
+    attests,
   },
-  { optional: ['guards'] },
+  { optional: ['guards', 'attests'] },
 )
 
 const status = objectOf(
@@ -415,6 +421,7 @@ const status = objectOf(
       description: 'Whether the node connects only to validators and listed peers.',
     },
     guards,
+    attests,
     allows: objectOf(
       { validators: u32, listedPeers: u32 },
       { description: 'Present only if it is permissioned.' },
@@ -448,7 +455,7 @@ const status = objectOf(
       description: 'Delays in the last ten minutes; only in the synchronous fault model.',
     },
   },
-  { optional: ['reason', 'reasonCode', 'membership', 'guards', 'allows', 'memory', 'synchrony'] },
+  { optional: ['reason', 'reasonCode', 'membership', 'guards', 'attests', 'allows', 'memory', 'synchrony'] },
 )
 
 /** All schemas by name, each with that name as its `$id`. */

@@ -44,6 +44,7 @@ export function addInitCommand(program: Command, context: Context): void {
     'accountsFile',
     'pex',
     'maxPeers',
+    'attest',
   ])
   command.action((options: Options) => initHome(options, flagsGiven(options), context))
 }

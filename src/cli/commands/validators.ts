@@ -29,7 +29,7 @@ import { addParameter } from '../parameter-option.ts'
 import { retryWhileLagging } from '../lagging-node.ts'
 import type { Terminal } from '../terminal.ts'
 import { unreadyHint } from '../unready-notes.ts'
-import { noteIncomingGuards } from './validators/incoming-guards.ts'
+import { noteConsequences } from './validators/consequences.ts'
 import { askOwnNode, requirePossible, ownIndexOf, readRequest } from './validators/own-node.ts'
 import { printReady, submitRequest } from './validators/submit-request.ts'
 
@@ -168,7 +168,7 @@ async function propose(
   const request = proposeChange({ set: own.set, added, powers, parameters, until })
   const file = requestFileOf(own.genesis.hash, request)
   for (const warning of explain(file, own, terminal)) terminal.note(`${capital(warning)}.`)
-  await noteIncomingGuards(file, own, terminal)
+  await noteConsequences(file, own, terminal)
   terminal.print(requestToJson(file))
   const { changed } = differenceOf(own.set, request, own.genesis.faultModel)
   const incoming = changed.some(({ powerBefore }) => powerBefore === 0)
@@ -192,7 +192,7 @@ async function sign(path: string, { home, node, yes }: SignOptions, context: Con
       `${home}: this key does not belong to a validator yet; incoming validators run "diseq validators ready"`,
     )
   const warnings = explain(file, own, terminal)
-  await noteIncomingGuards(file, own, terminal)
+  await noteConsequences(file, own, terminal)
   if (yes === true) for (const warning of warnings) terminal.note(`${capital(warning)}.`)
   const questions = ['Sign this request?', ...warnings.map((warning) => `Are you sure? ${capital(warning)}.`)]
   if (yes !== true && !(await confirm(terminal, questions))) throw new Failure('not signed')

@@ -116,6 +116,8 @@ export interface NodeStatus {
   readonly permissioned?: boolean
   /** Absent in earlier releases. */
   readonly guards?: GuardsReply | undefined
+  /** Whether the node says that it has `attest: on`. Absent in releases up to 0.6.0. */
+  readonly attests?: boolean | undefined
   /** Present only if the node is permissioned. */
   readonly allows?: { readonly validators: number; readonly listedPeers: number }
   readonly pool: {
@@ -136,6 +138,8 @@ export interface PeerReply {
   readonly finalHeight: number | null
   /** What the peer announces. Absent until it has, and in earlier releases. */
   readonly guards?: GuardsReply | undefined
+  /** Whether the node says that it has `attest: on`. Absent in releases up to 0.6.0. */
+  readonly attests?: boolean | undefined
 }
 
 /** How a node keeps outsiders out. A field is absent if the node's release does not announce it. */

@@ -1,15 +1,21 @@
-// A node names its guards and its release in its libp2p user agent (protocol §4, C3). The library fixes the agent when it
-// is created, but a node may gain accounts while it runs.
+// A node names its guards, whether it attests, and its release in its libp2p user agent (protocol §4, C3). The library
+// fixes the agent when it is created, but a node may gain accounts while it runs.
 import type { Identify } from '@libp2p/identify'
 import type { Guards } from '../ports.ts'
 
 /** @throws if this version of the library keeps the agent elsewhere. */
-export function announceGuards(identify: Identify, guards: () => Guards, version?: string): void {
+export function announceGuards(
+  identify: Identify,
+  guards: () => Guards,
+  version?: string,
+  attests?: boolean,
+): void {
   const { host } = identify as { host?: { agentVersion?: string } }
   if (host?.agentVersion === undefined)
     throw new Error('identify has no host.agentVersion: see user-agent.ts')
+  const attesting = attests === undefined ? '' : ` ${attests ? 'attest' : 'no-attest'}`
   const release = version === undefined ? '' : ` release/${version}`
-  Object.defineProperty(host, 'agentVersion', { get: () => `${agentOf(guards())}${release}` })
+  Object.defineProperty(host, 'agentVersion', { get: () => `${agentOf(guards())}${attesting}${release}` })
 }
 
 function agentOf({ isPermissioned, hasAccounts, isClosed }: Guards): string {
@@ -20,6 +26,12 @@ function agentOf({ isPermissioned, hasAccounts, isClosed }: Guards): string {
 /** The release that a peer claims to run; null if it names none, as releases up to 0.4.0 do. */
 export function versionIn(agent = ''): string | null {
   return / release\/(\d[\w.+-]{0,31})(?: |$)/.exec(agent)?.[1] ?? null
+}
+
+/** Whether a peer claims to have `attest: on`; undefined in releases up to 0.6.0. */
+export function attestsIn(agent = ''): boolean | undefined {
+  const word = agent.split(' ').find((each) => each === 'attest' || each === 'no-attest')
+  return word === undefined ? undefined : word === 'attest'
 }
 
 export function guardsIn(agent = ''): Guards {

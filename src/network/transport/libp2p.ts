@@ -42,6 +42,7 @@ export interface NodeOptions {
   /** Advertised in the node's user agent. */
   readonly guards?: () => Guards
   readonly version?: string | undefined
+  readonly attests?: boolean | undefined
   /** Peers that are forwarded all gossip. */
   readonly listed?: ReadonlySet<string>
   /** Records the addresses on which the node listens. */
@@ -179,6 +180,7 @@ export async function createNode(options: NodeOptions): Promise<Libp2pNode> {
       },
     },
   })
-  if (options.guards !== undefined) announceGuards(node.services.identify, options.guards, options.version)
+  if (options.guards !== undefined)
+    announceGuards(node.services.identify, options.guards, options.version, options.attests)
   return node
 }

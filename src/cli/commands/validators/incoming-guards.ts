@@ -1,11 +1,10 @@
 // Compares the guards of incoming validators with those of the present ones. Each node enforces its own, so one validator
 // without them opens the whole network.
-import { ClientError, type NodeStatus } from '../../../client/index.ts'
+import type { NodeStatus } from '../../../client/index.ts'
 import { isClosedChain } from '../../../home/closed.ts'
 import type { RequestFile } from '../../../membership/files.ts'
 import type { PeerId, Validator } from '../../../types/index.ts'
 import { formatText } from '../../format.ts'
-import type { Terminal } from '../../terminal.ts'
 import type { OwnNode } from './own-node.ts'
 
 type Guards = NonNullable<NodeStatus['guards']>
@@ -17,23 +16,20 @@ const lacks: Readonly<Record<keyof Guards, string>> = {
 }
 const names = Object.keys(lacks) as (keyof Guards)[]
 
-/** Warns, but asks nothing: scripts answer a fixed number of questions. */
-export async function noteIncomingGuards(file: RequestFile, own: OwnNode, terminal: Terminal): Promise<void> {
-  const { set, status, client } = own
+/** @param nodes the operator's node and its peers. */
+export function incomingGuardWarnings(
+  file: RequestFile,
+  { set, status }: OwnNode,
+  nodes: readonly Pick<NodeStatus, 'peerId' | 'guards'>[],
+): string[] {
   const incoming = file.request.validators.filter(
     ({ power }, index) => power > 0 && (set.validators[index]?.power ?? 0) === 0,
   )
-  if (incoming.length === 0) return
-  const peers = await client.peers().catch((error: unknown) => {
-    // The caller's account may lack the right to list peers.
-    if (error instanceof ClientError) return []
-    throw error
-  })
-  const seen = new Map([...peers, status].map(({ peerId, guards }) => [peerId, guards]))
+  const seen = new Map(nodes.map(({ peerId, guards }) => [peerId, guards]))
   const present = set.validators.filter(({ power }) => power > 0)
   // On a closed chain, a node is closed unless told otherwise, so one that is out of sight needs no note.
   const doubtful = incoming.filter(({ peerId }) => seen.has(peerId) || !isClosedChain(status.chainId))
-  for (const line of guardWarnings({ present, incoming: doubtful, seen })) terminal.note(line)
+  return guardWarnings({ present, incoming: doubtful, seen })
 }
 
 /** @param seen what a node knows of its own guards and those of its peers. */

@@ -26,7 +26,7 @@ import { useTokenOfHome } from '../../home-node.ts'
 import { NotYet, retryWhileLagging } from '../../lagging-node.ts'
 import type { Terminal } from '../../terminal.ts'
 import { reportUnready } from '../../unready-notes.ts'
-import { noteIncomingGuards } from './incoming-guards.ts'
+import { noteConsequences } from './consequences.ts'
 import { askOwnNode, requirePossible, type OwnNode, ownIndexOf, readRequest } from './own-node.ts'
 
 const pollMs = 500
@@ -92,7 +92,7 @@ export async function submitRequest({
   const endNotes = reportUnready([own.address], terminal)
   try {
     await waitForIncoming({ file, own, without, terminal })
-    await noteIncomingGuards(file, own, terminal)
+    await noteConsequences(file, own, terminal)
     const height = await untilTaken({ path, file, change: collected.change, own, terminal })
     terminal.note(`Block ${height} includes the request, which takes effect at height ${height + 2}.`)
     await untilFinal(own, height + 1, home)
