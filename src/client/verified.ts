@@ -170,6 +170,7 @@ export class VerifiedClient {
       async (context, _round, watch) => {
         const found = await this.#message(context, id, { withTrie })
         if (found === undefined) await watch(false)
+        else this.#outbox.noteSettled(id)
         return found
       },
     )

@@ -1,14 +1,11 @@
 // Exactly once, on real nodes: the SQLite example is killed at random while nodes freeze, restart and prune.
 import assert from 'node:assert/strict'
-import { execFile } from 'node:child_process'
 import { join } from 'node:path'
 import { DatabaseSync } from 'node:sqlite'
 import { test } from 'node:test'
-import { promisify } from 'node:util'
 import { Client } from '../../src/client/index.ts'
 import { homePaths } from '../../src/home/home.ts'
 import { waitForMesh } from '../support/cluster.ts'
-import { sourceCommandFile } from '../support/command.ts'
 import { isLong } from '../support/extent.ts'
 import { root } from '../support/manual/steps.ts'
 import { Operators } from '../support/operators.ts'
@@ -16,10 +13,10 @@ import { TestNetwork } from '../support/processes.ts'
 import { lacksPython, pythonVerifier } from '../support/python.ts'
 import { Random } from '../support/random.ts'
 import { testSeed } from '../support/seed.ts'
-import { childEnvironment, runProgram, spawn } from '../support/spawn.ts'
+import { enableEras, importShortEras } from '../support/short-eras.ts'
+import { runProgram, spawn } from '../support/spawn.ts'
 import { waitFor } from '../support/wait.ts'
 
-const importShortEras = `--import=${new URL('../support/manual/short-eras.mjs', import.meta.url)}`
 const namespace = 'log'
 
 test('a replica in SQLite has every message once, although it is killed while nodes freeze, restart and prune', async (t) => {
@@ -110,22 +107,3 @@ test('a replica in SQLite has every message once, although it is killed while no
     )
   })
 })
-
-/** In processes of their own, because this one refuses short eras. */
-async function enableEras({ nodes }: TestNetwork, operators: Operators): Promise<void> {
-  const validators = async (...args: string[]) => {
-    const all = [importShortEras, sourceCommandFile, 'validators', ...args]
-    const command = promisify(execFile)(process.execPath, all, { env: childEnvironment })
-    command.child.stdin?.end('yes\n'.repeat(4))
-    return (await command).stdout
-  }
-  const [{ url, home }] = nodes
-  const request = operators.file(
-    'eras.json',
-    await validators('propose', '--node', url, '--set', 'eraBlocks=16'),
-  )
-  const signed = nodes.map(async ({ name, home }) =>
-    operators.file(`${name}.json`, await validators('sign', request, '--home', home)),
-  )
-  await validators('submit', request, ...(await Promise.all(signed)), '--home', home)
-}

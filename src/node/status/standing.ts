@@ -1,9 +1,10 @@
 // What a node may tell writers, given how far behind it may be (protocol CL7). Readiness is not enough for that: a follower
 // that is cut off together with one validator is ready, however far the chain has moved on.
-import type { MessageState, Readiness, Submission } from '../../api/index.ts'
+import type { MessageState, Readiness, Submission, SubmitRefusal } from '../../api/index.ts'
 import { isQuorum, powerOf } from '../../quorum/index.ts'
 import { behindMax, type Replica } from '../../replica/index.ts'
 import type { Message, MessageId, ValidatorIndex } from '../../types/index.ts'
+import type { PauseWatch } from './pause-watch.ts'
 import { blocksBehind } from './readiness.ts'
 
 interface StandingSources {
@@ -13,6 +14,7 @@ interface StandingSources {
   >
   /** The other validators that are online. */
   readonly heard: () => readonly ValidatorIndex[]
+  readonly pauses: Pick<PauseWatch, 'hasJustResumed'>
   readonly readiness: () => Readiness
   /** Whether the node skips blocks when it is far behind (protocol E8). */
   readonly usesStateSync: boolean
@@ -27,10 +29,10 @@ export class Standing {
 
   /** Whether every quorum includes a validator that is online, and at most a quarter of an era ahead of this node. */
   get isNearTip(): boolean {
-    const { replica, heard } = this.#sources
+    const { replica, heard, pauses } = this.#sources
     const { powers, thresholds, set } = replica.sets.newest
     const nearMax = replica.head.state.height + Math.max(behindMax, set.eraBlocks / 4)
-    if (replica.bestKnownHeight > nearMax) return false
+    if (replica.bestKnownHeight > nearMax || pauses.hasJustResumed) return false
     const { claimedHeights, validator } = replica
     const near = heard().filter((each) => (claimedHeights.get(each) ?? 0) <= nearMax)
     const power = powerOf(powers, new Set(validator === undefined ? near : [...near, validator]))
@@ -50,6 +52,15 @@ export class Standing {
     const isOfPeer = (id: MessageId, at: number) =>
       states[at]?.state === 'pending' && !replica.mempool.pinnedHasMessage(id)
     return !(hasUnknown || ids.some(isOfPeer)) || this.isNearTip
+  }
+
+  /** A request that has waited out a pause of this process may long have become final through another node. State sync
+   *  would take its messages for new ones. A client that is still there retries. */
+  get refusal(): SubmitRefusal | undefined {
+    const { usesStateSync, pauses } = this.#sources
+    if (!usesStateSync || !pauses.hasJustResumed) return undefined
+    const reason = 'this node was suspended until a moment ago; send the messages again'
+    return { kind: 'refused', code: 'not-ready', reason }
   }
 
   /** Replaces a refusal that later blocks may overturn with one after which clients of every release try another node. */

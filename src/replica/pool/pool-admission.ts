@@ -110,12 +110,13 @@ export class PoolAdmission {
 
   /** Adds one of this node's batches synchronously, and pins it so that the pool keeps it. The next write saves it.
    *  None of the batch's messages may be in the chain.
-   *  @param acceptedAt the receive time of messages that this node has already acknowledged. Quotas then do not apply. */
-  addOwn(batch: Batch, acceptedAt?: TimeMs): AddResult {
+   *  @param acceptedAt the receive time of messages that this node has already acknowledged. Quotas then do not apply.
+   *  @param receivedBy an upper bound on the receive time. */
+  addOwn(batch: Batch, acceptedAt?: TimeMs, receivedBy = Infinity): AddResult {
     const { mempool, clock } = this.#options
     const result = mempool.add({
       batch,
-      receivedAt: acceptedAt ?? clock.nowMs(),
+      receivedAt: Math.min(acceptedAt ?? clock.nowMs(), receivedBy),
       from: { kind: acceptedAt === undefined ? 'local' : 'restored' },
       deadMessages: new Set(this.#invalidReserved([batch])),
       isPinned: true,

@@ -3,7 +3,7 @@
 // They are stored as a batch if one is due (batch-timer.ts), and otherwise in the log (submission-log.ts).
 import type { Mempool } from '../../mempool/index.ts'
 import type { ChainStore } from '../../storage/index.ts'
-import type { Message, MessageId, ProtocolLimits } from '../../types/index.ts'
+import type { Message, MessageId, ProtocolLimits, TimeMs } from '../../types/index.ts'
 import type { HeldBatches } from '../blocks/held-batches.ts'
 import type { Clock, Keys } from '../ports.ts'
 import { BatchTimer, type BatchTimerOptions } from './batch-timer.ts'
@@ -47,12 +47,17 @@ interface Waiter {
 const collectedMaxBytes = 32 * 1024 * 1024
 /** How long a batch may wait to be sent with a vote. */
 const voteMaxMs = 20
+/** A batch's receive time is at most this long after its messages arrived, even if the process or the disk stalls in between.
+ *  By that time, `Renewal.restore` decides whether they may be in a block that state sync has skipped. */
+const batchingMaxMs = 5_000
 
 export class Submissions {
   readonly #options: SubmissionOptions
   readonly #timer: BatchTimer
   #collected: Pending[] = []
   #collectedBytes = 0
+  /** When the oldest of them arrived. */
+  #collectedAt: TimeMs = 0
   /** The requests waiting for each message, until its write completes. */
   readonly #waiters = new Map<MessageId, Waiter[]>()
   /** Atomic groups that are being written, by the ids of their messages. */
@@ -204,6 +209,7 @@ export class Submissions {
     rejected = new Set<MessageId>(),
   ): Promise<boolean> {
     return new Promise((done) => {
+      if (this.#collected.length === 0) this.#collectedAt = this.#options.clock.nowMs()
       const waiter: Waiter = { known, remaining: items.length, rejected, done }
       for (const item of items) {
         const waiting = this.#waiters.get(item.id)
@@ -227,7 +233,7 @@ export class Submissions {
   }
 
   async #flush(): Promise<void> {
-    const collected = this.#collected
+    const [collected, receivedBy] = [this.#collected, this.#collectedAt + batchingMaxMs]
     this.#collected = []
     this.#collectedBytes = 0
     try {
@@ -240,7 +246,7 @@ export class Submissions {
       }
       if (this.#isStopped) return
       if (items.length === 0) return
-      for (const { id } of await this.#store(items)) this.#answer(id, true)
+      for (const { id } of await this.#store(items, receivedBy)) this.#answer(id, true)
     } catch (error) {
       if (!this.#isStopped) this.#options.onFatal(error)
     } finally {
@@ -250,7 +256,7 @@ export class Submissions {
   }
 
   /** Writes the messages to the log or as batches. Resolves to those that it has stored. */
-  async #store(items: readonly Pending[]): Promise<readonly Pending[]> {
+  async #store(items: readonly Pending[], receivedBy: TimeMs): Promise<readonly Pending[]> {
     const { submissionLog: log, own, batches } = this.#options
     // A refused request will be retried, and later messages must not overtake it in the meantime.
     const refusedIn = new Set<Message['namespace']>()
@@ -259,11 +265,11 @@ export class Submissions {
     // Messages that follow logged ones join them, even if a batch is due, because one batch is cheaper than two.
     if ((log.isEmpty && this.#timer.isDue) || refusedIn.size > 0 || !log.takes(items, this.#limits)) {
       this.#publishLog()
-      const added = this.#addBatches(items, refusedIn)
+      const added = this.#addBatches(items, refusedIn, receivedBy)
       await batches.save()
       return added
     }
-    const appended = log.append(items)
+    const appended = log.append(items, receivedBy)
     if (this.#timer.isDue || log.sizeBytes >= own.fullBytes) this.#publishLog()
     else this.#timer.plan()
     await appended
@@ -284,7 +290,11 @@ export class Submissions {
 
   /** Returns the messages that are in batches now, and answers the requests that wait for the others.
    *  @param refusedIn the namespaces in which no further message is accepted. */
-  #addBatches(items: readonly Pending[], refusedIn: Set<Message['namespace']>): Pending[] {
+  #addBatches(
+    items: readonly Pending[],
+    refusedIn: Set<Message['namespace']>,
+    receivedBy: TimeMs,
+  ): Pending[] {
     const { own } = this.#options
     const added: Pending[][] = []
     for (const part of own.pack(items)) {
@@ -292,7 +302,7 @@ export class Submissions {
       const isWhole = part.length >= (part[0]?.group?.size ?? 0)
       let isAccepted = isWhole && !part.some(({ message }) => refusedIn.has(message.namespace))
       if (isAccepted) {
-        const result = own.add(part)
+        const result = own.add(part, { receivedBy })
         if (result.kind !== 'refused') {
           added.push(part)
           continue

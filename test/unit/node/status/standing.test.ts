@@ -1,9 +1,10 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { PauseWatch } from '../../../../src/node/status/pause-watch.ts'
 import { Standing } from '../../../../src/node/status/standing.ts'
 
 /** A node at height 1,000, with eras of 400 blocks. `claims` has the heights of the online validators from 0 on. */
-function standingOf({ claims = [], best = 1_000, validator, count = 4, usesStateSync = true }) {
+function standingOf({ claims = [], best = 1_000, validator, count = 4, usesStateSync = true, pauses = {} }) {
   const set = { eraBlocks: 400 }
   const thresholds = { powerTotal: count, quorum: Math.floor((2 * count) / 3) + 1 }
   return new Standing({
@@ -18,6 +19,7 @@ function standingOf({ claims = [], best = 1_000, validator, count = 4, usesState
     heard: () => [...claims.keys()],
     readiness: () => (best > 1_001 ? { isReady: false, code: 'catching-up' } : { isReady: true }),
     usesStateSync,
+    pauses,
   })
 }
 
@@ -64,5 +66,26 @@ test('a refusal that later blocks may overturn sends the client to another node'
   ]) {
     const refusal = { kind: 'refused', code, index: 1, reason: '' }
     assert.equal(standingOf(node).qualify([{}, { expiresAt }], refusal).code, wanted, `${code} ${expiresAt}`)
+  }
+})
+
+test('a pruning node refuses the requests that have waited out a pause of its process', () => {
+  let nowMs = 0
+  const pauses = new PauseWatch(() => nowMs)
+  const [pruning, archive] = [true, false].map((usesStateSync) =>
+    standingOf({ ...current, pauses, usesStateSync }),
+  )
+  for (const [passedMs, isRefused] of [
+    [5_000, false],
+    [5_001, true],
+    [1_999, true],
+    [1, false],
+    [-1e6, false],
+  ]) {
+    nowMs += passedMs
+    assert.deepEqual(
+      [pruning.refusal !== undefined, pruning.isNearTip, archive.refusal],
+      [isRefused, !isRefused, undefined],
+    )
   }
 })

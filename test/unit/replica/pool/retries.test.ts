@@ -73,3 +73,17 @@ test('the ids that a pruned node keeps reach an era below its blocks', () => {
   assert.equal(mayHaveForgotten(plan, 600_000_001 - 64, 600_000_001), false)
   assert.equal(mayHaveForgotten(plan, 1, 5), false)
 })
+
+test('a pause before a message gets into a batch does not make it look new', async () => {
+  const { submissions, mempool, clock } = await aPoolNode({ spacingMinMs: 100 })
+  const startMs = clock.nowMs()
+  const hourMs = 3_600_000
+  const collected = submissions.submit([aMessage('collected')])
+  clock.nowMs = () => startMs + hourMs
+  await collected
+  await submissions.submit([aMessage('logged')])
+  clock.nowMs = () => startMs + 2 * hourMs
+  submissions.onVote()
+  const times = [...mempool.inOrder()].map(({ receivedAt }) => receivedAt - startMs)
+  assert.deepEqual(times, [5_000, hourMs + 5_000])
+})

@@ -1,0 +1,57 @@
+// Retries and failovers that come eras late, on real nodes (protocol CL7 and CL8).
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { Client } from '../../src/client/index.ts'
+import { Operators } from '../support/operators.ts'
+import { TestNetwork } from '../support/processes.ts'
+import { enableEras, importShortEras } from '../support/short-eras.ts'
+
+const payment = (text, fields) => ({ namespace: 'payments', data: Buffer.from(text), ...fields })
+
+test('a payment is final once, although its client meets a new pruning node eras later', async (t) => {
+  const network = await TestNetwork.make(t, {
+    powers: [1],
+    environment: () => ({ NODE_OPTIONS: importShortEras }),
+  })
+  await network.start()
+  const archive = network.node(0)
+  await network.finalize('first')
+  await enableEras(network, new Operators(t))
+  const follower = await network.addFollower(archive)
+  const [atArchive, atFollower] = [archive, follower].map(
+    ({ url }) => new Client({ nodes: [url], busyTimeoutMs: 0 }),
+  )
+  const reported = []
+  let isArchiveHidden = false
+  const client = new Client({
+    nodes: [archive.url, follower.url],
+    onFailure: ({ ids = [] }) => reported.push(...ids),
+    fetch: async (url, init) =>
+      isArchiveHidden && url.startsWith(archive.url) ? new Response('', { status: 403 }) : fetch(url, init),
+  })
+  const expiresAt = (await atArchive.status()).finalHeight + 10
+  const old = [payment('plain'), payment('expiring', { expiresAt })]
+  const ids = (await client.send(old)).map(({ id }) => id)
+  let height = 0
+  while (height < 110) [{ height }] = await atArchive.send({ data: Buffer.from(`${height}`) }, { wait: true })
+  for (const { state, isDuplicate } of await atArchive.send(old, { wait: true }))
+    assert.deepEqual([state, isDuplicate], ['final', true])
+
+  // The follower has no block, no peer, and no knowledge of eras.
+  await archive.stop()
+  await follower.start('--history', 'eras')
+  const lookup = await fetch(`${follower.url}/v1/messages/states`, {
+    method: 'POST',
+    headers: { 'content-type': 'application/json' },
+    body: JSON.stringify({ ids }),
+  })
+  assert.equal((await lookup.json()).reasonCode, 'catching-up')
+  await atFollower.send(payment('early'))
+  isArchiveHidden = true
+  await Promise.all([client.send(payment('last'), { wait: true }), archive.start()])
+
+  assert.deepEqual(reported, ids)
+  await assert.rejects(atFollower.send(old[1]), { status: 410 })
+  const final = await Array.fromAsync(atArchive.read('payments'), ({ data }) => `${Buffer.from(data)}`)
+  assert.deepEqual(final, ['plain', 'expiring', 'early', 'last'])
+})
