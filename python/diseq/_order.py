@@ -109,7 +109,7 @@ class Order:
     ) -> set[str]:
         """Sends one request to the holder. Returns the indexes of the duplicates, as text. Raises Error.
 
-        `earlier` has the messages whose response was lost.
+        `earlier` has the messages that an earlier attempt may have stored.
         """
         holder, ids = self._holder, [message.id for message in messages]
         assert holder is not None

@@ -200,9 +200,9 @@ class Outbox:
         messages = [message for _, part in parts for message in part]
         first, age = parts[0][0], self._order.age_of_new()
         earlier = {
-            message.id: submission.unanswered
+            message.id: submission.delivered_age
             for submission, part in parts
-            if submission.unanswered
+            if submission.delivered_age
             for message in part[: submission.delivered_count]
         }
         for submission, part in parts:
@@ -216,8 +216,9 @@ class Outbox:
             for submission, part in parts:
                 submission.delivered_count = max(submission.delivered_count, len(part) * may_be_stored)
                 submission.posted_count = 0
-                if may_be_stored and not isinstance(error, BusyError):
-                    submission.unanswered = submission.unanswered or age
+                # A full node may store some. Without a height, a long wait for room would fail by time alone.
+                if may_be_stored and (age.min_height > 1 or not isinstance(error, BusyError)):
+                    submission.delivered_age = submission.delivered_age or age
             raise
         start = 0
         for submission, part in parts:

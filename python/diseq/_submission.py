@@ -28,8 +28,8 @@ class Submission:
     has_ended = False
     delivered_count = 0
     """How many of `unsent` a node may have stored without acknowledging them."""
-    unanswered: Age | None = None
-    """That of the first attempt with those messages to which no node responded."""
+    delivered_age: Age | None = None
+    """That of the first attempt that may have stored them."""
     posted_count = 0
     """How many of `unsent` are in the request that is under way."""
     max_messages = MAX_REQUEST_MESSAGES
@@ -60,7 +60,7 @@ class Submission:
         del self.unsent[:count]
         self.delivered_count, self.posted_count = max(0, self.delivered_count - count), 0
         if not self.delivered_count:
-            self.unanswered = None
+            self.delivered_age = None
         self.max_submissions = MAX_REQUEST_MESSAGES
 
     def wake(self) -> None:

@@ -54,6 +54,8 @@ export class Endpoints {
   readonly balancers = new Balancers()
   readonly lostTrials: LostTrials = new Map()
   readonly reports: FailureReports
+  /** That of the last acknowledgement. No earlier block contains a message that is first sent now. */
+  minHeight = 1
   #genesisHash: string | undefined
   /** Whether a node has responded. One that is too old to name its chain leaves the client without one. */
   #hasMetNode = false

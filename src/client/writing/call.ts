@@ -5,6 +5,7 @@ import type { Message, MessageId } from '../../types/index.ts'
 import { type ClientError, withOutcome } from '../core/errors.ts'
 import type { MessageState, OutgoingMessage } from '../json/replies.ts'
 import { checkMessage, messageToJson } from '../json/replies.ts'
+import type { Age } from './lookup.ts'
 
 /** The calls of one `sendMany`. They keep their order across namespaces, and none follows one that failed. */
 export class Stream {
@@ -52,6 +53,8 @@ export class Call {
   readonly accepted: Promise<Acceptance>
   /** How many requests a node may have stored its messages for. */
   copyCount = 0
+  /** As of the first of those requests. */
+  age: Required<Age> | undefined
   /** The ids that a node must acknowledge, once the messages are encoded. */
   ids: readonly (MessageId | undefined)[] = []
   #settle: { resolve(acceptance: Acceptance): void; reject(error: unknown): void } | undefined

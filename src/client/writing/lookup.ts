@@ -88,11 +88,13 @@ function covers(status: Status, { minHeight, sentAtMs = -Infinity }: Age, nowMs:
  *  `settled`, and those that stay `uncertain`. @throws ClientError if the node may be able to tell once it has caught up. */
 export async function unsafeAmong(
   context: OneNode,
-  status: Status,
-  unknown: ReadonlyMap<MessageId, Age>,
+  { open, status }: Pick<Lookup, 'open'> & { readonly status: Status },
+  ages: ReadonlyMap<MessageId, Age>,
 ): Promise<ReadonlyMap<MessageId, 'settled' | 'uncertain'>> {
   const unsafe = new Map<MessageId, 'settled' | 'uncertain'>()
-  const doubted = [...unknown].filter(([, age]) => !covers(status, age, context.now()))
+  const doubted = [...ages].filter(
+    ([id, age]) => open.get(id) === 'unknown' && !covers(status, age, context.now()),
+  )
   if (doubted.length === 0) return unsafe
   const ids = doubted.map(([id]) => id)
   const all = { ...context, nodes: context.endpoints.writeOrder, busyTimeoutMs: 0 }
@@ -107,7 +109,7 @@ export async function unsafeAmong(
   const joinHeight = Math.min(status.firstHeight ?? 1, status.finalHeight ?? 0)
   const witnesses = others.filter((other) => (other.status.finalHeight ?? 0) >= joinHeight)
   for (const [id, age] of doubted)
-    if (others.some(({ open }) => !open.has(id))) unsafe.set(id, 'settled')
+    if (others.some((other) => !other.open.has(id))) unsafe.set(id, 'settled')
     else if (!witnesses.some((other) => covers(other.status, age, context.now()))) unsafe.set(id, 'uncertain')
   if ([...unsafe.values()].includes('uncertain')) requireCurrent(context.node, status)
   return unsafe
@@ -115,16 +117,11 @@ export async function unsafeAmong(
 
 /** Call before a request is repeated that a node may have stored long ago.
  *  @throws ClientError, with status 410 if this node could sequence one of the messages again. */
-export async function requireRepeatable(
-  context: OneNode,
-  ids: readonly MessageId[],
-  age: Age,
-): Promise<void> {
-  if (covers(await statusIfShown(context), age, context.now())) return
-  const lookup = await lookUp(context, ids)
-  const unknown = ids.filter((id) => lookup.open.get(id) === 'unknown')
-  const ages = new Map(unknown.map((id) => [id, age]))
-  const unsafe = await unsafeAmong(context, await statusAfter(context, lookup), ages)
+export async function requireRepeatable(context: OneNode, ages: ReadonlyMap<MessageId, Age>): Promise<void> {
+  const status = await statusIfShown(context)
+  if ([...ages.values()].every((age) => covers(status, age, context.now()))) return
+  const lookup = await lookUp(context, [...ages.keys()])
+  const unsafe = await unsafeAmong(context, { ...lookup, status: await statusAfter(context, lookup) }, ages)
   if (unsafe.size === 0) return
   const { node } = context
   const sentence = `an earlier attempt may have made messages final in blocks that ${node} lacks; look them up at an archive node: ${[...unsafe.keys()].join(' ')}`

@@ -12,7 +12,7 @@ import { overdueMs, type ResendHook, statesOf } from './finality.ts'
 import { Destinations } from './destinations.ts'
 import { type Age, statusOf } from './lookup.ts'
 import { type Entry, SentLog } from './sent-log.ts'
-import type { Submission } from './submission.ts'
+import type { Acknowledgement, Submission } from './submission.ts'
 import { type Accepted, type Reader, WriteRound } from './write-round.ts'
 
 interface Sent<T> extends Accepted<T> {
@@ -23,24 +23,23 @@ interface Sent<T> extends Accepted<T> {
 
 export class Outbox {
   readonly isSpread: boolean
+  readonly #context: CallContext
   readonly #fanout: number
   readonly #log = new SentLog()
   readonly #destinations: Destinations
-  /** That of the last acknowledgement. It holds for later messages too. */
-  #minHeight = 1
 
   /** @throws RangeError for an invalid `fanout`. */
   constructor(context: CallContext, { isSpread, fanout = 1 }: ClientOptions) {
     if (!(fanout >= 1 && (Number.isInteger(fanout) || fanout === Infinity)))
       throw new RangeError(`fanout: expected a positive number of nodes, got ${fanout}`)
     this.isSpread = isSpread === true
+    this.#context = context
     this.#destinations = new Destinations(context, this.#log, { isSpread: this.isSpread })
     this.#fanout = Math.min(fanout, context.endpoints.writeOrder.length)
   }
 
   /** Resolves once a node has acknowledged the messages. @throws ClientError for a refusal, or the last node's error. */
-  async send<T>(context: CallContext, given: Submission, read: Reader<T>): Promise<Sent<T>> {
-    const submission = { ...given, age: { minHeight: this.#minHeight, sentAtMs: context.now() } }
+  async send<T>(context: CallContext, submission: Submission, read: Reader<T>): Promise<Sent<T>> {
     /** Those of the last round. */
     let errors: readonly ClientError[] = []
     const round = () => {
@@ -84,20 +83,16 @@ export class Outbox {
     }
   }
 
-  #record<T>(
-    all: readonly [Accepted<T>, ...Accepted<T>[]],
-    { isGroup, age }: Submission & { readonly age: Age },
-  ): Sent<T> {
+  #record<T>(all: readonly [Accepted<T>, ...Accepted<T>[]], { isGroup }: Submission): Sent<T> {
     const [first] = all
-    const { minHeight } = first.reply
-    this.#minHeight = minHeight ?? this.#minHeight
+    this.#context.endpoints.minHeight = first.reply.minHeight ?? this.#context.endpoints.minHeight
     const entry = this.#log.add({
       json: first.json,
       isGroup,
       ids: first.answer.ids,
       namespaces: first.calls.flatMap((call) => call.namespaces),
       holders: all.map(({ reply: { node, nodeId } }) => ({ node, nodeId })),
-      age: minHeight === undefined ? age : { minHeight },
+      age: ageOf(first),
     })
     for (const { destination, reply } of all) destination.add(entry, reply)
     return { ...first, resendHook: this.#createResendHook(entry), onSettled: () => this.#log.delete(entry) }
@@ -147,4 +142,9 @@ export class Outbox {
     for (const suspect of suspects) this.#destinations.demote(suspect, this.#destinations.of(suspect))
     endpoints.moveWrites(node, 'first')
   }
+}
+
+/** If the node names no height, that of the oldest call. */
+function ageOf({ reply: { minHeight }, calls }: Acknowledgement): Age {
+  return minHeight === undefined ? (calls[0]?.age ?? { minHeight: 1 }) : { minHeight }
 }

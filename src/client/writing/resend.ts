@@ -57,11 +57,7 @@ export async function resend(
     context.endpoints.reports.noteAbandoned(context.node, unreported, why)
   }
   const status = await statusAfter(context, lookup)
-  const unsafe = await unsafeAmong(
-    context,
-    status,
-    new Map([...ages].filter(([id]) => open.get(id) === 'unknown')),
-  )
+  const unsafe = await unsafeAmong(context, { open, status }, ages)
   for (const [id, state] of unsafe) if (state === 'settled') log.close(id)
   abandon(
     all.filter((id) => unsafe.get(id) === 'uncertain'),

@@ -35,8 +35,6 @@ export interface Submission {
   readonly onOverQuota?: ((error: ClientError) => void) | undefined
   /** The content of the next attempt. */
   readonly content: () => Content
-  /** As of its first attempt; absent for a resend, which has just been looked up. */
-  readonly age?: Required<Age>
   /** How many attempts a node may have accepted. */
   copyCount: number
 }
@@ -72,19 +70,16 @@ export function submitTo(
   submission: Submission,
   nodeId: string | undefined,
 ): Promise<Acknowledgement> {
-  const { isGroup, withReceipt, onThrottled, age } = submission
+  const { isGroup, withReceipt, onThrottled } = submission
   const query = [...(isGroup ? ['group=true'] : []), ...(withReceipt ? ['receipt=true'] : [])].join('&')
   const path = `/v1/messages${query === '' ? '' : '?'}${query}`
   const attempt = async (): Promise<Acknowledgement> => {
-    if (age !== undefined && submission.copyCount > 0 && context.now() - age.sentAtMs > overdueMs)
-      await requireRepeatable(
-        context,
-        submission.content().ids.filter((id) => id !== undefined),
-        age,
-      )
+    const overdue = overdueOf(submission, context.now())
+    if (overdue.size > 0) await requireRepeatable(context, overdue)
     const { json, ids, calls } = submission.content()
     submission.copyCount += 1
-    for (const call of calls) call.copyCount += 1
+    const age = { minHeight: context.endpoints.minHeight, sentAtMs: context.now() }
+    for (const call of calls) if (call.copyCount++ === 0) call.age = age
     try {
       const reply = await requestOnce(context, { path, json, nodeId })
       // A receipt names its messages under a signature.
@@ -106,6 +101,17 @@ export function submitTo(
     ({ code, status }) =>
       isGroup && submission.copyCount > 0 && code === 'refused' && status === 409 ? pollMs : undefined,
   )
+}
+
+/** The messages that a node may have stored a while ago. A full node may store some and refuse the rest. That counts only if
+ *  a height is known, because by time alone a long wait for room would fail. */
+function overdueOf({ content, copyCount: unanswered }: Submission, nowMs: number): Map<MessageId, Age> {
+  const overdue = new Map<MessageId, Age>()
+  for (const { ids, age, copyCount } of content().calls) {
+    if (age === undefined || copyCount === 0 || nowMs - age.sentAtMs <= overdueMs) continue
+    if (unanswered > 0 || age.minHeight > 1) for (const id of ids) if (id !== undefined) overdue.set(id, age)
+  }
+  return overdue
 }
 
 /** A cache or a proxy may repeat an earlier response, and store nothing. @throws ClientError */
