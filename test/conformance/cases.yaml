@@ -659,3 +659,14 @@ Exactly once:
       - send: m3
       - expect: { b: { requests: [m3] } }
       - reports: [{ text: m1, expiresAt: 9 }, m2]
+
+  - title: a wait outlasts a node that $name
+    each: { is catching up: catching-up, reaches no validator: no-validators }
+    client: { nodes: [a] }
+    steps:
+      - send: m1
+      - finalize: a
+      - wait: m1
+      - set: { a: { lacks: [m1], saysBehind: true, status: { isReady: false, reasonCode: $value } } }
+      - { on: a is asked, time: 8, do: [set: { a: { lacks: [] } }] }
+      - wait: m1

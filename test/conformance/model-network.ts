@@ -234,11 +234,13 @@ export class ModelNetwork extends EventEmitter {
     await this.#hold(
       node,
       response,
-      () => waitMs === 0 || states().every(({ state }) => state === 'final'),
+      () => waitMs === 0 || node.saysBehind || states().every(({ state }) => state === 'final'),
       waitMs,
     )
     const messages = states()
-    if (node.saysBehind && messages.some(({ state }) => state === 'unknown'))
+    if (typeof asked === 'string' && 'reasonCode' in node.status)
+      response.setHeader('diseq-not-ready', `${node.status.reasonCode}`)
+    else if (node.saysBehind && messages.some(({ state }) => state === 'unknown'))
       return refuse(response, { status: 503, code: waitMs > 0 ? 'not-ready' : 'no-validator' })
     if (typeof asked !== 'string') return reply(response, 200, { messages })
     if (messages[0]?.state === 'unknown') return refuse(response, { status: 404, code: 'not-found' })

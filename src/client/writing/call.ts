@@ -100,6 +100,11 @@ export class Call {
     return this.encode()
   }
 
+  noteAttempt(age: Required<Age>): void {
+    if (this.copyCount === 0) this.age = age
+    this.copyCount += 1
+  }
+
   resolve(acceptance: Acceptance): void {
     this.#settle?.resolve(acceptance)
   }

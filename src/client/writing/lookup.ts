@@ -71,7 +71,8 @@ export function requireCurrent(node: string, status: Status): void {
   throw new ClientError('failed', sentence, { node, status: 503 })
 }
 
-function isLagging({ reasonCode }: Status): boolean {
+/** Whether a node that is not ready for this reason may lack any number of blocks. */
+export function isLagging({ reasonCode }: { readonly reasonCode?: string | undefined }): boolean {
   return reasonCode === 'catching-up' || reasonCode === 'no-validators'
 }
 

@@ -79,7 +79,7 @@ export function submitTo(
     const { json, ids, calls } = submission.content()
     submission.copyCount += 1
     const age = { minHeight: context.endpoints.minHeight, sentAtMs: context.now() }
-    for (const call of calls) if (call.copyCount++ === 0) call.age = age
+    for (const call of calls) call.noteAttempt(age)
     try {
       const reply = await requestOnce(context, { path, json, nodeId })
       // A receipt names its messages under a signature.

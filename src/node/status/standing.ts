@@ -5,7 +5,6 @@ import { isQuorum, powerOf } from '../../quorum/index.ts'
 import { behindMax, type Replica } from '../../replica/index.ts'
 import type { Message, MessageId, ValidatorIndex } from '../../types/index.ts'
 import type { PauseWatch } from './pause-watch.ts'
-import { blocksBehind } from './readiness.ts'
 
 interface StandingSources {
   readonly replica: Pick<
@@ -65,17 +64,20 @@ export class Standing {
 
   /** Replaces a refusal that later blocks may overturn with one after which clients of every release try another node. */
   qualify(messages: readonly Message[], submission: Submission): Submission {
-    if (submission.kind !== 'refused') return submission
-    const { replica } = this.#sources
-    const { set, height } = replica.head.state
-    const { expiresAt = 0 } = messages[submission.index ?? 0] ?? {}
-    const mayBeOverturned =
-      submission.code === 'expired'
-        ? expiresAt > height && (expiresAt <= replica.bestKnownHeight + set.eraBlocks || !this.isNearTip)
-        : ['too-large', 'reserved-namespace-invalid'].includes(submission.code) && blocksBehind(replica) > 0
-    if (!mayBeOverturned) return submission
+    if (submission.kind !== 'refused' || !this.#mayBeOverturned(submission, messages)) return submission
     const reason = `this node may be behind the chain, so try another; by its own blocks, ${submission.reason}`
     return { ...submission, code: 'no-validator', reasonCode: 'catching-up', reason }
+  }
+
+  #mayBeOverturned({ code, index = 0 }: SubmitRefusal, messages: readonly Message[]): boolean {
+    const { replica, readiness } = this.#sources
+    if (code === 'too-large' || code === 'reserved-namespace-invalid') return isCatchingUp(readiness())
+    const { expiresAt = 0 } = messages[index] ?? {}
+    const { set, height } = replica.head.state
+    if (code !== 'expired' || expiresAt <= height) return false
+    return (
+      isCatchingUp(readiness()) || !this.isNearTip || expiresAt <= replica.bestKnownHeight + set.eraBlocks
+    )
   }
 }
 
