@@ -1,5 +1,5 @@
 // Eras in a run on a graph: nodes that prune and join by state sync, and eras that a flood can cross.
-import { defaultProtocol } from '../../codec/index.ts'
+import { defaultProtocol, eraBlocksBounds } from '../../codec/index.ts'
 import { eraLeadBlocks } from '../../sequencing/index.ts'
 import { queueFlooderBehaviour } from '../byzantine/index.ts'
 import type { Scenario } from '../scenario.ts'
@@ -14,16 +14,25 @@ const blockMs = 250
 /** The time in which a run with pruning nodes makes those blocks, before its faults start. */
 export const historyMs = historyBlocks * blockMs
 
-export function hasFlood({ byzantine }: Scenario): boolean {
+function hasFlood({ byzantine }: Scenario): boolean {
   return byzantine.some(({ lies }) => lies.includes(queueFlooderBehaviour))
 }
 
-/** Lengthens the eras of a run, if it has any. A node reissues its backlog twice per era (protocol E6), so with eras of a
- *  few blocks, relays on slow links would never finish carrying a flood. */
-export function withLongEras(scenario: Scenario): Scenario {
+/** Whether a flood meets limited bandwidth. A node reissues its backlog twice per era (protocol E6), and a slow relay
+ *  takes over a minute to carry each copy. Such a run therefore needs eras of a real length, and never gets to prune. */
+export function isCongested(scenario: Scenario): boolean {
+  return hasFlood(scenario) && scenario.hardware?.uplinkMegabits !== undefined
+}
+
+/** Gives the eras of a run, if it has any, the shortest length that a real chain allows. */
+export function withRealEras(scenario: Scenario): Scenario {
+  return withEraLength(scenario, eraBlocksBounds[0])
+}
+
+function withEraLength(scenario: Scenario, length: number): Scenario {
   const { genesisRules, plannedChanges } = scenario
   const lengthened = <T extends { readonly eraBlocks?: number }>(rules: T): T =>
-    rules.eraBlocks === undefined ? rules : { ...rules, eraBlocks }
+    rules.eraBlocks === undefined ? rules : { ...rules, eraBlocks: length }
   return {
     ...scenario,
     genesisRules: genesisRules && lengthened(genesisRules),
@@ -57,7 +66,7 @@ export function withPruning(scenario: Scenario, options: PruningOptions): Scenar
     messages: [{ data: Buffer.from('history'), timestamp }],
   }))
   return {
-    ...withLongEras(scenario),
+    ...withEraLength(scenario, eraBlocks),
     genesisRules: { protocol: genesisRules?.protocol ?? defaultProtocol, eraBlocks },
     lateUpgrades: [],
     eraNodes: nodes.filter((node) => mayFallBehind(node) || random.chance(share)),

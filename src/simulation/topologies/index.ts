@@ -5,7 +5,7 @@ import { relayBehaviours } from '../byzantine/relays.ts'
 import type { FaultGroup } from '../fault-schedule.ts'
 import type { ByzantineValidator, Scenario, Submission } from '../scenario.ts'
 import { Random } from '../world/random.ts'
-import { hasFlood, historyMs, withLongEras, withPruning } from './eras.ts'
+import { historyMs, isCongested, withPruning, withRealEras } from './eras.ts'
 import { Graph, type Topology, topologies } from './graphs.ts'
 import { withLiveness } from './liveness.ts'
 import { drawOutage, drawRelayFault, loadDuring, loadMessageBytes, type Period } from './relay-faults.ts'
@@ -42,7 +42,7 @@ export function withTopology(plain: Scenario, options: TopologyOptions): Scenari
   }
   const isLivenessMode = options.isLivenessMode ?? drawn.isLivenessMode
   const pruning = Random.stream(plain.seed, 'pruning')
-  const hasPruning = groups.includes('seams') && pruning.chance(pruningShare)
+  const hasPruning = groups.includes('seams') && !isCongested(plain) && pruning.chance(pruningShare)
   const firstMs = random.chance(0.85) ? warmUpMs : 0
   const startMs = hasPruning ? warmUpMs + historyMs : firstMs
   const plannedChanges = plain.plannedChanges.slice(0, isLivenessMode ? livenessChangesMax : undefined)
@@ -84,9 +84,8 @@ export function withTopology(plain: Scenario, options: TopologyOptions): Scenari
     return drawRelayFault(targets, { atMs, forMs: random.between(50, healMs - atMs) })
   })
   const faults = [...base.faults, ...drawOutage(targets, outage), ...relayFaults.flat()]
-  const isCongested = hasFlood(base) && base.hardware?.uplinkMegabits !== undefined
   const sparse: Scenario = {
-    ...(isCongested ? withLongEras(base) : base),
+    ...(isCongested(base) ? withRealEras(base) : base),
     ...drawLoad(base, { nodes: graph.nodes, honest, outage, longer, random }),
     observers: base.observers + relays.length,
     links: withTwins(graph, byzantine),

@@ -107,10 +107,12 @@ test('a flood on a graph keeps its limit on bandwidth, and gets eras in which it
   const options = {
     topology: 'hubs',
     isLivenessMode: false,
-    groups: [],
+    groups: ['seams'],
     hasOwnBehaviours: false,
     longer: 1,
   } as const
-  const { hardware, genesisRules } = withTopology(plain, options)
-  assert.deepEqual([hardware, genesisRules?.eraBlocks], [plain.hardware, 66])
+  for (let seed = testSeed; seed < testSeed + 30; seed++) {
+    const { hardware, genesisRules } = withTopology({ ...plain, seed }, options)
+    assert.deepEqual([hardware, genesisRules?.eraBlocks], [plain.hardware, 8_192])
+  }
 })
