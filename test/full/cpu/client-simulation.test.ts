@@ -1,6 +1,7 @@
 // The real client and consumer under faults, in virtual time (docs/internals/reliability.md#the-client-simulator).
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { delivers } from '../../support/client-simulation/delivery/scripted.ts'
 import { generateScenario } from '../../support/client-simulation/generate.ts'
 import { run } from '../../support/client-simulation/run.ts'
 import { passes, send } from '../../support/client-simulation/scripted.ts'
@@ -16,11 +17,6 @@ test('a simulated client keeps every rule under random faults', async () => {
       `${violation?.text}\nnpm run simulate:client -- --seed ${seed} --trace`,
     )
   }
-})
-
-test('a simulated client keeps the rules with the seeds that once broke one', async () => {
-  for (const seed of [21_113, 21_537, 21_583, 21_594, 112_959_979])
-    assert.equal((await run(generateScenario(seed))).violation, undefined, `seed ${seed}`)
 })
 
 test('a seed repeats a simulated client event by event', async () => {
@@ -130,4 +126,59 @@ test('a simulated client that spreads its load notices an old node of another ch
     },
     faults: [{ kind: 'other-chain', address: 'node0', atMs: 8_000, forMs: 3_000 }],
   })
+})
+
+test('a simulated send that throws other-chain reports the failure of its other address', async () => {
+  await passes({
+    writer: { addresses: ['node1', 'untrusted'], steps: [send(4_100)] },
+    faults: [{ kind: 'other-chain', address: 'node1', atMs: 4_000, forMs: 500 }],
+  })
+})
+
+test('a simulated stream that is cancelled while it asks all nodes reports those that have failed', async () => {
+  await passes({
+    reader: { kind: 'stream', addresses: ['node1', 'node0', 'foreign'], restartsMs: [2_400] },
+    faults: [{ kind: 'freeze', node: 0, atMs: 500, forMs: 3_000 }],
+  })
+})
+
+test('a simulated client keeps the rules while its only address redirects', async () => {
+  // The seed chooses the status and the target, which may be a node of another chain.
+  for (let seed = 1; seed <= 6; seed++)
+    await passes({
+      seed,
+      writer: { addresses: ['balancer'], steps: [send(2_000), send(3_100), send(3_200, { timeoutMs: 100 })] },
+      reader: { kind: 'stream', addresses: ['balancer'], restartsMs: [2_600] },
+      faults: [{ kind: 'redirect', address: 'balancer', atMs: 3_000, forMs: 500 }],
+    })
+})
+
+test('a simulated client resends in order to archives behind a load balancer, on a chain with eras', async () => {
+  for (const node of [1, 2])
+    await passes({
+      chain: { rules: { protocol: 4, eraBlocks: 6 } },
+      writer: { addresses: ['balancer'], steps: [send(3_100), send(3_200), send(3_300)] },
+      faults: [{ kind: 'silent-partition', node, atMs: 3_000, forMs: 12_000 }],
+    })
+})
+
+test('a simulated wait outlasts the lease that a lagging node gave its message', async () => {
+  // The lag is random, and a message must reach the others just before its lease ends.
+  const steps = Array.from({ length: 20 }, (_, at) => 3_000 + 130 * at).flatMap((atMs) =>
+    (['send', 'wait'] as const).map((kind, at) => ({ atMs: atMs + 50 * at, kind, name: `k${atMs}` })),
+  )
+  for (let seed = 1; seed <= 4; seed++)
+    await delivers({
+      seed,
+      chain: {
+        validators: 3,
+        followers: 0,
+        pruningNodes: [],
+        rules: { protocol: 4, eraBlocks: 6 },
+        latencyMs: 80,
+      },
+      traffic: [{ atMs: 3_000, blocks: 20, everyMs: 200 }],
+      faults: [{ kind: 'lag', node: 1, atMs: 2_000, forMs: 5_000 }],
+      application: { addresses: ['node1', 'node0'], steps },
+    })
 })

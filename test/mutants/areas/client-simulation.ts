@@ -74,4 +74,27 @@ export default [
     patch: { file: 'client/reading/node-stream.ts', from: 'idleShare: 1 / 4', to: 'idleShare: 0' },
     killedBy: 'simulated readers of several nodes make few requests while the chain is idle',
   },
+  {
+    name: 'other-chain-hides-a-failure',
+    patch: {
+      file: 'client/writing/outbox.ts',
+      from: 'if (foreign !== undefined) context',
+      to: 'if (false) context',
+    },
+    killedBy: 'a simulated send that throws other-chain reports the failure',
+  },
+  {
+    name: 'cancelled-survey-reports-nothing',
+    patch: {
+      file: 'client/core/survey.ts',
+      from: 'results.length || context',
+      to: 'results.length && !context',
+    },
+    killedBy: 'a simulated stream that is cancelled while it asks all nodes',
+  },
+  {
+    name: 'resend-gives-up-on-the-status-of-its-node',
+    patch: { file: 'client/writing/lookup.ts', from: 'statusRepeatsMax = 8', to: 'statusRepeatsMax = 0' },
+    killedBy: 'a simulated client resends in order to archives behind a load balancer',
+  },
 ] satisfies Mutant[]

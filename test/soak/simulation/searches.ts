@@ -10,6 +10,8 @@ import {
   withCombinedScenario,
   withSigningCase,
 } from '../../../src/simulation/index.ts'
+import { generateDelivery } from '../../support/client-simulation/delivery/generate.ts'
+import { runDelivery } from '../../support/client-simulation/delivery/run.ts'
 import { testSeed } from '../../support/seed.ts'
 import { runSynchronousHeight, type SearchOptions } from '../../support/voting/synchronous-search.ts'
 
@@ -145,6 +147,11 @@ export const searches: Readonly<Record<string, Search>> = {
   'early-frames-dropped': synchronous('agreement', 'slow'),
   'pauses-unnoticed': synchronous('agreement', 'paused'),
   'strong-finalize-without-end': synchronous('agreement', 'late'),
+
+  ...each(
+    { seedsMax: 300, run: async (seed) => (await runDelivery(generateDelivery(seed))).violation?.text },
+    'failover-trusts-a-new-pruning-node final-message-refused-as-expired lagging-node-refuses-a-valid-message',
+  ),
 }
 
 const wanted = import.meta.main ? searches[process.argv[2] ?? ''] : undefined

@@ -1,4 +1,5 @@
 // A network of the node simulator's replicas, and the log that it finalizes.
+import type { ApiPorts } from '../../../src/api/index.ts'
 import { defaultLimits, setOfGenesis } from '../../../src/codec/index.ts'
 import { sha256 } from '../../../src/crypto/native/index.ts'
 import { goodSignatures } from '../../../src/network/frames/verify.ts'
@@ -8,6 +9,7 @@ import { genesisOf, peerIdOfNode } from '../../../src/simulation/genesis.ts'
 import { SimulatedNode } from '../../../src/simulation/node.ts'
 import type { Common } from '../../../src/simulation/process.ts'
 import { fakeSchemes, identityOf } from '../../../src/simulation/schemes.ts'
+import { SetChanges } from '../../../src/simulation/set-changes.ts'
 import { Links } from '../../../src/simulation/world/links.ts'
 import { NetworkConditions } from '../../../src/simulation/world/network-conditions.ts'
 import { Random } from '../../../src/simulation/world/random.ts'
@@ -22,6 +24,13 @@ export interface Entry {
   readonly namespace: string | undefined
   readonly height: number
   readonly index: number
+}
+
+/** A node has replaced its database, and may have dropped pending messages. */
+interface Reset {
+  readonly node: number
+  readonly cause: 'state sync' | 'lost disk'
+  readonly atMs: number
 }
 
 const settings = {
@@ -40,6 +49,8 @@ const settings = {
 
 export class Chain {
   readonly genesis: Genesis
+  /** 0 without eras. */
+  readonly eraBlocks: number
   readonly trust: Trust
   readonly nodes: SimulatedNode[] = []
   readonly links: Links
@@ -47,6 +58,9 @@ export class Chain {
   readonly log: Entry[] = []
   /** The texts of all messages that a node may have stored. */
   readonly stored = new Set<string>()
+  readonly resets: Reset[] = []
+  /** Lets a check watch what the API asks of a node. */
+  watch: (ports: ApiPorts, node: SimulatedNode) => ApiPorts = (ports) => ports
   /** Called when a node's process has started or died. */
   onChange: (node: number) => void = () => undefined
   readonly #context: Context
@@ -82,11 +96,31 @@ export class Chain {
       hasImmediateTries: true,
       scheduler: context.clock,
     }
-    for (let number = 0; number < validators; number++) {
+    for (let number = 0; number < validators + plan.followers; number++) {
       const node = this.#createNode(number, common, seed)
-      node.history.keepsEras = number === plan.pruningNode
+      node.history.keepsEras = plan.pruningNodes.includes(number)
       this.nodes.push(node)
     }
+    const { requestedEraBlocks: eraBlocks } = plan
+    this.eraBlocks = eraBlocks ?? rules?.eraBlocks ?? 0
+    new SetChanges({
+      common,
+      plans: eraBlocks === undefined ? [] : [{ atMs: 500, powers, eraBlocks }],
+      nodes: this.nodes.slice(0, validators),
+      isGone: () => false,
+      isLeftBroken: () => false,
+      trace: (text) => context.trace(this.genesis.chainId, text),
+    }).start()
+  }
+
+  /** The last block that is final at any node. */
+  get height(): number {
+    return this.#height
+  }
+
+  noteReset(node: number, cause: Reset['cause']): void {
+    this.resets.push({ node, cause, atMs: this.#context.clock.nowMs })
+    this.#context.trace(`node${node}`, `has a new database: ${cause}`)
   }
 
   #createNode(number: number, common: Common, seed: number): SimulatedNode {
@@ -109,10 +143,10 @@ export class Chain {
         onStarted: () => this.onChange(number),
         onCrashed: () => this.onChange(number),
         onFatal: (error) => this.#context.violate('node', errorStack(error)),
+        onJoined: () => this.noteReset(number, 'state sync'),
         onSeen: ignore,
         onStep: ignore,
         onBlamed: ignore,
-        onJoined: ignore,
         onDiscarded: ignore,
         onLog: ignore,
       },
@@ -124,7 +158,7 @@ export class Chain {
     if (height <= this.#height) return
     this.#height = height
     const entries = messages.map(({ message: { data, namespace } }, index) => ({
-      text: Buffer.from(data).toString(),
+      text: namespace?.startsWith('diseq/') ? namespace : Buffer.from(data).toString(),
       namespace,
       height,
       index,

@@ -30,7 +30,9 @@ export function checkPositions({ sightings, program }: Writer, { chain }: World)
 /** The acknowledged messages of a namespace are final in the order of the calls, and a group is contiguous. */
 export function checkOrder({ plan, sent, program }: Writer, scenario: Scenario, { chain }: World): void {
   // A client does not resend to a pruning node what may be an era old (O5), and these eras are very short.
-  const mayPrune = plan.addresses.some((name) => nodesAt(name, scenario).includes(scenario.chain.pruningNode))
+  const mayPrune = plan.addresses.some((name) =>
+    nodesAt(name, scenario).some((node) => scenario.chain.pruningNodes.includes(node)),
+  )
   if (plan.isSpread || mayPrune) return
   const lastOf = new Map<string, number>()
   for (const { namespace, texts, isGroup } of sent.filter(({ isAcknowledged }) => isAcknowledged))
@@ -50,12 +52,12 @@ export function checkOrder({ plan, sent, program }: Writer, scenario: Scenario, 
 /** A call fails only by its own deadline or signal as long as one of the client's addresses has no fault. */
 export function checkFailover({ plan, failures, program }: Writer | Reader, scenario: Scenario): void {
   const { faults, chain } = scenario
-  const faulty = new Set<number | undefined>(faults.flatMap((fault) => ('node' in fault ? fault.node : [])))
+  const faulty = new Set(faults.flatMap((fault) => ('node' in fault ? fault.node : [])))
   const mayHalt = faulty.size > 1
   const isSound = (name: AddressName) =>
     !misconfigured.includes(name) &&
     !faults.some((fault) => 'address' in fault && fault.address === name) &&
-    !nodesAt(name, scenario).some((node) => faulty.has(node) || node === chain.pruningNode)
+    !nodesAt(name, scenario).some((node) => faulty.has(node) || chain.pruningNodes.includes(node))
   const sound = plan.addresses.find(isSound)
   const [first] = failures
   if (first === undefined || sound === undefined || mayHalt || scenario.hasTokens) return
@@ -65,6 +67,6 @@ export function checkFailover({ plan, failures, program }: Writer | Reader, scen
   )
 }
 
-function nodesAt(name: AddressName, { balancer }: Scenario): readonly (number | undefined)[] {
+function nodesAt(name: AddressName, { balancer }: Scenario): readonly number[] {
   return name === 'balancer' ? balancer.nodes : [Number(name.slice('node'.length))]
 }

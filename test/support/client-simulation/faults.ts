@@ -1,17 +1,18 @@
 // Injects a scenario's faults.
+import { emptyImage } from '../../../src/simulation/world/disk.ts'
 import { Random } from '../../../src/simulation/world/random.ts'
 import type { Address, Interference } from './address.ts'
 import { type Receiver, respond } from './exchange.ts'
 import type { Context } from './history.ts'
 import type { Host } from './host.ts'
-import type { AddressFault, Fault, NodeFault, Scenario } from './scenario.ts'
+import type { AddressFault, Fault, NodeFault, WorldPlan } from './scenario.ts'
 import { originOf, type World } from './world.ts'
 
 /** Ends a fault. */
 type Heal = () => void
 
 interface Tools {
-  readonly scenario: Scenario
+  readonly scenario: WorldPlan
   readonly world: World
   readonly random: Random
 }
@@ -19,7 +20,7 @@ interface Tools {
 const nothing = () => undefined
 const deaf: Receiver = { head: nothing, data: nothing, end: nothing, reset: nothing }
 
-export function scheduleFaults(scenario: Scenario, world: World, { clock, trace }: Context): void {
+export function scheduleFaults(scenario: WorldPlan, world: World, { clock, trace }: Context): void {
   for (const [at, fault] of scenario.faults.entries()) {
     const tools = { scenario, world, random: Random.stream(scenario.seed, `fault ${at}`) }
     const target =
@@ -51,6 +52,13 @@ const nodeFaults: Record<NodeFault, (host: Host, tools: Tools) => Heal> = {
     node.crash({ losesPower: random.chance(0.5) })
     return () => node.start()
   },
+  'lost-disk': ({ node }, { world }) => {
+    node.crash({ losesPower: true })
+    node.history.reset()
+    node.disk.restore(emptyImage)
+    world.chain.noteReset(node.number, 'lost disk')
+    return () => node.start()
+  },
   freeze: (host, tools) => {
     const heals = [host.freeze(), nodeFaults.partition(host, tools)]
     return () => {
@@ -59,6 +67,8 @@ const nodeFaults: Record<NodeFault, (host: Host, tools: Tools) => Heal> = {
   },
   partition: ({ node: { number } }, { world }) =>
     world.chain.conditions.disturb({ cuts: (from, to) => from === number || to === number }),
+  'silent-partition': ({ node: { number } }, { world }) =>
+    world.chain.conditions.disturb({ cuts: (from, to) => from === number || to === number, isSilent: true }),
   lag: ({ node: { hardware } }, { random }) => {
     hardware.slowMs['slow-link'] = random.between(100, 1_000)
     return () => {
@@ -98,6 +108,7 @@ const addressFaults: Record<AddressFault, (address: Address, tools: Tools) => He
   }),
   'rate-limited': (address, tools) => refuse(429, 'rate-limited', tools.random)(address, tools),
   'not-ready': (address, tools) => refuse(503, 'not-ready', tools.random)(address, tools),
+  'proxy-502': (address) => interfere(address, (_, receiver) => respond(receiver, 502)),
   'proxy-503': sometimes((_, receiver) => respond(receiver, 503)),
   redirect: (address, { scenario, random }) => {
     const targets = [

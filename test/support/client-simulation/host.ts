@@ -1,8 +1,9 @@
 // The real HTTP server of one simulated node, on sockets in memory. It dies and restarts with the node's process.
 import { Duplex } from 'node:stream'
 import { Accounts, tokenHashOf } from '../../../src/accounts/index.ts'
-import { type ApiServer, createServer } from '../../../src/api/index.ts'
+import { type ApiPorts, type ApiServer, createServer } from '../../../src/api/index.ts'
 import { chargeWrites } from '../../../src/node/accounts/client-writes.ts'
+import { PauseWatch } from '../../../src/node/status/pause-watch.ts'
 import type { SimulatedNode } from '../../../src/simulation/node.ts'
 import type { PeerId } from '../../../src/types/index.ts'
 import { assert } from '../../../src/util/assert.ts'
@@ -27,6 +28,7 @@ export class Host {
   readonly #options: HostOptions
   readonly #accounts = new Accounts({ now: () => Date.now(), validatorCount: () => 1 })
   readonly #open = new Set<() => void>()
+  #ports: ApiPorts | undefined
   #server: Promise<ApiServer> | undefined
   #freezes = 0
   /** What a frozen process will do when it continues. */
@@ -61,6 +63,8 @@ export class Host {
 
   /** Call when the node's process has started or died. */
   noteChange(): void {
+    const { chain, node, peerId } = this.#options
+    this.#ports = this.isUp ? chain.watch(portsOf(chain, node, peerId, this.#watchPauses()), node) : undefined
     if (this.isUp) return
     this.#server = undefined
     this.#held = []
@@ -107,15 +111,30 @@ export class Host {
     return () => this.#unlessFrozen(() => setTimeout(reset, 1))
   }
 
+  /** The replica of a frozen node is only cut off, but this watch must not run. */
+  #watchPauses(): Pick<PauseWatch, 'hasJustResumed'> {
+    const { replica } = this.node
+    const watch = new PauseWatch(() => Date.now())
+    const isRunning = () => this.#freezes === 0
+    const timer = setInterval(() => {
+      if (this.node.replica !== replica) clearInterval(timer)
+      else if (isRunning()) watch.tick()
+    }, 1_000)
+    return {
+      get hasJustResumed() {
+        return isRunning() && watch.hasJustResumed
+      },
+    }
+  }
+
   #unlessFrozen(action: () => unknown): void {
     if (this.#freezes > 0) this.#held.push(action)
     else action()
   }
 
   async #start(): Promise<ApiServer> {
-    const { chain, node, peerId } = this.#options
-    const ports = portsOf(chain, node, peerId)
-    assert(node.replica !== undefined, 'the node has started')
+    const [ports, node] = [this.#ports, this.node]
+    assert(ports !== undefined && node.replica !== undefined, 'the node has started')
     const submitMessages = chargeWrites(ports, this.#accounts, node.replica.head)
     const server = createServer({ ...ports, submitMessages }, { accounts: this.#accounts })
     await server.app.ready()

@@ -1,33 +1,17 @@
 // `npm run simulate:client -- --seed 1 --count 100`, or `-- --seed 7 --trace`.
-import { inspect, parseArgs } from 'node:util'
+import { inspect } from 'node:util'
+import { readArguments } from './arguments.ts'
 import { generateScenario } from './generate.ts'
 import { run } from './run.ts'
 
-const { values } = parseArgs({
-  options: {
-    seed: { type: 'string', default: '1' },
-    count: { type: 'string', default: '1' },
-    skip: { type: 'string' },
-    trace: { type: 'boolean', default: false },
-  },
-})
-const [first, count] = [Number(values.seed), Number(values.count)]
-if (!Number.isSafeInteger(first) || !Number.isSafeInteger(count) || count < 1) {
-  console.error('--seed and --count: expected positive integers')
-  process.exit(2)
-}
-
+const { seeds, options } = readArguments()
 const totals = { violations: 0, acknowledged: 0, requests: 0 }
 const recoveriesMs: number[] = []
-for (let seed = first; seed < first + count; seed++) {
+for (const seed of seeds) {
   const scenario = generateScenario(seed)
   const { steps: _, ...writer } = scenario.writer
-  if (values.trace)
-    console.log(inspect({ ...scenario, writer }, { depth: null, breakLength: 200, compact: 2 }))
-  const report = await run(scenario, {
-    onTrace: values.trace ? console.log : undefined,
-    skipped: values.skip?.split(','),
-  })
+  options.onTrace?.(inspect({ ...scenario, writer }, { depth: null, breakLength: 200, compact: 2 }))
+  const report = await run(scenario, options)
   totals.acknowledged += report.acknowledged
   totals.requests += report.requests
   if (report.violation === undefined) recoveriesMs.push(report.recoveryMs)
@@ -40,7 +24,7 @@ recoveriesMs.sort((a, b) => a - b)
 const recovery = (share: number) =>
   ((recoveriesMs[Math.ceil(share * recoveriesMs.length) - 1] ?? 0) / 1000).toFixed(1)
 console.log(
-  `${count} seeds, ${totals.acknowledged} acknowledged calls, ${totals.requests} requests, ` +
+  `${seeds.length} seeds, ${totals.acknowledged} acknowledged calls, ${totals.requests} requests, ` +
     `recovery p50 ${recovery(0.5)} s, p99 ${recovery(0.99)} s, violations ${totals.violations}`,
 )
 process.exitCode = totals.violations === 0 ? 0 : 1

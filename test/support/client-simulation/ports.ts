@@ -1,25 +1,32 @@
-// The API's ports for a simulated replica. They are the node's own, except for the status, which on a real node needs
-// libp2p and the operator's views.
+// The API's ports for a simulated replica: the node's own views, over stand-ins for libp2p and the machine.
 import type { ApiPorts } from '../../../src/api/index.ts'
 import { genesisToJson } from '../../../src/codec/index.ts'
 import { sha256 } from '../../../src/crypto/native/index.ts'
 import { type ApiViewOptions, apiView } from '../../../src/node/status/api-view.ts'
 import { LagWatch } from '../../../src/node/status/lag-watch.ts'
 import { ProofMaker } from '../../../src/node/status/proof-maker.ts'
-import { readinessOf } from '../../../src/node/status/readiness.ts'
+import { Attendance } from '../../../src/node/status/attendance.ts'
+import { HeightLog } from '../../../src/node/status/height-log.ts'
+import { lostBlocksOf } from '../../../src/node/status/lost-blocks.ts'
+import { Presence } from '../../../src/node/status/presence.ts'
 import type { SimulatedNode } from '../../../src/simulation/node.ts'
 import { identityOf } from '../../../src/simulation/schemes.ts'
 import { NamespaceIndex } from '../../../src/storage/index.ts'
 import type { PeerId } from '../../../src/types/index.ts'
 import { assert } from '../../../src/util/assert.ts'
-import { FakeNode } from '../api-node.ts'
 import { MemoryStore } from '../memory-store.ts'
 import type { Chain } from './chain.ts'
+import { watchPeers } from './peers.ts'
 
 /** @param peerId the one that the node shows to clients. */
-export function portsOf(chain: Chain, node: SimulatedNode, peerId: PeerId): ApiPorts {
+export function portsOf(
+  chain: Chain,
+  node: SimulatedNode,
+  peerId: PeerId,
+  pauses: ApiViewOptions['pauses'],
+): ApiPorts {
   const { genesis } = chain
-  const { replica, store } = node
+  const { replica, store, signing } = node
   assert(replica !== undefined && store !== undefined, 'the node has started')
   const namespaces = new NamespaceIndex(new MemoryStore(), store)
   const index = async () => {
@@ -34,36 +41,45 @@ export function portsOf(chain: Chain, node: SimulatedNode, peerId: PeerId): ApiP
     namespaces.add(event.height, event.messages)
     indexing = indexing.then(index)
   })
-  const peers = () => chain.links.peersOf(node).map((peer) => ({ ...peer, greeted: true }))
+  const peers = watchPeers(chain, node, replica)
+  const elapsedMs = () => performance.now()
   const sources = {
     genesis,
     genesisText: genesisToJson(genesis),
     replica,
-    validator: replica.validator,
+    signing,
     store,
     namespaces,
     proofs,
     poolMaxBytes: 64 * 1024 * 1024,
-    network: { peers },
-    presence: { relayed: () => [], stuckAt: () => undefined },
-    lost: { reason: () => undefined },
-    lag: new LagWatch(() => performance.now()),
-  } as unknown as ApiViewOptions & { readonly validator: number | undefined }
+    network: { peerId, peers, permissions: () => undefined },
+    statusOf: (peer: PeerId) => replica.statusOf(peer),
+    presence: new Presence({
+      connected: () =>
+        new Set(peers().flatMap(({ validator, isSilent }) => (isSilent ? [] : (validator ?? [])))),
+      isValidator: () => replica.validator !== undefined,
+      finalHeight: () => store.tip.height,
+      claimedHeights: () => replica.claimedHeights,
+      memberCount: () => replica.sets.members.size,
+      elapsedMs,
+    }),
+    lost: lostBlocksOf({ replica, old: undefined, signing }),
+    lag: new LagWatch(elapsedMs),
+    pauses,
+    heights: new HeightLog(),
+    attendance: new Attendance(),
+    delays: { figures: () => new Map() },
+    disk: { forecast: {} },
+    unrepaired: () => [],
+    warnings: () => [],
+    membership: () => undefined,
+    usesStateSync: node.history.keepsEras,
+    version: '0.0.0',
+    startedAt: Date.now(),
+  } as unknown as ApiViewOptions
   const view = apiView(sources)
-  const sample = new FakeNode().status()
   return {
     ...view,
-    readiness: () => readinessOf(sources),
-    status: () => {
-      const { height, blockId, time, stateRoot } = replica.head.state
-      const { eraBlocks, protocol: rules } = replica.sets.next.set
-      return {
-        ...sample,
-        ...{ chainId: genesis.chainId, genesisHash: genesis.hash, peerId, rules, eraBlocks },
-        ...{ validator: replica.validator ?? null, firstHeight: store.firstHeight, height: height + 1 },
-        ...{ finalHeight: height, finalBlockId: blockId, finalBlockTime: time, stateRoot },
-      }
-    },
     submitMessages: async (messages, context) => {
       const texts = messages.map(({ data }) => Buffer.from(data).toString())
       const fresh = texts.filter((text) => !chain.stored.has(text))

@@ -6,7 +6,7 @@ import { Random } from '../../../src/simulation/world/random.ts'
 import { errorMessage, errorStack } from '../../../src/util/errors.ts'
 import { SimulatedFetch } from './fetch.ts'
 import type { Context } from './history.ts'
-import { misconfigured, type ProgramPlan, type Scenario } from './scenario.ts'
+import { misconfigured, type ProgramPlan, type WorldPlan } from './scenario.ts'
 import { originOf, type World } from './world.ts'
 
 /** Timers are rounded up. */
@@ -22,18 +22,18 @@ export interface Call {
 }
 
 export class Program {
+  readonly name: string
   readonly network: SimulatedFetch
   readonly options: ClientOptions
   /** The messages of the failures that the client has reported without throwing. */
   readonly #reported = new Set<string>()
   readonly #thrown = new Set<string>()
-  readonly #name: string
   readonly #context: Context
   readonly #calls = new Set<{ readonly title: string }>()
 
-  constructor(plan: ProgramPlan, scenario: Scenario, world: World, context: Context) {
+  constructor(plan: ProgramPlan, scenario: WorldPlan, world: World, context: Context) {
     const { name, addresses, transport, timeoutMs } = plan
-    this.#name = name
+    this.name = name
     this.#context = context
     const random = Random.stream(scenario.seed, name)
     const isHttp2 = transport === 'http2'
@@ -68,18 +68,18 @@ export class Program {
     }
     const abort = () => {
       if (!this.#calls.has(open)) return
-      trace(this.#name, `aborts ${title}`)
+      trace(this.name, `aborts ${title}`)
       limit('its abort', 0)
       controller.abort()
     }
-    trace(this.#name, `calls ${title}`)
+    trace(this.name, `calls ${title}`)
     this.#calls.add(open)
     try {
       await action({ signal: controller.signal, abort, limit, isDue: () => clock.nowMs >= dueMs - slackMs })
-      trace(this.#name, `${title} returns`)
+      trace(this.name, `${title} returns`)
       return undefined
     } catch (error) {
-      trace(this.#name, `${title} throws ${(error as ClientError).code}: ${errorMessage(error)}`)
+      trace(this.name, `${title} throws ${(error as ClientError).code}: ${errorMessage(error)}`)
       this.#thrown.add(errorMessage(error))
       if (error instanceof ClientError || error instanceof PrunedError) return error
       this.violate('errors', `${title} throws ${errorStack(error)}`)
@@ -92,7 +92,7 @@ export class Program {
 
   /** Records a warning, or a call of `onFailure`. A cause that cannot heal is reported once. */
   noteReport(text: string): void {
-    this.#context.trace(this.#name, `is told: ${text}`)
+    this.#context.trace(this.name, `is told: ${text}`)
     const isLasting = misconfigured.some((name) => text.includes(originOf(name)))
     if (isLasting && this.#reported.has(text)) this.violate('reports', `is told twice: ${text}`)
     this.#reported.add(text)
@@ -108,14 +108,14 @@ export class Program {
   }
 
   violate(check: string, text: string): void {
-    this.#context.violate(check, `${this.#name}: ${text}`)
+    this.#context.violate(check, `${this.name}: ${text}`)
   }
 
   #checkLeftovers(title: string, signal: AbortSignal): void {
     if (this.#calls.size > 0) return
     const left = [
       ...this.network.openRequests,
-      ...this.#context.clock.timersOf(this.#name),
+      ...this.#context.clock.timersOf(this.name),
       ...getEventListeners(signal, 'abort').map(() => 'a listener of its signal'),
     ]
     if (left.length > 0) this.violate('leftovers', `the last call, ${title}, has left ${left.join(', ')}`)

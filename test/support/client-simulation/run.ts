@@ -1,18 +1,18 @@
 // Runs a scenario: the real client and consumer, against the real routes over simulated replicas, in virtual time. The
-// same scenario gives the same run. It replaces globals, so a process runs one at a time.
-import { errorStack } from '../../../src/util/errors.ts'
+// same scenario gives the same run.
 import { checkFailover, checkOrder, checkPositions, checkStored } from './checks.ts'
-import { Clock, currentOwner, replace, runAs } from './clock.ts'
+import { runAs } from './clock.ts'
 import { scheduleFaults } from './faults.ts'
 import type { Context } from './history.ts'
 import { Reader } from './reader.ts'
 import type { Scenario } from './scenario.ts'
+import { type RunOptions, Simulation, type Violation } from './simulation.ts'
 import { World } from './world.ts'
 import { Writer } from './writer.ts'
 
 export interface Report {
   /** The first rule that was broken. */
-  readonly violation: { readonly check: string; readonly text: string } | undefined
+  readonly violation: Violation | undefined
   readonly acknowledged: number
   readonly requests: number
   /** From the end of the faults until every call had ended and every reader had caught up. */
@@ -25,56 +25,20 @@ const resumeMs = 20_000
 const streamSilenceMs = 45_000
 /** A reader that has been idle for `afterMs` is watched for `forMs`. Besides its long poll, it may make this many requests. */
 const idle = { afterMs: 45_000, forMs: 60_000, requestsMax: 20 }
-/** More events than this indicate a busy loop. */
-const eventsMax = 500_000
 
-interface RunOptions {
-  /** Called with one line per event. */
-  readonly onTrace?: ((line: string) => void) | undefined
-  /** Names of checks that do not end the run, to see what else a bug breaks. */
-  readonly skipped?: readonly string[] | undefined
-}
-
-export async function run(scenario: Scenario, { onTrace, skipped }: RunOptions = {}): Promise<Report> {
-  const clock = new Clock(onTrace !== undefined)
-  let violation: Report['violation']
-  const trace = (who: string, text: string) =>
-    onTrace?.(`${clock.nowMs.toFixed(1).padStart(9)} ${who.padEnd(8)} ${text}`)
-  const violate = (check: string, text: string) => {
-    trace('BROKEN', `${check}: ${text}`)
-    if (!skipped?.includes(check)) violation ??= { check, text }
-  }
-  const context = { clock, trace, violate }
+export async function run(scenario: Scenario, options: RunOptions = {}): Promise<Report> {
+  const simulation = new Simulation(scenario.seed, options)
+  const { context } = simulation
   const world = new World(scenario, context)
   const [writer, reader] = [new Writer(scenario, world, context), new Reader(scenario, world, context)]
-  const programs = new Map([writer, reader].map(({ plan, program }) => [plan.name, program]))
-  let recoveryMs: number | undefined
-  const onUncaught = (error: unknown) => violate('uncaught', errorStack(error))
-  clock.after(0, async () => {
+  const programs = [writer.program, reader.program]
+  let recoveryMs = 0
+  const violation = await simulation.run(programs, async () => {
     recoveryMs = await play({ scenario, context, world, writer, reader })
   })
-  const current = () => programs.get(currentOwner() ?? '')
-  const restores = [
-    replace(globalThis, 'fetch', (...request: Parameters<typeof fetch>) =>
-      current()?.network.fetch(...request),
-    ),
-    replace(console, 'warn', (text: string) => current()?.noteReport(text)),
-    // Most errors are expected, and their stacks are expensive.
-    replace(Error, 'stackTraceLimit', onTrace === undefined ? 0 : 12),
-  ]
-  process.on('unhandledRejection', onUncaught)
-  try {
-    await clock.run(scenario.seed, () => {
-      if (clock.eventCount > eventsMax) violate('progress', `more than ${eventsMax} events`)
-      return violation !== undefined || recoveryMs !== undefined
-    })
-  } finally {
-    process.off('unhandledRejection', onUncaught)
-    for (const restore of restores) restore()
-  }
   const acknowledged = writer.sent.filter(({ isAcknowledged }) => isAcknowledged)
-  const requests = [...programs.values()].reduce((sum, { network }) => sum + network.requestCount, 0)
-  return { violation, acknowledged: acknowledged.length, requests, recoveryMs: recoveryMs ?? 0 }
+  const requests = programs.reduce((sum, { network }) => sum + network.requestCount, 0)
+  return { violation, acknowledged: acknowledged.length, requests, recoveryMs }
 }
 
 interface Cast {

@@ -5,8 +5,12 @@ export interface ChainPlan {
   readonly seed: number
   /** In the crash model, so that three tolerate one failure. */
   readonly validators: number
+  /** Their numbers come after the validators'. */
+  readonly followers: number
   readonly rules: Pick<Genesis, 'protocol' | 'eraBlocks'> | undefined
-  readonly pruningNode: number | undefined
+  /** Eras that a change request enables in the first blocks. A new node does not know of them. */
+  readonly requestedEraBlocks?: number | undefined
+  readonly pruningNodes: readonly number[]
   readonly batchMaxDelayMs: number
   readonly latencyMs: number
 }
@@ -21,7 +25,8 @@ export type AddressName = `node${number}` | 'balancer' | 'foreign' | 'untrusted'
 /** These never serve a client. */
 export const misconfigured: readonly AddressName[] = ['foreign', 'untrusted']
 
-export type NodeFault = 'crash' | 'freeze' | 'partition' | 'lag'
+/** A node does not notice a `silent-partition`. After `lost-disk`, it restarts with an empty database. */
+export type NodeFault = 'crash' | 'lost-disk' | 'freeze' | 'partition' | 'silent-partition' | 'lag'
 export type AddressFault =
   | 'dead-connections'
   | 'half-open-connections'
@@ -32,6 +37,7 @@ export type AddressFault =
   | 'gateway-timeouts'
   | 'rate-limited'
   | 'not-ready'
+  | 'proxy-502'
   | 'proxy-503'
   | 'redirect'
   | 'other-chain'
@@ -88,7 +94,8 @@ export interface ReaderPlan extends ProgramPlan {
   readonly restartsMs: readonly number[]
 }
 
-export interface Scenario {
+/** Everything outside the clients. */
+export interface WorldPlan {
   readonly seed: number
   readonly chain: ChainPlan
   readonly balancer: { readonly nodes: readonly number[]; readonly balancing: Balancing }
@@ -97,9 +104,12 @@ export interface Scenario {
   /** An old foreign node has another id than the chain's nodes, and never joins the load balancer. */
   readonly isForeignOld: boolean
   readonly hasTokens: boolean
+  readonly faults: readonly Fault[]
+}
+
+export interface Scenario extends WorldPlan {
   /** Whether the run ends with a minute without messages. */
   readonly endsIdle: boolean
-  readonly faults: readonly Fault[]
   readonly writer: WriterPlan
   readonly reader: ReaderPlan
   /** All faults have ended by then, and all steps have started. Dead connections stay dead. */

@@ -25,7 +25,8 @@ export async function passes({ chain, writer, reader, ...script }: Script): Prom
     healMs: Math.max(2_000, ...endsMs) + 1_000,
     ...script,
     chain: {
-      ...{ seed, validators: 3, rules: undefined, pruningNode: undefined, batchMaxDelayMs: 5, latencyMs: 20 },
+      ...{ seed, validators: 3, followers: 0, rules: undefined, pruningNodes: [] },
+      ...{ batchMaxDelayMs: 5, latencyMs: 20 },
       ...chain,
     },
     writer: { ...program, name: 'writer', isChainGiven: true, fanout: 1, isSpread: false, steps, ...writer },

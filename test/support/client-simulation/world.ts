@@ -6,7 +6,7 @@ import { Address } from './address.ts'
 import { Chain } from './chain.ts'
 import type { Context } from './history.ts'
 import { Host } from './host.ts'
-import type { AddressName, Scenario } from './scenario.ts'
+import type { AddressName, WorldPlan } from './scenario.ts'
 
 export function originOf(name: AddressName): string {
   return `http://${name}.test`
@@ -22,10 +22,16 @@ export class World {
   /** The clients' token. */
   token: string | undefined
 
-  constructor(scenario: Scenario, context: Context) {
+  constructor(scenario: WorldPlan, context: Context) {
     const { seed, balancer, oldNodes, isForeignOld } = scenario
     this.chain = new Chain(scenario.chain, context)
-    const alone = { seed: -seed - 1, validators: 1, pruningNode: undefined }
+    const alone = {
+      seed: -seed - 1,
+      validators: 1,
+      followers: 0,
+      pruningNodes: [],
+      requestedEraBlocks: undefined,
+    }
     this.foreignChain = new Chain({ ...scenario.chain, ...alone }, context)
     this.hosts = this.chain.nodes.map((node) => {
       const isOld = oldNodes.includes(node.number)
@@ -43,6 +49,7 @@ export class World {
       peerId,
       isOld: isForeignOld,
     })
+    this.foreignChain.onChange = () => this.foreignHost.noteChange()
     const random = Random.stream(seed, 'balancer')
     const add = (name: AddressName, hosts: readonly Host[]) => {
       const balancing = name === 'balancer' ? balancer.balancing : undefined

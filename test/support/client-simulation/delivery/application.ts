@@ -1,0 +1,125 @@
+// A program that sends, retries and looks up messages through one `Client`, and records what the client tells it.
+import { messageIdOf } from '../../../../src/codec/index.ts'
+import { sha256 } from '../../../../src/crypto/native/index.ts'
+import { Client, ClientError, type MessageState, type OutgoingMessage } from '../../../../src/index.ts'
+import type { Chain } from '../chain.ts'
+import type { Context } from '../history.ts'
+import { Program } from '../program.ts'
+import type { World } from '../world.ts'
+import type { ApplicationPlan, DeliveryScenario, Step } from './scenario.ts'
+
+/** A time, and the chain's height then. */
+export interface Moment {
+  readonly atMs: number
+  readonly height: number
+}
+
+/** A call that has ended. */
+export interface Outcome {
+  readonly kind: Step['kind']
+  readonly start: Moment
+  readonly end: Moment
+  /** By message. A lookup concerns only the first. */
+  readonly states: readonly (MessageState | undefined)[]
+  readonly error: ClientError | undefined
+}
+
+/** The messages of a `send` and its retries. */
+export interface Parcel {
+  readonly name: string
+  readonly messages: readonly { readonly id: string; readonly text: string; readonly body: OutgoingMessage }[]
+  readonly isGroup: boolean
+  /** Infinity if they have none. */
+  readonly expiresAt: number
+  readonly sentAtMs: number
+  readonly outcomes: Outcome[]
+  acknowledgedAtMs?: number
+}
+
+export class Application {
+  readonly plan: ApplicationPlan
+  readonly program: Program
+  /** By name, in the order of their first calls. */
+  readonly parcels = new Map<string, Parcel>()
+  /** The ids that the client has given up on, and passed to `onFailure`. */
+  readonly reported = new Set<string>()
+  readonly #client: Client
+  readonly #chain: Chain
+  readonly #context: Context
+
+  constructor(plan: ApplicationPlan, scenario: DeliveryScenario, world: World, context: Context) {
+    const { fanout, isSpread } = plan
+    this.plan = plan
+    this.program = new Program(plan, scenario, world, context)
+    this.#chain = world.chain
+    this.#context = context
+    const onFailure = ({ message, ids = [] }: ClientError) => {
+      this.program.noteReport(message)
+      for (const id of ids) this.reported.add(id)
+    }
+    const genesisHash = world.chain.genesis.hash
+    this.#client = new Client({ ...this.program.options, onFailure, fanout, isSpread, genesisHash })
+  }
+
+  start(): void {
+    for (const step of this.plan.steps) this.#context.clock.at(step.atMs, () => void this.take(step))
+  }
+
+  async take(step: Omit<Step, 'atMs'>): Promise<Outcome> {
+    const { kind, name } = step
+    const parcel = this.parcels.get(name) ?? this.#create(step)
+    const start = this.#now()
+    let states: Outcome['states'] = []
+    const error = await this.program.call(`${kind} ${name}`, async () => {
+      states = await this.#call(step, parcel)
+      const shown = states.map((each) => `${each?.state ?? 'unknown'} ${each?.height ?? ''}`.trim())
+      this.#context.trace(this.plan.name, `${name} is ${shown.join(', ')}`)
+    })
+    const outcome = {
+      kind,
+      start,
+      end: this.#now(),
+      states,
+      error: error instanceof ClientError ? error : undefined,
+    }
+    parcel.outcomes.push(outcome)
+    return outcome
+  }
+
+  async #call(
+    { kind, timeoutMs, isFinalAwaited = false }: Omit<Step, 'atMs'>,
+    parcel: Parcel,
+  ): Promise<Outcome['states']> {
+    const { messages, isGroup } = parcel
+    const id = messages[0]?.id ?? ''
+    if (kind === 'message') return [await this.#client.message(id)]
+    if (kind === 'wait') return [await this.#client.wait(id, { timeoutMs })]
+    const onAccepted = () => {
+      parcel.acknowledgedAtMs ??= this.#context.clock.nowMs
+    }
+    const bodies = messages.map(({ body }) => body)
+    return this.#client.send(bodies, { isGroup, isFinalAwaited, timeoutMs, onAccepted })
+  }
+
+  #create({ name, count = 1, isGroup = false, lifeBlocks = Infinity }: Omit<Step, 'atMs'>): Parcel {
+    const { atMs: sentAtMs, height } = this.#now()
+    const expiresAt = height + lifeBlocks
+    const messages = Array.from({ length: count }, (_, at) => {
+      const text = `${name}.${at}`
+      const body = {
+        namespace: this.plan.name,
+        data: Buffer.from(text),
+        timestamp: 0,
+        ...(expiresAt < Infinity && { expiresAt }),
+      }
+      return { id: messageIdOf(body, sha256), text, body }
+    })
+    const parcel = { name, messages, isGroup, expiresAt, sentAtMs, outcomes: [] }
+    this.parcels.set(name, parcel)
+    return parcel
+  }
+
+  #now(): Moment {
+    return { atMs: this.#context.clock.nowMs, height: this.#chain.height }
+  }
+}

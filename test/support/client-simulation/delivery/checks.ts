@@ -1,0 +1,198 @@
+// Checks what an application was told against the chain, once every node has caught up and no message is pending.
+import type { Chain, Entry } from '../chain.ts'
+import type { Application, Outcome, Parcel } from './application.ts'
+import type { Post, Witness } from './witness.ts'
+
+/** All that is known of one message. */
+interface Fate {
+  readonly id: string
+  readonly text: string
+  readonly parcel: Parcel
+  /** Its index in the parcel. */
+  readonly at: number
+  readonly sends: readonly Outcome[]
+  readonly posts: readonly Post[]
+  readonly copies: readonly Entry[]
+}
+
+interface Evidence {
+  readonly application: Application
+  readonly chain: Chain
+  readonly witness: Witness
+  /** Of all the application's messages, in the order of their first calls. */
+  readonly fates: readonly Fate[]
+}
+
+/** Returns how a message breaks the rule, if it does. */
+type Check = (fate: Fate, evidence: Evidence) => string | undefined
+
+const checks: Record<string, Check> = {
+  once,
+  retry,
+  position,
+  expiry,
+  refusal,
+  absence,
+  delivery,
+  resend,
+  order,
+  group,
+}
+
+export function checkApplication(application: Application, chain: Chain, witness: Witness): void {
+  const fates = [...application.parcels.values()].flatMap((parcel) =>
+    parcel.messages.map(({ id, text }, at) => ({
+      ...{ id, text, parcel, at },
+      sends: parcel.outcomes.filter(({ kind }) => kind === 'send'),
+      posts: witness.posts.filter((post) => post.text === text),
+      copies: chain.log.filter((entry) => entry.text === text),
+    })),
+  )
+  for (const [name, check] of Object.entries(checks))
+    for (const fate of fates) {
+      const problem = check(fate, { application, chain, witness, fates })
+      if (problem === undefined) continue
+      const blocks = fate.copies.map(({ height }) => `block ${height}`).join(' and ') || 'no block'
+      application.program.violate(name, `${fate.text} is in ${blocks}, ${problem}`)
+    }
+}
+
+/** Each copy takes a call of its own, and one that the client has not ruled out. */
+function once({ sends, copies }: Fate): string | undefined {
+  const count = sends.filter(({ error }) => error?.mayBecomeFinal !== false).length
+  return copies.length > count ? `but ${count} of its ${sends.length} sends may become final` : undefined
+}
+
+/** Only a pruning node that lacks a message's block may sequence it again. */
+function retry({ copies: [first, second], posts }: Fate, { chain }: Evidence): string | undefined {
+  if (first === undefined || second === undefined) return undefined
+  const lacksBlock = (post: Post) => post.isPruned || (!post.isHeld && isResetAfter(post, chain))
+  return posts.some(lacksBlock) ? undefined : 'but no node that got it had pruned or skipped the first'
+}
+
+function position({ parcel, at, copies }: Fate): string | undefined {
+  const wrong = parcel.outcomes
+    .map(({ states }) => states[at])
+    .find(
+      (told) =>
+        told?.state === 'final' &&
+        !copies.some(({ height, index }) => height === told.height && index === told.index),
+    )
+  return wrong && `but was reported at ${wrong.height}/${wrong.index}`
+}
+
+/** An application that is told `expired` signs the message again, so it must be in no block, now or later. */
+function expiry({ parcel, at, copies }: Fate): string | undefined {
+  if (copies.length === 0) return undefined
+  const wrong = parcel.outcomes.find(({ states, error }) =>
+    error?.status === 422 ? !isTooFarAhead(error) : states[at]?.state === 'expired',
+  )
+  return (
+    wrong &&
+    `but a ${wrong.kind} at height ${wrong.end.height} ended with: ${wrong.error?.message ?? 'expired'}`
+  )
+}
+
+/** The application's messages are valid until they expire. Only a node that has not heard of the latest blocks may take
+ *  their `expiresAt` to be too far ahead. */
+function refusal({ parcel, at, posts }: Fate, { chain }: Evidence): string | undefined {
+  const { expiresAt, outcomes } = parcel
+  const isUnaware = ({ result, isReady, bestKnownHeight }: Post) =>
+    result === 'expired' && isReady && expiresAt > bestKnownHeight + chain.eraBlocks
+  const wrong = outcomes.find((outcome) => {
+    const { end, states, error } = outcome
+    if (error === undefined)
+      return states[at]?.state === 'refused' || (states[at]?.state === 'expired' && end.height < expiresAt)
+    if (error.code !== 'refused' || error.status === undefined) return false
+    if (isTooFarAhead(error)) return !during(outcome, posts).some(isUnaware)
+    return ![410, 422].includes(error.status) || end.height < expiresAt
+  })
+  const verdict = wrong?.error?.message ?? wrong?.states[at]?.state
+  return wrong && `and was valid when a ${wrong.kind} at height ${wrong.end.height} ended with: ${verdict}`
+}
+
+/** A node that knows it is behind cannot say that the chain lacks a message. Nor can one without validators end a wait. */
+function absence({ id, parcel, at, copies: [first] }: Fate, { witness }: Evidence): string | undefined {
+  if (at > 0 || first === undefined) return undefined
+  const wrong = parcel.outcomes
+    .filter(({ kind, start }) => kind !== 'send' && start.height >= first.height)
+    .filter(({ states, error }) => (error === undefined ? states[0] === undefined : error.code === 'refused'))
+    .find((outcome) => {
+      const lagging = outcome.kind === 'wait' ? ['catching-up', 'no-validators'] : ['catching-up']
+      return during(outcome, witness.misses).every(
+        (miss) => miss.id !== id || lagging.includes(miss.readiness),
+      )
+    })
+  return (
+    wrong &&
+    `but a ${wrong.kind} at height ${wrong.end.height} took it for unknown, on the word of nodes that lagged`
+  )
+}
+
+/** A node keeps what it has acknowledged, unless it replaces its database. */
+function delivery({ parcel, posts, copies }: Fate, { chain }: Evidence): string | undefined {
+  if (parcel.acknowledgedAtMs === undefined || copies.length > 0 || chain.height >= parcel.expiresAt)
+    return undefined
+  const accepted = posts.filter(isAccepted)
+  if (accepted.length === 0) return 'and was acknowledged although no node had accepted it'
+  const kept = accepted.find((post) => !isResetAfter(post, chain))
+  return kept && `but node${kept.node} has acknowledged it`
+}
+
+/** Before a client gives a node a later message, it resends or reports each that may still become final (protocol O5). */
+function resend(fate: Fate, { application, fates }: Evidence): string | undefined {
+  const { acknowledgedAtMs = Infinity, expiresAt } = fate.parcel
+  if (application.plan.isSpread || fate.copies.length > 0 || isReported(fate, application)) return undefined
+  const holders = fate.posts.filter(isAccepted).map(({ node }) => node)
+  const later = fates
+    .flatMap(({ parcel, posts }) => (parcel.sentAtMs > acknowledgedAtMs ? posts : []))
+    .find((post) => isAccepted(post) && !holders.includes(post.node) && post.height < expiresAt)
+  return later && `and was neither resent nor reported before node${later.node} got ${later.text}`
+}
+
+function order(fate: Fate, { application, chain, fates }: Evidence): string | undefined {
+  const {
+    parcel: { acknowledgedAtMs = Infinity },
+    copies: [first],
+    posts,
+  } = fate
+  if (application.plan.isSpread || first === undefined || isReported(fate, application)) return undefined
+  if (posts.some((post) => isResetAfter(post, chain))) return undefined
+  const ahead = fates.find(
+    ({ parcel, copies: [other] }) =>
+      parcel.sentAtMs > acknowledgedAtMs &&
+      other !== undefined &&
+      chain.log.indexOf(other) < chain.log.indexOf(first),
+  )
+  return ahead && `behind ${ahead.text}, which was sent later`
+}
+
+function group({ parcel, at, copies }: Fate, { fates }: Evidence): string | undefined {
+  const head = fates.find((fate) => fate.parcel === parcel)
+  if (!parcel.isGroup || head === undefined) return undefined
+  const wanted = head.copies.map(({ height, index }) => [height, index + at])
+  return wanted.join() === copies.map(({ height, index }) => [height, index]).join()
+    ? undefined
+    : 'apart from its group'
+}
+
+function during<T extends { readonly atMs: number }>({ start, end }: Outcome, events: readonly T[]): T[] {
+  return events.filter(({ atMs }) => atMs >= start.atMs && atMs <= end.atMs)
+}
+
+/** The API says so only in words. */
+function isTooFarAhead({ message }: Error): boolean {
+  return message.includes('is too far ahead')
+}
+
+function isAccepted({ result }: Post): boolean {
+  return result === 'accepted'
+}
+
+function isResetAfter(post: Post, { resets }: Chain): boolean {
+  return resets.some(({ node, atMs }) => node === post.node && atMs >= post.atMs)
+}
+
+function isReported({ id }: Fate, { reported }: Application): boolean {
+  return reported.has(id)
+}
