@@ -100,9 +100,12 @@ export class Settling {
   }
 
   /** How long nodes get to reach a height while the chain advances. State sync may first try Byzantine peers that never
-   *  respond. */
+   *  respond. On a graph, a block may take a status round for each link (protocol LV1), so nodes get the rest of the
+   *  settling time, as they do on an idle chain. */
   get #catchUpMs(): number {
-    return this.#options.scenario.eraNodes === undefined ? quiesceMs : joiningMs
+    const { scenario, scheduler } = this.#options
+    const leftMs = scenario.links === undefined ? 0 : scenario.healMs + scenario.settleMs - scheduler.nowMs
+    return Math.max(leftMs, scenario.eraNodes === undefined ? quiesceMs : joiningMs)
   }
 
   #isSettled(): boolean {

@@ -76,3 +76,15 @@ test('the liveness mode reports a halt, and restarts no node outside its paths',
   const { violation } = await run(scripted({ ...lasting, faults, submissions: [sent(1_500, 0)], healed }))
   assert.match(violation?.text ?? '', /accepted by node 0 at 150\d ms, is not final/)
 })
+
+test('on a chain that keeps growing, the last follower of a row gets a status round for each link', async () => {
+  await passes({
+    powers: [1],
+    observers: 8,
+    links: Array.from({ length: 8 }, (_, node) => [node, node + 1]),
+    settings: { emptyBlockIntervalMs: 2_000 },
+    submissions: [sent(500, 0)],
+    healMs: 1_000,
+    settleMs: 60_000,
+  })
+})
