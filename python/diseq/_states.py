@@ -24,19 +24,13 @@ _GATHER_SECONDS = 0.005
 _MAX_LONG_LOOKUPS = 16
 
 
-async def states_of(
-    failover: Failover, node: Node, ids: Sequence[str], until: float = 0, node_ids: set[str | None] | None = None
-) -> States:
-    """The node may wait until `until` for all of the messages to settle. Adds those that answer to `node_ids`."""
+async def states_of(failover: Failover, node: Node, ids: Sequence[str], until: float = 0) -> States:
+    """The node may wait until `until` for all of the messages to settle."""
     found: States = {}
     for at in range(0, len(ids), MAX_REQUEST_MESSAGES):
         part = list(ids[at : at + MAX_REQUEST_MESSAGES])
         query = {'waitMs': max(0, round(1_000 * (until - time.monotonic())))}
-        request = Request('messages/states', query, {'ids': part})
-        response = await failover.respond(node, request)
-        states = node.body_of(request, response).get('messages')
-        if node_ids is not None:
-            node_ids.add(response.headers.get('diseq-node'))
+        states = (await failover.call(node, Request('messages/states', query, {'ids': part}))).get('messages')
         if not isinstance(states, list) or [_id_of_state(each) for each in states] != part:
             raise node.bad_reply()
         found.update(zip(part, states, strict=True))

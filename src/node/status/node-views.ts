@@ -72,7 +72,7 @@ export function createViews(home: OpenHome, chain: OpenChain, servers: readonly 
     clock: systemClock,
   })
   parts.add(stranding.start())
-  const pauses = new PauseWatch(Date.now)
+  const pauses = new PauseWatch(Date.now, setImmediate)
   parts.add(pauses.start())
   const view: ApiViewOptions = {
     genesis,

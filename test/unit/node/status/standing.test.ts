@@ -90,3 +90,16 @@ test('a pruning node refuses the requests that have waited out a pause of its pr
     )
   }
 })
+
+test('a pause is over only when a full queue of connections has been accepted', () => {
+  let nowMs = 0
+  const due = []
+  const pauses = new PauseWatch(
+    () => nowMs,
+    (action) => due.push(action),
+  )
+  nowMs = 60_000
+  let turns = 0
+  for (; pauses.hasJustResumed && turns < 600; turns++, nowMs += 1_000) due.shift()?.()
+  assert.ok(turns > 512 && turns < 600, `${turns} turns`)
+})
