@@ -160,7 +160,7 @@ function createPoolParts(options: ReplicaOptions, common: CommonParts) {
     maxBytes: settings.batchMaxBytes,
     backlogMaxMs: settings.backlogMaxMs,
   })
-  const renewal = new Renewal({ head, store, mempool, own, lease })
+  const renewal = new Renewal({ head, store, mempool, own, lease, log: options.log })
   const submissionLog = new SubmissionLog({ keys, mempool, store, batches, own, lease, clock })
   const submissions = new Submissions({
     ...validation,

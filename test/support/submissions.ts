@@ -85,6 +85,7 @@ export async function aPoolNode({ chain, maxPoolBytes = 2 ** 30, ...overrides }:
     maxBytes: 100_000,
     verifySigned: () => false,
     transport: { publish: (frame: Frame) => frame.kind === 'batch' && published.push(frame.batch) },
+    log: { warn: () => {} },
     poolWork: { notify: () => {} },
     onFatal: (error: unknown) => assert.fail(String(error)),
     ...overrides,

@@ -9,17 +9,21 @@ import { lastHeightOf } from '../../sequencing/index.ts'
 import type { ChainStore, PoolBatch } from '../../storage/index.ts'
 import type { BatchId, Message, MessageId } from '../../types/index.ts'
 import type { ChainHead } from '../blocks/chain-head.ts'
+import type { Log } from '../ports.ts'
 import type { Lease } from './lease.ts'
 import type { OwnBatches } from './own-batches.ts'
 import { itemsOf } from './prepared.ts'
 
 export interface RenewalOptions {
   readonly head: Pick<ChainHead, 'state'>
-  readonly store: Pick<ChainStore, 'messagePositions'>
+  readonly store: Pick<ChainStore, 'messagePositions' | 'refusalOf'>
   readonly mempool: Mempool
   readonly own: Pick<OwnBatches, 'add'>
   readonly lease: Pick<Lease, 'isEnding' | 'reset'>
+  readonly log: Pick<Log, 'warn'>
 }
+
+const idsPerLine = 100
 
 /** Messages in the reserved `diseq/` namespaces have no last height. */
 function hasLease({ messages }: PoolBatch['batch']): boolean {
@@ -59,6 +63,10 @@ export class Renewal {
     const own = saved.filter(isOwn)
     const isSkipped = ({ batch, receivedAt }: PoolBatch) =>
       receivedAt > time && batch.messages.some(hasLapsed)
+    const older = set.eraBlocks === 0 ? [] : own.filter(({ receivedAt }) => receivedAt <= time)
+    await this.#reportDropped(
+      older.flatMap(({ batch }) => batch.messageIds.filter((_, at) => hasLapsed(batch.messages[at]))),
+    )
     if (set.eraBlocks === 0 || !own.some(isSkipped)) return saved
     const ids = own.flatMap(({ batch, receivedAt }) =>
       batch.messageIds.filter((_, at) => receivedAt > time || !hasLapsed(batch.messages[at])),
@@ -66,6 +74,21 @@ export class Renewal {
     const positions = await store.messagePositions(ids)
     this.#replace(own, new Set(ids.filter((_, at) => positions[at] === undefined)))
     return saved.filter((each) => !isOwn(each))
+  }
+
+  /** Logs those of these lapsed messages whose fate the node does not know. */
+  async #reportDropped(lapsed: readonly MessageId[]): Promise<void> {
+    const { store, log } = this.#options
+    for (let start = 0; start < lapsed.length; start += idsPerLine) {
+      const some = lapsed.slice(start, start + idsPerLine)
+      const positions = await store.messagePositions(some)
+      const ids = some.filter((id, at) => positions[at] === undefined && store.refusalOf(id) === undefined)
+      if (ids.length > 0)
+        log.warn(
+          { ids },
+          'dropped acknowledged messages that may be in skipped blocks; look them up at an archive node',
+        )
+    }
   }
 
   /** Replaces each `old` batch with one that has its `pending` messages. A batch is never split, because it may be an

@@ -87,3 +87,13 @@ test('a pause before a message gets into a batch does not make it look new', asy
   const times = [...mempool.inOrder()].map(({ receivedAt }) => receivedAt - startMs)
   assert.deepEqual(times, [5_000, hourMs + 5_000])
 })
+
+test('a node that has skipped blocks logs the acknowledged messages that it drops', async () => {
+  const { chain, submissions } = await aNodeAt(20, [aMessage('a')])
+  const { ids } = await submissions.submit([aMessage('final'), aMessage('dropped')])
+  await chain.addBlock({ messages: [aMessage('final', { lastHeight: 21 })] })
+  while (chain.state.height < 40) await chain.addBlock()
+  const logged = []
+  const { mempool } = await aPoolNode({ chain, log: { warn: (fields) => logged.push(...fields.ids) } })
+  assert.deepEqual([logged, mempool.stats().messages], [[ids[1]], 0])
+})
