@@ -16,6 +16,7 @@ from itertools import groupby
 from typing import Any, NamedTuple
 
 from ._background import log
+from ._balancers import OtherNodeError, respond_named
 from ._coverage import Age, Coverage, coverage_of, look_up, require_repeatable
 from ._errors import BusyError, Error, RefusedError, UnavailableError
 from ._failover import POLL_SECONDS, Failover, is_invalid
@@ -25,7 +26,6 @@ from ._states import OPEN_STATES, OVERDUE_SECONDS, States, states_of
 
 _MAX_LOG_BYTES, _BYTES_PER_RECORD = 32 * 2**20, 400
 _MAX_EVICTED_NAMESPACES = 10_000
-_MAX_BALANCED_NODES = 16
 _IDS_PER_REPORT = 1_000
 
 
@@ -74,13 +74,6 @@ class _Holder(NamedTuple):
     id: str | None
 
 
-class OtherNodeError(BusyError):
-    """The address leads to another node now. It has stored nothing."""
-
-    retry_after = 0
-    node_id: str | None = None
-
-
 class Order:
     """Its methods that post must not run concurrently."""
 
@@ -115,7 +108,7 @@ class Order:
         assert holder is not None
         age = min([self.age_of_new(), *earlier.values()], key=lambda each: each.sent_at)
         if time.time() - age.sent_at > OVERDUE_SECONDS:
-            await require_repeatable(self._failover, holder.node, earlier)
+            await require_repeatable(self._failover, holder.node, holder.id, earlier)
         body, headers = await self._post(holder, messages, ids, is_group=is_group, is_repeated=is_repeated)
         self._holder = holder._replace(id=headers.get('diseq-node'))
         with suppress(ValueError):
@@ -152,7 +145,7 @@ class Order:
         status = node.body_of(Request('status'), response)
         try:
             await self._await_pending(node, list(self._log.evicted.values()), 0)
-            for group, records in groupby(await self._due_at(node, status), lambda each: each.group):
+            for group, records in groupby(await self._due_at(node, holder.id, status), lambda each: each.group):
                 messages = [each.message for each in records]
                 is_whole = group is not None and len(group) == len(messages)
                 for request in [messages] if is_whole else in_requests(messages):
@@ -165,9 +158,10 @@ class Order:
         self._caught_up_at[node] = time.monotonic()
         return holder, status
 
-    async def _due_at(self, node: Node, status: dict[str, Any]) -> list[_Record]:
+    async def _due_at(self, node: Node, node_id: str | None, status: dict[str, Any]) -> list[_Record]:
         final_height, records = Coverage.of(node, status).final_height, self._log.records
-        states, unsafe = await look_up(self._failover, node, {each: record.age for each, record in records.items()})
+        ages = {each: record.age for each, record in records.items()}
+        states, unsafe = await look_up(self._failover, node, node_id, ages)
         self.note(states)
         uncertain = [each for each, state in unsafe.items() if state == 'uncertain']
         self._abandon(
@@ -207,21 +201,13 @@ class Order:
         node, query = holder.node, {'group': 'true'} if is_group else {}
         listed = list(map(to_json, messages))
         request = Request('messages', query, listed, holder.id, self._failover.genesis_hash, is_urgent=True)
-        # A balancer that takes its nodes in turn gets back to the holder before it repeats another one.
-        others: set[str | None] = set()
-        while (response := await self._failover.respond(node, request)).status == 412 and holder.id:
-            other = response.headers.get('diseq-node')
-            if other in others or len(others) == _MAX_BALANCED_NODES:
-                moved = OtherNodeError(f'{node.url} leads to another node now', code='other-node', node=node.url)
-                moved.node_id, moved._is_undelivered = other, True
-                raise moved
-            others.add(other)
+        response = await respond_named(self._failover, node, request)
         # A node refuses a group that is pending in another node's batch, but accepts it once that is final.
         if response.status == 409 and is_group and is_repeated:
             raise _still_pending(node)
         # Nodes of release 0.6.0 and earlier refuse this even while they are behind, and say so only in words.
         if response.status == 422 and b'is too far ahead' in response.body:
-            (await coverage_of(self._failover, node)).require_current(node)
+            (await coverage_of(self._failover, node, holder.id)).require_current(node)
         body = node.body_of(request, response)
         if body.get('ids') != ids:
             raise node.bad_reply('acknowledged other messages than it was sent')

@@ -7,11 +7,12 @@ from collections.abc import Iterable
 from dataclasses import dataclass
 from itertools import takewhile
 
+from ._balancers import OtherNodeError
 from ._errors import BusyError, Error, RefusedError, UnavailableError, aborted, copy_of, timed_out
 from ._failover import POLL_SECONDS, Failover, RoundError
 from ._messages import Message, Room, Sent, size_of
 from ._node import Node
-from ._order import Order, OtherNodeError
+from ._order import Order
 from ._submission import Stream, Submission
 from ._verifier.tasks import stop
 

@@ -6,6 +6,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass, field
 from typing import Any
 
+from ._balancers import call_named
 from ._failover import POLL_SECONDS, Failover
 from ._messages import MAX_REQUEST_MESSAGES
 from ._node import Node, Request
@@ -24,13 +25,16 @@ _GATHER_SECONDS = 0.005
 _MAX_LONG_LOOKUPS = 16
 
 
-async def states_of(failover: Failover, node: Node, ids: Sequence[str], until: float = 0) -> States:
+async def states_of(
+    failover: Failover, node: Node, ids: Sequence[str], until: float = 0, node_id: str | None = None
+) -> States:
     """The node may wait until `until` for all of the messages to settle."""
     found: States = {}
     for at in range(0, len(ids), MAX_REQUEST_MESSAGES):
         part = list(ids[at : at + MAX_REQUEST_MESSAGES])
         query = {'waitMs': max(0, round(1_000 * (until - time.monotonic())))}
-        states = (await failover.call(node, Request('messages/states', query, {'ids': part}))).get('messages')
+        request = Request('messages/states', query, {'ids': part}, node_id)
+        states = (await call_named(failover, node, request)).get('messages')
         if not isinstance(states, list) or [_id_of_state(each) for each in states] != part:
             raise node.bad_reply()
         found.update(zip(part, states, strict=True))

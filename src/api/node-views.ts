@@ -113,6 +113,7 @@ export interface StatusView {
   readonly permissioned: boolean
   readonly guards?: GuardsView | undefined
   readonly attests?: boolean | undefined
+  readonly usesStateSync?: boolean
   /** Only on a permissioned node. */
   readonly allows?: { readonly validators: number; readonly listedPeers: number }
   readonly startedAt: TimeMs

@@ -670,3 +670,25 @@ Exactly once:
       - set: { a: { lacks: [m1], saysBehind: true, status: { isReady: false, reasonCode: $value } } }
       - { on: a is asked, time: 8, do: [set: { a: { lacks: [] } }] }
       - wait: m1
+
+  - title: without eras, a failover to an archive node that is cut off resends at once
+    client: { nodes: [a, b], busyTimeoutMs: 0 }
+    steps:
+      - set: { a: { minHeight: 100 }, b: { status: { isReady: false, reasonCode: no-validators, usesStateSync: false } } }
+      - send: m1
+      - set: { a: { fault: down } }
+      - send: m2
+      - expect: { b: { requests: [m1, m2] } }
+
+  - title: behind a load balancer that starts at $name, only the node that has looked a message up gets it again
+    each: { a stale archive node: [b, c], a pruned node: [c, b] }
+    client: { nodes: [a, balancer] }
+    steps:
+      - balancer: $value
+      - set: { a: { minHeight: 100 } }
+      - send: old
+      - finalize: a
+      - set: { all: { lacks: [old] }, a: { fault: down }, b: { status: { finalHeight: 99, eraBlocks: 8192 } }, c: { status: *pruned } }
+      - { on: b accepts, do: [set: { b: { lacks: [] } }] }
+      - { send: invalid, gives: refused }
+      - expect: { c: { requests: [] } }

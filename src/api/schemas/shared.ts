@@ -422,6 +422,7 @@ const status = objectOf(
     },
     guards,
     attests,
+    usesStateSync: { type: 'boolean', description: 'Whether the node skips blocks when it is far behind.' },
     allows: objectOf(
       { validators: u32, listedPeers: u32 },
       { description: 'Present only if it is permissioned.' },
@@ -455,7 +456,19 @@ const status = objectOf(
       description: 'Delays in the last ten minutes; only in the synchronous fault model.',
     },
   },
-  { optional: ['reason', 'reasonCode', 'membership', 'guards', 'attests', 'allows', 'memory', 'synchrony'] },
+  {
+    optional: [
+      'reason',
+      'reasonCode',
+      'membership',
+      'guards',
+      'attests',
+      'usesStateSync',
+      'allows',
+      'memory',
+      'synchrony',
+    ],
+  },
 )
 
 /** All schemas by name, each with that name as its `$id`. */

@@ -118,6 +118,8 @@ export interface NodeStatus {
   readonly guards?: GuardsReply | undefined
   /** Whether the node says that it has `attest: on`. Absent in releases up to 0.6.0. */
   readonly attests?: boolean | undefined
+  /** Whether the node skips blocks when it is far behind. Absent in releases up to 0.6.0. */
+  readonly usesStateSync?: boolean
   /** Present only if the node is permissioned. */
   readonly allows?: { readonly validators: number; readonly listedPeers: number }
   readonly pool: {

@@ -2,7 +2,7 @@
 // eras, a node that lacks a message's block would sequence the message a second time.
 import { eraBlocksBounds } from '../../codec/index.ts'
 import type { MessageId } from '../../types/index.ts'
-import { ClientError, isDenied } from '../core/errors.ts'
+import { ClientError } from '../core/errors.ts'
 import type { OneNode } from '../core/options.ts'
 import { requestJson } from '../core/requests.ts'
 import { askAll } from '../core/survey.ts'
@@ -60,8 +60,15 @@ export async function statusAfter(context: OneNode, { nodeIds }: Lookup): Promis
     const status = await statusOf(context)
     const isFound = nodeIds.has(status.nodeId)
     if (isFound && nodeIds.size === 1) return status
-    if (isFound || repeats === statusRepeatsMax) return { ...status, firstHeight: Infinity }
+    if (isFound || repeats === statusRepeatsMax)
+      return { ...status, firstHeight: Infinity, nodeId: isFound ? status.nodeId : [...nodeIds][0] }
   }
+}
+
+/** The only node behind a load balancer that may get the messages which it has cleared; undefined if any may. One that lags
+ *  will find them in blocks that another has pruned. */
+export function clearingNodeOf(status: Status): string | undefined {
+  return status.eraBlocks || isLagging(status) ? status.nodeId : undefined
 }
 
 /** @throws ClientError if the node may lack recent blocks. Writers treat it as a node that is still starting. */
@@ -77,11 +84,11 @@ export function isLagging({ reasonCode }: { readonly reasonCode?: string | undef
 }
 
 /** Whether a node would recognize a message of this age if it were final. Every node keeps an era's ids (E7). One that lags
- *  may not have heard of eras yet, and may skip blocks (E8). */
+ *  may not have heard of eras yet, and may skip blocks (E8). With eras, so may an archive node that turns out to be stranded. */
 function covers(status: Status, { minHeight, sentAtMs = -Infinity }: Age, nowMs: number): boolean {
   const { finalHeight = 0, firstHeight = 1, eraBlocks = 0 } = status
   if (nowMs - sentAtMs <= (eraBlocks || eraBlocksBounds[0]) * blockMinMs) return true
-  if (isLagging(status)) return false
+  if (isLagging(status)) return eraBlocks === 0 && status.usesStateSync === false
   return eraBlocks === 0 || minHeight >= firstHeight || minHeight > Math.max(1, finalHeight + 1 - eraBlocks)
 }
 
@@ -108,7 +115,9 @@ export async function unsafeAmong(
   const others = (await askAll(all, ask, (answer) => answer.length > 0)).answers.flat()
   // Another node's "unknown" helps only if its blocks reach up to this node's.
   const joinHeight = Math.min(status.firstHeight ?? 1, status.finalHeight ?? 0)
-  const witnesses = others.filter((other) => (other.status.finalHeight ?? 0) >= joinHeight)
+  const witnesses = others.filter(
+    (other) => !isLagging(other.status) && (other.status.finalHeight ?? 0) >= joinHeight,
+  )
   for (const [id, age] of doubted)
     if (others.some((other) => !other.open.has(id))) unsafe.set(id, 'settled')
     else if (!witnesses.some((other) => covers(other.status, age, context.now()))) unsafe.set(id, 'uncertain')
@@ -116,14 +125,18 @@ export async function unsafeAmong(
   return unsafe
 }
 
-/** Call before a request is repeated that a node may have stored long ago.
+/** Call before a request is repeated that a node may have stored long ago. @returns as `clearingNodeOf`
  *  @throws ClientError, with status 410 if this node could sequence one of the messages again. */
-export async function requireRepeatable(context: OneNode, ages: ReadonlyMap<MessageId, Age>): Promise<void> {
+export async function requireRepeatable(
+  context: OneNode,
+  ages: ReadonlyMap<MessageId, Age>,
+): Promise<string | undefined> {
   const status = await statusIfShown(context)
-  if ([...ages.values()].every((age) => covers(status, age, context.now()))) return
+  if ([...ages.values()].every((age) => covers(status, age, context.now()))) return clearingNodeOf(status)
   const lookup = await lookUp(context, [...ages.keys()])
-  const unsafe = await unsafeAmong(context, { ...lookup, status: await statusAfter(context, lookup) }, ages)
-  if (unsafe.size === 0) return
+  const after = await statusAfter(context, lookup)
+  const unsafe = await unsafeAmong(context, { ...lookup, status: after }, ages)
+  if (unsafe.size === 0) return clearingNodeOf(after)
   const { node } = context
   const sentence = `an earlier attempt may have made messages final in blocks that ${node} lacks; look them up at an archive node: ${[...unsafe.keys()].join(' ')}`
   throw new ClientError('failed', sentence, { node, status: 410 })
@@ -132,7 +145,7 @@ export async function requireRepeatable(context: OneNode, ages: ReadonlyMap<Mess
 /** A proxy may allow only writes. */
 export function statusIfShown(context: OneNode): Promise<Status> {
   return statusOf(context).catch((error: unknown) => {
-    if (error instanceof ClientError && (isDenied(error) || error.code === 'bad-reply')) return {}
+    if (error instanceof ClientError && (error.code === 'refused' || error.code === 'bad-reply')) return {}
     throw error
   })
 }

@@ -4,7 +4,7 @@ import { ClientError, isPruned } from '../core/errors.ts'
 import type { CallContext, OneNode } from '../core/options.ts'
 import { poll, within } from '../core/retries.ts'
 import { overdueMs } from './finality.ts'
-import { type Age, type Lookup, lookUp, statusAfter, unsafeAmong } from './lookup.ts'
+import { type Age, clearingNodeOf, type Lookup, lookUp, statusAfter, unsafeAmong } from './lookup.ts'
 import type { Entry, SentLog } from './sent-log.ts'
 import { maxMessagesPerRequest, mergedBytesMax, type Submission } from './submission.ts'
 
@@ -80,7 +80,11 @@ export async function resend(
     else for (const message of messages) append(parts, message)
   }
   abandon(expired, 'their expiresAt has passed; look them up before you replace them')
-  for (const part of parts) await submitPart({ post, abandon }, part)
+  const to = {
+    abandon,
+    post: (submission: Submission) => post({ ...submission, clearedBy: clearingNodeOf(status) }),
+  }
+  for (const part of parts) await submitPart(to, part)
   return resent
 }
 

@@ -2,7 +2,7 @@
 import { isHexOf } from '../../codec/index.ts'
 import type { MessageId } from '../../types/index.ts'
 import { ClientError } from '../core/errors.ts'
-import { bodyOf, type Reply } from '../core/exchange.ts'
+import { bodyOf, type Exchange, type Reply } from '../core/exchange.ts'
 import type { OneNode } from '../core/options.ts'
 import { requestOnce, whileBusy } from '../core/requests.ts'
 import { pollMs, retry } from '../core/retries.ts'
@@ -15,6 +15,7 @@ import { type Age, requireCurrent, requireRepeatable, statusIfShown } from './lo
 export const maxMessagesPerRequest = 10_000
 /** Maximum size of a merged request. nginx rejects more than 1 MiB by default. */
 export const mergedBytesMax = 1_000_000
+const balancedNodesMax = 16
 
 /** What one attempt carries. */
 interface Content {
@@ -35,6 +36,8 @@ export interface Submission {
   readonly onOverQuota?: ((error: ClientError) => void) | undefined
   /** The content of the next attempt. */
   readonly content: () => Content
+  /** For a resend: the only node that may get it. */
+  readonly clearedBy?: string | undefined
   /** How many attempts a node may have accepted. */
   copyCount: number
 }
@@ -75,13 +78,13 @@ export function submitTo(
   const path = `/v1/messages${query === '' ? '' : '?'}${query}`
   const attempt = async (): Promise<Acknowledgement> => {
     const overdue = overdueOf(submission, context.now())
-    if (overdue.size > 0) await requireRepeatable(context, overdue)
+    const clearedBy = overdue.size > 0 ? await requireRepeatable(context, overdue) : submission.clearedBy
     const { json, ids, calls } = submission.content()
     submission.copyCount += 1
     const age = { minHeight: context.endpoints.minHeight, sentAtMs: context.now() }
     for (const call of calls) call.noteAttempt(age)
     try {
-      const reply = await requestOnce(context, { path, json, nodeId })
+      const reply = await post(context, { path, json, nodeId }, clearedBy)
       // A receipt names its messages under a signature.
       if (!withReceipt) requireIds(reply, ids)
       return { json, ids, calls, reply }
@@ -101,6 +104,20 @@ export function submitTo(
     ({ code, status }) =>
       isGroup && submission.copyCount > 0 && code === 'refused' && status === 409 ? pollMs : undefined,
   )
+}
+
+/** Repeats a request until a load balancer gives it to the node that has cleared it, if there is one. @throws ClientError */
+async function post(context: OneNode, request: Exchange, clearedBy: string | undefined): Promise<Reply> {
+  if (clearedBy === undefined) return requestOnce(context, request)
+  const { node } = context
+  for (let count = 0; count < balancedNodesMax && clearedBy === (request.nodeId ?? clearedBy); count++) {
+    try {
+      return await requestOnce(context, { ...request, nodeId: clearedBy })
+    } catch (error) {
+      if (!(error instanceof ClientError) || error.status !== 412) throw error
+    }
+  }
+  throw new ClientError('refused', `${node} leads to several nodes`, { node, status: 412 })
 }
 
 /** The messages that a node may have stored a while ago. A full node may store some and refuse the rest. That counts only if

@@ -13,7 +13,11 @@ export default [
     name: 'failover-trusts-a-new-pruning-node',
     patch: [
       { file: 'node/status/api-view.ts', from: 'standing.vouchesFor(ids, states)', to: 'true' },
-      { file: 'client/writing/lookup.ts', from: 'if (isLagging(status)) return false', to: '' },
+      {
+        file: 'client/writing/lookup.ts',
+        from: 'if (isLagging(status)) return eraBlocks === 0 && status.usesStateSync === false',
+        to: '',
+      },
     ],
     killedBy: 'a simulated failover to a new pruning node does not double',
   },
@@ -35,7 +39,11 @@ export default [
     name: 'refused-resend-is-dropped-in-silence',
     patch: [
       ...refusalOfLaggingNode,
-      { file: 'client/writing/lookup.ts', from: 'if (isLagging(status)) return false', to: '' },
+      {
+        file: 'client/writing/lookup.ts',
+        from: 'if (isLagging(status)) return eraBlocks === 0 && status.usesStateSync === false',
+        to: '',
+      },
       { file: 'client/writing/resend.ts', from: ' to.abandon(content.ids, error.message)', to: '' },
     ],
     killedBy: 'a simulated resend to a node that lags by an era does not drop',

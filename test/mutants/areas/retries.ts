@@ -33,12 +33,12 @@ export default [
   },
   {
     name: 'lagging-node-trusted-for-resend',
-    patch: { file: 'client/writing/lookup.ts', from: 'if (isLagging(status)) return false', to: '' },
+    patch: { file: 'client/writing/lookup.ts', from: ' && status.usesStateSync === false', to: '' },
     killedBy: 'and resends nothing that is final',
   },
   {
     name: 'python-trusts-lagging-node',
-    patch: { file: '../python/diseq/_coverage.py', from: 'not self.lag and ', to: '' },
+    patch: { file: '../python/diseq/_coverage.py', from: 'not (self.lag and self.may_skip) and ', to: '' },
     killedBy: 'and resends nothing that is final',
   },
   {
