@@ -16,6 +16,7 @@ export { heartbeatIntervalMs } from './gossip/heartbeats.ts'
 export type { SentFrame } from './gossip/outgoing.ts'
 export { Network } from './network.ts'
 export { parseAddress } from './peers/address.ts'
+export { outgoingGraceMs } from './peers/confirmation.ts'
 export {
   connectionsMax,
   defaultSettings,

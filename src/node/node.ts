@@ -20,6 +20,7 @@ import { type NodeOptions, type OpenHome, openHome } from './open-home.ts'
 import { Opener } from './opener.ts'
 import { Parts } from './parts.ts'
 import { openServers } from './servers.ts'
+import { keepLastBlockRecent } from './standby-blocks.ts'
 import { DiskStall } from './status/disk-stall.ts'
 import { lostBlocksOf } from './status/lost-blocks.ts'
 import { createViews } from './status/node-views.ts'
@@ -141,7 +142,7 @@ class Node implements RunningNode {
   }
 
   /** Starts the replica, the network, follower announcements and history maintenance. */
-  async #startAll(home: OpenHome, { network, replica, trie, synchrony }: OpenChain): Promise<void> {
+  async #startAll(home: OpenHome, { network, replica, trie, synchrony, presence }: OpenChain): Promise<void> {
     const { genesis, store, checkpoint, old, role, config, log } = home
     const parts = this.#parts
     if (old !== undefined) {
@@ -176,6 +177,7 @@ class Node implements RunningNode {
       )
     parts.add(() => replica.onStopping())
     parts.add(notifyFollowers({ network, replica, votingKey: role.keys.votingKey, clock: systemClock }))
+    parts.add(keepLastBlockRecent({ network, replica, presence }, systemClock))
     synchrony?.start()
     parts.add(() => synchrony?.stop())
     const endHistory = keepHistory({

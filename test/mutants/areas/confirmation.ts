@@ -1,4 +1,4 @@
-// Confirmed validators: each mutant lets a former validator through a closed node.
+// Confirmed validators: each mutant lets a former validator through a closed node, or keeps a current one out.
 import type { Mutant } from '../index.ts'
 
 export default [
@@ -43,5 +43,10 @@ export default [
       to: 'false',
     },
     killedBy: 'also through a read-only account',
+  },
+  {
+    name: 'standby-strands-followers',
+    patch: { file: 'node/standby-blocks.ts', from: 'sets.validatorPeers.next.has(peer)', to: 'true' },
+    killedBy: 'a closed quorum that depends on a standby',
   },
 ] satisfies readonly Mutant[]
