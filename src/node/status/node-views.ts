@@ -26,7 +26,7 @@ import { LagWatch } from './lag-watch.ts'
 import { lostBlocksOf } from './lost-blocks.ts'
 import { membershipOf } from './membership-view.ts'
 import { watchForOperator } from './operator-watch.ts'
-import { PauseWatch } from './pause-watch.ts'
+import { PauseWatch, untilAccepted } from './pause-watch.ts'
 import { PendingKeys } from './pending-keys.ts'
 import { accountWarnings, closedWarnings, permissionWarnings } from './permissions-view.ts'
 import { ProofMaker } from './proof-maker.ts'
@@ -72,7 +72,7 @@ export function createViews(home: OpenHome, chain: OpenChain, servers: readonly 
     clock: systemClock,
   })
   parts.add(stranding.start())
-  const pauses = new PauseWatch(Date.now, setImmediate)
+  const pauses = new PauseWatch(Date.now, untilAccepted)
   parts.add(pauses.start())
   const view: ApiViewOptions = {
     genesis,

@@ -1,6 +1,9 @@
 import assert from 'node:assert/strict'
+import { once } from 'node:events'
+import { connect, createServer } from 'node:net'
 import { test } from 'node:test'
-import { PauseWatch } from '../../../../src/node/status/pause-watch.ts'
+import { setImmediate as turn } from 'node:timers/promises'
+import { PauseWatch, untilAccepted } from '../../../../src/node/status/pause-watch.ts'
 import { Standing } from '../../../../src/node/status/standing.ts'
 
 /** A node at height 1,000, with eras of 400 blocks. `claims` has the heights of the online validators from 0 on. */
@@ -70,7 +73,7 @@ test('a refusal that later blocks may overturn sends the client to another node'
   }
 })
 
-test('a pruning node refuses the requests that have waited out a pause of its process', () => {
+test('a pruning node refuses the requests that have waited out a pause of its process', async () => {
   let nowMs = 0
   const pauses = new PauseWatch(() => nowMs)
   const [pruning, archive] = [true, false].map((usesStateSync) =>
@@ -83,6 +86,7 @@ test('a pruning node refuses the requests that have waited out a pause of its pr
     [1, false],
     [-1e6, false],
   ]) {
+    await turn()
     nowMs += passedMs
     assert.deepEqual(
       [pruning.refusal !== undefined, pruning.isNearTip, archive.refusal],
@@ -91,15 +95,20 @@ test('a pruning node refuses the requests that have waited out a pause of its pr
   }
 })
 
-test('a pause is over only when a full queue of connections has been accepted', () => {
+test('a pause is over only when the queued connections have been accepted, however long that takes', async (t) => {
   let nowMs = 0
-  const due = []
-  const pauses = new PauseWatch(
-    () => nowMs,
-    (action) => due.push(action),
+  const pauses = new PauseWatch(() => nowMs, untilAccepted)
+  const verdicts = []
+  const server = createServer((socket) => {
+    nowMs += verdicts.length === 0 ? 60_000 : 1_000
+    verdicts.push(pauses.hasJustResumed)
+    socket.destroy()
+  })
+  t.after(() => server.close())
+  await once(server.listen(0, '127.0.0.1'), 'listening')
+  await Promise.all(
+    Array.from({ length: 20 }, () => once(connect(server.address().port, '127.0.0.1'), 'close')),
   )
-  nowMs = 60_000
-  let turns = 0
-  for (; pauses.hasJustResumed && turns < 600; turns++, nowMs += 1_000) due.shift()?.()
-  assert.ok(turns > 512 && turns < 600, `${turns} turns`)
+  assert.deepEqual(verdicts, Array(20).fill(true))
+  for (; pauses.hasJustResumed; nowMs += 1_000) await turn()
 })
