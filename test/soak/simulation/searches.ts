@@ -107,9 +107,15 @@ export const searches: Readonly<Record<string, Search>> = {
   'incoming-alone-are-alive': among(['disk', 'crash', 'validators']),
   'set-of-a-notarized-block': among([...faults, 'validators'], { lies: ['quorum-chooser'] }),
 
-  ...each(
-    simulated((seed) => generateScenario({ seed })),
-    'sentry-asks-only-its-validator relays-carry-only-the-oldest-batches',
+  'sentry-asks-only-its-validator': simulated((seed) => generateScenario({ seed })),
+  'relays-carry-only-the-oldest-batches': simulated((seed) =>
+    generateScenario({
+      seed,
+      topology: 'sentries',
+      isLivenessMode: true,
+      faults: ['network'],
+      validators: 3,
+    }),
   ),
 
   'fork-left-ahead': seam('fork'),
