@@ -43,10 +43,14 @@ export function nameFinalHeight(ports: StalenessPorts, reply: FastifyReply): voi
   reply.header('diseq-final-height', String(known > tip && !ports.readiness().isReady ? known : tip))
 }
 
+export function markIfStale(ports: StalenessPorts, reply: FastifyReply): void {
+  const stale = stalenessOf(ports)
+  if (stale !== undefined) reply.header(header, stale.code)
+}
+
 export function markStaleRoutes(app: FastifyInstance, ports: StalenessPorts): void {
   app.addHook('onRequest', (request, reply, done) => {
-    const stale = upToTheTip.has(request.routeOptions.url ?? '') ? stalenessOf(ports) : undefined
-    if (stale !== undefined) reply.header(header, stale.code)
+    if (upToTheTip.has(request.routeOptions.url ?? '')) markIfStale(ports, reply)
     done()
   })
 }

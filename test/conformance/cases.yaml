@@ -692,3 +692,9 @@ Exactly once:
       - { on: b accepts, do: [set: { b: { lacks: [] } }] }
       - { send: invalid, gives: refused }
       - expect: { c: { requests: [] } }
+
+  - title: that a node has pruned a message's blocks explains more than that another is down
+    client: { nodes: [a, b], busyTimeoutMs: 0 }
+    steps:
+      - set: { a: { fault: { status: 410, code: pruned } }, b: { fault: down } }
+      - { send: m1, gives: refused, says: pruned }

@@ -117,7 +117,8 @@ export async function untilFinal(
       open.delete(id)
     }
     if (open.size === 0) return true
-    const lost = reply.node === node ? reply.states.find(({ state }) => state === 'unknown') : undefined
+    const isDecisive = reply.node === node && reply.notReady !== 'catching-up'
+    const lost = isDecisive ? reply.states.find(({ state }) => state === 'unknown') : undefined
     if (await watch([...open], lost !== undefined)) return undefined
     throw new ClientError('refused', `${node} no longer knows message ${lost?.id}`, { node })
   }
@@ -144,7 +145,7 @@ export async function statesOf(
   context: CallContext,
   ids: readonly MessageId[],
   { startAt = 0, waitMs }: Question,
-): Promise<Pick<Reply, 'node' | 'nodeId'> & { readonly states: readonly KnownState[] }> {
+): Promise<Pick<Reply, 'node' | 'nodeId' | 'notReady'> & { readonly states: readonly KnownState[] }> {
   const path = `/v1/messages/states?waitMs=${waitMs}`
   try {
     const reply = await requestJson(context, {
@@ -153,10 +154,10 @@ export async function statesOf(
       startAt,
       waitMs,
     })
-    const { node, nodeId, status, body } = reply
+    const { node, nodeId, notReady, status, body } = reply
     const states = (body as { messages?: KnownState[] } | null)?.messages
     if (Array.isArray(states) && states.every((state) => typeof state?.state === 'string'))
-      return { node, nodeId, states }
+      return { node, nodeId, notReady, states }
     throw new ClientError('bad-reply', `${node} does not respond like a DISEQ node`, { node, status })
   } catch (error) {
     // A node that is too old for this route matches the path to its GET route for a single message, and refuses the

@@ -4,7 +4,7 @@
 // submission, it gets every earlier acknowledged one that may still be pending. Each node then holds a prefix of the
 // same sequence, so it does not matter whose batches reach a block first.
 import type { MessageId } from '../../types/index.ts'
-import { Cancelled, ClientError, isInvalid, OverQuota } from '../core/errors.ts'
+import { Cancelled, ClientError, isInvalid, isPruned, OverQuota } from '../core/errors.ts'
 import { forNode, type ClientOptions, type CallContext, type OneNode } from '../core/options.ts'
 import { unlessFrozen } from '../core/probes.ts'
 import { retry, retryDuringRestart, isDown } from '../core/retries.ts'
@@ -61,10 +61,12 @@ export class Outbox {
         submission,
       )
     } catch (error) {
-      // That the client's own nodes are down explains less than that the others are of another network.
-      const foreign = isDown(error) ? errors.find(({ code }) => code === 'other-chain') : undefined
-      if (foreign !== undefined) context.endpoints.reports.noteRetried([error as ClientError])
-      throw foreign ?? error
+      // That some nodes are down explains less than that the others are of another network, or have pruned blocks.
+      const cause = isDown(error)
+        ? errors.find((each) => each.code === 'other-chain' || isPruned(each))
+        : undefined
+      if (cause !== undefined) context.endpoints.reports.noteRetried([error as ClientError])
+      throw cause ?? error
     }
   }
 

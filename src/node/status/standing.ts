@@ -42,9 +42,10 @@ export class Standing {
   }
 
   /** Whether these states may be reported. A client resends the messages that are not settled, and a node that then skips
-   *  their blocks would sequence them again. */
+   *  their blocks would sequence them again. With eras, an archive node may too, if it turns out to be stranded. */
   vouchesFor(ids: readonly MessageId[], states: readonly MessageState[]): boolean {
     const { replica, readiness, usesStateSync } = this.#sources
+    if (!usesStateSync && replica.sets.newest.set.eraBlocks === 0) return true
     const hasUnknown = states.some(({ state }) => state === 'unknown')
     if (hasUnknown && isCatchingUp(readiness())) return false
     if (!usesStateSync) return true

@@ -78,7 +78,7 @@ export default [
     name: 'other-chain-hides-a-failure',
     patch: {
       file: 'client/writing/outbox.ts',
-      from: 'if (foreign !== undefined) context',
+      from: 'if (cause !== undefined) context',
       to: 'if (false) context',
     },
     killedBy: 'a simulated send that throws other-chain reports the failure',

@@ -7,8 +7,16 @@ import { PauseWatch, untilAccepted } from '../../../../src/node/status/pause-wat
 import { Standing } from '../../../../src/node/status/standing.ts'
 
 /** A node at height 1,000, with eras of 400 blocks. `claims` has the heights of the online validators from 0 on. */
-function standingOf({ claims = [], best = 1_000, validator, count = 4, usesStateSync = true, pauses = {} }) {
-  const set = { eraBlocks: 400 }
+function standingOf({
+  claims = [],
+  best = 1_000,
+  validator,
+  count = 4,
+  eraBlocks = 400,
+  usesStateSync = true,
+  pauses = {},
+}) {
+  const set = { eraBlocks }
   const thresholds = { powerTotal: count, quorum: Math.floor((2 * count) / 3) + 1 }
   return new Standing({
     replica: {
@@ -51,6 +59,7 @@ test('a node that may be behind reports no state that would cause an unsafe rese
   assert.deepEqual(withheldBy(current), [])
   assert.deepEqual(withheldBy(behind), ['unknown'])
   assert.deepEqual(withheldBy({ ...behind, usesStateSync: false }), ['unknown'])
+  assert.deepEqual(withheldBy({ ...behind, usesStateSync: false, eraBlocks: 0 }), [])
   assert.deepEqual(withheldBy({}), ['heard', 'unknown'])
   assert.deepEqual(withheldBy({ usesStateSync: false }), [])
 })
