@@ -10,6 +10,8 @@ const { createServer } = process.getBuiltinModule('node:http')
 /** Leaves the open files to the database. */
 const connectionsMax = 64
 const timeoutMs = 5_000
+/** The errors of all others, such as the original DISEQ's routes, are plain text. */
+const problemRoutes = /^\/(v1\/|health\/|metrics$|openapi\.json$|$)/
 
 /** Listens at an address. @param reason one sentence on what the node is doing.
  *  @returns a function that frees the address. @throws listen errors. */
@@ -18,10 +20,14 @@ export async function serveStartup(
   reason: () => string,
 ): Promise<() => Promise<void>> {
   const server = createServer(({ url = '' }, response) => {
-    const [path] = url.split('?')
+    const [path = ''] = url.split('?')
     response.setHeader('connection', 'close').setHeader('cache-control', 'no-store')
     if (path === '/health/live') {
       response.writeHead(200, { 'content-type': 'application/json; charset=utf-8' }).end('{"status":"live"}')
+      return
+    }
+    if (!problemRoutes.test(path)) {
+      response.writeHead(503, { 'content-type': 'text/plain; charset=utf-8' }).end(reason())
       return
     }
     // Released clients treat `no-validator` like a node that is down, whereas they retry `not-ready` at the same node.

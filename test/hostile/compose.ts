@@ -206,7 +206,7 @@ class ContainerNode extends NodeHttp implements TestbedNode {
       `${this.name} serves`,
       async () => {
         if (!this.poll().isRunning) return true
-        return (await this.get('/health/live')).status === 200
+        return (await this.get('/v1/status')).status !== 503
       },
       { timeoutMs: startTimeoutMs },
     )

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import { SlowStart } from '../../../src/node/slow-start.ts'
+import { callsTo } from '../../support/api-calls.ts'
 import { freePorts } from '../../support/free-ports.ts'
 import { defer } from '../../support/scope.ts'
 import { waitFor } from '../../support/wait.ts'
@@ -50,6 +51,11 @@ test('a node that checks its tables is live, reports the progress, and sends cli
     const reply = await get(path)
     assert.equal(reply.status, 503)
     assert.match(await reply.text(), new RegExp(`60% done.*"code":"${code}"`))
+  }
+  const { paths } = (await callsTo(t).get('/openapi.json')).json()
+  for (const [path, operations] of Object.entries(paths).filter(([each]) => each !== '/health/live')) {
+    const [type] = (await get(path)).headers.get('content-type').split(';')
+    assert.deepEqual([type], Object.keys(Object.values(operations)[0].responses[503].content), path)
   }
   await start.end()
   start.onProgress({ doneBytes: 70, totalBytes: 100 })
