@@ -5,6 +5,7 @@ import { Client } from '../../src/client/index.ts'
 import { Operators } from '../support/operators.ts'
 import { TestNetwork } from '../support/processes.ts'
 import { enableEras, importShortEras } from '../support/short-eras.ts'
+import { waitFor } from '../support/wait.ts'
 
 const payment = (text, fields) => ({ namespace: 'payments', data: Buffer.from(text), ...fields })
 
@@ -14,31 +15,39 @@ test('a payment is final once, although its client meets a new pruning node eras
     environment: () => ({ NODE_OPTIONS: importShortEras }),
   })
   await network.start()
-  const archive = network.node(0)
+  const validator = network.node(0)
   await network.finalize('first')
   await enableEras(network, new Operators(t))
-  const follower = await network.addFollower(archive)
-  const [atArchive, atFollower] = [archive, follower].map(
+  const follower = await network.addFollower(validator)
+  const [atValidator, atFollower] = [validator, follower].map(
     ({ url }) => new Client({ nodes: [url], busyTimeoutMs: 0 }),
   )
   const reported = []
-  let isArchiveHidden = false
+  let isValidatorHidden = false
   const client = new Client({
-    nodes: [archive.url, follower.url],
+    nodes: [validator.url, follower.url],
     onFailure: ({ ids = [] }) => reported.push(...ids),
     fetch: async (url, init) =>
-      isArchiveHidden && url.startsWith(archive.url) ? new Response('', { status: 403 }) : fetch(url, init),
+      isValidatorHidden && url.startsWith(validator.url)
+        ? new Response('', { status: 403 })
+        : fetch(url, init),
   })
-  const expiresAt = (await atArchive.status()).finalHeight + 10
+  const expiresAt = (await atValidator.status()).finalHeight + 10
   const old = [payment('plain'), payment('expiring', { expiresAt })]
   const ids = (await client.send(old)).map(({ id }) => id)
   let height = 0
-  while (height < 110) [{ height }] = await atArchive.send({ data: Buffer.from(`${height}`) }, { wait: true })
-  for (const { state, isDuplicate } of await atArchive.send(old, { wait: true }))
+  while (height < 125)
+    [{ height }] = await atValidator.send({ data: Buffer.from(`${height}`) }, { wait: true })
+  for (const { state, isDuplicate } of await atValidator.send(old, { wait: true }))
     assert.deepEqual([state, isDuplicate], ['final', true])
 
+  // If its peer had the first blocks, the follower could replay them before state sync starts, and find the payments.
+  await validator.stop()
+  await validator.start('--history', 'eras')
+  await waitFor('pruning', async () => (await atValidator.status()).firstHeight > expiresAt)
+
   // The follower has no block, no peer, and no knowledge of eras.
-  await archive.stop()
+  await validator.stop()
   await follower.start('--history', 'eras')
   const lookup = await fetch(`${follower.url}/v1/messages/states`, {
     method: 'POST',
@@ -47,11 +56,11 @@ test('a payment is final once, although its client meets a new pruning node eras
   })
   assert.equal((await lookup.json()).reasonCode, 'catching-up')
   await atFollower.send(payment('early'))
-  isArchiveHidden = true
-  await Promise.all([client.send(payment('last'), { wait: true }), archive.start()])
+  isValidatorHidden = true
+  await Promise.all([client.send(payment('last'), { wait: true }), validator.start()])
 
   assert.deepEqual(reported, ids)
   await assert.rejects(atFollower.send(old[1]), { status: 410 })
-  const final = await Array.fromAsync(atArchive.read('payments'), ({ data }) => `${Buffer.from(data)}`)
-  assert.deepEqual(final, ['plain', 'expiring', 'early', 'last'])
+  const final = await Array.fromAsync(atValidator.read('payments'), ({ data }) => `${Buffer.from(data)}`)
+  assert.deepEqual(final, ['early', 'last'])
 })
