@@ -19,8 +19,11 @@ interface StandingSources {
   readonly usesStateSync: boolean
 }
 
+const recentMs = 1_000
+
 export class Standing {
   readonly #sources: StandingSources
+  #nearTipAtMs = Number.NEGATIVE_INFINITY
 
   constructor(sources: StandingSources) {
     this.#sources = sources
@@ -39,6 +42,13 @@ export class Standing {
     return near.length === 0
       ? isQuorum(thresholds, power)
       : !isQuorum(thresholds, thresholds.powerTotal - power)
+  }
+
+  /** Like `isNearTip`, within the last second. Listing the peers for every acknowledgement would cost 5% of a busy node's CPU
+   *  time, and a height that is too low only makes a client more careful. @param nowMs monotonic time. */
+  wasNearTip(nowMs: number): boolean {
+    if (nowMs - this.#nearTipAtMs >= recentMs && this.isNearTip) this.#nearTipAtMs = nowMs
+    return nowMs - this.#nearTipAtMs < recentMs
   }
 
   /** Whether these states may be reported. A client resends the messages that are not settled, and a node that then skips

@@ -121,3 +121,11 @@ test('a pause is over only when the queued connections have been accepted, howev
   assert.deepEqual(verdicts, Array(20).fill(true))
   for (; pauses.hasJustResumed; nowMs += 1_000) await turn()
 })
+
+test('for acknowledgements, a node stays near the tip for a second after it loses its peers', () => {
+  const claims = [1_000, 1_000]
+  const standing = standingOf({ claims })
+  assert.equal(standing.wasNearTip(0), true)
+  claims.length = 0
+  assert.deepEqual([standing.wasNearTip(999), standing.wasNearTip(1_000)], [true, false])
+})
