@@ -11,8 +11,8 @@ export default [
     name: 'retry-after-an-era-is-new',
     patch: {
       file: 'replica/pool/submission.ts',
-      from: 'if (positions[at] === undefined) continue',
-      to: 'if ((positions[at]?.height ?? 0) < 2) continue',
+      from: 'messagePositions(items.map(({ id }) => id))',
+      to: 'messagePositions(items.map(({ id }) => id)).then((all) => all.map((at) => at?.height > 1 ? at : undefined))',
     },
     killedBy: 'a retry of a final message or group',
   },
