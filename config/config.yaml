@@ -165,8 +165,9 @@
 
 # --- Resource usage ---
 
-# Block retention on a chain with eras. all: keep every block; a new node syncs from genesis. eras: prune all
-# but the last two eras; a node that is far behind skips ahead by state sync. (DISEQ_HISTORY)
+# Block retention on a chain with eras. all: keep every block; a new node syncs from genesis. A period such as
+# 30d or 12h: keep at least that, in whole eras; a new node starts at the latest era. eras: prune all but the
+# last two eras; a node that is far behind skips ahead by state sync. (DISEQ_HISTORY)
 #history: all
 
 # Whether to update the trie, the main CPU cost per message, in a worker thread. auto: on machines with at

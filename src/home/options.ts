@@ -1,5 +1,6 @@
 // The table of node options. It drives config.yaml validation, environment variables, the flags of `start`, the
 // commented example in config/ and the documentation.
+import { history } from './history-option.ts'
 import {
   bootstrapAddresses,
   filePath,
@@ -194,9 +195,9 @@ const options = {
     description:
       'Whether this validator releases its key shares of sealed messages after their deadline (docs/guides/sealed-messages.md). With off, it counts as a failed validator for them.',
   }),
-  history: option(oneOf(['all', 'eras']), 'all', machine, {
+  history: option(history, 'all', machine, {
     description:
-      'Block retention on a chain with eras. all: keep every block; a new node syncs from genesis. eras: prune all but the last two eras; a node that is far behind skips ahead by state sync.',
+      'Block retention on a chain with eras. all: keep every block; a new node syncs from genesis. A period such as 30d or 12h: keep at least that, in whole eras; a new node starts at the latest era. eras: prune all but the last two eras; a node that is far behind skips ahead by state sync.',
   }),
   trieThread: option(oneOf(['auto', 'always', 'never']), 'auto', machine, {
     description:

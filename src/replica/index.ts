@@ -6,6 +6,7 @@ export { StoredSummaries, type SummaryStore } from './blocks/stored-summaries.ts
 export { isUnsigned } from './blocks/unsigned.ts'
 export { internalError } from './failed-requests.ts'
 export { StateSync, type StateSyncOptions } from './history/state-sync.ts'
+export { LastResort } from './history/last-resort.ts'
 export { Pruning } from './history/pruning.ts'
 export type { ReplicaOptions, ReplicaSettings } from './options.ts'
 export { createBlockRepair } from './sync/block-repair.ts'

@@ -1,7 +1,7 @@
 // State sync, pruning and database repair for a simulated node, using the same components as a real one. With
 // `history: eras`, it joins at the latest era when far behind, and prunes older eras. A damaged database is rebuilt
 // from its own blocks.
-import { StateSync, Pruning, type Replica } from '../replica/index.ts'
+import { LastResort, StateSync, Pruning, type Replica } from '../replica/index.ts'
 import type { Clock, Log, Transport, Verifier } from '../replica/ports.ts'
 import { type ChainStore, carryToJoined, type Fork, OldDatabase } from '../storage/index.ts'
 import type { Checkpoint, Genesis } from '../types/index.ts'
@@ -9,10 +9,14 @@ import { type DiskImage, type DiskOptions, SimulatedDisk } from './world/disk.ts
 
 /** Poll often: simulated chains are so short that block sync would otherwise finish first. */
 const pollIntervalMs = 20
+/** Spans several exchanges of heights between peers. */
+const patienceMs = 6_000
 
 export class SimulatedHistory {
-  /** The option `history: eras`. */
+  /** Whether the node prunes. */
   keepsEras = false
+  /** The retention period of a node that prunes; undefined for `history: eras`. */
+  retentionMs: number | undefined
   /** A block that the operator trusts from an outside source. */
   checkpoint: Checkpoint | undefined
   /** Forks that the node has seen. They survive the loss of its database. */
@@ -91,16 +95,20 @@ export class SimulatedHistory {
       this.#joined = collected
       onJoined()
     }
+    const { retentionMs } = this
+    const isRepairing = old !== undefined
     new StateSync({
       ...options,
       openStore,
       onJoined: take,
       checkpoint: this.checkpoint,
       isWanted: this.keepsEras,
+      lastResort:
+        retentionMs === undefined ? undefined : new LastResort({ ...options, isRepairing, patienceMs }),
       roundsMax: 3,
       pollIntervalMs,
     }).start()
-    if (this.keepsEras) new Pruning({ ...options, delay: 2 }).start()
+    if (this.keepsEras) new Pruning({ ...options, retentionMs, delay: 2 }).start()
     if (old === undefined) return
     const endRepair = () => {
       if (replica.head.state.height >= old.tip.height) void old.remove()

@@ -261,13 +261,14 @@ export class ChainStore extends RepairingChain {
   }
 
   /** Prunes older data, yielding after each write so that the caller can pause. Readers stop seeing blocks below
-   *  `kept.whole` immediately. After a crash, the same call resumes. */
-  async *prune(kept: KeptFrom): AsyncGenerator<void, void> {
+   *  `kept.whole` immediately. After a crash, the same call resumes.
+   *  @param sliceBlocks only tests set it. @yields the number of blocks that are left. */
+  async *prune(kept: KeptFrom, sliceBlocks?: number): AsyncGenerator<number, void> {
     if (kept.whole > this.firstHeight) {
       await this.store.write(await operationsToBegin(this.store, kept), { sync: true })
       this.firstHeight = kept.whole
     }
-    yield* deleteOlder(this.store, this.#index, kept)
+    yield* deleteOlder(this.store, this.#index, { ...kept, tip: this.#tip.height, sliceBlocks })
   }
 
   /** Writes pages and a checkpoint without a block, for a restart that replays too many inserts to write at once. */

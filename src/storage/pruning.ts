@@ -1,4 +1,4 @@
-// Pruning of old blocks (`history: eras`). Blocks at or above `KeptFrom.whole` stay in full. Blocks from `KeptFrom.ids`
+// Pruning of old blocks. Blocks at or above `KeptFrom.whole` stay in full. Blocks from `KeptFrom.ids`
 // to `whole - 1` keep only their headers and their batch and message ids. The result is the same data that state sync
 // produces (era-base.ts). Pruning starts by advancing the chain's first height, so after a crash the next run deletes
 // whatever is left. Damage to the data that it deletes does not stop it.
@@ -25,6 +25,13 @@ import { keepOwnSets, putLinkProof, readLinkProof } from './set-records.ts'
 
 /** Operations per write, so that other writes can run in between. */
 const operationsMax = 2_000
+/** Blocks that are deleted and compacted together. This bounds each compaction and the life of each iterator, which keeps
+ *  deleted tables on disk, so an old archive regains its space as it goes. */
+const defaultSliceBlocks = 2 ** 17
+/** Entries that are compacted at most for each deleted one, in the ranges whose keys are ids. */
+const compactedPerDeleted = 4
+
+type Bounds = Pick<KeyRange, 'gte' | 'lt'>
 
 /** Height of a store's first complete block. */
 export function readFirstHeight(store: KeyValueStore): Height {
@@ -55,8 +62,28 @@ export async function operationsToBegin(
   return operations
 }
 
-/** Incrementally deletes the data below the `KeptFrom` bounds. @yields after each write. */
+/** Incrementally deletes the data below the `KeptFrom` bounds. @yields the number of blocks left, after each write. */
 export async function* deleteOlder(
+  store: KeyValueStore,
+  messages: MessageIndex,
+  options: KeptFrom & { readonly tip: Height; readonly sliceBlocks?: number | undefined },
+): AsyncGenerator<number, void> {
+  const { whole, ids, tip, sliceBlocks = defaultSliceBlocks } = options
+  const oldest = await firstKey(store, { ...allOf('header'), lt: heightKey('header', ids) })
+  let from = oldest === undefined ? ids : heightOfKey(oldest)
+  do {
+    const to = Math.min(from + sliceBlocks, whole)
+    const slice = { whole: to, ids: Math.min(to, ids) }
+    for await (const _ of deleteSlice(store, messages, slice)) yield whole - from
+    for (const range of idRanges({ from, to: slice.ids, tip })) {
+      await store.compact?.(range)
+      yield whole - from
+    }
+    from = to
+  } while (from < whole)
+}
+
+async function* deleteSlice(
   store: KeyValueStore,
   messages: MessageIndex,
   { whole, ids }: KeptFrom,
@@ -66,22 +93,55 @@ export async function* deleteOlder(
   yield* inPieces(store, operationsOfContent(checked(store), whole))
   const summaries = { gte: allOf('summary').gte, lt: summaryKey(whole, 0) }
   yield* inPieces(store, operationsToDelete(checked(store), summaries))
-  await store.compact?.(summaries)
   yield* messages.prune(ids)
   for (const range of [
     { gte: allOf('blockHead').gte, lt: heightKey('blockHead', whole) },
     { gte: allOf('blockBatch').gte, lt: blockBatchKey(whole, 0) },
     { gte: allOf('header').gte, lt: heightKey('header', ids) },
     { gte: allOf('spans').gte, lt: heightKey('spans', whole) },
+    { gte: allOf('skipped').gte, lt: heightKey('skipped', whole) },
     { gte: allOf('blockIds').gte, lt: heightKey('blockIds', ids) },
-    allOf('indexPage'),
-    // These keys are uniformly distributed, so compact the whole range.
-    allOf('batchPosition'),
-    allOf('blockHeight'),
+    summaries,
+    ...(await retiredPages(store)),
   ]) {
     await store.compact?.(range)
     yield
   }
+}
+
+/** The range before the oldest page of each level of the message index. */
+async function retiredPages(store: KeyValueStore): Promise<Bounds[]> {
+  const ranges: Bounds[] = []
+  for (let rest = allOf('indexPage'); ; ) {
+    const first = await firstKey(store, rest)
+    ranges.push({ gte: rest.gte, lt: first ?? rest.lt })
+    const level = first?.[1] ?? 0xff
+    if (level === 0xff) return ranges
+    rest = { ...rest, gte: Uint8Array.of(kinds.indexPage, level + 1) }
+  }
+}
+
+/** What to compact after deleting the ids of the blocks from `from` to `to - 1`. Ids are uniformly distributed, so reaching
+ *  them all would rewrite those of every retained block. Successive calls take turns through equal parts instead. */
+function idRanges({ from, to, tip }: Record<'from' | 'to' | 'tip', Height>): Bounds[] {
+  const count = to - from
+  if (count <= 0) return []
+  const prefixes = 2 ** 16
+  let parts = 1
+  while (parts < prefixes && parts * compactedPerDeleted * count < tip - to) parts *= 2
+  const part = Math.floor(from / count) % parts
+  return [kinds.batchPosition, kinds.blockHeight].map((kind) => {
+    const startOf = (at: number) => {
+      const prefix = (at * prefixes) / parts
+      return at === parts ? Uint8Array.of(kind + 1) : Uint8Array.of(kind, prefix >> 8, prefix & 0xff)
+    }
+    return { gte: startOf(part), lt: startOf(part + 1) }
+  })
+}
+
+async function firstKey(store: KeyValueStore, range: Bounds): Promise<Uint8Array | undefined> {
+  const [key] = await Array.fromAsync(checked(store).keys({ ...range, limit: 1 }))
+  return key
 }
 
 async function* inPieces(

@@ -1,4 +1,4 @@
-// Errors for pruned blocks (`history: eras`): 410, with the oldest retained height.
+// Errors for pruned blocks: 410, with the oldest retained height.
 import { ApiError } from '../errors.ts'
 import type { ChainPort } from '../ports.ts'
 

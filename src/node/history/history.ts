@@ -1,9 +1,9 @@
-// Implements the `history` option. With `eras`, a node that is far behind uses state sync to join the latest era, and
-// prunes earlier ones.
+// Implements the `history` option. Unless it is `all`, a node prunes old eras, and may use state sync to join the latest.
 import { rm } from 'node:fs/promises'
+import { type History, retentionMsOf } from '../../home/history-option.ts'
 import { homePaths } from '../../home/home-paths.ts'
 import type { Network } from '../../network/index.ts'
-import { StateSync, type StateSyncOptions, Pruning, type Replica } from '../../replica/index.ts'
+import { LastResort, StateSync, type StateSyncOptions, Pruning, type Replica } from '../../replica/index.ts'
 import { type ChainStore, LevelStore } from '../../storage/index.ts'
 import type { Height } from '../../types/index.ts'
 import { systemClock } from '../clock.ts'
@@ -22,7 +22,7 @@ export class JoinedEra extends Error {
 interface HistoryOptions
   extends Pick<StateSyncOptions, 'genesis' | 'checkpoint' | 'old' | 'log' | 'onFatal'> {
   readonly home: string
-  readonly history: 'all' | 'eras'
+  readonly history: History
   readonly network: Network
   readonly replica: Replica
   readonly store: ChainStore
@@ -34,21 +34,28 @@ interface HistoryOptions
 export function keepHistory(options: HistoryOptions): () => Promise<void> {
   const { home, history, old, network, onJoined } = options
   const directory = homePaths(home).joiningDatabase
-  const stateSync = new StateSync({
+  const prunes = history !== 'all'
+  const retentionMs = retentionMsOf(history)
+  const common = {
     ...options,
-    isWanted: history === 'eras',
+    transport: createTransport(network),
+    verifier: network.verifier,
+    clock: systemClock,
+  }
+  const stateSync = new StateSync({
+    ...common,
+    isWanted: prunes,
+    lastResort:
+      retentionMs === undefined ? undefined : new LastResort({ ...common, isRepairing: old !== undefined }),
     openStore: async () => {
       await rm(directory, { recursive: true, force: true })
       return LevelStore.open(directory)
     },
     onJoined: (height) => onJoined(new JoinedEra(height)),
-    transport: createTransport(network),
-    verifier: network.verifier,
-    clock: systemClock,
   })
   const parts = [
-    ...(history === 'eras' || old !== undefined ? [stateSync] : []),
-    ...(history === 'eras' ? [new Pruning({ ...options, clock: systemClock })] : []),
+    ...(prunes || old !== undefined ? [stateSync] : []),
+    ...(prunes ? [new Pruning({ ...common, retentionMs })] : []),
   ]
   for (const part of parts) part.start()
   return async () => {

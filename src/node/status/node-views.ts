@@ -101,7 +101,7 @@ export function createViews(home: OpenHome, chain: OpenChain, servers: readonly 
     ],
     lag: new LagWatch(() => performance.now()),
     poolMaxBytes: config.poolMaxBytes,
-    usesStateSync: config.history === 'eras',
+    usesStateSync: config.history !== 'all',
     signing: role.signing,
     signingProblem: role.problem,
     warnings: () => [

@@ -76,7 +76,7 @@ export class Stranding {
     const connect = 'add a node that has that block ("history: all") to `persistentPeers`'
     const skip = this.#isErasBehind
       ? 'set "history: eras" to skip to the latest era and give up older blocks; then restart this node'
-      : 'wait for the next era, to which a node with "history: eras" skips; restart this node after a change'
+      : 'wait for the next era, to which a pruning node skips; restart this node after a change'
     return { isReady: false, code: 'catching-up', reason, remedy: `${connect}, or ${skip}` }
   }
 
@@ -91,7 +91,7 @@ export class Stranding {
   /** Whether the node is behind, and neither state sync nor its old database will take it further. */
   get #needsPeers(): boolean {
     const { replica, history, lost } = this.#options
-    if (lost.isRebuilding() || (history === 'eras' && this.#isErasBehind)) return false
+    if (lost.isRebuilding() || (history !== 'all' && this.#isErasBehind)) return false
     return replica.bestKnownHeight - replica.head.state.height > behindMax
   }
 

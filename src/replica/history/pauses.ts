@@ -26,6 +26,11 @@ export class Pauses {
     })
   }
 
+  /** Ends the current pause. */
+  interrupt(): void {
+    this.#end()
+  }
+
   stop(): void {
     this.#isStopped = true
     this.#end()

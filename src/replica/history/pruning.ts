@@ -1,15 +1,18 @@
-// Prunes old blocks in the background (protocol §3.9), resuming where the last run stopped. Used with the setting
-// `history: eras`, under which a node keeps only the most recent eras.
-import { keptAt } from '../../sequencing/index.ts'
+// Prunes old blocks in the background (protocol §3.9), resuming where the last run stopped.
+import { eraLeadBlocks, eraStart, keptAt, keptFrom } from '../../sequencing/index.ts'
 import { type ChainStore, isDamage } from '../../storage/index.ts'
+import type { KeptFrom } from '../../types/index.ts'
 import type { Clock, Log } from '../ports.ts'
 import type { Replica } from '../replica.ts'
 import { Pauses } from './pauses.ts'
+import { Retention } from './retention.ts'
 
 interface PruningOptions {
   readonly replica: Pick<Replica, 'head' | 'onFinal'>
-  readonly store: Pick<ChainStore, 'firstHeight' | 'prune'>
-  readonly clock: Pick<Clock, 'schedule'>
+  readonly store: Pick<ChainStore, 'firstHeight' | 'prune' | 'readHeader'>
+  readonly clock: Clock
+  /** Blocks of this period are kept in addition to the last two eras. */
+  readonly retentionMs?: number | undefined
   readonly log: Log
   readonly onFatal: (error: unknown) => void
   /** Number of blocks into a new era after which pruning starts; passed to `keptAt`. */
@@ -18,17 +21,23 @@ interface PruningOptions {
   readonly pauseMs?: number
 }
 
+const reportEveryMs = 60_000
+
 export class Pruning {
   readonly #options: PruningOptions
   #running: Promise<void> | undefined
   /** The last attempt met damage. It is repeated with each block, until that is repaired. */
   #isPostponed = false
   readonly #pauses: Pauses
+  readonly #retention: Retention | undefined
   #end: () => void = () => undefined
 
   constructor(options: PruningOptions) {
     this.#options = options
     this.#pauses = new Pauses(options.clock)
+    const { retentionMs, replica } = options
+    if (retentionMs !== undefined)
+      this.#retention = new Retention({ ...options, retentionMs }, replica.head.state.time)
   }
 
   start(): void {
@@ -46,10 +55,10 @@ export class Pruning {
   #poll({ mayBeUnfinished = this.#isPostponed } = {}): void {
     const { replica, store, delay, log, onFatal } = this.#options
     const { set, height } = replica.head.state
-    const kept = keptAt(set, height, delay)
-    if (this.#running !== undefined || kept === undefined) return
-    if (kept.whole <= store.firstHeight && !(mayBeUnfinished && kept.whole === store.firstHeight)) return
-    this.#running = this.#run(kept)
+    const limit = keptAt(set, height, delay)
+    if (this.#running !== undefined || limit === undefined) return
+    if (limit.whole <= store.firstHeight && !mayBeUnfinished) return
+    this.#running = this.#run(limit, mayBeUnfinished)
       .catch((error: unknown) => {
         if (this.#pauses.isStopped) return
         if (!isDamage(error)) return onFatal(error)
@@ -61,15 +70,36 @@ export class Pruning {
       })
   }
 
-  async #run(kept: NonNullable<ReturnType<typeof keptAt>>): Promise<void> {
-    const { store, log, pauseMs = 20 } = this.#options
-    const isNew = kept.whole > store.firstHeight
-    if (isNew && !this.#isPostponed) log.info({ before: kept.whole }, 'pruning blocks of old eras')
-    for await (const _ of store.prune(kept)) {
-      if (this.#pauses.isStopped) return
-      await this.#pauses.pause(pauseMs)
+  /** @param limit the last two eras. */
+  async #run(limit: KeptFrom, mayBeUnfinished: boolean): Promise<void> {
+    const { replica, store, log } = this.#options
+    const { set, time } = replica.head.state
+    const kept = this.#retention === undefined ? limit : await this.#retention.kept(set, time, limit)
+    if (kept !== undefined && kept.whole > store.firstHeight) {
+      if (!this.#isPostponed) log.info({ before: kept.whole }, 'pruning blocks of old eras')
+      await this.#prune(kept)
+      if (!this.#pauses.isStopped) log.info({ firstHeight: kept.whole }, 'pruned old eras')
+    } else if (mayBeUnfinished && store.firstHeight > 1) {
+      // The period may have been raised since, but blocks below the first height never return.
+      const start = eraStart(set, store.firstHeight + eraLeadBlocks)
+      if (start !== undefined) await this.#prune(keptFrom(set, start))
     }
     this.#isPostponed = false
-    if (isNew) log.info({ firstHeight: kept.whole }, 'pruned old eras')
+  }
+
+  async #prune(kept: KeptFrom): Promise<void> {
+    const { store, clock, log, pauseMs = 20 } = this.#options
+    let last: { readonly blocksLeft: number; readonly atMs: number } | undefined
+    for await (const blocksLeft of store.prune(kept)) {
+      if (this.#pauses.isStopped) return
+      const atMs = clock.elapsedMs()
+      last ??= { blocksLeft, atMs }
+      if (atMs - last.atMs >= reportEveryMs && blocksLeft < last.blocksLeft) {
+        const leftMs = (blocksLeft * (atMs - last.atMs)) / (last.blocksLeft - blocksLeft)
+        log.info({ blocksLeft, minutesLeft: Math.ceil(leftMs / 60_000) }, 'still pruning old eras')
+        last = { blocksLeft, atMs }
+      }
+      await this.#pauses.pause(pauseMs)
+    }
   }
 }

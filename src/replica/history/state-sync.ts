@@ -1,5 +1,5 @@
 // State sync: a node that has not reached the previous era joins the newest one instead of replaying every block
-// (protocol §3.9, `history: eras`). It builds a second database while the replica keeps running. The node then stops,
+// (protocol E8). It builds a second database while the replica keeps running. The node then stops,
 // and switches to that database on the next start.
 
 import { eraLeadBlocks, eraStart, isErasBehind } from '../../sequencing/index.ts'
@@ -10,15 +10,18 @@ import type { Replica } from '../replica.ts'
 import { withDisk } from '../sync/disk-source.ts'
 import { EraJoin, type EraJoinOptions } from '../sync/era-join.ts'
 import { SourceEnded } from '../sync/peer-source.ts'
+import type { LastResort } from './last-resort.ts'
 import { Pauses } from './pauses.ts'
 
-export interface StateSyncOptions extends Omit<EraJoinOptions, 'bestHeight' | 'own'> {
+export interface StateSyncOptions extends Omit<EraJoinOptions, 'bestHeight' | 'own' | 'confirm'> {
   /** Creates an empty store for the new database, replacing any unfinished one. */
   readonly openStore: () => Promise<KeyValueStore>
   readonly replica: Pick<Replica, 'bestKnownHeight' | 'head' | 'ownChain' | 'sets' | 'pauseSync'>
-  /** True on a node that prunes (`history: eras`). When far behind, such a node uses state sync even if it could
-   *  replay every block from an archive peer. */
+  /** True on a node that prunes. */
   readonly isWanted: boolean
+  /** Protects the blocks of a retention period. Without it, a node that prunes uses state sync even if it could replay
+   *  every block from an archive peer. */
+  readonly lastResort?: LastResort | undefined
   /** The damaged database, if this node is repairing one. If that database lacks the blocks of earlier eras, its
    *  replacement must be built by state sync. */
   readonly old?: OldDatabase | undefined
@@ -33,6 +36,8 @@ export interface StateSyncOptions extends Omit<EraJoinOptions, 'bestHeight' | 'o
 const defaultPollIntervalMs = 500
 /** Retry delay. */
 const againMs = 2_000
+/** What a failed attempt counts towards the patience of `LastResort`. Most have asked every peer for twice as long. */
+const failedAttemptMs = 30_000
 
 export class StateSync {
   readonly #options: StateSyncOptions
@@ -53,27 +58,34 @@ export class StateSync {
 
   async stop(): Promise<void> {
     this.#pauses.stop()
+    this.#options.lastResort?.stop()
     this.#join?.stop()
     await this.#running
   }
 
   async #run(): Promise<void> {
-    const { replica, onJoined, isWanted, pollIntervalMs = defaultPollIntervalMs } = this.#options
+    const { replica, onJoined, lastResort, pollIntervalMs = defaultPollIntervalMs } = this.#options
     // Peers may have pruned the era at which the damaged database starts. A node that prunes therefore alternates
     // between that era and the newest one.
-    for (let isOldWanted = true; !this.#pauses.isStopped; ) {
-      if (!this.#isBehind()) {
+    for (let isOldWanted = true, waitedMs = 0; !this.#pauses.isStopped; ) {
+      const isBehind = this.#isBehind()
+      const maySkip: boolean =
+        lastResort === undefined ? isBehind : await lastResort.isDue(isBehind, waitedMs)
+      waitedMs = pollIntervalMs
+      const oldBase: Height | undefined = isOldWanted || !maySkip ? this.#oldBase : undefined
+      if ((oldBase === undefined && !maySkip) || this.#pauses.isStopped) {
         await this.#pauses.pause(pollIntervalMs)
         continue
       }
-      const best = (isOldWanted ? this.#oldBase : undefined) ?? replica.bestKnownHeight
+      const best = oldBase ?? replica.bestKnownHeight
       const resume = await replica.pauseSync()
-      const height = await this.#collect(best)
+      const height = await this.#collect(best, oldBase === undefined ? lastResort : undefined)
       if (this.#pauses.isStopped) return
       if (height !== undefined) return onJoined(height)
       // Former validators may have overstated the height. Block sync then has to do the rest.
       resume()
-      isOldWanted = !isOldWanted || !isWanted
+      isOldWanted = oldBase === undefined
+      waitedMs = failedAttemptMs
       await this.#pauses.pause(againMs)
     }
   }
@@ -81,7 +93,7 @@ export class StateSync {
   #isBehind(): boolean {
     const { replica, isWanted } = this.#options
     const { head, sets, bestKnownHeight } = replica
-    if (this.#oldBase !== undefined) return true
+    if (this.#oldBase !== undefined) return isWanted
     return isWanted && isErasBehind(sets.newest.set, head.state.height, bestKnownHeight)
   }
 
@@ -100,7 +112,7 @@ export class StateSync {
   /** @param best the era to join is that of the block after this height.
    *  @returns the height of the new database's last block; undefined if peers have pruned the required blocks, in which
    *  case the caller starts over. */
-  async #collect(best: Height): Promise<Height | undefined> {
+  async #collect(best: Height, lastResort: LastResort | undefined): Promise<Height | undefined> {
     const { openStore, replica, transport, old, log } = this.#options
     const onFault = (fault: string) => log.warn({ fault }, 'missing from the corrupted database')
     const store = await openStore()
@@ -110,6 +122,7 @@ export class StateSync {
         ...(old === undefined ? {} : { transport: withDisk(old, { others: transport, onFault }) }),
         own: replica.ownChain,
         bestHeight: () => best,
+        confirm: lastResort && (() => lastResort.isStillDue()),
       })
       return await this.#join.run(store)
     } catch (error) {

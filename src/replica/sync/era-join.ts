@@ -41,6 +41,8 @@ export interface EraJoinOptions {
   readonly verifier: Pick<Verifier, 'verifyCertificateBy' | 'verifyFinalBlock'>
   /** The highest height known to be final. */
   readonly bestHeight: () => Height
+  /** Asked before the database is completed, after which it replaces the node's own. */
+  readonly confirm?: (() => Promise<boolean>) | undefined
   readonly clock: PeerSourceOptions['clock']
   readonly log: Log
   /** Passed to `PeerSource`. */
@@ -68,7 +70,7 @@ export class EraJoin {
    *  @returns height of the base.
    *  @throws SourceEnded if stopped, or if no peer has the blocks any more; OtherHistory; StorageError. */
   async run(store: KeyValueStore): Promise<Height> {
-    const { genesis, own, bestHeight, log, partMessages } = this.#options
+    const { genesis, own, bestHeight, confirm, log, partMessages } = this.#options
     // Read the height before fetching the links, so that the peers' replies cover every set change up to it.
     const best = bestHeight()
     const trust = new ChainTrust({ ...this.#options, own: await readOwnFacts(genesis, own) })
@@ -94,12 +96,15 @@ export class EraJoin {
       throw new SourceEnded('a forged validator set named other eras than the chain has')
     const last = await fetchBlocks(download, target, { from: kept.whole, to: base.height })
     const { decided, convicted } = outcomeOf(trust, target, last)
+    const olderLinks = await fetchOlderLinks(download, setAt(trust, kept.whole))
+    if (confirm !== undefined && !(await confirm()))
+      throw new SourceEnded('a peer serves the next block, so this node keeps its blocks')
     await target.complete({
       base,
       firstIds: kept.ids,
       firstWhole: kept.whole,
       sets: [...sets.slice(1), ...decided],
-      olderLinks: await fetchOlderLinks(download, setAt(trust, kept.whole)),
+      olderLinks,
       convicted,
     })
     mark('a node joined at an era')

@@ -117,7 +117,11 @@ export class NamespaceIndex {
     const untrusted = this.#tables.find(({ stored }) => stored === undefined)
     const full = this.#tables.find((table) => this.#isFlushDue(table))
     const behind = this.#tables.find(({ height }) => height < tip.height)
-    const unpruned = this.#tables.find(({ stored }) => stored !== undefined && stored.from < firstHeight)
+    // A sweep reads the whole table, so it waits until it can delete a fair part of it.
+    const sweptBelow = firstHeight - (tip.height - firstHeight) / 8
+    const unpruned = this.#tables.find(
+      ({ stored }) => stored !== undefined && stored.from < Math.min(firstHeight, sweptBelow),
+    )
     if (untrusted !== undefined) await untrusted.clear(firstHeight)
     else if (full !== undefined) await full.flush().catch(this.#onFailure)
     else if (behind !== undefined) await this.#catchUp(behind)

@@ -222,7 +222,7 @@ export default [
     name: 'stranded-during-state-sync',
     patch: {
       file: 'node/status/stranding.ts',
-      from: "history === 'eras' &&",
+      from: "history !== 'all' &&",
       to: 'history === undefined &&',
     },
     killedBy: 'is not stranded while it has another way forward',

@@ -70,7 +70,7 @@ describe('a node whose peers prune', () => {
   })
 
   it('is not stranded while it has another way forward', async () => {
-    for (const way of [{ history: 'eras' }, { isRebuilding: true }])
+    for (const way of [{ history: 'eras' }, { history: '30d' }, { isRebuilding: true }])
       assert.equal(await aNode([pruned], way).refusesAfter(), false)
   })
 
