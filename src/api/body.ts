@@ -3,41 +3,10 @@
 import { isUtf8 } from 'node:buffer'
 import type { Readable } from 'node:stream'
 import { ByteCollector } from '../util/byte-collector.ts'
+import type { BodyBudget } from './budget/write-budget.ts'
 import { smallBytes } from './budget/write-queue.ts'
 import { takeBuffer } from './compact-request.ts'
 import { ApiError } from './errors.ts'
-
-/** Memory budget for all bodies that are being read or handled. */
-export class BodyBudget {
-  readonly #maxBytes: number
-  #usedBytes = 0
-
-  constructor(maxBytes: number) {
-    this.#maxBytes = maxBytes
-  }
-
-  get usedBytes(): number {
-    return this.#usedBytes
-  }
-
-  get isHalfUsed(): boolean {
-    return 2 * this.#usedBytes >= this.#maxBytes
-  }
-
-  /** @throws ApiError if there is no room for this much. */
-  requireRoom(sizeBytes: number): void {
-    if (this.#usedBytes + sizeBytes > this.#maxBytes)
-      throw new ApiError('busy', 'The node is overloaded; retry shortly.', { retryAfterSeconds: 1 })
-  }
-
-  take(sizeBytes: number): void {
-    this.#usedBytes += sizeBytes
-  }
-
-  give(sizeBytes: number): void {
-    this.#usedBytes -= sizeBytes
-  }
-}
 
 /** Half of 200 kbit/s. */
 const steadyBytesPerMs = 12.5
@@ -69,7 +38,7 @@ export class BodyReader {
   read(payload: Readable, announcedBytes: number, maxBytes: number, onStart = () => {}): Promise<Buffer> {
     return new Promise((resolve, reject) => {
       if (announcedBytes > maxBytes) return reject(tooLarge(maxBytes))
-      if (announcedBytes > smallBytes) this.#budget.requireRoom(announcedBytes)
+      if (announcedBytes > smallBytes && !this.#budget.hasRoom(announcedBytes)) return reject(busy())
       const body = new ByteCollector()
       let received = 0
       const settle = (error?: unknown): void => {
@@ -160,7 +129,7 @@ export class BodyReader {
   /** Counts memory against the budget until `forget` or `release`. Small requests always have room, so that uploads
    *  cannot make them fail. @throws ApiError if there is no room. */
   hold(sizeBytes: number): void {
-    if (this.#heldBytes + sizeBytes > smallBytes) this.#budget.requireRoom(sizeBytes)
+    if (this.#heldBytes + sizeBytes > smallBytes && !this.#budget.hasRoom(sizeBytes)) throw busy()
     this.overdraw(sizeBytes)
   }
 
@@ -234,4 +203,8 @@ function lineTooLong(maxLineBytes: number): ApiError {
     'message-too-large',
     `A line is longer than ${maxLineBytes} bytes, which exceeds the maximum message size.`,
   )
+}
+
+function busy(): ApiError {
+  return new ApiError('busy', 'The node is overloaded; retry shortly.', { retryAfterSeconds: 1 })
 }

@@ -1,5 +1,6 @@
 // The HTTP API: the original DISEQ's routes, `/v1` and health checks. The node implements its ports.
 export { ReadBudget, type ReadFigures, readMemoryBytes } from './budget/read-budget.ts'
+export { WriteBudget, type WriteFigures } from './budget/write-budget.ts'
 export { isLoopback } from './client-address.ts'
 export * from './options.ts'
 export { type PageFile, readPage } from './page.ts'

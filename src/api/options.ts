@@ -2,6 +2,7 @@
 import type { FastifyBaseLogger } from 'fastify'
 import type { Accounts } from '../accounts/index.ts'
 import type { ReadBudget } from './budget/read-budget.ts'
+import type { WriteBudget } from './budget/write-budget.ts'
 import { keepAliveTimeoutMs } from './idle-time.ts'
 import type { PageFile } from './page.ts'
 
@@ -79,6 +80,7 @@ export interface ApiOptions {
   readonly closeGraceMs: number
   /** Shared by all servers of a node. Absent: the server has its own. */
   readonly readBudget?: ReadBudget
+  readonly writeBudget?: WriteBudget
   /** Absent: everybody may read everything. */
   readonly accounts?: Accounts
   /** The explorer's files (`readPage`); absent if it was not built. */

@@ -8,11 +8,11 @@ import { deniedOr, enforceRights, nameCallers } from './access.ts'
 import { AllAddresses } from './all-addresses.ts'
 import { BlockWaits } from './block-waits.ts'
 import { identify } from './identity.ts'
-import { BodyBudget } from './body.ts'
 import { rateLimited } from './body-charge.ts'
 import { linesType } from './body-type.ts'
 import { ReadBudget } from './budget/read-budget.ts'
 import { budgetReplies, shareBudget } from './budget/requests.ts'
+import { WriteBudget } from './budget/write-budget.ts'
 import { WriteQueue } from './budget/write-queue.ts'
 import { ClientAddresses, isLoopback } from './client-address.ts'
 import { CompactRequest } from './compact-request.ts'
@@ -121,13 +121,14 @@ export function createServer(ports: ApiPorts, overrides: Partial<ApiOptions> = {
   const maxStreamReaders = Math.min(given.maxStreamReaders, maxHeld)
   const maxLiveClients = Math.min(given.maxLiveClients, Math.ceil(given.maxConnections / 8))
   const options = { ...given, maxStreamReaders, maxLiveClients }
-  const { readBudget = new ReadBudget() } = options
+  const { readBudget = new ReadBudget(), writeBudget = new WriteBudget(options.now) } = options
+  const name = options.surface === 'internal' ? 'internal' : 'api'
   const newLimiter = () => (options.rateLimit === false ? undefined : new RateLimiter(options.rateLimit))
   const context: ApiContext = {
     ports,
     options,
-    budget: new BodyBudget(options.maxBodyBytesInFlight),
-    writes: new WriteQueue(options.now),
+    budget: writeBudget.addServer(name, options.maxBodyBytesInFlight),
+    writes: new WriteQueue(writeBudget, name),
     waits: new Waits(options.maxWaiting),
     blockWaits: new BlockWaits(
       ports,

@@ -143,9 +143,8 @@ class MessageStream {
   }
 
   #mayWait(waitMs: number): boolean {
-    const { budget, options } = this.#context
     // Waiting lines hold memory that other requests may need.
-    const isMemoryFree = budget.usedBytes <= options.maxBodyBytesInFlight / 2
+    const isMemoryFree = !this.#context.budget.isHalfUsed
     return this.ids.length > 0 && this.#waitLeftMs > waitMs && !this.#response.destroyed && isMemoryFree
   }
 

@@ -2,6 +2,7 @@
 
 import { setTimeout as pause } from 'node:timers/promises'
 import type { Lane } from '../api/budget/read-budget.ts'
+import type { WriteBudget } from '../api/budget/write-budget.ts'
 import { stalenessOf } from '../api/staleness.ts'
 import { mapInSteps, type Pace, paced, unpaced } from '../util/steps.ts'
 import { maxNamespaces, requireRights, whileAllowed } from './access.ts'
@@ -30,10 +31,10 @@ export class Methods implements CallHandler {
   readonly #methods: ReadonlyMap<string, Method>
   readonly #subscriptions: Subscriptions
 
-  constructor(ports: BlobPorts) {
+  constructor(ports: BlobPorts, writeBudget?: WriteBudget) {
     this.#ports = ports
     this.#chain = new BlobChain(ports)
-    this.#submissions = new BlobSubmissions(ports)
+    this.#submissions = new BlobSubmissions(ports, writeBudget)
     this.#methods = new Map(Object.entries(this.#table()))
     this.#subscriptions = new Subscriptions({
       tipHeight: () => ports.tipHeight(),

@@ -1,5 +1,6 @@
-// Bounds the memory and the time that the blob API's requests take. A request counts from its first byte until it is
+// Applies the node's write budget to the blob API's requests. A request counts from its first byte until it is
 // answered, because a `blob.Submit` keeps its blobs while it waits for room in the pool and for finality.
+import type { BodyBudget, WriteBudget } from '../api/budget/write-budget.ts'
 import { costOfJson, WriteQueue } from '../api/budget/write-queue.ts'
 import { weighJson } from '../codec/index.ts'
 import { RpcError, tooManyRequests } from './errors.ts'
@@ -16,23 +17,23 @@ const maxParts = 100_000
 type Parsed = { readonly value: unknown; readonly release: () => void } | { readonly response: string }
 
 export class RequestBudget {
-  readonly #maxBytes: number
-  readonly #queue = new WriteQueue()
-  #usedBytes = 0
+  readonly #bodies: BodyBudget
+  readonly #queue: WriteQueue
 
-  constructor(maxBytes: number) {
-    this.#maxBytes = maxBytes
+  constructor(budget: WriteBudget, maxBytes: number) {
+    this.#bodies = budget.addServer('blob', maxBytes)
+    this.#queue = new WriteQueue(budget, 'blob')
   }
 
   /** Returns whether there was room. @param totalBytes the request's size, including `addedBytes`. */
   take(addedBytes: number, totalBytes = addedBytes): boolean {
-    if (totalBytes > smallBodyBytes && this.#usedBytes + addedBytes > this.#maxBytes) return false
-    this.#usedBytes += addedBytes
+    if (totalBytes > smallBodyBytes && !this.#bodies.hasRoom(addedBytes)) return false
+    this.#bodies.take(addedBytes)
     return true
   }
 
   give(sizeBytes: number): void {
-    this.#usedBytes -= sizeBytes
+    this.#bodies.give(sizeBytes)
   }
 
   /** Charges for a request's items, and parses it in its turn. @throws RpcError if it is not JSON. */
@@ -40,7 +41,7 @@ export class RequestBudget {
     const { parts, excess } = weighJson(bytes, maxParts)
     if (excess !== undefined) return { response: overSizeText(bytes, excess) }
     // Any allowed request fits on its own.
-    const costBytes = Math.min(costOfJson(bytes.length, parts), this.#maxBytes)
+    const costBytes = Math.min(costOfJson(bytes.length, parts), this.#bodies.maxBytes)
     const heldBytes = costBytes > smallBodyBytes ? costBytes : 0
     if (!this.take(heldBytes))
       return { response: errorText(new LargeRequest().add(bytes).id ?? noId, new RpcError(tooManyRequests)) }

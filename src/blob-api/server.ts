@@ -6,6 +6,7 @@ import { type WebSocket, WebSocketServer } from 'ws'
 import { Accounts, type Caller, tokenPrefix } from '../accounts/index.ts'
 import { clientOf } from '../api/budget/client.ts'
 import { type Connection, ReadBudget } from '../api/budget/read-budget.ts'
+import { WriteBudget } from '../api/budget/write-budget.ts'
 import { CompactRequest, takeBuffer } from '../api/compact-request.ts'
 import { keepAliveTimeoutMs } from '../api/idle-time.ts'
 import { closeWhenDenied } from '../api/waiting.ts'
@@ -41,6 +42,7 @@ export interface BlobServerOptions {
   readonly accounts?: Accounts | undefined
   /** Shared by all servers of a node. Absent: the server has its own. */
   readonly readBudget?: ReadBudget
+  readonly writeBudget?: WriteBudget
 }
 
 interface Client {
@@ -80,7 +82,8 @@ export class BlobServer {
     this.#accounts = options.accounts ?? new Accounts()
     this.#budget = options.readBudget ?? new ReadBudget()
     const bodiesInFlight = maxBodiesInFlight * (options.budgetShare ?? 1)
-    this.#requests = new RequestBudget(bodiesInFlight * options.maxBodyBytes)
+    const { writeBudget = new WriteBudget() } = options
+    this.#requests = new RequestBudget(writeBudget, bodiesInFlight * options.maxBodyBytes)
     this.#server = createServer(
       {
         IncomingMessage: CompactRequest,

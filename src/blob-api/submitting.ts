@@ -3,6 +3,8 @@
 import { randomInt } from 'node:crypto'
 import { setTimeout as pause } from 'node:timers/promises'
 import type { Admission } from '../accounts/index.ts'
+import { afterOtherWork } from '../api/budget/long-work.ts'
+import { WriteBudget, windowBytes } from '../api/budget/write-budget.ts'
 import { costOfMessages, WriteQueue } from '../api/budget/write-queue.ts'
 import type { Submitter } from '../api/ports.ts'
 import { FinalityWaiters } from '../api/waiting.ts'
@@ -25,8 +27,10 @@ const largeAdmissionMs = 40_000
 /** Maximum number of messages awaited by all calls combined. */
 const maxWaitedMessages = 100_000
 const u32Range = 2 ** 32
-/** A step of a commitment hashes up to 16 KiB, which takes as long as parsing twice as much. */
-const stepCostBytes = 32 * 1024
+/** Hashing takes twice as long as parsing. */
+const hashCostPerByte = 2
+/** A step of a commitment hashes up to 16 KiB. */
+const stepsPerWindow = windowBytes / (hashCostPerByte * 16 * 1024)
 
 /** A message without its timestamp, which is assigned on submission. */
 interface Part {
@@ -50,12 +54,11 @@ export class BlobSubmissions {
   readonly #ports: BlobPorts
   readonly #waiters: FinalityWaiters
   readonly #admissions = new BlobAdmissions()
-  readonly #queue = new WriteQueue()
-  /** Apart from `#queue`, whose turns last until the disk has answered. */
-  readonly #hashing = new WriteQueue()
+  readonly #queue: WriteQueue
   #timestamp = randomInt(u32Range)
 
-  constructor(ports: BlobPorts) {
+  constructor(ports: BlobPorts, budget: WriteBudget = new WriteBudget()) {
+    this.#queue = new WriteQueue(budget, 'blob')
     this.#ports = ports
     this.#waiters = new FinalityWaiters(ports, maxWaitedMessages)
   }
@@ -105,15 +108,24 @@ export class BlobSubmissions {
     }
   }
 
-  /** The commitments of one call take up to 300 ms, so they are computed in steps. @throws RpcError */
+  /** The commitments of one call take up to 300 ms, so their turn pauses after each window's work. @throws RpcError */
   async #checkCommitments(blobs: readonly Claimed[]): Promise<void> {
-    for (const [at, { data, claim }] of blobs.entries()) {
-      if (claim === undefined) continue
-      const steps = commitmentSteps(claim.namespace, data)
-      let step = steps.next()
-      for (; step.done !== true; step = steps.next()) await this.#hashing.pass(stepCostBytes)
-      if (Buffer.compare(step.value, claim.commitment) !== 0)
-        throw wrongParams(`blob ${at}: commitment: does not match the data`)
+    const sizeBytes = blobs.reduce((sum, { data, claim }) => sum + (claim === undefined ? 0 : data.length), 0)
+    const turn = this.#queue.take(Math.min(hashCostPerByte * sizeBytes, windowBytes))
+    try {
+      await turn.due
+      let stepCount = 0
+      for (const [at, { data, claim }] of blobs.entries()) {
+        if (claim === undefined) continue
+        const steps = commitmentSteps(claim.namespace, data)
+        let step = steps.next()
+        for (; step.done !== true; step = steps.next())
+          if (++stepCount % stepsPerWindow === 0) await afterOtherWork(0)
+        if (Buffer.compare(step.value, claim.commitment) !== 0)
+          throw wrongParams(`blob ${at}: commitment: does not match the data`)
+      }
+    } finally {
+      turn.end()
     }
   }
 

@@ -116,13 +116,13 @@ class Node implements RunningNode {
     this.#network = chain.network
     await this.#startAll(home, chain)
     const servers: ApiServer[] = []
-    const { ports, readBudget, watch } = createViews(home, chain, servers)
+    const { ports, budgets, watch } = createViews(home, chain, servers)
     await adoptGuards(home, { ...chain, isReady: () => ports.readiness().isReady })
     const { config, log, sets, fileLimit } = home
     const addresses = await openServers({
       config,
       ports,
-      readBudget,
+      budgets,
       log,
       servers,
       accounts: chain.accounts,

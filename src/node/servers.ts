@@ -10,6 +10,7 @@ import {
   type ReadBudget,
   type ReplyTime,
   readPage,
+  type WriteBudget,
 } from '../api/index.ts'
 import { BlobServer, blobRequestBytes, Methods } from '../blob-api/index.ts'
 import type { HostPort } from '../home/option-types.ts'
@@ -18,11 +19,17 @@ import type { Log } from '../replica/ports.ts'
 import { budgetShare } from './memory-limit.ts'
 import { pageFolder, softwareVersion } from './version.ts'
 
+/** What all servers of a node share. */
+export interface Budgets {
+  readonly readBudget: ReadBudget
+  readonly writeBudget: WriteBudget
+}
+
 interface ServerOptions {
   readonly config: NodeConfig
   readonly ports: ApiPorts
   readonly accounts: Accounts
-  readonly readBudget: ReadBudget
+  readonly budgets: Budgets
   readonly log: Log
   /** Each API server is appended here when created. */
   readonly servers: ApiServer[]
@@ -81,20 +88,20 @@ export async function openServers(options: ServerOptions): Promise<ServerAddress
   const internalHttpAddress =
     internalHttp === undefined ? undefined : await serve(internalHttp, 'internal', 'small')
   if (blobApi === undefined) return { httpAddress, internalHttpAddress, blobApiAddress: undefined }
-  const blobs = new BlobServer(new Methods(ports), {
+  const blobs = new BlobServer(new Methods(ports, options.budgets.writeBudget), {
     maxBodyBytes: Math.max(maxBodyBytes, blobRequestBytes),
     budgetShare: budgetShare(),
     corsOrigins,
     accounts: options.accounts,
     genesisHash: ports.status().genesisHash,
-    readBudget: options.readBudget,
+    ...options.budgets,
     maxConnections: shares().small,
     onFailure: (error, method) => log.error({ error, method }, 'a blob API call failed'),
   })
   return { httpAddress, internalHttpAddress, blobApiAddress: await listen(blobApi, blobs, 'small') }
 }
 
-function apiOptionsOf({ config, accounts, readBudget, log, onReply }: ServerOptions): Partial<ApiOptions> {
+function apiOptionsOf({ config, accounts, budgets, log, onReply }: ServerOptions): Partial<ApiOptions> {
   const { rateLimitPerSecond, rateLimitBurst } = config
   const page = readPage(pageFolder())
   return {
@@ -102,7 +109,7 @@ function apiOptionsOf({ config, accounts, readBudget, log, onReply }: ServerOpti
     ...(page === undefined ? {} : { page }),
     onReply,
     accounts,
-    readBudget,
+    ...budgets,
     maxBodyBytes: config.maxBodyBytes,
     maxBodyBytesInFlight: Math.max(
       config.maxBodyBytes,

@@ -3,9 +3,10 @@
 import assert from 'node:assert/strict'
 import { Ajv2020 } from 'ajv/dist/2020.js'
 import type { InjectOptions, LightMyRequestResponse } from 'fastify'
-import { type ApiOptions, type ApiServer, createServer } from '../../src/api/index.ts'
+import { type ApiOptions, type ApiServer, createServer, WriteBudget } from '../../src/api/index.ts'
 import { FakeNode } from './api-node.ts'
 import { defer } from './scope.ts'
+import { waitFor } from './wait.ts'
 
 interface Operation {
   readonly responses: Record<string, { content?: Record<string, object> }>
@@ -44,11 +45,16 @@ export function callsTo(
   node = new FakeNode(),
 ): Calls<FakeNode> {
   const reported: string[] = []
+  const writeBudget = new WriteBudget(overrides.now)
   const server = createServer(node, {
+    writeBudget,
     onReply: ({ method, route, status }) => reported.push(`${method} ${route} ${status}`),
     ...overrides,
   })
-  defer(test, () => server.close())
+  defer(test, async () => {
+    await server.close()
+    await waitFor('every request has returned its memory', () => writeBudget.figures()[0]?.heldBytes === 0)
+  })
   const call = async (request: InjectOptions): Promise<LightMyRequestResponse> => {
     const reply = await server.app.inject(request)
     const checker = await checkerOf(server)

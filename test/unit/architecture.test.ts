@@ -27,7 +27,7 @@ const layers = { replica: levelsOf('files'), client: levelsOf("the client's file
 const openModules = new Set(['util', 'home', 'membership', 'check', 'node'])
 /** Entries of a module besides its index.ts: parts for browsers, threads and verifiers, which do not need the rest. */
 const entries: Readonly<Record<string, RegExp>> = {
-  api: /^(budget\/(client|long-work|read-budget|write-queue)|compact-request|idle-time|node-views|pieces|staleness|waiting)\.ts$/,
+  api: /^(budget\/(client|long-work|read-budget|write-budget|write-queue)|compact-request|idle-time|node-views|pieces|staleness|waiting)\.ts$/,
   client:
     /^(core\/.*|json\/(paths|replies)|reading\/(attesting|latest|stream-options)|signing\/.*|verifying\/(fetch-proof|known-sets))\.ts$/,
   light: /^(cursor|heights|options|typos)\.ts$/,

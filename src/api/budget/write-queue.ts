@@ -1,22 +1,17 @@
-// Paces the parsing and submission of large requests, so that votes, probes and small writes get their turn. Requests
-// wait in arrival order, unparsed, until the ones in progress cost less than one window. Their bodies count against the
-// server's memory budget meanwhile, which bounds the queue.
+// A server's entry to the node's write budget. Large requests wait in arrival order, unparsed, so that votes, probes and
+// small writes get their turn. Their bodies count against the server's memory meanwhile, which bounds the queue.
 import type { Message } from '../../types/index.ts'
 import { BoundedMap } from '../../util/bounded-map.ts'
-import { afterOtherWork } from './long-work.ts'
 import { TokenBucket } from '../../util/token-bucket.ts'
 import type { Submission, SubmitRefusal } from '../ports.ts'
+import { type ServerName, type WriteBudget, windowBytes } from './write-budget.ts'
 
 /** Cost of one JSON array, object or field, expressed in bytes. */
 const bytesPerPart = 64
 /** A usual message has three parts. */
 export const messageCostBytes = 3 * bytesPerPart
-/** About 5,000 small messages. */
-const windowBytes = 1024 * 1024
 /** A request up to this cost waits only for earlier ones on its connection. */
 export const smallBytes = 4 * 1024
-/** After a request that overfills the window by itself, the queue rests for as long as it took, up to this time. */
-const restMaxMs = 100
 const refusedClientsMax = 10_000
 
 /** What a JSON text costs in time and memory: many small values cost as much as a large body. */
@@ -35,45 +30,32 @@ export interface WriteTurn {
   end(): void
 }
 
-interface Waiter {
-  readonly costBytes: number
-  readonly connection: object | undefined
-  readonly start: () => void
-}
-
 const freeTurn: WriteTurn = { due: undefined, end: () => undefined }
 
 export class WriteQueue {
-  readonly #now: () => number
-  readonly #waiting: Waiter[] = []
+  readonly #budget: WriteBudget
+  readonly #server: ServerName
   /** Number of waiting requests by connection. */
   readonly #connections = new Map<object | undefined, number>()
   /** Clients whose last large submission found the pool full. */
   readonly #refused = new BoundedMap<string, SubmitRefusal>(refusedClientsMax)
   /** Work that may be wasted on them. It is not zero, because a request may only repeat accepted messages. */
   readonly #waste: TokenBucket
-  #runningBytes = 0
-  #endedBytes = 0
-  #startedAtMs = 0
 
-  constructor(now: () => number = () => performance.now()) {
-    this.#now = now
-    this.#waste = new TokenBucket({ perSecond: windowBytes, capacity: windowBytes }, now())
+  constructor(budget: WriteBudget, server: ServerName) {
+    this.#budget = budget
+    this.#server = server
+    this.#waste = new TokenBucket({ perSecond: windowBytes, capacity: windowBytes }, budget.now())
   }
 
   /** @param connection requests that share one start in order, whatever their cost. */
   take(costBytes: number, connection?: object): WriteTurn {
     if (costBytes <= smallBytes && (connection === undefined || !this.#connections.has(connection)))
       return freeTurn
-    let due: Promise<void> | undefined
-    if (this.#waiting.length === 0 && this.#runningBytes < windowBytes) this.#start(costBytes)
-    else {
-      due = new Promise((start) => this.#waiting.push({ costBytes, connection, start }))
-      this.#count(connection, 1)
-    }
+    const due = this.#budget.tryEnter(costBytes) ? undefined : this.#wait(costBytes, connection)
     let hasEnded = false
     const end = (): void => {
-      if (!hasEnded) this.#free(costBytes)
+      if (!hasEnded) this.#budget.leave(costBytes)
       hasEnded = true
     }
     return { due, end }
@@ -100,7 +82,7 @@ export class WriteQueue {
   /** The refusal for a large request that is not worth reading, because the pool keeps refusing its client. */
   knownRefusal(costBytes: number, client: string): SubmitRefusal | undefined {
     const refusal = costBytes > smallBytes ? this.#refused.get(client) : undefined
-    return refusal !== undefined && this.#waste.balance(this.#now()) < 0 ? refusal : undefined
+    return refusal !== undefined && this.#waste.balance(this.#budget.now()) < 0 ? refusal : undefined
   }
 
   /** Records the outcome of a submission, and returns it. */
@@ -109,44 +91,20 @@ export class WriteQueue {
     if (submission.kind === 'accepted') this.#refused.delete(client)
     else if (submission.code === 'pool-full') {
       this.#refused.set(client, { kind: 'refused', code: 'pool-full', reason: submission.reason })
-      this.#waste.charge(Math.min(costBytes, windowBytes), this.#now())
+      this.#waste.charge(Math.min(costBytes, windowBytes), this.#budget.now())
     }
     return submission
   }
 
-  /** The window reopens only in a later iteration of the event loop, so that one iteration does at most a window's work. */
-  #free(costBytes: number): void {
-    const isScheduled = this.#endedBytes > 0
-    this.#endedBytes += costBytes
-    if (isScheduled) return
-    if (this.#runningBytes < windowBytes) setImmediate(() => this.#reopen())
-    else void afterOtherWork(costBytes > windowBytes ? this.#restMs() : 0).then(() => this.#reopen())
-  }
-
-  #start(costBytes: number): void {
-    this.#runningBytes += costBytes
-    this.#startedAtMs = this.#now()
-  }
-
-  /** A vote takes several iterations of the event loop, and must not wait for a huge request in each. */
-  #restMs(): number {
-    return Math.min(restMaxMs, this.#now() - this.#startedAtMs)
-  }
-
-  #reopen(): void {
-    this.#runningBytes -= this.#endedBytes
-    this.#endedBytes = 0
-    this.#startNext()
-  }
-
-  #startNext(): void {
-    while (this.#runningBytes < windowBytes) {
-      const next = this.#waiting.shift()
-      if (next === undefined) return
-      this.#start(next.costBytes)
-      this.#count(next.connection, -1)
-      next.start()
-    }
+  #wait(costBytes: number, connection: object | undefined): Promise<void> {
+    this.#count(connection, 1)
+    return new Promise((resolve) => {
+      const start = (): void => {
+        this.#count(connection, -1)
+        resolve()
+      }
+      this.#budget.enqueue(this.#server, { costBytes, start })
+    })
   }
 
   #count(connection: object | undefined, change: number): void {

@@ -279,6 +279,8 @@ function machineInstruments({ gauge, counter, histogram }: Make) {
     requestTime: histogram('diseq_http_request_seconds', 'HTTP request duration, excluding streams', [
       'route',
     ]),
+    writesWaiting: gauge('diseq_writes_waiting', 'Large requests waiting for their turn', ['server']),
+    writesHeld: gauge('diseq_writes_held_bytes', 'Memory of requests that are not answered yet', ['server']),
     readsWaiting: gauge('diseq_reads_waiting', 'Reads that wait for their turn in the read budget', ['lane']),
     readsTime: counter(
       'diseq_reads_seconds_total',

@@ -9,6 +9,7 @@ import {
   type StatusView,
   type WarningView,
   warningCodes,
+  type WriteFigures,
 } from '../../api/index.ts'
 import type { SetRules } from '../../codec/index.ts'
 import type { CoreState, Input, Output } from '../../consensus/index.ts'
@@ -50,6 +51,7 @@ interface MetricsSources {
   readonly synchrony: Pick<NodeSynchrony, 'view' | 'delays'> | undefined
   readonly streamFigures: () => { readers: number; dropped: number; bufferedBytes: number }
   readonly readFigures: () => ReadFigures
+  readonly writeFigures: () => readonly WriteFigures[]
 }
 
 export class NodeMetrics {
@@ -229,6 +231,10 @@ export class NodeMetrics {
     set.streamBuffered.set(streams.bufferedBytes)
     setTotal(set.streamDropped, streams.dropped)
     this.#pollReads(sources.readFigures())
+    for (const { server, waiting, heldBytes } of sources.writeFigures()) {
+      set.writesWaiting.set({ server }, waiting)
+      set.writesHeld.set({ server }, heldBytes)
+    }
     const { usedBytes, limitBytes } = memoryView()
     set.memoryUsed.set(usedBytes)
     set.memoryLimit.set(limitBytes)

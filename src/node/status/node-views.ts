@@ -7,6 +7,7 @@ import {
   ReadBudget,
   readMemoryBytes,
   type WarningView,
+  WriteBudget,
 } from '../../api/index.ts'
 import { sha256 } from '../../crypto/native/index.ts'
 import { genesisTimeProblem } from '../../home/genesis-time.ts'
@@ -17,7 +18,7 @@ import { budgetShare } from '../memory-limit.ts'
 import { createTransport } from '../network-ports.ts'
 import type { OpenChain } from '../open-chain.ts'
 import type { OpenHome } from '../open-home.ts'
-import { totalOf } from '../servers.ts'
+import { type Budgets, totalOf } from '../servers.ts'
 import { createReceiptSigner } from '../signing/own-keys.ts'
 import { softwareVersion } from '../version.ts'
 import { type ApiViewOptions, apiView } from './api-view.ts'
@@ -35,7 +36,7 @@ import { Stranding } from './stranding.ts'
 
 interface NodeViews {
   readonly ports: ApiPorts
-  readonly readBudget: ReadBudget
+  readonly budgets: Budgets
   /** Starts the operator log. Returns a function that stops it. */
   readonly watch: (httpAddress: string) => () => void
 }
@@ -48,8 +49,7 @@ export function createViews(home: OpenHome, chain: OpenChain, servers: readonly 
   replica.onPooled((ids) => pendingKeys.add(ids))
   replica.onFinal((event) => heights.onFinal(event))
   replica.onFinal(({ removedBatches }) => pendingKeys.remove(removedBatches))
-  const readBudget = new ReadBudget({ memoryBytes: readMemoryBytes * budgetShare() })
-  replica.onFinal(({ height }) => readBudget.noteBlock(height))
+  const budgets = createBudgets(chain)
   const startedAt = Date.now()
   presence.start()
   parts.add(() => presence.stop())
@@ -146,9 +146,16 @@ export function createViews(home: OpenHome, chain: OpenChain, servers: readonly 
     isReady: () => ports.readiness().isReady,
     status: () => ports.status(),
     streamFigures: () => totalOf(servers),
-    readFigures: () => readBudget.figures(),
+    readFigures: () => budgets.readBudget.figures(),
+    writeFigures: () => budgets.writeBudget.figures(),
   })
-  return { ports, readBudget, watch: (httpAddress) => watchForOperator({ ...view, ports, log, httpAddress }) }
+  return { ports, budgets, watch: (httpAddress) => watchForOperator({ ...view, ports, log, httpAddress }) }
+}
+
+function createBudgets({ replica }: OpenChain): Budgets {
+  const readBudget = new ReadBudget({ memoryBytes: readMemoryBytes * budgetShare() })
+  replica.onFinal(({ height }) => readBudget.noteBlock(height))
+  return { readBudget, writeBudget: new WriteBudget() }
 }
 
 function warningsOf(

@@ -136,7 +136,7 @@ export default [
   },
   {
     name: 'blob-commitments-checked-at-once',
-    patch: { file: 'blob-api/submitting.ts', from: 'pass(stepCostBytes)', to: 'pass(0)' },
+    patch: { file: 'blob-api/submitting.ts', from: 'await afterOtherWork(0)', to: 'continue' },
     killedBy: 'other work runs while the commitments of a call are checked',
   },
   {

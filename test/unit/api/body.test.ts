@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict'
 import { PassThrough, Readable } from 'node:stream'
 import { test } from 'node:test'
-import { BodyBudget, BodyReader, linesOf, parseJson } from '../../../src/api/body.ts'
+import { BodyBudget } from '../../../src/api/budget/write-budget.ts'
+import { BodyReader, linesOf, parseJson } from '../../../src/api/body.ts'
 
 async function* pieces(...texts: string[]): AsyncGenerator<Buffer> {
   for (const text of texts) yield Buffer.from(text)

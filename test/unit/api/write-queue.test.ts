@@ -4,7 +4,7 @@ import { connect } from 'node:net'
 import { test } from 'node:test'
 import { setImmediate as turn } from 'node:timers/promises'
 import { WriteQueue } from '../../../src/api/budget/write-queue.ts'
-import type { Submission } from '../../../src/api/index.ts'
+import { type Submission, WriteBudget } from '../../../src/api/index.ts'
 import { RequestBudget } from '../../../src/blob-api/request-budget.ts'
 import type { Message } from '../../../src/types/index.ts'
 import { callsTo } from '../../support/api-calls.ts'
@@ -139,7 +139,7 @@ test('the ids of a long upload count against the budget', async (t) => {
 })
 
 test('the blob API charges a request by its items until it is answered, and parses in order', async () => {
-  const budget = new RequestBudget(8_000_000)
+  const budget = new RequestBudget(new WriteBudget(), 8_000_000)
   const connection = {}
   const order: number[] = []
   const large = Buffer.from(`{"id":7,"params":${list}}`)
@@ -158,7 +158,7 @@ test('the blob API charges a request by its items until it is answered, and pars
 test('the queue rests after a request that overfills the window by itself, but not after smaller ones', async () => {
   const startsAtOnce = async (costs) => {
     let nowMs = 0
-    const queue = new WriteQueue(() => nowMs)
+    const queue = new WriteQueue(new WriteBudget(() => nowMs), 'api')
     const turns = costs.map((costBytes) => queue.take(costBytes))
     let hasStarted = false
     const next = queue.take(10_000).due.then(() => (hasStarted = true))
@@ -173,4 +173,25 @@ test('the queue rests after a request that overfills the window by itself, but n
     [await startsAtOnce([1_000_000, 1_000_000]), await startsAtOnce([2_000_000])],
     [true, false],
   )
+})
+
+test('the servers of a node take turns, and do one window of work per iteration of the event loop in all', async () => {
+  const budget = new WriteBudget()
+  const servers = ['api', 'internal', 'blob']
+  const started = []
+  const passes = servers.flatMap((server) => {
+    budget.addServer(server, 0)
+    const queue = new WriteQueue(budget, server)
+    return Array.from({ length: 8 }, () => queue.pass(512 * 1024).then(() => started.push(server)))
+  })
+  const waiting = () => budget.figures().map(({ waiting }) => waiting)
+  assert.deepEqual(waiting(), [6, 8, 8])
+  await Promise.all(passes.slice(0, 2))
+  while (started.length < passes.length) {
+    const before = started.length
+    await turn()
+    assert.ok(started.length - before <= 2)
+  }
+  assert.deepEqual(started.slice(2, 8), [...servers, ...servers])
+  assert.deepEqual(waiting(), [0, 0, 0])
 })
