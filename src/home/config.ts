@@ -4,6 +4,7 @@
 import { isAbsolute, join } from 'node:path'
 import { type Document, type ErrorCode, LineCounter, parseDocument } from 'yaml'
 import { isClosedGenesis } from './closed.ts'
+import { guardOptions, type GuardSources } from './guard-rules.ts'
 import { HomeError } from './home-error.ts'
 import { homePaths } from './home-paths.ts'
 import type { Read } from './option-types.ts'
@@ -78,9 +79,9 @@ interface Sources {
 }
 
 /** A node's configuration, and the options that each source sets. */
-export interface Settings {
+export interface Settings extends GuardSources {
   readonly config: NodeConfig
-  readonly layers: Readonly<Record<'guards' | 'file' | 'environment' | 'flags', Partial<NodeConfig>>>
+  readonly layers: Readonly<Record<'file' | 'environment' | 'flags', Partial<NodeConfig>>>
 }
 
 /** Loads the configuration of the node at `home`. Both files are optional.
@@ -114,26 +115,22 @@ export function reloadSettings(
     chosen.keepGuards !== 'off' && isThere(paths.guards)
       ? { keepGuards: 'on', ...readConfigFile(readTextFile(paths.guards), paths.guards) }
       : {}
-  const config = { ...defaultConfig(), ...kept, ...chosen }
-  // A path with a typo, or on a disk that is not mounted, must not open the node.
-  const isElsewhere = config.accountsFile !== optionOf('accountsFile').default
-  const isClosed = (chosen.closed ?? (isClosedGenesis(paths.genesis) ? 'on' : config.closed)) === 'on'
-  const implied: Partial<NodeConfig> = {
-    ...(isElsewhere || isClosed ? { requireAccounts: 'on', keepGuards: 'on' } : {}),
-    ...(isClosed ? { closed: 'on', permissioned: 'on' } : {}),
-  }
+  const isClosedChain = chosen.closed === undefined && isClosedGenesis(paths.genesis)
+  const decided = guardOptions({ chosen, kept }, isClosedChain)
   return {
-    config: checkTogether({ ...config, ...implied, ...chosen }),
-    layers: { guards: kept, file, environment, flags },
+    config: checkTogether({ ...defaultConfig(), ...kept, ...chosen, ...decided }),
+    chosen,
+    kept,
+    layers: { file, environment, flags },
   }
 }
 
 /** What sets an option, as an operator would name it; undefined if it has its default. */
-export function sourceOf({ layers }: Settings, key: OptionKey): string | undefined {
+export function sourceOf({ layers, kept }: Settings, key: OptionKey): string | undefined {
   if (key in layers.flags) return flagNameOf(key)
   if (key in layers.environment) return environmentNameOf(key)
   if (key in layers.file) return 'config.yaml'
-  return key in layers.guards ? 'guards.yaml' : undefined
+  return key in kept ? 'guards.yaml' : undefined
 }
 
 export function accountsPathOf(home: string, { accountsFile }: Pick<NodeConfig, 'accountsFile'>): string {

@@ -1,7 +1,7 @@
 // A node that starts in a closed network takes over the guards that it lacks (docs/run/permissioned.md). A restored home
 // may be older than they are, and a new one never had them. A network that was launched closed needs none of this.
 import type { Accounts } from '../../accounts/index.ts'
-import { type Settings, sourceOf } from '../../home/config.ts'
+import { type Guard, lackingGuards } from '../../home/guard-rules.ts'
 import { recordGuards } from '../../home/guards.ts'
 import { type Guards, type Network, parseAddress } from '../../network/index.ts'
 import type { Replica } from '../../replica/index.ts'
@@ -14,12 +14,11 @@ const holdMaxMs = 3_000
 /** After a node has been ready for this long, its start is over. */
 const settledAfterMs = 10_000
 
-const claims = {
+const claims: Readonly<Record<Guard, (guards: Guards) => boolean>> = {
   permissioned: (guards: Guards) => guards.isPermissioned,
   requireAccounts: (guards: Guards) => guards.hasAccounts === true,
   closed: (guards: Guards) => guards.isClosed === true,
 }
-type Guard = keyof typeof claims
 
 /** The reason of a node that stops in order to start again with the guards that it has recorded. */
 export class GuardsAdopted extends Error {
@@ -49,21 +48,6 @@ export function isGuarded(guard: Guard, { met, powerOf, faultyMax, hosts, isDepe
   // Nodes of open networks look for `closed` too, and pass it on, so meeting a faulty validator first must not suffice.
   const isUnanimous = guard !== 'closed' && isDependent && met.size > 0 && claiming.length === met.size
   return isUnanimous || powerOf(claiming) > faultyMax || claiming.some((peer) => hosts.includes(peer))
-}
-
-/** The guards that a node is without, although its operator has not turned them off. */
-export function lackingGuards(
-  settings: Settings,
-  { hasAccounts, isRestored }: { readonly hasAccounts: boolean; readonly isRestored: boolean },
-): Guard[] {
-  const isUnset = (key: Guard | 'keepGuards') => sourceOf(settings, key) === undefined
-  const lacking = (['closed', 'permissioned', 'requireAccounts'] as const).filter(
-    (guard) =>
-      isUnset(guard) && (guard === 'requireAccounts' ? !hasAccounts : settings.config[guard] === 'off'),
-  )
-  if (settings.config.keepGuards === 'off' && !(isRestored && isUnset('keepGuards')))
-    return lacking.filter((guard) => guard === 'closed' && isUnset('keepGuards'))
-  return lacking
 }
 
 interface StartingNode {

@@ -6,14 +6,14 @@ export default [
     name: 'recorded-guards-ignored',
     patch: {
       file: 'home/config.ts',
-      from: '...defaultConfig(), ...kept, ...chosen',
-      to: '...defaultConfig(), ...chosen',
+      from: 'guardOptions({ chosen, kept }',
+      to: 'guardOptions({ chosen, kept: {} }',
     },
     killedBy: 'recorded guards replace the defaults',
   },
   {
     name: 'missing-accounts-file-opens',
-    patch: { file: 'home/config.ts', from: '...config, ...implied, ...chosen', to: '...config, ...chosen' },
+    patch: { file: 'home/config.ts', from: ', ...decided', to: '' },
     killedBy: 'an accounts file outside the home is required',
   },
   {
@@ -66,16 +66,16 @@ export default [
     name: 'closed-chain-id-ignored',
     patch: {
       file: 'home/config.ts',
-      from: "isClosedGenesis(paths.genesis) ? 'on' : config.closed",
-      to: 'config.closed',
+      from: 'isClosedGenesis(paths.genesis)',
+      to: 'false',
     },
     killedBy: 'the chain id closes a node',
   },
   {
     name: 'restored-validator-starts-open',
     patch: {
-      file: 'node/settings/network-guards.ts',
-      from: " && !(isRestored && isUnset('keepGuards'))",
+      file: 'home/guard-rules.ts',
+      from: ' || isRestored',
       to: '',
     },
     killedBy: 'a node looks for the guards that',
