@@ -3,6 +3,8 @@ import { rulesOf } from '../codec/index.ts'
 import type { FaultModel, SetPlan, Validator, ValidatorIndex } from '../types/index.ts'
 import { type ChangedParameter, changedParameters } from './parameters.ts'
 
+export { indispensable } from '../quorum/index.ts'
+
 interface ChangedValidator {
   readonly index: ValidatorIndex
   readonly validator: Validator

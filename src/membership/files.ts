@@ -84,6 +84,13 @@ export function readSignatureFile(text: string, source: string): SignatureFile |
   return { kind: 'ready', requestHash, ready: { ...signed, ...tip, blockId } }
 }
 
+/** Whether a file that `readSignatureFile` skips may have been a signature. */
+export function isDamagedFile(text: string): boolean {
+  const value = jsonOf(text)
+  if (typeof value !== 'object' || value === null) return true
+  return 'request' in value && ![requestType, approvalType, readyType].includes(String(typeOf(value)))
+}
+
 function jsonOf(text: string): unknown {
   try {
     return JSON.parse(originalJson(text))

@@ -63,3 +63,12 @@ export function exceedsFaulty(thresholds: Thresholds, power: number): boolean {
 export function exceedsByzantine(thresholds: Thresholds, power: number): boolean {
   return power > thresholds.lyingMax
 }
+
+/** The members without whom the others have less power than `threshold`. */
+export function indispensable<Member extends { readonly power: number }>(
+  members: readonly Member[],
+  threshold: number,
+): Member[] {
+  const total = members.reduce((sum, { power }) => sum + power, 0)
+  return members.filter(({ power }) => power > 0 && total - power < threshold)
+}

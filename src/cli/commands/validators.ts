@@ -7,12 +7,11 @@ import { readVotingKeys } from '../../home/keys.ts'
 import { readSentFile } from '../../home/sent-json.ts'
 import { checkValidatorRecord } from '../../home/validator-record.ts'
 import { approve } from '../../membership/collect.ts'
-import { type Difference, differenceOf, type Strength } from '../../membership/difference.ts'
-import { type RequestFile, requestFileOf, requestToJson, signatureToJson } from '../../membership/files.ts'
+import { differenceOf } from '../../membership/difference.ts'
+import { requestFileOf, requestToJson, signatureToJson } from '../../membership/files.ts'
 import type { WantedParameter } from '../../membership/parameters.ts'
 import { proposeChange, type WantedPower } from '../../membership/propose.ts'
 import type { Validator } from '../../types/index.ts'
-import type { Genesis } from '../../types/index.ts'
 import {
   type CommonOptions,
   type Context,
@@ -21,16 +20,14 @@ import {
   newCommand,
   nodeOption,
 } from '../command.ts'
-import { confirm } from '../confirm.ts'
 import { Failure, UsageError } from '../errors.ts'
-import { formatText, formatTime, plural, table } from '../format.ts'
+import { formatText, table } from '../format.ts'
 import { addHomeOfNode, askNodeOfHome } from '../home-node.ts'
 import { addParameter } from '../parameter-option.ts'
 import { retryWhileLagging } from '../lagging-node.ts'
-import type { Terminal } from '../terminal.ts'
 import { unreadyHint } from '../unready-notes.ts'
-import { noteConsequences } from './validators/consequences.ts'
 import { askOwnNode, requirePossible, ownIndexOf, readRequest } from './validators/own-node.ts'
+import { confirmChange, reviewChange } from './validators/review.ts'
 import { printReady, submitRequest } from './validators/submit-request.ts'
 
 interface NodeOptions extends CommonOptions {
@@ -167,8 +164,7 @@ async function propose(
   const until = Date.now() + days * dayMs
   const request = proposeChange({ set: own.set, added, powers, parameters, until })
   const file = requestFileOf(own.genesis.hash, request)
-  for (const warning of explain(file, own, terminal)) terminal.note(`${capital(warning)}.`)
-  await noteConsequences(file, own, terminal)
+  await reviewChange(file, own, terminal)
   terminal.print(requestToJson(file))
   const { changed } = differenceOf(own.set, request, own.genesis.faultModel)
   const incoming = changed.some(({ powerBefore }) => powerBefore === 0)
@@ -191,23 +187,9 @@ async function sign(path: string, { home, node, yes }: SignOptions, context: Con
     throw new UsageError(
       `${home}: this key does not belong to a validator yet; incoming validators run "diseq validators ready"`,
     )
-  const warnings = explain(file, own, terminal)
-  await noteConsequences(file, own, terminal)
-  if (yes === true) for (const warning of warnings) terminal.note(`${capital(warning)}.`)
-  const questions = ['Sign this request?', ...warnings.map((warning) => `Are you sure? ${capital(warning)}.`)]
-  if (yes !== true && !(await confirm(terminal, questions))) throw new Failure('not signed')
+  if (yes === true) await reviewChange(file, own, terminal)
+  else if (!(await confirmChange(file, own, terminal))) throw new Failure('not signed')
   terminal.print(signatureToJson(approve(file, index, votingSeed)))
-}
-
-/** Prints what a change request changes, and returns its warnings. */
-function explain(
-  file: RequestFile,
-  { set, genesis }: Pick<Awaited<ReturnType<typeof askOwnNode>>, 'set' | 'genesis'>,
-  terminal: Terminal,
-): readonly string[] {
-  const difference = differenceOf(set, file.request, genesis.faultModel)
-  for (const line of differenceLines(file, difference, genesis)) terminal.note(line)
-  return difference.warnings
 }
 
 /** Reads RECORD or RECORD=POWER; the default power is 1. The name of an existing file is never split at `=`. */
@@ -223,39 +205,4 @@ function addPower(text: string, before: readonly WantedPower[] | undefined): rea
   if (who === '' || Number(power) > u32Max)
     throw new InvalidArgumentError('Expected a validator and its voting power, such as anna=2.')
   return [...(before ?? []), { who, power: Number(power) }]
-}
-
-function capital(text: string): string {
-  return `${text.charAt(0).toUpperCase()}${text.slice(1)}`
-}
-
-/** Describes a change request to the operators who sign it. */
-function differenceLines(
-  { request }: RequestFile,
-  { changed, parameters, before, after }: Difference,
-  { chainId, hash }: Genesis,
-): string[] {
-  const rows = changed.map(({ index, validator, kind, powerBefore }): [string, string] => {
-    const { name, power, votingKey, peerId } = validator
-    const powers = powerBefore === 0 ? `power ${power}` : `power ${powerBefore} to ${power}`
-    const who = name === '' ? `validator ${index}` : `${formatText(name)} (validator ${index})`
-    return [kind, `${who}, ${powers}, voting key ${votingKey}, node ${peerId}`]
-  })
-  const limits = parameters.map(({ name, before: from, after: to }): [string, string] => [
-    name,
-    `${from} to ${to}`,
-  ])
-  return [
-    `Change request ${request.number} for "${chainId}" (genesis ${hash}), valid until ${formatTime(request.until)}:`,
-    ...[rows, limits].filter(({ length }) => length > 0).map(table),
-    table([
-      ['before', strengthText(before)],
-      ['after', strengthText(after)],
-    ]),
-  ]
-}
-
-function strengthText({ memberCount, powerTotal, quorum, faultyMax }: Strength): string {
-  const who = `${plural(memberCount, 'validator')}, voting power ${powerTotal}`
-  return `${who}; quorum ${quorum}, tolerates ${faultyMax} faulty`
 }

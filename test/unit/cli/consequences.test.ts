@@ -3,9 +3,10 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import {
   attesterWarnings,
-  noteConsequences,
+  haltWarnings,
   sealedWarnings,
 } from '../../../src/cli/commands/validators/consequences.ts'
+import { reviewChange } from '../../../src/cli/commands/validators/review.ts'
 import { setOfGenesis } from '../../../src/codec/index.ts'
 import { announceGuards, attestsIn } from '../../../src/network/patches/user-agent.ts'
 import { aChain } from '../network/signed-frames.ts'
@@ -56,20 +57,33 @@ test('only the request that turns off sealed messages warns of that', () => {
   assert.deepEqual(sealedWarnings(changeTo([203, 100], [201, 100])), [])
 })
 
-test('one check reports both, unless the request changes no power', async () => {
-  for (const [powers, count] of [
-    [[201, 100, 100, 100], 2],
-    [[1, 1, 1, 1], 0],
+test('a request that removes too many of those who can open earlier sealed messages warns of that', () => {
+  assert.match(sealedWarnings(changeTo([1, 1, 0, 0, 1])).join(), /may not open without the outgoing v2, v3/)
+  assert.deepEqual(sealedWarnings(changeTo([1, 1, 1, 0, 1])), [])
+})
+
+test('a request names the validators whose failure alone would halt the chain, if that is new', () => {
+  assert.match(haltWarnings(changeTo([201, 100, 100, 100])).join(), /halts while v0 is offline/)
+  assert.match(haltWarnings(changeTo([1, 1, 1, 0])).join(), /while v0 or v1 or v2 is/)
+  assert.deepEqual(haltWarnings(changeTo(five)), [])
+  assert.deepEqual(haltWarnings(changeTo([4, 1, 1, 1], [3, 1, 1, 1])), [])
+})
+
+test('one check reports all that a request breaks', async () => {
+  for (const [powers, expected] of [
+    [[201, 100, 100, 100], /halts while.*strand contracts.*turns off sealed/s],
+    [[1, 1, 1, 0], /halts while.*strand contracts.*drops from 1 to 0/s],
+    [[1, 1, 1, 1], /tolerates 1 faulty$/],
   ]) {
-    const { before: set, after: request, faultModel } = changeTo(powers)
+    const { before: set, after, faultModel } = changeTo(powers)
     const client = { peers: async () => [{ validator: 1 }], attesters: async () => keptOf([0, 1, 2, 3]) }
     const notes: string[] = []
-    await noteConsequences(
-      { request },
+    await reviewChange(
+      { request: { ...after, until: 0 } },
       { set, client, genesis: { faultModel }, status: {} },
       { note: (line) => notes.push(line) },
     )
-    assert.equal(notes.length, count)
+    assert.match(notes.join('\n'), expected)
   }
 })
 

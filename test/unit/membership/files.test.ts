@@ -4,6 +4,7 @@ import { setOfGenesis } from '../../../src/codec/index.ts'
 import { approve, collectSignatures, ownIndex, signReadiness } from '../../../src/membership/collect.ts'
 import { refusalOf } from '../../../src/membership/current-set.ts'
 import {
+  isDamagedFile,
   readRequestFile,
   readSignatureFile,
   requestFileOf,
@@ -47,6 +48,19 @@ test('another file is named, and one beside the signatures is left out', () => {
     assert.equal(readSignatureFile(text, 'a'), undefined)
   const damaged = signatureToJson(ready).replace(/"time": \d+/, '"time": "x"')
   assert.throws(() => readSignatureFile(damaged, 'a.json'), /^HomeError: a.json: time/)
+})
+
+test('a signature file that is cut, emptied or mistyped counts as damaged, and other files do not', () => {
+  const text = signatureToJson(ready)
+  for (const damaged of [
+    '',
+    text.slice(0, -20),
+    text.replace(',', ''),
+    text.replace('set-ready', 'set-redy'),
+  ])
+    assert.equal(isDamagedFile(damaged), true, damaged)
+  for (const whole of [text, requestToJson(file), '{"votingKey": ""}'])
+    assert.equal(isDamagedFile(whole), false)
 })
 
 test('signatures of a quorum and of every incoming validator make a change that blocks take', () => {

@@ -1,12 +1,11 @@
-// The check of `propose`, `sign` and `submit` for what a change request breaks besides consensus: guards, contracts on
-// Ethereum, and sealed messages.
+// What a change of voting powers breaks: the tolerance of single failures, guards, contracts on Ethereum, and sealed
+// messages.
 import { type AttestersReply, ClientError } from '../../../client/index.ts'
-import { strengthOf } from '../../../membership/difference.ts'
+import { indispensable, strengthOf } from '../../../membership/difference.ts'
 import type { RequestFile } from '../../../membership/files.ts'
 import { committeeOf } from '../../../sealed/scheme.ts'
 import type { FaultModel, SetPlan, Validator, ValidatorIndex, ValidatorSet } from '../../../types/index.ts'
 import { formatText } from '../../format.ts'
-import type { Terminal } from '../../terminal.ts'
 import { incomingGuardWarnings } from './incoming-guards.ts'
 import type { OwnNode } from './own-node.ts'
 
@@ -24,27 +23,35 @@ interface Attesting {
   readonly nodes: readonly { readonly peerId: string; readonly attests?: boolean | undefined }[]
 }
 
-/** Warns, but asks nothing: scripts answer a fixed number of questions. */
-export async function noteConsequences(file: RequestFile, own: OwnNode, terminal: Terminal): Promise<void> {
+export async function consequencesOf(file: RequestFile, own: OwnNode): Promise<string[]> {
   const { set, genesis, status, client } = own
-  if (file.request.validators.every(({ power }, index) => power === set.validators[index]?.power)) return
+  if (file.request.validators.every(({ power }, index) => power === set.validators[index]?.power)) return []
   const change = { before: set, after: file.request, faultModel: genesis.faultModel }
   const peers = (await client.peers().catch(ignoreRefusal)) ?? []
   const nodes = [...peers, status]
   // Any other node has nobody to ask, and the client would retry until its deadline.
   const mayHaveLists = status.attests === true || peers.some(({ validator }) => validator !== null)
   const kept = mayHaveLists ? await client.attesters().catch(ignoreRefusal) : undefined
-  const lines = [
+  return [
+    ...haltWarnings(change),
     ...incomingGuardWarnings(file, own, nodes),
     ...attesterWarnings(change, { kept, nodes }),
     ...sealedWarnings(change),
   ]
-  for (const line of lines) terminal.note(line)
 }
 
 /** The caller's account may lack the right to ask. */
 function ignoreRefusal(error: unknown): undefined {
   if (!(error instanceof ClientError)) throw error
+}
+
+/** The tolerated power can grow while one validator's outgrows it. */
+export function haltWarnings({ before, after, faultModel }: Change): string[] {
+  const neededIn = (set: Change['after']) => indispensable(set.validators, strengthOf(set, faultModel).quorum)
+  const known = new Set(neededIn(before).map(({ votingKey }) => votingKey))
+  const needed = neededIn(after)
+  if (needed.every(({ votingKey }) => known.has(votingKey))) return []
+  return [`Warning: after this change, the chain halts while ${namesOf(needed, ' or ')} is offline.`]
 }
 
 /** Warns if the loss of one validator would leave the new attester list below its threshold. */
@@ -68,9 +75,8 @@ export function attesterWarnings(
     after.validators.filter((validator, index) => validator.power > 0 && attests(validator, index) === answer)
   const [listed, unlisted, unknown] = [those(true), those(false), those(undefined)]
   const threshold = thresholdOf(after)
-  const indispensable = (list: readonly Validator[]) =>
-    list.filter(({ power }) => sumOf(list) - power < threshold)
-  const hasSpare = (list: readonly Validator[]) => list.length > 0 && indispensable(list).length === 0
+  const hasSpare = (list: readonly Validator[]) =>
+    list.length > 0 && indispensable(list, threshold).length === 0
   if (hasSpare(listed)) return []
   const atBest = [...listed, ...unknown]
   if (hasSpare(atBest))
@@ -80,7 +86,7 @@ export function attesterWarnings(
   const effect =
     sumOf(atBest) < threshold
       ? 'contracts cannot follow this change'
-      : `losing ${namesOf(indispensable(atBest), ' or ')} would strand contracts`
+      : `losing ${namesOf(indispensable(atBest, threshold), ' or ')} would strand contracts`
   const remedy = unlisted.length === 0 ? '' : ` First set "attest: on" at ${namesOf(unlisted, ', ')}.`
   return [
     `Warning: the new attester list has voting power ${sumOf(atBest)} and needs ${threshold}, so ${effect} (docs/guides/ethereum.md).${remedy}`,
@@ -88,9 +94,19 @@ export function attesterWarnings(
 }
 
 export function sealedWarnings({ before, after, faultModel }: Change): string[] {
-  const committee = committeeOf({ ...before, ...after }, faultModel)
-  if (typeof committee !== 'string' || typeof committeeOf(before, faultModel) === 'string') return []
-  return [`Warning: this change turns off sealed messages. After it, ${committee}.`]
+  const present = committeeOf(before, faultModel)
+  if (typeof present === 'string') return []
+  const next = committeeOf({ ...before, ...after }, faultModel)
+  const lines =
+    typeof next === 'string' ? [`Warning: this change turns off sealed messages. After it, ${next}.`] : []
+  const stays = (index: ValidatorIndex) => (after.validators[index]?.power ?? 0) > 0
+  const points = present.members.reduce((sum, { count }, index) => sum + (stays(index) ? count : 0), 0)
+  if (points >= present.quorum) return lines
+  const outgoing = before.validators.filter(({ power }, index) => power > 0 && !stays(index))
+  return [
+    ...lines,
+    `Warning: messages that are sealed before this change may not open without the outgoing ${namesOf(outgoing, ', ')} (docs/guides/sealed-messages.md).`,
+  ]
 }
 
 function sumOf(validators: readonly Validator[]): number {

@@ -13,6 +13,7 @@ import {
   validatorsNamespace,
 } from '../../../membership/collect.ts'
 import {
+  isDamagedFile,
   type RequestFile,
   readSignatureFile,
   type SignatureFile,
@@ -26,8 +27,8 @@ import { useTokenOfHome } from '../../home-node.ts'
 import { NotYet, retryWhileLagging } from '../../lagging-node.ts'
 import type { Terminal } from '../../terminal.ts'
 import { reportUnready } from '../../unready-notes.ts'
-import { noteConsequences } from './consequences.ts'
 import { askOwnNode, requirePossible, type OwnNode, ownIndexOf, readRequest } from './own-node.ts'
+import { reviewChange } from './review.ts'
 
 const pollMs = 500
 const reportAfterMs = 10_000
@@ -65,7 +66,12 @@ export async function submitRequest({
 }): Promise<void> {
   const file = readRequest(path)
   const found = others.flatMap((source): FoundSignature[] => {
-    const signature = readSignatureFile(readTextFile(source), source)
+    const text = readTextFile(source)
+    const signature = readSignatureFile(text, source)
+    if (isDamagedFile(text))
+      terminal.note(
+        `${formatText(source)}: ignored, because it is empty or damaged; if it is a signature, ask for it again.`,
+      )
     return signature === undefined ? [] : [{ source, file: signature }]
   })
   const { own, confirmation } = await retryWhileLagging(node, terminal, async () => {
@@ -92,7 +98,7 @@ export async function submitRequest({
   const endNotes = reportUnready([own.address], terminal)
   try {
     await waitForIncoming({ file, own, without, terminal })
-    await noteConsequences(file, own, terminal)
+    await reviewChange(file, own, terminal)
     const height = await untilTaken({ path, file, change: collected.change, own, terminal })
     terminal.note(`Block ${height} includes the request, which takes effect at height ${height + 2}.`)
     await untilFinal(own, height + 1, home)
