@@ -10,11 +10,11 @@ groups:
           summary: "{{ $labels.instance }} is down"
       - alert: DiseqChainStalled
         # Messages are pending but nothing is finalized: a quorum is offline or partitioned.
-        expr: diseq_pool_messages > 0 and increase(diseq_chain_final_height[2m]) == 0
+        expr: max without (alarm) (diseq_node_alarm{alarm="DiseqChainStalled"}) == 1
         for: 1m
         labels: { severity: critical }
         annotations:
-          summary: "{{ $labels.instance }} has pending messages, but no block has been finalized for two minutes"
+          summary: "{{ $labels.instance }} has pending messages, but no block is being finalized"
       - alert: DiseqNoQuorum
         # Only the node knows why it is not ready. The second clause is for 0.5.0 and older, which do not report it.
         expr: >-
@@ -88,7 +88,7 @@ groups:
         for: 1m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }} has accounts, but another validator has none"
+          summary: "A validator or listed peer of {{ $labels.instance }} is not closed, or has no accounts"
       - alert: DiseqReloadFailed
         expr: diseq_node_warning{code="reload-failed"} == 1
         for: 1m
@@ -155,6 +155,12 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "Validator {{ $labels.validator }} is slow: its {{ $labels.kind }} delay is {{ $value | humanizeDuration }} at {{ $labels.instance }}"
+      - alert: DiseqNoSpareAttester
+        expr: max without (alarm) (diseq_node_alarm{alarm="DiseqNoSpareAttester"}) == 1
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "The attester list that {{ $labels.instance }} has would not survive the loss of one validator"
       - alert: DiseqLeadersFail
         expr: rate(diseq_consensus_timeouts_total{timer="view"}[5m]) > 0.05
         for: 5m
@@ -165,13 +171,13 @@ groups:
   - name: diseq-resources
     rules:
       - alert: DiseqPoolNearlyFull
-        expr: diseq_pool_client_usage_ratio > 0.8 or diseq_pool_size_bytes > 0.8 * diseq_pool_limit_bytes
+        expr: max without (alarm) (diseq_node_alarm{alarm="DiseqPoolNearlyFull"}) == 1
         for: 1m
         labels: { severity: warning }
         annotations:
-          summary: "The pool of {{ $labels.instance }}, or the part of it for clients, is over 80% full; new messages will soon be rejected with 503"
+          summary: "The pool of {{ $labels.instance }}, or the part of it for clients, is nearly full; new messages will soon be rejected with 503"
       - alert: DiseqDiskNearlyFull
-        expr: diseq_storage_free_bytes < 2 * 1024 ^ 3 or diseq_storage_days_left < 3
+        expr: max without (alarm) (diseq_node_alarm{alarm="DiseqDiskNearlyFull"}) == 1
         for: 1m
         labels: { severity: warning }
         annotations:
@@ -209,11 +215,11 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} uses {{ $value | humanize1024 }}B of heap"
       - alert: DiseqMemoryNearlyFull
-        expr: diseq_node_memory_used_bytes > 0.9 * diseq_node_memory_limit_bytes
+        expr: max without (alarm) (diseq_node_alarm{alarm="DiseqMemoryNearlyFull"}) == 1
         for: 1m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }} uses over 90% of its memory limit"
+          summary: "{{ $labels.instance }} is close to its memory limit"
       - alert: DiseqPeersMisbehave
         expr: diseq_network_lowest_score < -10
         for: 5m

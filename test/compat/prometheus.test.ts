@@ -85,23 +85,13 @@ test('the rules fire at their thresholds and for older nodes, but not below them
   }
   /** An alert, whether it fires after ten minutes, and series with one value a minute. */
   const cases: readonly (readonly [string, boolean, Record<string, string>])[] = [
-    ['DiseqPoolNearlyFull', true, { diseq_pool_client_usage_ratio: '0.81x10' }],
-    ['DiseqPoolNearlyFull', false, { diseq_pool_client_usage_ratio: '0.79x10' }],
+    ['DiseqPoolNearlyFull', true, { 'diseq_node_alarm{job="diseq",alarm="DiseqPoolNearlyFull"}': '1x10' }],
+    ['DiseqPoolNearlyFull', false, { 'diseq_node_alarm{job="diseq",alarm="DiseqPoolNearlyFull"}': '0x10' }],
     ['DiseqHeapGrows', true, { [heap]: '81x10', diseq_node_heap_limit_bytes: '100x10' }],
     ['DiseqHeapGrows', false, { [heap]: '79x10', diseq_node_heap_limit_bytes: '100x10' }],
     ['DiseqHeapGrows', false, { [`${heap}{job="other"}`]: '2e9x10' }],
     ['DiseqEventLoopLag', true, { nodejs_eventloop_lag_p99_seconds: '1x10' }],
     ['DiseqEventLoopLag', false, { 'nodejs_eventloop_lag_p99_seconds{job="other"}': '1x10' }],
-    [
-      'DiseqMemoryNearlyFull',
-      true,
-      { diseq_node_memory_used_bytes: '91x10', diseq_node_memory_limit_bytes: '100x10' },
-    ],
-    [
-      'DiseqMemoryNearlyFull',
-      false,
-      { diseq_node_memory_used_bytes: '89x10', diseq_node_memory_limit_bytes: '100x10' },
-    ],
     ['DiseqNoQuorum', true, cutOff],
     ['DiseqNoQuorum', false, { ...cutOff, 'diseq_node_alarm{job="diseq",alarm="DiseqNoQuorum"}': '0x10' }],
     ['DiseqNodeBehind', true, { ...cutOff, diseq_sync_blocks_behind: '2x10' }],

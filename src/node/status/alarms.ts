@@ -30,6 +30,8 @@ export const remedies = {
   DiseqDelaysAboveBound: 'see "When delays exceed the bound" in docs/run/fault-models.md',
   DiseqValidatorCaught:
     'notify its operator; `/v1/evidence` has the proof. The validator moves to the end of the leader order',
+  DiseqNoSpareAttester:
+    'ask the validators that `diseq status` names to set `attest: on`. If they have, send a message: a new list needs a new block',
   DiseqValidatorSlow: 'ask its operator to check its disk, CPU and network',
   DiseqPeerOpen: "ask the peer's operator to set `permissioned: on`, or remove the peer from the allowlist",
   DiseqValidatorOpen: "ask the peer's operator to set `closed: on`, or to restore its accounts file",
@@ -94,6 +96,7 @@ interface AlarmFacts {
   /** Names of validators that double-signed. */
   readonly caught: readonly string[]
   readonly memory: MemoryView
+  readonly attesterProblem?: string | undefined
   readonly slow?: readonly SlowValidator[]
   readonly pool: { readonly sizeBytes: number; readonly maxBytes: number; readonly clientUsage: number }
   /** How long messages have been pending without a new block, at most since startup. */
@@ -135,6 +138,7 @@ export function alarmsOf(facts: AlarmFacts): readonly Alarm[] {
   }
   if (caught.length > 0)
     raise('DiseqValidatorCaught', `there is evidence that ${caught.join(', ')} double-signed`)
+  if (facts.attesterProblem !== undefined) raise('DiseqNoSpareAttester', facts.attesterProblem)
   for (const slow of facts.slow ?? []) raise('DiseqValidatorSlow', slownessOf(slow))
   if (Math.max(pool.clientUsage, pool.sizeBytes / pool.maxBytes) > poolShareMax)
     raise(

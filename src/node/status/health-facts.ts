@@ -7,9 +7,11 @@ import type {
   SigningView,
   WarningView,
 } from '../../api/index.ts'
+import type { Network } from '../../network/index.ts'
 import type { Replica } from '../../replica/index.ts'
 import type { ValidatorIndex } from '../../types/index.ts'
 import { type Alarm, alarmsOf } from './alarms.ts'
+import { attesterProblem } from './attester-spare.ts'
 import { awaitedOf } from './awaited.ts'
 import type { Disk } from './disk-forecast.ts'
 import { healthOf } from './health.ts'
@@ -18,6 +20,7 @@ import type { Presence } from './presence.ts'
 
 export interface HealthSources {
   readonly replica: Replica
+  readonly network: Network
   readonly presence: Pick<Presence, 'offlineMs' | 'contactOf' | 'stuckAt'>
   readonly heights: Pick<HeightLog, 'timesToFinal'>
   readonly disk: Pick<Disk, 'forecast'>
@@ -73,6 +76,7 @@ export function alarmsAt(sources: HealthSources, findings: Findings): readonly A
   return alarmsOf({
     ...findings,
     caught: replica.evidence.map(({ validator }) => nameIn(replica, validator)),
+    attesterProblem: findings.readiness.isReady ? attesterProblemAt(sources) : undefined,
     slow: findings.slow.map(([validator, delays]) => ({ ...delays, name: nameIn(replica, validator) })),
     pool: { sizeBytes: bytes, maxBytes: poolMaxBytes, clientUsage: replica.clientUsage },
     waitingMs: Math.min(waitingMsOf(replica, now), now - startedAt),
@@ -80,6 +84,14 @@ export function alarmsAt(sources: HealthSources, findings: Findings): readonly A
     unrepaired: sources.unrepaired(),
     disk: disk.forecast,
   })
+}
+
+/** Only a node that attests keeps its lists current. */
+function attesterProblemAt({ replica, network }: HealthSources): string | undefined {
+  const list = replica.attesting.lists.latest
+  if (list === undefined || network.attests !== true || replica.validator === undefined) return undefined
+  const claims = new Map(network.peers().map(({ peer, attests }) => [peer, attests]))
+  return attesterProblem(list, replica.sets.next.set.validators, (peer) => claims.get(peer))
 }
 
 /** How long messages have been pending without a new block; 0 if none are pending. */

@@ -93,6 +93,11 @@ export class ListKeeper {
     this.#needsBlock = false
   }
 
+  /** The highest stored list, whichever validators it has. */
+  get latest(): SignedList | undefined {
+    return this.#kept.all.at(-1)
+  }
+
   /** Defined while contracts still need this outgoing validator. Lists the validators that have no address binding. */
   get handover(): { readonly notAttesting: readonly ValidatorIndex[] } | undefined {
     return this.#handover.awaited === undefined ? undefined : { notAttesting: this.#withoutBinding() }

@@ -323,6 +323,25 @@ const synchronous: Scene<{ readonly node: NodeProcess; readonly other: NodeProce
   ],
 }
 
+const attesters: Scene<{ readonly network: TestNetwork; readonly node: NodeProcess }> = {
+  title: 'two validators, one of which attests',
+  start: async (t) => {
+    const network = await TestNetwork.running(t, {
+      powers: [3, 1],
+      environment: (index) => (index === 0 ? { DISEQ_ATTEST: 'on' } : {}),
+    })
+    return { network, node: network.node(0) }
+  },
+  rows: [
+    {
+      alert: 'DiseqNoSpareAttester',
+      when: 'it has signed a list',
+      provoke: ({ network }) => network.finalize('a block for the list'),
+      says: /not attesting: node1$/,
+    },
+  ],
+}
+
 const fork: Scene<{ readonly node: NodeProcess }> = {
   title: 'a validator that voted on both sides of a partition',
   start: async (t) => ({ node: (await aForkedNetwork(t))[0] }),
@@ -382,6 +401,7 @@ export const scenes: readonly Scene<{ readonly node: NodeHttp }>[] = [
   fourValidators,
   oneValidator,
   synchronous,
+  attesters,
   fork,
   smallHost,
   upgrade,
