@@ -16,6 +16,7 @@ const groups = [
   ['storage', 'Storage'],
   ['http', 'HTTP'],
   ['reads', 'Read budget'],
+  ['writes', 'Write budget'],
   ['delay', 'Delays (synchronous fault model)'],
 ] as const
 

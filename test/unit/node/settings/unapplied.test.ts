@@ -27,7 +27,7 @@ test('every changed option awaits a restart, except those that already apply', (
   const [running] = edited(t, '', '')
   for (const key of optionKeys) {
     const file = { [key]: 'other' }
-    const latest = { config: { ...running.config, ...file }, layers: { ...running.layers, file } }
+    const latest = { ...running, config: { ...running.config, ...file }, layers: { ...running.layers, file } }
     assert.deepEqual(awaitingRestart(running, latest, false), key === 'allowlist' ? [] : [key])
   }
   assert.deepEqual(awaitingRestart(...edited(t, '', 'requireAccounts: on'), true), [])
