@@ -56,6 +56,7 @@ export { NodeRecordFile, type RecordFile } from './signing/record-file.ts'
 export { giveBack, lockRecord } from './signing/record-lock.ts'
 export {
   checkAgainstDatabase,
+  newRecordOf,
   type RecoveryEnd,
   readRecord,
   SigningRecord,

@@ -1,6 +1,8 @@
-// `diseq keys`: generates a node's keys if necessary, and prints its public validator record.
+// `diseq keys`: generates a node's keys if necessary, and prints its public validator record. It also rotates them.
 import { type Command, Option } from 'commander'
+import { isEncrypted } from '../../home/encrypted-key.ts'
 import { homePaths } from '../../home/home.ts'
+import { finishRotation, nextKeysHome } from '../../home/key-rotation.ts'
 import {
   hasKeys,
   hasNodeKeyAlone,
@@ -11,9 +13,11 @@ import {
   writeKeys,
 } from '../../home/keys.ts'
 import { readNewPassphrase } from '../../home/passphrase.ts'
+import { readTextFile } from '../../home/text.ts'
 import { validatorRecordOf } from '../../home/validator-record.ts'
 import { type CommonOptions, type Context, homeOption, integerOption, newCommand } from '../command.ts'
 import { UsageError } from '../errors.ts'
+import { requireHome } from '../home-folder.ts'
 
 interface Options extends CommonOptions {
   readonly home: string
@@ -22,6 +26,8 @@ interface Options extends CommonOptions {
   readonly ownVrfKey?: true
   readonly encrypt?: true
   readonly decrypt?: true
+  readonly rotate?: true
+  readonly finish?: true
 }
 
 export function addKeysCommand(program: Command, context: Context): void {
@@ -43,7 +49,39 @@ export function addKeysCommand(program: Command, context: Context): void {
         'ownVrfKey',
       ]),
     )
-    .action((options: Options) => makeOrShowKeys(options, context))
+    .option('--rotate', 'generate new keys beside the present ones, and print their record')
+    .addOption(
+      new Option('--finish', 'with --rotate: switch a stopped node to the new keys').conflicts([
+        'encrypt',
+        'decrypt',
+        'ownVrfKey',
+      ]),
+    )
+    .action((options: Options) => {
+      if (options.rotate) return (options.finish ? switchKeys : makeNextKeys)(options, context)
+      if (options.finish) throw new UsageError('--finish requires --rotate')
+      return makeOrShowKeys(options, context)
+    })
+}
+
+function makeNextKeys(options: Options, context: Context): void {
+  const { home, name, decrypt } = options
+  requireHome(home)
+  const next = nextKeysHome(home)
+  if (name === '') throw new UsageError('--rotate requires --name; it may be the present name')
+  const staysEncrypted = !decrypt && !hasKeys(next) && isEncrypted(readTextFile(homePaths(home).votingSeed))
+  makeOrShowKeys({ ...options, home: next, ...(staysEncrypted && { encrypt: true }) }, context)
+  context.terminal.note(
+    `New peer id: ${publicNodeKeyOf(next).peerId}. Once the change request is signed, stop the node and run "diseq keys --rotate --finish".`,
+  )
+}
+
+async function switchKeys({ home, json }: Options, { terminal }: Context): Promise<void> {
+  requireHome(home)
+  const { peerId, retired } = await finishRotation(home, async () => {})
+  if (json) return terminal.print(JSON.stringify({ home, peerId, retired }))
+  terminal.print(`${home} now has the new keys. Start the node, and submit the change request.`)
+  terminal.print(`The old keys are in ${retired}; delete them once the change is in effect.`)
 }
 
 function makeOrShowKeys(options: Options, { terminal }: Context): void {
@@ -59,7 +97,8 @@ function makeOrShowKeys(options: Options, { terminal }: Context): void {
   } else {
     writeKeys(home, randomKeys({ hasOwnVrfSecret: ownVrfKey === true }))
     terminal.note(`Generated keys in ${folder}. Back them up and keep them secret.`)
-    terminal.note('The validator record below is public; it is the input to "diseq genesis".')
+    const command = options.rotate ? 'validators propose' : 'genesis'
+    terminal.note(`The validator record below is public; it is the input to "diseq ${command}".`)
   }
   if (hasNodeKeyAlone(home)) {
     printNodeKey(home, terminal)

@@ -353,6 +353,16 @@ function newGap({ isDecided, unsignedFrom }: RecoveryDecision): Gap {
   return { name: randomBytes(8).toString('hex'), isDecided, unsignedFrom }
 }
 
+/** The file of a key that has never signed, for a database that has counted another key's signatures up to `number`. */
+export function newRecordOf(owner: RecordOwner, number: number): Uint8Array {
+  return encodeRecord(owner, {
+    state: new SignedState(owner.faultModel),
+    number,
+    gap: undefined,
+    halted: undefined,
+  })
+}
+
 /** Decodes a record's file without modifying anything on disk. Throws `StorageError`: `record-corrupted`,
  *  `record-of-another`, `format-too-new`. */
 export function readRecord(

@@ -1,0 +1,105 @@
+// Replaces a node's keys within its home, which keeps the chain, the pending messages, the settings and the accounts. To
+// the network, the new keys are another validator (protocol S10).
+import { rmSync } from 'node:fs'
+import { dirname, join } from 'node:path'
+import { rulesOf } from '../codec/index.ts'
+import { publicKeyOf } from '../crypto/native/index.ts'
+import { LevelStore, lockRecord, newRecordOf, readServedSets, readSigningNumber } from '../storage/index.ts'
+import { exists, makeFolderSync, replaceFileSync } from '../storage/whole-file.ts'
+import type { Genesis, PeerId, PublicKey } from '../types/index.ts'
+import { loadConfig } from './config.ts'
+import { readGenesisFile } from './genesis.ts'
+import { HomeError } from './home-error.ts'
+import { homePaths } from './home-paths.ts'
+import { hasNodeKeyAlone, peerIdOfHome, publicKeysOf, readKeys, readVotingKeys } from './keys.ts'
+import { readFile } from './text.ts'
+
+interface Rotation {
+  readonly peerId: PeerId
+  /** The directory of the old keys and their signing record. */
+  readonly retired: string
+}
+
+/** The voting key is last, so a rotation is complete once it is in place. */
+const seeds = ['nodeSeed', 'vrfSeed', 'votingSeed'] as const
+
+/** Where new keys wait, in the layout of a home. It is within `keys/`, which may be on a protected disk.
+ *  @throws HomeError if this home's keys cannot be rotated. */
+export function nextKeysHome(home: string): string {
+  const { genesis, keys } = homePaths(home)
+  if (readGenesisFile(genesis).faultModel === 'synchronous')
+    throw new HomeError('contradiction', 'the synchronous fault model does not allow changes of keys')
+  if (hasNodeKeyAlone(home) || loadConfig({ home, env: {} }).signer !== undefined)
+    throw new HomeError('contradiction', `${home}: it uses a remote signer; generate new keys in a new home`)
+  return join(keys, 'next')
+}
+
+/** Puts the waiting keys in place. After an interruption, the next call completes the work.
+ *  @param onRetired called with the old peer id, before any key is replaced.
+ *  @throws HomeError; StorageError `home-locked` while the node is running. */
+export async function finishRotation(
+  home: string,
+  onRetired: (peerId: PeerId) => Promise<void>,
+): Promise<Rotation> {
+  const [paths, next] = [homePaths(home), nextKeysHome(home)]
+  if (!exists(homePaths(next).votingSeed))
+    throw new HomeError('missing', `${home}: no new keys are waiting; "diseq keys --rotate" generates them`)
+  const genesis = readGenesisFile(paths.genesis)
+  const { votingKey, peerId } = publicKeysOf(readKeys(next))
+  const oldKey = publicKeyOf(readVotingKeys(home).votingSeed)
+  const retired = join(paths.keys, 'retired', `before-${votingKey.slice(0, 16)}`)
+  const database = exists(paths.database) ? await LevelStore.open(paths.database) : undefined
+  let unlock = async () => {}
+  try {
+    unlock = await lockRecord(paths.signingRecord)
+    if (oldKey !== votingKey) {
+      const sets = database === undefined ? [] : await readServedSets(database)
+      requireDispensable(oldKey, { ...genesis, ...sets.at(-1)?.set })
+      const number = database === undefined ? 0 : readSigningNumber(database)
+      // Until the record is replaced, the node may have run and signed again.
+      if (!isRecordOf(votingKey, paths.signingRecord)) copyFiles(home, retired, ['signingRecord', ...seeds])
+      await onRetired(peerIdOfHome(retired))
+      // From here until the voting key is replaced, a node refuses to start with another key's record.
+      const owner = { genesisHash: genesis.hash, faultModel: genesis.faultModel, votingKey }
+      replaceFileSync(paths.signingRecord, newRecordOf(owner, number), { mode: 0o600 })
+      copyFiles(next, home, seeds)
+    }
+    rmSync(next, { recursive: true })
+    return { peerId, retired }
+  } finally {
+    await unlock()
+    await database?.close()
+  }
+}
+
+/** The others must finalize the change request without this validator. @throws HomeError */
+function requireDispensable(
+  key: PublicKey,
+  set: Pick<Genesis, 'validators' | 'limits' | 'faultModel'>,
+): void {
+  const { powerTotal, quorum } = rulesOf(set).thresholds
+  const power = set.validators.find(({ votingKey }) => votingKey === key)?.power ?? 0
+  if (powerTotal - power >= quorum) return
+  throw new HomeError(
+    'contradiction',
+    'the other validators are not a quorum, so the chain would halt without the old keys; start the node again, and see "With three validators" in docs/run/consortium.md',
+  )
+}
+
+function isRecordOf(votingKey: PublicKey, path: string): boolean {
+  return exists(path) && Buffer.from(readFile(path)).includes(votingKey)
+}
+
+/** Deletes the files that `from` lacks. */
+function copyFiles(
+  from: string,
+  to: string,
+  names: readonly ('signingRecord' | (typeof seeds)[number])[],
+): void {
+  for (const name of names) {
+    const [source, target] = [homePaths(from)[name], homePaths(to)[name]]
+    makeFolderSync(dirname(target), 0o700)
+    if (exists(source)) replaceFileSync(target, readFile(source), { mode: 0o600 })
+    else rmSync(target, { force: true })
+  }
+}

@@ -1,0 +1,91 @@
+import assert from 'node:assert/strict'
+import { cpSync, existsSync, readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { type TestContext, test } from 'node:test'
+import { runCli } from '../../../src/cli/program.ts'
+import type { Terminal } from '../../../src/cli/terminal.ts'
+import { readGenesisFile } from '../../../src/home/genesis.ts'
+import { homePaths } from '../../../src/home/home.ts'
+import { nextKeysHome } from '../../../src/home/key-rotation.ts'
+import { publicKeysOf, readKeys } from '../../../src/home/keys.ts'
+import { withSigningRecord } from '../../../src/home/signing-file.ts'
+import { defaultTestnetOptions, makeTestnet } from '../../../src/home/testnet.ts'
+import { ChainStore, LevelStore } from '../../../src/storage/index.ts'
+import { tempDir } from '../../support/scope.ts'
+
+const keysOf = (home: string) => publicKeysOf(readKeys(home))
+
+/** Of a validator that has signed. */
+async function aHome(t: TestContext, validators = 4) {
+  const folder = join(tempDir(t), 'net')
+  makeTestnet(folder, { ...defaultTestnetOptions, validators }, Date.now())
+  const home = join(folder, 'node0')
+  const paths = homePaths(home)
+  const level = await LevelStore.open(paths.database)
+  const store = await ChainStore.open({ store: level, genesis: readGenesisFile(paths.genesis) })
+  await store.noteSigningNumber(17, { sync: true })
+  await level.close()
+  await withSigningRecord(home, ({ record }) => record.halt('used-elsewhere'))
+  const rotate = async (...flags: string[]) => {
+    const [out, err]: [string[], string[]] = [[], []]
+    const terminal = {
+      env: {},
+      print: (line) => out.push(line),
+      note: (line) => err.push(line),
+      progress() {},
+    }
+    const code = await runCli(['keys', '--rotate', '--home', home, '--json', ...flags], terminal as Terminal)
+    return { code, ...JSON.parse(out.join('') || '{}'), err: err.join('\n') }
+  }
+  return { home, paths, rotate, old: keysOf(home) }
+}
+
+test('rotated keys wait until --finish, and may then sign beside the old database', async (t) => {
+  const { home, rotate, old } = await aHome(t)
+  assert.match((await rotate('--finish')).err, /no new keys are waiting/)
+  const { votingKey, vrfKey, nodeKey, peerId } = await rotate('--name', 'dan', '--own-vrf-key')
+  assert.equal((await rotate('--name', 'dan')).votingKey, votingKey)
+  assert.deepEqual(keysOf(home), old)
+
+  const { retired } = await rotate('--finish')
+  assert.deepEqual(keysOf(home), { votingKey, vrfKey, nodeKey, peerId })
+  assert.deepEqual(keysOf(retired), old)
+  const obstacles = await withSigningRecord(home, async ({ record, problem }) => [
+    problem,
+    record.gap,
+    record.halted,
+  ])
+  assert.deepEqual(obstacles.filter(Boolean), [])
+
+  const third = await rotate('--name', 'dan')
+  await rotate('--finish')
+  assert.equal(keysOf(home).vrfKey, third.vrfKey)
+  assert.deepEqual(keysOf(retired), old)
+})
+
+test('keys stay in place while the node runs, or if the chain needs them', async (t) => {
+  const { home, paths, rotate, old } = await aHome(t, 3)
+  await rotate('--name', 'dan')
+  const running = await LevelStore.open(paths.database)
+  assert.equal((await rotate('--finish')).code, 1)
+  await running.close()
+  assert.match((await rotate('--finish')).err, /the other validators are not a quorum/)
+  assert.deepEqual(keysOf(home), old)
+})
+
+test('an interrupted rotation is completed, and keeps the old keys with their record', async (t) => {
+  for (const unreplaced of [[], ['votingSeed'], ['votingSeed', 'nodeSeed']] as const) {
+    const { home, paths, rotate, old } = await aHome(t)
+    const record = readFileSync(paths.signingRecord)
+    await rotate('--name', 'dan')
+    const [next, copy] = [nextKeysHome(home), `${home}-next`]
+    cpSync(next, copy, { recursive: true })
+    const { retired } = await rotate('--finish')
+    cpSync(copy, next, { recursive: true })
+    for (const name of unreplaced) cpSync(homePaths(retired)[name], paths[name])
+
+    assert.equal((await rotate('--finish')).retired, retired)
+    assert.deepEqual([keysOf(home), keysOf(retired), existsSync(next)], [keysOf(copy), old, false])
+    assert.deepEqual(readFileSync(homePaths(retired).signingRecord), record)
+  }
+})
