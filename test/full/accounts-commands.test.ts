@@ -123,7 +123,7 @@ const textOf = (path: string) => readFileSync(join(root, path), 'utf8')
 /** The files of each deployment, whose variables and probes the node gets. compat/ runs those that need their tools. */
 const deployments: Readonly<Record<string, readonly string[]>> = {
   systemd: ['config/systemd/diseq.service'],
-  'one container': ['Dockerfile', 'config/docker/compose.yaml', 'config/docker/closed.yaml'],
+  'one container': ['config/docker/Dockerfile', 'config/docker/compose.yaml', 'config/docker/closed.yaml'],
   'a Compose network': ['Dockerfile', 'compose.yaml', 'bootstrap/compose.yaml'],
   Kubernetes: ['Dockerfile', 'config/kubernetes/diseq.yaml'],
 }

@@ -106,3 +106,12 @@ test('compose asks nothing of the engine that Debian 12 does not have', () => {
   for (const path of ['compose.yaml', 'config/docker/compose.yaml', 'bootstrap/compose.yaml'])
     assert.doesNotMatch(textOf(path), /start_interval/, path)
 })
+
+test("the tarball's Dockerfile is the last stage of the repository's, and copies only what is installed", () => {
+  const lastStage = (path: string) => textOf(path).split('\nFROM ').at(-1) ?? ''
+  const shipped = lastStage('config/docker/Dockerfile')
+  assert.equal(shipped, lastStage('Dockerfile').replaceAll('--from=build /app/', ''))
+  const { files } = JSON.parse(textOf('package.json'))
+  const installed = ['package.json', 'LICENSE', 'node_modules', ...files.map((path) => path.split('/')[0])]
+  for (const [, source] of shipped.matchAll(/^COPY (\S+)/gm)) assert(installed.includes(source), source)
+})
