@@ -1,4 +1,4 @@
-// Turns NAME=HOST into the address of a genesis validator, so that operators need not copy peer ids.
+// Turns NAME=HOST into the address of a validator, so that operators need not copy peer ids.
 import { isIP } from 'node:net'
 import type { Genesis } from '../types/index.ts'
 import { HomeError } from './home-error.ts'
@@ -8,19 +8,27 @@ import { plainValue } from './text.ts'
 
 const defaultPort = 9080
 
-/** @param given NAME=HOST or NAME=HOST:PORT. @throws HomeError 'wrong-config' */
-export function validatorAddressOf(given: string, { validators }: Pick<Genesis, 'validators'>): string {
+/** A name that no validator with power has may be a later member's. Its address has no peer id, and comes with a note.
+ *  @param given NAME=HOST or NAME=HOST:PORT. @throws HomeError 'wrong-config' */
+export function validatorAddressOf(
+  given: string,
+  { validators }: Pick<Genesis, 'validators'>,
+): { readonly address: string; readonly note?: string } {
   const wrong = (reason: string) => new HomeError('wrong-config', `--hosts ${given}: ${reason}`)
   const [, before = '', after = ''] = /^(.*)=(.*?)[,;]?$/s.exec(plainValue(given)) ?? []
   const [name, place] = [plainValue(before).normalize('NFC'), plainValue(after)]
   const withPort = isIP(place) === 6 ? `[${place}]:${defaultPort}` : `${place}:${defaultPort}`
   const read = [place, withPort].map((text) => hostPort.fromText(text)).find((each) => 'value' in each)
   if (read === undefined) throw wrong('expected NAME=HOST or NAME=HOST:PORT, such as anna=node.anna.example')
-  const [validator, second] = validators.filter((each) => each.name === name)
-  const names = validators.map((each) => each.name)
-  if (validator === undefined)
-    throw wrong(`the genesis file has no validator of this name${suggestion(name, names)}`)
+  const members = validators.filter(({ power }) => power > 0)
+  const [validator, second] = members.filter((each) => each.name === name)
   if (second !== undefined) throw wrong('several validators have this name; use --bootstrap')
   const { host, port } = read.value
-  return `/${isIP(host) === 0 ? 'dns' : `ip${isIP(host)}`}/${host}/tcp/${port}/p2p/${validator.peerId}`
+  const address = `/${isIP(host) === 0 ? 'dns' : `ip${isIP(host)}`}/${host}/tcp/${port}`
+  if (validator !== undefined) return { address: `${address}/p2p/${validator.peerId}` }
+  const names = members.map((each) => each.name)
+  return {
+    address,
+    note: `Note: assuming that ${name} became a validator later${suggestion(name, names) || '.'}`,
+  }
 }

@@ -27,10 +27,7 @@ export function addInitCommand(program: Command, context: Context): void {
     .addOption(homeOption())
     .requiredOption('--genesis <file>', "the network's genesis file")
     .option('--checkpoint <file>', 'a trusted checkpoint: reject any other block at its height')
-    .option(
-      '--hosts <name=host...>',
-      "genesis validators' hosts, as bootstrap peers; the port defaults to 9080",
-    )
+    .option('--hosts <name=host...>', "validators' hosts, as bootstrap peers; the port defaults to 9080")
   addConfigFlags(command, [
     'http',
     'p2p',
@@ -57,8 +54,10 @@ function initHome(
   if (!isThere(file)) throw new UsageError(`${file}: genesis file not found`)
   const genesis = readGenesisFile(file)
   const own = hasKeys(home) ? peerIdOfHome(home) : undefined
-  const addresses = hosts.map((host) => validatorAddressOf(host, genesis))
-  const others = addresses.filter((address) => !address.endsWith(`/${own}`))
+  const trusted =
+    checkpoint === undefined ? undefined : readCheckpoint(checkpoint, readSentFile(file, 'genesis'))
+  const named = hosts.map((host) => validatorAddressOf(host, trusted?.set ?? genesis))
+  const others = named.map(({ address }) => address).filter((address) => !address.endsWith(`/${own}`))
   const flags =
     others.length === 0 ? given : { ...given, bootstrap: [given.bootstrap ?? [], others].flat().join() }
   // Validate the flags with the config loader before writing them. Other options keep their defaults.
@@ -66,8 +65,6 @@ function initHome(
   const config = Object.fromEntries(
     Object.keys(flags).map((key) => [key, checked[key as keyof typeof checked]]),
   )
-  const trusted =
-    checkpoint === undefined ? undefined : readCheckpoint(checkpoint, readSentFile(file, 'genesis'))
   const isNew = !hasKeys(home)
   const { keys, validatorIndex } = makeHome({
     home,
@@ -78,6 +75,7 @@ function initHome(
   const { peerId } = publicKeysOf(keys)
   const problem = genesisTimeProblem(genesis, { nowMs: Date.now(), isUnused: false })
   const warn = () => {
+    for (const { note } of named) if (note !== undefined) terminal.note(note)
     if (problem !== undefined) terminal.note(`Warning: ${problem.reason}.`)
     if (validatorIndex === undefined && isNew)
       terminal.note(

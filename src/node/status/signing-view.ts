@@ -168,8 +168,11 @@ function waitOf(
   const { gap } = signing
   const awaited = recovery?.awaited ?? []
   if (gap === undefined && awaited.length === 0) return undefined
-  const names = awaited.map((each) => sets.newest.set.validators[each]?.name ?? `validator ${each}`)
-  const others = names.length === 0 ? 'the other validators' : new Intl.ListFormat('en').format(names)
+  const namesOf = (validators: readonly ValidatorIndex[]) =>
+    new Intl.ListFormat('en').format(
+      validators.map((each) => sets.newest.set.validators[each]?.name ?? `validator ${each}`),
+    )
+  const others = awaited.length === 0 ? 'the other validators' : namesOf(awaited)
   const asks = `it is asking ${others} for its previous signatures`
   if (gap === undefined) return not('awaits-others', asks)
   // A node that reaches no one has a different problem, and must not be advised to proceed alone.
@@ -178,12 +181,24 @@ function waitOf(
   const isDecided = isDecidedAt(gap, head.state.height + 1)
   const awaitsAbsent =
     !isDecided && awaited.length > 0 && awaited.every((each) => isLongOffline(presence, each)) && hasAnswers()
-  if (recovery?.needsDecision !== true && !awaitsAbsent)
-    return not('awaits-others', isDecided || awaited.length === 0 ? `${asks}, which may take a minute` : asks)
+  const recovering = awaited.filter(
+    (each) => recovery?.recovering.includes(each) && !isLongOffline(presence, each),
+  )
+  const silent = awaited.filter((each) => !recovering.includes(each))
+  const too = `${namesOf(recovering)} ${recovering.length === 1 ? 'is' : 'are'} recovering too`
+  if (recovery?.needsDecision !== true && !awaitsAbsent) {
+    if (isDecided || awaited.length === 0) return not('awaits-others', `${asks}, which may take a minute`)
+    return not(
+      'awaits-others',
+      recovering.length === 0 ? asks : `${asks}, but ${too}; check again in two minutes`,
+    )
+  }
   const why =
-    names.length === 0
-      ? 'no other validator can report its previous signatures; if'
-      : `${others} cannot report its previous signatures; if they will not return,`
+    silent.length > 0
+      ? `${namesOf(silent)} cannot report its previous signatures; if they will not return,`
+      : recovering.length > 0
+        ? `${too}, so one of you must go first; if`
+        : 'no other validator can report its previous signatures; if'
   const known = `no node has a block after ${head.state.height} and no other process is using this key`
   return not(
     'awaits-others',

@@ -117,6 +117,14 @@ export class SigningRecovery {
     return othersOf(rules, self).filter(isAwaited)
   }
 
+  /** Validators that have this node's blocks, and reply that they cannot vouch for their own signatures either. */
+  get recovering(): readonly ValidatorIndex[] {
+    const { height } = this.#options.head.state
+    return [...this.#reports].flatMap(([each, { isWitness, final }]) =>
+      !isWitness && final === height ? each : [],
+    )
+  }
+
   /** Whether only an operator can let this validator sign again (`diseq signing resume --now`). */
   get needsDecision(): boolean {
     return this.#gap !== undefined && !this.#isBehind && needsDecision(this.#situation)

@@ -187,17 +187,30 @@ test('a validator that is away is said to be, though no block was made since', (
 
 test('a validator names those whom it waits for, and the command where only its operator can decide', () => {
   const gap = { name: 'a', isDecided: false }
-  const waiting = (awaited: number[], needsDecision = false, signing: object = inOrder) => {
+  const waiting = (
+    awaited: number[],
+    needsDecision = false,
+    signing: object = inOrder,
+    recovering: number[] = [],
+  ) => {
     const given = sources({ signing } as Partial<SigningSources>)
     const validators = [{ name: 'one' }, { name: 'two' }, { name: 'three' }]
     const sets = { ...given.replica.sets, newest: { set: { validators } } }
-    const recovery = { awaited, needsDecision }
+    const recovery = { awaited, recovering, needsDecision }
     return ownSigning({
       ...given,
       replica: { ...given.replica, sets, recovery },
     } as unknown as SigningSources)
   }
   assert.equal(waiting([]).code, 'signing')
+  const besideThree = (awaited: number[], needsDecision: boolean) =>
+    waiting(awaited, needsDecision, { ...inOrder, gap }, [2]).reason
+  assert.match(besideThree([2], false), /three is recovering too; check again in two minutes$/)
+  assert.match(
+    besideThree([2], true),
+    /three is recovering too, so one of you must go first; if no node.*--now/,
+  )
+  assert.match(besideThree([1, 2], true), /and two cannot report .* if they will not return/)
   assert.equal(waiting([1, 2]).reason, 'not signing: it is asking two and three for its previous signatures')
   assert.match(
     waiting([2], true, { ...inOrder, gap }).reason,
@@ -236,7 +249,7 @@ test('a validator with a lost record names the way out when only absent validato
     const given = sources({ signing, presence: { offlineMs: () => offlineMs } } as Partial<SigningSources>)
     const validators = ['anna', 'ben', 'cleo', 'dan'].map((name) => ({ name, power: 1 }))
     const sets = { newest: { set: { validators } } }
-    const replica = { ...given.replica, sets, recovery: { awaited, needsDecision: false } }
+    const replica = { ...given.replica, sets, recovery: { awaited, recovering: [], needsDecision: false } }
     return ownSigning({ ...given, replica } as unknown as SigningSources).reason
   }
   assert.match(reasonOf([3], 10_000), /it is asking dan for its previous signatures$/)
