@@ -1711,6 +1711,12 @@ def is_not_there(body: bytes) -> bool:
     return False
 
 
+def later_start_hint(body: bytes) -> str:
+    """For a 410, which names the node's first block."""
+    found = re.search(rb'"firstHeight": ?([0-9]{1,15})', body)
+    return '; to do without it, start at block %d or later (first=, or --from)' % int(found[1]) if found else ''
+
+
 # --- tasks -----------------------------------------------------------------------------------------------------------
 # What the consumer needs of asyncio.
 # The consumer is written as coroutines, which the package `diseq` runs on its own connections. asyncio and urllib are
@@ -2001,7 +2007,8 @@ class Node:
         """The parsed response; None if the node has no such thing."""
         status, own = response.status, trust.hash.hex()
         demand(response.headers.get('diseq-genesis-hash', own) == own, 'other-chain', 'it has another genesis')
-        demand(status != 410, 'pruned', 'it no longer has block %s' % query.get('from'))
+        if status == 410:
+            raise Refused('pruned', 'it no longer has block %s%s' % (query.get('from'), later_start_hint(response.body)))
         demand(status not in (401, 403), 'denied', 'HTTP %d%s' % (status, self.token_hint(status)))
         if status in (429, 503) and re.fullmatch('[0-9]{1,9}', response.headers.get('retry-after', '')):
             self.paused_until = monotonic() + min(int(response.headers['retry-after']), 30)
@@ -2595,6 +2602,47 @@ def subject_options(parser, options) -> dict:
         parser.error('--namespaces: %s' % refusal.args[1])
 
 
+# --- sent_json -------------------------------------------------------------------------------------------------------
+# Genesis files and checkpoints that came by email or chat, which wrap lines and add quotes, greetings or fences.
+
+
+# A peer id is the shortest generated value. Longer ones are keys, signatures and encoded bytes.
+MACHINE_VALUE_LENGTH = 40
+
+
+def read_sent_file(path, parse):
+    return read_file(path, lambda text: parse(original_json(text)))
+
+
+def original_json(text: str) -> str:
+    """The text is unchanged if it is already JSON, or contains none."""
+    if is_json(text):
+        return text
+    unquoted = re.sub(r'(?m)^(?:[>|] ?)+', '', text)
+    found = unquoted[unquoted.find('{') : unquoted.rfind('}') + 1]
+    if '"' not in found:
+        found = re.sub(r'[\u201c-\u201e]', '"', found)
+    found = re.sub(r'(?s)"[^"\\]*(?:\\.[^"\\]*)*"|[^"]+', lambda match: original_part(match[0]), found)
+    return found if is_json(found) else text
+
+
+def original_part(part: str) -> str:
+    """Restores a string, or the text between two. Names are wrapped at spaces, keys anywhere."""
+    if not part.startswith('"'):
+        return re.sub(r'[\xa0\u1680\u2000-\u200b\u202f\u205f\u3000\ufeff]', ' ', part)
+    lines = re.split(r'\s*\n\s*', part)
+    joined = ''.join(lines)
+    return joined if len(joined) > MACHINE_VALUE_LENGTH and not re.search(r'\s', joined) else ' '.join(lines)
+
+
+def is_json(text: str) -> bool:
+    try:
+        json.loads(text)
+    except (ValueError, RecursionError):
+        return False
+    return True
+
+
 # --- audit_command ---------------------------------------------------------------------------------------------------
 # `diseq-verify audit`.
 
@@ -2611,9 +2659,9 @@ def run_audit(arguments):
     options = parser.parse_args(arguments)
     subject = subject_of(**subject_options(parser, options))
     demand_file_names(options, 'genesis', 'senders', 'checkpoint')
-    trust = read_file(options.genesis, read_genesis)
+    trust = read_sent_file(options.genesis, read_genesis)
     senders = options.senders and read_file(options.senders, read_senders)
-    checkpoint = options.checkpoint and read_file(options.checkpoint, lambda text: read_checkpoint(trust, text))
+    checkpoint = options.checkpoint and read_sent_file(options.checkpoint, lambda text: read_checkpoint(trust, text))
     audit = Audit(trust, subject, options.first, checkpoint, senders)
     for path in options.exports:
         with open_text(path) as file:
@@ -2836,9 +2884,9 @@ def run_follow(arguments):
         demand(isinstance(value, dict), 'malformed', 'expected an object')
         return value
 
-    trust = read_file(options.genesis, read_genesis)
+    trust = read_sent_file(options.genesis, read_genesis)
     senders = options.senders and read_file(options.senders, read_senders)
-    checkpoint = options.checkpoint and read_file(options.checkpoint, read_object)
+    checkpoint = options.checkpoint and read_sent_file(options.checkpoint, read_object)
     nodes = nodes_with_tokens(options.node, os.environ.get('DISEQ_TOKEN', ''), options.token_file)
     with ExitStack() as stack:
         file = options.cursor and stack.enter_context(CursorFile(options.cursor))
@@ -2859,10 +2907,10 @@ def run_follow(arguments):
 
 
 def run_verify(genesis, *paths):
-    trust = read_file(genesis, read_genesis)
+    trust = read_sent_file(genesis, read_genesis)
     for path in paths[:-1]:
         with open_text(path) as file:
-            basis = parse_json(file.read())
+            basis = parse_json(original_json(file.read()))
             trust = trust.with_checkpoint(basis) if is_checkpoint(basis) else read_sets(trust, basis)
         if trust.checkpoint:
             note = 'a checkpoint, not a proof: the verdict holds only if you trust its source'

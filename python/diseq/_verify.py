@@ -9,6 +9,7 @@ from ._errors import checking, reading_arguments
 from ._verifier.files import text_of as text_of_file
 from ._verifier.proofs import verify
 from ._verifier.refusals import naming
+from ._verifier.sent_json import original_json
 from ._verifier.strict_json import parse_json
 from ._verifier.trust import read_genesis
 
@@ -26,6 +27,13 @@ def text_of(source: Json) -> str:
     return str(text_of_file(os.fspath(source)))
 
 
+def sent_text_of(source: Json) -> str:
+    """Undoes what email and chat do to a file. Such text may start with a greeting or a fence."""
+    if isinstance(source, str) and '{' in source and '\n' in source:
+        return original_json(source)
+    return original_json(text_of(source))
+
+
 class Trust:
     """A network's genesis file, and optionally a checkpoint. Both must come from a source that you trust.
 
@@ -34,11 +42,11 @@ class Trust:
 
     def __init__(self, genesis: Json, checkpoint: Json | None = None) -> None:
         with reading_arguments():
-            self._genesis = self._anchor = read_genesis(text_of(genesis))
+            self._genesis = self._anchor = read_genesis(sent_text_of(genesis))
             self._checkpoint = None
             if checkpoint is not None:
                 with naming('checkpoint'):
-                    self._checkpoint = parse_json(text_of(checkpoint))
+                    self._checkpoint = parse_json(sent_text_of(checkpoint))
                     self._anchor = self._genesis.with_checkpoint(self._checkpoint)
 
     @property

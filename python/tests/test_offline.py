@@ -4,6 +4,7 @@ import base64
 import inspect
 import json
 import pickle
+import re
 import tempfile
 import unittest
 from dataclasses import replace
@@ -41,6 +42,20 @@ class Offline(unittest.TestCase):
             signed = Sender(KEY).sign(Message(b'sell 500 at 120', namespace, 5, 10_000), Trust(VECTORS['genesis']))
             self.assertEqual(encode(signed).hex(), vector['message'])
             self.assertEqual(Sender(KEY).public_key, vector['result']['sender'])
+
+    def test_a_genesis_file_may_have_come_by_email_or_chat(self) -> None:
+        genesis = VECTORS['genesis']
+        text = json.dumps(json.loads(genesis) if isinstance(genesis, str) else genesis, indent=2)
+        for form in [
+            f'Here it is:\n```json\n{text}\n```\nAnna',
+            text.replace(' ', '\xa0'),
+            re.sub('"(.*?)"', '\u201c\\1\u201d', text),
+            re.sub('(?m)^', '> ', re.sub('([0-9a-f]{40})', '\\1\r\n', text)),
+        ]:
+            for source in (form, form.encode(), self.file(form.encode())):
+                self.assertEqual(Trust(source).genesis_hash, Trust(text).genesis_hash)
+        for form in [f'```\n{text[:-9]}\n```', f'{text}\n{text}']:
+            self.assertRaises(ValueError, Trust, form)
 
     def test_a_key_loads_from_every_format(self) -> None:
         pem = KEY.private_bytes(Encoding.PEM, PrivateFormat.PKCS8, NoEncryption())

@@ -78,7 +78,7 @@ export function lineOf(error: unknown): string {
 function hintFor(error: ClientError): string {
   switch (error.code) {
     case 'unreachable':
-      return '; start a node ("npm start" in a checkout), or choose another with --node'
+      return '; start a node ("systemctl start diseq" on a server, "npm start" in a checkout), or choose another with --node'
     case 'busy':
       return '; retry later, or choose another node with --node'
     case 'bad-reply':
@@ -89,7 +89,7 @@ function hintFor(error: ClientError): string {
       return '; omit the position to follow that chain, or choose a node of the other network with --node'
     case 'refused':
       return error.status === 401 && !(error instanceof CredentialsDropped)
-        ? ' (set DISEQ_TOKEN, or put USER:PASSWORD@ in the URL)'
+        ? ' (set DISEQ_TOKEN or --token-file, or put USER:PASSWORD@ in the URL; to read on the server itself, pass --home)'
         : ''
     case 'aborted':
     case 'timeout':

@@ -4,9 +4,11 @@ import { type OptionNames, only, warnOfUnknown, warnOnce } from '../client/core/
 import { parseTokenFile } from '../client/core/token-file.ts'
 import type { MessageSender, TokenSource } from '../client/index.ts'
 import { parseSenderKey } from '../client/signing/key-files.ts'
+import { decodeText } from '../codec/index.ts'
 import type { FollowerOptions } from '../light/index.ts'
 import { followerOptionNames } from '../light/options.ts'
 import { type Trust, trustCheckpoint, trustGenesis } from '../proofs/index.ts'
+import { originalJson } from '../util/json.ts'
 import { isRegularFile, type Path, readFile, readText } from './files.ts'
 
 export interface ConnectOptions extends Omit<FollowerOptions, 'nodes' | 'trust'> {
@@ -83,7 +85,7 @@ function genesisOf({ genesisFile, genesis, trust }: ConnectOptions): Trust | und
     throw new TypeError('trust: expected the value in the result of trustGenesis')
   const content = genesisFile === undefined ? genesis : readText('genesisFile', genesisFile)
   if (content === undefined) return trust
-  const decoded = trustGenesis(content)
+  const decoded = trustGenesis(asSent(content))
   if (decoded.ok) return decoded.value
   if (genesisFile !== undefined) throw new RangeError(`genesisFile ${genesisFile}: ${decoded.reason}`)
   const isPath = typeof content === 'string' && !content.includes('{')
@@ -99,13 +101,20 @@ function withCheckpoint(
   const content = checkpointFile === undefined ? checkpoint : readText('checkpointFile', checkpointFile)
   if (content === undefined) return trust
   const name = checkpointFile === undefined ? 'checkpoint' : `checkpointFile ${checkpointFile}`
-  const verdict = trustCheckpoint({ trust: requireTrust(trust, 'a checkpoint'), checkpoint: content })
+  const verdict = trustCheckpoint({ trust: requireTrust(trust, 'a checkpoint'), checkpoint: asSent(content) })
   if (verdict.ok) return verdict.trust
   const why =
     verdict.reason === 'other-chain'
       ? 'it belongs to another chain'
       : 'expected the output of "diseq checkpoint"'
   throw new RangeError(`${name}: ${why}`)
+}
+
+/** Undoes what email and chat do to a file, as the commands do. */
+function asSent(content: string | Uint8Array | object): string | object {
+  if (typeof content === 'string') return originalJson(content)
+  const text = content instanceof Uint8Array ? decodeText(content) : undefined
+  return text?.ok ? originalJson(text.value) : content
 }
 
 function senderOf({ keyFile, sender }: ConnectOptions): MessageSender | undefined {

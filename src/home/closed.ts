@@ -4,7 +4,7 @@
 import type { AccountsFile } from '../accounts/index.ts'
 import { isJson } from '../util/json.ts'
 import type { NodeConfig } from './options.ts'
-import { originalJson } from './sent-json.ts'
+import { originalJson } from '../util/json.ts'
 import { isThere, readTextFile } from './text.ts'
 
 /** With two hyphens, like the `xn--` of domain names, so that no name that people choose has it by accident. */

@@ -1,7 +1,7 @@
 // Reads JSON files that people exchange: genesis files, validator records, change requests and proofs. Email and chat
 // clients wrap lines, substitute curly quotes, and add greetings or Markdown fences. Undoing that is safe: signatures
 // protect records and proofs, and operators compare the genesis hash.
-import { isJson } from '../util/json.ts'
+import { originalJson } from '../util/json.ts'
 import { HomeError } from './home-error.ts'
 import { readTextFile } from './text.ts'
 
@@ -49,8 +49,6 @@ const descriptions: Readonly<Record<SentKind, Description>> = {
 
 /** Number of leading characters inspected. The largest validator record is half as long. */
 const startLength = 4_096
-/** Length of the shortest machine-generated value, a peer id. Longer ones are keys, signatures and encoded bytes. */
-const machineValueLength = 40
 
 /** Reads a JSON file, undoing any mangling in transit.
  *  @throws HomeError 'wrong-file' if it is the wrong kind of file, and the errors of `readTextFile`. */
@@ -71,26 +69,6 @@ export function wrongKindOf(text: string, wanted: SentKind): string | undefined 
   if (descriptions[wanted].isLike(start)) return undefined
   const actual = Object.values(descriptions).find(({ isLike }) => isLike(start))
   return actual === undefined ? undefined : `this is ${actual.name}; ${needed}`
-}
-
-/** Extracts the JSON from an email or chat message. Returns the text unchanged if it is already JSON or contains
- *  none. */
-export function originalJson(text: string): string {
-  if (isJson(text)) return text
-  const unquoted = text.replace(/^(?:[>|] ?)+/gm, '')
-  const object = unquoted.slice(unquoted.indexOf('{'), unquoted.lastIndexOf('}') + 1)
-  const straight = object.includes('"') ? object : object.replace(/[“”„]/g, '"')
-  const found = straight.replace(/"[^"\\]*(?:\\.[^"\\]*)*"|[^"]+/gs, (part) =>
-    part.startsWith('"') ? unwrapped(part) : part.replace(/[\p{Zs}\u200b\ufeff]/gu, ' '),
-  )
-  return isJson(found) ? found : text
-}
-
-/** Removes line breaks that an email client inserted into a string. Names are wrapped at spaces, keys anywhere. */
-function unwrapped(string: string): string {
-  if (!string.includes('\n')) return string
-  const joined = string.replace(/\s*\n\s*/g, '')
-  return joined.length > machineValueLength && !/\s/.test(joined) ? joined : string.replace(/\s*\n\s*/g, ' ')
 }
 
 function hasField(start: string, name: string): boolean {

@@ -128,7 +128,9 @@ export class PrunedError extends Error {
   readonly status = 410
 
   constructor(height: number, cause: ClientError) {
-    super(`every node has pruned block ${height}; add a node that keeps all history (${cause.message})`, {
+    const remedy =
+      'to do without it, start later with "from" or "since" and no cursor; otherwise add a node that keeps all history'
+    super(`every node has pruned block ${height}; ${remedy} (${cause.message})`, {
       cause,
     })
   }

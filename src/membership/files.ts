@@ -3,7 +3,8 @@
 import { bytesToHex, decodeSetRequest, encodeSetRequest, hexToBytes, isHexOf } from '../codec/index.ts'
 import { sha256 } from '../crypto/native/index.ts'
 import { HomeError } from '../home/home-error.ts'
-import { originalJson, wrongKindOf } from '../home/sent-json.ts'
+import { wrongKindOf } from '../home/sent-json.ts'
+import { originalJson } from '../util/json.ts'
 import { plainHex } from '../home/text.ts'
 import type { Hash, SetApproval, SetReady, SetRequest } from '../types/index.ts'
 

@@ -9,6 +9,7 @@ from .files import open_text, read_file
 from .options import add_subject_options, demand_file_names, parser_of, subject_options
 from .refusals import naming, printable, quoted
 from .senders import SKIP_WORDS, count_text, read_senders
+from .sent_json import read_sent_file
 from .subjects import subject_of
 from .trust import read_checkpoint, read_genesis
 
@@ -25,9 +26,9 @@ def run_audit(arguments):
     options = parser.parse_args(arguments)
     subject = subject_of(**subject_options(parser, options))
     demand_file_names(options, 'genesis', 'senders', 'checkpoint')
-    trust = read_file(options.genesis, read_genesis)
+    trust = read_sent_file(options.genesis, read_genesis)
     senders = options.senders and read_file(options.senders, read_senders)
-    checkpoint = options.checkpoint and read_file(options.checkpoint, lambda text: read_checkpoint(trust, text))
+    checkpoint = options.checkpoint and read_sent_file(options.checkpoint, lambda text: read_checkpoint(trust, text))
     audit = Audit(trust, subject, options.first, checkpoint, senders)
     for path in options.exports:
         with open_text(path) as file:

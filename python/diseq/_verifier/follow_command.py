@@ -16,6 +16,7 @@ from .follow_output import CursorFile, ends_within_line, write_whole
 from .options import add_subject_options, demand_file_names, parser_of, subject_options
 from .refusals import demand
 from .senders import read_senders
+from .sent_json import read_sent_file
 from .strict_json import base64_text, parse_json
 from .tokens import nodes_with_tokens
 from .trust import read_genesis
@@ -64,9 +65,9 @@ def run_follow(arguments):
         demand(isinstance(value, dict), 'malformed', 'expected an object')
         return value
 
-    trust = read_file(options.genesis, read_genesis)
+    trust = read_sent_file(options.genesis, read_genesis)
     senders = options.senders and read_file(options.senders, read_senders)
-    checkpoint = options.checkpoint and read_file(options.checkpoint, read_object)
+    checkpoint = options.checkpoint and read_sent_file(options.checkpoint, read_object)
     nodes = nodes_with_tokens(options.node, os.environ.get('DISEQ_TOKEN', ''), options.token_file)
     with ExitStack() as stack:
         file = options.cursor and stack.enter_context(CursorFile(options.cursor))

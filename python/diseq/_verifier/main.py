@@ -16,16 +16,17 @@ from .files import open_text, read_file
 from .follow_command import run_follow
 from .proofs import verify
 from .refusals import Refused
+from .sent_json import original_json, read_sent_file
 from .set_chains import read_sets
 from .strict_json import parse_json
 from .trust import is_checkpoint, read_genesis
 
 
 def run_verify(genesis, *paths):
-    trust = read_file(genesis, read_genesis)
+    trust = read_sent_file(genesis, read_genesis)
     for path in paths[:-1]:
         with open_text(path) as file:
-            basis = parse_json(file.read())
+            basis = parse_json(original_json(file.read()))
             trust = trust.with_checkpoint(basis) if is_checkpoint(basis) else read_sets(trust, basis)
         if trust.checkpoint:
             note = 'a checkpoint, not a proof: the verdict holds only if you trust its source'

@@ -11,8 +11,17 @@ from urllib.parse import unquote_to_bytes, urlencode
 from .encodings import H, decode_header
 from .limits import PAGE_BLOCKS, POLL_SECONDS, ROTATION_SECONDS, TIMEOUT_SECONDS
 from .namespace_proofs import parts_of, read_blocks
-from .refusals import demand, printable
-from .responses import Body, Misconfigured, Response, is_not_there, is_unknown_route, proxy_of, unreachable
+from .refusals import Refused, demand, printable
+from .responses import (
+    Body,
+    Misconfigured,
+    Response,
+    is_not_there,
+    is_unknown_route,
+    later_start_hint,
+    proxy_of,
+    unreachable,
+)
 from .set_chains import follow_links, height_of_link
 from .strict_json import MAX_INTEGER, base64_of, base64_text, fields, has, integer_of, list_of, parse_json
 from .subjects import NAMESPACE_PROOF, SELECTION_PROOF, SPAN_PROOF
@@ -139,7 +148,8 @@ class Node:
         """The parsed response; None if the node has no such thing."""
         status, own = response.status, trust.hash.hex()
         demand(response.headers.get('diseq-genesis-hash', own) == own, 'other-chain', 'it has another genesis')
-        demand(status != 410, 'pruned', 'it no longer has block %s' % query.get('from'))
+        if status == 410:
+            raise Refused('pruned', 'it no longer has block %s%s' % (query.get('from'), later_start_hint(response.body)))
         demand(status not in (401, 403), 'denied', 'HTTP %d%s' % (status, self.token_hint(status)))
         if status in (429, 503) and re.fullmatch('[0-9]{1,9}', response.headers.get('retry-after', '')):
             self.paused_until = monotonic() + min(int(response.headers['retry-after']), 30)

@@ -83,3 +83,9 @@ def is_not_there(body: bytes) -> bool:
     with suppress(ValueError, AttributeError, RecursionError):
         return json.loads(body).get('type') == 'urn:diseq:problem:not-found' and not is_unknown_route(body)
     return False
+
+
+def later_start_hint(body: bytes) -> str:
+    """For a 410, which names the node's first block."""
+    found = re.search(rb'"firstHeight": ?([0-9]{1,15})', body)
+    return '; to do without it, start at block %d or later (first=, or --from)' % int(found[1]) if found else ''

@@ -6,7 +6,7 @@ import type { ChainPort } from '../ports.ts'
 export function requireKept(ports: Pick<ChainPort, 'firstHeight'>, height: number): void {
   const firstHeight = ports.firstHeight()
   if (height === 0 || height >= firstHeight) return
-  const sentence = `This node only has blocks from height ${firstHeight}; request block ${height} from a node that keeps all blocks.`
+  const sentence = `This node only has blocks from height ${firstHeight}; start there with "from", or request block ${height} from a node that keeps all blocks.`
   throw new ApiError('pruned', sentence, { firstHeight })
 }
 

@@ -13,6 +13,7 @@ import {
 import { plainHex } from '../../home/text.ts'
 import { type Context, hashOf, integerOption, newCommand, noteIdleOptions } from '../command.ts'
 import { UsageError } from '../errors.ts'
+import { addHomeOfNode } from '../home-node.ts'
 import { MaybeLagging, retryWhileLagging } from '../lagging-node.ts'
 import { absenceHint, atOnce, bestNodeOf, type NodesOption, nodesOf, nodesOption } from '../read-nodes.ts'
 import { printChanges, printCheck, printList } from './attest/lists.ts'
@@ -25,10 +26,12 @@ type Given = Omit<AttestOptions, 'node'> & NodesOption
 const height = integerOption({ min: 1, max: Number.MAX_SAFE_INTEGER })
 
 export function addAttestCommand(program: Command, context: Context): void {
-  const command = newCommand(
-    program,
-    'attest',
-    'print calldata that proves to an Ethereum contract that a message is final',
+  const command = addHomeOfNode(
+    newCommand(
+      program,
+      'attest',
+      'print calldata that proves to an Ethereum contract that a message is final',
+    ),
   )
   noteIdleOptions(command, context, {
     genesis: ['contract', 'attesters', 'check'],

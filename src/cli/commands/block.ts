@@ -4,13 +4,14 @@ import { type BlockReply, Client, toBase64 } from '../../client/index.ts'
 import { type CommonOptions, type Context, heightArgument, newCommand } from '../command.ts'
 import { Failure } from '../errors.ts'
 import { formatNamespace, formatTime, plural, table } from '../format.ts'
+import { addHomeOfNode } from '../home-node.ts'
 import { absenceHint, findLatest, httpOf, type NodesOption, nodesOf, nodesOption } from '../read-nodes.ts'
 import { dataColumns, senderFields, sendersOf } from '../senders.ts'
 
 type Options = CommonOptions & NodesOption
 
 export function addBlockCommand(program: Command, context: Context): void {
-  newCommand(program, 'block', 'show a final block')
+  addHomeOfNode(newCommand(program, 'block', 'show a final block'))
     .addArgument(heightArgument())
     .addOption(nodesOption())
     .action((height: number | 'latest', options: Options) => printBlock(height, options, context))

@@ -5,6 +5,7 @@ import type { MessageId } from '../../types/index.ts'
 import { type CommonOptions, type Context, hashOf, newCommand } from '../command.ts'
 import { Failure } from '../errors.ts'
 import { formatData, formatNamespace, table } from '../format.ts'
+import { addHomeOfNode } from '../home-node.ts'
 import { absenceHint, atOnce, type NodesOption, nodesOf, nodesOption } from '../read-nodes.ts'
 import { senderFields, senderRows, sendersOf } from '../senders.ts'
 
@@ -14,7 +15,7 @@ type Options = CommonOptions & NodesOption
 const poolMax = 1_000
 
 export function addMessageCommand(program: Command, context: Context): void {
-  newCommand(program, 'message', "show a message's status, position and data")
+  addHomeOfNode(newCommand(program, 'message', "show a message's status, position and data"))
     .argument('<id>', 'the message id, as printed by "diseq send"')
     .addOption(nodesOption())
     .action((id: string, options: Options) => printMessage(hashOf(id, 'id'), options, context))

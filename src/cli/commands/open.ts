@@ -22,13 +22,14 @@ import {
 } from '../command.ts'
 import { Failure, UsageError } from '../errors.ts'
 import { formatData, formatText, plural } from '../format.ts'
+import { addHomeOfNode } from '../home-node.ts'
 import { absenceHint } from '../read-nodes.ts'
 import { loadSealingTrust } from '../sealing.ts'
 import { noteSkipped, readSenders } from '../senders.ts'
 import type { Terminal } from '../terminal.ts'
 
 interface Options extends CommonOptions {
-  readonly node?: readonly string[]
+  readonly node?: string | readonly string[]
   readonly genesis: string
   readonly checkpoint?: string
   readonly namespace: string
@@ -40,7 +41,9 @@ interface Options extends CommonOptions {
 }
 
 export function addOpenCommand(program: Command, context: Context): void {
-  newCommand(program, 'open', "wait for an auction's deadline, then print its sealed bids in chain order")
+  addHomeOfNode(
+    newCommand(program, 'open', "wait for an auction's deadline, then print its sealed bids in chain order"),
+  )
     .requiredOption('--genesis <file>', "the network's genesis file, from a trusted source")
     .requiredOption('--namespace <name>', 'namespace of the bids')
     .addOption(
@@ -96,7 +99,7 @@ async function open(options: Options, { terminal }: Context): Promise<void> {
     if (!failed.has(node)) terminal.note(`diseq: ${formatText(message)}`)
     failed.add(node)
   }
-  const nodes = options.node ?? [defaultNode(terminal.env)]
+  const nodes = [options.node ?? defaultNode(terminal.env)].flat()
   const skipped = new Skipped(terminal)
   const onSkip = (message: SkippedMessage) => skipped.add(message)
   const reader = { trust, nodes, namespace, onFailure, onSkip, x25519: trust.x25519 }

@@ -14,6 +14,7 @@ import {
   noteIdleOptions,
 } from '../command.ts'
 import { Failure, UsageError } from '../errors.ts'
+import { addHomeOfNode } from '../home-node.ts'
 import {
   type NamespaceOptions,
   namespaceOption,
@@ -52,7 +53,9 @@ interface Options extends CommonOptions, NodesOption {
 const heightOption = integerOption({ min: 1, max: Number.MAX_SAFE_INTEGER })
 
 export function addProofCommand(program: Command, context: Context): void {
-  const command = newCommand(program, 'proof', 'fetch a proof that "diseq verify" can check offline')
+  const command = addHomeOfNode(
+    newCommand(program, 'proof', 'fetch a proof that "diseq verify" can check offline'),
+  )
   noteIdleOptions(command, context, {
     blocks: ['namespace', 'namespaces', 'headers'],
     spans: ['namespace', 'namespaces'],

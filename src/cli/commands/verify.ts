@@ -1,7 +1,8 @@
 // `diseq verify`: verifies a proof offline, using only the genesis file.
 import { readFileSync } from 'node:fs'
 import type { Command } from 'commander'
-import { originalJson, wrongKindOf } from '../../home/sent-json.ts'
+import { wrongKindOf } from '../../home/sent-json.ts'
+import { originalJson } from '../../util/json.ts'
 import { decodeText } from '../../home/text.ts'
 import {
   isOutgrown,

@@ -167,7 +167,10 @@ test('Python sends a password, and names the cause when it cannot go on', { skip
   const [{ cursor }] = await expected()
   for (const [args, cause] of [
     [['--node', urlOf('locked', 'ann:secret@')], /denied: HTTP 401\n$/],
-    [['--node', urlOf('pruned')], /every node failed: .*pruned: it no longer has block 1\n$/],
+    [
+      ['--node', urlOf('pruned')],
+      /every node failed: .*pruned: it no longer has block 1; .*start at block \d+ or later/,
+    ],
     [['--node', 'ann:secret@node'], /expected a URL/],
     ...[
       [{ ...cursor, namespace: 'other' }, /cursor: refused: other-namespace/],

@@ -43,10 +43,19 @@ async function hostOf(args: readonly string[], env: Record<string, string>) {
 }
 
 const id = 'ab'.repeat(32)
-const withHome = [['status'], ['pool'], ['checkpoint'], ['validators', 'list']]
+const withHome = [
+  ['status'],
+  ['pool'],
+  ['checkpoint'],
+  ['validators', 'list'],
+  ['block', '1'],
+  ['message', id],
+  ['proof', id],
+  ['attest', id],
+]
 
 test("commands read DISEQ_NODE from their terminal's environment, and ignore an empty one", async () => {
-  for (const args of [['block', '1'], ['message', id], ['proof', id], ['attest', id], ...withHome]) {
+  for (const args of withHome) {
     assert.equal(await hostOf(args, { DISEQ_NODE: 'http://other' }), 'other', args[0])
     assert.equal(await hostOf(args, { DISEQ_NODE: '' }), '127.0.0.1:8080', args[0])
     assert.equal(await hostOf([...args, '--node', 'http://flag'], { DISEQ_NODE: 'nonsense' }), 'flag')

@@ -217,3 +217,20 @@ test('a wrong option or argument gets one sentence that names it, and no secret'
     await assert.rejects(call, { message })
   assert.equal((await diseq.send(entry('a'), { wait: 'final' })).height, 1)
 })
+
+test('a genesis file may have come by email or chat', async () => {
+  const hashOf = async (options) => (await connect({ nodes: 'http://a', ...options })).trust.genesis.hash
+  for (const form of [
+    `Here it is:\n\`\`\`json\n${genesisText}\n\`\`\`\nAnna`,
+    genesisText.replaceAll(' ', '\u00a0'),
+    genesisText.replace(/"(.*?)"/g, '“$1”'),
+    genesisText.replace(/[0-9a-f]{40}/g, '$&\n').replace(/^/gm, '> '),
+  ])
+    for (const given of [
+      { genesisFile: file('mailed.json', form) },
+      { genesis: form },
+      { genesis: Buffer.from(form) },
+    ])
+      assert.equal(await hashOf(given).catch(String), await hashOf({ genesisFile }))
+  await assert.rejects(hashOf({ genesis: genesisText + genesisText }), RangeError)
+})

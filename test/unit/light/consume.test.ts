@@ -71,7 +71,7 @@ test('a progress cursor survives pruning, and an older one fails instead of skip
   )
   const { cursor } = items[1]
   await assert.rejects(all({ ...over({ 'http://a': pruned }), cursor }), (error) => {
-    assert.match(error.message, /^every node has pruned block 2;/)
+    assert.match(error.message, /^every node has pruned block 2; .*start later with "from"/)
     return isPruned(error)
   })
   const both = over({ 'http://a': pruned, 'http://b': new ChainNode(chain) })
