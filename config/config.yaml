@@ -146,6 +146,11 @@
 # most a sixth of a usual view. (DISEQ_PROPOSAL_GRACE_MS)
 #proposalGraceMs: 20
 
+# Time that this validator lets pass between blocks, which saves disk space and CPU time but adds latency. The
+# first message after a pause and a full block do not wait. Give all validators the same value. 0: no wait,
+# which the synchronous model requires. (DISEQ_BLOCK_INTERVAL_MS)
+#blockIntervalMs: 0
+
 # Idle time after which validators produce an empty block. 0: no empty blocks. (DISEQ_EMPTY_BLOCK_INTERVAL_MS)
 #emptyBlockIntervalMs: 0
 

@@ -3,6 +3,7 @@
 // its source.
 import { isAbsolute, join } from 'node:path'
 import { type Document, type ErrorCode, LineCounter, parseDocument } from 'yaml'
+import type { FaultModel } from '../types/index.ts'
 import { isClosedGenesis } from './closed.ts'
 import { guardOptions, type GuardSources } from './guard-rules.ts'
 import { HomeError } from './home-error.ts'
@@ -135,6 +136,15 @@ export function sourceOf({ layers, kept }: Settings, key: OptionKey): string | u
 
 export function accountsPathOf(home: string, { accountsFile }: Pick<NodeConfig, 'accountsFile'>): string {
   return isAbsolute(accountsFile) ? accountsFile : join(home, accountsFile)
+}
+
+/** @throws HomeError if an option does not apply to the chain's fault model. */
+export function checkFaultModel({ blockIntervalMs }: NodeConfig, faultModel: FaultModel): void {
+  if (faultModel !== 'synchronous' || blockIntervalMs === 0) return
+  throw new HomeError(
+    'wrong-config',
+    `blockIntervalMs: must be 0 in the synchronous fault model, whose timing is fixed, got ${blockIntervalMs}`,
+  )
 }
 
 export function defaultConfig(): NodeConfig {

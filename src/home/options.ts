@@ -179,6 +179,11 @@ const options = {
     description:
       'How long a leader waits for more pool commitments after it has a quorum. Up to the default, the wait is at most a sixth of a usual view.',
   }),
+  // With a longer rest, nodes without this setting would take a height for stalled, and its batches for overdue.
+  blockIntervalMs: option(integer({ min: 0, max: 500 }), 0, pace, {
+    description:
+      'Time that this validator lets pass between blocks, which saves disk space and CPU time but adds latency. The first message after a pause and a full block do not wait. Give all validators the same value. 0: no wait, which the synchronous model requires.',
+  }),
   emptyBlockIntervalMs: option(ms(0), 0, pace, {
     description: 'Idle time after which validators produce an empty block. 0: no empty blocks.',
   }),

@@ -1,6 +1,6 @@
 // Opens the state in a node's home directory: the database, the validator sets and the signing keys.
 import { checkpointIn } from '../home/checkpoint.ts'
-import type { Settings } from '../home/config.ts'
+import { checkFaultModel, type Settings } from '../home/config.ts'
 import { readGenesisFile } from '../home/genesis.ts'
 import { type HomePaths, homePaths } from '../home/home.ts'
 import { readNodeSeed } from '../home/keys.ts'
@@ -74,6 +74,7 @@ export async function openHome(node: NodeContext): Promise<OpenHome> {
   const fileLimit = openFileLimit()
   const paths = homePaths(home)
   const genesis = readGenesisFile(paths.genesis)
+  checkFaultModel(node.config, genesis.faultModel)
   const localIdentity = { genesis, keys: { nodeSeed: readNodeSeed(home) } }
   const { level, store, old, peerFile, namespaces } = await openDatabase({
     home,

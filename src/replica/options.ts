@@ -15,6 +15,8 @@ import type { AnySigning } from './signing/signing.ts'
 
 /** Settings from the node's configuration. */
 export interface ReplicaSettings extends Pace {
+  /** 0 or absent: no rest between blocks. Not for the synchronous model. */
+  readonly blockIntervalMs?: number
   readonly statusIntervalMs: number
   readonly poolMaxBytes: number
   readonly poolMaxBatches: number

@@ -28,6 +28,7 @@ import { PeerHeights } from './peers/peer-heights.ts'
 import { SetLinks } from './peers/set-links.ts'
 import { SigningGate } from './signing/signing-gate.ts'
 import { signsAbove, SigningRecovery } from './signing/signing-recovery.ts'
+import { BlockRest } from './pool/block-rest.ts'
 import { EvidenceReports } from './pool/evidence-reports.ts'
 import { Lease } from './pool/lease.ts'
 import { openPool } from './pool/open-pool.ts'
@@ -140,10 +141,14 @@ function createCommonParts(options: ReplicaOptions, { trust, trie, state }: Load
 
 /** First stage: this node batches a client's message, adds the batch to the pool and persists it. */
 function createPoolParts(options: ReplicaOptions, common: CommonParts) {
-  const { genesis, settings, store, keys, transport, clock, log, fewestEraBlocks, onFatal } = options
+  const { genesis, settings, store, keys, sets, transport, clock, log, fewestEraBlocks, onFatal } = options
   const { core, inputs, mempool, batches, head, blockPace, verifySigned } = common
   const validation = { genesis, head, store, clock, verifySigned, fewestEraBlocks }
-  const poolWork = new PoolWork({ mempool, inputs })
+  const { blockIntervalMs: intervalMs = 0 } = settings
+  const onChange = (): void => poolWork.notify()
+  const rest =
+    intervalMs > 0 ? new BlockRest({ intervalMs, core, mempool, sets, clock, onChange }) : undefined
+  const poolWork = new PoolWork({ mempool, inputs, rest })
   const orphans = new Orphans({ mempool, batches })
   const admission = new PoolAdmission({ ...validation, mempool, orphans, batches, core, poolWork, onFatal })
   const lease = new Lease({ mempool, head })
@@ -167,6 +172,7 @@ function createPoolParts(options: ReplicaOptions, common: CommonParts) {
     keys,
     mempool,
     blockPace,
+    rest,
     onFatal,
     own,
     submissionLog,
@@ -175,7 +181,7 @@ function createPoolParts(options: ReplicaOptions, common: CommonParts) {
     spacingMinMs: settings.batchMaxDelayMs,
   })
   const evidence = new EvidenceReports({ genesis, store, head, submissions, transport, log, onFatal })
-  return { poolWork, admission, own, renewal, submissionLog, submissions, evidence }
+  return { rest, poolWork, admission, own, renewal, submissionLog, submissions, evidence }
 }
 
 /** Second stage: nodes fetch batches that gossip lost, and build a block from the batches that validators list. */
@@ -272,6 +278,7 @@ function createPeerParts(
     heights,
     sync,
     missing: parts.missing,
+    rest: parts.rest,
     awaited,
     statusIntervalMs: settings.statusIntervalMs,
     onFrame,
@@ -356,6 +363,7 @@ function createVotingParts(
   const timing =
     synchrony === undefined ? new CommitmentTiming({ core, clock, roundTripMs, patienceMs }) : undefined
   const commitments = new PoolCommitments({
+    rest: parts.rest,
     timing,
     core,
     sets,
@@ -372,6 +380,7 @@ function createVotingParts(
     inputs,
     timers,
     turns: parts.turns,
+    rest: parts.rest,
     timing,
     store,
     head,

@@ -40,6 +40,7 @@ export interface Common {
   /** Signatures that some node has verified. */
   readonly good: ReturnType<typeof goodSignatures>
   readonly settings: ReplicaSettings
+  readonly blockIntervalsMs?: readonly number[] | undefined
   readonly schemes: SimulatedSchemes
   readonly scheduler: Scheduler
   readonly hardware?: HardwareSpec | undefined
@@ -78,6 +79,7 @@ export interface ProcessEvents {
 
 /** The parts of a node that survive a process restart. */
 export interface Machine {
+  readonly number: number
   readonly peerId: PeerId
   readonly disk: SimulatedDisk
   readonly record: SimulatedRecordFile
@@ -181,7 +183,9 @@ export class SimulatedProcess {
 
   async #run(): Promise<void> {
     const { machine, common, events } = this.#options
-    const { genesis, settings, schemes, good } = common
+    const { genesis, schemes, good } = common
+    const blockIntervalMs = common.blockIntervalsMs?.[machine.number]
+    const settings = blockIntervalMs === undefined ? common.settings : { ...common.settings, blockIntervalMs }
     const log = this.#log()
     const hasJoined = await machine.history.takeJoined(genesis)
     const store = await ChainStore.open({ store: machine.disk.open(), genesis, partMessages })

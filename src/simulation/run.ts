@@ -104,6 +104,7 @@ class Run {
     this.#common = {
       genesis,
       settings,
+      blockIntervalsMs: scenario.blockIntervalsMs,
       schemes: log.schemes,
       delegations,
       accountsOf: options.accountsOf,

@@ -29,7 +29,12 @@ const settings: readonly Record<string, string>[] = [
     finalizeTimeoutMs: '10',
   },
   { emptyBlockIntervalMs: '1', statusIntervalMs: '100', batchMaxDelayMs: '0', proposalGraceMs: '0' },
-  { corsOrigins: '*,http://[::1]:80', trieThread: 'always', announce: '/dns4/node.example.org/tcp/1' },
+  {
+    blockIntervalMs: '500',
+    corsOrigins: '*,http://[::1]:80',
+    trieThread: 'always',
+    announce: '/dns4/node.example.org/tcp/1',
+  },
 ]
 
 test('a node works with every value that its config takes', async (t) => {

@@ -2,7 +2,7 @@
 import { relative } from 'node:path'
 import { type Command, Option } from 'commander'
 import type { BlockReply } from '../../client/index.ts'
-import { formatHostPort, loadConfig } from '../../home/config.ts'
+import { checkFaultModel, formatHostPort, loadConfig } from '../../home/config.ts'
 import { homePaths } from '../../home/home.ts'
 import {
   checkAgreement,
@@ -57,7 +57,8 @@ async function runDevnet(flags: DevnetFlags, { terminal }: Context): Promise<voi
   const { signal, forced } = terminal.untilStopped()
   const nodeFlags = flagsGiven(flags)
   // Validate the options before creating anything, so that the user gets one error instead of one per node.
-  loadConfig({ home: flags.output, flags: nodeFlags, env: {} })
+  const config = loadConfig({ home: flags.output, flags: nodeFlags, env: {} })
+  if (flags.faultModel !== undefined) checkFaultModel(config, flags.faultModel)
   const made = await withBlobApis(await openNetwork(flags, terminal), flags.baseBlobPort)
   const network = withPagesOfEachOther(made, { flags: nodeFlags, env: terminal.env })
   const stopping = new AbortController()

@@ -1,6 +1,6 @@
 // `diseq init`: initializes a node's home directory.
 import type { Command } from 'commander'
-import { type Flags, loadConfig } from '../../home/config.ts'
+import { checkFaultModel, type Flags, loadConfig } from '../../home/config.ts'
 import { readGenesisFile } from '../../home/genesis.ts'
 import { genesisTimeProblem } from '../../home/genesis-time.ts'
 import { homePaths, makeHome } from '../../home/home.ts'
@@ -42,6 +42,7 @@ export function addInitCommand(program: Command, context: Context): void {
     'pex',
     'maxPeers',
     'attest',
+    'blockIntervalMs',
   ])
   command.action((options: Options) => initHome(options, flagsGiven(options), context))
 }
@@ -62,6 +63,7 @@ function initHome(
     others.length === 0 ? given : { ...given, bootstrap: [given.bootstrap ?? [], others].flat().join() }
   // Validate the flags with the config loader before writing them. Other options keep their defaults.
   const checked = loadConfig({ home, flags, env: {} })
+  checkFaultModel(checked, genesis.faultModel)
   const config = Object.fromEntries(
     Object.keys(flags).map((key) => [key, checked[key as keyof typeof checked]]),
   )

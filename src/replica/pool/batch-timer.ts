@@ -11,13 +11,14 @@ export interface BatchTimerOptions {
   /** The shortest time between batches, except for those that go with a vote. */
   readonly spacingMinMs: number
   readonly blockPace: BlockInterval
+  readonly rest?: { readonly isResting: boolean } | undefined
   readonly validatorCount: () => number
   readonly mempool: Pick<Mempool, 'pinnedBytes'>
 }
 
 /** The time between batches has a cap, which grows with the validators beyond four, because every node processes the
- *  batches of all. A long interval means an idle chain if this node's batches are final, and otherwise slow blocks, which
- *  more batches would slow further. */
+ *  batches of all. A long interval means an idle chain if this node's batches are final or it rests between blocks, and
+ *  otherwise slow blocks, which more batches would slow further. */
 const spacingMax = { idleMs: 50, busyMs: 125, validators: 4 } as const
 
 export class BatchTimer {
@@ -59,8 +60,8 @@ export class BatchTimer {
   }
 
   get #leftMs(): number {
-    const { clock, spacingMinMs, blockPace, validatorCount, mempool } = this.#options
-    const capMs = mempool.pinnedBytes > 0 ? spacingMax.busyMs : spacingMax.idleMs
+    const { clock, spacingMinMs, blockPace, validatorCount, mempool, rest } = this.#options
+    const capMs = mempool.pinnedBytes > 0 && rest?.isResting !== true ? spacingMax.busyMs : spacingMax.idleMs
     const maxMs = capMs * Math.max(1, validatorCount() / spacingMax.validators)
     const spacingMs = Math.max(spacingMinMs, Math.min(maxMs, blockPace.intervalMs / 2))
     return Math.max(0, this.#lastBatchMs + spacingMs - clock.elapsedMs())

@@ -1,22 +1,30 @@
-// Notifies the consensus core whenever the pool becomes empty or non-empty (protocol K3).
+// Notifies the consensus core whenever the pool becomes empty or non-empty (protocol K3). During a rest between
+// blocks, the pool counts as empty.
 import type { Mempool } from '../../mempool/index.ts'
 import type { Inputs } from '../ports.ts'
+import type { BlockRest } from './block-rest.ts'
+
+interface PoolWorkOptions {
+  readonly mempool: Pick<Mempool, 'held'>
+  readonly inputs: Inputs
+  readonly rest?: Pick<BlockRest, 'isResting' | 'endIfPoolIsFull'> | undefined
+}
 
 export class PoolWork {
-  readonly #mempool: Pick<Mempool, 'held'>
-  readonly #inputs: Inputs
+  readonly #options: PoolWorkOptions
   #hasWork = false
 
-  constructor({ mempool, inputs }: { readonly mempool: Pick<Mempool, 'held'>; readonly inputs: Inputs }) {
-    this.#mempool = mempool
-    this.#inputs = inputs
+  constructor(options: PoolWorkOptions) {
+    this.#options = options
   }
 
-  /** Call when the pool may have changed. */
+  /** Call when the pool or the rest may have changed. */
   notify(): void {
-    const hasWork = this.#mempool.held().size > 0
+    const { mempool, inputs, rest } = this.#options
+    rest?.endIfPoolIsFull()
+    const hasWork = mempool.held().size > 0 && rest?.isResting !== true
     if (hasWork === this.#hasWork) return
     this.#hasWork = hasWork
-    this.#inputs.add({ kind: 'pool', hasWork })
+    inputs.add({ kind: 'pool', hasWork })
   }
 }

@@ -13,6 +13,7 @@ import { isUnsigned } from '../blocks/unsigned.ts'
 import { type Transport, trustedFrame } from '../ports.ts'
 import type { Unsigned } from '../signing/own-statements.ts'
 import type { AnySigning } from '../signing/signing.ts'
+import type { BlockRest } from '../pool/block-rest.ts'
 import type { CommitmentTiming } from './commitment-timing.ts'
 import type { CoreTimers } from './core-timers.ts'
 import type { InputQueue } from './input-queue.ts'
@@ -25,6 +26,7 @@ export interface OutputsOptions {
   readonly inputs: InputQueue
   readonly timers: Pick<CoreTimers, 'arm'>
   readonly turns?: Pick<LeaderTurns, 'onCommitment'> | undefined
+  readonly rest?: Pick<BlockRest, 'onOutput'> | undefined
   readonly timing?: Pick<CommitmentTiming, 'isWorthwhile' | 'startSigning'> | undefined
   readonly batches: Pick<HeldBatches, 'keep' | 'save'>
   readonly commitments: PoolCommitments
@@ -63,7 +65,8 @@ export class Outputs {
 
   /** Resolves when everything is persisted and sent. Timers and asynchronous work have been started by then. */
   async perform(outputs: readonly Output[]): Promise<void> {
-    const { transport, head, commitments, submissions, admission } = this.#options
+    const { transport, head, commitments, submissions, admission, rest } = this.#options
+    if (rest !== undefined) for (const output of outputs) rest.onOutput(output)
     // Let the pool finish admitting batches, so that the commitment also lists those that arrived with the last votes.
     if (outputs.some(({ kind }) => kind === 'make-commitment')) await admission.settled()
     const unsigned: Unsigned[] = []

@@ -2,9 +2,8 @@
 // none for a height that has ended. The listed batches are retained and persisted before signing. `make` is called when
 // the consensus core requests a commitment; sequencing/listing.ts selects the batches.
 //
-// Commitments are deliberately not throttled. A 40 ms minimum interval would save a quarter of the CPU time at 1,000
-// messages/s, but add 6 to 9 ms of latency. Nor do commitments list fewer bytes as the chain grows. That would avoid
-// views that time out, but the smaller blocks would cost as much as those views do.
+// Commitments do not list fewer bytes as the chain grows. That would avoid views that time out, but the smaller blocks
+// would cost as much as those views do.
 import { isListable } from '../../codec/index.ts'
 import type { CoreState } from '../../consensus/index.ts'
 import type { Mempool } from '../../mempool/index.ts'
@@ -16,6 +15,7 @@ import type { BlockWork } from '../blocks/block-work.ts'
 import type { ChainHead } from '../blocks/chain-head.ts'
 import type { Clock } from '../ports.ts'
 import type { ValidatorSets } from '../validator-sets.ts'
+import type { BlockRest } from '../pool/block-rest.ts'
 import type { CommitmentTiming } from './commitment-timing.ts'
 import type { LostCommitments } from './lost-commitments.ts'
 
@@ -31,6 +31,7 @@ export interface PoolCommitmentsOptions {
   readonly heights: { readonly knownFinal: Height }
   readonly work: Pick<BlockWork, 'executed'>
   readonly lost: Pick<LostCommitments, 'has'> | undefined
+  readonly rest?: Pick<BlockRest, 'isResting'> | undefined
   /** Undefined in the synchronous model, whose timing is fixed. */
   readonly timing?: Pick<CommitmentTiming, 'isLast'> | undefined
 }
@@ -64,6 +65,7 @@ export class PoolCommitments {
     if (height <= this.#lastHeight || this.#options.lost?.has(height) === true) return undefined
     // A syncing node would otherwise write and sign a useless commitment for every block.
     if (height <= heights.knownFinal) return undefined
+    if (assuming !== undefined && this.#options.rest?.isResting === true) return undefined
     const rules = sets.at(height)
     assert(rules !== undefined, 'commits to a height whose validators are not known')
     // A validator that is missing from recent blocks signs a commitment one height early, only to show that it is
