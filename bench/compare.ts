@@ -18,6 +18,7 @@ import { findEtcd } from './compare/etcd.ts'
 import type { Fault } from './compare/fault.ts'
 import { findNats } from './compare/nats.ts'
 import { keepToOneCore } from './compare/one-core.ts'
+import { quietRound } from './compare/quiet-round.ts'
 import { outputOf } from './compare/peer-processes.ts'
 import { orderOf, ratiosOf, ratioTableOf, type Turn } from './compare/ratios.ts'
 import { areWritesDelayed, rerunWithWriteDelay } from './compare/slow-disk.ts'
@@ -40,6 +41,7 @@ interface Options {
   readonly etcd: string
   readonly validators: number
   readonly rounds: number
+  readonly stealMax: number
   readonly rate: readonly (number | 'max')[]
   readonly form: Form
   readonly group: number
@@ -105,6 +107,7 @@ function makeProgram(): Command {
       usualValidators,
     )
     .option('--rounds <n>', 'turns of each system', count(1, 100), 3)
+    .option('--steal-max <percent>', 'repeat a round with more steal time', count(0, 100), 100)
     .addOption(
       new Option('--rate <list>', 'messages/s, one stage per number; max: as fast as systems accept them')
         .default(['max'], 'max')
@@ -196,9 +199,9 @@ async function compare(options: Options): Promise<void> {
     ...found.flatMap((peer) => ('contender' in peer ? [peer.contender] : [])),
   ]
   for (const { name, description } of contenders) console.error(`${name}: ${description}.`)
-  const turns: Turn[] = []
-  const syncs: SyncFigures[] = []
-  for (let round = 0; round < options.rounds; round++) {
+  const measure = async (round: number) => {
+    const turns: Turn[] = []
+    const syncs: SyncFigures[] = []
     for (const contender of orderOf(contenders, round)) {
       const proxy =
         bandwidth === undefined ? new DelayProxy(delay) : await TcpLinks.open({ delay, bandwidth, tcp })
@@ -212,7 +215,12 @@ async function compare(options: Options): Promise<void> {
         await proxy.close()
       }
     }
+    return { turns, syncs }
   }
+  const rounds = []
+  for (let round = 0; round < options.rounds; round++)
+    rounds.push(await quietRound(() => measure(round), options.stealMax))
+  const [turns, syncs] = [rounds.flatMap(({ turns }) => turns), rounds.flatMap(({ syncs }) => syncs)]
   report(options, { contenders, found, turns, syncs })
 }
 

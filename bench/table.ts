@@ -20,7 +20,7 @@ for (const [name, setup] of Object.entries(setups)) {
   if (names.length > 0 && !names.includes(name)) continue
   const output = join(directory, name)
   const results = join(output, 'compare.json')
-  const args = [compare, ...setup.options.split(' '), '--rounds', '3', '--output', output]
+  const args = [compare, ...setup.options.split(' '), '--rounds', '3', '--steal-max', '5', '--output', output]
   if (!existsSync(results)) execFileSync(process.execPath, args, { stdio: ['ignore', 2, 2] })
   const { turns } = JSON.parse(readFileSync(results, 'utf8')) as { turns: Turn[] }
   console.log(rowsOf(setup, turns).join('\n'))
