@@ -67,15 +67,15 @@ export function drawDeployment(seed: number): Deployment {
   }))
   const isClosed = random.chance(0.7)
   const isByName = random.chance(isClosed ? 0.85 : 0.4)
-  // Release 0.5.0 is known to halt the chain as a relay, or where it needs one, and reaches no name that is slow to resolve.
-  const mayBeReleased = 3 * unplaced.length > 2 * validators ? unplaced : []
-  const released = random.chance(0.6) ? mayBeReleased.slice(0, 1 + random.below(2)) : []
+  const released = random.chance(0.6)
+    ? random.shuffled(indexes(nextSentry)).slice(0, 1 + random.below(2))
+    : []
   const upgraded = indexes(validators).filter((node) => !released.includes(node))
   return {
     validators,
     sites,
     isByName,
-    isFirstNameServerDown: isByName && released.length === 0 && random.chance(0.3),
+    isFirstNameServerDown: isByName && random.chance(0.3),
     isClosed,
     remoteSigner: random.chance(0.5) ? (random.pick(upgraded) ?? null) : null,
     memoryLimitMiB: random.chance(0.6) ? memoryLimitMiB : null,

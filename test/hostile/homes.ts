@@ -87,15 +87,13 @@ export class Homes {
     }
   }
 
-  /** Validators need no entry on an allowlist. Sentries do, also so that what they relay needs no account. Release
-   *  0.5.0 does not know that the chain id closes a node, and needs the settings. */
+  /** Validators need no entry on an allowlist. Sentries do, also so that what they relay needs no account. */
   #guardsOf(node: number): Partial<NodeConfig> {
     const deployment = this.#deployment
     const sentries = nodesIn(deployment).filter((peer) => peer >= deployment.validators && peer !== node)
     const allowlist = [...sentries.map((peer) => this.peerIdOf(peer)), publicKeysOf(this.listenerKeys).peerId]
     const isHidden = sentriesOf(deployment, node) !== undefined
-    const settings = { permissioned: 'on', requireAccounts: 'on', keepGuards: 'on' } as const
-    return { ...(deployment.released.includes(node) ? settings : {}), ...(isHidden ? {} : { allowlist }) }
+    return isHidden ? {} : { allowlist }
   }
 
   #keysOf(node: number): NodeKeys {

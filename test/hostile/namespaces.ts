@@ -166,9 +166,7 @@ class NamespaceNode extends NodeProcess implements TestbedNode {
     const startedAt = performance.now()
     await super.stop()
     const tookMs = Math.round(performance.now() - startedAt)
-    // Release 0.5.0 waits for its lookups.
-    if (tookMs > stopMaxMs && !this.#isReleased)
-      throw new Error(`${this.name} took ${tookMs} ms to stop:\n${this.tail(20)}`)
+    if (tookMs > stopMaxMs) throw new Error(`${this.name} took ${tookMs} ms to stop:\n${this.tail(20)}`)
   }
 
   async pause(): Promise<void> {

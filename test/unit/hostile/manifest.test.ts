@@ -122,16 +122,13 @@ test('every option of a deployment is drawn, and a closed one by name most often
   assert.deepEqual(new Set(cuts), new Set(['silent', 'reset', 'black-hole']))
 })
 
-test('the last release runs only where its known halts cannot occur', () => {
-  for (const { deployment } of manifests) {
-    const { validators, released, isFirstNameServerDown, remoteSigner } = deployment
-    for (const node of released) {
-      assert.ok(node < validators && sentriesOf(deployment, node) === undefined)
-      const direct = nodesIn(deployment).filter(
-        (peer) => peer < validators && areLinked(deployment, node, peer),
-      )
-      assert.ok(direct.length >= 2, 'it has direct connections to a quorum')
-      assert.ok(!isFirstNameServerDown && remoteSigner !== node)
-    }
-  }
+test('the last release runs as a public validator, a hidden one and a sentry', () => {
+  const roles = manifests.flatMap(({ deployment }) =>
+    deployment.released.map((node) => {
+      assert.notEqual(node, deployment.remoteSigner)
+      if (node >= deployment.validators) return 'sentry'
+      return sentriesOf(deployment, node) === undefined ? 'public' : 'hidden'
+    }),
+  )
+  assert.deepEqual(new Set(roles), new Set(['public', 'hidden', 'sentry']))
 })
