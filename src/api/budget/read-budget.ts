@@ -1,4 +1,4 @@
-// The budget of memory and main-thread time that all expensive reads of a node share (docs/run/topologies.md). A read waits for
+// The budget of memory and main-thread time that all expensive reads of a node share (docs/run/overload.md). A read waits for
 // a turn in its lane, works in slices, and its reply counts as memory until it has been sent.
 import type { Height } from '../../types/index.ts'
 import type { Pace } from '../../util/steps.ts'
