@@ -1,6 +1,7 @@
 // Checks that a directory is a node's home, and otherwise suggests the home that was probably meant.
 import { existsSync, readdirSync, statSync } from 'node:fs'
 import { dirname, join } from 'node:path'
+import { isBackup } from '../home/backup/contents.ts'
 import { homePaths } from '../home/home.ts'
 import { isThere, readTextFile } from '../home/text.ts'
 import { UsageError } from './errors.ts'
@@ -8,6 +9,10 @@ import { shellWord } from './format.ts'
 
 /** @param remedy appended to the error if there is no home to suggest. @throws UsageError */
 export function requireHome(home: string, remedy = ''): void {
+  if (isBackup(home))
+    throw new UsageError(
+      `${home}: a backup, not a node's home; run "diseq restore ${shellWord(home)} --home DIR"`,
+    )
   if (isHome(home, isThere)) return
   const meant = intendedHome(home)
   const { movedTo } = homePaths(home)

@@ -52,6 +52,8 @@ const commands: Record<string, Record<string, () => Promise<AddCommand>>> = {
     usage: async () => (await import('./commands/usage.ts')).addUsageCommand,
   },
   'Maintain and repair a node:': {
+    backup: async () => (await import('./commands/backup.ts')).addBackupCommand,
+    restore: async () => (await import('./commands/restore.ts')).addRestoreCommand,
     check: async () => (await import('./commands/check.ts')).addCheckCommand,
     inspect: async () => (await import('./commands/inspect.ts')).addInspectCommand,
     move: async () => (await import('./commands/move.ts')).addMoveCommand,
@@ -120,7 +122,9 @@ export async function makeProgram(context: Context, called?: string): Promise<Co
     for (const flag of (command as TerminalCommand).overridden)
       terminal.note(`Note: ${flag} is given more than once; the last value is used.`)
     const home: unknown = command.getOptionValue('home')
-    if (typeof home === 'string') terminal.onExit?.(keepOwner(home))
+    // A backup creates no file of the home, and a restore chooses the owner itself.
+    if (typeof home === 'string' && !['backup', 'restore'].includes(command.name()))
+      terminal.onExit?.(keepOwner(home))
     return loadCredentials(command, terminal, () => defaultNode(terminal.env))
   })
   const all = Object.entries(commands).flatMap(([heading, group]) =>

@@ -1,5 +1,17 @@
 // Persistent storage: the chain database and the signing record, a separate log for double-sign protection.
 export { type AuditOptions, auditStore } from './audit.ts'
+export {
+  type CopyProgress,
+  copyDatabase,
+  databaseFolders,
+  filesOfCopy,
+  sharedName,
+  unsharedName,
+} from './backup/database-copy.ts'
+export { copyFile, shareFile } from './backup/file-copies.ts'
+export { eachName, removeTree } from './backup/large-folders.ts'
+export { readLastBlock } from './backup/last-block.ts'
+export { prepareRestored } from './backup/restored-database.ts'
 export { messagesOf, type SequencedBlock, type StoredBlock } from './block-records.ts'
 export { type BlockContent, ChainReader } from './chain-reader.ts'
 export {

@@ -5,7 +5,7 @@
 import { checksumOf, verify } from './crc32c.ts'
 import { Cursor, keySuffixBytes } from './cursor.ts'
 
-const blockBytes = 32 * 1024
+export const blockBytes = 32 * 1024
 const headerBytes = 7
 /** Types of the fragments that begin a record, and of those that complete one. */
 const firstTypes: readonly number[] = [1, 2]

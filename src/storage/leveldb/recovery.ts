@@ -94,7 +94,7 @@ function sequencesOf(fragments: readonly Buffer[]): { readonly first: number; re
 }
 
 /** See leveldb/db/write_batch.cc. */
-function operationsOf(fragments: readonly Buffer[]): WriteOperation[] {
+export function operationsOf(fragments: readonly Buffer[]): WriteOperation[] {
   const operations: WriteOperation[] = []
   for (const cursor = new Cursor(Buffer.concat(fragments).subarray(writeHeaderBytes)); !cursor.isAtEnd; ) {
     const [type, key] = [cursor.fixed(1), cursor.bytes()]

@@ -68,6 +68,23 @@ export function* repairTable(table: Buffer): Generator<undefined, TableVerdict> 
     : { fault, isLossy, isEmpty, isLost: damaged.originals && damaged.copies }
 }
 
+/** The wanted entries, whose keys keep their suffix; undefined if a block that may have some is damaged.
+ *  @param isWanted whether any key from `first` to `last` is. */
+export function readTable(
+  table: Buffer,
+  isWanted: (first: Uint8Array, last: Uint8Array) => boolean,
+): (readonly [key: Buffer, value: Buffer])[] | undefined {
+  const isIntact = (block: Buffer) => verify(block.subarray(0, -4), block.subarray(-4)) !== 'corrupt'
+  const plain = (key: Buffer = Buffer.of()) => key.subarray(0, -keySuffixBytes)
+  const blocks = layoutOf(table, isIntact)
+    ?.data.filter(({ lastKey }, at, all) => isWanted(plain(all[at - 1]?.lastKey), plain(lastKey)))
+    .map(({ block }) => block)
+  if (blocks?.every(isIntact) !== true) return undefined
+  // A block that a repair has emptied does not decode.
+  const entries = blocks.flatMap((block) => unlessMalformed(() => entriesOf(block)) ?? [])
+  return entries.filter(([key]) => isWanted(plain(key), plain(key)))
+}
+
 /** Gives a block a valid checksum. @param filling replaces its content. */
 function seal(block: Buffer, filling: number | Buffer | undefined): void {
   if (filling !== undefined) block.fill(filling).writeUInt8(0, block.length - trailerBytes)

@@ -4,12 +4,12 @@
 // length u16, big-endian · bytes · CRC-32 of the page number and the bytes, u32, big-endian
 //
 // A crash may tear pages that no checkpoint refers to yet. The next start truncates them.
-import { type FileHandle, mkdir, open, readdir, rm, stat, truncate } from 'node:fs/promises'
+import { type FileHandle, mkdir, open, readdir, readFile, rm, stat, truncate } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import type { PagePiece } from '../../trie/ports.ts'
 import { errorMessage } from '../../util/errors.ts'
 import { likelyCause, StorageError } from '../errors.ts'
-import { exists, syncDirectory, writeAll } from '../whole-file.ts'
+import { exists, replaceFile, syncDirectory, writeAll } from '../whole-file.ts'
 import { WriteGuard } from '../write-guard.ts'
 import { firstPageOf, PageSource, pageFileName, setChecksums } from './page-bytes.ts'
 import { assertNext, type PageLog } from './page-log.ts'
@@ -162,8 +162,16 @@ export class PageFiles extends PageSource implements PageLog {
     if (!isWhole || last === undefined) return isWhole
     last.sizeBytes = next - last.first
     last.syncedBytes = Math.min(last.syncedBytes, last.sizeBytes)
+    await this.#unshare(last)
     await truncate(last.path, last.sizeBytes)
     return true
+  }
+
+  /** Replaces a file with a copy if it has a hard link, such as a backup's, which must not change with it. */
+  async #unshare(file: PageFile): Promise<void> {
+    if ((await stat(file.path)).nlink === 1) return
+    await this.#closeFile(file)
+    await replaceFile(file.path, await readFile(file.path), 0o600)
   }
 
   /** Index of the file that contains a page, or would contain it. */

@@ -1,0 +1,51 @@
+// `diseq backup`: writes a consistent copy of a running or stopped node to a directory.
+import type { Command } from 'commander'
+import { backUp } from '../../home/backup/backup.ts'
+import { checkpointIn } from '../../home/checkpoint.ts'
+import { loadSettings } from '../../home/config.ts'
+import { homePaths } from '../../home/home-paths.ts'
+import { type CommonOptions, type Context, folder, homeOption, newCommand } from '../command.ts'
+import { showCopyProgress } from '../copy-progress.ts'
+import { formatBytes } from '../format.ts'
+import { requireHome } from '../home-folder.ts'
+
+interface Options extends CommonOptions {
+  readonly home: string
+  readonly database?: true
+  readonly keys: boolean
+}
+
+export function addBackupCommand(program: Command, context: Context): void {
+  newCommand(program, 'backup', "back up a running or stopped node's keys, settings, checkpoint and peers")
+    .argument('<dir>', 'a new directory, or an earlier backup to replace', folder)
+    .addOption(homeOption())
+    .option('--database', 'include the database, by hard links if <dir> is on its file system')
+    .option('--no-keys', 'leave out the keys, accounts and private settings, to start another node')
+    .action((directory: string, options: Options) => run(directory, options, context))
+}
+
+async function run(directory: string, options: Options, { terminal }: Context): Promise<void> {
+  const { home, keys: hasKeys } = options
+  requireHome(home)
+  const { time, database } = await backUp({
+    home,
+    directory,
+    settings: loadSettings({ home, env: terminal.env }),
+    hasKeys,
+    hasDatabase: options.database === true,
+    onProgress: showCopyProgress(terminal),
+    onWarning: terminal.note,
+  })
+  const height = database?.height ?? checkpointIn(homePaths(directory))?.height ?? 0
+  if (options.json) {
+    terminal.print(JSON.stringify({ home, directory, time, height, hasKeys, database: database ?? null }))
+    return
+  }
+  const chain = database ? `with the database (${formatBytes(database.sizeBytes)})` : 'without the database'
+  terminal.print(`Backed up ${home} to ${directory} at block ${height}, ${chain}.`)
+  terminal.note(
+    hasKeys
+      ? 'The backup holds secret keys. Encrypt it before it leaves this machine.'
+      : 'The backup holds no keys or accounts.',
+  )
+}

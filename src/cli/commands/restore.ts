@@ -1,0 +1,44 @@
+// `diseq restore`: makes a home from a backup, ready to start.
+import type { Command } from 'commander'
+import { type Restored, restore } from '../../home/backup/restore.ts'
+import { peerIdOfHome } from '../../home/keys.ts'
+import { type CommonOptions, type Context, folder, homeOption, newCommand } from '../command.ts'
+import { showCopyProgress } from '../copy-progress.ts'
+import { formatTime } from '../format.ts'
+
+interface Options extends CommonOptions {
+  readonly home: string
+}
+
+export function addRestoreCommand(program: Command, { terminal }: Context): void {
+  newCommand(program, 'restore', 'restore a home from a backup, ready to start')
+    .argument('<dir>', 'a directory that "diseq backup" wrote', folder)
+    .addOption(homeOption())
+    .action(async (directory: string, { home, json }: Options) => {
+      const restored = await restore({ directory, home, onProgress: showCopyProgress(terminal) })
+      const { contents, isRecovering, hasNewKeys, kept } = restored
+      const { time, database = null } = contents
+      if (json) {
+        terminal.print(JSON.stringify({ home, directory, time, database, isRecovering, hasNewKeys, kept }))
+        return
+      }
+      const chain = database ? `with the chain up to block ${database.height}` : 'without a database'
+      terminal.print(`Restored ${home} from the backup of ${formatTime(time)}, ${chain}.`)
+      for (const line of notesOn(home, restored)) terminal.note(line)
+    })
+}
+
+function* notesOn(
+  home: string,
+  { contents, owner, isRecovering, hasNewKeys, kept }: Restored,
+): Generator<string> {
+  if (owner !== undefined) yield `The home belongs to user ${owner.name ?? owner.uid}.`
+  if (kept.length > 0) yield `Kept instead of the backup's: ${kept.join(', ')}.`
+  if (hasNewKeys) yield `Generated new keys. The node's peer id is ${peerIdOfHome(home)}.`
+  if (contents.source === undefined)
+    yield `The node will trust this backup's chain. Compare the genesis hash, ${contents.genesis}, and a recent block's id with another operator's.`
+  else
+    yield 'Make sure that the original node can never start again. Revoke again any token or peer that you have revoked since the backup.'
+  if (isRecovering)
+    yield 'A validator resumes signing once its peers have reported its previous signatures. Start the node, and check with "diseq status".'
+}

@@ -1,0 +1,150 @@
+// `diseq backup`: copies what a node needs to come back, whether or not it is running. The home is only read.
+import { createWriteStream, mkdirSync, readFileSync, realpathSync, statSync } from 'node:fs'
+import { dirname, join } from 'node:path'
+import { pipeline } from 'node:stream/promises'
+import type { CheckpointJson } from '../../proofs/index.ts'
+import {
+  type CopyProgress,
+  copyDatabase,
+  databaseFolders,
+  filesOfCopy,
+  readLastBlock,
+  StorageError,
+} from '../../storage/index.ts'
+import { exists, replaceFileSync, syncDirectory } from '../../storage/whole-file.ts'
+import type { Genesis } from '../../types/index.ts'
+import { accountsOfHome } from '../accounts-file.ts'
+import { checkpointIn } from '../checkpoint.ts'
+import { accountsPathOf, type Settings } from '../config.ts'
+import { readGenesisFile } from '../genesis.ts'
+import { HomeError } from '../home-error.ts'
+import { homePaths } from '../home-paths.ts'
+import { requireIntactKeys } from '../keys.ts'
+import { isThere } from '../text.ts'
+import {
+  backupType,
+  type Contents,
+  chainNames,
+  hashFiles,
+  keyNames,
+  listName,
+  settingNames,
+} from './contents.ts'
+import { replaceBackup, requireReplaceable } from './destination.ts'
+import { ownerOf } from './owner.ts'
+import { writePublicFiles } from './public-files.ts'
+
+interface BackupOptions {
+  readonly home: string
+  readonly directory: string
+  readonly settings: Settings
+  readonly hasKeys: boolean
+  readonly hasDatabase: boolean
+  readonly onProgress: (progress: CopyProgress) => void
+  readonly onWarning: (text: string) => void
+}
+
+/** @throws HomeError, StorageError or the system error, leaving the directory's earlier backup in place. */
+export async function backUp(options: BackupOptions): Promise<Contents> {
+  const { home, directory, settings, hasKeys, hasDatabase } = options
+  const genesis = readGenesisFile(homePaths(home).genesis)
+  const origin = {
+    genesis: genesis.hash,
+    ...(hasKeys && { source: { home: realpathSync(home), owner: ownerOf(home) } }),
+  }
+  requireReplaceable(directory, home, origin)
+  requireWhole(options)
+  return replaceBackup(directory, async (draft) => {
+    for (const name of [...chainNames, 'checkpoint.json']) copyIfThere(join(home, name), join(draft, name))
+    const database = hasDatabase ? await addDatabase(options, draft, genesis) : undefined
+    if (!hasDatabase)
+      await addCheckpoint(homePaths(home).database, draft, genesis).catch((error: unknown) => {
+        // The keys matter most when the disk is failing.
+        if (!(error instanceof StorageError)) throw error
+        options.onWarning(`The backup has no current checkpoint: ${error.message}.`)
+      })
+    if (hasKeys) {
+      for (const name of [...keyNames, ...settingNames, 'peers.json'])
+        copyIfThere(join(home, name), join(draft, name))
+      copyIfThere(accountsPathOf(home, settings.config), homePaths(draft).accounts)
+    } else await writePublicFiles(home, settings.config, draft)
+    const files = await hashFiles(draft)
+    return { type: backupType, time: Date.now(), ...origin, ...(database && { database }), files }
+  })
+}
+
+/** A home that has lost a part must not replace the backup that still has it. */
+function requireWhole({ home, directory, settings, hasKeys, hasDatabase }: BackupOptions): void {
+  if (hasKeys) {
+    requireIntactKeys(home, {
+      needsVotingKey: settings.config.signer === undefined && exists(homePaths(directory).votingSeed),
+    })
+    accountsOfHome(home, settings)
+  }
+  if (!hasDatabase) return
+  const { database, damagedDatabase } = homePaths(home)
+  if (exists(damagedDatabase))
+    throw new HomeError(
+      'contradiction',
+      `${damagedDatabase}: the database is being rebuilt; back it up afterwards`,
+    )
+  if (!exists(join(database, 'CURRENT')))
+    throw new HomeError(
+      'missing',
+      `${database}: no database; start the node, mount its disk, or omit --database`,
+    )
+}
+
+function copyIfThere(from: string, to: string): void {
+  if (!isThere(from)) return
+  mkdirSync(dirname(to), { recursive: true, mode: 0o700 })
+  replaceFileSync(to, readFileSync(from), { mode: 0o600 })
+}
+
+async function addDatabase(
+  { home, directory, onProgress }: BackupOptions,
+  draft: string,
+  genesis: Genesis,
+): Promise<Contents['database']> {
+  const to = join(draft, 'database')
+  for (const progress of copyDatabase({
+    from: homePaths(home).database,
+    to,
+    earlier: join(directory, 'database'),
+  }))
+    onProgress(progress)
+  for (const folder of databaseFolders) await syncDirectory(join(to, folder))
+  const totals = { fileCount: 0, sizeBytes: 0 }
+  function* lines(): Generator<string, void> {
+    for (const name of filesOfCopy(to)) {
+      const { size } = statSync(join(to, name))
+      totals.fileCount += 1
+      totals.sizeBytes += size
+      yield `${name} ${size}\n`
+    }
+  }
+  await pipeline(lines(), createWriteStream(join(draft, listName), { mode: 0o600, flush: true }))
+  return { height: await addCheckpoint(to, draft, genesis), ...totals }
+}
+
+/** Writes a checkpoint of a database's last block, unless the node is still syncing up to its own, which then stays.
+ *  @returns that block's height. */
+async function addCheckpoint(database: string, draft: string, genesis: Genesis): Promise<number> {
+  const last = exists(join(database, 'CURRENT')) ? await readLastBlock(database, genesis) : undefined
+  if (last === undefined) return 0
+  const { height, blockId: id, time, from } = last
+  const set = Buffer.from(last.set.bytes).toString('base64')
+  const checkpoint: CheckpointJson = {
+    type: 'diseq/1/checkpoint',
+    genesis: genesis.hash,
+    height,
+    id,
+    time,
+    from,
+    set,
+  }
+  const paths = homePaths(draft)
+  if (height > (checkpointIn(paths)?.height ?? 0))
+    replaceFileSync(paths.checkpoint, `${JSON.stringify(checkpoint)}\n`, { mode: 0o600 })
+  return height
+}

@@ -1,0 +1,99 @@
+// The layout of a backup. It has a home's files under their usual names, and two more:
+//
+// backup.json     what the backup is, with the hash of each file outside the database. Written last
+// database.files  a line for each file of the database: its name and its size. The files have their own checksums
+import { createHash } from 'node:crypto'
+import { createReadStream, lstatSync, readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { exists } from '../../storage/whole-file.ts'
+import { isJson } from '../../util/json.ts'
+import { HomeError } from '../home-error.ts'
+import type { Owner } from './owner.ts'
+
+export const backupType = 'diseq/1/backup'
+export const contentsName = 'backup.json'
+export const listName = 'database.files'
+
+/** The voting key is last, so a home that has it has all keys. */
+export const keyNames = ['keys/vrf.seed', 'keys/node.seed', 'keys/voting.seed']
+export const settingNames = ['guards.yaml', 'config.yaml']
+/** The same at every node. */
+export const chainNames = ['forks.json', 'attesters.json', 'genesis.json']
+/** Every file that a backup may have outside its database. */
+export const fileNames = [
+  ...keyNames,
+  ...settingNames,
+  ...chainNames,
+  'accounts.yaml',
+  'peers.json',
+  'checkpoint.json',
+  listName,
+]
+
+export interface Contents {
+  readonly type: typeof backupType
+  readonly time: number
+  /** The genesis hash. */
+  readonly genesis: string
+  /** Absent in a backup without keys. */
+  readonly source?: { readonly home: string; readonly owner: Owner }
+  readonly database?: { readonly height: number; readonly fileCount: number; readonly sizeBytes: number }
+  /** SHA-256 by name. */
+  readonly files: Readonly<Record<string, string>>
+}
+
+export function incomplete(directory: string, fault: string): HomeError {
+  return new HomeError(
+    'wrong-file',
+    `${directory}: the backup is incomplete or damaged (${fault}); use another one`,
+  )
+}
+
+/** Undefined if the directory has no valid backup.json. */
+export function contentsIn(directory: string): Contents | undefined {
+  const path = join(directory, contentsName)
+  const text = exists(path) ? readFileSync(path, 'utf8') : ''
+  const { checksum, ...contents } = (isJson(text) && JSON.parse(text)) || {}
+  return contents.type === backupType && checksum === checksumOf(contents) ? contents : undefined
+}
+
+/** A backup looks like a home, but a node must not run in it: it has old pending messages, and no signing record. */
+export function isBackup(directory: string): boolean {
+  return contentsIn(directory) !== undefined
+}
+
+export function contentsText(contents: Contents): string {
+  return `${JSON.stringify({ ...contents, checksum: checksumOf(contents) }, undefined, 2)}\n`
+}
+
+function checksumOf(contents: Contents): string {
+  return createHash('sha256').update(JSON.stringify(contents)).digest('hex')
+}
+
+/** The hashes of those of `fileNames` that are regular files in a directory. */
+export async function hashFiles(directory: string): Promise<Record<string, string>> {
+  const files: Record<string, string> = {}
+  for (const name of fileNames) {
+    if (lstatSync(join(directory, name), { throwIfNoEntry: false })?.isFile() !== true) continue
+    const hash = createHash('sha256')
+    for await (const chunk of createReadStream(join(directory, name))) hash.update(chunk)
+    files[name] = hash.digest('hex')
+  }
+  return files
+}
+
+/** Verifies the files outside the database. @throws HomeError */
+export async function verifiedContents(directory: string): Promise<Contents> {
+  if (!exists(directory)) throw new HomeError('missing', `${directory}: no such directory`)
+  const contents = contentsIn(directory)
+  if (contents === undefined)
+    throw new HomeError(
+      'wrong-file',
+      `${directory}: not a backup, or an incomplete one: it has no valid ${contentsName}; name a directory that "diseq backup" has finished`,
+    )
+  const found = await hashFiles(directory)
+  for (const [name, hash] of Object.entries(contents.files))
+    if (found[name] !== hash)
+      throw incomplete(directory, `${name} ${name in found ? 'has changed' : 'is missing'}`)
+  return contents
+}

@@ -1,0 +1,79 @@
+// Replaces the backup in a directory. The new one is built in a subdirectory, so the old one stays whole until a few
+// renames exchange them. The directory itself may be a mount point, and is never renamed.
+import { mkdirSync, readdirSync, realpathSync, renameSync, rmSync } from 'node:fs'
+import { join, resolve, sep } from 'node:path'
+import { lockRecord, removeTree } from '../../storage/index.ts'
+import { exists, makeFolderSync, replaceFileSync, syncDirectory } from '../../storage/whole-file.ts'
+import { errorCode } from '../../util/errors.ts'
+import { HomeError } from '../home-error.ts'
+import { homePaths } from '../home-paths.ts'
+import { type Contents, contentsIn, contentsName, contentsText, fileNames } from './contents.ts'
+
+/** Exists while a backup runs, and after one was interrupted. */
+const workName = '.unfinished'
+const entryNames = [...new Set(fileNames.map((name) => name.replace(/\/.*/, ''))), 'database']
+
+/** Refuses a directory in which a backup would replace anything but an earlier one of the same kind. @throws HomeError */
+export function requireReplaceable(
+  directory: string,
+  home: string,
+  next: Pick<Contents, 'genesis' | 'source'>,
+): void {
+  const refusal = (reason: string) =>
+    new HomeError('exists', `${directory}: ${reason}; choose another directory`)
+  const { database, keys } = homePaths(home)
+  for (const part of [database, join(home, 'database'), keys])
+    if ((resolve(directory) + sep).startsWith(resolve(part) + sep)) throw refusal(`it is inside ${part}`)
+  if (!exists(directory)) return
+  if (realpathSync(directory) === realpathSync(home)) throw refusal('it is the home itself')
+  const names = readdirSync(directory).filter((name) => name !== 'lost+found')
+  const last = contentsIn(directory)
+  if (last === undefined) {
+    if (names.length > 0 && !names.includes(workName)) throw refusal('it is neither empty nor a backup')
+    return
+  }
+  if (last.genesis !== next.genesis) throw refusal('it holds a backup of another chain')
+  if (last.source?.home === next.source?.home) return
+  throw refusal(
+    last.source
+      ? `it holds the keys of ${last.source.home}`
+      : 'it holds a backup without keys, which may be shared',
+  )
+}
+
+/** @param write fills a directory, which is empty except for the database of an interrupted run. */
+export async function replaceBackup(
+  directory: string,
+  write: (draft: string) => Promise<Contents>,
+): Promise<Contents> {
+  const work = join(directory, workName)
+  const [draft, old] = [join(work, 'new'), join(work, 'old')]
+  makeFolderSync(draft, 0o700)
+  const unlock = await lockRecord(draft).catch((error: unknown) => {
+    if (errorCode(error) !== 'home-locked') throw error
+    throw new HomeError(
+      'exists',
+      `${directory}: another "diseq backup" is writing to it; wait until it is done`,
+    )
+  })
+  try {
+    removeTree(old)
+    for (const name of readdirSync(draft)) if (name !== 'database') removeTree(join(draft, name))
+    const contents = await write(draft)
+    if (contents.database === undefined) removeTree(join(draft, 'database'))
+    replaceFileSync(join(draft, contentsName), contentsText(contents), { mode: 0o600 })
+    mkdirSync(old)
+    move([contentsName, ...entryNames], directory, old)
+    move([...entryNames, contentsName], draft, directory)
+    await syncDirectory(directory)
+    removeTree(old)
+    rmSync(work, { recursive: true })
+    return contents
+  } finally {
+    await unlock()
+  }
+}
+
+function move(names: readonly string[], from: string, to: string): void {
+  for (const name of names) if (exists(join(from, name))) renameSync(join(from, name), join(to, name))
+}

@@ -1,0 +1,38 @@
+// Who owns a home, so that root can restore it for the user who runs the node.
+import { lchownSync, readFileSync, statSync } from 'node:fs'
+import { exists } from '../../storage/whole-file.ts'
+import { homePaths } from '../home-paths.ts'
+
+export interface Owner {
+  readonly uid: number
+  readonly gid: number
+  /** A system user has other numbers on another machine. A container's user may have no name. */
+  readonly name?: string
+}
+
+function users(): Owner[] {
+  const lines = exists('/etc/passwd') ? readFileSync('/etc/passwd', 'utf8').split('\n') : []
+  return lines
+    .map((line) => line.split(':'))
+    .map(([name = '', , uid, gid]) => ({ name, uid: Number(uid), gid: Number(gid) }))
+}
+
+export function ownerOf(home: string): Owner {
+  // Mounted secrets may belong to root, and so may a volume's top directory.
+  const owners = [homePaths(home).keys, home].filter(exists).map((path) => statSync(path))
+  const { uid = 0, gid = 0 } = owners.find((each) => each.uid !== 0) ?? {}
+  return { ...users().find((user) => user.uid === uid), uid, gid }
+}
+
+/** To whom root gives a restored home: its present owner, or if that is root, its former one. Undefined if the files
+ *  stay with the user who runs the command. */
+export function nextOwnerOf(home: string, former: Owner | undefined): Owner | undefined {
+  if (process.geteuid?.() !== 0) return undefined
+  const here =
+    former && (users().find(({ name }) => name === former.name) ?? { uid: former.uid, gid: former.gid })
+  return [ownerOf(home), here].find((owner) => owner !== undefined && owner.uid !== 0)
+}
+
+export function give(path: string, owner: Owner | undefined): void {
+  if (owner !== undefined) lchownSync(path, owner.uid, owner.gid)
+}

@@ -1,0 +1,216 @@
+// `diseq restore`: gives a home what it lacks from a backup. The home's own keys, settings and signing record stay.
+//
+// An interrupted restore can be repeated, and never leaves a home that is unsafe to start: the signing record and the
+// guards come before the keys, and the database comes last, in one rename.
+import { lstatSync, mkdirSync, readdirSync, readFileSync, renameSync } from 'node:fs'
+import { dirname, join, resolve, sep } from 'node:path'
+import { publicKeyOf } from '../../crypto/native/index.ts'
+import { lockRecord, NodeRecordFile, eachName, PeerFile, SigningRecord } from '../../storage/index.ts'
+import { exists, makeFolderSync, replaceFileSync, syncDirectory } from '../../storage/whole-file.ts'
+import type { PublicKey } from '../../types/index.ts'
+import { errorCode } from '../../util/errors.ts'
+import { readAccountsFile } from '../accounts-file.ts'
+import { checkpointIn } from '../checkpoint.ts'
+import { accountsPathOf, loadConfig } from '../config.ts'
+import { readGenesisFile } from '../genesis.ts'
+import { HomeError } from '../home-error.ts'
+import { homePaths } from '../home-paths.ts'
+import { hasKeys, peerIdOfHome, randomKeys, readVotingKeys, writeKeys } from '../keys.ts'
+import { readTextFile } from '../text.ts'
+import {
+  type Contents,
+  chainNames,
+  fileNames,
+  isBackup,
+  keyNames,
+  settingNames,
+  verifiedContents,
+} from './contents.ts'
+import { give, nextOwnerOf, type Owner } from './owner.ts'
+import { peersIn } from './public-files.ts'
+import { type Restoring, requireAllFiles, restoreDatabase } from './restore-database.ts'
+
+export interface Restored {
+  readonly contents: Contents
+  readonly owner: Owner | undefined
+  /** Whether the node asks its peers what its key has signed before it signs. */
+  readonly isRecovering: boolean
+  /** Whether neither the backup nor the home had keys, so that they were generated. */
+  readonly hasNewKeys: boolean
+  /** The home's files that differ from the backup's. */
+  readonly kept: readonly string[]
+}
+
+/** @throws HomeError, StorageError or the system error. */
+export async function restore(
+  options: Pick<Restoring, 'directory' | 'home' | 'onProgress'>,
+): Promise<Restored> {
+  const { directory, home } = options
+  const contents = await verifiedContents(directory)
+  const genesis = readGenesisFile(homePaths(directory).genesis)
+  const owner = nextOwnerOf(home, contents.source?.owner)
+  const restoring = { ...options, contents, genesis, owner }
+  requireVacant(restoring)
+  requireSameNode(restoring)
+  const votingKey = keyToRecover(restoring)
+  if (contents.database !== undefined) await requireAllFiles(directory)
+
+  const { database, signingRecord } = homePaths(home)
+  makeFolderSync(dirname(resolve(home)))
+  makeFolderSync(home, 0o700)
+  const unlock = await lockRecord(signingRecord).catch((error: unknown) => {
+    if (errorCode(error) !== 'home-locked') throw error
+    throw new HomeError('exists', `${home} is in use by another diseq process; stop it first`)
+  })
+  try {
+    const draft = `${database}.restoring`
+    const databaseNumber = contents.database === undefined ? 0 : await restoreDatabase(restoring, draft)
+    if (votingKey !== undefined) await startRecovery(restoring, votingKey, databaseNumber)
+    const kept = await restoreFiles(restoring)
+    const hasNewKeys = !hasKeys(home)
+    if (hasNewKeys) writeKeys(home, randomKeys())
+    giveHome(restoring)
+    if (contents.database !== undefined) {
+      renameSync(draft, database)
+      await syncDirectory(dirname(database))
+    }
+    return { contents, owner, isRecovering: votingKey !== undefined, hasNewKeys, kept }
+  } catch (error) {
+    giveHome(restoring)
+    throw error
+  } finally {
+    await unlock()
+  }
+}
+
+/** A running node always has a database, so its lock need not be tried. */
+function requireVacant({ home }: Restoring): void {
+  const { database, damagedDatabase, joiningDatabase, leftDatabase, movedTo } = homePaths(home)
+  if (isBackup(home))
+    throw new HomeError('exists', `${home}: this directory is a backup; choose another home`)
+  if (exists(movedTo)) throw new HomeError('exists', `${home}: ${readTextFile(movedTo).trim()}`)
+  for (const path of [database, damagedDatabase, joiningDatabase, leftDatabase].filter(exists))
+    if (!isEmpty(path))
+      throw new HomeError(
+        'exists',
+        `${home} is in use: it has a database; choose another home, or stop its node and move ${path} away`,
+      )
+  if (database !== join(home, 'database') && !exists(database))
+    throw new HomeError(
+      'not-mounted',
+      `${join(home, 'database')}: the symlink target ${database} does not exist; mount its disk, or create that directory`,
+    )
+}
+
+function isEmpty(directory: string): boolean {
+  const [first] = eachName(directory)
+  return first === undefined
+}
+
+function requireSameNode({ directory, home, genesis, contents }: Restoring): void {
+  const paths = homePaths(home)
+  if (exists(paths.genesis) && readGenesisFile(paths.genesis).hash !== genesis.hash)
+    throw new HomeError(
+      'wrong-genesis',
+      `${home}: this home belongs to another chain than the backup; choose another one`,
+    )
+  const differs = (name: string, read: (home: string) => string) =>
+    name in contents.files && exists(join(home, name)) && read(home) !== read(directory)
+  if (differs('keys/node.seed', peerIdOfHome) || differs('keys/voting.seed', votingKeyOf))
+    throw new HomeError(
+      'wrong-keys',
+      `${home}: this home has other keys than the backup; choose another home, or use a backup made with --no-keys`,
+    )
+}
+
+function votingKeyOf(home: string): PublicKey {
+  return publicKeyOf(readVotingKeys(home).votingSeed)
+}
+
+/** The voting key, if it may have signed and the home has no record of that. A key from a backup always may have: a
+ *  follower can have become a validator since. */
+function keyToRecover({ directory, home, contents, genesis }: Restoring): PublicKey | undefined {
+  const paths = homePaths(home)
+  if (exists(paths.signingRecord)) return undefined
+  if ('keys/voting.seed' in contents.files) return votingKeyOf(directory)
+  if (!exists(paths.votingSeed)) return undefined
+  const key = votingKeyOf(home)
+  const { validators } = checkpointIn(homePaths(directory))?.set ?? genesis
+  return validators.some(({ votingKey }) => votingKey === key) ? key : undefined
+}
+
+async function startRecovery(
+  { home, genesis }: Restoring,
+  votingKey: PublicKey,
+  databaseNumber: number,
+): Promise<void> {
+  const record = await SigningRecord.open({
+    file: new NodeRecordFile(homePaths(home).signingRecord),
+    genesisHash: genesis.hash,
+    faultModel: genesis.faultModel,
+    votingKey,
+    sign: () => {
+      throw new Error('nothing is signed here')
+    },
+  })
+  await record.startRecovery(databaseNumber).finally(() => record.close())
+}
+
+/** @returns the files that were kept although the backup's differ. */
+async function restoreFiles({ directory, home, contents, owner }: Restoring): Promise<string[]> {
+  const [from, to] = [homePaths(directory), homePaths(home)]
+  const kept: string[] = []
+  const add = (name: string, path = join(home, name), mode = 0o600): boolean => {
+    if (!(name in contents.files)) return false
+    const bytes = readFileSync(join(directory, name))
+    const isMissing = !exists(path)
+    if (isMissing) replaceFileSync(path, bytes, { mode })
+    else if (!bytes.equals(readFileSync(path))) kept.push(path)
+    return isMissing
+  }
+  for (const name of settingNames) add(name)
+  if ('accounts.yaml' in contents.files) {
+    readAccountsFile(readTextFile(from.accounts), from.accounts)
+    const path = resolve(accountsPathOf(home, loadConfig({ home, env: {} })))
+    makeFolderSync(dirname(path))
+    // The node's user chose this path, so outside the home it gets only the right to read.
+    const isInside = path.startsWith(resolve(home) + sep)
+    if (add('accounts.yaml', path, isInside ? 0o600 : 0o640))
+      give(path, isInside ? owner : owner && { ...owner, uid: 0 })
+  }
+  for (const name of chainNames) add(name)
+
+  // With a database, the home's checkpoint stays, so that the node verifies the database against it.
+  const isNewer = (checkpointIn(from)?.height ?? 0) > (checkpointIn(to)?.height ?? 0)
+  if (isNewer && contents.database === undefined)
+    replaceFileSync(to.checkpoint, readFileSync(from.checkpoint))
+  else add('checkpoint.json')
+  const peers = Map.groupBy([...(await peersIn(directory)), ...(await peersIn(home))], ({ peerId }) => peerId)
+  await new PeerFile(to.peers).save(
+    [...peers].map(([peerId, known]) => ({
+      peerId,
+      addresses: [...new Set(known.flatMap(({ addresses }) => addresses))],
+    })),
+  )
+
+  mkdirSync(to.keys, { recursive: true, mode: 0o700 })
+  for (const name of keyNames) add(name)
+  return kept
+}
+
+/** Gives the owner those of the home's files that belong to root. */
+function giveHome({ home, owner }: Restoring): void {
+  const { signingRecord } = homePaths(home)
+  const lock = `${signingRecord}.lock`
+  const inLock = readdirSync(lock).map((name) => join(lock, name))
+  for (const path of [
+    ...[...fileNames, 'keys'].map((name) => join(home, name)),
+    signingRecord,
+    ...inLock,
+    lock,
+    `${home}/.`,
+  ]) {
+    const stats = lstatSync(path, { throwIfNoEntry: false })
+    if (stats?.uid === 0 && (stats.isDirectory() || stats.nlink === 1)) give(path, owner)
+  }
+}

@@ -1,0 +1,133 @@
+// Finds out which of LevelDB's files make up a database, from outside the process that may be writing it. Nothing is
+// locked or changed. An open descriptor keeps a file readable after the node has deleted it.
+import { closeSync, fstatSync, openSync, readFileSync, readSync, statSync } from 'node:fs'
+import { join } from 'node:path'
+import { errorCode } from '../../util/errors.ts'
+import { StorageError } from '../errors.ts'
+import { pathOf } from '../leveldb/inspection.ts'
+import { blockBytes, parseLog } from '../leveldb/log.ts'
+import { type Edit, editsOf } from './manifest-edits.ts'
+import { eachName } from './large-folders.ts'
+
+/** Bytes of the manifest that are read at a time, unless a record is longer. */
+const windowBytes = 32 * blockBytes
+/** Attempts to catch all files of one state. Nearly every first attempt succeeds. */
+export const attemptsMax = 100
+
+export function damaged(path: string, fault: string): StorageError {
+  const remedy = 'let the node repair its database first (docs/run/repair.md)'
+  return new StorageError('read-failed', `${path}: ${fault}; ${remedy}`)
+}
+
+export function tooBusy(directory: string): StorageError {
+  return new StorageError(
+    'read-failed',
+    `${directory} changes faster than it can be copied; use a faster disk`,
+  )
+}
+
+export function readAt(descriptor: number, start = 0, end = fstatSync(descriptor).size): Buffer {
+  const bytes = Buffer.allocUnsafeSlow(end - start)
+  let at = 0
+  for (let read = 1; at < bytes.length && read > 0; at += read)
+    read = readSync(descriptor, bytes, at, bytes.length - at, start + at)
+  return bytes.subarray(0, at)
+}
+
+type Selection = (table: Extract<Edit, { kind: 'new-table' }>) => boolean
+
+export class LiveFiles {
+  /** The size of each selected table, by its number. */
+  readonly tables = new Map<number, number>()
+  /** Numbers of the write-ahead logs, oldest first. */
+  logs: readonly number[] = []
+  /** `sizeBytes` ends with the last record that was read. Each start of the node begins a manifest with another `id`. */
+  manifest = { name: '', id: '', sizeBytes: 0 }
+  /** Descriptors by the files' names within the directory. */
+  readonly held = new Map<string, number>()
+  readonly #directory: string
+  readonly #isSelected: Selection
+  #firstLog = 0
+  #lastMissing: string | undefined
+
+  constructor(directory: string, isSelected: Selection = () => true) {
+    this.#directory = directory
+    this.#isSelected = isSelected
+  }
+
+  /** Reads what the manifest has gained, and holds it and the logs. */
+  refresh(): void {
+    // The listing is slow, so it comes first. Without a log that begins later, the state is merely older.
+    const listed: number[] = []
+    for (const name of eachName(this.#directory))
+      if (/^\d+\.log$/.test(name)) listed.push(Number.parseInt(name, 10))
+    const current = this.#currentManifest()
+    if (current.id !== this.manifest.id) {
+      this.manifest = { ...current, sizeBytes: 0 }
+      this.tables.clear()
+    }
+    this.#readManifest(this.hold(current.name))
+    const later = listed.filter((number) => number > this.#firstLog).sort((a, b) => a - b)
+    this.logs = this.#firstLog === 0 ? later : [this.#firstLog, ...later]
+    for (const number of this.logs) this.hold(pathOf('', number, 'log'))
+  }
+
+  /** Whether the node has opened or replaced the database since `refresh`. */
+  get isReopened(): boolean {
+    return this.#currentManifest().id !== this.manifest.id
+  }
+
+  /** @returns the file's descriptor, which is valid until `release`. */
+  hold(name: string): number {
+    const descriptor = this.held.get(name) ?? openSync(join(this.#directory, name), 'r')
+    this.held.set(name, descriptor)
+    return descriptor
+  }
+
+  release(): void {
+    for (const descriptor of this.held.values()) closeSync(descriptor)
+    this.held.clear()
+  }
+
+  /** Rethrows the error of an attempt, unless the node has just deleted a file. The node deletes only what it no longer
+   *  lists, so a file that two attempts miss is lost. */
+  allowDeletion(error: unknown): void {
+    const { path } = error as NodeJS.ErrnoException
+    if (errorCode(error) !== 'ENOENT' || path === undefined) throw error
+    if (path === this.#lastMissing) throw damaged(path, 'it is missing')
+    this.#lastMissing = path
+  }
+
+  #currentManifest(): { readonly name: string; readonly id: string } {
+    const path = join(this.#directory, 'CURRENT')
+    const name = /^(MANIFEST-\d+)\n$/.exec(readFileSync(path, 'utf8'))?.[1]
+    if (name === undefined) throw damaged(path, 'it is corrupted')
+    // The names repeat after a rebuild or a state sync.
+    return { name, id: `${statSync(this.#directory).ino} ${name}` }
+  }
+
+  #readManifest(descriptor: number): void {
+    for (let lengthBytes = windowBytes, isAtEnd = false; !isAtEnd; ) {
+      const { name, sizeBytes: from } = this.manifest
+      const start = from - (from % blockBytes)
+      const bytes = readAt(descriptor, start, Math.min(start + lengthBytes, fstatSync(descriptor).size))
+      isAtEnd = bytes.length < lengthBytes
+      const { records, droppedBytes } = parseLog(bytes)
+      if (droppedBytes > 0) throw damaged(join(this.#directory, name), 'it is corrupted')
+      for (const fragments of records) {
+        const last = fragments.at(-1) ?? bytes
+        const end = start + last.byteOffset - bytes.byteOffset + last.length
+        if (end <= from) continue
+        for (const edit of editsOf(fragments)) this.#apply(edit)
+        this.manifest.sizeBytes = end
+      }
+      lengthBytes = this.manifest.sizeBytes > from ? windowBytes : 4 * lengthBytes
+    }
+  }
+
+  #apply(edit: Edit): void {
+    if (edit.kind === 'first-log') this.#firstLog = edit.number
+    if (edit.kind === 'deleted-table') this.tables.delete(edit.number)
+    if (edit.kind === 'new-table' && this.#isSelected(edit)) this.tables.set(edit.number, edit.sizeBytes)
+  }
+}

@@ -1,0 +1,290 @@
+import assert from 'node:assert/strict'
+import {
+  appendFileSync,
+  chownSync,
+  cpSync,
+  existsSync,
+  lstatSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  statSync,
+  symlinkSync,
+  truncateSync,
+  writeFileSync,
+} from 'node:fs'
+import { join } from 'node:path'
+import { describe, it, type TestContext } from 'node:test'
+import { backUp } from '../../../src/home/backup/backup.ts'
+import { contentsText, hashFiles, verifiedContents } from '../../../src/home/backup/contents.ts'
+import { peersIn } from '../../../src/home/backup/public-files.ts'
+import { checkpointIn } from '../../../src/home/checkpoint.ts'
+import { loadConfig, loadSettings } from '../../../src/home/config.ts'
+import { homePaths } from '../../../src/home/home.ts'
+import { genesisToJson } from '../../../src/codec/index.ts'
+import { peerIdOfHome, publicKeysOf, randomKeys, writeKeys } from '../../../src/home/keys.ts'
+import { withSigningRecord } from '../../../src/home/signing-file.ts'
+import {
+  allOf,
+  ChainStore,
+  LevelStore,
+  lockRecord,
+  PeerFile,
+  readSigningNumber,
+} from '../../../src/storage/index.ts'
+import { distantDir, hashesIn, refuses, succeeds } from '../../support/backups.ts'
+import { makeEraHome } from '../../support/era-home.ts'
+import { tempDir } from '../../support/scope.ts'
+import { aBatch, aMessage } from '../../unit/storage/chain-fixture.ts'
+
+/** A stopped validator with six blocks, a changed validator set, an account and pending messages. */
+async function aHome(t: TestContext) {
+  const folder = tempDir(t)
+  const [home, backup, restored] = [join(folder, 'home'), join(folder, 'backup'), join(folder, 'restored')]
+  const { chain } = await makeEraHome(home, { eraBlocks: 100_000, height: 6 })
+  const paths = homePaths(home)
+  writeFileSync(paths.genesis, genesisToJson(chain.genesis))
+  writeFileSync(paths.config, 'attest: on\n')
+  const level = await LevelStore.open(paths.database)
+  const store = await ChainStore.open({ store: level, genesis: chain.genesis })
+  const batches = ['small', 'large'.repeat(10_000)].map((text) => aBatch([aMessage(text)]))
+  await store.saveStep({ batches: batches.map((batch) => ({ batch, receivedAt: Date.now(), pinned: true })) })
+  await level.write(
+    [{ type: 'put', key: Uint8Array.of(...allOf('logEntry').gte, 1), value: Uint8Array.of(1) }],
+    { sync: true },
+  )
+  await store.noteSigningNumber(77, { sync: true })
+  await level.close()
+  await succeeds('signing', 'resume', '--home', home)
+  await succeeds('accounts', 'add', 'anna', '--home', home)
+  // A log with a write, as a running node has.
+  await withLevel(home, (reopened) =>
+    reopened.write([{ type: 'del', key: Uint8Array.of(2) }], { sync: true }),
+  )
+  const save = (...flags: string[]) => succeeds('backup', backup, '--home', home, ...flags)
+  return {
+    folder,
+    home,
+    backup,
+    restored,
+    paths,
+    chain,
+    save,
+    restoring: ['restore', backup, '--home', restored],
+  }
+}
+
+async function withLevel<T>(home: string, action: (level: LevelStore) => Promise<T>): Promise<T> {
+  const level = await LevelStore.open(homePaths(home).database)
+  return action(level).finally(() => level.close())
+}
+
+const isRecovering = (home: string) =>
+  withSigningRecord(home, async ({ record, problem }) => record.gap !== undefined && problem === undefined)
+const aTableIn = (directory: string) =>
+  Object.keys(hashesIn(directory))
+    .sort()
+    .find((name) => /^database.*ldb$/.test(name)) ?? ''
+
+describe('diseq backup', () => {
+  it('has a checkpoint of the last block and its validators, and only reads the home', async (t) => {
+    const { home, backup, chain, save } = await aHome(t)
+    const before = hashesIn(home)
+    assert.match(await save(), /at block 6, without the database/)
+    const checkpoint = checkpointIn(homePaths(backup))
+    assert.deepEqual(
+      [checkpoint?.height, checkpoint?.from, checkpoint?.set.hash],
+      [6, 4, chain.state.set.hash],
+    )
+    await save('--database')
+    assert.deepEqual(hashesIn(home), before)
+    assert.deepEqual(
+      Object.keys(hashesIn(backup)).filter((name) => /signing|LOCK|unfinished/.test(name)),
+      [],
+    )
+    assert.equal(statSync(join(backup, aTableIn(backup))).nlink, 2)
+    await refuses(/a backup, not a node's home/, 'check', '--home', backup)
+  })
+
+  it('keeps the earlier backup if it fails midway, or the home has lost a part', async (t) => {
+    const { home, backup, paths, save, restoring } = await aHome(t)
+    await save('--database')
+    const fail = () => assert.fail('interrupted')
+    const options = {
+      home,
+      directory: backup,
+      hasKeys: true,
+      hasDatabase: true,
+      onProgress: fail,
+      onWarning: fail,
+    }
+    await assert.rejects(backUp({ ...options, settings: loadSettings({ home, env: {} }) }), /interrupted/)
+    for (const path of [
+      paths.votingSeed,
+      paths.nodeSeed,
+      paths.accounts,
+      paths.database,
+      join(home, aTableIn(home)),
+    ]) {
+      renameSync(path, `${path}.away`)
+      await refuses(/not found|no database|is missing/, 'backup', backup, '--home', home, '--database')
+      renameSync(`${path}.away`, path)
+    }
+    assert.match(await succeeds(...restoring), /up to block 6/)
+    await save('--database')
+  })
+
+  it('saves the keys of a node whose database is damaged', async (t) => {
+    const { paths, save } = await aHome(t)
+    writeFileSync(join(paths.database, 'CURRENT'), 'damaged')
+    assert.match(await save(), /no current checkpoint/)
+  })
+
+  it('replaces nothing but an idle backup of the same home and kind', async (t) => {
+    const { folder, home, backup, restored, paths, save, restoring } = await aHome(t)
+    await save()
+    await succeeds(...restoring)
+    await refuses(/neither empty nor a backup/, 'backup', folder, '--home', home)
+    await refuses(/the home itself/, 'backup', home, '--home', home)
+    await refuses(/inside/, 'backup', join(paths.database, 'copy'), '--home', home)
+    await refuses(/holds the keys of/, 'backup', backup, '--home', restored)
+    await refuses(/holds the keys of/, 'backup', backup, '--home', home, '--no-keys')
+    mkdirSync(join(backup, '.unfinished'))
+    const unlock = await lockRecord(join(backup, '.unfinished/new'))
+    await refuses(/another "diseq backup"/, 'backup', backup, '--home', home).finally(unlock)
+  })
+
+  it('leaves keys, accounts and private peers out of a backup for others', async (t) => {
+    const { home, backup, paths, save } = await aHome(t)
+    const [open, hidden] = [publicKeysOf(randomKeys()).peerId, publicKeysOf(randomKeys()).peerId]
+    await new PeerFile(paths.peers).save(
+      [open, hidden].map((peerId) => ({ peerId, addresses: ['/dns/a.example/tcp/1'] })),
+    )
+    appendFileSync(
+      paths.config,
+      `privatePeerIds: [${hidden}]\nallowlist: [${open}]\nannounce: [/dns/b.example/tcp/1]\n`,
+    )
+    await save('--no-keys', '--database')
+    assert.equal(
+      readdirSync(backup).sort().join(' '),
+      'backup.json checkpoint.json config.yaml database database.files genesis.json peers.json',
+    )
+    assert.deepEqual(
+      (await peersIn(backup)).map(({ peerId }) => peerId),
+      [open],
+    )
+    const bootstrap = [`/dns/b.example/tcp/1/p2p/${peerIdOfHome(home)}`]
+    assert.deepEqual(loadSettings({ home: backup, env: {} }).layers.file, { attest: 'on', bootstrap })
+  })
+})
+
+describe('diseq restore', () => {
+  it('makes a home that recovers its signatures, and has no pending messages', async (t) => {
+    const { restored, paths, save, restoring } = await aHome(t)
+    await save('--database')
+    await succeeds(...restoring)
+    assert.equal(await isRecovering(restored), true)
+    const pending = { gte: allOf('poolBatch').gte, lt: allOf('logEntry').lt }
+    assert.deepEqual(await withLevel(restored, (level) => Array.fromAsync(level.iterate(pending))), [])
+    assert.deepEqual(readFileSync(homePaths(restored).accounts), readFileSync(paths.accounts))
+    assert.match(await succeeds('check', '--home', restored), /OK: verified up to block 6/)
+  })
+
+  it("gives a new member the chain without another validator's signatures", async (t) => {
+    const { restored, save, restoring } = await aHome(t)
+    await save('--database', '--no-keys')
+    assert.match(await succeeds(...restoring), /Generated new keys/)
+    assert.equal(await withLevel(restored, async (level) => readSigningNumber(level)), 0)
+    assert.equal(existsSync(homePaths(restored).signingRecord), false)
+    await succeeds('check', '--home', restored)
+  })
+
+  it('recovers the signatures of a validator whose keys came from elsewhere', async (t) => {
+    const { restored, paths, save, restoring } = await aHome(t)
+    await save('--database', '--no-keys')
+    cpSync(paths.keys, homePaths(restored).keys, { recursive: true })
+    await succeeds(...restoring)
+    assert.equal(await isRecovering(restored), true)
+  })
+
+  it('keeps the settings and the record of a home that lost only its database, also behind a symlink', async (t) => {
+    const { home, backup, paths, save } = await aHome(t)
+    await save('--database')
+    appendFileSync(paths.config, 'maxPeers: 7\n')
+    const record = readFileSync(paths.signingRecord)
+    const target = join(distantDir(t), 'database')
+    rmSync(paths.database, { recursive: true })
+    symlinkSync(target, paths.database)
+    await refuses(/mount its disk/, 'restore', backup, '--home', home)
+    mkdirSync(target)
+    assert.match(await succeeds('restore', backup, '--home', home), /Kept .*config.yaml/)
+    assert.equal(loadConfig({ home, env: {} }).maxPeers, 7)
+    assert.deepEqual(readFileSync(paths.signingRecord), record)
+    assert.ok(lstatSync(paths.database).isSymbolicLink())
+    assert.match(await save('--database'), /at block 6/)
+  })
+
+  it('leaves the record to a remote signer, and puts accounts where the settings name them', async (t) => {
+    const { folder, restored, paths, save, restoring } = await aHome(t)
+    const accounts = join(folder, 'elsewhere.yaml')
+    renameSync(paths.accounts, accounts)
+    appendFileSync(paths.config, `signer: /run/signer.sock\naccountsFile: ${accounts}\n`)
+    rmSync(paths.votingSeed)
+    await save('--database')
+    rmSync(accounts)
+    await succeeds(...restoring)
+    assert.deepEqual([homePaths(restored).signingRecord, accounts].map(existsSync), [false, true])
+    assert.equal(await withLevel(restored, async (level) => readSigningNumber(level)), 77)
+  })
+
+  it('gives every file to the former owner of the home', async (t) => {
+    const { home, restored, save, restoring } = await aHome(t)
+    if (process.geteuid?.() === 0) chownSync(home, 54_321, 54_321)
+    await save('--database')
+    await succeeds(...restoring)
+    for (const name of ['', ...readdirSync(restored, { recursive: true, encoding: 'utf8' })])
+      assert.equal(statSync(join(restored, name)).uid, statSync(home).uid, name)
+    assert.equal(statSync(join(home, aTableIn(home))).uid, process.geteuid?.())
+  })
+
+  it('refuses a home that is in use, or has other keys', async (t) => {
+    const { home, backup, restored, save, restoring } = await aHome(t)
+    await save()
+    await refuses(/in use/, 'restore', backup, '--home', home)
+    await refuses(/is a backup/, 'restore', backup, '--home', backup)
+    mkdirSync(restored)
+    const unlock = await lockRecord(homePaths(restored).signingRecord)
+    await refuses(/in use/, ...restoring).finally(unlock)
+    writeKeys(restored, randomKeys())
+    await refuses(/other keys/, ...restoring)
+  })
+
+  it('refuses a backup with any file missing or cut short, and creates nothing', async (t) => {
+    const { backup, restored, save, restoring } = await aHome(t)
+    await save('--database')
+    for (const path of Object.keys(hashesIn(backup)).map((name) => join(backup, name))) {
+      const bytes = readFileSync(path)
+      truncateSync(path, Math.abs(bytes.length - 2))
+      await refuses(/incomplete/, ...restoring)
+      rmSync(path)
+      await refuses(/incomplete/, ...restoring)
+      writeFileSync(path, bytes)
+    }
+    assert.equal(existsSync(restored), false)
+  })
+
+  it('refuses a database that does not open, and a list that names other files', async (t) => {
+    const { backup, restored, save, restoring } = await aHome(t)
+    await save('--database')
+    const table = join(backup, aTableIn(backup))
+    writeFileSync(table, Buffer.alloc(statSync(table).size))
+    await refuses(/incomplete or damaged/, ...restoring)
+    assert.deepEqual(readdirSync(restored), ['signing-record.lock'])
+    const contents = await verifiedContents(backup)
+    writeFileSync(join(backup, 'database.files'), '../keys/node.seed 65\n')
+    writeFileSync(join(backup, 'backup.json'), contentsText({ ...contents, files: await hashFiles(backup) }))
+    await refuses(/not a file of a database/, ...restoring)
+  })
+})
