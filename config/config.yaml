@@ -40,6 +40,10 @@
 # untrusted peers. A running node reloads it from config.yaml. (DISEQ_ALLOWLIST)
 #allowlist: []
 
+# Peers that are always refused, even if they are validators, are listed or have an account. A running node
+# reloads it from config.yaml, to which a variable or flag only adds. (DISEQ_DENYLIST)
+#denylist: []
+
 # Peers whose addresses this node reveals to nobody, such as the validator behind this sentry. They are
 # treated as if on the allowlist. (DISEQ_PRIVATE_PEER_IDS)
 #privatePeerIds: []

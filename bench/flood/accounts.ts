@@ -41,8 +41,10 @@ export async function openAccounts(network: BenchNetwork, policy: Policy) {
     }),
   )
   for (const [at, home] of network.homes.entries()) {
+    const loadedAt = () => statSync(homePaths(home).token, { throwIfNoEntry: false })?.mtimeMs
+    const before = loadedAt()
     writeFileSync(homePaths(home).accounts, JSON.stringify(files[at]))
-    while (statSync(homePaths(home).token, { throwIfNoEntry: false }) === undefined) await pause(100)
+    while (loadedAt() === before) await pause(100)
   }
   const quotas = files.flatMap(({ anonymousPeers, accounts = {} }) => [
     ...Object.values(accounts),

@@ -77,6 +77,11 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "The genesis time of {{ $labels.instance }} is implausible ({{ $labels.code }})"
+      - alert: DiseqDuplicatePeer
+        expr: diseq_node_warning{code="duplicate-peer"} == 1
+        labels: { severity: critical }
+        annotations:
+          summary: "Two processes use the id of a peer of {{ $labels.instance }}; its keys may be stolen"
       - alert: DiseqPeerOpen
         expr: diseq_node_warning{code="open-peer"} == 1
         for: 1m

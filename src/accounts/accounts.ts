@@ -1,11 +1,18 @@
 // A node's accounts, by token and by peer.
 import type { PeerId } from '../types/index.ts'
 import { Account, type AccountOptions } from './account.ts'
-import { Caller } from './caller.ts'
+import { Caller, type TokenUse } from './caller.ts'
 import type { AccountsFile } from './terms.ts'
 import { tokenHashOf, tokenIn } from './tokens.ts'
 
+/** The account of commands that use the node's home. No account in the file can have this name. */
+export const homeAccount = '(home)'
+
 export class Accounts {
+  /** Valid on a node without accounts too, where it only identifies the operator. */
+  homeTokenHash: string | undefined
+  /** Sees every request with a token, and sees it again if it is refused. */
+  observer: { onUse(use: TokenUse): void; onRefusal(use: TokenUse): void } | undefined
   readonly anonymousClients: Account
   readonly anonymousPeers: Account
   readonly #options: AccountOptions
@@ -63,9 +70,14 @@ export class Accounts {
     return () => void this.#listeners.delete(listener)
   }
 
-  callerOf(authorization: string | undefined): Caller {
+  /** @param host the client's IP address. */
+  callerOf(authorization: string | undefined, host = ''): Caller {
     const token = authorization && tokenIn(authorization)
-    return new Caller(this, token ? tokenHashOf(token) : undefined)
+    if (!token) return new Caller(this, undefined)
+    const tokenHash = tokenHashOf(token)
+    const use = () => ({ tokenHash, host, account: this.ofToken(tokenHash) })
+    this.observer?.onUse(use())
+    return new Caller(this, tokenHash, () => this.observer?.onRefusal(use()))
   }
 
   /** Undefined for an unknown token. A node without accounts ignores tokens. */

@@ -3,9 +3,19 @@
 import type { Account, Denial } from './account.ts'
 import { covers, grants, type Need } from './terms.ts'
 
+/** A request with a token. */
+export interface TokenUse {
+  readonly tokenHash: string
+  /** Undefined for an unknown or revoked token. */
+  readonly account: Account | undefined
+  /** The client's IP address. */
+  readonly host: string
+}
+
 /** The part of `Accounts` that this uses. */
 interface Directory {
   readonly anonymousClients: Account
+  readonly homeTokenHash: string | undefined
   ofToken(hash: string | undefined): Account | undefined
   onChange(listener: () => void): () => void
 }
@@ -13,8 +23,10 @@ interface Directory {
 export class Caller {
   readonly #accounts: Directory
   readonly #tokenHash: string | undefined
+  readonly #onDenied: (() => void) | undefined
 
-  constructor(accounts: Directory, tokenHash: string | undefined) {
+  constructor(accounts: Directory, tokenHash: string | undefined, onDenied?: () => void) {
+    this.#onDenied = onDenied
     this.#accounts = accounts
     this.#tokenHash = tokenHash
   }
@@ -22,6 +34,11 @@ export class Caller {
   /** Undefined for an unknown or revoked token. */
   get account(): Account | undefined {
     return this.#accounts.ofToken(this.#tokenHash)
+  }
+
+  /** Whether it has the token in the node's home, and so is the operator. */
+  get hasHomeToken(): boolean {
+    return this.#tokenHash !== undefined && this.#tokenHash === this.#accounts.homeTokenHash
   }
 
   /** Identifies a valid token for rate limits and for its share of the backlog, in place of an address. */
@@ -48,6 +65,7 @@ export class Caller {
     const { account } = this
     const code = account?.isAnonymous === false ? 'forbidden' : 'unauthorized'
     ;(account ?? this.#accounts.anonymousClients).usage.refusals[code] += 1
+    this.#onDenied?.()
     if (account === undefined) return { code, reason: 'The token is not valid on this node.' }
     const who = account.isAnonymous ? 'A client without a token' : `Account ${account.name}`
     return { code, reason: `${who} may not ${textOf(action)}.` }
@@ -63,6 +81,7 @@ function textOf(action: Parameters<Caller['deny']>[0]): string {
   if (action === 'write') return 'write through this node'
   if (action === 'chain') return 'read from this node'
   if (action === 'message') return "read this message's namespace"
+  if (action === 'monitoring') return 'read this, because it requires "read: all" or "monitor: on"'
   if (action === 'all') return 'read this, because it requires "read: all"'
   if ('prefix' in action) return `list the namespaces that start with ${JSON.stringify(action.prefix)}`
   const [verb, namespace] = 'writeTo' in action ? ['write to', action.writeTo] : ['read', action.namespace]

@@ -10,6 +10,8 @@ export interface Terms {
   readonly namespaces?: readonly string[]
   /** `own`: its `namespaces`. Absent: none. */
   readonly read?: 'none' | 'own' | 'all'
+  /** Whether it may read metrics, alarms and peers, which `read: all` includes. */
+  readonly monitor?: 'on' | 'off'
 }
 
 export interface AccountEntry extends Terms {
@@ -26,11 +28,12 @@ export interface AccountsFile {
   readonly accounts?: Readonly<Record<string, AccountEntry>>
 }
 
-/** What a request requires: a right to write somewhere, or to see the chain without any messages, the messages of some
- *  namespaces, those of all namespaces with a prefix, or everything. */
+/** What a request requires: a right to write somewhere, or to see the chain without any messages, the node's health, the
+ *  messages of some namespaces, those of all namespaces with a prefix, or everything. */
 export type Need =
   | 'write'
   | 'chain'
+  | 'monitoring'
   | { readonly namespace: string | undefined }
   | { readonly prefix: string }
   | 'all'
@@ -48,7 +51,8 @@ export function grants(terms: Terms, need: Need): boolean {
   const { read = 'none', namespaces } = terms
   const mayWrite = terms.bytesPerDay !== 0 && namespaces?.length !== 0
   if (need === 'write') return mayWrite
-  if (need === 'chain') return mayWrite || read !== 'none'
+  if (need === 'chain') return mayWrite || read !== 'none' || terms.monitor === 'on'
+  if (need === 'monitoring') return read === 'all' || terms.monitor === 'on'
   if (read !== 'own' || need === 'all' || namespaces === undefined) return read === 'all'
   if ('prefix' in need) return namespaces.some((name) => coversPrefix(name, need.prefix))
   return covers(terms, need.namespace)

@@ -11,10 +11,11 @@ declare module 'fastify' {
     /** - `public`: nothing of the chain.
      *  - `write`: only the ids and states of the messages that it submits. The node checks those against the account.
      *  - `chain`: headers and states, but no message's content unless the handler calls `requireMessageRight`.
+     *  - `monitoring`: the node's health, and nothing of any message.
      *  - `namespaces`: only those that its `namespace` parameters name, or everything if there are none.
      *  - `prefix`: only the namespaces that start with its `prefix` parameter.
      *  - `patterns`: only the namespaces that match `patternsOf` the request. */
-    shows?: 'public' | 'write' | 'chain' | 'namespaces' | 'prefix' | 'patterns'
+    shows?: 'public' | 'write' | 'chain' | 'monitoring' | 'namespaces' | 'prefix' | 'patterns'
   }
   interface FastifyRequest {
     caller: Caller
@@ -28,7 +29,7 @@ const reservedBodyBytes = 512 * 1024
 export function nameCallers(app: FastifyInstance, accounts: Accounts): void {
   app.decorateRequest('caller')
   app.addHook('onRequest', (request, _reply, done) => {
-    request.caller = accounts.callerOf(request.headers.authorization)
+    request.caller = accounts.callerOf(request.headers.authorization, request.clientAddress)
     request.clientAddress = request.caller.key ?? request.clientAddress
     done()
   })

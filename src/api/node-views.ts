@@ -184,6 +184,8 @@ export const warningCodes = [
   'open-peer',
   'former-validator-allowed',
   'validators-unconfirmed',
+  /** Two processes use the peer id of a validator, a listed peer or an account. */
+  'duplicate-peer',
   /** The accounts file or config.yaml has become invalid, is missing, or is a stale mount. */
   'reload-failed',
   'restart-required',
@@ -239,7 +241,7 @@ export interface OperatorView {
     readonly address: string
     readonly reason: string
   }[]
-  /** The latest peers that this permissioned node refused, newest first. */
+  /** The latest peers that this node refused, newest first. */
   readonly refused: readonly { readonly peerId: PeerId; readonly host: string; readonly time: TimeMs }[]
   readonly disk: { readonly freeBytes: number; readonly daysLeft: number | null }
   readonly logLevel: LogLevel

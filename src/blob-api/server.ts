@@ -158,7 +158,7 @@ export class BlobServer {
   }
 
   #clientOf(request: IncomingMessage): Client {
-    const caller = this.#accounts.callerOf(authorizationOf(request))
+    const caller = this.#accounts.callerOf(authorizationOf(request), request.socket.remoteAddress)
     return { address: caller.key ?? request.socket.remoteAddress ?? '', caller }
   }
 

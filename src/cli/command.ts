@@ -29,7 +29,7 @@ export function newCommand(
   program: Command,
   name: string,
   description: string,
-  options: { readonly hidden?: boolean } = {},
+  options: { readonly hidden?: boolean; readonly isDefault?: boolean } = {},
 ): Command {
   const command = program.command(name, options).description(description)
   command.option('--json', 'print results as JSON')

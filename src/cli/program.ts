@@ -43,6 +43,7 @@ const commands: Record<string, Record<string, () => Promise<AddCommand>>> = {
   'Run a node:': {
     start: async () => (await import('./commands/start.ts')).addStartCommand,
     status: async () => (await import('./commands/status.ts')).addStatusCommand,
+    access: async () => (await import('./commands/access.ts')).addAccessCommand,
     signer: async () => (await import('./commands/signer.ts')).addSignerCommand,
     'blob-proxy': async () => (await import('./commands/blob-proxy.ts')).addBlobProxyCommand,
   },

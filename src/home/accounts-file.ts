@@ -22,7 +22,7 @@ const anonymousFields = {
   anonymousClients: [...quotaFields, 'namespaces', 'read'],
   anonymousPeers: quotaFields,
 }
-const accountFields = [...anonymousFields.anonymousClients, 'tokens', 'peers']
+const accountFields = [...anonymousFields.anonymousClients, 'monitor', 'tokens', 'peers']
 
 type Fields = ReadonlyMap<string, { readonly key: unknown; readonly value: unknown }>
 
@@ -167,6 +167,8 @@ class Reader {
       if (value === undefined) throw new Fault(item, `${name}: ${field}: expected ${expected}`)
       return value
     }
+    if (field === 'monitor')
+      return check(node, 'on or off', (text) => /^(on|off)$/.exec(text.toLowerCase())?.[0])
     if (field === 'read')
       return check(node, 'none, own or all', (text) => /^(none|own|all)$/.exec(text.toLowerCase())?.[0])
     if (quotaFields.includes(field)) return check(node, 'a size such as 20GB or 500 MiB', sizeOf)

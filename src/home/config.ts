@@ -118,8 +118,10 @@ export function reloadSettings(
       : {}
   const isClosedChain = chosen.closed === undefined && isClosedGenesis(paths.genesis)
   const decided = guardOptions({ chosen, kept }, isClosedChain)
+  // No source may readmit a peer that another denies.
+  const denylist = [...new Set([file, environment, flags].flatMap((layer) => layer.denylist ?? []))]
   return {
-    config: checkTogether({ ...defaultConfig(), ...kept, ...chosen, ...decided }),
+    config: checkTogether({ ...defaultConfig(), ...kept, ...chosen, ...decided, denylist }),
     chosen,
     kept,
     layers: { file, environment, flags },

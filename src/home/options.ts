@@ -79,6 +79,10 @@ const options = {
     description:
       'Peers that are always accepted, even by a permissioned or full node, and are exempt from the budgets for untrusted peers. A running node reloads it from config.yaml.',
   }),
+  denylist: option(peerIds, [], peers, {
+    description:
+      'Peers that are always refused, even if they are validators, are listed or have an account. A running node reloads it from config.yaml, to which a variable or flag only adds.',
+  }),
   privatePeerIds: option(peerIds, [], peers, {
     description:
       'Peers whose addresses this node reveals to nobody, such as the validator behind this sentry. They are treated as if on the allowlist.',

@@ -133,7 +133,7 @@ interface ValidatorPeers {
   readonly lastBlockTimes: ReadonlyMap<PeerId, TimeMs>
 }
 
-/** The operator's peering policy. A peer in any of the three lists is a listed peer (peers/access.ts). */
+/** The operator's peering policy. A peer in any list but the denylist is a listed peer (peers/access.ts). */
 export interface PeerPolicy {
   /** Only validators and listed peers are allowed. */
   readonly isPermissioned?: boolean
@@ -141,6 +141,8 @@ export interface PeerPolicy {
   readonly isClosed?: boolean
   /** Peer ids. */
   readonly allowlist?: readonly string[]
+  /** Ids of peers that are refused, whatever else would admit them. */
+  readonly denylist?: readonly string[]
   /** Multiaddrs with `/p2p/<id>`. */
   readonly persistentPeers?: readonly string[]
   /** Ids of peers whose addresses are never shared. */
@@ -161,7 +163,7 @@ export interface Guards {
   readonly isClosed: boolean | undefined
 }
 
-/** A peer that dialled this permissioned node and is not allowed. */
+/** A peer that dialled this node and is not allowed. */
 export interface RefusedPeer {
   readonly peer: PeerId
   readonly host: string
@@ -171,8 +173,6 @@ export interface RefusedPeer {
 /** The state of a permissioned node, for operators. */
 export interface Permissions {
   readonly listed: ReadonlySet<PeerId>
-  /** The most recent refusals, newest first. */
-  readonly refused: readonly RefusedPeer[]
   /** Connected peers that are not permissioned themselves. */
   readonly open: readonly PeerId[]
   /** Connected peers with which this node exchanges no messages (protocol C7). */
@@ -195,6 +195,8 @@ export interface NetworkOptions extends PeerPolicy {
   /** Whether this node announces that it signs for contracts on Ethereum. */
   readonly attests?: boolean
   readonly handler: NetworkHandler
+  /** Called when a connection with a validator, a listed peer or an account's peer opens or closes. */
+  readonly onSeen?: (peer: PeerId, host: string) => void
   /** Whether the two payloads of evidence conflict. If unset, only their signatures are checked. */
   readonly convicts?: (evidence: Evidence) => boolean
   readonly settings?: Partial<NetworkSettings>

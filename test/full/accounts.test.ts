@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { randomBytes } from 'node:crypto'
 import { once } from 'node:events'
-import { appendFileSync, existsSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
+import { appendFileSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { request } from 'node:http'
 import { type TestContext, test } from 'node:test'
 import { WebSocket } from 'ws'
@@ -251,7 +251,6 @@ test('a change of the accounts closes what has lost its right, and a damaged fil
       assert.equal(reply.status, 200)
       return { end: reply.text().catch(() => 'closed') }
     })
-  assert.equal(existsSync(paths.token), false)
   const anonymous = await ended('/v1/live')
   await setAccounts(home, file)
   await anonymous.end

@@ -330,6 +330,12 @@ export class FakeNode implements ApiPorts {
     for (const listener of this.#pendingListeners) listener([pooled])
   }
 
+  access() {
+    const rights = { reads: ['*'], writes: ['*'] }
+    const anonymous = { anonymousPeers: rights, anonymousClients: rights }
+    return { peers: [], accounts: [], ...anonymous, refusedPeers: [], refusedTokens: [] }
+  }
+
   operator() {
     const alarm = { name: 'DiseqNoQuorum', problem: 'alone', remedy: 'its network' }
     const peer = { peerId: null, validator: 1, address: '/ip4/127.0.0.1/tcp/1', reason: 'connection refused' }

@@ -36,12 +36,13 @@ function addStatus(scope: FastifyInstance, { ports }: ApiContext): void {
       const readiness = ports.readiness()
       const why = readiness.isReady ? {} : { reason: readiness.reason, reasonCode: readiness.code }
       const { isReady } = readiness
-      const hidden = caller.allows('all') ? {} : { alarms: [], warnings: [], memory: undefined }
+      const hidden = caller.allows('monitoring') ? {} : { alarms: [], warnings: [], memory: undefined }
       return { ...ports.status(), ...hidden, isReady, ...why, pool: { messageCount, sizeBytes, maxBytes } }
     },
   })
   addView(scope, {
     path: '/v1/peers',
+    config: { shows: 'monitoring' },
     operationId: 'getPeers',
     summary: 'List connected peers',
     schema: objectOf({ peers: listOf(ref('Peer')) }),

@@ -1,10 +1,11 @@
-// Operator routes: alarms with their remedies, unreachable peers, disk usage and the log level. Restricted to clients
-// on the node's machine.
+// Operator routes: alarms with their remedies, unreachable peers, disk usage, access and the log level. Restricted to
+// clients on the node's machine, or with the token in its home.
 import type { FastifyInstance, FastifyRequest } from 'fastify'
 import { isLoopback } from '../client-address.ts'
 import { type ApiContext, readJsonBodies } from '../context.ts'
 import { ApiError } from '../errors.ts'
 import { logLevels } from '../ports.ts'
+import { accessSchema } from '../schemas/access.ts'
 import { bodyProblems, json, problems } from '../schemas/routes.ts'
 import { integer, listOf, nullable, objectOf, timeMs, u32 } from '../schemas/shared.ts'
 import { sendJson } from './replies.ts'
@@ -34,7 +35,7 @@ export function registerOperatorRoutes(scope: FastifyInstance, context: ApiConte
             { description: 'Validators and bootstrap peers whose last dial failed.' },
           ),
           refused: listOf(objectOf({ peerId: text, host: text, time: timeMs }), {
-            description: 'The last 16 peers that this permissioned node refused, newest first.',
+            description: 'The last 16 peers that this node refused, newest first.',
           }),
           disk: objectOf({
             freeBytes: integer,
@@ -51,6 +52,19 @@ export function registerOperatorRoutes(scope: FastifyInstance, context: ApiConte
   }
   scope.get('/v1/operator', { schema: view }, (_request, reply) =>
     sendJson(reply, JSON.stringify(ports.operator())),
+  )
+
+  const access = {
+    operationId: 'getAccess',
+    summary: 'List who can read or write through this node, and why (local clients only)',
+    tags,
+    response: {
+      ...problems(['forbidden']),
+      200: json('`reads` and `writes` list namespaces, in which a final `*` matches any rest.', accessSchema),
+    },
+  }
+  scope.get('/v1/operator/access', { schema: access }, (_request, reply) =>
+    sendJson(reply, JSON.stringify(ports.access())),
   )
 
   const level = {
@@ -72,7 +86,9 @@ export function registerOperatorRoutes(scope: FastifyInstance, context: ApiConte
 
 /** Loopback alone is not enough: a local proxy forwards outsiders' requests, a cross-origin page acts for its author,
  *  and anyone can point a DNS name at this machine (DNS rebinding). */
-function requireOperator({ raw, headers }: FastifyRequest): void {
+function requireOperator({ raw, headers, caller }: FastifyRequest): void {
+  // A container sees its host's requests come from a gateway.
+  if (caller.hasHomeToken) return
   const host = hostOf(`http://${headers.host ?? ''}`)
   const isLocal = isLoopback(raw.socket.remoteAddress ?? '') && (host === 'localhost' || isLoopback(host))
   const isForwarded = Object.keys(headers).some((name) => proxyHeader.test(name))
@@ -81,7 +97,7 @@ function requireOperator({ raw, headers }: FastifyRequest): void {
   if (isLocal && !isForwarded && isOwnPage) return
   throw new ApiError(
     'forbidden',
-    "This route is restricted to the operator; call it from the node's machine, on the loopback address.",
+    "This route is restricted to the operator; call it from the node's machine, on the loopback address, or with the node.token of its home.",
   )
 }
 

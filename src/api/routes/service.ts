@@ -47,7 +47,7 @@ export function registerMetrics(scope: FastifyInstance, { ports }: ApiContext): 
       200: { description: 'The metrics.', content: { 'text/plain': { schema: { type: 'string' } } } },
     },
   }
-  scope.get('/metrics', { schema }, async (_request, reply) => {
+  scope.get('/metrics', { schema, config: { shows: 'monitoring' } }, async (_request, reply) => {
     const text = await ports.metricsText?.()
     return reply.header('content-type', 'text/plain; version=0.0.4; charset=utf-8').send(text ?? '')
   })

@@ -1,7 +1,6 @@
 // `diseq accounts`: edits a node's accounts file, keeping its comments. A running node reloads the file by itself.
-import { chownSync, rmSync, statSync, writeFileSync } from 'node:fs'
+import { statSync } from 'node:fs'
 import { resolve } from 'node:path'
-import { setTimeout as pause } from 'node:timers/promises'
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { type Document, isMap } from 'yaml'
 import { type AccountEntry, type AccountsFile, newToken, tokenHashOf } from '../../accounts/index.ts'
@@ -17,9 +16,10 @@ import { effectiveAccounts } from '../../home/closed.ts'
 import { accountsPathOf, loadSettings, type Settings, sourceOf } from '../../home/config.ts'
 import { homePaths } from '../../home/home-paths.ts'
 import { isThere, plainValue, readTextFile, withHomeFolder } from '../../home/text.ts'
-import { behindLinks, replaceFileSync } from '../../storage/whole-file.ts'
+import { behindLinks } from '../../storage/whole-file.ts'
 import { type CommonOptions, type Context, homeOption, newCommand } from '../command.ts'
-import { Failure, UsageError } from '../errors.ts'
+import { UsageError } from '../errors.ts'
+import { rewrite, until, whileLocked } from '../file-edits.ts'
 import { formatText, plural, table } from '../format.ts'
 import { isHome, requireHome } from '../home-folder.ts'
 import { keepOwner } from '../home-owner.ts'
@@ -42,6 +42,7 @@ interface TermsOptions extends Options {
   readonly namespace?: readonly string[]
   readonly allNamespaces?: true
   readonly read?: string
+  readonly monitor?: true
 }
 
 interface AddOptions extends TermsOptions {
@@ -59,7 +60,8 @@ type Target =
 /** May return a check of the changed file, which throws to leave the file as it was. */
 type Change = (document: Document, file: AccountsFile) => ((changed: AccountsFile) => void) | undefined
 
-const waitMaxMs = 5_000
+const wording = { subject: 'the accounts', remedy: 'change its source with --accounts-file' }
+const monitorTerms = { bytesPerDay: '0', read: 'none', monitor: 'on' } as const
 
 export function addAccountsCommand(program: Command, context: Context): void {
   const accounts = program.command('accounts').description('manage who may read and write through a node')
@@ -77,6 +79,15 @@ export function addAccountsCommand(program: Command, context: Context): void {
     if (sizeOf(text.trim()) === undefined) throw new InvalidArgumentError('Expected a size such as 20GB.')
     return text.trim()
   }
+  const monitor = () =>
+    new Option('--monitor', 'it may read only metrics, alarms and peers, and no message').conflicts([
+      'bytesPerDay',
+      'burstBytes',
+      'namespace',
+      'allNamespaces',
+      'read',
+      'peer',
+    ])
   command('add', 'add an account, and print its token')
     .argument('<name>', "the account's name, which appears in metrics")
     .option('--bytes-per-day <size>', 'its quota; 0 for no writes', size, '1GB')
@@ -88,6 +99,7 @@ export function addAccountsCommand(program: Command, context: Context): void {
     )
     .option('--all-namespaces', 'it may write anywhere')
     .option('--read <what>', 'none, own or all (default: own; all with --peer or --all-namespaces)')
+    .addOption(monitor())
     .option('--peer <id>', "a follower's peer id, instead of a token (repeatable)", append)
     .option('--new-file', 'create the accounts file even if the node requires one and may have lost it')
     .action((name: string, options: AddOptions) => add(name, options, context))
@@ -99,6 +111,7 @@ export function addAccountsCommand(program: Command, context: Context): void {
     .option('--namespace <name>', 'where it may write, in place of its present list (repeatable)', append)
     .option('--all-namespaces', 'it may write anywhere')
     .option('--read <what>', 'none, own or all')
+    .addOption(monitor())
     .action((name: string, options: TermsOptions) => set(name, options, context))
   command('rotate', 'give an account a new token, and print it; the old ones stay valid until --finish')
     .argument('<name>', "the account's name")
@@ -129,12 +142,15 @@ async function add(name: string, options: AddOptions, { terminal }: Context): Pr
   const isNew = !isThere(target.path)
   const change: Change = (document, { accounts = {} }) => {
     if (Object.hasOwn(accounts, name)) throw new UsageError(`${target.path} already has an account ${name}`)
-    // The credentials come last, so that a truncated entry grants nothing.
-    const entry = {
+    const terms = {
       bytesPerDay,
       burstBytes,
       namespaces: namespaces === null ? undefined : (namespaces ?? [`${name}/*`]),
       read: options.read ?? (peers || allNamespaces ? 'all' : 'own'),
+    }
+    // The credentials come last, so that a truncated entry grants nothing.
+    const entry = {
+      ...(options.monitor ? monitorTerms : terms),
       ...(token === undefined ? { peers } : { tokens: [tokenHashOf(token)] }),
     }
     const known = document.get('accounts')
@@ -162,6 +178,7 @@ async function set(name: string, options: TermsOptions, context: Context): Promi
     burstBytes: burstBytes === 'default' || (isUnlimited && burstBytes === undefined) ? null : burstBytes,
     namespaces: namespacesOf(options),
     read,
+    ...(options.monitor ? monitorTerms : {}),
   }
   if (Object.values(changes).every((value) => value === undefined))
     throw new UsageError('nothing to change: pass an option such as --bytes-per-day')
@@ -239,65 +256,32 @@ async function edit(
   change: Change,
   { newFile }: Pick<AddOptions, 'newFile'> = {},
 ): Promise<void> {
-  if (target.kind === 'apart') return whileLocked(target.path, () => apply(target.path, change))
+  if (target.kind === 'apart') return whileLocked(target.path, () => apply(target.path, change), wording)
   const { home, path, settings } = target
   const { token, processId } = homePaths(home)
   const loadedAt = () => statSync(token, { throwIfNoEntry: false })?.mtimeMs
   const isRequired = settings.config.requireAccounts === 'on'
-  const before = await whileLocked(path, () => {
-    const before = loadedAt()
-    // Not only at exit: the node must be able to read the files now.
-    const restoreOwner = keepOwner(home)
-    try {
-      // A lost file must not be replaced by one without its accounts.
-      const mayBeLost = isRequired && sourceOf(settings, 'requireAccounts') !== undefined && !isThere(path)
-      if (mayBeLost && !newFile) throw missingAccounts(path, settings)
-      apply(path, change)
-      if (!isRequired) requireAccounts(home)
-    } finally {
-      restoreOwner()
-    }
-    return before
-  })
+  const before = await whileLocked(
+    path,
+    () => {
+      const before = loadedAt()
+      // Not only at exit: the node must be able to read the files now.
+      const restoreOwner = keepOwner(home)
+      try {
+        // A lost file must not be replaced by one without its accounts.
+        const mayBeLost = isRequired && sourceOf(settings, 'requireAccounts') !== undefined && !isThere(path)
+        if (mayBeLost && !newFile) throw missingAccounts(path, settings)
+        apply(path, change)
+        if (!isRequired) requireAccounts(home)
+      } finally {
+        restoreOwner()
+      }
+      return before
+    },
+    wording,
+  )
   if (!(await until(() => !isThere(processId) || loadedAt() !== before)))
     terminal.note('The node has not reloaded the file; if it is running, "diseq status" says why.')
-}
-
-/** Otherwise an `add` could undo a simultaneous `remove`. */
-async function whileLocked<T>(path: string, action: () => T): Promise<T> {
-  const lock = `${behindLinks(path)}.lock`
-  try {
-    if (!(await until(() => tryLock(lock))))
-      throw new Failure(`${lock}: another command is changing the accounts; if none is, delete this file`)
-    try {
-      return action()
-    } finally {
-      rmSync(lock)
-    }
-  } catch (error) {
-    if (!['EROFS', 'EBUSY'].includes((error as NodeJS.ErrnoException).code ?? '')) throw error
-    throw new Failure(
-      `${path}: it is read-only or mounted as a single file; change its source with --accounts-file`,
-    )
-  }
-}
-
-async function until(condition: () => boolean): Promise<boolean> {
-  for (let waitedMs = 0; waitedMs < waitMaxMs; waitedMs += 50) {
-    if (condition()) return true
-    await pause(50)
-  }
-  return false
-}
-
-function tryLock(path: string): boolean {
-  try {
-    writeFileSync(path, '', { flag: 'wx' })
-    return true
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === 'EEXIST') return false
-    throw error
-  }
 }
 
 /** Writes the file only if it is valid, before and after the change. */
@@ -324,13 +308,6 @@ function requireAccounts(home: string): void {
   rewrite(path, line === undefined ? `${text.trimEnd()}\n${setting}\n` : text.replace(line, setting))
 }
 
-function rewrite(path: string, text: string): void {
-  const before = statSync(path, { throwIfNoEntry: false })
-  replaceFileSync(path, text, { mode: before?.mode ?? 0o666 })
-  // The node may be allowed to read the file only as its owner or by its group.
-  if (before !== undefined && process.geteuid?.() === 0) chownSync(path, before.uid, before.gid)
-}
-
 function list(options: Options, { terminal }: Context): void {
   const target = targetOf(options, { terminal })
   const file =
@@ -349,11 +326,11 @@ function list(options: Options, { terminal }: Context): void {
     terminal.print(JSON.stringify({ accounts: rows }))
     return
   }
-  const cells = rows.map(({ name, bytesPerDay, namespaces, read, tokenCount, peers }) => [
+  const cells = rows.map(({ name, bytesPerDay, namespaces, read, monitor, tokenCount, peers }) => [
     name,
     bytesPerDay?.toLocaleString('en') ?? 'unlimited',
     formatText(namespaces?.join(' ') ?? 'all'),
-    read,
+    monitor === 'on' && read === 'none' ? 'metrics' : read,
     [...(tokenCount === 0 ? [] : [plural(tokenCount, 'token')]), ...peers].join(' '),
   ])
   terminal.print(table([['account', 'bytes/day', 'namespaces', 'read', 'credentials'], ...cells]))

@@ -60,7 +60,9 @@ async function hasAlarm(node: string, { alarms }: NodeStatus): Promise<boolean> 
   if (alarms.length > 0) return true
   // This route needs the same right as the alarms.
   if ((await detailsAt(node, '/v1/peers')).peers !== undefined) return false
-  throw new Failure(`${node}: cannot read the alarms; use the token of an account that may read everything`)
+  throw new Failure(
+    `${node}: cannot read the alarms; use the token of an account that may read everything, or has --monitor`,
+  )
 }
 
 /** Empty after any failure: the operator's route answers only local requests, and earlier releases lack it. */

@@ -1,5 +1,6 @@
-// A node names its guards, whether it attests, and its release in its libp2p user agent (protocol §4, C3). The library
+// A node names its guards, whether it attests, its process and its release in its libp2p user agent (protocol §4, C3). The library
 // fixes the agent when it is created, but a node may gain accounts while it runs.
+import { randomBytes } from 'node:crypto'
 import type { Identify } from '@libp2p/identify'
 import type { Guards } from '../ports.ts'
 
@@ -14,8 +15,11 @@ export function announceGuards(
   if (host?.agentVersion === undefined)
     throw new Error('identify has no host.agentVersion: see user-agent.ts')
   const attesting = attests === undefined ? '' : ` ${attests ? 'attest' : 'no-attest'}`
+  const instance = ` process/${randomBytes(8).toString('hex')}`
   const release = version === undefined ? '' : ` release/${version}`
-  Object.defineProperty(host, 'agentVersion', { get: () => `${agentOf(guards())}${attesting}${release}` })
+  Object.defineProperty(host, 'agentVersion', {
+    get: () => `${agentOf(guards())}${attesting}${instance}${release}`,
+  })
 }
 
 function agentOf({ isPermissioned, hasAccounts, isClosed }: Guards): string {
@@ -26,6 +30,11 @@ function agentOf({ isPermissioned, hasAccounts, isClosed }: Guards): string {
 /** The release that a peer claims to run; null if it names none, as releases up to 0.4.0 do. */
 export function versionIn(agent = ''): string | null {
   return / release\/(\d[\w.+-]{0,31})(?: |$)/.exec(agent)?.[1] ?? null
+}
+
+/** A random name that a peer keeps until it restarts; undefined in releases up to 0.6.0. */
+export function processIn(agent = ''): string | undefined {
+  return / process\/(\w{1,32})(?: |$)/.exec(agent)?.[1]
 }
 
 /** Whether a peer claims to have `attest: on`; undefined in releases up to 0.6.0. */

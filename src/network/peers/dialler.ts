@@ -22,7 +22,7 @@ export interface DiallerOptions {
   readonly peerScores: PeerScores
   readonly counters: Counters
   readonly self: PeerId
-  readonly access: Pick<PeerAccess, 'allows' | 'listed'>
+  readonly access: Pick<PeerAccess, 'allows' | 'listed' | 'isDenied'>
   /** Addresses of bootstrap peers and persistent peers. */
   readonly bootstrap: readonly string[]
   /** Whether peer exchange is on. If not, only the addresses above are used. */
@@ -203,7 +203,9 @@ export class Dialler {
     if (now() - this.#hadPeerAt < aloneReportedMs) return []
     return [...this.#configured.values()].flatMap(({ peer, address }) => {
       if (peer === undefined || access.allows(peer)) return []
-      const reason = `it is not a validator that this node knows; to join through it, put ${peer} on the allowlist`
+      const reason = access.isDenied(peer)
+        ? "it is on this node's denylist"
+        : `it is not a validator that this node knows; to join through it, put ${peer} on the allowlist`
       return [{ peer, address, reason }]
     })
   }

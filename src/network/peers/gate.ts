@@ -37,6 +37,8 @@ export function createConnectionGater(options: GateOptions): ConnectionGater {
   const onUpgraded = (id: { toString(): string }, connection: MultiaddrConnection) => {
     const peer = peerOf(id)
     handshakeEnds.get(connection)?.()
+    // The operator may have denied it during the handshake.
+    if (!access.allows(peer)) return true
     for (const known of trustedHosts.keys()) if (!isTrusted(known)) trustedHosts.delete(known)
     if (isTrusted(peer)) trustedHosts.set(peer, originOf(connection))
     if (connection.status === 'open') onConnection(peer, connection)

@@ -1,4 +1,4 @@
-// Records the peers that a permissioned node has refused, so that its operator can see which to add to the allowlist.
+// Records the peers that this node has refused, so that its operator can see which to add to the allowlist.
 // Peer ids are free to create, so both the record and the logging are bounded.
 import type { PeerId, TimeMs } from '../../types/index.ts'
 import { BoundedSet } from '../../util/bounded-set.ts'
@@ -23,13 +23,14 @@ export class Refusals {
     return this.#latest
   }
 
-  note(peer: PeerId, host: string, time: TimeMs): void {
+  note(peer: PeerId, host: string, time: TimeMs, isDenied = false): void {
     const others = this.#latest.filter((each) => each.peer !== peer)
     this.#latest = [{ peer, host, time }, ...others].slice(0, keptMax)
     this.#lineTimes = this.#lineTimes.filter((each) => Math.abs(time - each) < 60_000)
     if (this.#logged.has(peer) || this.#lineTimes.length >= linesPerMinute) return
     this.#logged.add(peer)
     this.#lineTimes.push(time)
-    this.#log.info({ peer, host }, 'refused a peer that is neither a validator nor on the allowlist')
+    const why = isDenied ? 'on the denylist' : 'neither a validator nor on the allowlist'
+    this.#log.info({ peer, host }, `refused a peer that is ${why}`)
   }
 }

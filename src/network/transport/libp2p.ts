@@ -97,14 +97,19 @@ export function transportOf(connection: Connection): MultiaddrConnection {
   return maConn
 }
 
-/** A function that sends a muxer's ping, which every release answers, unless one is pending.
+/** A function that sends a muxer's ping, which every release answers, unless one is pending. It resolves with
+ *  whether that ping was answered.
  *  @throws if this version of the library hides the muxer elsewhere. */
-export function pingerOf(connection: Connection): () => void {
+export function pingerOf(connection: Connection): () => Promise<boolean> {
   const { muxer } = connection as { muxer?: { ping?: () => Promise<number> } }
   if (muxer?.ping === undefined) throw new Error('the connection has no muxer.ping: see libp2p.ts')
   const ping = muxer.ping.bind(muxer)
   // A ping fails only on a connection that is closing.
-  return () => void ping().catch(() => undefined)
+  return () =>
+    ping().then(
+      () => true,
+      () => false,
+    )
 }
 
 /** Creates a node that neither listens nor dials until `start()`. @throws if the seed is not 32 bytes or an address is

@@ -1,6 +1,13 @@
 // Loads the accounts file, and reloads it while the node runs.
 import { rm } from 'node:fs/promises'
-import { type Accounts, type AccountsFile, loopholesOf, newToken, tokenHashOf } from '../../accounts/index.ts'
+import {
+  type Accounts,
+  type AccountsFile,
+  homeAccount,
+  loopholesOf,
+  newToken,
+  tokenHashOf,
+} from '../../accounts/index.ts'
 import type { WarningView } from '../../api/index.ts'
 import {
   accountsOfHome,
@@ -16,9 +23,6 @@ import type { Network } from '../../network/index.ts'
 import { replaceFile, replaceFileSync } from '../../storage/whole-file.ts'
 import type { OpenHome } from '../open-home.ts'
 import { FileWatch } from '../settings/file-watch.ts'
-
-/** The account of commands that use this home. No account in the file can have this name. */
-const homeAccount = '(home)'
 
 export class AccountsWatch {
   /** Resolves when the latest write of the token has ended. */
@@ -36,6 +40,7 @@ export class AccountsWatch {
     this.#home = home
     this.#accounts = accounts
     this.#network = network
+    accounts.homeTokenHash = tokenHashOf(this.#token)
     const { paths, config, settings, parts, log } = home
     const path = accountsPathOf(home.home, config)
     parts.add(() => this.tokenWritten.then(() => rm(paths.token, { force: true })))
@@ -55,6 +60,7 @@ export class AccountsWatch {
       accountsOfHome(home.home, reloadSettings(home.home, settings.layers))
     if (file === undefined) {
       this.#recordGuards()
+      this.#writeToken()
       return
     }
     this.#apply(file)
@@ -78,14 +84,19 @@ export class AccountsWatch {
   }
 
   #apply(written: AccountsFile): void {
-    const { paths, config, log } = this.#home
+    const { config } = this.#home
     const file = effectiveAccounts(written, config)
     const anonymous = [written.anonymousClients, written.anonymousPeers]
     this.#isOverruled = closesAccounts(config) && anonymous.some((terms) => terms && terms.bytesPerDay !== 0)
     const own = { tokens: [tokenHashOf(this.#token)], bytesPerDay: 0, read: 'all' } as const
     this.#accounts.replace({ ...file, accounts: { ...file.accounts, [homeAccount]: own } })
     this.#recordGuards()
-    // Written at every load, which tells `diseq accounts` that its change applies.
+    this.#writeToken()
+  }
+
+  /** Written at every load, which tells `diseq accounts` that its change applies. */
+  #writeToken(): void {
+    const { paths, log } = this.#home
     this.tokenWritten = replaceFile(paths.token, Buffer.from(`${this.#token}\n`), 0o600).catch(
       (error: unknown) => log.warn({ error }, 'cannot write the token for commands that use this home'),
     )

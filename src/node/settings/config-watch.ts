@@ -1,4 +1,4 @@
-// Watches the home's settings while the node runs. It applies the allowlist, and reports every other change.
+// Watches the home's settings while the node runs. It applies the allowlist and denylist, and reports every other change.
 import { existsSync, readFileSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import type { Accounts } from '../../accounts/index.ts'
@@ -30,11 +30,12 @@ export class ConfigWatch {
     this.#config = new FileWatch(paths.config, () => {
       // A lost file must not stand for the defaults.
       readTextFile(paths.config)
-      const before = this.#latest.config.allowlist
+      const before = this.#latest.config
       this.#latest = reloadSettings(home.home, settings.layers)
-      const { allowlist } = this.#latest.config
-      network.updateAccess(allowlist)
-      if (allowlist.join() !== before.join()) log.info({ path: paths.config }, 'reloaded the access rules')
+      const { allowlist, denylist } = this.#latest.config
+      network.updateAccess(allowlist, denylist)
+      if (allowlist.join() !== before.allowlist.join() || denylist.join() !== before.denylist.join())
+        log.info({ path: paths.config }, 'reloaded the access rules')
     })
     // `settings` may be old: a node restarts within its process after a repair or state sync.
     if (isThere(paths.config)) this.#config.reload()

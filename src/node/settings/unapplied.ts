@@ -5,8 +5,9 @@ import type { ValidatorSet } from '../../types/index.ts'
 
 /** Options that a restart would change. @param latest the settings with which the node would start now. */
 export function awaitingRestart(running: Settings, latest: Settings, hasAccounts: boolean): OptionKey[] {
-  // The allowlist is reloaded, and a node that has accounts does all that `requireAccounts` asks.
-  const isApplied = (key: OptionKey) => key === 'allowlist' || (key === 'requireAccounts' && hasAccounts)
+  // Both lists are reloaded, and a node that has accounts does all that `requireAccounts` asks.
+  const isApplied = (key: OptionKey) =>
+    key === 'allowlist' || key === 'denylist' || (key === 'requireAccounts' && hasAccounts)
   // Not the options whose default merely follows another.
   const isSet = (key: OptionKey) => (sourceOf(running, key) ?? sourceOf(latest, key)) !== undefined
   return optionKeys.filter(
@@ -17,6 +18,7 @@ export function awaitingRestart(running: Settings, latest: Settings, hasAccounts
 /** What config.yaml asks for and not even a restart would apply, each with its cause. */
 export function overriddenOptions(running: Settings, latest: Settings): string[] {
   return optionKeys.flatMap((key) => {
+    if (key === 'denylist') return []
     const [before, asked] = [running.layers.file[key], latest.layers.file[key]]
     const isEdited = !isDeepStrictEqual(before, asked)
     const source = sourceOf(latest, key)

@@ -33,6 +33,8 @@ export const remedies = {
   DiseqNoSpareAttester:
     'ask the validators that `diseq status` names to set `attest: on`. If they have, send a message: a new list needs a new block',
   DiseqValidatorSlow: 'ask its operator to check its disk, CPU and network',
+  DiseqDuplicatePeer:
+    "call the peer's operator. Unless both processes are theirs, its keys are stolen: run `diseq access deny` on every node, and replace the keys",
   DiseqPeerOpen: "ask the peer's operator to set `permissioned: on`, or remove the peer from the allowlist",
   DiseqValidatorOpen: "ask the peer's operator to set `closed: on`, or to restore its accounts file",
   DiseqReloadFailed:
@@ -68,6 +70,7 @@ const alarmOfWarning: Record<WarningView['code'], keyof typeof remedies | undefi
   'genesis-in-past': 'DiseqGenesisTime',
   'delays-near-bound': 'DiseqDelaysNearBound',
   'delays-above-bound': 'DiseqDelaysAboveBound',
+  'duplicate-peer': 'DiseqDuplicatePeer',
   'open-peer': 'DiseqPeerOpen',
   'reload-failed': 'DiseqReloadFailed',
   'restart-required': 'DiseqRestartRequired',

@@ -21,15 +21,17 @@ import type { OpenHome } from '../open-home.ts'
 import { type Budgets, totalOf } from '../servers.ts'
 import { createReceiptSigner } from '../signing/own-keys.ts'
 import { softwareVersion } from '../version.ts'
+import { accessView } from './access-view.ts'
 import { type ApiViewOptions, apiView } from './api-view.ts'
 import { Disks } from './disk-forecast.ts'
 import { LagWatch } from './lag-watch.ts'
+import { leftoverWarnings } from './leftovers.ts'
 import { lostBlocksOf } from './lost-blocks.ts'
 import { membershipOf } from './membership-view.ts'
 import { watchForOperator } from './operator-watch.ts'
 import { PauseWatch, untilAccepted } from './pause-watch.ts'
 import { PendingKeys } from './pending-keys.ts'
-import { accountWarnings, closedWarnings, permissionWarnings } from './permissions-view.ts'
+import { accountWarnings, closedWarnings, duplicateWarnings, permissionWarnings } from './permissions-view.ts'
 import { ProofMaker } from './proof-maker.ts'
 import { releaseProblem } from './readiness.ts'
 import { Stranding } from './stranding.ts'
@@ -60,7 +62,6 @@ export function createViews(home: OpenHome, chain: OpenChain, servers: readonly 
   const disk = Disks.of([home.home, home.paths.database])
   disk.start()
   parts.add(() => disk.stop())
-  const { trie } = replica
   const lost = lostBlocksOf({ replica, old: home.old, signing: role.signing })
   const transport = createTransport(network)
   const stranding = new Stranding({
@@ -88,7 +89,7 @@ export function createViews(home: OpenHome, chain: OpenChain, servers: readonly 
     pendingKeys,
     disk,
     log,
-    trie,
+    trie: replica.trie,
     namespaces: home.namespaces,
     lost,
     stranding,
@@ -104,6 +105,7 @@ export function createViews(home: OpenHome, chain: OpenChain, servers: readonly 
     usesStateSync: config.history !== 'all',
     signing: role.signing,
     signingProblem: role.problem,
+    access: () => accessView({ ...chain, sets: replica.sets }, Date.now()),
     warnings: () => [
       ...warningsOf(home, chain, { isReady: () => ports.readiness().isReady }),
       ...chain.watches.flatMap((watch) => watch.warnings()),
@@ -122,7 +124,7 @@ export function createViews(home: OpenHome, chain: OpenChain, servers: readonly 
     startedAt,
     proofs: new ProofMaker({
       store,
-      trie,
+      trie: replica.trie,
       sha256,
       receiptSigner: createReceiptSigner(localIdentity),
       clock: systemClock,
@@ -169,14 +171,19 @@ function warningsOf(
   const ofGenesis = genesisTimeProblem(genesis, { nowMs: Date.now(), isUnused })
   // A genesis time in the future pushes all block times into the future too.
   const ofClock = clocks.problem(ofGenesis === undefined ? time : 0)
-  const sources = { network, sets: replica.sets }
+  const sources = { network, accounts, sets: replica.sets }
   const isGuarded = accounts.file !== undefined && replica.validator !== undefined
   const ofAccounts = network.guards.isClosed
     ? closedWarnings(sources)
     : isGuarded
       ? accountWarnings(sources)
       : []
-  const ofPeers = [...permissionWarnings(sources), ...ofAccounts]
+  const ofPeers = [
+    ...duplicateWarnings(sources),
+    ...permissionWarnings(sources),
+    ...leftoverWarnings(sources, Date.now()),
+    ...ofAccounts,
+  ]
   const ofDelays = synchrony?.warnings() ?? []
   return [releaseProblem(replica.sets), ofGenesis, ofClock, ...ofDelays, ...ofPeers].filter(
     (warning) => warning !== undefined,

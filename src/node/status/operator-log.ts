@@ -46,7 +46,14 @@ const stuckAfterMs = 15_000
 const summaryMs = 60_000
 
 /** Warnings that are logged again when their text changes. That of the others may hold a measurement. */
-const listingCodes = ['reload-failed', 'restart-required', 'setting-ignored', 'validator-without-accounts']
+const listingCodes = [
+  'reload-failed',
+  'restart-required',
+  'setting-ignored',
+  'validator-without-accounts',
+  'duplicate-peer',
+  'former-validator-allowed',
+]
 
 export class OperatorLog {
   readonly #options: OperatorLogOptions

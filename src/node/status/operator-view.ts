@@ -24,7 +24,7 @@ export function operatorView(
     address,
     reason,
   }))
-  const refused = (network.permissions()?.refused ?? []).map(({ peer, ...rest }) => ({
+  const refused = network.refused().map(({ peer, ...rest }) => ({
     peerId: peer,
     ...rest,
   }))

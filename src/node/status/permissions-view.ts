@@ -5,7 +5,7 @@ import type { ValidatorSets } from '../../replica/index.ts'
 import type { PeerId } from '../../types/index.ts'
 
 interface Sources {
-  readonly network: Pick<Network, 'permissions' | 'peerId'>
+  readonly network: Pick<Network, 'permissions' | 'peerId' | 'access'>
   readonly sets: Pick<ValidatorSets, 'newest' | 'validatorPeers'>
 }
 
@@ -17,7 +17,8 @@ export function permissionsStatus({ network, sets }: Sources): Pick<StatusView, 
   if (permissions === undefined) return { permissioned: false }
   const { newest } = sets.validatorPeers
   const listedPeers = [...permissions.listed].filter((peer) => !newest.has(peer)).length
-  return { permissioned: true, allows: { validators: newest.size, listedPeers } }
+  const validators = [...newest].filter((peer) => !network.access.isDenied(peer)).length
+  return { permissioned: true, allows: { validators, listedPeers } }
 }
 
 export function guardsView(guards: Guards | undefined): StatusView['guards'] {
@@ -80,6 +81,24 @@ export function closedWarnings({
   )
   const reason = `outsiders may get in through peers that are not closed: ${namesOf(open.sort(), sets)}`
   return open.length === 0 ? [] : [{ code: 'validator-without-accounts', reason }]
+}
+
+export function duplicateWarnings({
+  network,
+  sets,
+}: {
+  readonly network: Pick<Network, 'duplicates' | 'access'>
+  readonly sets: Pick<ValidatorSets, 'newest'>
+}): WarningView[] {
+  const found = network
+    .duplicates()
+    .slice(0, namedMax)
+    .map(({ peer, hosts }) => {
+      const isPrivate = network.access.lists.privatePeerIds.includes(peer)
+      return `${namesOf([peer], sets)}${isPrivate ? '' : `, from ${hosts.join(' and ')}`}`
+    })
+  const reason = `two processes use the peer id of ${found.join('; and of ')}`
+  return found.length === 0 ? [] : [{ code: 'duplicate-peer', reason }]
 }
 
 function namesOf(peers: readonly PeerId[], { newest }: Pick<ValidatorSets, 'newest'>): string {

@@ -84,7 +84,10 @@ test('on Kubernetes, a pod with an empty volume', async (t) => {
     const checkpoint = (await diseq(['checkpoint', '--node', network.addresses[0] ?? ''])).out
     writeFileSync(homePaths(folder).checkpoint, checkpoint)
     const token = (await diseq(['accounts', 'add', 'pods', '--bytes-per-day', '0', '--home', folder])).out
-    await waitFor('the node has accounts', () => existsSync(homePaths(folder).token))
+    await waitFor(
+      'the node has accounts',
+      async () => (await fetch(`${network.addresses[0]}/v1/config`)).status === 401,
+    )
     for (const hasToken of [false, true]) {
       if (hasToken) writeFileSync(join(folder, 'token'), token)
       const pod = { ...aPod('diseq-4'), folder, env }

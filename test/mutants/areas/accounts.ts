@@ -126,8 +126,8 @@ export default [
     name: 'accounts-apply-to-replies',
     patch: {
       file: 'network/frames/batch-limits.ts',
-      from: "channel === 'reply' || this.#isByValidator",
-      to: 'this.#isByValidator',
+      from: "channel === 'reply' || (author",
+      to: '(author',
     },
     killedBy: 'accounts do not apply to a batch that was asked for',
   },

@@ -39,7 +39,7 @@ export default [
     name: 'unconfirmed-validator-skips-account',
     patch: {
       file: 'network/frames/batch-limits.ts',
-      from: 'this.#restsOnUnconfirmed(from, bytes)',
+      from: 'access?.isUnconfirmed(from)',
       to: 'false',
     },
     killedBy: 'also through a read-only account',

@@ -26,6 +26,7 @@ import { NodeHttp, type Reply } from '../node-http.ts'
 import { powerChange } from '../power-change.ts'
 import { type NetworkShape, type NodeProcess, TestNetwork } from '../processes.ts'
 import { defer, tempDir } from '../scope.ts'
+import { addTwin } from '../twin.ts'
 import { waitFor } from '../wait.ts'
 import { FaultyHost } from './faulty-host.ts'
 
@@ -235,6 +236,12 @@ const fourValidators: Scene<Hosted> = {
       when: 'another process votes with its key',
       provoke: ({ network }) => voteWithKeyOf(network, 0, network.node(1)),
       says: /another process/,
+    },
+    {
+      alert: 'DiseqDuplicatePeer',
+      when: "another process has a peer's keys",
+      provoke: async ({ network, node }) => (await addTwin(network, network.node(1), node)).start(),
+      says: /peer id of node1/,
     },
     { alert: 'DiseqNodeDown', when: 'it is killed', provoke: ({ node }) => node.kill() },
   ],

@@ -28,7 +28,7 @@ test('every changed option awaits a restart, except those that already apply', (
   for (const key of optionKeys) {
     const file = { [key]: 'other' }
     const latest = { ...running, config: { ...running.config, ...file }, layers: { ...running.layers, file } }
-    assert.deepEqual(awaitingRestart(running, latest, false), key === 'allowlist' ? [] : [key])
+    assert.deepEqual(awaitingRestart(running, latest, false), /^(allow|deny)list$/.test(key) ? [] : [key])
   }
   assert.deepEqual(awaitingRestart(...edited(t, '', 'requireAccounts: on'), true), [])
   assert.deepEqual(awaitingRestart(...edited(t, 'pex: off', 'accountsFile: /a'), false), [

@@ -1,0 +1,56 @@
+// The tables of `diseq access`.
+import type { AccessView, RightsView, SightingView } from '../../../node/status/access-view.ts'
+import { formatText, formatTime, plural, table } from '../../format.ts'
+
+type Row = readonly string[]
+
+export function accessReport(view: AccessView): string {
+  const peers = view.peers.flatMap((peer) => {
+    const why = peer.reasons.includes('denylist') ? 'denylist' : peer.reasons.join(', ').replace('-', ' ')
+    const until = peer.until === null ? '' : ` until ${timeOf(peer.until)}`
+    const cells = [peer.name ?? '-', ...rightsOf(peer), why + until]
+    const [first = [], ...others] = withSightings(cells, peer.seen, peer.isConnected)
+    return [[...first, peer.peerId], ...others]
+  })
+  const accounts = view.accounts.flatMap((account) => {
+    const { name, monitors, tokenCount, seen } = account
+    return withSightings([name, ...rightsOf(account, monitors), plural(tokenCount, 'token')], seen)
+  })
+  const refused = [
+    ...view.refusedPeers.map(({ peerId, host, time }) => {
+      const name = view.peers.find((peer) => peer.peerId === peerId)?.name
+      return [`peer ${name ?? peerId}`, timeOf(time), host]
+    }),
+    ...view.refusedTokens.map(({ hash, account, reason, host, time }) => [
+      `token ${hash}${account === null ? '' : ` of ${account}`} (${reason})`,
+      timeOf(time),
+      host,
+    ]),
+  ]
+  const columns = ['reads', 'writes', 'why', 'last seen', 'from']
+  const tables: Row[][] = [
+    [['peer', ...columns, 'id'], ...peers, ['(any other)', ...rightsOf(view.anonymousPeers)]],
+    [['account', ...columns], ...accounts, ['(no token)', ...rightsOf(view.anonymousClients)]],
+    ...(refused.length === 0 ? [] : [[['refused', 'last seen', 'from'], ...refused]]),
+  ]
+  return tables.map((rows) => table(rows.map((row) => row.map(formatText))).replace(/ +$/gm, '')).join('\n\n')
+}
+
+/** One row for each address. */
+function withSightings(cells: Row, seen: readonly SightingView[], isConnected = false): Row[] {
+  if (seen.length === 0) return [[...cells, 'never', '']]
+  return seen.map(({ host, time }, at) => [
+    ...(at === 0 ? cells : cells.map(() => '')),
+    isConnected && time === seen[0]?.time ? 'now' : timeOf(time),
+    host,
+  ])
+}
+
+function rightsOf({ reads, writes }: RightsView, monitors = false): Row {
+  const textOf = (names: readonly string[]) => (names.includes('*') ? 'all' : names.join(' ') || 'none')
+  return [monitors && reads.length === 0 ? 'metrics' : textOf(reads), textOf(writes)]
+}
+
+function timeOf(timeMs: number): string {
+  return formatTime(timeMs).replace(/\.\d+$/, '')
+}

@@ -1,0 +1,60 @@
+// Edits files of settings that a running node reloads.
+import { chownSync, rmSync, statSync, writeFileSync } from 'node:fs'
+import { setTimeout as pause } from 'node:timers/promises'
+import { behindLinks, replaceFileSync } from '../storage/whole-file.ts'
+import { Failure } from './errors.ts'
+
+interface Wording {
+  /** What the file holds. */
+  readonly subject: string
+  /** What to do if it cannot be replaced. */
+  readonly remedy: string
+}
+
+const waitMaxMs = 5_000
+
+/** Otherwise one command could undo another's simultaneous change. */
+export async function whileLocked<T>(
+  path: string,
+  action: () => T,
+  { subject, remedy }: Wording,
+): Promise<T> {
+  const lock = `${behindLinks(path)}.lock`
+  try {
+    if (!(await until(() => tryLock(lock))))
+      throw new Failure(`${lock}: another command is changing ${subject}; if none is, delete this file`)
+    try {
+      return action()
+    } finally {
+      rmSync(lock)
+    }
+  } catch (error) {
+    if (!['EROFS', 'EBUSY'].includes((error as NodeJS.ErrnoException).code ?? '')) throw error
+    throw new Failure(`${path}: it is read-only or mounted as a single file; ${remedy}`)
+  }
+}
+
+export async function until(condition: () => boolean | Promise<boolean>): Promise<boolean> {
+  for (let waitedMs = 0; waitedMs < waitMaxMs; waitedMs += 50) {
+    if (await condition()) return true
+    await pause(50)
+  }
+  return false
+}
+
+function tryLock(path: string): boolean {
+  try {
+    writeFileSync(path, '', { flag: 'wx' })
+    return true
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === 'EEXIST') return false
+    throw error
+  }
+}
+
+export function rewrite(path: string, text: string): void {
+  const before = statSync(path, { throwIfNoEntry: false })
+  replaceFileSync(path, text, { mode: before?.mode ?? 0o666 })
+  // The node may be allowed to read the file only as its owner or by its group.
+  if (before !== undefined && process.geteuid?.() === 0) chownSync(path, before.uid, before.gid)
+}
