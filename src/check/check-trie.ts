@@ -3,6 +3,7 @@ import { sha256 } from '../crypto/native/index.ts'
 import { ChainReader, type KeyValueStore, unlessDamaged } from '../storage/index.ts'
 import { auditTrie, extentOf, LocalStateTrie, TrieError, type TriePageSource } from '../trie/index.ts'
 import type { Genesis } from '../types/index.ts'
+import type { OnStep } from '../util/progress.ts'
 
 /** A damaged checkpoint is reported by the database audit, and treated as missing here. */
 export async function checkTrie({
@@ -10,12 +11,14 @@ export async function checkTrie({
   genesis,
   rebuilt,
   onProblem,
+  onStep,
 }: {
   stored: KeyValueStore
   genesis: Genesis
   /** State after all blocks that could be replayed. */
   rebuilt: LocalStateTrie
   onProblem: (problem: string) => void
+  onStep: OnStep
 }): Promise<void> {
   const reader = new ChainReader(stored, genesis)
   const checkpoint = unlessDamaged(() => reader.readTrieCheckpoint())
@@ -33,12 +36,17 @@ export async function checkTrie({
       ),
     from: () => [],
   }
-  const problems = compare(source, checkpoint, rebuilt)
+  const problems = await compare(source, checkpoint, rebuilt, onStep)
   // Suppress follow-on errors from a damaged page.
   if (!isDamaged) for (const problem of problems) onProblem(problem)
 }
 
-function compare(source: TriePageSource, checkpoint: Uint8Array, rebuilt: LocalStateTrie): string[] {
+async function compare(
+  source: TriePageSource,
+  checkpoint: Uint8Array,
+  rebuilt: LocalStateTrie,
+  onStep: OnStep,
+): Promise<string[]> {
   const problems: string[] = []
   const onProblem = (problem: string) => problems.push(problem)
   try {
@@ -49,6 +57,7 @@ function compare(source: TriePageSource, checkpoint: Uint8Array, rebuilt: LocalS
     if (height > rebuilt.height) return []
     const expected = rebuilt.tries()
     for (const stored of state.tries()) {
+      await onStep(stored.first, height)
       const { value: due } = expected.next()
       // The replay is in a later era.
       if (due !== undefined && due.first > stored.first) break

@@ -1,7 +1,6 @@
 // `diseq check`: an offline integrity check of a stopped node's home. It replays the chain from genesis into a second
 // database and compares the two key by key. Data not derived from the chain is verified by checksum and signatures. It
 // reads only the home's own files.
-import { rm } from 'node:fs/promises'
 import { publicKeyOf } from '../crypto/native/index.ts'
 import { checkpointIn } from '../home/checkpoint.ts'
 import { loadConfig } from '../home/config.ts'
@@ -33,14 +32,28 @@ import {
 } from '../storage/index.ts'
 import { exists } from '../storage/whole-file.ts'
 import type { Checkpoint, Genesis } from '../types/index.ts'
+import type { OnStep, Scan } from '../util/progress.ts'
 import { rebuildBase } from './check-base.ts'
 import { faultOfBatch, type Network, networkOf, Replay } from './check-chain.ts'
 import { checkSigningRecord } from './check-signing.ts'
 import { checkTrie } from './check-trie.ts'
+import { openScratch, type Scratch } from './scratch.ts'
 import { withWritable } from './snapshot.ts'
 
-/** Called periodically with the replayed height and the last stored height. */
-type OnProgress = (height: number, total: number) => void
+/** What a check verifies, in this order. Replaying the blocks takes most of the time. */
+export const checkStages = [
+  "LevelDB's files",
+  'the blocks',
+  'the keys',
+  'the message index',
+  'the namespace index',
+  'the tries',
+  'the copies of keys',
+] as const
+export type CheckStage = (typeof checkStages)[number]
+
+/** Called after each small step. Stages that would otherwise not return to the event loop wait for it. */
+export type OnProgress = (stage: CheckStage, ...step: Parameters<OnStep>) => ReturnType<OnStep>
 
 interface CheckResult {
   /** One sentence per problem, with its kind and location: at most `problemsMax`, followed by a count of the rest.
@@ -54,9 +67,9 @@ interface CheckResult {
 
 /** Enough to diagnose the damage. A truncated database has a problem in every key. */
 const problemsMax = 100
-const progressEveryBlocks = 100
 
-/** Checks a home. Needs free disk space equal to the database's size, and memory for one block.
+/** Checks a home, and resumes the replay of a check whose process was stopped.
+ *  Needs free disk space equal to the database's size, and memory for one block.
  *  @throws HomeError for a home without genesis or keys; StorageError if its node is running (`home-locked`), the disk
  *  fails, or the database has an older format or belongs to another network. Damage is reported in the result, not
  *  thrown. */
@@ -72,25 +85,28 @@ export async function checkHome({
   const checkpoint = checkpointIn(paths)
   let network = networkOf(genesis)
   const found = new Problems()
+  const scanOf = (stage: CheckStage): Scan => ({
+    from: 0,
+    onStep: (_, ...step) => void onProgress(stage, ...step),
+  })
   let height = 0
   let databaseNumber: number | undefined
   // Opening the database would create one.
   if (exists(paths.database)) {
     const check = async (directory: string) => {
       // Opening the database would repair these.
-      const findings = await findingsIn(directory, { repairs: false })
+      const findings = await findingsIn(directory, { repairs: false, scan: scanOf("LevelDB's files") })
       for (const { path, fault } of findings)
         found.add(`${path.replace(directory, paths.database)}: ${fault}`)
       if (findings.length > 0) return
       const stored = await LevelStore.open(directory)
       try {
         await requireOwnChain(stored, network)
-        const rebuild = () => openScratch(`${directory}.check`)
-        const checked = await checkStores({ network, stored, rebuild, onProgress, found, checkpoint })
+        const checked = await checkResuming(directory, { network, stored, onProgress, found, checkpoint })
         height = checked.height
         network = checked.network
         databaseNumber = signingNumberOf(stored)
-        for await (const key of stored.differences())
+        for await (const key of stored.differences(scanOf('the copies of keys')))
           if (key !== undefined) found.add(`${describeKey(key)}: it differs from its copy`)
       } finally {
         for (const [path, fault] of stored.valueFaults)
@@ -108,6 +124,22 @@ export async function checkHome({
   }
   const isUnreached = checkpoint !== undefined && height < checkpoint.height
   return { problems: found.list(), height, ...(isUnreached && { unreachedCheckpoint: checkpoint.height }) }
+}
+
+/** A resumed check counts only if it passes. Otherwise the fault may be with what the interrupted one left, so the check
+ *  starts over. */
+async function checkResuming(directory: string, check: StoresCheck): ReturnType<typeof checkStores> {
+  checkFormat(check.stored)
+  const open = () => openScratch(directory, readFirstHeight(check.stored))
+  const scratch = await open()
+  if (scratch.resumed === undefined) return checkStores(scratch, check)
+  const found = new Problems()
+  const checked = await checkStores(scratch, { ...check, found }).catch((error: unknown) => {
+    // A full disk would end the next attempt too.
+    if (error instanceof StorageError && error.code === 'write-failed') throw error
+    return undefined
+  })
+  return checked !== undefined && found.isEmpty ? checked : checkStores(await open(), check)
 }
 
 /** Checks only the database, in any store. @param rebuild creates an empty store, which is closed afterwards. */
@@ -128,7 +160,9 @@ export async function checkDatabase(options: {
   const found = new Problems()
   let height = 0
   await found.guard(async () => {
-    height = (await checkStores({ ...stores, network, onProgress, found })).height
+    checkFormat(stores.stored)
+    height = (await checkStores({ store: await stores.rebuild() }, { ...stores, network, onProgress, found }))
+      .height
   })
   return { problems: found.list(), height }
 }
@@ -137,6 +171,10 @@ export async function checkDatabase(options: {
 class Problems {
   readonly #problems: string[] = []
   #count = 0
+
+  get isEmpty(): boolean {
+    return this.#count === 0
+  }
 
   add(problem: string): void {
     this.#count += 1
@@ -168,7 +206,6 @@ class Problems {
 interface StoresCheck {
   readonly network: Network
   readonly stored: KeyValueStore
-  readonly rebuild: () => Promise<KeyValueStore>
   readonly onProgress: OnProgress
   readonly found: Problems
   readonly checkpoint?: Checkpoint | undefined
@@ -176,26 +213,30 @@ interface StoresCheck {
 }
 
 /** @returns the network with the validators of the last replayed block. */
-async function checkStores(check: StoresCheck): Promise<{ height: number; network: Network }> {
-  const { stored, rebuild, onProgress, found, partMessages = defaultPartMessages } = check
+async function checkStores(
+  { store: scratch, resumed, onBase }: Scratch,
+  check: StoresCheck,
+): Promise<{ height: number; network: Network }> {
+  const { stored, onProgress, found, partMessages = defaultPartMessages } = check
   let { network } = check
   const { genesis } = network
   const onProblem = (problem: string) => found.add(problem)
-  checkFormat(stored)
-  const scratch = await rebuild()
+  const stepOf = (stage: CheckStage): OnStep => onProgress.bind(undefined, stage)
   try {
-    const kept = await rebuildBase({ network, stored, scratch, partMessages, onProblem })
+    const kept = resumed
+      ? resumed.kept
+      : await rebuildBase({ network, stored, scratch, partMessages, onProblem })
     if (kept === 'halted') return { height: 0, network }
     const rebuilt = await ChainStore.open({ store: scratch, genesis, partMessages })
-    if (kept !== undefined)
+    if (found.isEmpty) await onBase?.(kept)
+    if (kept !== undefined || resumed !== undefined)
       network = { ...network, ...networkOf(genesis, await ValidatorSets.of(genesis, rebuilt)) }
     const total = await storedHeight(stored, network.context, 'last')
     const replay = await Replay.of({ network, stored, rebuilt })
     let step = await replay.next()
-    for (; step.kind === 'taken'; step = await replay.next()) {
-      const { height } = replay
-      if (height % progressEveryBlocks === 0 || height === total) onProgress(height, total)
-    }
+    const pruned = rebuilt.firstHeight - 1
+    for (; step.kind === 'taken'; step = await replay.next())
+      await onProgress('the blocks', replay.height - pruned, total - pruned)
     const { height } = replay
     const halted = step.kind === 'halted' ? { haltedAt: height + 1 } : {}
     if (step.kind === 'halted') {
@@ -217,13 +258,15 @@ async function checkStores(check: StoresCheck): Promise<{ height: number; networ
       context,
       signatures,
       onProblem,
+      height,
+      onStep: stepOf('the keys'),
       ...halted,
       ...(kept === undefined ? {} : { kept }),
     })
     const heights = { from: kept?.ids ?? 0, to: step.kind === 'halted' ? height : Number.POSITIVE_INFINITY }
-    await auditIndex({ stored, rebuilt: scratch, heights, onProblem })
-    await auditNamespaces({ stored, rebuilt, onProblem })
-    await checkTrie({ stored, genesis, rebuilt: replay.trie, onProblem })
+    await auditIndex({ stored, rebuilt: scratch, heights, onProblem, onStep: stepOf('the message index') })
+    await auditNamespaces({ stored, rebuilt, onProblem, onStep: stepOf('the namespace index') })
+    await checkTrie({ stored, genesis, rebuilt: replay.trie, onProblem, onStep: stepOf('the tries') })
     return { height, network }
   } finally {
     await scratch.close()
@@ -282,32 +325,5 @@ function signingNumberOf(stored: KeyValueStore): number | undefined {
   } catch (error) {
     if (isDamage(error)) return undefined
     throw error
-  }
-}
-
-/** Opens an empty database in `directory` that is deleted on close. First removes any left by an interrupted check; the
- *  home lock guarantees that it is not in use. */
-async function openScratch(directory: string): Promise<KeyValueStore> {
-  await rm(directory, { recursive: true, force: true })
-  const store = await LevelStore.open(directory)
-  const { pages } = store
-  return {
-    pages: {
-      get: (id) => pages.get(id),
-      from: (id) => pages.from(id),
-      append: (piece) => pages.append(piece),
-      sync: async () => {},
-      release: (first) => pages.release(first),
-      cut: (range) => pages.cut(range),
-    },
-    get: (key) => store.get(key),
-    getMany: (keys) => store.getMany(keys),
-    // This database need not survive a crash, and an fsync per block would dominate the run time.
-    write: (operations) => store.write(operations, { sync: false }),
-    iterate: (range) => store.iterate(range),
-    close: async () => {
-      await store.close()
-      await rm(directory, { recursive: true, force: true })
-    },
   }
 }

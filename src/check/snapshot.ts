@@ -4,7 +4,7 @@ import { accessSync, constants, mkdtempSync, rmSync, statSync } from 'node:fs'
 import { chmod, copyFile, mkdir, readdir, stat, symlink } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
-import { StorageError } from '../storage/index.ts'
+import { namesIn, StorageError } from '../storage/index.ts'
 
 /** Runs `action` on the database's directory if it is writable, and otherwise on a temporary copy of LevelDB's files.
  *  The subdirectories, which hold most of the data, are read in place.
@@ -58,9 +58,9 @@ async function copy(database: string, directory: string): Promise<void> {
   throw new StorageError('open-failed', message, { cause: failure })
 }
 
-/** Changes whenever LevelDB writes. */
+/** Changes whenever LevelDB writes. Tables are left out, because the manifest grows with each new one. */
 async function listingOf(directory: string): Promise<string> {
-  const names = await readdir(directory).catch(() => [])
+  const names = (await namesIn(directory, /(?<!\.ldb)$/).catch(() => [])).sort()
   const sizes = await Promise.all(
     names.map((name) => stat(join(directory, name)).then(({ size }) => size, String)),
   )

@@ -2,10 +2,10 @@
 // probes until the API listens, and logs the progress. A quick start opens no port early, because scripts take the first
 // response as a sign that the API is up.
 import { serveStartup } from '../api/index.ts'
-import { durationOf } from '../codec/index.ts'
 import type { NodeConfig } from '../home/options.ts'
 import type { Clock, Log } from '../replica/ports.ts'
 import type { CheckProgress } from '../storage/index.ts'
+import { Progress } from '../util/progress.ts'
 import { systemClock } from './clock.ts'
 
 const slowAfterMs = 10_000
@@ -21,9 +21,8 @@ export class SlowStart {
   /** Defined between `begin` and `end`. */
   #cancel: (() => void) | undefined
   #servers: Promise<(() => Promise<void>) | undefined>[] | undefined
-  /** Where the current check began or resumed. */
-  #first: { readonly atMs: number; readonly doneBytes: number } | undefined
-  #loggedMs = Number.NEGATIVE_INFINITY
+  /** Of the current check. */
+  #progress: Progress | undefined
   #reason = starting
 
   constructor(config: Addresses, log: Log, clock: Pick<Clock, 'elapsedMs' | 'schedule'> = systemClock) {
@@ -47,18 +46,14 @@ export class SlowStart {
       return
     }
     this.#listen()
-    const nowMs = this.#clock.elapsedMs()
-    this.#first ??= { atMs: nowMs, doneBytes }
-    const percent = Math.floor((100 * doneBytes) / totalBytes)
-    const msPerByte = (nowMs - this.#first.atMs) / (doneBytes - this.#first.doneBytes)
-    const left = Number.isFinite(msPerByte)
-      ? `, about ${durationOf(msPerByte * (totalBytes - doneBytes))} left`
-      : ''
-    const state = `verifying the database's tables: ${percent}% done${left}`
+    const isFirst = this.#progress === undefined
+    this.#progress ??= new Progress(() => this.#clock.elapsedMs())
+    this.#progress.update(doneBytes, totalBytes)
+    const { percent, text } = this.#progress
+    const state = `verifying the database's tables: ${text}`
     this.#reason = `This node is starting, and is ${state}.`
-    if (nowMs - this.#loggedMs < logEveryMs) return
-    this.#loggedMs = nowMs
-    this.#log.info({ percent, totalBytes }, `${state}; it resumes if interrupted`)
+    if (isFirst || this.#progress.isReportDue(logEveryMs))
+      this.#log.info({ percent, totalBytes }, `${state}; it resumes if interrupted`)
   }
 
   /** Frees the API's addresses. */
@@ -71,8 +66,7 @@ export class SlowStart {
   }
 
   #forgetCheck(): void {
-    this.#first = undefined
-    this.#loggedMs = Number.NEGATIVE_INFINITY
+    this.#progress = undefined
     this.#reason = starting
   }
 

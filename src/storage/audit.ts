@@ -3,6 +3,7 @@
 // and signatures. Unknown key kinds are reported. The message index has its own audit.
 import { decodeEvidence, type FrameContext } from '../codec/index.ts'
 import type { Batch, Evidence, Height, KeptFrom, MessageId } from '../types/index.ts'
+import type { OnStep } from '../util/progress.ts'
 import { checked } from './checked-store.ts'
 import { checksumFault, stripChecksum } from './checksummed.ts'
 import { isDamage, unlessDamaged } from './errors.ts'
@@ -44,6 +45,9 @@ export interface AuditOptions {
   }
   /** Called once per problem, with a sentence that names the key and the fault. */
   readonly onProblem: (problem: string) => void
+  /** The last block of `rebuilt`, for `onStep`. */
+  readonly height: Height
+  readonly onStep: OnStep
 }
 
 /** A key present in either store or in both. */
@@ -53,6 +57,17 @@ interface JoinedEntry {
   readonly rebuilt: Uint8Array | undefined
 }
 
+/** The kinds that every block adds keys to, in their order. */
+const largeKinds: readonly (KeyKind | undefined)[] = [
+  'blockHead',
+  'blockBatch',
+  'header',
+  'spans',
+  'blockIds',
+  'batchPosition',
+  'blockHeight',
+]
+const stepKeys = 256
 const allKeys = { gte: Uint8Array.of(0), lt: new Uint8Array(64).fill(0xff) }
 /** Meta values that are verified only by checksum. */
 const ownMeta: readonly Uint8Array[] = [
@@ -72,7 +87,21 @@ const derivedMeta: readonly Uint8Array[] = [
 export async function auditStore(options: AuditOptions): Promise<void> {
   const audit = new Audit(options)
   const [stored, rebuilt] = [checked(options.stored).raw, checked(options.rebuilt).raw]
-  for await (const entry of joined(stored, rebuilt)) audit.visit(entry)
+  let count = 0
+  for await (const entry of joined(stored, rebuilt)) {
+    audit.visit(entry)
+    const done = ++count % stepKeys === 0 ? kindsBefore(entry.key, options) : undefined
+    if (done !== undefined) await options.onStep(done, largeKinds.length)
+  }
+}
+
+/** How many of the `largeKinds` sort before a key, with a fraction for its own; undefined if it is of another kind. */
+function kindsBefore(key: Uint8Array, { kept, height }: AuditOptions): number | undefined {
+  const at = largeKinds.indexOf(kindOf(key))
+  if (at < 0) return undefined
+  const [field, first] = [heightIn(key.subarray(1)), kept?.ids ?? 0]
+  const isId = key.length > 32
+  return at + Math.max(0, Math.min(1, isId ? field / 2 ** 64 : (field - first) / (height + 1 - first)))
 }
 
 class Audit {

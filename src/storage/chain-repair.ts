@@ -3,6 +3,7 @@
 import { decodeFinalBlock, type FinalBlock } from '../codec/index.ts'
 import { sha256Hex } from '../crypto/native/index.ts'
 import type { BlockId, Genesis, Height, MessageId, SequencedMessage } from '../types/index.ts'
+import { type Scan, wholeScan } from '../util/progress.ts'
 import {
   type BlockWithIds,
   messagesOf,
@@ -67,16 +68,24 @@ export abstract class RepairingChain extends ChainReader {
     return undefined
   }
 
-  /** Reads the message index and all blocks, and repairs the damaged ones. Yields between steps.
-   *  @param pick chooses which of a number of blocks is read first.
+  /** Reads the message index, and repairs its damaged segments. Yields between steps. */
+  async *scrubIndex(scan?: Scan): AsyncGenerator<void, void> {
+    yield* this.messages?.scrub(scan) ?? []
+  }
+
+  /** Reads the blocks up to `last`, and repairs the damaged ones. Yields between steps.
    *  @param onBlock called with each block that has not been pruned. */
-  async *scrub(pick: (count: number) => number = () => 0, onBlock?: OnBlock): AsyncGenerator<void, void> {
-    yield* this.messages?.scrub() ?? []
+  async *scrubBlocks(
+    scan: Scan = wholeScan,
+    onBlock?: OnBlock,
+    last: Height = this.tip.height,
+  ): AsyncGenerator<void, void> {
     const [oldest] = await Array.fromAsync(this.store.keys({ ...allOf('header'), limit: 1 }))
     const first = Math.min(this.firstHeight, oldest === undefined ? 1 : heightOfKey(oldest))
-    const count = this.tip.height - first + 1
-    const start = count > 0 ? pick(count) : 0
-    for (let at = 0; at < count; at += 1) yield this.#scrubBlock(first + ((start + at) % count), onBlock)
+    for (let height = Math.max(first, scan.from); height <= last; height += 1) {
+      await this.#scrubBlock(height, onBlock)
+      yield scan.onStep(height + 1, height + 1 - first, last + 1 - first)
+    }
   }
 
   /** Reads the block or index page that a key belongs to, and repairs it if it is damaged. */
@@ -87,8 +96,10 @@ export abstract class RepairingChain extends ChainReader {
 
   async #scrubBlock(height: Height, onBlock?: OnBlock): Promise<void> {
     const read = async () => {
-      this.#readIds(height)
-      if (height < this.firstHeight) return
+      if (height < this.firstHeight) return void this.#readIds(height)
+      // `readStored` looks up the ids of the block and its batches.
+      this.store.get(heightKey('header', height))
+      readBlockIds(this.store, height)
       this.store.get(heightKey('spans', height))
       const block = await this.readStored(height)
       if (block !== undefined) await onBlock?.(height, messagesOf(block))

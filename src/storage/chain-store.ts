@@ -341,6 +341,13 @@ export class ChainStore extends RepairingChain {
     return this.#index.find(ids, upTo)
   }
 
+  /** Those of the messages that are in a block from a height on. Older parts of the index are not read, so neither their
+   *  number nor their damage delays a vote. */
+  async messagesSince(ids: readonly MessageId[], from: Height): Promise<Set<MessageId>> {
+    const positions = await this.#index.find(ids, undefined, { from })
+    return new Set(ids.filter((_, at) => positions[at] !== undefined))
+  }
+
   get #index(): MessageIndex {
     assert(this.messages !== undefined, 'a read-only store has no index of messages')
     return this.messages

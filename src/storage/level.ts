@@ -1,6 +1,7 @@
 // The on-disk store: LevelDB (leveldb/), with large values (values/), the trie's pages (pages/) and the latest signing
 // number (signing/number-file.ts) in separate files.
 import { join } from 'node:path'
+import type { Scan } from '../util/progress.ts'
 import { lostValue } from './checksummed.ts'
 import { ReadFailure, StorageError } from './errors.ts'
 import type { KeyRange, KeyValueEntry, KeyValueStore, WriteOperation } from './key-value.ts'
@@ -15,7 +16,7 @@ import {
   writeFailure,
 } from './leveldb/database.ts'
 import type { FullCheck } from './leveldb/full-check.ts'
-import { type Finding, inspectFiles } from './leveldb/inspection.ts'
+import { type Finding, inspectFiles, newestFirst, type Tables } from './leveldb/inspection.ts'
 import { pagesDirectory } from './pages/page-bytes.ts'
 import { PageFiles } from './pages/page-files.ts'
 import { NumberFile } from './signing/number-file.ts'
@@ -280,14 +281,18 @@ export class LevelStore implements KeyValueStore {
 
   /** Verifies and repairs LevelDB's files. Yields findings, and undefined between steps.
    *  @param tableBytesMax see `Inspection`. */
-  async *scrubFiles(tableBytesMax = Number.POSITIVE_INFINITY): AsyncGenerator<Finding | undefined, void> {
+  async *scrubFiles(
+    tableBytesMax = Number.POSITIVE_INFINITY,
+    scan?: Scan,
+  ): AsyncGenerator<Finding | undefined, void> {
     this.#assertOpen()
     let isLogShort = false
     const onShortLog = (sizeBytes: number) => {
       isLogShort ||= sizeBytes > 0 || this.#hasWritten
     }
     const rewriteTable = (key: Uint8Array) => this.#rewriteTable(key)
-    const inspection = { tableBytesMax, mayWrite: async () => true, onShortLog, rewriteTable }
+    const select = (tables: Tables) => newestFirst(tables, scan)
+    const inspection = { tableBytesMax, select, mayWrite: async () => true, onShortLog, rewriteTable }
     for await (const finding of inspectFiles(this.#directory, inspection)) {
       if (finding?.droppedBytes !== undefined && finding.isLost !== true) await this.#replaceLog()
       yield finding
@@ -325,8 +330,8 @@ export class LevelStore implements KeyValueStore {
   }
 
   /** Yields each key that differs from its copy (leveldb/copies.ts), and undefined between steps. */
-  async *differences(): AsyncGenerator<Uint8Array | undefined, void> {
-    if (this.#copies.isComplete) yield* this.#copies.differences()
+  async *differences(scan?: Scan): AsyncGenerator<Uint8Array | undefined, void> {
+    if (this.#copies.isComplete) yield* this.#copies.differences(scan)
   }
 
   /** Rewrites a key from its intact copy. @returns false if it is unknown which that is. */

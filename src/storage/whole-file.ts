@@ -46,22 +46,22 @@ export function freeName(path: string): string {
   return free
 }
 
-/** A file's content; undefined if there is no such file. @throws ReadFailure */
-export async function readIfThere(path: string): Promise<Buffer | undefined> {
+/** A file's content from an offset on; undefined if there is no such file. @throws ReadFailure */
+export async function readIfThere(path: string, offset = 0): Promise<Buffer | undefined> {
   try {
     const file = await open(path, 'r')
-    return await readAll(file).finally(() => file.close())
+    return await readAll(file, offset).finally(() => file.close())
   } catch (error) {
     if (errorCode(error) === 'ENOENT') return undefined
     throw new ReadFailure(path, error)
   }
 }
 
-async function readAll(file: FileHandle): Promise<Buffer> {
-  const bytes = Buffer.alloc((await file.stat()).size)
+async function readAll(file: FileHandle, offset: number): Promise<Buffer> {
+  const bytes = Buffer.alloc(Math.max(0, (await file.stat()).size - offset))
   let at = 0
   for (let read = 1; at < bytes.length && read > 0; at += read)
-    read = (await file.read(bytes, at, bytes.length - at, at)).bytesRead
+    read = (await file.read(bytes, at, bytes.length - at, offset + at)).bytesRead
   return bytes.subarray(0, at)
 }
 

@@ -45,7 +45,7 @@ export interface TrieCalls {
   /** The next piece of the last `append` or `rewrite`; undefined after the last. */
   nextPiece(): PagePiece | undefined
   search(key: Uint8Array, height: number, scope: SearchScope): SearchResult | undefined
-  scrub(): TrieFailure | 'done' | undefined
+  scrub(from: number): TrieFailure | 'done' | number | undefined
   rebuild(height: number, data: PackedData): boolean
   rewrite(): Appended | undefined
 }

@@ -171,8 +171,8 @@ export class TrieThread implements RepairableTrie {
     }
   }
 
-  scrub(): Promise<TrieFailure | 'done' | undefined> {
-    return this.#call('scrub', [])
+  scrub(from: number): Promise<TrieFailure | 'done' | number | undefined> {
+    return this.#call('scrub', [from])
   }
 
   rebuild(height: number, data: readonly Uint8Array[]): Promise<boolean> {

@@ -45,7 +45,7 @@ function serve(port: MessagePort, data: TrieThreadData): void {
       },
       nextPiece: async () => nextPiece(),
       search: (key, height, scope) => trie.search(key, height, scope),
-      scrub: () => trie.scrub(),
+      scrub: (from) => trie.scrub(from),
       rebuild: (height, packed) => trie.rebuild(height, unpack(packed)),
       rewrite: async () => begin(await trie.rewrite()),
     }

@@ -95,7 +95,7 @@ export class LocalStateTrie implements RepairableTrie {
     pages.discard(inserted),
   )
   #nextExecution = 0
-  #scrubbing: Generator<TrieFailure | undefined, void> | undefined
+  #scrubbing: Generator<TrieFailure | number | undefined, void> | undefined
   #rebuilding: { readonly trie: StoredTrie; leaves: number } | undefined
 
   /** @throws TrieError if the checkpoint, or a page that it references, cannot be read. */
@@ -203,7 +203,7 @@ export class LocalStateTrie implements RepairableTrie {
     return searchKey({ closed, open: { root, pages: now.pages }, since: later, read, unwritten }, key, scope)
   }
 
-  async scrub(): Promise<TrieFailure | 'done' | undefined> {
+  async scrub(from: number): Promise<TrieFailure | 'done' | number | undefined> {
     this.#scrubbing ??= scrubTries(() => {
       const { closed, pages } = this.#latest
       const { descriptorIds = [], pageRange = this.#open.liveRange } = this.#log ?? {}
@@ -213,7 +213,7 @@ export class LocalStateTrie implements RepairableTrie {
         descriptorIds,
         range: { ...pageRange, first: descriptorIds.at(-1) ?? pageRange.first },
       }
-    })
+    }, from)
     // A pass that has thrown must not count as done.
     const steps = this.#scrubbing
     this.#scrubbing = undefined

@@ -17,10 +17,17 @@ interface StoredState {
 
 const stepPages = 64
 
-/** Yields each damaged part, and undefined between steps. */
-export function* scrubTries(state: () => StoredState): Generator<TrieFailure | undefined, void> {
-  yield* reporting(scrubOpen(state))
-  for (const trie of state().closed) yield* reporting(scrubClosed(trie, state))
+/** Yields each damaged part, the first height of each closed trie before it is read, and undefined between steps.
+ *  @param from such a height to resume at, or 0. */
+export function* scrubTries(
+  state: () => StoredState,
+  from: number,
+): Generator<TrieFailure | number | undefined, void> {
+  if (from === 0) yield* reporting(scrubOpen(state))
+  for (const trie of state().closed.filter(({ first }) => first >= from)) {
+    yield trie.first
+    yield* reporting(scrubClosed(trie, state))
+  }
 }
 
 function* reporting(steps: Generator<undefined, void>): Generator<TrieFailure | undefined, void> {

@@ -67,8 +67,9 @@ export interface StateTrie {
 
 /** Finds and repairs damage to the stored pages. `scrub` and `rewrite` need the last append's writes in the store. */
 export interface RepairableTrie extends StateTrie {
-  /** Reads the next few pages. @returns `done` after the last, and then starts over. */
-  scrub(): Promise<TrieFailure | 'done' | undefined>
+  /** Reads the next few pages. @param from where a pass begins: 0, or a number that an interrupted one returned.
+   *  @returns the first height of a closed trie before it is read; `done` after the last page, and then starts over. */
+  scrub(from: number): Promise<TrieFailure | 'done' | number | undefined>
   /** Adds a block to a new copy of its closed trie. Call it for each of the trie's blocks in order, then `rewrite`.
    *  @returns false if the trie is too large for memory, or the blocks do not produce its root. */
   rebuild(height: number, data: readonly Uint8Array[]): Promise<boolean>

@@ -30,8 +30,8 @@ import { type NodeKeys, publicKeysOf } from '../../src/home/keys.ts'
 import { Mempool } from '../../src/mempool/index.ts'
 import { ChainHead, type FinalEvent } from '../../src/replica/blocks/chain-head.ts'
 import { BlockExecution, type Executed } from '../../src/replica/blocks/execution.ts'
-import { openTrie } from '../../src/replica/blocks/open-trie.ts'
-import { ValidatorSets } from '../../src/replica/index.ts'
+import { openStateTrie, openTrie } from '../../src/replica/blocks/open-trie.ts'
+import { loadChain, ValidatorSets } from '../../src/replica/index.ts'
 import { nativeSchemes, createSignedVerifier } from '../../src/replica/signature-schemes.ts'
 import { lastHeightOf, makeEvidence, messageOfEvidence } from '../../src/sequencing/index.ts'
 import {
@@ -126,6 +126,7 @@ export class ChainBuilder {
   readonly mempool: Mempool
   readonly #voters: readonly Signer[]
   readonly #nodes: readonly Signer[]
+  readonly #provers: ReturnType<typeof createVrfProver>[] = []
   readonly #head: ChainHead
   readonly #execution: BlockExecution
   readonly #batches = new Map<BatchId, Batch>()
@@ -135,28 +136,28 @@ export class ChainBuilder {
     keys: readonly NodeKeys[],
     {
       store,
-      rule,
-      fullTrieLeaves,
-    }: { store: ChainStore; rule: CheckpointRule; fullTrieLeaves: number | undefined },
+      trie,
+      state,
+      sets,
+    }: { store: ChainStore; trie: LocalStateTrie; state: ChainState; sets: ValidatorSets },
   ) {
     this.genesis = genesis
     this.keys = keys
     this.store = store
-    this.trie = openTrie({ store, rule, fullTrieLeaves })
+    this.trie = trie
     this.mempool = new Mempool({
       maxBytes: 1 << 24,
       maxBatches: 1_000,
       reservedAuthors: [],
-      nextHeight: 1,
+      nextHeight: state.height + 1,
       lastHeightOf: (message) => lastHeightOf(this.#head.state.set, message),
     })
     this.#voters = keys.map(({ votingSeed }) => createSigner(votingSeed))
     this.#nodes = keys.map(({ nodeSeed }) => createSigner(nodeSeed))
-    const state = genesisState(genesis, sha256)
     this.#head = new ChainHead({
       store,
       mempool: this.mempool,
-      sets: new ValidatorSets(genesis),
+      sets,
       genesis,
       state,
       trie: this.trie,
@@ -172,7 +173,7 @@ export class ChainBuilder {
     })
   }
 
-  /** A chain at genesis. */
+  /** A chain at genesis, or the one that a builder with the same options left in `store`. */
   static async create(options: ChainBuilderOptions = {}): Promise<ChainBuilder> {
     assertKnownOptions(
       options,
@@ -195,7 +196,12 @@ export class ChainBuilder {
     const { store: disk = new MemoryStore(), partMessages = defaultPartMessages } = options
     const store = await ChainStore.open({ store: disk, genesis, partMessages })
     const { checkpointRule: rule = oftenRule } = options
-    return new ChainBuilder(genesis, keys, { store, rule, fullTrieLeaves: options.fullTrieLeaves })
+    const settings = { store, rule, fullTrieLeaves: options.fullTrieLeaves }
+    const isNew = store.tip.height === 0
+    const trie = isNew ? openTrie(settings) : await openStateTrie(settings)
+    const state = isNew ? genesisState(genesis, sha256) : await loadChain({ genesis, store, trie })
+    const sets = isNew ? new ValidatorSets(genesis) : await ValidatorSets.of(genesis, store)
+    return new ChainBuilder(genesis, keys, { store, trie, state, sets })
   }
 
   /** State after the last block. */
@@ -239,7 +245,8 @@ export class ChainBuilder {
     const commitments = attached.map((validator) => this.commitment({ validator, height, batches, timeMs }))
     const leader = options.leader ?? this.leaderOf(view)
     const alpha = vrfInput({ genesisHash: this.genesis.hash, height, beacon: this.state.beacon })
-    const vrfProof = createVrfProver(this.#keysOf(leader).vrfSeed).prove(alpha)
+    this.#provers[leader] ??= createVrfProver(this.#keysOf(leader).vrfSeed)
+    const vrfProof = this.#provers[leader].prove(alpha)
     const made = await this.#execution.build(this.state, { view, leader, vrfProof, commitments })
     if (made.kind !== 'executed') assert.fail(`no block can be made: ${JSON.stringify(made)}`)
     const { id, header, headerBytes } = made

@@ -47,7 +47,7 @@ test('code that handles a home does not use existsSync, which takes an I/O error
 
 test('only the signing number and the scratch database of a check are written without fsync', () => {
   const users = sources.filter(({ code }) => code.includes('sync: false')).map(({ file }) => file)
-  assert.deepEqual(users.sort(), ['check/check.ts', 'storage/chain-store.ts'])
+  assert.deepEqual(users.sort(), ['check/scratch.ts', 'storage/chain-store.ts'])
 })
 
 test('a running node leaves its writes to the thread pool, because a frozen file system blocks them', () => {

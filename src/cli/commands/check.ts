@@ -1,12 +1,18 @@
 // `diseq check`: verifies a stopped node's database by replaying its chain.
+import { setImmediate as nextTurn } from 'node:timers/promises'
 import type { Command } from 'commander'
+import type { CheckStage, OnProgress } from '../../check/check.ts'
 import { accountsOfHome } from '../../home/accounts-file.ts'
 import { loadSettings } from '../../home/config.ts'
 import { homePaths } from '../../home/home-paths.ts'
+import { Progress } from '../../util/progress.ts'
 import { type CommonOptions, type Context, homeOption, newCommand } from '../command.ts'
 import { exitCodes, lineOf } from '../errors.ts'
 import { plural, shellWord } from '../format.ts'
 import { requireHome } from '../home-folder.ts'
+
+/** A note reaches a log too, unlike the line of progress on a terminal. */
+const everyMs = { line: 100, note: 600_000 }
 
 /** The same steps that a node takes when it detects damage. If the database is a symlink, rename its target. */
 function repairHint(home: string): string {
@@ -24,14 +30,33 @@ export function addCheckCommand(program: Command, context: Context): void {
     .action((options: Options) => check(options, context))
 }
 
+function progressOn(terminal: Context['terminal'], stages: readonly CheckStage[]): OnProgress {
+  let current: { readonly stage: CheckStage; readonly progress: Progress } | undefined
+  let notedMs = performance.now()
+  return async (stage, done, total) => {
+    if (current?.stage !== stage) current = { stage, progress: new Progress(() => performance.now()) }
+    const { progress } = current
+    progress.update(done, total)
+    if (!progress.isReportDue(everyMs.line)) return
+    const line = `checking ${stage} (stage ${stages.indexOf(stage) + 1} of ${stages.length}): ${progress.text}`
+    if (performance.now() - notedMs >= everyMs.note) {
+      notedMs = performance.now()
+      terminal.note(line)
+    }
+    terminal.progress(line)
+    // Lets Ctrl-C through.
+    await nextTurn()
+  }
+}
+
 async function check({ home, json }: Options, context: Context): Promise<void> {
   const { terminal } = context
   requireHome(home)
   terminal.exitOnSignal?.()
-  const { checkHome } = await import('../../check/check.ts')
+  const { checkHome, checkStages } = await import('../../check/check.ts')
   const { problems, height, unreachedCheckpoint } = await checkHome({
     home,
-    onProgress: (at, total) => terminal.progress(`checked block ${at} of ${total}`),
+    onProgress: progressOn(terminal, checkStages),
   })
   try {
     accountsOfHome(home, loadSettings({ home, env: {} }))

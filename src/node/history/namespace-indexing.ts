@@ -3,11 +3,13 @@ import { setTimeout as pause } from 'node:timers/promises'
 import type { Replica } from '../../replica/index.ts'
 import type { Log } from '../../replica/ports.ts'
 import type { ChainStore, NamespaceIndex } from '../../storage/index.ts'
+import { Progress } from '../../util/progress.ts'
 
 /** An unreadable block may have been repaired by the next retry. */
 const retryMs = 10_000
 /** From this lag on, the log reports that the index is being built. A crash alone never leaves it this far behind. */
 const farBehindBlocks = 2_048
+const logEveryMs = 60_000
 
 /** Starts indexing. Returns a function that stops it. */
 export function indexNamespaces({
@@ -24,15 +26,25 @@ export function indexNamespaces({
   const stopping = new AbortController()
   const { signal } = stopping
   let running: Promise<void> | undefined
-  let isBuilding = false
+  /** Defined while the index is far behind. */
+  let building: Progress | undefined
 
   function report(): void {
     const height = Math.min(index.height, index.totalsHeight)
     const left = store.tip.height - Math.max(height, store.firstHeight - 1)
-    if (isBuilding ? left > 0 : left < farBehindBlocks) return
-    isBuilding = !isBuilding
     const about = { height, finalHeight: store.tip.height }
-    log.info(about, isBuilding ? 'building the namespace index' : 'the namespace index is complete')
+    if (building === undefined) {
+      if (left < farBehindBlocks) return
+      building = new Progress(() => performance.now())
+      log.info(about, 'building the namespace index')
+    } else if (left > 0) {
+      const total = store.tip.height - store.firstHeight + 1
+      building.update(total - left, total)
+      if (building.isReportDue(logEveryMs)) log.info(about, `building the namespace index: ${building.text}`)
+    } else {
+      building = undefined
+      log.info(about, 'the namespace index is complete')
+    }
   }
 
   async function work(): Promise<void> {

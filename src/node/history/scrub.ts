@@ -1,12 +1,14 @@
 // Finds latent damage: reads all of the database in the background, slowly, through the code that serves requests, so
 // that each read repairs what it finds. Once damage is found, LevelDB's files are verified without delay. Also retries
 // failed repairs and failed reads, and deletes unused value files.
-import { randomInt } from 'node:crypto'
-import { readdir, stat } from 'node:fs/promises'
+import { stat } from 'node:fs/promises'
+import { join } from 'node:path'
 import { setImmediate as nextTurn, setTimeout as pause } from 'node:timers/promises'
+import { homePaths } from '../../home/home-paths.ts'
 import { StoredSummaries } from '../../replica/index.ts'
 import type { Log } from '../../replica/ports.ts'
 import {
+  Bookmark,
   type ChainStore,
   corrupted,
   describeKey,
@@ -15,12 +17,16 @@ import {
   type LevelStore,
   lostError,
   type NamespaceIndex,
+  namesIn,
   ReadFailure,
 } from '../../storage/index.ts'
 import { exists, readIfThere } from '../../storage/whole-file.ts'
+import type { Scan } from '../../util/progress.ts'
+import { ScrubPass, type Stage } from './scrub-pass.ts'
 import type { RepairingTrie } from './trie-repair.ts'
 
 interface ScrubOptions {
+  readonly home: string
   readonly level: LevelStore
   readonly store: ChainStore
   readonly namespaces: NamespaceIndex
@@ -41,6 +47,11 @@ const choresEveryMs = { first: 5_000, later: 5_000 }
 /** Share of one core for verifying LevelDB's files after damage. */
 const urgentCpuPercent = 50
 
+/** Ends a pass. Its cause is for `onLost`. */
+class Lost extends Error {
+  declare readonly cause: Error
+}
+
 /** Starts the scrub. Returns a function that stops it. */
 export function startScrub(options: ScrubOptions): () => Promise<void> {
   const { level, store, cpuPercent, log, onPass } = options
@@ -52,7 +63,8 @@ export function startScrub(options: ScrubOptions): () => Promise<void> {
       await rest(ms)
         .then(work)
         .catch((error: unknown) => {
-          if (error instanceof ReadFailure) noteUnreadable(error)
+          if (error instanceof Lost) options.onLost(error.cause)
+          else if (error instanceof ReadFailure) noteUnreadable(error)
           else if (!signal.aborted) log.warn({ error }, 'the scrub failed; retrying')
         })
   }
@@ -94,23 +106,31 @@ export function startScrub(options: ScrubOptions): () => Promise<void> {
     verifiedAfter = damageCount
   }
 
-  const pass = () => throttled(steps(options), cpuPercent).then(onPass)
+  const pass = new ScrubPass({
+    stages: stagesOf(options),
+    bookmark: new Bookmark(join(homePaths(options.home).database, 'scrubbed')),
+    tipHeight: () => store.tip.height,
+    elapsedMs: () => performance.now(),
+    log,
+  })
+  const finishPass = () => throttled(steps(options, pass), cpuPercent).then(onPass)
   void repeat(readAgain, choresEveryMs)
   void repeat(verifyAfterDamage, choresEveryMs)
   void repeat(() => level.tidy().then(() => store.repairs.retry()), choresEveryMs)
   if (cpuPercent > 0)
-    void repeat(pass, { first: restMs.first / cpuPercent, later: restMs.later / cpuPercent })
+    void repeat(finishPass, { first: restMs.first / cpuPercent, later: restMs.later / cpuPercent })
   return async () => {
     stopping.abort()
     // Last chance to save the writes of a damaged log from memory.
     for await (const finding of level.scrubFiles(0)) if (finding?.isLost !== true) noteFinding(store, finding)
+    await pass.save()
   }
 }
 
 /** Reads a file completely, or lists a directory. A path that is gone cannot fail any more. */
 async function isReadable(path: string): Promise<boolean> {
   try {
-    if (exists(path)) await ((await stat(path)).isDirectory() ? readdir(path) : readIfThere(path))
+    if (exists(path)) await ((await stat(path)).isDirectory() ? namesIn(path, /^$/) : readIfThere(path))
     return true
   } catch {
     return false
@@ -123,38 +143,46 @@ function cpuMs(): number {
   return (user + system) / 1_000
 }
 
-/** @returns false if the database is lost. */
-async function* fileSteps({ level, store, onLost }: ScrubOptions): AsyncGenerator<void, boolean> {
-  for await (const finding of level.scrubFiles()) {
-    if (finding?.isLost === true) {
-      onLost(lostError(finding))
-      return false
-    }
-    yield noteFinding(store, finding)
-  }
-  return true
+async function* steps(options: ScrubOptions, pass: ScrubPass): AsyncGenerator<void, void> {
+  for await (const key of options.level.lostKeys()) yield options.store.scrubKey(key)
+  // The last attempt failed, perhaps at a table that was damaged after this pass had verified it.
+  if (pass.isPastFirstStage) yield* fileSteps(options)
+  yield* pass.steps()
 }
 
-async function* steps(options: ScrubOptions): AsyncGenerator<void, void> {
-  const { level, store, namespaces, trie, onLost } = options
-  for await (const key of level.lostKeys()) yield store.scrubKey(key)
-  if (!(yield* fileSteps(options))) return
+/** A bookmark names a stage by its position in this list. */
+function stagesOf(options: ScrubOptions): Stage[] {
+  const { store, namespaces, trie } = options
+  return [
+    { name: "LevelDB's files", steps: (scan) => fileSteps(options, scan) },
+    { name: 'the copies of keys', steps: (scan) => copySteps(options, scan) },
+    { name: 'the message index', steps: (scan) => store.scrubIndex(scan) },
+    { name: 'the blocks', steps: (scan, last) => store.scrubBlocks(scan, namespaces.verifier(), last) },
+    { name: 'the namespace summaries', steps: (scan) => new StoredSummaries(store).scrub(scan) },
+    { name: 'the tries', steps: (scan) => trie.scrub(scan) },
+  ]
+}
+
+async function* fileSteps({ level, store }: ScrubOptions, scan?: Scan): AsyncGenerator<void, void> {
+  for await (const finding of level.scrubFiles(Number.POSITIVE_INFINITY, scan)) {
+    if (finding?.isLost === true) throw new Lost(finding.path, { cause: lostError(finding) })
+    yield noteFinding(store, finding)
+  }
+}
+
+async function* copySteps(
+  { level, store, namespaces }: ScrubOptions,
+  scan: Scan,
+): AsyncGenerator<void, void> {
   yield* level.addCopies()
-  for await (const key of level.differences()) {
+  for await (const key of level.differences(scan)) {
     yield
     if (key === undefined) continue
     const [part, reason] = [describeKey(key), 'it differs from its copy']
     if (await level.reconcile(key)) store.repairs.note({ kind: 'leveldb', part, reason })
     else if (isNamespaceKey(key)) namespaces.noteDamage(corrupted(part, reason))
-    else return onLost(corrupted(part, reason))
+    else throw new Lost(part, { cause: corrupted(part, reason) })
   }
-  // The start is random, so that a node that restarts often still reads everything.
-  yield* store.scrub(
-    (count) => randomInt(count),
-    (height, messages) => namespaces.verify(height, messages),
-  )
-  yield* new StoredSummaries(store).scrub()
-  yield* trie.scrub()
 }
 
 /** Records the repair of one of LevelDB's files. */

@@ -10,6 +10,7 @@ import {
   type TrieTop,
   type TrieWrites,
 } from '../../trie/index.ts'
+import { type Scan, wholeScan } from '../../util/progress.ts'
 
 type Store = Pick<ChainStore, 'tip' | 'repairs' | 'readMessages' | 'saveTrie'>
 
@@ -70,12 +71,15 @@ export class RepairingTrie implements StateTrie {
   }
 
   /** Reads every page, and repairs the damaged parts. Yields between steps. */
-  async *scrub(): AsyncGenerator<void, void> {
+  async *scrub(scan: Scan = wholeScan): AsyncGenerator<void, void> {
     for (;;) {
       const repairCount = this.#repairCount
-      const step = this.#isSaved && this.#rewriting === undefined ? await this.#trie.scrub() : await pause(1)
+      const step =
+        this.#isSaved && this.#rewriting === undefined ? await this.#trie.scrub(scan.from) : await pause(1)
       if (step === 'done') return
-      if (step !== undefined && repairCount === this.#repairCount) await this.#repair(new TrieError(step))
+      if (typeof step === 'number') scan.onStep(step, step, this.height)
+      else if (step !== undefined && repairCount === this.#repairCount)
+        await this.#repair(new TrieError(step))
       yield
     }
   }

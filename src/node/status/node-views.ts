@@ -100,6 +100,7 @@ export function createViews(home: OpenHome, chain: OpenChain, servers: readonly 
       ...store.repairs.unrepaired,
       ...[...store.repairs.unreadable].map((path) => `${basename(path)}, which cannot be read`),
     ],
+    elapsedMs: () => performance.now(),
     lag: new LagWatch(() => performance.now()),
     poolMaxBytes: config.poolMaxBytes,
     usesStateSync: config.history !== 'all',

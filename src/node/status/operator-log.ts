@@ -219,9 +219,13 @@ export class OperatorLog {
   #reportSummary(): void {
     const { log } = this.#options
     if (this.#blocks === 0) return
+    const { finalHeight, readiness } = this.#options.snapshot()
+    // The reason has the progress of a sync.
+    if (this.#isReady === false && !readiness.isReady)
+      log.info({ height: finalHeight }, `still not ready: ${readiness.reason}`)
     log.info(
       {
-        height: this.#options.snapshot().finalHeight,
+        height: finalHeight,
         blocks: this.#blocks,
         messages: this.#messages,
         failedViews: this.#failedViews,

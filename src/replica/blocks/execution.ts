@@ -255,8 +255,7 @@ export class BlockExecution {
     const { isPending = () => false } = this.#options
     const unsure = ids.filter((id) => !isPending(id))
     if (unsure.length === 0) return new Set()
-    const positions = await this.#options.store.messagePositions(unsure)
-    return new Set(unsure.filter((_, at) => (positions[at]?.height ?? 0) >= oldest))
+    return this.#options.store.messagesSince(unsure, oldest)
   }
 }
 

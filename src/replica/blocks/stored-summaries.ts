@@ -19,6 +19,7 @@ import { sha256 } from '../../crypto/native/index.ts'
 import { eraLeadBlocks, type NamespaceLeaf, namespaceTree, spanLengths } from '../../sequencing/index.ts'
 import { type ChainStore, corrupted, isDamage, type StoredSet } from '../../storage/index.ts'
 import type { Height } from '../../types/index.ts'
+import { type Scan, wholeScan } from '../../util/progress.ts'
 
 export type SummaryStore = Pick<
   ChainStore,
@@ -89,10 +90,11 @@ export class StoredSummaries {
   }
 
   /** Reads all records, and repairs the damaged ones. Yields between steps. */
-  async *scrub(): AsyncGenerator<void, void> {
+  async *scrub(scan: Scan = wholeScan): AsyncGenerator<void, void> {
     if ((await this.periodOf(this.#store.tip.height)) === undefined) return
     const [shortest] = spanLengths
-    for (let height = await this.firstHeight(); height <= this.#store.tip.height; ) {
+    const [first, end] = [await this.firstHeight(), this.#store.tip.height + 1]
+    for (let height = Math.max(first, scan.from); height < end; ) {
       try {
         for (const at of (await this.leavesAt(height))?.keys() ?? []) await this.tableAt(height, at + 1)
       } catch (error) {
@@ -101,7 +103,7 @@ export class StoredSummaries {
       }
       const { last = height + 1 } = (await this.periodOf(height)) ?? {}
       height = Math.max(height + 1, Math.min(last, height - (height % shortest) + shortest))
-      yield
+      yield scan.onStep(height, height - first, end - first)
     }
   }
 

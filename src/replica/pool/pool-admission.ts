@@ -283,8 +283,7 @@ export class PoolAdmission {
     const { store, mempool } = this.#options
     const ids = batches.flatMap(({ messageIds }) => messageIds).filter((id) => !mempool.hasMessage(id))
     if (ids.length === 0) return new Set()
-    const positions = await store.messagePositions(ids)
-    return new Set(ids.filter((_, at) => (positions[at]?.height ?? 0) >= this.#oldest))
+    return store.messagesSince(ids, this.#oldest)
   }
 
   #invalidReserved(batches: readonly Batch[]): MessageId[] {

@@ -6,6 +6,7 @@
 // 0xff 0xff 0xff · key → the value, checksummed
 //
 // Releases up to 0.2.0 ignore these keys. The scrub adds the copies to their databases.
+import { type Scan, wholeScan } from '../../util/progress.ts'
 import {
   checksumBytes,
   checksumFault,
@@ -24,6 +25,11 @@ const listKind = 0xff
 
 /** Keys that the scrub compares at a time. */
 const stepKeys = 256
+
+/** A comparison resumes at a key's first bytes, taken as a number. */
+const positionBytes = 6
+/** Nearly all records are ids of batches and blocks, which are spread evenly over these positions. */
+const idPositions = { first: kinds.batchPosition * 2 ** 40, count: 2 * 2 ** 40 }
 
 const namespaceKinds = bytesOf('namespaceCoverage', 'namespaceHead', 'namespaceSegment')
 const copied = new Set([
@@ -146,18 +152,26 @@ export class Copies {
   }
 
   /** Yields each key whose copies differ, and undefined between steps. */
-  async *differences(): AsyncGenerator<Uint8Array | undefined, void> {
-    for (const kind of copied) {
-      const lt = kind === listKind ? prefix : Uint8Array.of(kind + 1)
-      // One iterator per step, because an open one keeps LevelDB from deleting files.
-      for (let gte: Uint8Array | undefined = Uint8Array.of(kind); gte !== undefined; yield) {
-        const range: KeyRange = { gte, lt }
-        const pairs: Pair[] = []
-        for await (const pair of this.#pairs(range)) if (pairs.push(pair) === stepKeys) break
-        for (const pair of pairs) if (!agree(pair) && !agree(this.#pairOf(pair[0]))) yield pair[0]
-        const last = pairs[stepKeys - 1]?.[0]
-        gte = last && Buffer.compare(last, range.gte) >= 0 ? Uint8Array.of(...last, 0) : undefined
-      }
+  async *differences(scan: Scan = wholeScan): AsyncGenerator<Uint8Array | undefined, void> {
+    const first = firstKeyAt(scan.from)
+    for (const kind of [...copied].filter((each) => each >= (first[0] ?? 0)).sort((a, b) => a - b))
+      yield* this.#differencesFrom(kind === first[0] ? first : Uint8Array.of(kind), scan)
+  }
+
+  /** Up to the end of the key's kind. */
+  async *#differencesFrom(start: Uint8Array, scan: Scan): AsyncGenerator<Uint8Array | undefined, void> {
+    const [kind = 0] = start
+    const lt = kind === listKind ? prefix : Uint8Array.of(kind + 1)
+    // One iterator per step, because an open one keeps LevelDB from deleting files.
+    for (let gte: Uint8Array | undefined = start; gte !== undefined; yield) {
+      const position = Buffer.concat([gte], positionBytes).readUIntBE(0, positionBytes)
+      scan.onStep(position, Math.max(0, position - idPositions.first), idPositions.count)
+      const range: KeyRange = { gte, lt }
+      const pairs: Pair[] = []
+      for await (const pair of this.#pairs(range)) if (pairs.push(pair) === stepKeys) break
+      for (const pair of pairs) if (!agree(pair) && !agree(this.#pairOf(pair[0]))) yield pair[0]
+      const last = pairs[stepKeys - 1]?.[0]
+      gte = last && Buffer.compare(last, range.gte) >= 0 ? Uint8Array.of(...last, 0) : undefined
     }
   }
 
@@ -209,6 +223,12 @@ export class Copies {
       await Promise.all([originals.return(), copies.return()])
     }
   }
+}
+
+function firstKeyAt(position: number): Uint8Array {
+  const key = Buffer.alloc(positionBytes)
+  key.writeUIntBE(position, 0, positionBytes)
+  return key.subarray(0, key.findLastIndex((byte) => byte !== 0) + 1)
 }
 
 function mayHaveCopies({ gte, lt }: KeyRange): boolean {

@@ -36,9 +36,14 @@ export class Cursor {
 
   /** @param length by default, read from a preceding varint. */
   bytes(length = this.varint()): Buffer {
+    this.skip(length)
+    return this.#bytes.subarray(this.#at - length, this.#at)
+  }
+
+  /** Like `bytes`, without a result. */
+  skip(length = this.varint()): void {
     this.#at += length
     if (!(length >= 0 && this.#at <= this.#bytes.length))
       throw new RangeError('a field ends beyond its block')
-    return this.#bytes.subarray(this.#at - length, this.#at)
   }
 }

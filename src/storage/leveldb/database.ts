@@ -5,6 +5,7 @@ import { mkdir, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { Level } from 'level'
 import { errorMessage } from '../../util/errors.ts'
+import type { Scan } from '../../util/progress.ts'
 import { lostValue } from '../checksummed.ts'
 import { ioError, isIoError, likelyCause, ReadFailure, StorageError } from '../errors.ts'
 import { lockFailure } from '../home-lock.ts'
@@ -12,7 +13,17 @@ import type { KeyRange, KeyValueEntry } from '../key-value.ts'
 import { exists } from '../whole-file.ts'
 import type { RawStore } from './copies.ts'
 import { type FullCheck, finishCheck, hasUnfinishedCheck, uncheckedTables } from './full-check.ts'
-import { type Finding, type Inspection, inspectFiles, isUnused, pathOf, readLiveFiles } from './inspection.ts'
+import {
+  type Finding,
+  type Inspection,
+  inspectFiles,
+  isUnused,
+  logNames,
+  newestFirst,
+  pathOf,
+  readLiveFiles,
+} from './inspection.ts'
+import { namesIn } from './listing.ts'
 import type { Log } from './log.ts'
 import { finishRecovery, hasGap, keepLogs } from './recovery.ts'
 
@@ -27,6 +38,11 @@ const iterationStep = 256
  *  fewer compactions. This makes a message 14% cheaper at full load. In return, startup replays up to two memtables,
  *  because the write-ahead log is not flushed to tables on exit. */
 const writeBufferBytes = { min: 10 * 1024 * 1024, max: 20 * 1024 * 1024 } as const
+
+/** Size of the tables that a compaction writes. After each compaction, LevelDB lists its directory while reads and writes
+ *  wait, so an old database needs few files. For small blocks, this size has a quarter of the default's files and writes
+ *  1.4 times the bytes. 16 MiB would write 2.6 times the bytes. */
+export const tableBytes = 8 * 1024 * 1024
 
 /** Bytes of the newest tables that are verified before LevelDB reads or compacts them. This bounds the delay at
  *  startup; the scrub verifies the rest. */
@@ -48,7 +64,7 @@ interface Opened {
   readonly database: Database
   readonly isNew: boolean
   readonly findings: readonly Finding[]
-  /** Whether the write-ahead logs lacked a write, and may have had later ones. */
+  /** Whether the write-ahead logs lacked a write, and had later ones. Without its last writes, a database is merely older. */
   readonly hasLostWrites: boolean
 }
 
@@ -69,14 +85,18 @@ export async function openLevel(
     }
     const logs = new Map<number, Log>()
     const onLog = (number: number, log: Log) => void logs.set(number, log)
+    const names = await namesIn(directory, logNames)
     const inspect = () =>
       isOnProbation
-        ? repairAllFiles(directory, { ...check, onLog })
-        : findingsIn(directory, { repairs: true, onLog, tableBytesMax, onPartial })
+        ? repairAllFiles(directory, { ...check, names, onLog })
+        : findingsIn(directory, { repairs: true, names, onLog, tableBytesMax, onPartial })
     const findings = isSalvaged ? [] : await inspect()
     const lost = findings.find(({ isLost }) => isLost)
     if (lost !== undefined) throw lostError(lost)
-    const due = logs.size > 0 && (await requireUnused(directory)) ? await keepLogs(directory, logs) : logs
+    const due =
+      logs.size > 0 && (await requireUnused(directory))
+        ? await keepLogs(directory, logs, names)
+        : { logs, paths: [] }
     const database: Database = new Level(directory, {
       // LevelDB takes any error in looking for CURRENT for its absence, and would then delete all tables.
       createIfMissing: isNew,
@@ -86,12 +106,13 @@ export async function openLevel(
       // A cached block would outlive its repair. The kernel caches the files anyway.
       cacheSize: 0,
       maxOpenFiles,
+      maxFileSize: tableBytes,
     })
     await database.open().catch((error: unknown) => rethrowOpen(error, directory))
     opened = database
     await finishRecovery(directory, due, (operations) => database.batch(operations, { sync: true }))
     if (isOnProbation) markUntilStable(database, marker)
-    const hasLostWrites = hasGap(logs) || findings.some(({ droppedBytes = 0 }) => droppedBytes > 0)
+    const hasLostWrites = hasGap(logs) || [...logs.values()].some(({ hasHole }) => hasHole)
     return { database, isNew, findings, hasLostWrites }
   } catch (error) {
     await opened?.close()
@@ -129,13 +150,18 @@ export async function findingsIn(
   directory: string,
   {
     repairs,
+    scan,
     ...limit
-  }: { readonly repairs: boolean } & Pick<Inspection, 'select' | 'tableBytesMax' | 'onPartial' | 'onLog'>,
+  }: { readonly repairs: boolean; readonly scan?: Scan } & Pick<
+    Inspection,
+    'names' | 'select' | 'tableBytesMax' | 'onPartial' | 'onLog'
+  >,
 ): Promise<Finding[]> {
   const mayWrite = async () => repairs && (await requireUnused(directory))
-  const findings = (await Array.fromAsync(inspectFiles(directory, { ...limit, mayWrite }))).flatMap(
-    (finding) => finding ?? [],
-  )
+  const inspection: Inspection = { select: (tables) => newestFirst(tables, scan), ...limit, mayWrite }
+  const findings: Finding[] = []
+  for await (const finding of inspectFiles(directory, inspection))
+    if (finding !== undefined) findings.push(finding)
   if (findings.length > 0) await requireUnused(directory)
   return findings
 }
@@ -144,7 +170,7 @@ export async function findingsIn(
  *  @throws StorageError `home-locked`. */
 export async function repairAllFiles(
   directory: string,
-  check: FullCheck & Pick<Inspection, 'onLog'>,
+  check: FullCheck & Pick<Inspection, 'names' | 'onLog'>,
 ): Promise<Finding[]> {
   await requireUnused(directory)
   const findings = await findingsIn(directory, {

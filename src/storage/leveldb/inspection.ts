@@ -2,11 +2,12 @@
 // recovery skips a damaged or missing log without an error. It also maps tables into memory, so an unreadable sector
 // kills the process unless a plain read finds it first, and it aborts if a compaction meets keys out of order.
 // An I/O error ends the inspection, and is never a finding.
-import { readdir } from 'node:fs/promises'
 import { join } from 'node:path'
-import { readIfThere } from '../whole-file.ts'
+import { type Scan, wholeScan } from '../../util/progress.ts'
+import { exists, readIfThere } from '../whole-file.ts'
 import { FileImage } from './file-image.ts'
-import { type LiveFiles, type Log, liveFilesOf, parseLog, repairLog } from './log.ts'
+import { listInSteps, namesIn } from './listing.ts'
+import { type LiveFiles, type Log, liveFilesOf, Manifest, parseLog, repairLog } from './log.ts'
 import { repairTable, type Verdict } from './table.ts'
 
 /** Damage to one of LevelDB's files. */
@@ -17,14 +18,13 @@ export interface Finding extends Verdict {
   readonly droppedBytes?: number
 }
 
-export type TableEntry = readonly [
-  number: number,
-  table: { readonly sizeBytes: number; readonly firstKey: Uint8Array },
-]
+export type Tables = LiveFiles['tables']
 
 export interface Inspection {
   /** Selects the tables to verify, and their order. Default: newest first. */
-  readonly select?: (tables: readonly TableEntry[]) => AsyncIterable<TableEntry>
+  readonly select?: (tables: Tables) => Iterable<number> | AsyncIterable<number>
+  /** The directory's names that match `logNames`, if the caller has just listed it. */
+  readonly names?: readonly string[]
   /** Tables are verified until this many bytes were read. Default: all. */
   readonly tableBytesMax?: number
   /** Called if that leaves tables out. */
@@ -38,6 +38,9 @@ export interface Inspection {
   /** Called with each write-ahead log whose writes are in no table, oldest first. */
   readonly onLog?: (number: number, log: Log) => void
 }
+
+/** Matches the write-ahead logs, and their second names (recovery.ts). */
+export const logNames = /\.log/
 
 const missing = 'it is missing'
 const flippedBit = { fault: 'a bit was flipped', isLossy: false }
@@ -58,10 +61,8 @@ export async function* inspectFiles(
   if (edits.droppedBytes > 0 || edits.records.length === 0)
     return yield { path, fault: 'it is corrupted', isLost: true }
   if (edits.isCorrected) yield await repaired(manifest, flippedBit, inspection)
-  const live = { ...liveFilesOf(edits), refresh }
-  async function refresh(): Promise<void> {
-    Object.assign(live, await readLiveFiles(directory))
-  }
+  const live = new Live(path, edits.lastBlockAt)
+  yield* live.apply(edits)
   for (const inspect of [inspectLogs, inspectTables])
     for await (const finding of inspect(directory, live, inspection)) {
       yield finding
@@ -72,7 +73,8 @@ export async function* inspectFiles(
 /** Whether no database was ever created in a directory. LevelDB creates its first log after CURRENT. It would take a
  *  database without that file for a new one, and delete its tables. */
 export async function isUnused(directory: string): Promise<boolean> {
-  return !(await readdir(directory)).some((name) => /^CURRENT$|\.(log|ldb)$/.test(name))
+  if (exists(join(directory, 'CURRENT'))) return false
+  return (await namesIn(directory, /^CURRENT$|\.(log|ldb)$/)).length === 0
 }
 
 async function manifestName(directory: string): Promise<string | undefined> {
@@ -89,7 +91,26 @@ export async function readLiveFiles(directory: string): Promise<LiveFiles> {
 
 /** A running database deletes files after it has appended to its manifest, so a file is missing only if the manifest
  *  still lists it after a refresh. */
-type Live = LiveFiles & { refresh(): Promise<void> }
+class Live extends Manifest {
+  readonly #path: string
+  /** No edit that is still to be applied begins before this offset. */
+  #offset: number
+
+  constructor(path: string, offset: number) {
+    super()
+    this.#path = path
+    this.#offset = offset
+  }
+
+  /** Reads only what was appended. Yields between steps. */
+  async *refresh(): AsyncGenerator<undefined, void> {
+    const appended = await readIfThere(this.#path, this.#offset)
+    if (appended === undefined) return this.tables.clear()
+    const edits = yield* repairLog(appended)
+    yield* this.apply(edits)
+    this.#offset += edits.lastBlockAt
+  }
+}
 
 async function* inspectLogs(
   directory: string,
@@ -97,7 +118,7 @@ async function* inspectLogs(
   inspection: Inspection,
 ): AsyncGenerator<Finding | undefined, void> {
   const { firstLog } = live
-  const later = (await readdir(directory))
+  const later = (inspection.names ?? (yield* listInSteps(directory, logNames)))
     .flatMap((name) => (/^\d+\.log$/.test(name) ? Number.parseInt(name, 10) : []))
     .filter((number) => number > firstLog)
     .sort((a, b) => a - b)
@@ -105,7 +126,7 @@ async function* inspectLogs(
     const path = pathOf(directory, number, 'log')
     const file = await FileImage.read(path)
     if (file === undefined) {
-      await live.refresh()
+      yield* live.refresh()
       if (live.firstLog > number) continue
       // Without its only log, the database is merely older. Otherwise it has a gap, or the manifest lost its end and
       // LevelDB would delete the tables that it no longer lists.
@@ -129,16 +150,19 @@ async function* inspectTables(
 ): AsyncGenerator<Finding | undefined, void> {
   let leftBytes = inspection.tableBytesMax ?? Number.POSITIVE_INFINITY
   const { select = newestFirst } = inspection
-  for await (const [number, { sizeBytes, firstKey }] of select([...live.tables])) {
+  for await (const number of select(live.tables)) {
     if (leftBytes <= 0) return inspection.onPartial?.()
-    if (!live.tables.has(number)) continue
+    const table = live.tables.get(number)
+    if (table === undefined) continue
+    const { sizeBytes } = table
     leftBytes -= sizeBytes
     const path = pathOf(directory, number, 'ldb')
     const file = await FileImage.read(path)
     if (file === undefined || file.bytes.length < sizeBytes) {
-      await live.refresh()
+      yield* live.refresh()
       if (!live.tables.has(number)) continue
-      if (file === undefined) await inspection.rewriteTable?.(firstKey).then(live.refresh)
+      if (file === undefined) await inspection.rewriteTable?.(table.firstKey)
+      yield* live.refresh()
       yield { path, fault: file === undefined ? missing : 'it is truncated', isLost: live.tables.has(number) }
       continue
     }
@@ -148,8 +172,14 @@ async function* inspectTables(
   }
 }
 
-function newestFirst(tables: readonly TableEntry[]): TableEntry[] {
-  return tables.toSorted(([a], [b]) => b - a)
+/** Yields the tables' numbers. One counts as verified when the caller asks for the next. */
+export function* newestFirst(tables: Tables, scan: Scan = wholeScan): Generator<number, void> {
+  const numbers = Float64Array.from(tables.keys()).sort().reverse()
+  for (const [at, number] of numbers.entries()) {
+    if (scan.from > 0 && number >= scan.from) continue
+    yield number
+    scan.onStep(number, at + 1, numbers.length)
+  }
 }
 
 async function repaired(

@@ -2,6 +2,7 @@
 // 32 KiB, each a series of fragments.
 //
 // checksum u32 · length u16 · type u8 · bytes
+import { atOnce } from '../../util/steps.ts'
 import { checksumOf, verify } from './crc32c.ts'
 import { Cursor, keySuffixBytes } from './cursor.ts'
 
@@ -17,17 +18,32 @@ export interface Log {
   readonly isCorrected: boolean
   /** Damaged bytes that LevelDB will skip. */
   readonly droppedBytes: number
+  /** Whether an intact record follows such bytes. */
+  readonly hasHole: boolean
+  /** Offset of the block in which the last intact record ends. */
+  readonly lastBlockAt: number
   /** The log ends within a write, as after a crash. */
   readonly isTorn: boolean
 }
 
 /** Corrects flipped bits in memory. Yields after about a megabyte. */
 export function* repairLog(file: Buffer): Generator<undefined, Log> {
-  const log = { records: [] as Buffer[][], isCorrected: false, droppedBytes: 0, isTorn: false }
+  const log = {
+    records: [] as Buffer[][],
+    isCorrected: false,
+    droppedBytes: 0,
+    hasHole: false,
+    lastBlockAt: 0,
+  }
   /** Undefined between records, and in one that has lost a fragment. */
   let fragments: Buffer[] | undefined
   for (let start = 0; start < file.length; start += blockBytes) {
     let rest = file.subarray(start, start + blockBytes)
+    const onRecord = (record: Buffer[]) => {
+      log.records.push(record)
+      log.hasHole = log.droppedBytes > 0
+      log.lastBlockAt = start
+    }
     while (rest.length >= headerBytes) {
       const outcome = repairFragment(rest)
       const end = headerBytes + rest.readUInt16LE(4)
@@ -40,7 +56,7 @@ export function* repairLog(file: Buffer): Generator<undefined, Log> {
         break
       }
       log.isCorrected ||= outcome === 'corrected'
-      fragments = addFragment(rest.subarray(0, end), fragments, log.records)
+      fragments = addFragment(rest.subarray(0, end), fragments, onRecord)
       rest = rest.subarray(end)
     }
     if (start % (32 * blockBytes) === 0) yield
@@ -52,23 +68,19 @@ export function* repairLog(file: Buffer): Generator<undefined, Log> {
 function addFragment(
   fragment: Buffer,
   earlier: Buffer[] | undefined,
-  records: Buffer[][],
+  onRecord: (fragments: Buffer[]) => void,
 ): Buffer[] | undefined {
   const type = fragment.readUInt8(headerBytes - 1)
   const fragments = firstTypes.includes(type) ? [] : earlier
   fragments?.push(fragment.subarray(headerBytes))
   if (fragments === undefined || !lastTypes.includes(type)) return fragments
-  records.push(fragments)
+  onRecord(fragments)
   return undefined
 }
 
 /** `repairLog` without pauses. */
 export function parseLog(file: Buffer): Log {
-  const steps = repairLog(file)
-  for (;;) {
-    const step = steps.next()
-    if (step.done === true) return step.value
-  }
+  return atOnce(repairLog(file))
 }
 
 function repairFragment(rest: Buffer): ReturnType<typeof verify> {
@@ -101,20 +113,60 @@ const numbersOfTag = [0, 0, 1, 1, 1, 1, 2, 3, 0, 1]
 const stringsOfTag = [0, 1, 0, 0, 0, 1, 0, 2, 0, 0]
 const tags = { logNumber: 2, lastSequence: 4, deletedTable: 6, newTable: 7 }
 
-export function liveFilesOf({ records }: Log): LiveFiles {
-  const tables = new Map<number, { sizeBytes: number; firstKey: Uint8Array }>()
-  let [firstLog, lastSequence] = [0, 0]
-  for (const fragments of records)
-    for (const edit = new Cursor(Buffer.concat(fragments)); !edit.isAtEnd; ) {
-      const tag = edit.varint()
-      const [first = 0, number = 0, sizeBytes = 0] = Array.from({ length: numbersOfTag[tag] ?? 0 }, () =>
-        edit.varint(),
-      )
-      const [key = Buffer.of()] = Array.from({ length: stringsOfTag[tag] ?? 0 }, () => edit.bytes())
-      if (tag === tags.logNumber) firstLog = first
-      if (tag === tags.lastSequence) lastSequence = first
-      if (tag === tags.deletedTable) tables.delete(number)
-      if (tag === tags.newTable) tables.set(number, { sizeBytes, firstKey: key.subarray(0, -keySuffixBytes) })
+/** Entries of a manifest between two yields. */
+const stepEntries = 4_096
+
+export function liveFilesOf(edits: Log): LiveFiles {
+  const live = new Manifest()
+  atOnce(live.apply(edits))
+  return live
+}
+
+/** The sum of a manifest's edits. */
+export class Manifest implements LiveFiles {
+  readonly tables = new Map<number, ListedTable>()
+  firstLog = 0
+  lastSequence = 0;
+
+  /** Yields between steps. Applying the latest edits again changes nothing. */
+  *apply({ records }: Log): Generator<undefined, void> {
+    let count = 0
+    for (const fragments of records) {
+      const bytes = Buffer.concat(fragments)
+      for (const edit = new Cursor(bytes); !edit.isAtEnd; ) {
+        this.#applyEntry(bytes, edit)
+        if (++count % stepEntries === 0) yield
+      }
     }
-  return { tables, firstLog, lastSequence }
+  }
+
+  #applyEntry(bytes: Buffer, edit: Cursor): void {
+    const tag = edit.varint()
+    const numberCount = numbersOfTag[tag] ?? 0
+    const first = numberCount > 0 ? edit.varint() : 0
+    const number = numberCount > 1 ? edit.varint() : 0
+    const sizeBytes = numberCount > 2 ? edit.varint() : 0
+    if (tag === tags.logNumber) this.firstLog = first
+    if (tag === tags.lastSequence) this.lastSequence = first
+    if (tag === tags.deletedTable) this.tables.delete(number)
+    if (tag === tags.newTable) this.tables.set(number, new ListedTable(sizeBytes, bytes, edit.offset))
+    for (let left = stringsOfTag[tag] ?? 0; left > 0; left -= 1) edit.skip()
+  }
+}
+
+/** Decodes its key on demand, because a view for each table would take most of the time and memory. */
+class ListedTable {
+  readonly sizeBytes: number
+  readonly #edit: Buffer
+  readonly #keyAt: number
+
+  constructor(sizeBytes: number, edit: Buffer, keyAt: number) {
+    this.sizeBytes = sizeBytes
+    this.#edit = edit
+    this.#keyAt = keyAt
+  }
+
+  get firstKey(): Uint8Array {
+    return new Cursor(this.#edit.subarray(this.#keyAt)).bytes().subarray(0, -keySuffixBytes)
+  }
 }

@@ -3,7 +3,7 @@
 // writes are known to be in the database:
 //
 // NUMBER.log.SEQUENCE.kept, where SEQUENCE is the number of the database's last operation
-import { link, readdir, rm } from 'node:fs/promises'
+import { link, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { WriteOperation } from '../key-value.ts'
 import { readIfThere, replaceFile, syncDirectory } from '../whole-file.ts'
@@ -12,7 +12,14 @@ import { pathOf, readLiveFiles } from './inspection.ts'
 import { type Log, parseLog } from './log.ts'
 
 /** Logs by their numbers, oldest first. */
-export type Logs = ReadonlyMap<number, Log>
+type Logs = ReadonlyMap<number, Log>
+
+interface Kept {
+  /** The logs whose writes the database must have: its own, and those of an earlier attempt that did not finish. */
+  readonly logs: Logs
+  /** Their second names. */
+  readonly paths: readonly string[]
+}
 
 export const keptName = /^(\d+)\.log\.(\d+)\.kept$/
 
@@ -21,36 +28,41 @@ const writeHeaderBytes = 12
 const putType = 1
 
 /** Keeps the logs of a database that is about to be opened, and that no process has open.
- *  @returns the logs whose writes it must then have: these, and those of an earlier attempt that did not finish. */
-export async function keepLogs(directory: string, live: Logs): Promise<Logs> {
+ *  @param names the directory's names that match `logNames`. */
+export async function keepLogs(directory: string, live: Logs, names: readonly string[]): Promise<Kept> {
   const filled = [...live].filter(([, { records }]) => records.length > 0)
   const ends = filled.map(([, { records }]) => sequencesOf(records.at(-1) ?? []).last)
   const sequence = Math.max((await readLiveFiles(directory)).lastSequence, ...ends)
   const logs = new Map(filled)
-  for (const kept of await keptLogs(directory)) {
+  const paths: string[] = []
+  for (const kept of keptLogs(directory, names)) {
     // After any later write, such as one of an earlier release, the log would bring back outdated values.
     const isDue = filled.length === 0 && kept.sequence >= sequence
     const bytes = isDue ? await readIfThere(kept.path) : undefined
     if (bytes === undefined) await rm(kept.path)
-    else logs.set(kept.number, parseLog(bytes))
+    else {
+      logs.set(kept.number, parseLog(bytes))
+      paths.push(kept.path)
+    }
   }
   // A crash must not leave a log without the later ones.
   for (const [number] of filled.toReversed()) {
     const path = pathOf(directory, number, 'log')
     const kept = `${path}.${sequence}.kept`
+    paths.unshift(kept)
     // Some file systems have no hard links.
     await link(path, kept).catch(async () =>
       replaceFile(kept, (await readIfThere(path)) ?? Buffer.of(), 0o600),
     )
   }
-  return new Map([...logs].sort(([a], [b]) => a - b))
+  return { logs: new Map([...logs].sort(([a], [b]) => a - b)), paths }
 }
 
 /** Completes the recovery of a database that has just been opened, and releases its logs.
  *  @param write a synced write. Repeating writes that LevelDB did recover changes nothing. */
 export async function finishRecovery(
   directory: string,
-  logs: Logs,
+  { logs, paths }: Kept,
   write: (operations: WriteOperation[]) => Promise<void>,
 ): Promise<void> {
   if (logs.size === 0) return
@@ -58,7 +70,7 @@ export async function finishRecovery(
   const isRecovered = (number: number) => report.text.includes(`Recovering log #${number}\n`)
   if (report.ioErrors.length > 0 || ![...logs.keys()].every(isRecovered))
     await write([...logs.values()].flatMap(({ records }) => records.flatMap(operationsOf)))
-  for (const { path } of await keptLogs(directory)) await rm(path)
+  for (const path of paths) await rm(path)
   await syncDirectory(directory)
 }
 
@@ -77,8 +89,11 @@ export function hasGap(logs: Logs): boolean {
 }
 
 /** Oldest first. */
-async function keptLogs(directory: string): Promise<{ path: string; number: number; sequence: number }[]> {
-  return (await readdir(directory))
+function keptLogs(
+  directory: string,
+  names: readonly string[],
+): { path: string; number: number; sequence: number }[] {
+  return names
     .flatMap((name) => {
       const [, number, sequence] = keptName.exec(name) ?? []
       const path = join(directory, name)

@@ -1,6 +1,7 @@
 // Audits the message index for `diseq check`. Its layout depends on when the node joined, pruned, restarted or
 // migrated, so the audit compares its content, not its keys, with the rebuilt index.
 import type { Height } from '../../types/index.ts'
+import type { OnStep } from '../../util/progress.ts'
 import { type CheckedStore, checked } from '../checked-store.ts'
 import { unlessDamaged } from '../errors.ts'
 import { describeKey, kindOf } from '../key-names.ts'
@@ -18,12 +19,13 @@ import { runOf } from './run.ts'
 /** Key kinds that this file audits, besides the manifest. */
 export const indexKinds: readonly KeyKind[] = ['messagePosition', 'messageFilter', 'indexPage']
 
-export interface IndexAuditOptions {
+interface IndexAuditOptions {
   readonly stored: KeyValueStore
   readonly rebuilt: KeyValueStore
   /** Entries of other heights are not compared. */
   readonly heights: { readonly from: Height; readonly to: Height }
   readonly onProblem: (problem: string) => void
+  readonly onStep?: OnStep
 }
 
 /** @throws StorageError if a store fails. */
@@ -41,11 +43,17 @@ export async function auditIndex(options: IndexAuditOptions): Promise<void> {
     if (height >= heights.from && height <= heights.to)
       onProblem(`message position (message ${id}, height ${height}): ${fault}`)
   }
+  let done = 0
+  const lookUp = async (index: MessageIndex, entries: readonly Entry[]) => {
+    await options.onStep?.(done, 2 * due.entryCount)
+    done += entries.length
+    return absentFrom(index, entries)
+  }
   for await (const entries of allEntries(stored, own))
-    for (const entry of await absentFrom(due, entries)) report(entry, 'not of this chain')
+    for (const entry of await lookUp(due, entries)) report(entry, 'not of this chain')
   const isInOldForm = await oldLookup(stored)
   for await (const page of due.pages())
-    for (const entry of await absentFrom(own, decodeEntries(page))) {
+    for (const entry of await lookUp(own, decodeEntries(page))) {
       if (isInOldForm(entry)) continue
       // Older releases kept only the latest position of a repeated message.
       const [newest] = await own.find([entry.id])

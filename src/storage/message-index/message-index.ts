@@ -10,6 +10,7 @@
 // There is no background task. Each change, its share of merging and deletion, and the new manifest are part of the
 // caller's atomic write, so the index is consistent with the chain after any crash.
 import type { Height, MessageId } from '../../types/index.ts'
+import { type Scan, wholeScan } from '../../util/progress.ts'
 import { type CheckedStore, checked } from '../checked-store.ts'
 import { corrupted, isDamage, unlessDamaged } from '../errors.ts'
 import { describeKey } from '../key-names.ts'
@@ -167,21 +168,24 @@ export class MessageIndex {
   }
 
   /** Finds each message's latest position up to a height; undefined if it has none.
-   *  @param options.repairs false for a caller that a repair of the index might be waiting for. */
+   *  @param options.repairs false for a caller that a repair of the index might be waiting for.
+   *  @param options.from older positions do not count, so the runs that have only those are not read. */
   async find(
     ids: readonly MessageId[],
     upTo: Height = Number.MAX_SAFE_INTEGER,
-    { repairs = true } = {},
+    { repairs = true, from = 0 } = {},
   ): Promise<(MessagePosition | undefined)[]> {
     const wanted = decodeIds(ids)
     const positions: (MessagePosition | undefined)[] = ids.map(() => undefined)
     const onFound = (idAt: number, entries: Entries, at: number) => {
       const height = heightAt(entries, at)
-      if (height <= upTo && height > (positions[idAt / idBytes]?.height ?? -1))
+      if (height >= from && height <= upTo && height > (positions[idAt / idBytes]?.height ?? -1))
         positions[idAt / idBytes] = positionAt(entries, at)
     }
     this.#table.findAll(wanted, onFound)
-    const candidates = this.#runs.flatMap((run) => candidatesIn(run, wanted))
+    const candidates = this.#runs.flatMap((run) =>
+      run.segment.lastHeight < from ? [] : candidatesIn(run, wanted),
+    )
     do {
       const some = candidates.splice(-readPagesMax)
       const pages = await this.#store.getMany(some.map(({ key }) => key)).catch((error: unknown) => {
@@ -191,27 +195,40 @@ export class MessageIndex {
       for (const [position, { run, key, idsAt }] of some.entries()) {
         const page = pages[position]
         const rewriting = this.#rewritten.get(run)
-        if (rewriting !== undefined) return rewriting.then(() => this.find(ids, upTo, { repairs }))
+        if (rewriting !== undefined) return rewriting.then(() => this.find(ids, upTo, { repairs, from }))
         // A concurrent merge or pruning deleted the page, so search again. Pages are deleted only by writes after the
         // one that retires their run, so by then the run is no longer in `#runs`.
-        if (page === undefined && !this.#runs.includes(run)) return this.find(ids, upTo, { repairs })
+        if (page === undefined && !this.#runs.includes(run)) return this.find(ids, upTo, { repairs, from })
         if (page === undefined && repairs && (await this.#repair(run.segment, lostPage(key))))
-          return this.find(ids, upTo)
+          return this.find(ids, upTo, { from })
         searchPage(this.#ensure(key, page), { wanted, idsAt, onFound })
       }
     } while (candidates.length > 0)
     return positions
   }
 
-  /** Reads every page, and repairs the damaged ones. Yields between steps. */
-  async *scrub(): AsyncGenerator<void, void> {
-    for (const segment of this.#segments)
+  /** Reads every page, and repairs the damaged ones. Yields between steps, and resumes at the start of a segment. */
+  async *scrub(scan: Scan = wholeScan): AsyncGenerator<void, void> {
+    const segments = this.#segments
+    // A merge may have put that segment into an earlier one.
+    const first = segments.findLastIndex(({ number }) => number <= scan.from)
+    const total = this.entryCount
+    let done = 0
+    for (const [at, segment] of segments.entries()) {
+      scan.onStep(Math.max(scan.from, segment.number), done, total)
+      done += segment.entryCount
+      if (at < first) continue
       for (
         let page = 0;
         page < segment.pageCount && (await this.scrubPage(pageKey(segment, page)));
         page += 1
       )
         yield
+    }
+  }
+
+  get entryCount(): number {
+    return this.#segments.reduce((sum, { entryCount }) => sum + entryCount, 0)
   }
 
   /** Reads a page, and repairs its segment if it is damaged. @returns false if that failed, or the segment is retired. */

@@ -3,6 +3,7 @@
 // summing their hashes.
 import { sha256 } from '../../crypto/native/index.ts'
 import type { Height } from '../../types/index.ts'
+import type { OnStep } from '../../util/progress.ts'
 import type { ChainStore } from '../chain-store.ts'
 import { isDamage, unlessDamaged } from '../errors.ts'
 import type { KeyValueStore } from '../key-value.ts'
@@ -14,6 +15,7 @@ interface Audit {
   readonly stored: KeyValueStore
   readonly rebuilt: Pick<ChainStore, 'tip' | 'firstHeight' | 'readMessages'>
   readonly onProblem: (problem: string) => void
+  readonly onStep: OnStep
 }
 
 /** Entries with a wrong checksum are left to `auditStore`. A table may be absent, or behind the chain. */
@@ -22,6 +24,7 @@ export async function auditNamespaces(audit: Audit): Promise<void> {
   const opened = [await openTable(audit, positionsLayout), await openTable(audit, totalsLayout)]
   const tables = opened.filter((table) => table !== undefined)
   for (let height = rebuilt.firstHeight; tables.some(({ to }) => height <= to); height += 1) {
+    await audit.onStep(height - rebuilt.firstHeight, rebuilt.tip.height + 1 - rebuilt.firstHeight)
     const messages = (await rebuilt.readMessages(height)) ?? []
     for (const table of tables)
       if (height <= table.to)

@@ -3,14 +3,15 @@
 // crash recovery, databases of older releases, state sync and repair of a damaged index. Each table has its own
 // coverage, so the positions are served while the totals of an older release's database are built.
 import type { Height, SequencedMessage } from '../../types/index.ts'
+import { BoundedMap } from '../../util/bounded-map.ts'
 import type { ChainStore } from '../chain-store.ts'
 import { corrupted, isDamage } from '../errors.ts'
 import type { KeyValueStore } from '../key-value.ts'
-import { findPositions, type IndexView } from './queries.ts'
+import { type IndexView, runsAround } from './queries.ts'
 import { positionsLayout, type Run } from './records.ts'
 import { deleteKeys, Table, type TableView } from './table.ts'
 import { type Tally, totalsLayout } from './totals.ts'
-import { messagesInBlock, type TotalsView } from './usage.ts'
+import { type TotalsView, talliesAround } from './usage.ts'
 
 type Chain = Pick<ChainStore, 'tip' | 'firstHeight' | 'readHeaders' | 'readMessages'>
 type AnyTable = Table<Run> | Table<Tally>
@@ -20,6 +21,9 @@ type AnyTable = Table<Run> | Table<Tally>
 const defaultFlushAt = { runs: 4_096, blocks: 1_024, messages: 100_000 }
 /** Maximum work per step. */
 const perStep = { blocks: 64, messages: 2_000 }
+
+/** Namespaces whose last segments a verifier keeps. */
+const verifiedMax = 512
 
 export class NamespaceIndex {
   readonly #store: KeyValueStore
@@ -95,18 +99,32 @@ export class NamespaceIndex {
     }
   }
 
-  /** Has the index rebuilt if it lacks a block. Releases up to 0.3.0 could lose a flush in a power loss and keep later
-   *  ones. A flush has all entries of its blocks, so one namespace is enough. */
-  async verify(height: Height, messages: readonly SequencedMessage[]): Promise<void> {
-    const index = messages.findIndex(({ message }) => message.namespace !== undefined)
-    const namespace = messages[index]?.message.namespace
-    if (namespace === undefined) return
-    const search = { namespace, low: { height, index }, high: { height, index }, isReverse: false, limit: 1 }
-    const covers = (view: IndexView | TotalsView) => height >= view.firstHeight && height <= view.height
-    const isLacking =
-      (await this.query(async (view) => covers(view) && (await findPositions(view, search)).length === 0)) ||
-      (await this.queryTotals(async (view) => covers(view) && messagesInBlock(view, namespace, height) === 0))
-    if (isLacking === true) this.noteDamage(corrupted('namespace index', `it lacks block ${height}`))
+  /** Returns a function for one pass over the blocks, which has the index rebuilt if it lacks one. Releases up to 0.3.0
+   *  could lose a flush in a power loss and keep later ones. A flush has all entries of its blocks, so one namespace is
+   *  enough. A segment is read once for all of its blocks, because that costs more than reading a small block. */
+  verifier(): (height: Height, messages: readonly SequencedMessage[]) => Promise<void> {
+    const runs = new BoundedMap<string, readonly Run[]>(verifiedMax)
+    const tallies = new BoundedMap<string, readonly Tally[]>(verifiedMax)
+    return async (height, messages) => {
+      const index = messages.findIndex(({ message }) => message.namespace !== undefined)
+      const namespace = messages[index]?.message.namespace
+      if (namespace === undefined) return
+      const covers = (view: IndexView | TotalsView) => height >= view.firstHeight && height <= view.height
+      const hasRun = () => runs.get(namespace)?.some((run) => run.height === height && run.index === index)
+      const hasTally = () => tallies.get(namespace)?.some((tally) => tally.height === height)
+      const lacksRun = async (view: IndexView) => {
+        if (!covers(view) || hasRun()) return false
+        runs.set(namespace, await runsAround(view, namespace, { height, index }))
+        return !hasRun()
+      }
+      const lacksTally = async (view: TotalsView) => {
+        if (!covers(view) || hasTally()) return false
+        tallies.set(namespace, talliesAround(view, namespace, height))
+        return !hasTally()
+      }
+      const isLacking = (await this.query(lacksRun)) || (await this.queryTotals(lacksTally))
+      if (isLacking === true) this.noteDamage(corrupted('namespace index', `it lacks block ${height}`))
+    }
   }
 
   /** Does a bounded amount of pending work. Calls to this and `flush` must not overlap.

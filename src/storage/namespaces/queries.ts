@@ -58,6 +58,17 @@ export async function findPositions(view: IndexView, search: Search): Promise<Me
   return positions
 }
 
+/** The runs of the segment that should have a position. @throws StorageError `corrupted`. */
+export async function runsAround(
+  view: IndexView,
+  namespace: string,
+  at: MessagePosition,
+): Promise<readonly Run[]> {
+  for await (const { runs } of segmentsOf(view, { namespace, low: at, high: at, isReverse: false, limit: 1 }))
+    return runs
+  return []
+}
+
 /** The segments that may contain matches, in search order. */
 async function* segmentsOf(view: IndexView, search: Search): AsyncGenerator<Segment, void> {
   const { namespace, low, high, isReverse, limit } = search

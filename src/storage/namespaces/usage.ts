@@ -56,12 +56,13 @@ export async function findUsage(
   return { namespaces, next }
 }
 
-/** The number of a namespace's messages in one block. @throws StorageError `corrupted`. */
-export function messagesInBlock(view: TotalsView, namespace: string, height: Height): number {
+/** The tallies of the segment that should have a block. @throws StorageError `corrupted`. */
+export function talliesAround(view: TotalsView, namespace: string, height: Height): readonly Tally[] {
   const key = totalsHeadKey(namespace)
   const stored = view.store.get(key)
   const head = extendedTotals(stored && openTotals([key, stored]), view.recent.get(namespace) ?? [])
-  return sumWithin(view, { namespace, head }, { from: height, to: height }).messages
+  if (height < head.firstHeight) return []
+  return (height >= head.startHeight ? head : segmentAt(view, { namespace, head }, height)).tallies
 }
 
 interface Head {

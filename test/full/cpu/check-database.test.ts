@@ -328,9 +328,13 @@ describe('checkDatabase', () => {
       genesis: chain.genesis,
       stored: store,
       rebuild: async () => new MemoryStore(),
-      onProgress: (height, total) => seen.push([height, total]),
+      onProgress: (stage, done, total) => void (stage === 'the blocks' && seen.push([done, total])),
     })
 
-    assert.deepEqual(seen, [[3, 3]])
+    assert.deepEqual(seen, [
+      [1, 3],
+      [2, 3],
+      [3, 3],
+    ])
   })
 })

@@ -150,4 +150,56 @@ export default [
     patch: { file: 'node/metrics/database-size.ts', from: 'count % filesPerStep === 0', to: 'false' },
     killedBy: 'the database is measured in steps',
   },
+  {
+    name: 'scrub-starts-over',
+    patch: {
+      file: 'node/history/scrub-pass.ts',
+      from: 'number === first ? position : 0',
+      to: '0 * position',
+    },
+    killedBy: 'a pass of the scrub resumes',
+  },
+  {
+    name: 'scrub-skips-a-block',
+    patch: { file: 'storage/chain-repair.ts', from: 'onStep(height + 1,', to: 'onStep(height + 2,' },
+    killedBy: 'the scrub resumes with the block after',
+  },
+  {
+    name: 'scrub-queries-each-block',
+    patch: { file: 'storage/namespaces/namespace-index.ts', from: ' || hasRun()', to: '' },
+    killedBy: 'the scrub reads a segment of the namespace index once',
+  },
+  {
+    name: 'manifest-edits-skipped',
+    patch: { file: 'storage/leveldb/inspection.ts', from: '+= edits.lastBlockAt', to: '+= appended.length' },
+    killedBy: 'the scrub tells compacted tables from a missing one',
+  },
+  {
+    name: 'hole-in-log-unnoticed',
+    patch: { file: 'storage/leveldb/log.ts', from: 'log.droppedBytes > 0', to: 'false' },
+    killedBy: 'counts as having lost writes only if later ones survive',
+  },
+  {
+    name: 'vote-reads-old-runs',
+    patch: {
+      file: 'storage/message-index/message-index.ts',
+      from: 'lastHeight < from',
+      to: 'lastHeight < 0',
+    },
+    killedBy: 'the damaged run is too old',
+  },
+  {
+    name: 'vote-skips-oldest-run',
+    patch: {
+      file: 'storage/message-index/message-index.ts',
+      from: 'lastHeight < from',
+      to: 'lastHeight <= from',
+    },
+    killedBy: 'the damaged run is too old',
+  },
+  {
+    name: 'check-trusts-copied-progress',
+    patch: { file: 'check/scratch.ts', from: '[ino, Math.floor(birthtimeMs)]', to: '[0]' },
+    killedBy: 'starts over in a copy of the home',
+  },
 ] satisfies Mutant[]

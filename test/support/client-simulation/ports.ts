@@ -64,6 +64,7 @@ export function portsOf(
       elapsedMs,
     }),
     lost: lostBlocksOf({ replica, old: undefined, signing }),
+    elapsedMs,
     lag: new LagWatch(elapsedMs),
     pauses,
     heights: new HeightLog(),

@@ -115,7 +115,13 @@ for (const format of [5, 6, 7, 8, 9]) {
       ])
       assert.equal(decodeVersion(level.get(metaKeys.format)), formatVersion)
       // What an older format lacks is not damage.
-      for (const steps of [level.scrubFiles(), level.addCopies(), level.differences(), store.scrub()])
+      for (const steps of [
+        level.scrubFiles(),
+        level.addCopies(),
+        level.differences(),
+        store.scrubIndex(),
+        store.scrubBlocks(),
+      ])
         for await (const found of steps) assert.equal(found, undefined)
       assert.deepEqual([store.repairs.unrepaired, store.repairs.counts.get('block')], [[], 0])
       await level.close()

@@ -27,7 +27,7 @@ test('the scrub lists the blocks that no peer has, and they are fetched once one
   const finals = new Map([3, 8].map((height) => [height, store.readFinal(height)]))
   await Promise.all(finals.values())
   await disk.write([3, 8].map((height) => ({ type: 'del', key: blockBatchKey(height, 0) })))
-  await Array.fromAsync(store.scrub(() => 5))
+  await Array.fromAsync(store.scrubBlocks())
   await store.repairs.retry()
   assert.deepEqual(store.repairs.unrepaired.sort(), ['block 3', 'block 8'])
   await assert.rejects(store.readMessages(3), { code: 'corrupted' })
@@ -46,7 +46,7 @@ test('pruning deletes damaged blocks, and ends their alarm', async () => {
       /^(block(Head|Batch|Ids)|header|spans)$/.test(kindOf(key) ?? '') && heightOfKey(key) < 5 ? [key] : [],
     )
   await disk.write((await oldKeys()).map((key) => ({ type: 'put', key, value: new Uint8Array(9) })))
-  await Array.fromAsync(store.scrub())
+  for (const steps of [store.scrubIndex(), store.scrubBlocks()]) await Array.fromAsync(steps)
   assert.equal(store.repairs.unrepaired.length, 4)
   await assert.doesNotReject(Array.fromAsync(store.prune({ whole: 7, ids: 5 })))
   await store.repairs.retry()
@@ -59,7 +59,7 @@ test('the message index is not rebuilt without ids that are lost rather than pru
   await Array.fromAsync(store.prune({ whole: 8, ids: 2 }))
   const lost = [indexPageKey(0, 0, 0), ...[5, 6].map((height) => heightKey('blockIds', height))]
   await disk.write(lost.map((key) => ({ type: 'del', key })))
-  await Array.fromAsync(store.scrub())
+  for (const steps of [store.scrubIndex(), store.scrubBlocks()]) await Array.fromAsync(steps)
   assert.ok(store.repairs.unrepaired.includes('segment 0 of level 0 of the message index'))
   assert.deepEqual(await store.messagePositions([id]), [{ height: 3, index: 0 }])
 })
@@ -90,4 +90,13 @@ test('pruning waits for a damaged block that proves a validator set, and stops n
   onFinal()
   await pruning.stop()
   assert.ok(store.firstHeight > from)
+})
+
+test('the scrub resumes with the block after the last that it read', async () => {
+  const { store } = await aChain()
+  const read: number[] = []
+  const scan = { from: 0, onStep: (from: number) => void Object.assign(scan, { from }) }
+  for (const last of [2, 5])
+    await Array.fromAsync(store.scrubBlocks(scan, async (height) => void read.push(height), last))
+  assert.deepEqual(read, [1, 2, 3, 4, 5])
 })

@@ -62,7 +62,7 @@ test('the scrub finds a flush that the namespace index of an earlier release has
   const index = new NamespaceIndex(await disk.afterLosing(4, { evenIfSynced: true }), chain)
   const reports: string[] = []
   index.onDamage = ({ message }) => reports.push(message)
-  const scrub = () => Array.fromAsync(chain.scrub(undefined, (...block) => index.verify(...block)))
+  const scrub = () => Array.fromAsync(chain.scrubBlocks(undefined, index.verifier()))
   assert.equal(await countIn(index), 9)
   await scrub()
   assert.equal(await countIn(index), 12)
@@ -131,6 +131,24 @@ test('the scrub finds a flush that the totals have lost', async () => {
     return (await index.queryTotals((view) => findUsage(view, all)))?.namespaces.length
   }
   assert.equal(await count(), 9)
-  await Array.fromAsync(chain.scrub(undefined, (...block) => index.verify(...block)))
+  await Array.fromAsync(chain.scrubBlocks(undefined, index.verifier()))
   assert.equal(await count(), 12)
+})
+
+test('the scrub reads a segment of the namespace index once, and misses none that is lost', async (t) => {
+  const builder = await ChainBuilder.create({ validatorCount: 1 })
+  for (let at = 1; at <= 60; at += 1)
+    await builder.addBlock({ messages: [aMessage(`${at}`, { namespace: `${at % 2}` })] })
+  const disk = new RecordingStore()
+  await settle(new NamespaceIndex(disk, builder.store, { runs: 20, blocks: 20, messages: 20 }))
+  const isDamaged = async (store: MemoryStore) => {
+    const index = new NamespaceIndex(store, builder.store)
+    const { mock } = t.mock.method(index, 'onDamage')
+    await Array.fromAsync(builder.store.scrubBlocks(undefined, index.verifier()))
+    return mock.callCount() > 0
+  }
+  const seeks = t.mock.method(disk, 'iterate').mock
+  assert.deepEqual([await isDamaged(disk), seeks.callCount()], [false, 6])
+  for (const lost of [2, 3, 4, 5])
+    assert.equal(await isDamaged(await disk.afterLosing(lost, { evenIfSynced: true })), true)
 })

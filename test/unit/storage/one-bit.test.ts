@@ -156,7 +156,7 @@ async function afterChange(key: Uint8Array, value: Uint8Array | undefined, where
     }
     await turn()
     if (/^(block|header|spans|skipped|batchPosition|indexPage)/.test(placeOf(key))) {
-      await Array.fromAsync(store.scrub())
+      for (const steps of [store.scrubIndex(), store.scrubBlocks()]) await Array.fromAsync(steps)
       if (placeOf(key) !== 'indexPage') assert.deepEqual(disk.get(key), wholeOf(key), `repair of ${where}`)
     }
     // The replica repairs summaries: full/cpu/summaries.test.ts.

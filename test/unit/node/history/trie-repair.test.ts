@@ -74,6 +74,21 @@ describe('a damaged forest', () => {
       assert.deepEqual(await problems(), [])
     })
 
+  it('is scrubbed from the trie on at which the scrub was interrupted', async (t) => {
+    const { open, read, spoil } = await aForest(t)
+    const trie = await open(true)
+    for (const block of [3, 5]) spoil(keyIn(block))
+    const positions: number[] = []
+    await Array.fromAsync(trie.scrub({ from: 5, onStep: (at) => positions.push(at) }))
+    assert.deepEqual(
+      [read, positions],
+      [
+        [5, 6],
+        [5, 7],
+      ],
+    )
+  })
+
   it('starts without the file of a closed trie, which the scrub rebuilds', async (t) => {
     const { open, read, filesWith, problems } = await aForest(t)
     for (const path of filesWith(keyIn(5))) rmSync(path)

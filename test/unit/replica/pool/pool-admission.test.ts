@@ -155,7 +155,7 @@ test('a batch that found no room among spam enters once a validator lists it, an
   for (let count = 0; count < 20; count++) await receive(chain.batch([aMessage(`spam ${count}`)]))
   const batch = chain.batch([aMessage('honest')])
   assert.equal(await receive(batch), 'refused')
-  const lookups = mock.method(store, 'messagePositions')
+  const lookups = mock.method(store, 'messagesSince')
   await receive(chain.batch([releaseOf([batch.id], { nonce: 1, maxMessageBytes: 64 })]))
   await clock.pass(1_100)
   assert.equal(lookups.mock.callCount(), 0)

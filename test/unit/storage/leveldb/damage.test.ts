@@ -472,6 +472,22 @@ describe('the copy of a record', () => {
     await written
   })
 
+  it('is compared with its original wherever the scrub resumes', async (t) => {
+    const { open, writeRaw } = await aDatabase(t)
+    for (const { key } of [id, head]) await writeRaw(copyKeyOf(key), undefined)
+    const store = await open()
+    const keys: Uint8Array[] = []
+    const steps: { from: number; before: number }[] = []
+    for await (const key of store.differences({
+      from: 0,
+      onStep: (from) => steps.push({ from, before: keys.length }),
+    }))
+      if (key !== undefined) keys.push(key)
+    assert.equal(keys.length, 2)
+    for (const { from, before } of steps)
+      assert.deepEqual(await found(store.differences({ from, onStep: () => undefined })), keys.slice(before))
+  })
+
   it('is ignored after an earlier release has run, until the scrub has made it anew', async (t) => {
     const { open, writeRaw } = await aDatabase(t)
     const newer = recordOf('namespaceHead', 7, 1)

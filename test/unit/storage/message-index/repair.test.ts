@@ -56,6 +56,30 @@ describe('a damaged message index', () => {
     assert.deepEqual(await problemsOf(store, blocks.flat()), [])
   })
 
+  it('does not delay a lookup for which the damaged run is too old', async () => {
+    const { index, lose, chain, blocks } = await anIndex()
+    await lose(1, 0, [0, 1, 2, 3, 4])
+    const ids = [3, 4, 5, 6].map((height) => blocks[height - 1]?.[0]?.id ?? assert.fail())
+    const heightsFrom = async (from: number) =>
+      (await index.find(ids, undefined, { from })).map((at) => at?.height)
+    assert.deepEqual([await heightsFrom(5), chain.read], [[undefined, undefined, 5, 6], []])
+    assert.deepEqual(await heightsFrom(3), [3, 4, 5, 6])
+  })
+
+  it('is scrubbed from the segment on at which the scrub was interrupted', async () => {
+    const { index, lose, chain } = await anIndex()
+    for (const segment of [0, 1]) await lose(1, segment, [0])
+    const positions: number[] = []
+    await Array.fromAsync(index.scrub({ from: 1, onStep: (at) => positions.push(at) }))
+    assert.deepEqual(
+      [chain.read, positions],
+      [
+        [5, 4],
+        [1, 1, 2],
+      ],
+    )
+  })
+
   it('opens without its summaries and its log, and the scrub finds the same damage', async () => {
     const { store, index, open, lose, repairs, blocks } = await anIndex()
     for (const find of [open, () => Array.fromAsync(index.scrub())]) {
