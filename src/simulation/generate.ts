@@ -3,6 +3,7 @@
 import { defaultLimits, defaultProtocol, protocolNumber } from '../codec/index.ts'
 import { takesRequests } from '../replica/index.ts'
 import type { FaultModel, Message, ProtocolLimits } from '../types/index.ts'
+import { withBlockIntervals } from './block-intervals.ts'
 import {
   behaviourNames,
   colluderBehaviour,
@@ -79,7 +80,8 @@ function variedScenarioOf(plain: Scenario, options: GenerateOptions): Scenario {
   // A combined scenario may depend on its timing.
   const combined = chosen === plain && lies === undefined ? withSlowness(plain, faults) : chosen
   const forged = lies === undefined ? withForgers(combined) : combined
-  return withReferences(withNewestProtocol(forged, options), chosen === plain)
+  const paced = chosen === plain ? withBlockIntervals(forged) : forged
+  return withReferences(withNewestProtocol(paced, options), chosen === plain)
 }
 
 function hasTopology({ seed, topology, isLivenessMode, faults, lies, faultModel }: GenerateOptions): boolean {
@@ -91,7 +93,7 @@ function hasTopology({ seed, topology, isLivenessMode, faults, lies, faultModel 
 function sparseScenarioOf(plain: Scenario, options: GenerateOptions): Scenario {
   const { faults: groups = faultGroups, lies, topology, isLivenessMode, longer = 1 } = options
   const varied = lies === undefined ? withForgers(withSlowness(plain, groups)) : plain
-  return withTopology(withReferences(withNewestProtocol(varied, options), true), {
+  return withTopology(withReferences(withNewestProtocol(withBlockIntervals(varied), options), true), {
     topology: topology === 'any' ? undefined : topology,
     isLivenessMode,
     groups,

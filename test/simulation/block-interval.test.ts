@@ -112,6 +112,11 @@ test('with a block interval, a message on a LAN is overtaken only by those sent 
   await measure(all(500), load(150, 2), { overtakingMaxMs: 60 })
 })
 
+test('with a block interval, a message that a follower accepted is overtaken within 130 ms at most', async () => {
+  const submissions = load(150, 2).map(({ atMs, node }) => sent(atMs, 2 * node))
+  await measure(all(500), submissions, { observers: 1, overtakingMaxMs: 130 })
+})
+
 test('one validator without a block interval neither speeds up the others nor makes them repair', async () => {
   const { everyMs, failedViews, requests } = await measure([500, 500, 500, 0], load(20, 6))
   assert.ok(everyMs >= 500, `a block every ${everyMs} ms`)

@@ -26,6 +26,8 @@ const features: Record<string, Feature> = {
   'forged replies': behaviour('reply-forger'),
   'unjustified proposals': behaviour('unjustified-proposer'),
   'a relay that forwards nothing': behaviour('black-hole'),
+  'a block interval': ({ settings }) => (settings.blockIntervalMs ?? 0) >= 200,
+  'mixed block intervals': ({ blockIntervalsMs }) => new Set(blockIntervalsMs).size > 2,
   'limited bandwidth': ({ hardware }) => hardware?.uplinkMegabits !== undefined,
   'proposals by reference': ({ referenceThresholdBytes }) => referenceThresholdBytes === 0,
   'pruning nodes on a graph': ({ links, eraNodes }) => links !== undefined && eraNodes !== undefined,

@@ -4,6 +4,7 @@ import { chmodSync, copyFileSync, existsSync, mkdirSync, rmSync, symlinkSync, wr
 import { join } from 'node:path'
 import { after, before, test } from 'node:test'
 import { runCli } from '../../../src/cli/program.ts'
+import { openHome } from '../../../src/node/open-home.ts'
 import { tempDir } from '../../support/scope.ts'
 
 const scratch = tempDir()
@@ -82,6 +83,19 @@ test('a genesis that was put into the folder first belongs to the home that is m
   assert.ok(existsSync(join(home, 'keys')))
   const again = await run('init', '--home', home, '--genesis', there)
   assert.match(again.err, /this directory is already a node's home/)
+})
+
+test('the synchronous model refuses a block interval, and the others one above 500 ms', async () => {
+  const [output, home] = [join(scratch, 'synchronous'), join(scratch, 'paced')]
+  await run('testnet', '--output', output, '--fault-model', 'synchronous')
+  const init = (file: string, ms: string) =>
+    run('init', '--home', home, '--genesis', file, '--block-interval-ms', ms)
+  const refusal = /blockIntervalMs: must be 0 in the synchronous fault model/
+  const node = { home: join(output, 'node0'), config: { blockIntervalMs: 1 } }
+  await assert.rejects(openHome(node as never), refusal)
+  assert.match((await init(join(node.home, 'genesis.json'), '1')).err, refusal)
+  assert.match((await init(genesis, '501')).err, /--block-interval-ms: .*500/)
+  assert.equal((await init(genesis, '500')).code, 0)
 })
 
 test('a home that this user may not read is not taken for a missing one', async (t) => {

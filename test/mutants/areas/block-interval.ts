@@ -1,0 +1,44 @@
+// The rest between blocks.
+import type { Mutant } from '../index.ts'
+
+export default [
+  {
+    name: 'rest-ignored-with-vote',
+    patch: {
+      file: 'replica/voting/pool-commitments.ts',
+      from: 'this.#options.rest?.isResting === true',
+      to: 'false',
+    },
+    killedBy: 'an interval of 200 ms makes at most 5 blocks',
+  },
+  {
+    name: 'rest-with-full-block',
+    patch: { file: 'replica/pool/block-rest.ts', from: '2 * bytes >= limits.maxBlockBytes', to: 'false' },
+    killedBy: 'a block that is full does not wait for the block interval',
+  },
+  {
+    name: 'rest-with-full-pool',
+    patch: { file: 'replica/pool/block-rest.ts', from: '2 * used.batches >= max.batches', to: 'false' },
+    killedBy: 'a block that is full does not wait for the block interval',
+  },
+  {
+    name: 'rest-never-shortened',
+    patch: { file: 'replica/pool/block-rest.ts', from: 'this.#excess + missed - tolerated', to: '0' },
+    killedBy: 'with mixed block intervals, every validator is in most blocks',
+  },
+  {
+    name: 'rest-undercut',
+    patch: { file: 'replica/pool/block-rest.ts', from: 'missed - tolerated', to: 'missed - tolerated / 4' },
+    killedBy: 'do not undercut the block interval',
+  },
+  {
+    name: 'rest-holds-batches',
+    patch: { file: 'replica/pool/batch-timer.ts', from: ' && rest?.isResting !== true', to: '' },
+    killedBy: 'with a block interval, a message on a LAN is overtaken only',
+  },
+  {
+    name: 'rest-starts-repair',
+    patch: { file: 'replica/peers/gossip-repair.ts', from: 'rest?.delaysHeight === true', to: 'false' },
+    killedBy: 'neither speeds up the others nor makes them repair',
+  },
+] satisfies Mutant[]
