@@ -248,6 +248,7 @@ function createPeerParts(
     oldBlocks,
     transport,
     verifier,
+    isSelf: (validator) => sets.newest.set.validators[validator]?.votingKey === keys.votingKey,
     verifyAhead,
     clock,
     log,

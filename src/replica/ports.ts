@@ -64,10 +64,13 @@ export interface Verifier {
   ): { readonly ok: true } | { readonly ok: false; readonly detail: string }
   /** Verifies the finalization's quorum and the signatures of the leader, the commitments and every batch.
    *  @param rules the validators of the block's height. Pass them for a block far above or below the tip, where the
-   *  verifier may not know them. */
+   *  verifier may not know them.
+   *  @param checksCommitment whether to verify a validator's commitment, which the finalization covers. By default all
+   *  are verified. */
   verifyFinalBlock(
     final: FinalBlock,
     rules?: SetRules,
+    checksCommitment?: (validator: ValidatorIndex) => boolean,
   ): { readonly ok: true } | { readonly ok: false; readonly detail: string }
 }
 

@@ -2,7 +2,7 @@
 // parallel, each by the rule of race.ts, and verifies every block before storing it, so a Byzantine peer can waste a
 // request but never corrupt the chain. Block sync runs alongside consensus and resumes from the tip, this node's last
 // final block.
-import type { Block, Height, PeerId } from '../types/index.ts'
+import type { Height, PeerId } from '../types/index.ts'
 import type { ReceivedBlock, SyncPorts } from './ports.ts'
 import { lateFactor, Race } from './race.ts'
 import { Sources } from './sources.ts'
@@ -38,8 +38,6 @@ interface Claim {
 interface WaitingBlock {
   readonly received: ReceivedBlock
   readonly peer: PeerId
-  /** The previous block, if it came in the same reply. */
-  readonly previous: Block | undefined
   /** Resolves when pre-verification has finished; undefined until it starts. */
   verified: Promise<void> | undefined
 }
@@ -189,7 +187,7 @@ export class BlockSync {
     const from = range.next
     // Request only the blocks that this peer has. Another peer gets the rest of the range.
     const end = Math.min(range.end, (this.#claims.get(peer)?.finalHeight ?? from) + 1)
-    let [next, previous] = [from, undefined as Block | undefined]
+    let next = from
     try {
       for await (const received of this.#ports.downloadBlocks(peer, { from, count: end - from }, transfer)) {
         if (signal.aborted) return
@@ -199,9 +197,8 @@ export class BlockSync {
         }
         transfer.onRecord(sizeOfBlock(received))
         // Another peer may have been faster.
-        if (next === range.next) this.#arrived(range, transfer, { received, previous })
+        if (next === range.next) this.#arrived(range, transfer, received)
         next += 1
-        previous = received.block
         if (next < end && !(await transfer.excusing(this.#roomFor(range)))) return
       }
     } catch (error) {
@@ -211,10 +208,10 @@ export class BlockSync {
     if (next < end && !signal.aborted) this.#penalize(peer, penaltyMs)
   }
 
-  #arrived(range: Range, transfer: Transfer, block: Pick<WaitingBlock, 'received' | 'previous'>): void {
-    const sizeBytes = sizeOfBlock(block.received)
+  #arrived(range: Range, transfer: Transfer, received: ReceivedBlock): void {
+    const sizeBytes = sizeOfBlock(received)
     transfer.onProgress()
-    range.waiting.push({ ...block, peer: transfer.peer, verified: undefined })
+    range.waiting.push({ received, peer: transfer.peer, verified: undefined })
     range.next += 1
     if (range.next === range.end) range.race.end(transfer)
     this.#waitingBytes += sizeBytes
@@ -243,7 +240,7 @@ export class BlockSync {
         if (!this.#isStopped) this.#verifyAhead()
       }
       // A block that fails here is verified again when it is applied.
-      block.verified = this.#ports.verifyAhead(block.received, block.previous).then(done, done)
+      block.verified = this.#ports.verifyAhead(block.received).then(done, done)
     }
   }
 

@@ -23,10 +23,9 @@ export interface SyncPorts extends SourcesOptions {
   /** Called with the error of a download that failed. */
   onDownloadFailed?(peer: PeerId, error: unknown): void
   /** Pre-verifies parts of a waiting block in the background, when this node is far behind. The block is applied
-   *  afterwards regardless of the result. If omitted, nothing is pre-verified.
-   *  @param previous the previous block, if the same peer has just delivered it. */
-  verifyAhead?(received: ReceivedBlock, previous: Block | undefined): Promise<void>
-  /** Fully verifies a block, including its finalization, then re-executes and stores the block. Resolves to `stale` if
+   *  afterwards regardless of the result. If omitted, nothing is pre-verified. */
+  verifyAhead?(received: ReceivedBlock): Promise<void>
+  /** Verifies a block's finalization and what that does not cover, then re-executes and stores it. Resolves to `stale` if
    *  the height was already final on this node, or to `refused` if the block is invalid and nothing was stored. On a
    *  local failure, such as a disk error, it tells the node to stop and rejects; sync then ends. */
   applyBlock(received: ReceivedBlock): Promise<'applied' | 'stale' | { readonly refused: string }>

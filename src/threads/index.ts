@@ -1,4 +1,4 @@
 // Worker threads: one for the trie, and one for pre-verifying blocks during block sync.
 export { openTrieThread, wantsTrieThread } from './trie-thread.ts'
-export { VerifyAhead } from './verify-ahead.ts'
-export { type Claims, VerifyingThread } from './verifying-thread.ts'
+export { verifyAhead } from './verify-ahead.ts'
+export { VerifyingThread } from './verifying-thread.ts'

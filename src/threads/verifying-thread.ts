@@ -1,37 +1,16 @@
-// A worker thread that verifies signatures and VRF proofs, and the code that manages it. It is stateless and exits
+// A worker thread that verifies signatures, and the code that manages it. It is stateless and exits
 // when idle. If it fails or cannot start, it returns no results and callers do the work themselves.
 import { isMainThread, parentPort, Worker, workerData } from 'node:worker_threads'
-import { vrfInput } from '../crypto/domain.ts'
-import {
-  beaconOf,
-  type SignedBytes,
-  verifySignature,
-  verifyVrf,
-  vrfOutputOf,
-} from '../crypto/native/index.ts'
+import { type SignedBytes, verifySignature } from '../crypto/native/index.ts'
 import type { Log } from '../replica/ports.ts'
-import type { Hash, Height, VrfPublicKey } from '../types/index.ts'
-
-/** A block's VRF proof. Its input contains the beacon, which is derived from the previous block's proof, so that proof
- *  is included too. */
-export interface VrfClaim {
-  readonly publicKey: VrfPublicKey
-  readonly genesisHash: Hash
-  readonly height: Height
-  readonly previousProof: Uint8Array
-  readonly proof: Uint8Array
-}
 
 export interface Claims {
   readonly signatures: readonly SignedBytes[]
-  readonly vrf?: VrfClaim
 }
 
 export interface Findings {
   /** Validity of each signature. */
   readonly holds: readonly boolean[]
-  /** Input and output of the VRF proof; absent if the proof is invalid. */
-  readonly vrf?: { readonly alpha: Uint8Array; readonly output: Uint8Array }
 }
 
 interface Job {
@@ -138,7 +117,7 @@ export class VerifyingThread {
 
 /** Copies views to buffers of their exact size. Otherwise the whole buffer behind a view would be copied to the
  *  thread. */
-function copyOf({ signatures, vrf }: Claims): Claims {
+function copyOf({ signatures }: Claims): Claims {
   const exact = (bytes: Uint8Array) =>
     bytes.length === bytes.buffer.byteLength ? bytes : Uint8Array.from(bytes)
   return {
@@ -147,27 +126,14 @@ function copyOf({ signatures, vrf }: Claims): Claims {
       message: exact(message),
       signature: exact(signature),
     })),
-    ...(vrf === undefined
-      ? {}
-      : { vrf: { ...vrf, previousProof: exact(vrf.previousProof), proof: exact(vrf.proof) } }),
   }
 }
 
 /** Verifies the claims, stopping at the first invalid signature, which invalidates the block anyway. Never throws,
  *  because all of this data is untrusted. */
-export function findingsOf({ signatures, vrf }: Claims): Findings {
+export function findingsOf({ signatures }: Claims): Findings {
   const failed = signatures.findIndex((signed) => !verifySignature(signed))
-  const holds = signatures.map((_, at) => failed === -1 || at < failed)
-  const proven = vrf === undefined || failed !== -1 ? undefined : provenBy(vrf)
-  return { holds, ...(proven === undefined ? {} : { vrf: proven }) }
-}
-
-function provenBy({ publicKey, genesisHash, height, previousProof, proof }: VrfClaim): Findings['vrf'] {
-  const previous = vrfOutputOf(previousProof)
-  if (previous === undefined) return undefined
-  const alpha = vrfInput({ genesisHash, height, beacon: beaconOf(previous) })
-  const output = verifyVrf({ publicKey, alpha, proof })
-  return output === undefined ? undefined : { alpha, output }
+  return { holds: signatures.map((_, at) => failed === -1 || at < failed) }
 }
 
 if (!isMainThread && workerData === role) {

@@ -93,6 +93,8 @@ interface Judges {
   readonly areExact: boolean
 }
 
+type ValidatorFilter = (validator: ValidatorIndex) => boolean
+
 /** Stateless except for the signature cache. No method throws on any input. */
 export class FrameVerifier {
   readonly #genesis: Genesis
@@ -137,11 +139,17 @@ export class FrameVerifier {
     return { ok: true, value: frame as VerifiedFrame }
   }
 
-  /** Verifies a block from block sync: its own signatures, its finalization by a quorum, and its batches' signatures.
+  /** Verifies a final block: its own signatures, its finalization by a quorum, and its batches' signatures.
    *  The caller must check that the batches match the block's content.
-   *  @param rules the validator set at the block's height, overriding `sets`. */
-  verifyFinalBlock(final: FinalBlock, rules?: SetRules): Verification<Verified<FinalBlock>> {
-    const fault = this.#faultOfFinalBlock(final, rules && { rules, areExact: true })
+   *  @param rules the validator set at the block's height, overriding `sets`.
+   *  @param checksCommitment whether to verify a validator's commitment, which the finalization covers. By default all
+   *  are verified. */
+  verifyFinalBlock(
+    final: FinalBlock,
+    rules?: SetRules,
+    checksCommitment?: ValidatorFilter,
+  ): Verification<Verified<FinalBlock>> {
+    const fault = this.#faultOfFinalBlock(final, rules && { rules, areExact: true }, checksCommitment)
     if (fault !== undefined) return { ok: false, ...fault }
     return { ok: true, value: final as Verified<FinalBlock> }
   }
@@ -153,10 +161,10 @@ export class FrameVerifier {
     return { ok: true, value: certificate as Verified<Certificate> }
   }
 
-  /** The uncached signatures of a block from block sync, for another thread to verify. Empty if the block is invalid
-   *  anyway. */
+  /** The uncached signatures of a final block that its id does not cover, for another thread to verify. Empty if the
+   *  block is invalid anyway. */
   unverifiedOf(final: FinalBlock): readonly UnverifiedSignature[] {
-    return this.#signatures.listed(() => this.#faultOfFinalBlock(final) === undefined)
+    return this.#signatures.listed(() => this.#faultOfFinalBlock(final, undefined, () => false) === undefined)
   }
 
   /** Caches these signatures as valid. */
@@ -280,7 +288,11 @@ export class FrameVerifier {
   /** Checks the signatures of the proposer and of the commitments (protocol §3.3), and that the commitments match the
    *  hash in the header. Without the hash check, a relay could swap the commitments under the leader's valid signature
    *  and displace the real block. */
-  #faultOfBlock(block: Block, judges = this.#judgesOf(block.header.height)): Fault | undefined {
+  #faultOfBlock(
+    block: Block,
+    judges = this.#judgesOf(block.header.height),
+    checksCommitment?: ValidatorFilter,
+  ): Fault | undefined {
     const { header, id, signature, commitments } = block
     if (header.chainId !== this.#genesis.chainId) return fault('inconsistent', 'a block of another chain')
     if (commitments.some(({ height }) => height !== header.height))
@@ -292,7 +304,8 @@ export class FrameVerifier {
     const { height, leader } = header
     const signed = { height, validator: leader, kind: 'proposal', bytes, signature } as const
     const unsigned = this.#faultOfSigner(judges, signed)
-    return unsigned ?? firstFault(commitments, (commitment) => this.#faultOfCommitment(commitment, judges))
+    const checked = commitments.filter(({ validator }) => checksCommitment?.(validator) ?? true)
+    return unsigned ?? firstFault(checked, (commitment) => this.#faultOfCommitment(commitment, judges))
   }
 
   #faultOfEvidence(evidence: Evidence): Fault | undefined {
@@ -317,6 +330,7 @@ export class FrameVerifier {
   #faultOfFinalBlock(
     { block, finalization, batches }: FinalBlock,
     judges = this.#judgesOf(block.header.height),
+    checksCommitment?: ValidatorFilter,
   ): Fault | undefined {
     if (finalization.blockId !== block.id || finalization.height !== block.header.height)
       return fault('inconsistent', 'the finalization is of another block')
@@ -324,7 +338,7 @@ export class FrameVerifier {
       return fault('inconsistent', 'final in a view before it was made')
     return (
       this.#faultOfCertificate(finalization, judges) ??
-      this.#faultOfBlock(block, judges) ??
+      this.#faultOfBlock(block, judges, checksCommitment) ??
       firstFault(batches, (batch) => this.#faultOfBatch(batch))
     )
   }

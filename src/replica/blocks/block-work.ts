@@ -174,7 +174,7 @@ export class BlockWork {
     await this.#append({ block, finalization, batches: executed.content.batches }, executed)
   }
 
-  /** Executes and appends a block from block sync, if it is the next one. The block's signatures are already
+  /** Executes and appends a block from block sync, if it is the next one. Its finalization is already
    *  verified. */
   async applySynced(final: FinalBlock): Promise<'applied' | 'stale' | { readonly refused: string }> {
     const { head, execution } = this.#options
@@ -185,7 +185,7 @@ export class BlockWork {
     return this.#exclusively(async () => {
       if (block.header.height <= head.state.height) return 'stale'
       const byId = new Map(final.batches.map((batch) => [batch.id, batch]))
-      const result = await execution.checkFinal(head.state, block, byId)
+      const result = await execution.checkFinal(head.state, block, byId, 'trust')
       if (result.kind === 'overtaken') return 'stale'
       if (result.kind === 'missing') return { refused: 'batches of the block are missing' }
       if (result.kind === 'invalid') return { refused: result.reason }

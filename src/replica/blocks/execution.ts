@@ -86,6 +86,9 @@ interface BlockParts {
   readonly commitments: readonly PoolCommitment[]
 }
 
+/** `trust` is only for a block whose finalization is verified, which covers the VRF proof. */
+type VrfCheck = 'verify' | 'trust'
+
 export class BlockExecution {
   readonly #options: ExecutionOptions
   readonly #schemes: Schemes
@@ -106,14 +109,22 @@ export class BlockExecution {
 
   /** Re-executes a block on `chain`. Returns `executed` if the block is the one that its commitments determine.
    *  Signatures are checked earlier, and the consensus core checks that the proposer is the leader. */
-  async check(chain: ChainState, block: Block, batchOf = this.#options.batchOf): Promise<Execution> {
+  async check(
+    chain: ChainState,
+    block: Block,
+    batchOf = this.#options.batchOf,
+    vrf: VrfCheck = 'verify',
+  ): Promise<Execution> {
     const { genesis } = this.#options
     const { header } = block
     if (header.height !== chain.height + 1) return { kind: 'invalid', reason: 'not the next height' }
     const publicKey = chain.set.validators[header.leader]?.vrfKey
     if (publicKey === undefined) return { kind: 'invalid', reason: 'unknown leader' }
     const alpha = vrfInput({ genesisHash: genesis.hash, height: header.height, beacon: chain.beacon })
-    const output = this.#schemes.verifyVrf({ publicKey, alpha, proof: header.vrfProof })
+    const output =
+      vrf === 'trust'
+        ? this.#schemes.vrfOutputOf(header.vrfProof)
+        : this.#schemes.verifyVrf({ publicKey, alpha, proof: header.vrfProof })
     if (output === undefined) return { kind: 'invalid', reason: 'the VRF proof is wrong' }
     const { view, leader, vrfProof } = header
     const parts = { view, leader, vrfProof, beacon: beaconOf(output), commitments: block.commitments }
@@ -133,12 +144,13 @@ export class BlockExecution {
     chain: ChainState,
     block: Block,
     batches: ReadonlyMap<BatchId, Batch>,
+    vrf: VrfCheck = 'verify',
   ): Promise<Execution> {
-    const whole = await this.check(chain, block, (id) => batches.get(id))
+    const whole = await this.check(chain, block, (id) => batches.get(id), vrf)
     if (whole.kind !== 'missing') return whole
     this.#oversized ??= oversizedBatch(this.#options.genesis)
     const oversized = this.#oversized
-    const cut = await this.check(chain, block, (id) => batches.get(id) ?? oversized)
+    const cut = await this.check(chain, block, (id) => batches.get(id) ?? oversized, vrf)
     return cut.kind === 'executed' ? cut : whole
   }
 

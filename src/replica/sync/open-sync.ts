@@ -1,6 +1,6 @@
 // Wires block sync into the replica: where blocks come from, and how they are verified and appended.
 import { BlockSync, type SyncPorts } from '../../sync/index.ts'
-import type { BlockId, Genesis, Height } from '../../types/index.ts'
+import type { BlockId, Genesis, Height, ValidatorIndex } from '../../types/index.ts'
 import type { BlockWork } from '../blocks/block-work.ts'
 import type { ChainHead } from '../blocks/chain-head.ts'
 import { logFailure } from '../failed-requests.ts'
@@ -11,6 +11,8 @@ export interface OpenSyncOptions {
   readonly genesis: Genesis
   readonly transport: Pick<Transport<'blocks'>, 'peers' | 'ask' | 'reportPeer' | 'roundTripMs'>
   readonly verifier: Pick<Verifier, 'verifyFinalBlock'>
+  /** Whether a validator has this node's voting key. */
+  readonly isSelf: (validator: ValidatorIndex) => boolean
   readonly head: Pick<ChainHead, 'state'>
   readonly work: Pick<BlockWork, 'applySynced'>
   readonly clock: Pick<Clock, 'elapsedMs' | 'schedule'>
@@ -30,7 +32,7 @@ export interface OpenSyncOptions {
 }
 
 export function openSync(options: OpenSyncOptions): BlockSync {
-  const { genesis, transport, verifier, head, work, clock, verifyAhead } = options
+  const { genesis, transport, verifier, isSelf, head, work, clock, verifyAhead } = options
   const { oldBlocks: old, forks, log, onFatal } = options
   const fromPeer: SyncPorts['downloadBlocks'] = (peer, range, watch) =>
     transport.ask(peer, 'blocks', range, watch)
@@ -40,7 +42,8 @@ export function openSync(options: OpenSyncOptions): BlockSync {
     onDownloadFailed: (peer, error) => logFailure(log, { peer, error }, 'a peer did not send blocks'),
     applyBlock: async (received) => {
       try {
-        const verified = verifier.verifyFinalBlock(received)
+        // The finalization covers the commitments. Only our own is verified, because it can stop us from signing (D4).
+        const verified = verifier.verifyFinalBlock(received, undefined, isSelf)
         if (!verified.ok) return { refused: verified.detail }
         const { header, id } = received.block
         if (forks?.isLeft(header.height, id) === true) return { refused: 'the operator follows another one' }

@@ -93,7 +93,7 @@ export default [
     name: 'sync-not-verifying',
     patch: {
       file: 'replica/sync/open-sync.ts',
-      from: 'const verified = verifier.verifyFinalBlock(received)\n',
+      from: 'const verified = verifier.verifyFinalBlock(received, undefined, isSelf)\n',
       to: 'const verified = { ok: verifier !== undefined, detail: "" }\n',
     },
     killedBy: 'block sync applies a block that a quorum finalized',

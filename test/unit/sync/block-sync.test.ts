@@ -14,7 +14,7 @@ function aSync(height: Height, sends: (from: Height) => AsyncIterable<ReceivedBl
     connected: [honest, byzantine] as PeerId[],
     honestAsks: 0,
     applying: nobody,
-    verifyingAhead: nobody as (height: Height, previous: Height | undefined) => Promise<void>,
+    verifyingAhead: nobody as (height: Height) => Promise<void>,
   }
   const sync = new BlockSync({
     tipHeight: () => state.tip,
@@ -30,7 +30,7 @@ function aSync(height: Height, sends: (from: Height) => AsyncIterable<ReceivedBl
       state.tip += 1
       return 'applied'
     },
-    verifyAhead: ({ block }, previous) => state.verifyingAhead(block.header.height, previous?.header.height),
+    verifyAhead: ({ block }) => state.verifyingAhead(block.header.height),
     reportPeer: () => {},
     connectedPeers: () => state.connected,
     // The tests send a status whenever time has passed.
@@ -225,9 +225,9 @@ test('a peer that keeps the next block back again and again is not waited for lo
 test('far behind, what waits is verified ahead, each after the one before it, and applied after that', async () => {
   const gate = aGate()
   const { sync, state } = aSync(0, (from) => blocks(from, from + 31))
-  const ahead: [Height, Height | undefined][] = []
-  state.verifyingAhead = (height, previous) => {
-    ahead.push([height, previous])
+  const ahead: Height[] = []
+  state.verifyingAhead = (height) => {
+    ahead.push(height)
     return height === 5 ? gate.opened : Promise.resolve()
   }
   await fetchesThenApplies({ sync, state })
@@ -235,8 +235,8 @@ test('far behind, what waits is verified ahead, each after the one before it, an
   gate.open()
   await settled()
   assert.equal(state.tip, 64)
-  // The first block is applied at once, and the second range belongs to another request.
-  const expected = Array.from({ length: 63 }, (_, at) => [at + 2, at + 2 === 33 ? undefined : at + 1])
+  // The first block is applied at once.
+  const expected = Array.from({ length: 63 }, (_, at) => at + 2)
   assert.deepEqual(ahead, expected)
 })
 

@@ -1,11 +1,10 @@
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import type { FinalBlock } from '../../../src/codec/index.ts'
-import { sha256, sha256Hex, verifySignature, vrfInput } from '../../../src/crypto/native/index.ts'
+import { sha256, sha256Hex, verifySignature } from '../../../src/crypto/native/index.ts'
 import { FrameVerifier } from '../../../src/network/frames/verify.ts'
 import type { Log } from '../../../src/replica/ports.ts'
-import { nativeSchemes } from '../../../src/replica/signature-schemes.ts'
-import { VerifyAhead } from '../../../src/threads/verify-ahead.ts'
+import { verifyAhead } from '../../../src/threads/verify-ahead.ts'
 import {
   type Claims,
   type Findings,
@@ -19,11 +18,8 @@ import { waitFor } from '../../support/wait.ts'
 
 const chain = await ChainBuilder.create()
 await chain.addBlocksUpTo(3)
-const [first, second, third] = (await Promise.all([1, 2, 3].map((height) => chain.readFinal(height)))) as [
-  FinalBlock,
-  FinalBlock,
-  FinalBlock,
-]
+const [second, third] = [await chain.readFinal(2), await chain.readFinal(3)]
+const none = () => false
 
 function createVerifier(genesis: Genesis): FrameVerifier {
   const _powers = genesis.validators.map(({ power }) => power)
@@ -38,7 +34,7 @@ function anAhead(find: (claims: Claims) => Promise<Findings | undefined>) {
   const verifier = createVerifier(chain.genesis)
   return {
     verifier,
-    ahead: new VerifyAhead({ genesis: chain.genesis, sets: fixedSets(chain.genesis), verifier, find }),
+    ahead: (final: FinalBlock) => verifyAhead(final, verifier, { find }),
   }
 }
 
@@ -63,54 +59,33 @@ function aThread(t: TestContext, options?: ConstructorParameters<typeof Verifyin
   return { thread, warnings }
 }
 
-/** The VRF claim for the proof of the second block. */
-function vrfOf(final: FinalBlock, before: FinalBlock) {
-  const { header } = final.block
-  const validator = chain.genesis.validators[header.leader]
-  assert(validator)
-  return {
-    publicKey: validator.vrfKey,
-    genesisHash: chain.genesis.hash,
-    height: header.height,
-    previousProof: before.block.header.vrfProof,
-    proof: header.vrfProof,
-  }
-}
-
-test('the thread finds what holds, of signatures and of a VRF proof', async (t) => {
+test('the thread finds which signatures hold', async (t) => {
   const { thread } = aThread(t)
   const verifier = createVerifier(chain.genesis)
   const signatures = verifier.unverifiedOf(second).map(({ signed }) => signed)
-  // Finalization, block and commitments of four validators, and a batch.
-  assert.equal(signatures.length, 4 + 1 + 4 + 1)
+  // The finalization of four validators, the block and a batch.
+  assert.equal(signatures.length, 4 + 1 + 1)
   const [one] = signatures
   assert(one)
   const bad = { ...one, message: Uint8Array.of(...one.message, 0) }
-  const forged = await thread.find({ signatures: [one, bad, one], vrf: vrfOf(second, first) })
+  const forged = await thread.find({ signatures: [one, bad, one] })
   assert.deepEqual(forged, { holds: [true, false, false] }, 'what comes after a bad one costs nothing')
-  const found = await thread.find({ signatures, vrf: vrfOf(second, first) })
+  const found = await thread.find({ signatures })
   assert.ok(found?.holds.every(Boolean))
-  const { vrf } = found ?? {}
-  assert(vrf)
-  const { publicKey, proof } = vrfOf(second, first)
-  assert.deepEqual(nativeSchemes.verifyVrf({ publicKey, alpha: vrf.alpha, proof }), vrf.output)
-  const wrong = await thread.find({ signatures: [], vrf: vrfOf(third, first) })
-  assert.deepEqual(wrong, { holds: [] }, 'that is not the block before')
 })
 
 test('nothing that is sent makes the thread fail', () => {
-  const vrf = { ...vrfOf(second, first), previousProof: new Uint8Array(3), proof: new Uint8Array(0) }
   const nonsense = { publicKey: 'no key' as never, message: new Uint8Array(0), signature: new Uint8Array(7) }
-  assert.deepEqual(findingsOf({ signatures: [nonsense], vrf }), { holds: [false] })
+  assert.deepEqual(findingsOf({ signatures: [nonsense] }), { holds: [false] })
 })
 
 test('the thread ends when nothing is asked of it, and starts again', async (t) => {
   const { thread } = aThread(t, { idleMs: 1 })
   assert.ok(!thread.isRunning)
   for (let round = 0; round < 2; round++) {
-    const claims = { signatures: [], vrf: vrfOf(second, first) }
+    const claims = { signatures: [] }
     const both = await Promise.all([thread.find(claims), thread.find(claims)])
-    for (const found of both) assert.ok(found?.vrf)
+    for (const found of both) assert.ok(found)
     await waitFor('the thread has ended', () => !thread.isRunning)
   }
 })
@@ -134,39 +109,21 @@ test('a thread that fails or is stopped answers nothing, whatever was under way,
 
 test('a valid result from verifying ahead is not computed again', async () => {
   const { verifier, ahead } = anAhead(async (claims) => findingsOf(claims))
-  await ahead.verify(second, first.block)
+  await ahead(second)
   const { verifications } = verifier
-  assert.equal(verifications, 10)
-  assert.ok(verifier.verifyFinalBlock(second).ok)
+  assert.equal(verifications, 6)
+  assert.ok(verifier.verifyFinalBlock(second, undefined, none).ok)
   assert.equal(verifier.verifications, verifications)
   assert.deepEqual(verifier.unverifiedOf(second), [])
-
-  // The output of another proof shows that the remembered result was used, for exactly this claim.
-  const output = new Uint8Array(64).fill(7)
-  const alpha = vrfInput({ genesisHash: chain.genesis.hash, height: 2, beacon: chain.genesis.hash })
-  const remembering = anAhead(async ({ signatures }) => ({
-    holds: signatures.map(() => false),
-    vrf: { alpha, output },
-  })).ahead
-  await remembering.verify(second, first.block)
-  const { publicKey, proof } = vrfOf(second, first)
-  assert.equal(remembering.schemes.verifyVrf({ publicKey, alpha, proof }), output)
-  assert.equal(
-    remembering.schemes.verifyVrf({ publicKey, alpha: Uint8Array.from(alpha, (byte) => byte ^ 1), proof }),
-    undefined,
-  )
 })
 
 test('invalid claims, and those not verified ahead, are verified as usual', async () => {
   const bad = withBadBatch(second)
   for (const find of [async (claims: Claims) => findingsOf(claims), async () => undefined]) {
     const { verifier, ahead } = anAhead(find)
-    await ahead.verify(bad, first.block)
+    await ahead(bad)
     assert.ok(!verifier.verifyFinalBlock(bad).ok)
     assert.ok(verifier.verifyFinalBlock(second).ok)
-    const { publicKey, proof } = vrfOf(second, first)
-    const claim = { publicKey, alpha: new Uint8Array(72), proof }
-    assert.equal(ahead.schemes.verifyVrf(claim), undefined)
   }
 })
 
@@ -209,10 +166,10 @@ test('a bad signature is never remembered, wherever it is in a block, and each c
   })
   const blocks = [third, ...forgeries, withBadBatch(second), second]
   const { verifier, ahead } = anAhead((claims) => thread.find(claims))
-  await Promise.all(blocks.map((final) => ahead.verify(final, undefined)))
+  await Promise.all(blocks.map((final) => ahead(final)))
   const { verifications } = verifier
   assert.deepEqual(
-    blocks.filter((final) => verifier.verifyFinalBlock(final).ok),
+    blocks.filter((final) => verifier.verifyFinalBlock(final, undefined, none).ok),
     [third, second],
   )
   assert.equal(
@@ -220,24 +177,4 @@ test('a bad signature is never remembered, wherever it is in a block, and each c
     blocks.length - 2,
     'only the bad ones are verified again',
   )
-})
-
-test('a VRF proof that was verified ahead counts for no other key, input or proof', async () => {
-  const { ahead } = anAhead(async (claims) => findingsOf(claims))
-  const { publicKey, proof } = vrfOf(second, first)
-  const { alpha, output } = findingsOf({ signatures: [], vrf: vrfOf(second, first) }).vrf ?? assert.fail()
-  assert.deepEqual(
-    ahead.schemes.verifyVrf({ publicKey, alpha, proof }),
-    output,
-    'before it was verified ahead',
-  )
-  await ahead.verify(second, first.block)
-  assert.deepEqual(ahead.schemes.verifyVrf({ publicKey, alpha, proof }), output)
-  const otherKey = chain.genesis.validators.find(({ vrfKey }) => vrfKey !== publicKey)?.vrfKey
-  for (const other of [
-    { publicKey: otherKey },
-    { alpha: alpha.toReversed() },
-    { proof: first.block.header.vrfProof },
-  ])
-    assert.equal(ahead.schemes.verifyVrf({ publicKey, alpha, proof, ...other }), undefined)
 })
