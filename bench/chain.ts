@@ -1,13 +1,14 @@
 // Measures a long chain: its size on disk, the time in which a node starts on it (after a stop and after a kill), and
 // the speed at which a new node fetches it. The node's own code makes the chain with the keys of all four validators,
 // so every signature, VRF proof and root is genuine. Run, after `npm run build`:
-// node bench/chain.ts --messages 10000000 [--block 9000] [--home FOLDER] [--sync-seconds 60]
+// node bench/chain.ts --messages 10000000 [--block 9000] [--home FOLDER] [--sync-seconds 60] [--baseline CHECKOUT]
+// With --baseline, a node of that built checkout syncs at the same time, and the CPU times per block are compared.
 // A home that already has that chain is reused. Without --home everything is in a temporary folder, which is deleted.
 import { type ChildProcess, spawn } from 'node:child_process'
 import { randomFillSync } from 'node:crypto'
 import { existsSync, mkdtempSync, readdirSync, rmSync, statSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { join, resolve } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
 import { parseArgs } from 'node:util'
@@ -27,6 +28,7 @@ const { values } = parseArgs({
     block: { type: 'string', default: '9000' },
     size: { type: 'string', default: '200' },
     home: { type: 'string' },
+    baseline: { type: 'string' },
     'sync-seconds': { type: 'string', default: '60' },
   },
 })
@@ -34,6 +36,8 @@ const [messages, blockMessages] = [Number(values.messages), Number(values.block)
 /** Messages of one batch. A block with more messages has several batches. */
 const batchMessages = 2_000
 const pollMs = 5
+/** A status costs about as much CPU time as a small block. */
+const syncPollMs = 100
 const readyTimeoutMs = 600_000
 const main = fileURLToPath(new URL('../dist/cli/main.js', import.meta.url))
 
@@ -54,7 +58,7 @@ try {
 
 async function measure(home: string): Promise<void> {
   if (!existsSync(homePaths(home).genesis)) await makeChain(home)
-  const port = await freePorts(4)
+  const port = await freePorts(6)
   let full = start(home, { http: port, p2p: port + 1 })
   const { finalHeight } = await answered(full)
   if (finalHeight !== Math.ceil(messages / blockMessages)) throw new Error(`${home} has another chain`)
@@ -72,13 +76,17 @@ async function measure(home: string): Promise<void> {
   console.log(
     `${messages} messages in ${finalHeight} blocks: ${(bytes / 1e9).toFixed(2)} GB on disk, ${Math.round(bytes / messages)} bytes a message`,
   )
-  const fresh = join(folder, 'fresh')
-  makeHome({ home: fresh, genesis: readGenesisFile(homePaths(home).genesis), config: {} })
-  await measureSync(fresh, {
-    ports: { http: port + 2, p2p: port + 3 },
-    bootstrap: `/ip4/127.0.0.1/tcp/${port + 1}/p2p/${peerId}`,
-    height: finalHeight,
-  })
+  const sync = (name: string, http: number, program: string): Promise<number> => {
+    const fresh = join(folder, name)
+    makeHome({ home: fresh, genesis: readGenesisFile(homePaths(home).genesis), config: { pex: 'off' } })
+    const bootstrap = `/ip4/127.0.0.1/tcp/${port + 1}/p2p/${peerId}`
+    return measureSync(name, start(fresh, { http, p2p: http + 1, bootstrap }, program), finalHeight)
+  }
+  const [ownMs, baselineMs] = await Promise.all([
+    sync('block sync', port + 2, main),
+    values.baseline && sync('baseline', port + 4, resolve(values.baseline, 'dist/cli/main.js')),
+  ])
+  if (baselineMs) console.log(`CPU time per synced block ÷ baseline = ${(ownMs / baselineMs).toFixed(2)}`)
 }
 
 async function makeChain(home: string): Promise<void> {
@@ -99,9 +107,14 @@ async function makeChain(home: string): Promise<void> {
         })),
       ),
     )
-    await builder.addBlock({ batches, timeMs: builderTimeMs + 1_000 * (builder.state.height + 1) })
+    // A real finalization has only a quorum's votes.
+    await builder.addBlock({
+      batches,
+      signers: [0, 1, 2],
+      timeMs: builderTimeMs + 1_000 * (builder.state.height + 1),
+    })
     made += inBlock
-    if (builder.state.height % 50 === 0) {
+    if (builder.state.height % Math.max(50, Math.ceil(5_000 / blockMessages)) === 0) {
       const seconds = (performance.now() - startedMs) / 1000
       console.error(`${made} messages made in ${seconds.toFixed(0)} s`)
     }
@@ -113,11 +126,12 @@ async function makeChain(home: string): Promise<void> {
 function start(
   home: string,
   { http, p2p, bootstrap }: { http: number; p2p: number; bootstrap?: string },
+  program = main,
 ): RunningNode {
   const flags = ['--http', `127.0.0.1:${http}`, '--p2p', `/ip4/127.0.0.1/tcp/${p2p}`, '--log-format', 'json']
   if (bootstrap !== undefined) flags.push('--bootstrap', bootstrap)
   const startedMs = performance.now()
-  const child = spawn(process.execPath, [main, 'start', '--home', home, ...flags], { stdio: 'ignore' })
+  const child = spawn(process.execPath, [program, 'start', '--home', home, ...flags], { stdio: 'ignore' })
   running.add(child)
   child.once('exit', () => running.delete(child))
   return { child, startedMs, url: `http://127.0.0.1:${http}` }
@@ -141,7 +155,10 @@ async function answered({ child, url, startedMs }: RunningNode): Promise<Status>
 
 async function statusOf(url: string): Promise<Status | undefined> {
   try {
-    return (await (await fetch(`${url}/v1/status`)).json()) as Status
+    const reply = await fetch(`${url}/v1/status`)
+    const status = (await reply.json()) as Status
+    // A node answers with an error during a slow start.
+    return reply.ok ? status : undefined
   } catch {
     // The node does not listen yet.
     return undefined
@@ -154,26 +171,27 @@ function print(what: string, { child, startedMs }: RunningNode): void {
   console.log(`${what}: responds after ${seconds.toFixed(2)} s, ${Math.round(residentBytes / 2 ** 20)} MiB`)
 }
 
-/** Times count from the start of the process. */
-async function measureSync(
-  home: string,
-  { ports, bootstrap, height }: { ports: { http: number; p2p: number }; bootstrap: string; height: number },
-): Promise<void> {
-  const node = start(home, { ...ports, bootstrap })
+/** Times count from the start of the process. Returns the CPU time per block after the first third, in milliseconds. */
+async function measureSync(name: string, node: RunningNode, height: number): Promise<number> {
   const seconds = () => (performance.now() - node.startedMs) / 1000
   await answered(node)
   let first: number | undefined
   let now = 0
+  let warm: { height: number; cpuMs: number } | undefined
+  const cpuMs = () => 1_000 * (usageOf(node.child.pid ?? 0)?.cpuSeconds ?? Number.NaN)
   while (now < height && seconds() < Number(values['sync-seconds'])) {
     now = (await statusOf(node.url))?.finalHeight ?? now
     if (now > 0) first ??= seconds()
-    await pause(pollMs)
+    if (now >= height / 3) warm ??= { height: now, cpuMs: cpuMs() }
+    if (now < height) await pause(now > 0 ? syncPollMs : pollMs)
   }
+  const perBlockMs = warm === undefined ? Number.NaN : (cpuMs() - warm.cpuMs) / (now - warm.height)
   const tookSeconds = seconds()
   const fetched = Math.min(messages, now * blockMessages)
   console.log(
-    `block sync, from process start: first block after ${first?.toFixed(2)} s; ${now} of ${height} blocks in ${tookSeconds.toFixed(1)} s, ${Math.round(fetched / tookSeconds)} messages/s`,
+    `${name}, from process start: first block after ${first?.toFixed(2)} s; ${now} of ${height} blocks in ${tookSeconds.toFixed(1)} s, ${Math.round(fetched / tookSeconds)} messages/s, ${perBlockMs.toFixed(2)} ms of CPU time per block`,
   )
+  return perBlockMs
 }
 
 function sizeOf(directory: string): number {

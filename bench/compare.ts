@@ -31,7 +31,8 @@ import {
   tcpSettings,
 } from './compare/tcp-links.ts'
 
-const peerNames = ['cometbft', 'nats', 'etcd'] as const
+const otherSystems = ['cometbft', 'nats', 'etcd'] as const
+const peerNames = [...otherSystems, 'defaults'] as const
 type PeerName = (typeof peerNames)[number]
 
 interface Options {
@@ -39,6 +40,8 @@ interface Options {
   readonly cometbft: string
   readonly nats: string
   readonly etcd: string
+  readonly baseline?: string
+  readonly blockInterval: number
   readonly validators: number
   readonly rounds: number
   readonly stealMax: number
@@ -93,13 +96,18 @@ function makeProgram(): Command {
   return new Command('bench:compare')
     .description('measure DISEQ and its peers in turns, with the same work, on this machine')
     .addOption(
-      new Option('--peers <list>', 'any of cometbft, nats and etcd, comma-separated')
-        .default(peerNames, 'all')
+      new Option(
+        '--peers <list>',
+        'any of cometbft, nats, etcd and defaults (DISEQ with those), comma-separated',
+      )
+        .default(otherSystems, otherSystems.join())
         .argParser(peersOf),
     )
     .option('--cometbft <path>', 'its program', 'cometbft')
     .option('--nats <path>', 'its program', 'nats-server')
     .option('--etcd <path>', 'its program', 'etcd')
+    .option('--baseline <checkout>', 'another built checkout for the peer "defaults"')
+    .option('--block-interval <ms>', "DISEQ's blockIntervalMs", count(0, 500), 0)
     .option(
       '--validators <n>',
       'validators of each system; needs --peers cometbft',
@@ -225,7 +233,7 @@ async function compare(options: Options): Promise<void> {
 }
 
 function checkOptions(options: Options): void {
-  const hasOthers = options.peers.some((name) => name !== 'cometbft')
+  const hasOthers = options.peers.some((name) => name === 'nats' || name === 'etcd')
   if (hasOthers && options.delay > 0) throw new UsageError('--delay works only with --peers cometbft')
   if (hasOthers && options.bandwidth !== undefined)
     throw new UsageError('--bandwidth works only with --peers cometbft')
@@ -263,6 +271,10 @@ function findPeer(name: PeerName, options: Options): Found {
       return findNats(options.nats)
     case 'etcd':
       return findEtcd(options.etcd)
+    case 'defaults':
+      return {
+        contender: { ...diseqContender({ ...options, blockInterval: 0, checkout: options.baseline }), name },
+      }
   }
 }
 
@@ -294,7 +306,7 @@ async function takeTurn(
       ])
       // A stage shares a block's bytes equally among its messages, which is wrong if their sizes differ this much.
       const bytes = options.background ? { finalBytesPerSecond: figures.finalPerSecond * options.size } : {}
-      turns.push({ round, figures: { ...figures, ...bytes }, loadAverage })
+      turns.push({ round, figures: { ...figures, ...bytes, target: contender.name }, loadAverage })
     }
     const { syncing } = running
     if (options.sync === undefined || syncing === undefined) return

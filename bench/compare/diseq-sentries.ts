@@ -21,6 +21,7 @@ export async function startBehindSentries(
     readonly validators: number
     /** The program's entry point. */
     readonly main: string
+    readonly env: NodeJS.ProcessEnv
     readonly portTo: PortTo
     readonly launcherOf: (validator: number) => readonly string[]
   },
@@ -53,7 +54,7 @@ export async function startBehindSentries(
     // With peer exchange, sentries would learn each other's own ports, and bypass the delay.
     makeHome({ home, genesis, config: { http: { host, port: httpPort }, pex: 'off', ...config } })
     const [command = '', ...args] = [...launcher, process.execPath, ...nodeArguments(home, [], main)]
-    processes.start(name, command, args, nodeEnvironment(process.env))
+    processes.start(name, command, args, nodeEnvironment(options.env))
   }
   for (const [index, { validator, sentry }] of sites.entries()) {
     const config = {

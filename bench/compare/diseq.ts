@@ -1,5 +1,6 @@
 // DISEQ's own turn: validators as `diseq bench --network local` starts them, or behind sentries.
 import { existsSync } from 'node:fs'
+import { resolve } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { DiseqTarget } from '../../src/bench/index.ts'
 import { BenchNetwork } from '../../src/cli/commands/bench/bench-network.ts'
@@ -10,30 +11,37 @@ import { applyFault, type Fault, launcherOf } from './fault.ts'
 import { onOwnCore } from './one-core.ts'
 import { jsonFrom, PeerProcesses } from './peer-processes.ts'
 
-/** The built program, as users install it. From its sources a node starts a second later. */
-const main = fileURLToPath(new URL('../../dist/cli/main.js', import.meta.url))
+const ownCheckout = fileURLToPath(new URL('../..', import.meta.url))
 
 export function diseqContender({
   form,
   validators,
   coreEach = false,
   sentries = false,
+  blockInterval = 0,
+  checkout = ownCheckout,
 }: {
   form: Form
   validators: number
   coreEach?: boolean
   sentries?: boolean
+  blockInterval?: number
+  checkout?: string | undefined
 }): Contender {
+  // The built program, as users install it. From its sources a node starts a second later.
+  const main = resolve(checkout, 'dist/cli/main.js')
+  const interval = blockInterval > 0 ? { DISEQ_BLOCK_INTERVAL_MS: String(blockInterval) } : {}
+  const env = { ...process.env, ...interval }
   return {
     name: 'diseq',
-    description: `${validators} validators${sentries ? ' behind a sentry each' : ''}, byzantine mode, defaults of a local network; messages by HTTP, final blocks from the stream of the last node`,
+    description: `${validators} validators${sentries ? ' behind a sentry each' : ''}, byzantine mode, defaults of a local network${blockInterval > 0 ? ` and a block interval of ${blockInterval} ms` : ''}; messages by HTTP, final blocks from the stream of the last node`,
     start: async (portTo, fault) => {
-      if (!existsSync(main)) throw new Failure('DISEQ is not built: run "npm run build" before')
-      if (sentries) return startSites({ form, validators, portTo, fault })
+      if (!existsSync(main)) throw new Failure(`DISEQ is not built: run "npm run build" in ${checkout}`)
+      if (sentries) return startSites({ form, validators, main, env, portTo, fault })
       const network = await BenchNetwork.start({
         validators,
         profileTo: undefined,
-        env: process.env,
+        env,
         mainOf: () => main,
         portTo,
         launcherOf: (index) => [...(coreEach ? onOwnCore(index) : []), ...launcherOf(fault, index)],
@@ -52,13 +60,15 @@ export function diseqContender({
 async function startSites(options: {
   readonly form: Form
   readonly validators: number
+  readonly main: string
+  readonly env: NodeJS.ProcessEnv
   readonly portTo: PortTo
   readonly fault: Fault | undefined
 }): Promise<RunningContender> {
-  const { form, validators, portTo, fault } = options
+  const { form, validators, main, env, portTo, fault } = options
   const processes = new PeerProcesses('diseq')
   try {
-    const sites = { validators, main, portTo, launcherOf: (index: number) => launcherOf(fault, index) }
+    const sites = { validators, main, env, portTo, launcherOf: (index: number) => launcherOf(fault, index) }
     const nodes = await startBehindSentries(processes, sites)
     const healthy = applyFault(fault, { nodes, processes: processes.measured })
     const target = new DiseqTarget({ ...healthy, reader: nodes.at(-1) ?? '', form })

@@ -17,6 +17,11 @@ const twice = {
 const full = '--rate max --warm-up 15 --duration 30'
 const light = '--peers cometbft --rate 20 --duration 12'
 const distant = `${light} --delay 100 --bandwidth 100`
+/** The launch page's settings. */
+const launch = {
+  title: '200 ms block interval, beside the defaults',
+  options: '--peers defaults --block-interval 200',
+}
 
 export const setups: Readonly<Record<string, Setup>> = {
   max: { title: 'arrays of 100', options: full, loads: ['full load'] },
@@ -26,6 +31,12 @@ export const setups: Readonly<Record<string, Setup>> = {
     title: 'two validators with a core each',
     options: `${twice.options} --validators 2 --core-each`,
   },
+  launch: {
+    ...launch,
+    options: `${launch.options} --form single --rate 20,100 --warm-up 8 --duration 8`,
+    loads: ['20/s', '100/s'],
+  },
+  'launch-max': { ...launch, options: `${launch.options} ${full}`, loads: ['full load'] },
   regions: { title: 'regions', options: `${distant} --warm-up 12`, loads: ['20/s'] },
   'regions-busy': {
     title: 'regions',
