@@ -1891,7 +1891,7 @@ def once_a_minute(report):
 Page = namedtuple('Page', 'trust blocks lag', defaults=[None])
 
 # The blocks that a node has. `behind` is its own explanation if it is catching up.
-Report = namedtuple('Report', 'node first height behind')
+Report = namedtuple('Report', 'node first height behind is_ready', defaults=[True])
 
 
 def may_jump(trust: Trust, subject) -> bool:
@@ -1917,6 +1917,8 @@ class Node:
         self.paused_until = self.older_until = -math.inf
         # The block that its last 404 named as final, or 0 if that named none. It is not verified.
         self.awaited_height = None
+        # Whether that response had the header `diseq-not-ready`.
+        self.was_not_ready = False
         # The node that responded last, how often in a row, and whether another one did before.
         self.id, self.streak, self.has_changed = None, 0, False
 
@@ -2021,6 +2023,7 @@ class Node:
         if status == 404:
             final = response.headers.get('diseq-final-height', '')
             self.awaited_height = int(final) if re.fullmatch('[0-9]{1,15}', final) else 0
+            self.was_not_ready = 'diseq-not-ready' in response.headers
         return await self.compute(len(response.body), parse_json, response.body.decode(errors='replace')) if status == 200 else None
 
     async def get(self, trust, path, **query):
@@ -2071,7 +2074,7 @@ class Node:
         demand(has(status, 'finalHeight'), 'bad-reply', 'it does not report its height')
         first, height = (integer_of(status.get(name, 1), MAX_INTEGER) for name in ['firstHeight', 'finalHeight'])
         is_behind = status.get('reasonCode') == 'catching-up'
-        return Report(self, first, height, printable(str(status.get('reason'))) if is_behind else '')
+        return Report(self, first, height, printable(str(status.get('reason'))) if is_behind else '', status.get('isReady') is not False)
 
     async def proven_height(self, anchor: Trust, namespace: str, report: Report) -> int:
         """The last block that the node proves, which may be above the one that it reports. A height below the anchor is

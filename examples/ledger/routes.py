@@ -20,6 +20,7 @@ def respond(replica: diseq.Replica, db: Connection, http: BaseHTTPRequestHandler
     if 'key' in query and re.fullmatch('PUT /(members|payments/[A-Z]{3})', route):
         return 200, replica.submit(diseq.Message(body, f'ledger{url.path}'), key=query['key'])
     if route == 'GET /':
+        replica.caught_up(timeout=5)
         with replica.lock:
             rows = db.execute('SELECT * FROM balances ORDER BY currency, name').fetchall()
         return 200, '\n'.join(' '.join(map(str, row)) for row in rows)

@@ -18,6 +18,7 @@ async function respond(
   if (key && /^PUT \/(members|payments\/[A-Z]{3})$/.test(route))
     return [200, await replica.submit({ namespace: `ledger${pathname}`, data: await buffer(http) }, { key })]
   if (route === 'GET /') {
+    await replica.caughtUp({ timeoutMs: 5_000 })
     const rows = db.prepare('SELECT * FROM balances ORDER BY currency, name').all()
     return [200, rows.map((row) => Object.values(row).join(' ')).join('\n')]
   }

@@ -4,7 +4,7 @@ import re
 from pathlib import Path
 from sqlite3 import Connection
 
-from diseq import Entry
+from diseq import Entry, digest_tables
 
 NAMESPACES = ['ledger/members', 'ledger/payments/*']
 SCHEMA = Path(__file__).with_name('schema.sql').read_text()
@@ -23,6 +23,8 @@ def apply(db: Connection, entry: Entry) -> str:
         return 'not a member'
     # Latin-1 decodes any bytes, and the same way in every language.
     text = f'{entry.namespace} {entry.content.decode("latin1")}'
+    if text == 'ledger/members audit':
+        return digest_tables(db)
     if match := re.fullmatch('ledger/members ((admit|remove) ([a-z]{1,16}) ([0-9a-f]{64}))', text):
         return vote(db, member[0], *match.groups())
     if match := re.fullmatch('ledger/payments/([A-Z]{3}) pay ([a-z]{1,16}) ([1-9][0-9]{0,8})', text):

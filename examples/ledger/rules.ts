@@ -1,7 +1,7 @@
 // The ledger's rules: a deterministic function of the state and one message. rules.py has the same ones.
 import { readFileSync } from 'node:fs'
 import type { DatabaseSync } from 'node:sqlite'
-import type { Entry } from 'diseq'
+import { digestTables, type Entry } from 'diseq'
 
 export const namespaces = ['ledger/members', 'ledger/payments/*']
 export const schema = readFileSync(new URL('schema.sql', import.meta.url), 'utf8')
@@ -20,6 +20,7 @@ export function apply(db: DatabaseSync, { namespace, sender, content }: Entry): 
   if (member === undefined) return 'not a member'
   // Latin-1 decodes any bytes, and the same way in every language.
   const text = `${namespace} ${Buffer.from(content).toString('latin1')}`
+  if (text === 'ledger/members audit') return digestTables(db)
   const [, motion, verb, name, key] =
     /^ledger\/members ((admit|remove) ([a-z]{1,16}) ([0-9a-f]{64}))$/.exec(text) ?? []
   if (motion && verb && name && key) return vote(db, String(member.name), { motion, verb, name, key })

@@ -19,7 +19,7 @@ client = diseq.Client(args.node or 'http://127.0.0.1:8080', trust=diseq.Trust(ar
 sender = diseq.Sender.load(f'{args.company}.key')
 db = sqlite3.connect(f'{args.company}.sqlite', check_same_thread=False)
 db.executescript(SCHEMA)
-with diseq.replicate(client, db, namespaces=NAMESPACES, init=init, apply=apply, sender=sender) as replica:
+with diseq.replicate(client, db, namespaces=NAMESPACES, init=init, apply=apply, sender=sender, strict=True) as replica:
     replica.caught_up()
     serve(replica, db, args.port)
     replica.join()

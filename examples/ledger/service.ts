@@ -18,7 +18,7 @@ const { company, genesis, node, port, 'token-file': tokenFile } = parseArgs({ op
 const diseq = await connect({ nodes: node, genesisFile: genesis, tokenFile, keyFile: `${company}.key` })
 const db = new DatabaseSync(`${company}.sqlite`, { timeout: 5_000 })
 db.exec(schema)
-const replica = replicate(diseq, db, { namespaces, init, apply })
+const replica = replicate(diseq, db, { namespaces, init, apply, strict: true })
 await replica.caughtUp()
 await serve(replica, db, Number(port))
 await replica.join()

@@ -15,15 +15,19 @@ from ._errors import (
     WaitTimeoutError,
 )
 from ._items import Cursor, Entry, Item, Progress, Skipped
+from ._json import read_json
 from ._messages import Message, Position, Sent
 from ._replica import AsyncReplica, Replica, replicate
 from ._replica_core import Comparison, ReplicaStatus
-from ._replica_store import ReplicaError
+from ._replica_sql import ReplicaError
+from ._replica_store import Applied
 from ._signing import Sender
+from ._table_digest import digest_tables
 from ._verify import Trust
 
 __all__ = [
     'AbortedError',
+    'Applied',
     'AsyncClient',
     'AsyncReplica',
     'BusyError',
@@ -50,5 +54,7 @@ __all__ = [
     'UnavailableError',
     'VerificationError',
     'WaitTimeoutError',
+    'digest_tables',
+    'read_json',
     'replicate',
 ]

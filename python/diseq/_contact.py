@@ -1,5 +1,6 @@
 """Whether a waiting reader has a node that would give it the next block. Without one, its lag is unknown."""
 
+import asyncio
 from collections.abc import Awaitable, Callable, Iterator
 from contextlib import contextmanager
 from contextvars import ContextVar
@@ -10,6 +11,8 @@ from ._verifier.pacing import Attempt
 from ._verifier.refusals import Refused
 
 _Ask = Callable[[Attempt], Awaitable[Any]]
+# A frozen node stops counting after this time, long before its request times out.
+_OVERDUE_SECONDS = 5
 
 wanted_contact: ContextVar['Contact | None'] = ContextVar('contact', default=None)
 
@@ -18,7 +21,7 @@ class Contact:
     def __init__(self) -> None:
         self.is_lost = False
         """Any thread may read it."""
-        # The nodes that responded when last asked, have the reader's blocks, and know of none that they lack.
+        # The nodes that responded when last asked, have the reader's blocks, and are ready: neither behind nor cut off.
         self._current: set[object] = set()
 
     @contextmanager
@@ -39,13 +42,17 @@ class Contact:
         # A held request would hide that a node is back.
         if self.is_lost:
             attempt.hold_seconds = 0
+        loop = asyncio.get_running_loop()
+        timer = loop.call_later(attempt.hold_seconds + _OVERDUE_SECONDS, self._note, attempt.node, False)
         try:
             page = await ask(attempt)
+            if page is None or attempt.node not in self._current:
+                self._note(attempt.node, await _is_current(consumer, attempt))
         except Refused:
             self._note(attempt.node, False)
             raise
-        if page is None or attempt.node not in self._current:
-            self._note(attempt.node, await _is_current(consumer, attempt))
+        finally:
+            timer.cancel()
         return page
 
     def _note(self, node: object, is_current: bool) -> None:
@@ -59,5 +66,5 @@ async def _is_current(consumer: Consumer, attempt: Attempt) -> bool:
         report = await attempt.node.report(consumer.trust)
     except Refused:
         # A proxy may serve only proofs, and a node that has just gone down fails the next request.
-        return True
-    return not report.behind and report.height >= consumer.anchor.checkpoint['height']
+        return not attempt.node.was_not_ready
+    return bool(report.is_ready and not report.behind and report.height >= consumer.anchor.checkpoint['height'])

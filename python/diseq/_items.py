@@ -3,6 +3,8 @@
 from dataclasses import dataclass, field
 from typing import Any
 
+from ._json import read_json
+
 Cursor = dict[str, Any]
 """Plain JSON, from which a consumer in any language resumes. It is also a trust anchor: protect it like the genesis."""
 
@@ -35,6 +37,11 @@ class Entry:
     def text(self) -> str:
         """`content` as UTF-8. Invalid bytes become U+FFFD, so no sender can stop a consumer with them."""
         return self.content.decode(errors='replace')
+
+    @property
+    def json(self) -> Any:
+        """`read_json(content)`: the same value in every language, or None. It is parsed at each access."""
+        return read_json(self.content)
 
 
 @dataclass(frozen=True)

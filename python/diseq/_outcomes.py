@@ -21,8 +21,11 @@ def next_digest(digest: bytes, message_id: str, canonical: str) -> bytes:
     return hashlib.sha256(digest + bytes.fromhex(message_id) + canonical.encode()).digest()
 
 
-def canonical_json(value: object) -> str:
-    """RFC 8785, with lone surrogates escaped. Raises TypeError for anything that is not an outcome."""
+def canonical_json(value: object, may_round: bool = False) -> str:
+    """RFC 8785, with lone surrogates escaped. Raises TypeError for anything that is not an outcome.
+
+    With `may_round`, a larger integer becomes the nearest double, as in TypeScript.
+    """
     if value is None or isinstance(value, bool):
         return _quoted(value)
     if isinstance(value, str):
@@ -30,12 +33,19 @@ def canonical_json(value: object) -> str:
     # TypeScript would round a larger integer.
     if isinstance(value, int) and abs(value) <= _MAX_INTEGER:
         return int.__repr__(value)
+    if isinstance(value, int) and may_round:
+        return _number(float(value))
     if isinstance(value, float) and math.isfinite(value):
         return _number(value)
+    # A comprehension would add a frame to each level, and fail at half the depth that `json.loads` accepts.
+    members = []
     if isinstance(value, list | tuple):
-        return '[' + ','.join(map(canonical_json, value)) + ']'
+        for each in value:
+            members.append(canonical_json(each, may_round))
+        return '[' + ','.join(members) + ']'
     if isinstance(value, dict) and all(isinstance(key, str) for key in value):
-        members = (f'{_string(key)}:{canonical_json(value[key])}' for key in sorted(value, key=_code_units))
+        for key in sorted(value, key=_code_units):
+            members.append(f'{_string(key)}:{canonical_json(value[key], may_round)}')
         return '{' + ','.join(members) + '}'
     raise TypeError(
         'an outcome must be JSON, with str keys, finite floats and integers within ±(2**53 - 1), '

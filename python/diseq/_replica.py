@@ -9,7 +9,9 @@ import threading
 import time
 from collections.abc import AsyncGenerator, Awaitable, Callable, Generator, Iterator, Mapping, Sequence
 from contextlib import aclosing, contextmanager, suppress
-from itertools import count
+from datetime import datetime
+from functools import partial
+from itertools import chain, count
 from typing import TYPE_CHECKING, Any, TypeVar, overload
 
 from ._async_client import AsyncClient
@@ -19,9 +21,10 @@ from ._errors import Error, aborted
 from ._items import Entry, Item
 from ._messages import Message
 from ._outcomes import Outcome
-from ._replica_core import Comparison, Deadline, Pause, ReplicaCore, busy_pause
-from ._replica_steps import Reread, Send, Sign, Step, Until
-from ._replica_store import Apply, Init
+from ._replica_core import Comparison, Deadline, ReplicaCore, busy_pause
+from ._replica_sql import BUSY_TIMEOUT_MS
+from ._replica_steps import Pause, Reread, Send, Sign, Step, Until
+from ._replica_store import Application, Applied, Apply, Init
 from ._signing import Sender
 from ._tasks import Work
 from ._verifier.tasks import stop
@@ -32,6 +35,8 @@ if TYPE_CHECKING:
 T = TypeVar('T')
 Yielded = TypeVar('Yielded')
 
+_NO_OUTCOME = 'no outcome has arrived'
+
 
 class Replica(ReplicaCore):
     """Applies messages in a thread of its own. Any thread may call its methods. Durations are in seconds."""
@@ -39,7 +44,7 @@ class Replica(ReplicaCore):
     def _run(self, client: Client) -> None:
         self._client, self._changes = client, threading.Condition(self.lock)
         with self._contact.of_new_consumer():
-            items = client.consume(namespaces=self._names, cursor=self._store.position()[1], first=self._first)
+            items = client.consume(**self._range, cursor=self._store.position()[1])
         threading.Thread(target=self._follow, args=[items], name='diseq-replica', daemon=True).start()
 
     def __enter__(self) -> Replica:
@@ -51,11 +56,12 @@ class Replica(ReplicaCore):
     def close(self) -> None:
         """Stops using the database. The client and the connection stay open."""
         with self._using():
+            self._is_released = True
             self._stop()
             self._changes.notify_all()
 
     def join(self) -> None:
-        """Waits until the replica or its client is closed, or raises the error that has stopped the replica."""
+        """Waits until the replica or its client is closed, or for block `last`. Raises the error that stopped it."""
         self._until(lambda: self._has_stopped() or None, Deadline(math.inf, ''))
 
     def caught_up(self, *, timeout: float = math.inf) -> None:
@@ -82,6 +88,27 @@ class Replica(ReplicaCore):
             answer = other(step)
         return step
 
+    def outcomes(self, *, after: int | None = None, timeout: float = math.inf) -> Generator[Applied, None, None]:
+        """Yields the committed outcomes after a message, by default the last, whichever process has applied them.
+
+        Ends when the replica closes. Raises ReplicaError `pruned` if the next one is gone, WaitTimeoutError if none
+        arrives for `timeout`, or the error that has stopped the replica.
+        """
+        return self._outcomes_after(self._start_of_outcomes(after), timeout)
+
+    def prune(self, before: datetime) -> None:
+        """Deletes the outcomes of blocks before this time, except the last, and their keys. A pruned key is new.
+
+        Raises WaitTimeoutError if the database stays locked for 60 s.
+        """
+        for seconds in self._pruning(before):
+            time.sleep(seconds)
+
+    def _outcomes_after(self, after: int, timeout: float) -> Generator[Applied, None, None]:
+        while found := self._until(partial(self._next_outcomes, after), Deadline(timeout, _NO_OUTCOME)):
+            after += len(found)
+            yield from found
+
     def _perform(self, step: Step, deadline: Deadline) -> object:
         match step:
             case Until(find):
@@ -98,6 +125,9 @@ class Replica(ReplicaCore):
                     return error
             case Reread():
                 return self._reread(step, deadline)
+            case Pause(seconds):
+                time.sleep(min(seconds, deadline.left()))
+                return None
 
     def _reread(self, step: Reread, deadline: Deadline) -> bool:
         def check() -> None:
@@ -123,8 +153,11 @@ class Replica(ReplicaCore):
                         with self.lock:
                             self._changes.notify_all()
         except BaseException as error:
+            self._stop_with_client()
             self._stop(error)
-        self.close()
+        with self.lock:
+            self._stop()
+            self._changes.notify_all()
 
     def _abort_if_stopped(self) -> None:
         """Raises a new error, because `send` records the fate of its message on it."""
@@ -154,8 +187,9 @@ class AsyncReplica(ReplicaCore):
 
     def _run(self, client: AsyncClient) -> None:
         self._client, self._change = client, asyncio.Event()
+        self._prunings: set[asyncio.Task[None]] = set()
         with self._contact.of_new_consumer():
-            items = client.consume(namespaces=self._names, cursor=self._store.position()[1], first=self._first)
+            items = client.consume(**self._range, cursor=self._store.position()[1])
         self._task = asyncio.get_running_loop().create_task(self._follow(items))
 
     async def __aenter__(self) -> AsyncReplica:
@@ -166,13 +200,17 @@ class AsyncReplica(ReplicaCore):
 
     async def close(self) -> None:
         """Stops using the database. The client and the connection stay open."""
+        self._is_released = True
         self._stop()
         self._notify()
         self._task.cancel()
         await asyncio.wait([self._task])
+        if self._prunings:
+            await asyncio.wait(self._prunings, timeout=BUSY_TIMEOUT_MS / 1_000)
+            await stop(list(self._prunings))
 
     async def join(self) -> None:
-        """Waits until the replica or its client is closed, or raises the error that has stopped the replica."""
+        """Waits until the replica or its client is closed, or for block `last`. Raises the error that stopped it."""
         await self._until(lambda: self._has_stopped() or None, Deadline(math.inf, ''))
 
     async def caught_up(self, *, timeout: float = math.inf) -> None:
@@ -199,6 +237,40 @@ class AsyncReplica(ReplicaCore):
             answer = await other(step)
         return step
 
+    def outcomes(self, *, after: int | None = None, timeout: float = math.inf) -> AsyncGenerator[Applied, None]:
+        """Yields the committed outcomes after a message, by default the last, whichever process has applied them.
+
+        Ends when the replica closes. Raises ReplicaError `pruned` if the next one is gone, WaitTimeoutError if none
+        arrives for `timeout`, or the error that has stopped the replica.
+        """
+        return self._outcomes_after(self._start_of_outcomes(after), timeout)
+
+    def prune(self, before: datetime) -> asyncio.Future[None]:
+        """Deletes the outcomes of blocks before this time, except the last, and their keys. A pruned key is new.
+
+        Raises WaitTimeoutError if the database stays locked for 60 s.
+        """
+        loop, pauses = self._task.get_loop(), self._pruning(before)
+        # The first attempt is made at once, for callers that do not await. Those in another thread cannot.
+        for seconds in pauses:
+            if _is_running_on(loop):
+                task = loop.create_task(_sleep_through(chain([seconds], pauses)))
+                self._prunings.add(task)
+                task.add_done_callback(self._prunings.discard)
+                return task
+            time.sleep(seconds)
+        done = loop.create_future()
+        done.set_result(None)
+        return done
+
+    async def _outcomes_after(self, after: int, timeout: float) -> AsyncGenerator[Applied, None]:
+        while found := await self._until(partial(self._next_outcomes, after), Deadline(timeout, _NO_OUTCOME)):
+            after += len(found)
+            for applied in found:
+                yield applied
+            # A backlog must not hold up the replica, or the program's other work.
+            await asyncio.sleep(0)
+
     async def _perform(self, step: Step, deadline: Deadline) -> object:
         match step:
             case Until(find):
@@ -213,6 +285,9 @@ class AsyncReplica(ReplicaCore):
                     return error
             case Reread():
                 return await self._unless_stopped(self._reread(step), deadline)
+            case Pause(seconds):
+                await asyncio.sleep(min(seconds, deadline.left()))
+                return None
 
     async def _reread(self, step: Reread) -> bool:
         with _unless_pruned():
@@ -233,6 +308,7 @@ class AsyncReplica(ReplicaCore):
                     if not self._page:
                         self._notify()
         except Exception as error:
+            self._stop_with_client()
             self._stop(error)
         finally:
             self._stop()
@@ -260,6 +336,17 @@ class AsyncReplica(ReplicaCore):
             with suppress(asyncio.TimeoutError):
                 await asyncio.wait_for(self._change.wait(), found.seconds)
         return found
+
+
+def _is_running_on(loop: asyncio.AbstractEventLoop) -> bool:
+    with suppress(RuntimeError):
+        return asyncio.get_running_loop() is loop
+    return False
+
+
+async def _sleep_through(pauses: Iterator[float]) -> None:
+    for seconds in pauses:
+        await asyncio.sleep(seconds)
 
 
 def _next_step(steps: Generator[Yielded, Any, T], answer: object) -> Yielded | T:
@@ -290,6 +377,8 @@ def replicate(
     init: Init | None = None,
     sender: Sender | None = None,
     first: int = 1,
+    last: int | None = None,
+    strict: bool | None = None,
 ) -> Replica: ...
 @overload
 def replicate(
@@ -301,6 +390,8 @@ def replicate(
     init: Init | None = None,
     sender: Sender | None = None,
     first: int = 1,
+    last: int | None = None,
+    strict: bool | None = None,
 ) -> AsyncReplica: ...
 def replicate(
     client: Client | AsyncClient,
@@ -311,6 +402,8 @@ def replicate(
     init: Init | None = None,
     sender: Sender | None = None,
     first: int = 1,
+    last: int | None = None,
+    strict: bool | None = None,
 ) -> Replica | AsyncReplica:
     """Starts applying the messages of `namespaces` to a database, each exactly once and in the chain's order.
 
@@ -319,7 +412,9 @@ def replicate(
         not commit. If it raises, the replica stops before that message.
     init: `init(db)` writes the initial state, once for each database.
     sender: signs for `submit`.
-    first: the application's first block.
+    first: the first block of these namespaces.
+    last: the replica closes after this block.
+    strict: makes the drivers agree, and refuses a schema on which they cannot. By default that gets a warning.
     """
     import sqlite3
 
@@ -327,10 +422,11 @@ def replicate(
         raise TypeError('expected replicate(client, db, ...), with a diseq client and an sqlite3 connection')
     # Checks the arguments before the database is changed.
     client.consume(namespaces=namespaces)
+    application = Application(list(namespaces), apply, init, first, last, strict)
     if isinstance(client, AsyncClient):
-        asynchronous = AsyncReplica(client._closes, db, namespaces, apply, init, sender, first)
+        asynchronous = AsyncReplica(client._closes, db, application, sender)
         asynchronous._run(client)
         return asynchronous
-    blocking = Replica(client._core._closes, db, namespaces, apply, init, sender, first)
+    blocking = Replica(client._core._closes, db, application, sender)
     blocking._run(client)
     return blocking

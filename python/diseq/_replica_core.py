@@ -9,11 +9,12 @@ import re
 import secrets
 import threading
 import time
-from collections.abc import Callable, Generator, Iterator, Sequence
+from collections.abc import Callable, Generator, Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass, replace
 from datetime import datetime
 from functools import partial
+from itertools import count
 from typing import TYPE_CHECKING, Any, Literal, NoReturn, TypeVar
 
 from ._contact import Contact
@@ -21,8 +22,9 @@ from ._errors import AbortedError, Error, WaitTimeoutError
 from ._items import Entry, Item, Progress
 from ._messages import Message, Position, require_message
 from ._reading import Closes
-from ._replica_steps import Reread, Send, Sign, Step, Until
-from ._replica_store import Apply, Digest, Init, ReplicaError, Request, Store, is_busy
+from ._replica_sql import ReplicaError, is_busy
+from ._replica_steps import Pause, Reread, Send, Sign, Step, Until
+from ._replica_store import SIGNED_LIFE_BLOCKS, Application, Applied, Digest, Request, Store
 from ._signing import Sender
 
 if TYPE_CHECKING:
@@ -35,6 +37,7 @@ _WAKE_SECONDS = 0.25
 # About 5 s.
 _QUIET_ATTEMPTS = 100
 _LOCKED = 'the database is locked by another connection, or by a query that was not read to its end'
+_PRUNE_SECONDS = 60
 _ENVELOPE_BYTES = 111
 _LAST = 2**53 - 1
 
@@ -48,7 +51,7 @@ class ReplicaStatus:
     height: int
     """The last block that is applied in full."""
     lag: int | None
-    """How many later blocks the nodes last reported: 0 when caught up, None if unknown, as while no node responds or
+    """How many later blocks the nodes last reported: 0 when caught up, None if unknown, as while no node is ready or
     the database is locked."""
 
 
@@ -57,11 +60,6 @@ class Comparison:
     result: Literal['equal', 'diverged', 'diverged-earlier']
     """`equal` up to message `number`; `diverged` at it; or at or before it, where one replica has pruned."""
     number: int
-
-
-@dataclass(frozen=True)
-class Pause:
-    seconds: float
 
 
 class Deadline:
@@ -78,23 +76,22 @@ class Deadline:
 
 
 class ReplicaCore:
-    def __init__(
-        self,
-        closes: Closes,
-        db: sqlite3.Connection,
-        namespaces: Sequence[str],
-        apply: Apply,
-        init: Init | None,
-        sender: Sender | None,
-        first: int,
-    ) -> None:
+    def __init__(self, closes: Closes, db: sqlite3.Connection, application: Application, sender: Sender | None) -> None:
+        namespaces, apply, init, first, last, strict = application
         if not callable(apply) or any(map(inspect.iscoroutinefunction, [apply, init])):
             raise TypeError('apply and init: expected synchronous functions, because they run in a transaction')
         if type(first) is not int or first < 1:
             raise ValueError('first: expected a block height, the same for every replica')
+        if last is not None and (type(last) is not int or last < first):
+            raise ValueError('last: expected a block height, not before first')
+        if not isinstance(strict, bool | None):
+            raise TypeError('strict: expected True or False')
         self.lock = threading.RLock()
         """Held during each use of the connection. Hold it to use the connection yourself, or open another."""
-        self._store, self._names, self._sender, self._first = Store(db, apply, init), list(namespaces), sender, first
+        self._store, self._names, self._sender, self._first = Store(db, application), namespaces, sender, first
+        self._range: dict[str, Any] = {'namespaces': namespaces, 'first': first, **({'last': last} if last else {})}
+        # Once it has closed the replica or the client, the program may close the database.
+        self._is_released = False
         self._page: list[Entry] = []
         self._reported_lag: int | None = None
         self._contact, self._busy_count = Contact(), 0
@@ -114,12 +111,30 @@ class ReplicaCore:
         with self._using():
             return self._store.digest(_LAST if number is None else min(number, _LAST))
 
-    def prune(self, before: datetime) -> None:
-        """Deletes the outcomes of blocks before this time, except the last, and their keys. A pruned key is new."""
+    def _pruning(self, before: datetime) -> Iterator[float]:
+        """The rules of `prune`. Yields a pause in seconds whenever the database is busy."""
         if not isinstance(before, datetime) or before.utcoffset() is None:
             raise TypeError('before: expected a datetime with a time zone')
-        with self._using():
+
+        def prune() -> bool:
             self._store.prune(round(1_000 * before.timestamp()))
+            return True
+
+        deadline, attempts = Deadline(_PRUNE_SECONDS, 'nothing was pruned'), count(1)
+        while isinstance(pause := self._poll(prune, deadline, attempts), Pause):
+            yield pause.seconds
+
+    def _start_of_outcomes(self, after: int | None) -> int:
+        if after is not None and (type(after) is not int or not 0 <= after <= _LAST):
+            raise ValueError(f"after: expected a message's number, got {after!r}")
+        return self.digest()['number'] if after is None else after
+
+    def _next_outcomes(self, after: int) -> list[Applied] | None:
+        """Empty at the end, and None while there may be more."""
+        self._stop_with_client()
+        if self._is_released:
+            return []
+        return self._store.outcomes_after(after) or ([] if self._has_stopped() else None)
 
     @property
     def _lag(self) -> int | None:
@@ -163,7 +178,7 @@ class ReplicaCore:
         return Pause(min(deadline.left(self._busy_count > 0), _WAKE_SECONDS)) if found is None else found
 
     def _stop(self, error: BaseException | None = None) -> None:
-        """Without an error, the replica or its client was closed."""
+        """Without an error, the replica or its client was closed, or it has applied its last block."""
         with self.lock:
             if self._end is not None:
                 return
@@ -175,6 +190,7 @@ class ReplicaCore:
     def _stop_with_client(self) -> None:
         """The consumer alone would miss a `close` that precedes its first step."""
         if self._closes.count != self._closes_before:
+            self._is_released = True
             self._stop()
 
     def _require_running(self) -> None:
@@ -208,12 +224,23 @@ class ReplicaCore:
     def _has_begun(self) -> bool:
         """Before block `first`, a message could become final where the replica does not look."""
         self._require_running()
-        return self._first == 1 or self._store.position()[0] >= self._first
+        return self._store.position()[0] >= self._first - 1
+
+    def _is_near(self, expires_at: int | None) -> bool:
+        """False until the replica can tell. Raises ValueError if the next block would count the message as unsigned."""
+        last = self._store.position()[0] + SIGNED_LIFE_BLOCKS
+        if expires_at is None or expires_at <= last:
+            return True
+        if not self._is_caught_up():
+            return False
+        raise ValueError(
+            f'expires_at: expected a block height up to {last}, got {expires_at}; the signature would not count'
+        )
 
     def _find(self, sender: Sender, key: str, message: Message) -> Request | None:
         """Raises if the replica is closed, or the key has another message."""
         with self._using():
-            if self._is_closed:
+            if self._is_closed and self._is_released:
                 self._require_running()
             request = self._store.request(sender.public_key, key)
         if request:
@@ -245,13 +272,13 @@ class ReplicaCore:
             return Until(partial(self._over_or, sender, key, message, is_ready))
 
         while (yield Until(lambda: self._find(sender, key, message) is None)):
-            yield Until(lambda: self._has_begun() or None)
+            yield Until(lambda: (self._has_begun() and self._is_near(message.expires_at)) or None)
             signed_at, _ = yield Until(self._store.position)
             signed = yield Sign(_with_nonce(message), sender)
             if (yield Until(partial(self._add, sender, key, signed, signed_at))):
                 return (yield from self._sending(key, signed, range(0), over_or)).outcome or _expire(key)
         request: Request = yield over_or(lambda _: True)
-        if found := request.outcome or (yield Until(lambda: self._store.search(request) or '')):
+        if found := request.outcome or (yield from self._search(request, is_thorough=request.was_applied)):
             return found
         # Nodes recognize any other copy as a duplicate, because no era is shorter than a signed message's life.
         request = yield over_or(lambda each: not each.is_long_lived or self._lag == 0)
@@ -260,9 +287,22 @@ class ReplicaCore:
                 yield from self._require_not_final(key, request)
             missing = yield Until(lambda: self._store.missing_blocks(request))
             request = yield from self._sending(key, request.message, missing, over_or)
-        if request.outcome is None:
-            yield from self._require_not_final(key, request)
-        return request.outcome or _expire(key)
+        if found := request.outcome or (yield from self._search(request, is_thorough=True)):
+            return found
+        yield from self._require_not_final(key, request)
+        return _expire(key)
+
+    def _search(self, request: Request, *, is_thorough: bool) -> Generator[Step, Any, str]:
+        """The outcome of a request from another database, or ''. A thorough search also reads the blocks before its
+        signature counts, because release 0.6.0 accepted such an `expires_at`."""
+        found: str | int = yield Until(lambda: self._store.search(request) or '')
+        if not found and is_thorough and request.first_block > 1:
+            found = 0
+        while isinstance(found, int):
+            yield Pause(busy_pause(1))
+            self._require_running()
+            found = yield Until(partial(self._store.search_after, request.id, found))
+        return found
 
     def _sending(
         self, key: str, signed: Message, missing: range, over_or: Callable[[Callable[[Request], bool]], Until]
@@ -270,7 +310,11 @@ class ReplicaCore:
         """Returns the request once it is over. `missing` are the blocks from which it can get no outcome."""
         self._require_running()
         sent = yield Send(signed)
-        if isinstance(sent, Position) and sent.height in missing:
+        if isinstance(sent, Position) and sent.height < missing.start:
+            early: Request = yield over_or(lambda _: True)
+            if found := (yield from self._search(early, is_thorough=True)):
+                return early._replace(outcome=found)
+        if isinstance(sent, Position) and sent.height < missing.stop:
             sent = _pruned(key)
         request: Request = yield over_or(lambda _: isinstance(sent, Error) and not _is_hearsay(sent))
         if request.is_over:

@@ -35,4 +35,8 @@ class Reread(NamedTuple):
         return item.height >= self.blocks[-1] if isinstance(item, Progress) else item.id == self.id
 
 
-Step = Until | Sign | Send | Reread
+class Pause(NamedTuple):
+    seconds: float
+
+
+Step = Until | Sign | Send | Reread | Pause

@@ -6,16 +6,20 @@ Every decision is made from the tables within one transaction, so processes may 
 from __future__ import annotations
 
 import json
+import logging
 from collections.abc import Callable, Iterator, Sequence
-from contextlib import contextmanager, nullcontext, suppress
+from contextlib import AbstractContextManager, contextmanager, nullcontext, suppress
+from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, NamedTuple, TypedDict
 
-from ._errors import Error
 from ._items import Cursor, Entry
 from ._messages import Message
 from ._outcomes import FIRST_DIGEST, Outcome, canonical_json, next_digest
+from ._replica_schema import schema_problems
+from ._replica_sql import BUSY_TIMEOUT_MS, ReplicaError, plain_cursor
+from ._replica_strict import Strictness, without_nul
+from ._verifier.subjects import subject_in, subject_of
 
-# Some builds of Python lack sqlite3, and the rest of the package works without it.
 if TYPE_CHECKING:
     import sqlite3
 
@@ -31,15 +35,37 @@ _SCHEMA = [
     'PRIMARY KEY (sender, key))',
 ]
 _SYNCHRONOUS_FULL = 2
-_BUSY_TIMEOUT_MS = 5_000
-_SIGNED_LIFE_BLOCKS = 8_192
+# Has a row if a rollback has undone the mark of the current page, or the outcome with this number.
+_LOST_WRITES = (
+    'SELECT 1 FROM diseq_state WHERE NOT is_applying OR ifnull((SELECT max(number) FROM diseq_outcomes), 0) < ?'
+)
+# The most outcomes that one call parses, and that one call searches. Each takes milliseconds.
+_OUTCOMES_PER_READ, _OUTCOMES_PER_SEARCH = 256, 50_000
+SIGNED_LIFE_BLOCKS = 8_192
 
 
-class ReplicaError(Error):
-    """`code` is `expired`, `key-conflict`, `apply-failed`, `bad-database` or `pruned`."""
+class Application(NamedTuple):
+    """The arguments of `replicate` on which all replicas must agree."""
 
-    entry: Entry | None = None
-    """With `apply-failed`: the message at which the replica stopped. The exception of `apply` is the `__cause__`."""
+    namespaces: list[str]
+    apply: Apply
+    init: Init | None
+    first: int
+    last: int | None
+    strict: bool | None
+
+
+@dataclass(frozen=True)
+class Applied:
+    """An item of a replica's `outcomes`."""
+
+    number: int
+    """The message's number. Pass it as `after` to resume."""
+    height: int
+    time: int
+    """The time of its block, in milliseconds since the Unix epoch."""
+    id: str
+    outcome: Outcome
 
 
 class Digest(TypedDict):
@@ -68,31 +94,37 @@ class Request(NamedTuple):
     @property
     def is_long_lived(self) -> bool:
         """Whether a block could have it long before `expires_at`. Nodes may forget it while it is still valid."""
-        return self.blocks_left > _SIGNED_LIFE_BLOCKS
+        return self.blocks_left > SIGNED_LIFE_BLOCKS
 
     @property
     def first_block(self) -> int:
         """The first block that may have it."""
-        return 1 if self.is_long_lived else max(1, self.expires_at - _SIGNED_LIFE_BLOCKS + 1)
-
-
-def is_busy(error: BaseException) -> bool:
-    """Whether another connection's lock, or an unfinished query, is in the way. Python 3.10 has no error codes."""
-    return str(error) == 'database is locked'
+        return 1 if self.is_long_lived else max(1, self.expires_at - SIGNED_LIFE_BLOCKS + 1)
 
 
 class Store:
-    def __init__(self, db: sqlite3.Connection, apply: Apply, init: Init | None) -> None:
-        self._db, self._apply = db, apply
-        self._sql = db.cursor()
-        self._sql.row_factory = None
+    def __init__(self, db: sqlite3.Connection, application: Application) -> None:
+        self._db, self._sql, self._apply = db, plain_cursor(db), application.apply
         self._require_no_transaction()
         if self._row('PRAGMA busy_timeout')[0] == 0:
-            self._row(f'PRAGMA busy_timeout = {_BUSY_TIMEOUT_MS}')
+            self._row(f'PRAGMA busy_timeout = {BUSY_TIMEOUT_MS}')
+        self._strictness = Strictness(db) if application.strict else None
         # A request that is sent and then lost in a power failure would be signed again.
         self._row(f'PRAGMA synchronous = {max(_SYNCHRONOUS_FULL, self._row("PRAGMA synchronous")[0])}')
         if not self._exists():
-            self._create(init)
+            self._create(application.init)
+        if self._strictness:
+            self._strictness.check()
+        elif application.strict is None and (problems := schema_problems(db, is_strict=False)):
+            logging.getLogger('diseq').warning(
+                'replicas on different drivers may diverge unnoticed: %s. '
+                'Agree on the argument strict with the other members, or pass strict=False',
+                '; '.join(problems),
+            )
+        subject, (_, cursor) = subject_of(namespaces=application.namespaces), self.position()
+        if cursor and subject_in(cursor) != subject:
+            self._change_subject(subject, application.first)
+        self._check_start(application.first)
 
     def position(self) -> tuple[int, Cursor | None]:
         """The last block that is applied in full, and the cursor."""
@@ -119,6 +151,15 @@ class Store:
         found, digest = row or (0, FIRST_DIGEST)
         return {'number': found, 'digest': digest.hex()}
 
+    def outcomes_after(self, after: int) -> list[Applied]:
+        """Some of the next outcomes. Raises ReplicaError `pruned`."""
+        sql = 'SELECT number, height, time, id, outcome FROM diseq_outcomes WHERE number > ? ORDER BY number LIMIT ?'
+        with self._at_once():
+            rows = self._sql.execute(sql, (after, _OUTCOMES_PER_READ)).fetchall()
+        if rows and rows[0][0] != after + 1:
+            raise ReplicaError(f'the outcome of message {after + 1} is pruned', code='pruned')
+        return [Applied(number, height, time, id, json.loads(text)) for number, height, time, id, text in rows]
+
     def request(self, sender: str, key: str) -> Request | None:
         """It has its outcome only if it was in the table when the message was applied; otherwise see `search`."""
         with self._at_once():
@@ -138,6 +179,18 @@ class Store:
         sql = 'SELECT id, outcome FROM diseq_outcomes WHERE id = ? OR height < ? ORDER BY number DESC LIMIT 1'
         row = self._row(sql, request.id, request.first_block)
         return row[1] if row and row[0] == request.id else None
+
+    def search_after(self, message_id: str, after: int) -> str | int:
+        """One step of a search of all outcomes: the outcome, or the number after which to go on, or '' at the end."""
+        row = self._row(
+            'SELECT CASE id WHEN ? THEN outcome ELSE number END FROM diseq_outcomes '
+            'WHERE number > ? AND (id = ? OR +number >= ?) ORDER BY number LIMIT 1',
+            message_id,
+            after,
+            message_id,
+            after + _OUTCOMES_PER_SEARCH,
+        )
+        return row[0] if row else ''
 
     def missing_blocks(self, request: Request) -> range:
         """Those that may have the request, and whose outcomes are pruned or precede the first block."""
@@ -160,7 +213,7 @@ class Store:
     def prune(self, before_ms: int) -> None:
         """Keeps the last outcome, from which the digest continues. A request goes with the outcome of its id."""
         columns = 'SELECT number, height FROM diseq_outcomes'
-        with self._transaction():
+        with self._transaction(at_once=True):
             kept = self._row(f'{columns} WHERE time >= ? ORDER BY number LIMIT 1', before_ms)
             number, height = kept or self._row(f'{columns} ORDER BY number DESC LIMIT 1') or (0, 0)
             # The giver of a snapshot may have pruned beyond this time, so the requests before `height` need not be old.
@@ -169,6 +222,34 @@ class Store:
             ids = 'SELECT id FROM diseq_outcomes o CROSS JOIN diseq_requests USING (id) WHERE o.number < ?'
             self._row(f'DELETE FROM diseq_requests WHERE expires_at < ? OR id IN ({ids})', height, number)
             self._row('DELETE FROM diseq_outcomes WHERE number < ?', number)
+
+    def _change_subject(self, subject: str | list[str], first: int) -> None:
+        """The numbers, the digest and the keys continue, so all members must change namespaces at the same block."""
+        with self._transaction():
+            height, cursor = self.position()
+            if cursor is None or subject_in(cursor) == subject:
+                return
+            stored = cursor.pop('namespaces', [cursor['namespace']])
+            if first != height + 1 or cursor['next'] != {'height': first, 'index': 0}:
+                raise ReplicaError(
+                    f'the database has applied other namespaces, {stored}, up to block {height}; to change them, stop '
+                    'every replica at one block with the argument last, and pass the next block as first; or rebuild '
+                    'into a new file',
+                    code='bad-database',
+                )
+            names = {'namespace': '', 'namespaces': subject} if isinstance(subject, list) else {'namespace': subject}
+            self._row('UPDATE diseq_state SET cursor = ?', json.dumps({**cursor, **names, 'from': first}))
+
+    def _check_start(self, first: int) -> None:
+        _, cursor = self.position()
+        if cursor and cursor['from'] != first:
+            why = (
+                f'first is {first}, but the database reads its namespaces from block {cursor["from"]}; '
+                'pass that, or rebuild into a new file'
+            )
+            if self._strictness:
+                raise ReplicaError(why, code='bad-database')
+            logging.getLogger('diseq').warning(why)
 
     def _exists(self) -> bool:
         return bool(self._row("SELECT 1 FROM sqlite_master WHERE name = 'diseq_state'"))
@@ -181,8 +262,9 @@ class Store:
                 self._row(f'CREATE TABLE IF NOT EXISTS {table}')
             self._row('INSERT INTO diseq_state VALUES (0, NULL, 1)')
             if init:
-                init(self._db)
-                self._require_same_transaction('init')
+                with self._guarded():
+                    self._run(init)
+                self._require_same_transaction('init', has_lost_writes=not self._exists())
             self._row('UPDATE diseq_state SET is_applying = 0')
 
     def _commit(self, entries: Sequence[Entry], height: int, cursor: Cursor) -> None:
@@ -200,27 +282,40 @@ class Store:
                 return
             # If `apply` commits, this mark stays, and keeps its messages from being applied twice.
             self._row('UPDATE diseq_state SET is_applying = 1')
-            for entry in new:
-                outcome = self._outcome_of(entry)
-                digest = next_digest(digest, entry.id, outcome)
-                row = entry.number, entry.height, entry.time, entry.id, outcome, digest
-                self._sql.execute('INSERT INTO diseq_outcomes VALUES (?, ?, ?, ?, ?, ?)', row)
-                if entry.expires_at is not None:
-                    self._sql.execute('UPDATE diseq_requests SET number = ? WHERE id = ?', (entry.number, entry.id))
+            with self._guarded():
+                self._apply_all(new, digest)
             self._row('UPDATE diseq_state SET height = ?, cursor = ?, is_applying = 0', height, json.dumps(cursor))
+
+    def _apply_all(self, entries: Sequence[Entry], digest: bytes) -> None:
+        for entry in entries:
+            outcome = self._outcome_of(entry)
+            digest = next_digest(digest, entry.id, outcome)
+            row = entry.number, entry.height, entry.time, entry.id, outcome, digest
+            self._sql.execute('INSERT INTO diseq_outcomes VALUES (?, ?, ?, ?, ?, ?)', row)
+            if entry.expires_at is not None:
+                self._sql.execute('UPDATE diseq_requests SET number = ? WHERE id = ?', (entry.number, entry.id))
+
+    def _guarded(self) -> AbstractContextManager[None]:
+        return self._strictness.guard() if self._strictness else nullcontext()
+
+    def _run(self, rule: Callable[..., object], *arguments: Entry) -> object:
+        return self._strictness.run(rule, *arguments) if self._strictness else rule(self._db, *arguments)
 
     def _outcome_of(self, entry: Entry) -> str:
         try:
-            outcome = self._apply(self._db, entry)
-            self._require_same_transaction('apply')
-            return canonical_json(outcome)
+            outcome = self._run(self._apply, without_nul(entry) if self._strictness else entry)
+            self._require_same_transaction('apply', has_lost_writes=bool(self._row(_LOST_WRITES, entry.number - 1)))
+            return canonical_json(outcome, may_round=self._strictness is not None)
         except Exception as cause:
             place = f'message {entry.number} (block {entry.height}, index {entry.index}, id {entry.id})'
             error = ReplicaError(f'apply failed at {place}: {type(cause).__name__}: {cause}', code='apply-failed')
             error.entry = entry
             raise error from cause
 
-    def _require_same_transaction(self, name: str) -> None:
+    def _require_same_transaction(self, name: str, *, has_lost_writes: bool) -> None:
+        """Lost writes reveal a rollback that is followed by `BEGIN`."""
+        if has_lost_writes and self._db.in_transaction:
+            self._row('ROLLBACK')
         if not self._db.in_transaction:
             with suppress(self._db.Error):
                 self._row('UPDATE diseq_state SET is_applying = 1')
@@ -253,9 +348,11 @@ class Store:
             yield
             self._row('COMMIT')
         finally:
-            if self._db.in_transaction:
-                self._row('ROLLBACK')
-            self._db.isolation_level = level
+            # If `apply` has closed the connection, its own error says more.
+            with suppress(self._db.ProgrammingError):
+                if self._db.in_transaction:
+                    self._row('ROLLBACK')
+                self._db.isolation_level = level
 
     def _row(self, statement: str, *values: object) -> tuple[Any, ...]:
         """The first row, or an empty one. Fetching all rows releases the statement's lock."""

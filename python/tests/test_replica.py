@@ -12,8 +12,10 @@ import time
 import unittest
 from collections.abc import AsyncIterator, Iterator
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import closing, suppress
 from dataclasses import replace
 from datetime import datetime, timezone
+from importlib.util import find_spec
 from itertools import product
 from pathlib import Path
 from typing import Any
@@ -27,6 +29,7 @@ from diseq._outcomes import FIRST_DIGEST, canonical_json, next_digest
 
 VECTORS = Path(__file__).parents[2] / 'test' / 'vectors'
 TRUST = diseq.Trust(json.loads((VECTORS / 'signed-messages.json').read_text())['genesis'])
+TABLES = json.loads((VECTORS / 'replica-tables.json').read_bytes())
 SENDER = diseq.Sender()
 
 
@@ -65,17 +68,21 @@ class Log(diseq.Client):
     def wait(self, message: Message, **_: float) -> diseq.Position:
         return mock.Mock(diseq.Position, height=next(at for at, each in enumerate(self.blocks, 1) if message in each))
 
-    def consume(self, *, namespaces: list[str], cursor: Any = None, first: int = 1) -> Iterator[Entry | Progress]:
+    def consume(
+        self, *, namespaces: list[str], cursor: Any = None, first: int = 1, last: int | None = None
+    ) -> Iterator[Entry | Progress]:
         start = {'checkpoint': {'genesis': ''}, 'namespace': '', 'namespaces': namespaces, 'from': first, 'number': 1}
         cursor = cursor or start
         while not self.is_closed:
-            blocks = list(enumerate(self.blocks, 1))
+            blocks = list(enumerate(self.blocks[:last], 1))
             placed = [(height, *each) for height, block in blocks[first - 1 :] for each in enumerate(block)]
             for number, (height, index, message) in list(enumerate(placed, 1))[cursor['number'] - 1 :]:
                 cursor, content = {**cursor, 'number': number + 1}, message.data[111 if message.expires_at else 0 :]
                 fields = message.id, 'app', message.data, content, 0, message.expires_at, None, None, cursor
                 yield Entry(number, height, index, 1_000 * height, *fields)
-            yield Progress(len(blocks), 0, cursor, lag=0)
+            yield Progress(len(blocks), 0, {**cursor, 'next': {'height': len(blocks) + 1, 'index': 0}}, lag=0)
+            if len(blocks) == last:
+                return
             with self.changes:
                 while not self.is_closed and len(self.blocks) == len(blocks):
                     self.changes.wait()
@@ -87,7 +94,12 @@ def append(db: sqlite3.Connection, entry: Entry) -> object:
 
 
 def init(db: sqlite3.Connection) -> None:
-    db.execute('CREATE TABLE lines (text TEXT)')
+    db.execute('CREATE TABLE lines (text TEXT) STRICT')
+
+
+def restart(db: sqlite3.Connection) -> None:
+    db.execute('ROLLBACK')
+    db.execute('BEGIN')
 
 
 def submit(replica: Any, text: str, key: str, timeout: float = 20) -> Any:
@@ -114,6 +126,27 @@ class Outcomes(unittest.TestCase):
         for value in float('nan'), float('inf'), 2**53, -(2**53), b'', {1}, {1: 2}, at(0):
             with self.subTest(value), self.assertRaisesRegex(TypeError, 'an outcome must be JSON'):
                 canonical_json({'nested': [value]})
+
+
+class Vectors(unittest.TestCase):
+    def test_read_json(self) -> None:
+        vectors = json.loads((VECTORS / 'message-json.json').read_bytes())
+        for each in vectors['texts']:
+            for data in each['text'], each['text'].encode():
+                found = json.dumps(diseq.read_json(data), ensure_ascii=False, separators=(',', ':'))
+                self.assertEqual(found, each['value'], data)
+        for data in *map(bytes.fromhex, vectors['invalidUtf8']), '[' * 100_000, '9' * 5_000, '"\ud83d"', None:
+            self.assertIsNone(diseq.read_json(data))
+
+    def test_digest_tables(self) -> None:
+        for each in TABLES['digests']:
+            for script in each['scripts']:
+                with closing(sqlite3.connect(':memory:')) as db:
+                    db.executescript(script)
+                    db.row_factory, db.text_factory = lambda *_: None, bytes
+                    self.assertEqual(diseq.digest_tables(db), each['digest'], script)
+                    self.assertEqual(diseq.digest_tables(db, []), '0' * 64)
+                    self.assertRaises(ValueError, diseq.digest_tables, db, ['missing'])
 
 
 class Replicas(unittest.TestCase):
@@ -202,7 +235,7 @@ class Replicas(unittest.TestCase):
         self.assertEqual(submit(self.start(log), 'd', 'k'), 5)
 
     def test_does_not_use_a_database_again_after_apply_has_ended_the_transaction(self) -> None:
-        for end in sqlite3.Connection.commit, sqlite3.Connection.rollback:
+        for end in sqlite3.Connection.commit, sqlite3.Connection.rollback, restart:
             log, db = Log('a b'), self.open(':memory:')
             with self.assertLogs('diseq'):
                 replica = self.start(log, db, apply=lambda db, entry, end=end: end(db) or append(db, entry))
@@ -354,12 +387,12 @@ class Replicas(unittest.TestCase):
                 holder.commit()
                 self.assertEqual(waiting.result(), 2)
 
-    def test_the_lag_is_unknown_while_its_node_fails_or_is_catching_up(self) -> None:
+    def test_the_lag_is_unknown_while_its_node_fails_or_is_not_ready(self) -> None:
         node, fault = FakeNode(self), ''
 
         def respond(handler: Any) -> None:
             if handler.path == '/v1/status':
-                return handler.respond(200, {'finalHeight': 0, 'reasonCode': fault})
+                return handler.respond(200, {'finalHeight': 0, 'reasonCode': fault, 'isReady': not fault})
             return handler.respond(500 if fault == 'down' else 404, {'type': 'urn:diseq:problem:not-found'})
 
         with (
@@ -369,7 +402,7 @@ class Replicas(unittest.TestCase):
             diseq.replicate(client, self.open(), namespaces=['app'], apply=append) as replica,
         ):
             replica.caught_up()
-            for each in 'down', 'catching-up':
+            for each in 'down', 'catching-up', 'no-validators':
                 fault = each
                 wait_for(lambda: replica.status.lag is None)
                 fault = ''
@@ -378,7 +411,7 @@ class Replicas(unittest.TestCase):
     def test_a_database_of_release_0_6_0_keeps_its_digest_and_its_keys(self) -> None:
         shutil.copy(VECTORS.parent / 'data' / 'replica-of-0.6.0.sqlite', self.file)
         sender = mock.Mock(public_key=self.column('SELECT DISTINCT sender FROM diseq_requests'))
-        replica = self.start(Log('a b', '', 'c d e', '', 'f'), namespaces=['log'], sender=sender)
+        replica = self.start(Log('a b', '', 'c d e', '', 'f'), namespaces=['log'], sender=sender, strict=False)
         replica.caught_up()
         digest = '4999958005a85313ab1ece85c12874343ae9bf4ebe720c5a41bf491f3c6eff63'
         self.assertEqual((replica.status.number, replica.digest(5)['digest']), (6, digest))
@@ -445,6 +478,103 @@ class Replicas(unittest.TestCase):
 
         self.assert_fails('aborted', asyncio.run, main())
 
+    def test_strict_refuses_the_schemas_of_the_vectors_and_the_default_warns_of_them(self) -> None:
+        for each in TABLES['schemas']:
+            db = self.open(':memory:')
+            db.executescript(each['script'])
+            if each['problem'] is None:
+                self.start(Log(), db, strict=True).close()
+                continue
+            self.assertRaisesRegex(
+                diseq.ReplicaError, f'^strict: {each["problem"]}$', self.start, Log(), db, strict=True
+            )
+            with self.assertLogs('diseq') as logs:
+                self.start(Log(), db).close()
+            self.assertIn(each['problem'], logs.output[0])
+
+    def test_strict_stops_at_a_forbidden_statement_and_leaves_the_database_intact(self) -> None:
+        for sql in 'COMMIT', 'ROLLBACK', 'PRAGMA defer_foreign_keys = ON', 'CREATE TABLE loose (a)':
+
+            def apply(db: sqlite3.Connection, entry: Entry, sql: str = sql) -> object:
+                with suppress(sqlite3.Error):
+                    db.execute(sql if entry.text == 'b' else '')
+                return append(db, entry)
+
+            log, db = Log('a b c'), self.open(':memory:')
+            with self.assertLogs('diseq'), self.start(log, db, apply=apply, strict=True) as replica:
+                self.assertRegex(str(self.assert_fails('apply-failed', replica.caught_up)), 'message 2 .* strict: ')
+            self.assertEqual(submit(self.start(log, db, strict=True), 'd', 'k'), 4)
+
+    @unittest.skipUnless(find_spec('sqlalchemy'), 'test/compat/replicas.test.ts installs SQLAlchemy')
+    def test_a_plain_session_of_sqlalchemy_does_no_harm_and_one_with_a_savepoint_works(self) -> None:
+        from sqlalchemy import create_engine, text
+        from sqlalchemy.orm import Session
+
+        def apply(_: object, entry: Entry) -> None:
+            with Session(bind, join_transaction_mode='create_savepoint') as session:
+                session.execute(text('INSERT INTO lines VALUES (:text)'), {'text': entry.text})
+                if entry.text != 'undone':
+                    session.commit()
+
+        log, db = Log('a undone b'), self.open()
+        bind = create_engine('sqlite://', creator=lambda: db)
+        with self.assertLogs('diseq'), self.start(log, db, apply=apply, strict=True) as replica:
+            self.assertIn('SQLAlchemy', str(self.assert_fails('apply-failed', replica.caught_up)))
+        db = self.open()
+        with create_engine('sqlite://', creator=lambda: db).connect() as connection:
+            bind = connection
+            connection.begin()
+            with self.start(log, db, apply=apply, strict=True) as replica:
+                submit(replica, 'c', 'k')
+        self.assertEqual(self.column(), 'a b c')
+
+    def test_strict_replicas_start_on_a_new_file_at_the_same_time(self) -> None:
+        with ThreadPoolExecutor(4) as pool:
+            list(
+                pool.map(lambda n: self.start(Log(), self.open(f'{self.file}{n // 4}'), strict=True).close(), range(40))
+            )
+
+    def test_refuses_other_namespaces_except_after_its_last_block_and_reports_another_start(self) -> None:
+        log = Log('a', 'b', 'c')
+        self.assertEqual([each.outcome for each in self.start(log, last=2).outcomes(after=0)], [1, 2])
+        self.assertRaisesRegex(diseq.ReplicaError, 'from block 1', self.start, log, first=2, strict=True)
+        with self.assertLogs('diseq'):
+            self.start(log, first=2, last=2).join()
+        for first in 1, 2, 4:
+            self.assertRaisesRegex(diseq.ReplicaError, 'up to block 2', self.start, log, namespaces=['*'], first=first)
+        self.start(log, namespaces=['*'], first=3, strict=True).caught_up()
+
+    def test_refuses_an_expiry_at_which_the_signature_would_not_count(self) -> None:
+        replica = self.start(Log('a'))
+        self.assertRaisesRegex(ValueError, 'up to 8193', replica.submit, Message('b', 'app', expires_at=8_194), key='k')
+        self.assertEqual(replica.submit(Message('b', 'app', expires_at=8_193), key='k'), 2)
+
+    def test_an_imported_request_with_a_far_expiry_finds_its_outcome(self) -> None:
+        for number, later in product([None, 9], [2_000, 9_000]):
+            log, db = Log(), self.open(':memory:', isolation_level=None)
+            log.sign = lambda message, sender, **_: sender.sign(replace(message, expires_at=9_000), TRUST)
+            with self.start(log, db) as replica:
+                submit(replica, 'a', 'k')
+            log.blocks += [[Message('b', 'app')], *[[]] * later]
+            db.execute('UPDATE diseq_requests SET number = ?', [number])
+            replica = self.start(log, db)
+            replica.caught_up()
+            self.assertEqual(submit(replica, 'a', 'k'), 1)
+
+    def test_every_worker_follows_all_committed_outcomes(self) -> None:
+        log = Log('a ' * 300)
+        first, second = self.start(log), self.start(log)
+        first.caught_up()
+        new, whole = first.outcomes(), second.outcomes(after=0)
+        submit(second, 'b', 'k')
+        self.assertEqual(next(new), diseq.Applied(301, 2, 2_000, log.sent[0].id, 301))
+        self.assertEqual([next(whole).outcome for _ in range(301)], list(range(1, 302)))
+        self.assert_fails('timeout', next, first.outcomes(timeout=0))
+        first.prune(at(9))
+        self.assert_fails('pruned', next, first.outcomes(after=299))
+        first.close()
+        self.assertEqual(list(new), [])
+
     def test_with_asyncio(self) -> None:
         log = Log('a')
 
@@ -468,7 +598,12 @@ class Replicas(unittest.TestCase):
                 log.error = diseq.RefusedError('expired', code='expired')
                 with self.assertRaises(diseq.WaitTimeoutError):
                     await submit(replica, 'c', 'm', 0.02)
-                replica.prune(at(9))
+                self.assertEqual((await anext(replica.outcomes(after=2))).outcome, 3)
+                holder = self.open()
+                holder.execute('BEGIN IMMEDIATE')
+                asyncio.get_running_loop().call_soon(holder.commit)
+                await replica.prune(at(9))
+                self.assertEqual(replica.digest(1)['number'], 3)
                 for _ in range(3):
                     log.add()
                 with self.assertRaisesRegex(diseq.ReplicaError, 'has expired'):

@@ -62,7 +62,7 @@ function connectText(): string {
   const named = (...names: string[]) => names.flatMap((name) => all.get(name) ?? [])
   return [
     '## connect',
-    table(['function', 'result'], named('connect')),
+    table(['function', 'result'], named('connect', 'readJson')),
     ...named('Connection').map(
       ({ members }) => `### Connection\n\n${table(['member', 'description'], members)}`,
     ),
@@ -76,10 +76,10 @@ function replicateText(): string {
   const named = (...names: string[]) => names.flatMap((name) => all.get(name) ?? [])
   return [
     '## replicate\n\nSee [A replicated application](../guides/replicated-application.md).',
-    table(['function', 'result'], named('replicate')),
+    table(['function', 'result'], named('replicate', 'digestTables')),
     ...named('Replica').map(({ members }) => `### Replica\n\n${table(['member', 'description'], members)}`),
-    ...named('ReplicateOptions', 'RequestOptions').map(optionsText),
-    ...named('ReplicaRequest', 'ReplicaStatus', 'Digest', 'Comparison').map(resultText),
+    ...named('ReplicateOptions', 'RequestOptions', 'OutcomesOptions').map(optionsText),
+    ...named('ReplicaRequest', 'ReplicaStatus', 'Applied', 'Digest', 'Comparison').map(resultText),
   ].join('\n\n')
 }
 

@@ -1,6 +1,7 @@
 // `connect`: one object that sends, signs, waits, consumes and proves. It adds no rules to those of `client` and `light`.
 export { connect } from './connect.ts'
 export type { CallLimits, Connection, ConsumerOptions, SubmitOptions } from './connection.ts'
+export { type Json, readJson } from './json.ts'
 export {
   type ConsumedItem,
   type Entry,

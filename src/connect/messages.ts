@@ -2,6 +2,7 @@
 import type { MessageState, OutgoingMessage } from '../client/index.ts'
 import type { Item, MessageItem, ProgressItem, SkippedItem } from '../light/index.ts'
 import type { MessageId } from '../types/index.ts'
+import { type Json, readJson } from './json.ts'
 
 export interface MessageInput {
   /** Bytes, or text, which is sent as UTF-8. */
@@ -43,6 +44,8 @@ export interface Entry extends MessageItem {
   readonly content: Uint8Array
   /** `content` as UTF-8, with U+FFFD for invalid bytes. */
   readonly text: string
+  /** `readJson(content)`: the same value in every language, or null. It is parsed at each access, and not enumerable. */
+  readonly json?: unknown
 }
 
 export type ConsumedItem = Entry | SkippedItem | ProgressItem
@@ -97,8 +100,15 @@ const textProperty = {
   },
 }
 
+const jsonProperty = {
+  get(this: Entry): Json {
+    return readJson(this.content)
+  },
+}
+
 export function consumedOf(item: Item): ConsumedItem {
   if (item.kind !== 'message') return item
   const entry = Object.assign(item, { content: item.content ?? item.data })
+  Object.defineProperty(entry, 'json', jsonProperty)
   return Object.defineProperty(entry, 'text', textProperty) as Entry
 }

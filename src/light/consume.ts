@@ -39,7 +39,7 @@ export interface ConsumeOptions extends FollowerOptions {
   readonly signal?: AbortSignal | undefined
   /** Called before the items of each page with the validator sets proven so far, for `isOutgrown`. */
   readonly onTrust?: (trust: Trust) => void
-  /** Called with true when a node responds and is not behind, and with false while none does. The last `lag` may then be
+  /** Called with true when a node responds, is ready and is not behind, and with false while none does. The last `lag` may then be
    *  outdated. It costs a status request for each response without a block. */
   readonly onContact?: (hasNode: boolean) => void
 }

@@ -3,8 +3,11 @@ import { ClientError } from '../client/core/errors.ts'
 import type { OneNode } from '../client/core/options.ts'
 import { catchingUp, reportOf } from '../client/reading/latest.ts'
 
+/** A frozen node stops counting after this time, long before its request times out. */
+const overdueMs = 5_000
+
 export class Contact {
-  /** The nodes that responded when last asked, have the reader's blocks, and know of none that they lack. */
+  /** The nodes that responded when last asked, have the reader's blocks, and are ready: neither behind nor cut off. */
   readonly #current = new Set<string>()
   readonly #height: () => number
   readonly #onChange: (hasNode: boolean) => void
@@ -26,15 +29,24 @@ export class Contact {
     return this.#current.size > 0
   }
 
-  /** Passes on a node's page, or that it has none. */
-  async watch<T>(context: OneNode, response: Promise<T | undefined>): Promise<T | undefined> {
-    const page = await response.catch((error: unknown) => {
+  /** Passes on a node's page, or that it has none. @param waitMs how long the node may hold the request. */
+  async watch<T>(context: OneNode, response: Promise<T | undefined>, waitMs: number): Promise<T | undefined> {
+    const lose = () => {
       this.#note(context, false)
-      this.report()
+      if (!this.hasNode) this.report()
+    }
+    const timer = setTimeout(lose, waitMs + overdueMs)
+    let page: T | undefined
+    try {
+      page = await response
+      if (page === undefined || !this.#current.has(context.node))
+        this.#note(context, await this.#isCurrent(context))
+    } catch (error) {
+      lose()
       throw error
-    })
-    if (page === undefined || !this.#current.has(context.node))
-      this.#note(context, await this.#isCurrent(context))
+    } finally {
+      clearTimeout(timer)
+    }
     if (page === undefined || !this.hasNode) this.report()
     return page
   }
@@ -42,10 +54,11 @@ export class Contact {
   async #isCurrent(context: OneNode): Promise<boolean> {
     try {
       const report = await reportOf(context)
-      return report.height >= this.#height() && catchingUp([report]) === undefined
+      const isReady = report.status.isReady !== false && catchingUp([report]) === undefined
+      return report.height >= this.#height() && isReady
     } catch (error) {
       // A proxy may serve only proofs, and a node that has just gone down fails the next request.
-      if (error instanceof ClientError) return true
+      if (error instanceof ClientError) return !context.endpoints.of(context.node).wasNotReady
       throw error
     }
   }

@@ -4,6 +4,7 @@
 import { hedgeMs } from '../client/core/endpoints.ts'
 import type { OneNode } from '../client/core/options.ts'
 import { sleep } from '../client/core/signals.ts'
+import { withHoldSlot } from './hold-slots.ts'
 
 /** The upper bound is below the usual timeouts of proxies. */
 const holdMs = { min: 2_000, max: 10_000 } as const
@@ -70,7 +71,9 @@ export class LongPolls {
         for (;;) {
           const askedAtMs = performance.now()
           const waitMs = Math.max(holdMs.min, Math.min(this.#holdMaxMs, idleShares.hold * this.#idleMs))
-          const page = await read(context, Math.round(waitMs))
+          const page = await withHoldSlot(context.node, (mayHold) =>
+            read(context, mayHold ? Math.round(waitMs) : 0),
+          )
           // A node that does not wait is polled.
           if (page !== undefined || performance.now() - askedAtMs < holdMs.min / 2) return page
         }

@@ -170,7 +170,7 @@ export class PageFetcher {
         ...context,
         requestRange: (own, range) => requests.request(own, range, { waitMs, isStaying }),
       }
-      return contact?.watch(context, read(node)) ?? read(node)
+      return contact?.watch(context, read(node), waitMs) ?? read(node)
     }
     try {
       for (;;) {

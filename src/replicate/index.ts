@@ -3,11 +3,7 @@ export type { Comparison, Digest, DigestSource } from './compare.ts'
 export { ReplicaError, type ReplicaErrorCode } from './errors.ts'
 export type { Outcome } from './outcomes.ts'
 export type { SqliteDatabase } from './ports.ts'
-export {
-  type Replica,
-  type ReplicaRequest,
-  type ReplicaStatus,
-  type ReplicateOptions,
-  type RequestOptions,
-  replicate,
-} from './replica.ts'
+export type { OutcomesOptions, Replica, ReplicaRequest, ReplicaStatus, RequestOptions } from './replica.ts'
+export { type ReplicateOptions, replicate } from './replicate.ts'
+export type { Applied } from './store.ts'
+export { digestTables } from './table-digest.ts'

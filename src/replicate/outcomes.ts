@@ -42,7 +42,7 @@ export function canonicalJson(value: unknown): string {
 }
 
 /** Includes rows without a prototype, and the objects of another realm, as under Jest. */
-function isPlainObject(value: unknown): value is Record<string, unknown> {
+export function isPlainObject(value: unknown): value is Record<string, unknown> {
   if (typeof value !== 'object' || value === null) return false
   const prototype: unknown = Object.getPrototypeOf(value)
   return prototype === null || Object.getPrototypeOf(prototype) === null

@@ -2,31 +2,18 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 import { requireDuration } from '../client/core/durations.ts'
 import { ClientError, isPruned } from '../client/core/errors.ts'
-import { type OptionNames, warnOfUnknown } from '../client/core/option-names.ts'
+import { warnOfUnknown } from '../client/core/option-names.ts'
 import { childOf, sleep } from '../client/core/signals.ts'
+import { signedLifeBlocks } from '../client/index.ts'
 import { decodeEnvelope, isBytes, isReserved } from '../codec/index.ts'
 import { type CallLimits, type Connection, type Entry, NotSequencedError } from '../connect/index.ts'
-import { subjectOf } from '../light/cursor.ts'
 import type { Cursor, ProgressItem } from '../light/index.ts'
 import { equalBytes } from '../util/bytes.ts'
 import { type Comparison, compare, type Digest, type DigestSource } from './compare.ts'
 import { ReplicaError } from './errors.ts'
 import type { Outcome } from './outcomes.ts'
-import type { SqliteDatabase } from './ports.ts'
-import { firstBlockOf, isBusy, isLongLived, Store, type StoredRequest } from './store.ts'
-
-/** The options of `replicate`. All replicas of an application must agree on them. */
-export interface ReplicateOptions<Db, Result> {
-  /** Up to 32 names, in which a final `*` matches any rest. */
-  readonly namespaces: readonly string[]
-  /** Changes the tables, and returns the outcome: JSON, or nothing for null. It must be synchronous and deterministic,
-   *  and must not commit. If it throws, the replica stops before that message. */
-  readonly apply: (db: Db, message: Entry) => Result
-  /** Writes the initial state, once for each database. */
-  readonly init?: ((db: Db) => unknown) | undefined
-  /** The application's first block, 1 by default. */
-  readonly from?: number | undefined
-}
+import { isBusy } from './sql.ts'
+import { type Applied, firstBlockOf, isLongLived, type Store, type StoredRequest } from './store.ts'
 
 /** A message for `Replica.submit`. */
 export interface ReplicaRequest {
@@ -34,7 +21,8 @@ export interface ReplicaRequest {
   readonly namespace: string
   /** Text is sent as UTF-8. */
   readonly data: string | Uint8Array
-  /** The last block that may include the message; by default as for `sign`. A repeated request keeps the first. */
+  /** The last block that may include the message, at most 8,192 ahead; by default as for `sign`. A repeated
+   *  request keeps the first. */
   readonly expiresAt?: number | undefined
 }
 
@@ -44,12 +32,20 @@ export interface RequestOptions extends CallLimits {
   readonly key: string
 }
 
+/** The options of `Replica.outcomes`. */
+export interface OutcomesOptions {
+  /** A message's number; by default that of the last one applied. */
+  readonly after?: number | undefined
+  /** Ends the iteration without an error. */
+  readonly signal?: AbortSignal | undefined
+}
+
 /** How far a replica has got. `number` counts the applied messages. */
 export interface ReplicaStatus extends Digest {
   /** The last block that is applied in full. */
   readonly height: number
   /** How many later blocks the nodes last reported: 0 when caught up, undefined if unknown, as while no node
-   *  responds or the database is locked. */
+   *  is ready or the database is locked. */
   readonly lag: number | undefined
 }
 
@@ -60,39 +56,20 @@ interface Call {
   readonly until: <T>(find: () => T | undefined) => Promise<T>
 }
 
-const optionNames: OptionNames<ReplicateOptions<never, never>> = {
-  namespaces: true,
-  apply: true,
-  init: true,
-  from: true,
+interface Range {
+  readonly namespaces: readonly string[]
+  readonly from: number
+  readonly to: number
 }
+
+/** Another worker may commit while this one has no node. */
+const pollMs = 1_000
+const defaultTimeoutMs = 60_000
 /** Another worker usually holds the lock for one commit, so the first pauses are short. */
 const busyPauseMs = (attempt: number) => Math.min(2 ** attempt, 50)
 /** About 5 s. */
 const quietAttempts = 100
 const locked = 'the database is locked by another connection, or by a query that was not read to its end'
-
-/** Starts applying the messages of `namespaces` to a database, each exactly once and in the chain's order.
- *  @throws TypeError, RangeError for an invalid option; ReplicaError `bad-database` */
-export function replicate<Db extends SqliteDatabase, Result = Outcome>(
-  diseq: Connection,
-  db: Db,
-  options: ReplicateOptions<Db, Result>,
-): Replica<Result> {
-  const { namespaces, apply, init, from = 1 } = options
-  warnOfUnknown('replicate', options, optionNames)
-  subjectOf({ namespaces: namespaces ?? [] })
-  if (typeof apply !== 'function' || [apply, init].some((each) => each?.constructor.name === 'AsyncFunction'))
-    throw new TypeError('apply and init: expected synchronous functions, because they run in a transaction')
-  if (!Number.isSafeInteger(from) || from < 1)
-    throw new RangeError('from: expected a block height, the same for every replica')
-  const store = new Store(
-    db,
-    (entry) => apply(db, entry),
-    () => init?.(db),
-  )
-  return new Replica(diseq, store, [...namespaces], from)
-}
 
 /** The result of `replicate`. No transaction spans an `await`, so the program may read the same connection. */
 export class Replica<Result = Outcome> {
@@ -105,19 +82,26 @@ export class Replica<Result = Outcome> {
   readonly #closed: ClientError
   readonly #following: Promise<void>
   readonly #waiters = new Set<AbortController>()
+  /** Settles when no call of `prune` is waiting for a lock. */
+  #pruning: Promise<unknown> | undefined
   /** After the last page. */
   #reportedLag: number | undefined
   #hasNode = true
   #isLocked = false
+  /** Once it has closed the replica or the client, the program may close the database. Reaching `to` is not enough. */
+  #isReleased = false
 
-  constructor(diseq: Connection, store: Store, namespaces: readonly string[], from: number) {
+  constructor(diseq: Connection, store: Store, { namespaces, from, to }: Range) {
     this.#diseq = diseq
     this.#store = store
     this.#namespaces = namespaces
     this.#from = from
     this.#closed = new ClientError('aborted', 'the replica was closed', { node: '' })
-    this.#following = this.#follow(store.position().cursor).then(
-      () => this.#end.abort(this.#closed),
+    this.#following = this.#follow(store.position().cursor, to).then(
+      () => {
+        this.#isReleased ||= to === Infinity
+        this.#end.abort(this.#closed)
+      },
       (error: unknown) => {
         if (!this.#end.signal.aborted) console.error(`diseq: the replica has stopped: ${printable(error)}`)
         this.#end.abort(error)
@@ -143,7 +127,7 @@ export class Replica<Result = Outcome> {
    *  `pruned` if it may have been applied, and its outcome is gone.
    *  After any other error, or a crash, repeat the call with the same key. */
   async submit(request: ReplicaRequest, options: RequestOptions): Promise<Result> {
-    const { key, timeoutMs = 60_000, ...limits } = options ?? {}
+    const { key, timeoutMs = defaultTimeoutMs, ...limits } = options ?? {}
     const { sender, ...message } = this.#checked(request, key)
     const find = () => this.#find(sender, key, message)
     const name = `the request ${JSON.stringify(key)}`
@@ -153,7 +137,8 @@ export class Replica<Result = Outcome> {
       while (await until(() => find() === undefined)) {
         this.#end.signal.throwIfAborted()
         // Before block `from`, a message could become final where the replica does not look.
-        await until(() => this.#from === 1 || this.#store.position().height >= this.#from || undefined)
+        await until(() => this.#store.position().height >= this.#from - 1 || undefined)
+        await until(() => this.#isNear(message.expiresAt) || undefined)
         const signedAt = await until(() => this.#store.position().height)
         const [timestamp = 0] = crypto.getRandomValues(new Uint32Array(1))
         const signed = await this.#diseq.sign({ ...message, timestamp }, { signal, timeoutMs: leftMs() })
@@ -166,6 +151,16 @@ export class Replica<Result = Outcome> {
       return this.#settle(call, name, find, signedId)
     })
     return JSON.parse(outcome)
+  }
+
+  /** Yields committed outcomes in order and without gaps, whichever process has applied them, until the replica closes.
+   *  @throws ReplicaError `pruned` if the next one is gone; the error that has stopped the replica */
+  outcomes(options: OutcomesOptions = {}): AsyncGenerator<Applied<Result>, void> {
+    const { after = this.digest().number, signal, ...others } = options
+    warnOfUnknown('outcomes', others, {})
+    if (!Number.isSafeInteger(after) || after < 0)
+      throw new RangeError(`after: expected a message's number, got ${String(after)}`)
+    return this.#outcomesAfter(after, signal)
   }
 
   /** The running digest after a message, by default the last; or after the nearest one that is retained. */
@@ -181,13 +176,22 @@ export class Replica<Result = Outcome> {
     return compare((number) => this.digest(number), other)
   }
 
-  /** Deletes the outcomes of blocks before this time, except the last, and their keys. A pruned key counts as new. */
-  prune(before: Date): void {
+  /** Deletes the outcomes of blocks before this time, except the last, and their keys. A pruned key counts as new.
+   *  @throws ClientError `timeout` if the database stays locked for 60 s */
+  prune(before: Date): Promise<void> {
     if (!Number.isFinite(before?.getTime?.())) throw new TypeError('before: expected a Date')
-    this.#store.prune(before.getTime())
+    const beforeMs = before.getTime()
+    const attempt = () => unlessBusy(() => this.#store.prune(beforeMs))
+    // A caller that does not await gets the effect, or the error, at once.
+    if (attempt()) return Promise.resolve()
+    const pruning = this.#retryPruning(attempt)
+    const reported = pruning.catch((error: unknown) => console.warn(`diseq: ${printable(error)}`))
+    this.#pruning = this.#pruning?.then(() => reported) ?? reported
+    return pruning
   }
 
-  /** Resolves when the replica or its client is closed. @throws the error that has stopped the replica */
+  /** Resolves when the replica or its client is closed, or after block `to`.
+   *  @throws the error that has stopped the replica */
   async join(): Promise<void> {
     await this.#following
     if (this.#end.signal.reason !== this.#closed) throw this.#end.signal.reason
@@ -195,8 +199,10 @@ export class Replica<Result = Outcome> {
 
   /** Stops using the database. The client and the database stay open. */
   async close(): Promise<void> {
+    this.#isReleased = true
     this.#end.abort(this.#closed)
     await this.#following
+    await this.#pruning
   }
 
   /** Closes the replica. */
@@ -206,6 +212,45 @@ export class Replica<Result = Outcome> {
 
   get #lag(): number | undefined {
     return this.#hasNode && !this.#isLocked && !this.#end.signal.aborted ? this.#reportedLag : undefined
+  }
+
+  /** False until the replica can tell. @throws RangeError if the next block would count the message as unsigned. */
+  #isNear(expiresAt = 0): boolean {
+    const last = this.#store.position().height + signedLifeBlocks
+    if (!(expiresAt > last)) return true
+    if (this.#lag !== 0) return false
+    throw new RangeError(
+      `expiresAt: expected a block height up to ${last}, got ${expiresAt}; the signature would not count`,
+    )
+  }
+
+  async *#outcomesAfter(
+    after: number,
+    signal: AbortSignal | undefined,
+  ): AsyncGenerator<Applied<Result>, void> {
+    let last = after
+    const isEnded = () => this.#isReleased || signal?.aborted
+    const next = () => (isEnded() ? [] : this.#store.outcomesAfter<Result>(last))
+    while (!isEnded()) {
+      const found = await this.#call('no outcome has arrived', { signal }, ({ until }) => until(next)).catch(
+        (error: unknown) => (error === this.#closed ? undefined : Promise.reject(error)),
+      )
+      if (found === undefined) return
+      last += found.length
+      for (const applied of found) if (!isEnded()) yield applied
+      // A backlog must not hold up the replica, or the program's other work.
+      await sleep(0)
+    }
+  }
+
+  /** `close` waits for this, so it then gives up sooner. */
+  async #retryPruning(attempt: () => boolean): Promise<void> {
+    const endMs = performance.now() + defaultTimeoutMs
+    for (let count = 0; performance.now() < endMs && !(this.#isReleased && count > quietAttempts); count++) {
+      await sleep(busyPauseMs(count))
+      if (attempt()) return
+    }
+    throw new ClientError('timeout', `nothing was pruned: ${locked}`, { node: '' })
   }
 
   /** Sends a stored request if need be, and resolves to its outcome. @param signedId set if this call has signed. */
@@ -225,28 +270,55 @@ export class Replica<Result = Outcome> {
         return isOver(request) || isReady(request) ? request : undefined
       })
     let request = await overOr(() => true)
-    const isRepeated = request.id !== signedId
-    if (isRepeated) {
-      const found = request.outcome ?? (await until(() => this.#store.search(request) ?? null))
-      if (found !== null) return found
-      // Nodes recognize any other copy as a duplicate, because no era is shorter than a signed message's life.
-      request = await overOr((each) => !isLongLived(each) || this.#lag === 0)
-      if (!isOver(request) && isLongLived(request) && (await this.#mayBeMissing(call, request)))
-        throw pruned()
-    }
-    if (!isOver(request)) {
-      const missingHeight = isRepeated ? await until(() => this.#store.missingHeight()) : 0
+    const send = async (): Promise<number> => {
       try {
-        const sent = await this.#diseq.send(request.message, { wait: 'final', signal, timeoutMs: leftMs() })
-        if (sent?.height <= missingHeight) throw pruned()
+        return (await this.#diseq.send(request.message, { wait: 'final', signal, timeoutMs: leftMs() }))
+          ?.height
       } catch (error) {
         if (!isOver(await overOr(() => true)) && !isHearsay(error)) throw error
+        return Infinity
       }
+    }
+    const expire = (): never => {
+      throw new ReplicaError('expired', `${name} has expired; submit it with a new key`)
+    }
+    if (request.id === signedId) {
+      if (!isOver(request)) await send()
+      return (await overOr(() => false)).outcome ?? expire()
+    }
+    const found = request.outcome ?? (await this.#search(call, request, request.wasApplied))
+    if (found !== null) return found
+    // Nodes recognize any other copy as a duplicate, because no era is shorter than a signed message's life.
+    request = await overOr((each) => !isLongLived(each) || this.#lag === 0)
+    if (!isOver(request)) {
+      if (isLongLived(request) && (await this.#mayBeMissing(call, request))) throw pruned()
+      const missingHeight = await until(() => this.#store.missingHeight())
+      const height = await send()
+      const early = height < firstBlockOf(request) ? await this.#search(call, request, true) : null
+      if (early !== null) return early
+      if (height <= missingHeight) throw pruned()
       request = await overOr(() => false)
     }
-    if (request.outcome !== undefined) return request.outcome
-    if (isRepeated && (await this.#mayBeMissing(call, request))) throw pruned()
-    throw new ReplicaError('expired', `${name} has expired; submit it with a new key`)
+    const outcome = request.outcome ?? (await this.#search(call, request, true))
+    if (outcome === null && (await this.#mayBeMissing(call, request))) throw pruned()
+    return outcome ?? expire()
+  }
+
+  /** Finds the outcome of a request from another database.
+   *  @param isThorough also reads the blocks before its signature counts. Release 0.6.0 accepted such an `expiresAt`. */
+  async #search(
+    { leftMs, until }: Call,
+    request: StoredRequest,
+    isThorough: boolean,
+  ): Promise<string | null> {
+    const recent = await until(() => this.#store.search(request) ?? null)
+    if (recent !== null || !isThorough || firstBlockOf(request) === 1) return recent
+    for (let after = 0; ; leftMs()) {
+      const found = await until(() => this.#store.searchAfter(request.id, after))
+      if (typeof found !== 'number') return found
+      after = found
+      await sleep(0)
+    }
   }
 
   /** Whether a request without an outcome may be final. The database speaks only for the blocks whose outcomes it has,
@@ -272,12 +344,13 @@ export class Replica<Result = Outcome> {
     return until<never>(() => undefined)
   }
 
-  async #follow(cursor: Cursor | undefined): Promise<void> {
+  async #follow(cursor: Cursor | undefined, to: number): Promise<void> {
     const { signal } = this.#end
     let page: Entry[] = []
     for await (const item of this.#diseq.consume({
       namespaces: this.#namespaces,
       from: this.#from,
+      ...(to !== Infinity && { to }),
       cursor,
       signal,
       onContact: (hasNode) => {
@@ -306,13 +379,7 @@ export class Replica<Result = Outcome> {
   /** False if the database is busy. */
   #commit(page: readonly Entry[], end: ProgressItem): boolean {
     this.#end.signal.throwIfAborted()
-    try {
-      this.#store.commit(page, end)
-      return true
-    } catch (error) {
-      if (isBusy(error)) return false
-      throw error
-    }
+    return unlessBusy(() => this.#store.commit(page, end))
   }
 
   #checked({ namespace, data, expiresAt }: ReplicaRequest, key: unknown) {
@@ -341,7 +408,7 @@ export class Replica<Result = Outcome> {
     key: string,
     wanted: { namespace: string; data: Uint8Array },
   ): StoredRequest | undefined {
-    if (this.#end.signal.reason === this.#closed) throw this.#closed
+    if (this.#isReleased && this.#end.signal.reason === this.#closed) throw this.#closed
     const stored = this.#store.request(sender, key)
     if (stored !== undefined) {
       const { namespace, data } = stored.message
@@ -377,7 +444,7 @@ export class Replica<Result = Outcome> {
         try {
           const found = find()
           if (found !== undefined) return found
-          ms = leftMs()
+          ms = Math.min(leftMs(), pollMs)
         } catch (error) {
           if (!isBusy(error)) throw error
           ms = Math.min(leftMs(true), busyPauseMs(attempt++))
@@ -397,6 +464,17 @@ export class Replica<Result = Outcome> {
     } finally {
       call.abort()
     }
+  }
+}
+
+/** False if the database is busy. */
+function unlessBusy(work: () => void): boolean {
+  try {
+    work()
+    return true
+  } catch (error) {
+    if (isBusy(error)) return false
+    throw error
   }
 }
 

@@ -3,11 +3,15 @@
 import { signedLifeBlocks } from '../client/index.ts'
 import type { Entry, SignedMessage } from '../connect/index.ts'
 import { toHex } from '../crypto/portable/hex.ts'
+import { type Subject, subjectOf } from '../light/cursor.ts'
 import type { Cursor } from '../light/index.ts'
 import type { Digest } from './compare.ts'
 import { ReplicaError } from './errors.ts'
-import { canonicalJson, firstDigest, nextDigest } from './outcomes.ts'
-import type { SqliteDatabase, SqliteStatement, SqliteValue } from './ports.ts'
+import { canonicalJson, firstDigest, nextDigest, type Outcome } from './outcomes.ts'
+import type { SqliteDatabase } from './ports.ts'
+import { schemaProblems } from './schema.ts'
+import { busyTimeoutMs, Sql } from './sql.ts'
+import { Strictness } from './strict.ts'
 
 const schema = `
   CREATE TABLE IF NOT EXISTS diseq_state (height INTEGER NOT NULL, cursor TEXT, is_applying INTEGER NOT NULL);
@@ -16,11 +20,35 @@ const schema = `
   CREATE TABLE IF NOT EXISTS diseq_requests (sender TEXT NOT NULL, key TEXT NOT NULL, id TEXT NOT NULL UNIQUE,
     namespace TEXT NOT NULL, data BLOB NOT NULL, timestamp INTEGER NOT NULL, expires_at INTEGER NOT NULL,
     number INTEGER, PRIMARY KEY (sender, key))`
+/** Has a row if a rollback has undone the mark of the current page, or the outcome with this number. */
+const lostWrites =
+  'SELECT 1 FROM diseq_state WHERE NOT is_applying OR ifnull((SELECT max(number) FROM diseq_outcomes), 0) < ?'
 const synchronousFull = 2
-const busyTimeoutMs = 5_000
+/** The most outcomes that one call parses, and that one call searches. Each takes milliseconds. */
+const outcomesPerRead = 256
+const outcomesPerSearch = 50_000
 
-/** Integers are bigints if the user has configured the connection that way. */
-type Row = Readonly<Record<string, SqliteValue | bigint | null>>
+/** An item of `Replica.outcomes`. */
+export interface Applied<Result = Outcome> {
+  /** The message's number. Pass it as `after` to resume. */
+  readonly number: number
+  /** The height of its block. */
+  readonly height: number
+  /** That block's time, in milliseconds since the Unix epoch. */
+  readonly time: number
+  /** The hash of the message. */
+  readonly id: string
+  /** What `apply` returned. */
+  readonly outcome: Result
+}
+
+interface Application {
+  readonly apply: (entry: Entry) => unknown
+  readonly init: () => void
+  readonly subject: Subject
+  readonly from: number
+  readonly strict: boolean | undefined
+}
 
 export interface StoredRequest {
   readonly id: string
@@ -39,14 +67,6 @@ interface PageEnd {
   readonly cursor: Cursor
 }
 
-/** Drivers agree only on SQLite's own text. The second is that of better-sqlite3 while an iterator is open. */
-const busyTexts = ['database is locked', 'This database connection is busy executing a query']
-
-/** Whether another connection's lock, or an unfinished query, is in the way. */
-export function isBusy(error: unknown): boolean {
-  return busyTexts.includes(Object(error).message)
-}
-
 /** Whether a block could have the request long before its `expiresAt`. Nodes may forget it while it is still valid. */
 export function isLongLived({ blocksLeft }: StoredRequest): boolean {
   return blocksLeft > signedLifeBlocks
@@ -60,22 +80,34 @@ export function firstBlockOf(request: StoredRequest): number {
 export class Store {
   readonly #db: SqliteDatabase
   readonly #apply: (entry: Entry) => unknown
-  readonly #statements = new Map<string, SqliteStatement>()
+  readonly #sql: Sql
+  readonly #strictness: Strictness | undefined
 
-  constructor(db: SqliteDatabase, apply: (entry: Entry) => unknown, init: () => void) {
+  constructor(db: SqliteDatabase, { apply, init, subject, from, strict }: Application) {
     this.#db = db
+    this.#sql = new Sql(db)
     this.#apply = apply
     this.#requireNoTransaction()
-    if (Number(this.#row('PRAGMA busy_timeout')?.timeout) === 0)
+    if (Number(this.#sql.row('PRAGMA busy_timeout')?.timeout) === 0)
       db.exec(`PRAGMA busy_timeout = ${busyTimeoutMs}`)
+    this.#strictness = strict ? new Strictness(this.#sql) : undefined
     // A request that is sent and then lost in a power failure would be signed again.
-    const synchronous = Number(this.#row('PRAGMA synchronous')?.synchronous)
+    const synchronous = Number(this.#sql.row('PRAGMA synchronous')?.synchronous)
     db.exec(`PRAGMA synchronous = ${Math.max(synchronousFull, synchronous)}`)
     if (!this.#exists()) this.#transaction(() => this.#exists() || this.#create(init))
+    this.#strictness?.check()
+    const problems = strict === undefined ? schemaProblems(this.#sql, false) : []
+    if (problems.length > 0)
+      console.warn(
+        `diseq: replicas on different drivers may diverge unnoticed: ${problems.join('; ')}. Agree on the option strict with the other members, or pass strict: false`,
+      )
+    if (!isOfSubject(this.position().cursor, subject))
+      this.#transaction(() => this.#changeSubject(subject, from))
+    this.#checkStart(from)
   }
 
   position(): { readonly height: number; readonly cursor: Cursor | undefined } {
-    const { height, cursor, is_applying: isApplying } = this.#row('SELECT * FROM diseq_state') ?? {}
+    const { height, cursor, is_applying: isApplying } = this.#sql.row('SELECT * FROM diseq_state') ?? {}
     if (Number(isApplying) !== 0)
       throw new ReplicaError(
         'bad-database',
@@ -100,16 +132,34 @@ export class Store {
     const nearest =
       'max((SELECT min(number) FROM diseq_outcomes), min(?, (SELECT max(number) FROM diseq_outcomes)))'
     const row =
-      number && this.#row(`SELECT number, digest FROM diseq_outcomes WHERE number = ${nearest}`, number)
+      number && this.#sql.row(`SELECT number, digest FROM diseq_outcomes WHERE number = ${nearest}`, number)
     return row
       ? { number: Number(row.number), digest: toHex(row.digest as Uint8Array) }
       : { number: 0, digest: toHex(firstDigest) }
   }
 
+  /** Some of the next outcomes, or undefined if there are none yet. @throws ReplicaError `pruned` */
+  outcomesAfter<Result>(after: number): Applied<Result>[] | undefined {
+    const sql =
+      'SELECT number, height, time, id, outcome FROM diseq_outcomes WHERE number >= ? ORDER BY number LIMIT 1'
+    const found: Applied<Result>[] = []
+    this.#sql.atOnce(() => {
+      for (let number = after + 1; found.length < outcomesPerRead; number++) {
+        const row = this.#sql.row(sql, number)
+        if (row === undefined) return
+        if (Number(row.number) !== number)
+          throw new ReplicaError('pruned', `the outcome of message ${number} is pruned`)
+        const [height, time, id] = [Number(row.height), Number(row.time), String(row.id)]
+        found.push({ number, height, time, id, outcome: JSON.parse(String(row.outcome)) })
+      }
+    })
+    return found.length > 0 ? found : undefined
+  }
+
   /** It has its outcome only if it was in the table when the message was applied; otherwise see `search`. */
   request(sender: string, key: string): StoredRequest | undefined {
-    const row = this.#atOnce(() =>
-      this.#row(
+    const row = this.#sql.atOnce(() =>
+      this.#sql.row(
         `SELECT r.id, r.number, data, namespace, timestamp, expires_at, outcome,
          expires_at - (SELECT height FROM diseq_state) AS blocks_left
        FROM diseq_requests r LEFT JOIN diseq_outcomes o ON o.number = r.number AND o.id = r.id
@@ -139,13 +189,22 @@ export class Store {
   search(request: StoredRequest): string | undefined {
     const sql =
       'SELECT id, outcome FROM diseq_outcomes WHERE id = ? OR height < ? ORDER BY number DESC LIMIT 1'
-    const row = this.#row(sql, request.id, firstBlockOf(request))
+    const row = this.#sql.row(sql, request.id, firstBlockOf(request))
     return row?.id === request.id ? String(row.outcome) : undefined
+  }
+
+  /** One step of a search of all outcomes: the outcome, or the number after which to go on, or null at the end. */
+  searchAfter(id: string, after: number): string | number | null {
+    const sql =
+      'SELECT number, id, outcome FROM diseq_outcomes WHERE number > ? AND (id = ? OR +number >= ?) ORDER BY number LIMIT 1'
+    const row = this.#sql.row(sql, after, id, after + outcomesPerSearch)
+    if (row === undefined) return null
+    return row.id === id ? String(row.outcome) : Number(row.number)
   }
 
   /** The last block whose outcomes may be missing, because they are pruned or precede the first block; or 0. */
   missingHeight(): number {
-    const oldest = this.#row('SELECT number, height FROM diseq_outcomes ORDER BY number LIMIT 1')
+    const oldest = this.#sql.row('SELECT number, height FROM diseq_outcomes ORDER BY number LIMIT 1')
     return Number(oldest?.number) > 1 ? Number(oldest?.height) : (this.position().cursor?.from ?? 1) - 1
   }
 
@@ -153,7 +212,9 @@ export class Store {
    *  @param signedAt the last applied block when it was signed. */
   addRequest(sender: string, key: string, signed: SignedMessage, signedAt: number): void {
     const { id, namespace = '', data, timestamp, expiresAt } = signed
-    const insert = this.#prepared('INSERT OR IGNORE INTO diseq_requests VALUES (?, ?, ?, ?, ?, ?, ?, NULL)')
+    const insert = this.#sql.prepared(
+      'INSERT OR IGNORE INTO diseq_requests VALUES (?, ?, ?, ?, ?, ?, ?, NULL)',
+    )
     this.#transaction(() => {
       const isStale = signedAt < expiresAt && this.position().height > (signedAt + expiresAt) / 2
       if (!isStale) insert.run(sender, key, id, namespace, data, timestamp, expiresAt)
@@ -165,40 +226,55 @@ export class Store {
     const columns = 'SELECT number, height FROM diseq_outcomes'
     this.#transaction(() => {
       const kept =
-        this.#row(`${columns} WHERE time >= ? ORDER BY number LIMIT 1`, beforeMs) ??
-        this.#row(`${columns} ORDER BY number DESC LIMIT 1`)
+        this.#sql.row(`${columns} WHERE time >= ? ORDER BY number LIMIT 1`, beforeMs) ??
+        this.#sql.row(`${columns} ORDER BY number DESC LIMIT 1`)
       const [number, height] = [Number(kept?.number ?? 0), Number(kept?.height ?? 0)]
       // The giver of a snapshot may have pruned beyond this time, so the requests before `height` need not be old.
-      if (this.#row(`${columns} WHERE number < ?`, number) === undefined) return
-      this.#prepared(
-        `DELETE FROM diseq_requests WHERE expires_at < ? OR id IN
+      if (this.#sql.row(`${columns} WHERE number < ?`, number) === undefined) return
+      this.#sql
+        .prepared(
+          `DELETE FROM diseq_requests WHERE expires_at < ? OR id IN
            (SELECT id FROM diseq_outcomes o CROSS JOIN diseq_requests USING (id) WHERE o.number < ?)`,
-      ).run(height, number)
-      this.#prepared('DELETE FROM diseq_outcomes WHERE number < ?').run(number)
-    })
+        )
+        .run(height, number)
+      this.#sql.prepared('DELETE FROM diseq_outcomes WHERE number < ?').run(number)
+    }, 'at-once')
   }
 
-  /** Fails instead of waiting for a lock, because SQLite's wait blocks the whole thread. */
-  #atOnce<T>(work: () => T): T {
-    // This pragma runs when it is compiled, so its statements cannot be reused.
-    const pragma = (value = '') => this.#db.prepare(`PRAGMA busy_timeout ${value}`).get() as Row
-    const { timeout } = pragma()
-    pragma('= 0')
-    try {
-      return work()
-    } finally {
-      pragma(`= ${timeout}`)
-    }
+  /** The numbers, the digest and the keys continue, so all members must change their namespaces at the same block. */
+  #changeSubject(subject: Subject, from: number): void {
+    const { height, cursor } = this.position()
+    if (cursor === undefined || isOfSubject(cursor, subject)) return
+    const { namespace, namespaces = [namespace], ...position } = cursor
+    if (from !== height + 1 || cursor.next.height !== from || cursor.next.index !== 0)
+      throw new ReplicaError(
+        'bad-database',
+        `the database has applied other namespaces, ${JSON.stringify(namespaces)}, up to block ${height}; to change them, stop every replica at one block with the option to, and pass the next block as from; or rebuild into a new file`,
+      )
+    this.#sql
+      .prepared('UPDATE diseq_state SET cursor = ?')
+      .run(JSON.stringify({ ...position, ...subject, from }))
+  }
+
+  #checkStart(from: number): void {
+    const stored = this.position().cursor?.from ?? from
+    if (stored === from) return
+    const sentence = `from is ${from}, but the database reads its namespaces from block ${stored}; pass that, or rebuild into a new file`
+    if (this.#strictness) throw new ReplicaError('bad-database', sentence)
+    console.warn(`diseq: ${sentence}`)
   }
 
   #exists(): boolean {
-    return this.#row("SELECT 1 FROM sqlite_master WHERE name = 'diseq_state'") !== undefined
+    return this.#sql.row("SELECT 1 FROM sqlite_master WHERE name = 'diseq_state'") !== undefined
   }
 
   #create(init: () => void): void {
     this.#db.exec(`${schema}; INSERT INTO diseq_state VALUES (0, NULL, 1)`)
-    init()
-    this.#requireSameTransaction('init')
+    this.#guarded(() => {
+      init()
+      this.#requireSameTransaction('init', () => !this.#exists())
+    })
+    this.#strictness?.check()
     this.#db.exec('UPDATE diseq_state SET is_applying = 0')
   }
 
@@ -214,7 +290,7 @@ export class Store {
 
   #applyPage(entries: readonly Entry[], { height, cursor }: PageEnd): void {
     const stored = this.position()
-    const last = this.#row('SELECT number, digest FROM diseq_outcomes ORDER BY number DESC LIMIT 1')
+    const last = this.#sql.row('SELECT number, digest FROM diseq_outcomes ORDER BY number DESC LIMIT 1')
     const number = Number(last?.number ?? 0)
     if (logOf(stored.cursor ?? cursor) !== logOf(cursor) || number < cursor.number - 1 - entries.length)
       throw new ReplicaError(
@@ -226,23 +302,26 @@ export class Store {
     if (fresh.length === 0 && height <= stored.height) return
     // If `apply` commits, this mark stays, and keeps its messages from being applied twice.
     this.#db.exec('UPDATE diseq_state SET is_applying = 1')
-    const insert = this.#prepared('INSERT INTO diseq_outcomes VALUES (?, ?, ?, ?, ?, ?)')
-    const link = this.#prepared('UPDATE diseq_requests SET number = ? WHERE id = ?')
+    const insert = this.#sql.prepared('INSERT INTO diseq_outcomes VALUES (?, ?, ?, ?, ?, ?)')
+    const link = this.#sql.prepared('UPDATE diseq_requests SET number = ? WHERE id = ?')
     let digest = (last?.digest as Uint8Array | undefined) ?? firstDigest
-    for (const entry of fresh) {
-      const outcome = this.#outcomeOf(entry)
-      digest = nextDigest(digest, entry.id, outcome)
-      insert.run(entry.number, entry.height, entry.time, entry.id, outcome, digest)
-      if (entry.expiresAt !== undefined) link.run(entry.number, entry.id)
-    }
-    const advance = this.#prepared('UPDATE diseq_state SET height = ?, cursor = ?, is_applying = 0')
+    this.#guarded(() => {
+      for (const entry of fresh) {
+        const outcome = this.#outcomeOf(entry)
+        digest = nextDigest(digest, entry.id, outcome)
+        insert.run(entry.number, entry.height, entry.time, entry.id, outcome, digest)
+        if (entry.expiresAt !== undefined) link.run(entry.number, entry.id)
+      }
+    })
+    const advance = this.#sql.prepared('UPDATE diseq_state SET height = ?, cursor = ?, is_applying = 0')
     advance.run(height, JSON.stringify(cursor))
   }
 
   #outcomeOf(entry: Entry): string {
     try {
       const outcome = this.#apply(entry)
-      this.#requireSameTransaction('apply')
+      this.#requireSameTransaction('apply', () => this.#sql.row(lostWrites, entry.number - 1) !== undefined)
+      this.#strictness?.check()
       return canonicalJson(outcome ?? null)
     } catch (cause) {
       const place = `message ${entry.number} (block ${entry.height}, index ${entry.index}, id ${entry.id})`
@@ -250,8 +329,17 @@ export class Store {
     }
   }
 
-  #requireSameTransaction(name: string): void {
-    if (this.#isInTransaction()) return
+  #guarded(work: () => void): void {
+    if (this.#strictness) this.#strictness.guard(work)
+    else work()
+  }
+
+  /** @param hasLostWrites reveals a rollback that is followed by `BEGIN`. */
+  #requireSameTransaction(name: string, hasLostWrites: () => boolean): void {
+    if (this.#isInTransaction()) {
+      if (!hasLostWrites()) return
+      this.#db.exec('ROLLBACK')
+    }
     if (this.#exists()) this.#db.exec('UPDATE diseq_state SET is_applying = 1')
     throw new ReplicaError('bad-database', `${name} must not commit or roll back; use a savepoint`)
   }
@@ -271,7 +359,7 @@ export class Store {
   #transaction(work: () => unknown, start?: 'at-once'): void {
     this.#requireNoTransaction()
     const begin = () => this.#db.exec('BEGIN IMMEDIATE')
-    if (start === 'at-once') this.#atOnce(begin)
+    if (start === 'at-once') this.#sql.atOnce(begin)
     else begin()
     try {
       work()
@@ -280,16 +368,13 @@ export class Store {
       if (this.#isInTransaction()) this.#db.exec('ROLLBACK')
     }
   }
+}
 
-  #row(sql: string, ...values: SqliteValue[]): Row | undefined {
-    return (this.#prepared(sql).get(...values) ?? undefined) as Row | undefined
-  }
-
-  #prepared(sql: string): SqliteStatement {
-    const statement = this.#statements.get(sql) ?? this.#db.prepare(sql)
-    this.#statements.set(sql, statement)
-    return statement
-  }
+/** A database without a cursor fits any subject. */
+function isOfSubject(cursor: Cursor | undefined, subject: Subject): boolean {
+  if (cursor === undefined) return true
+  const { namespace, namespaces } = cursor
+  return JSON.stringify(subjectOf(namespaces ? { namespaces } : { namespace })) === JSON.stringify(subject)
 }
 
 function logOf({ checkpoint, namespace, namespaces, from }: Cursor): string {

@@ -36,5 +36,6 @@ export const toolsOf = {
     ],
   },
   prometheus: { apt: ['prometheus'] },
+  replicas: { npm: ['node-22@npm:node@22.18.0', 'node-24@npm:node@24.24.0', 'better-sqlite3@13.2.0'] },
   schemathesis: { pip: ['schemathesis==4.32.5'] },
 }

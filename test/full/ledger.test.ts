@@ -154,6 +154,7 @@ async function killAndRepeat({
   assert.equal(await put('acme', 'members', 'removal', removal), '200 voted')
   assert.equal(await put('cask', 'members', 'removal', removal), '200 passed')
   assert.equal(await put('bolt', 'payments/EUR', 'late', 'pay acme 1'), '200 not a member')
+  assert.match(await put('cask', 'members', 'audit', 'audit'), /^200 [\da-f]{64}$/)
   // A replica serves only once it has caught up, whether or not there is anything to read.
   for (const name of names) {
     await replicas[name].stop('SIGKILL')
@@ -161,7 +162,7 @@ async function killAndRepeat({
   }
   const euros = names.map((name) => `EUR ${name} ${balances[name]}\n`).join('')
   for (const name of names) assert.equal(await get(name, ''), `${euros}USD acme 1000\nUSD cask -1000`)
-  assert.equal(rowsOf('acme', 'diseq_outcomes').length, 1 + script.length + rounds * paymentsPerRound + 3)
+  assert.equal(rowsOf('acme', 'diseq_outcomes').length, 1 + script.length + rounds * paymentsPerRound + 4)
   for (const table of ['members', 'votes', 'balances', 'diseq_outcomes'])
     for (const name of ['bolt', 'cask']) assert.deepEqual(rowsOf(name, table), rowsOf('acme', table))
 }

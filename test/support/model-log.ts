@@ -17,6 +17,8 @@ export class ModelLog {
   /** Every message of `send`, including repeated ones. */
   readonly sent: MessageInput[] = []
   pageBlocks = 100
+  /** How far ahead `sign` sets the expiry. */
+  lifeBlocks = 3
   /** By default a new message gets a block of its own. */
   onSend = (message: MessageInput): unknown =>
     this.blocks.flat().some((each) => idOf(each) === idOf(message)) || this.add(message)
@@ -36,7 +38,7 @@ export class ModelLog {
       consume: (options: ConsumerOptions) => this.#consume(options),
       sign: async (message: MessageInput) => {
         const data = encodeEnvelope({ sender, signature: new Uint8Array(64), content: bytesOf(message) })
-        const signed = { expiresAt: this.blocks.length + 3, ...message, data }
+        const signed = { expiresAt: this.blocks.length + this.lifeBlocks, ...message, data }
         return { ...signed, id: idOf(signed) }
       },
       send: async (message: MessageInput) => {
@@ -60,14 +62,15 @@ export class ModelLog {
       for (const message of all.slice(cursor.number - 1)) {
         const { number } = cursor
         cursor = { ...cursor, number: number + 1, height: message.height - 1 }
-        const text = Buffer.from(decodeEnvelope(bytesOf(message))?.content ?? message.data).toString()
+        const content = Buffer.from(decodeEnvelope(bytesOf(message))?.content ?? message.data)
         yield {
           ...message,
           kind: 'message',
           id: idOf(message),
           number,
           time: 1_000 * message.height,
-          text,
+          content,
+          text: content.toString(),
           cursor,
         }
       }

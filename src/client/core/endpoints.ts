@@ -25,6 +25,8 @@ export class Endpoint {
   finalHeight: number | undefined
   /** The block that its last 404 named as final, or 0 if that named none. It is not verified. */
   awaitedHeight: number | undefined
+  /** Whether its last 404 had the header `diseq-not-ready`. */
+  wasNotReady?: boolean
   /** The time until which a busy node has asked to be left alone, on the client's own clock, and its error. */
   pause: { readonly untilMs: number; readonly error: Busy } | undefined
   #suspectedAtMs = -Infinity

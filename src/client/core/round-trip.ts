@@ -74,6 +74,7 @@ export class RoundTrip {
     if (response.status === 404)
       this.#endpoint.awaitedHeight = Number.isSafeInteger(finalHeight) ? finalHeight : 0
     else if (Number.isSafeInteger(finalHeight)) this.#endpoint.finalHeight = finalHeight
+    if (response.status === 404) this.#endpoint.wasNotReady = response.headers.has('diseq-not-ready')
     this.#endpoint.nodeId = nodeId ?? this.#endpoint.nodeId
     return response
   }

@@ -60,4 +60,44 @@ export default [
     patch: { file: 'replicate/store.ts', from: 'if (!isStale) ', to: '' },
     killedBy: 'a request that has outlived its signature',
   },
+  {
+    name: 'cut-off-replica-looks-current',
+    patch: { file: 'light/contact.ts', from: 'report.status.isReady !== false && ', to: '' },
+    killedBy: 'a node that is cut off leaves the lag unknown',
+  },
+  {
+    name: 'rollback-and-begin-unnoticed',
+    patch: { file: 'replicate/store.ts', from: 'if (!hasLostWrites()) return', to: 'return' },
+    killedBy: 'a transaction that apply replaces with another',
+  },
+  {
+    name: 'far-expiry-signed',
+    patch: { file: 'replicate/replica.ts', from: '!(expiresAt > last)', to: 'true' },
+    killedBy: 'an expiry at which its signature would not count',
+  },
+  {
+    name: 'far-expiry-called-expired',
+    patch: { file: 'replicate/replica.ts', from: '|| !isThorough', to: '|| true' },
+    killedBy: 'an imported request with a far expiry',
+  },
+  {
+    name: 'outcomes-skip-pruned',
+    patch: { file: 'replicate/store.ts', from: 'Number(row.number) !== number', to: 'false' },
+    killedBy: 'following outcomes fails at a pruned one',
+  },
+  {
+    name: 'integers-bound-as-real',
+    patch: { file: 'replicate/bindings.ts', from: ' || Number.isSafeInteger(value)', to: '' },
+    killedBy: 'a strict replica binds values as Python does',
+  },
+  {
+    name: 'foreign-keys-left-to-the-driver',
+    patch: { file: 'replicate/strict.ts', from: "'foreign_keys = ON',", to: '' },
+    killedBy: 'a strict replica turns on foreign keys',
+  },
+  {
+    name: 'half-an-emoji-read',
+    patch: { file: 'connect/json.ts', from: ' || !value.isWellFormed()', to: '' },
+    killedBy: 'readJson gives the values of the vectors',
+  },
 ] satisfies Mutant[]

@@ -12,15 +12,15 @@ import { provenChain } from '../../support/proven-chain.ts'
 import { defer, tempDir } from '../../support/scope.ts'
 import { waitFor } from '../../support/wait.ts'
 
-/** The nodes in `down` refuse connections. None holds a request. */
-async function start(t: TestContext, nodes: Record<string, ChainNode>, file = ':memory:') {
+/** The nodes and paths in `down` refuse connections. None holds a request. */
+async function start(t: TestContext, nodes: Record<string, ChainNode>, file = ':memory:', options = {}) {
   const [down, reach] = [new Set<string>(), fetchOf(nodes)]
   const counts = { polls: 0 }
   const fetch: typeof reach = (input, init) => {
     const url = new URL(String(input))
     url.searchParams.delete('waitMs')
     if (url.pathname.endsWith('-proofs')) counts.polls++
-    return reach(down.has(url.origin) ? 'http://down' : url, init)
+    return reach(down.has(url.origin) || down.has(url.pathname) ? 'http://down' : url, init)
   }
   const { trust } = Object.values(nodes)[0].chain
   const diseq = await connect({
@@ -37,6 +37,8 @@ async function start(t: TestContext, nodes: Record<string, ChainNode>, file = ':
     namespaces: ['log'],
     init: () => db.exec('CREATE TABLE lines (text TEXT)'),
     apply: (_, { id }) => Number(db.prepare('INSERT INTO lines VALUES (?)').run(id).lastInsertRowid),
+    strict: false,
+    ...options,
   })
   defer(t, () => replica.close())
   const lagAfterPolls = async () => {
@@ -74,6 +76,42 @@ test('a node that is catching up, or lacks blocks of the replica, does not make 
   await replica.caughtUp()
   down.add('http://a')
   assert.equal(await lagAfterPolls(), undefined)
+})
+
+test('a node that is cut off leaves the lag unknown, even if its status is out of reach', async (t) => {
+  const node = new ChainNode(await logChain())
+  const { down, replica, lagAfterPolls } = await start(t, { 'http://a': node })
+  for (const path of ['', '/v1/status']) {
+    await replica.caughtUp()
+    down.add(path)
+    const cutOff = t.mock.method(node, 'readiness', () => ({
+      isReady: false,
+      code: 'no-validators',
+      reason: 'alone',
+    }))
+    assert.equal(await lagAfterPolls(), undefined)
+    cutOff.mock.restore()
+  }
+})
+
+test('namespaces change only at the block after the last, and the digest continues', async (t) => {
+  const [file, node] = [join(tempDir(t), 'app.sqlite'), new ChainNode(await logChain())]
+  const run = async (options: object) => (await start(t, { 'http://a': node }, file, options)).replica
+  const before = await run({ to: 3 })
+  assert.equal((await Array.fromAsync(before.outcomes())).length, 5)
+  await before.join()
+  const [digest, namespaces] = [before.digest(), ['other', 'log']]
+  node.first = 3
+  for (const from of [1, 3, 5])
+    await assert.rejects(run({ namespaces, from }), {
+      code: 'bad-database',
+      message: /\["log"\], up to block 3/,
+    })
+  for (const _ of ['changed', 'restarted']) {
+    const after = await run({ namespaces, from: 4 })
+    await after.caughtUp()
+    assert.deepEqual([after.digest(5), after.status.number], [digest, 8])
+  }
 })
 
 // Release 0.6.0 applied blocks 1 to 4 of `logChain`, and pruned the outcomes of block 1.

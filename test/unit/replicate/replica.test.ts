@@ -20,7 +20,7 @@ type Options = Partial<ReplicateOptions<DatabaseSync, unknown>> & { sender?: str
 function start(t: TestContext, log: ModelLog, file = ':memory:', { sender, ...options }: Options = {}) {
   const db = new DatabaseSync(file)
   defer(t, () => db.close())
-  const init = () => db.exec('CREATE TABLE lines (text TEXT)')
+  const init = () => db.exec('CREATE TABLE lines (text TEXT) STRICT')
   const replica = replicate(log.connect(sender), db, { namespaces: ['app'], init, apply: append, ...options })
   defer(t, () => replica.close())
   return {
@@ -140,13 +140,13 @@ for (const [name, fail] of Object.entries(failures))
     assert.equal(fixed.lines(), 'a b bad c d')
   })
 
-for (const statement of ['COMMIT', 'ROLLBACK'])
+for (const statement of ['COMMIT', 'ROLLBACK', 'ROLLBACK; BEGIN'])
   test(`a database is not used again after a ${statement} in apply`, async (t) => {
     silence(t)
     const [log, file] = [logOf('a b'), aFile(t)]
     const apply = (db: DatabaseSync, entry: Entry) => db.exec(statement) ?? append(db, entry)
     await assert.rejects(
-      start(t, log, file, { apply }).replica.join(),
+      start(t, log, file, { apply }).replica.caughtUp(),
       /message 1 .* must not commit or roll back/,
     )
     assert.throws(() => start(t, log, file), { code: 'bad-database', message: /rebuild it/ })
@@ -172,7 +172,7 @@ test('a replica recovers from a failure at any of its writes, and applies a requ
       },
     }
     const run = async () => {
-      const init = () => failing.exec('CREATE TABLE lines (text TEXT)')
+      const init = () => failing.exec('CREATE TABLE lines (text TEXT) STRICT')
       const apply = (_: unknown, entry: Entry) => step(() => append(db, entry))
       await using replica = replicate(log.connect(), failing, { namespaces: ['app'], init, apply })
       return await replica.submit({ namespace: 'app', data: 'd' }, { key: 'k' })
@@ -370,7 +370,8 @@ test('a request in blocks whose outcomes the database lacks is neither expired n
 
 test('a request that nodes may have forgotten is resent only by a replica that has caught up', async (t) => {
   const [log, file] = [logOf(...Array(50).fill('')), aFile(t)]
-  const request = { namespace: 'app', data: 'a', expiresAt: 1e6 }
+  const request = { namespace: 'app', data: 'a' }
+  log.lifeBlocks = 1e6
   log.onSend = (message) => log.add(message)
   const first = start(t, log, file)
   await first.replica.submit(request, { key: 'k' })
@@ -447,6 +448,87 @@ test('a request that has outlived its signature while waiting for a lock is sign
   await waitFor('it waits', () => exec.calls.some(({ arguments: [sql] }) => sql === 'ROLLBACK'))
   for (const _ of [1, 2, 3]) log.add()
   assert.deepEqual(await outcome, { text: 'a', count: 1 })
+})
+
+test('a request with an expiry at which its signature would not count is refused', async (t) => {
+  const log = logOf('a', 'b', 'c')
+  log.pageBlocks = 1
+  const { replica } = start(t, log)
+  const submit = (expiresAt: number) =>
+    replica.submit({ namespace: 'app', data: 'd', expiresAt }, { key: 'k' })
+  await assert.rejects(submit(8_196), /^RangeError: expiresAt: expected a block height up to 8195/)
+  assert.deepEqual(await submit(8_195), { text: 'd', count: 4 })
+})
+
+test('an imported request with a far expiry finds its outcome before and after that block', async (t) => {
+  for (const number of [null, 9])
+    for (const laterBlocks of [2_000, 9_000]) {
+      const log = Object.assign(logOf(), { lifeBlocks: 9_000, pageBlocks: 1e6 })
+      const { db, submit, atTip } = start(t, log)
+      await submit('a', 'k')
+      log.add('b')
+      for (let count = 0; count < laterBlocks; count++) log.add()
+      await atTip()
+      db.prepare('UPDATE diseq_requests SET number = ?').run(number)
+      assert.deepEqual(await submit('a', 'k', 5_000).catch(String), { text: 'a', count: 1 })
+    }
+})
+
+test('pruning waits for another writer without blocking the thread, and close waits for it', async (t) => {
+  const file = aFile(t)
+  const { replica } = start(t, logOf('a', 'b'), file)
+  await replica.caughtUp()
+  using holder = new DatabaseSync(file)
+  holder.exec('BEGIN IMMEDIATE')
+  const startMs = performance.now()
+  const pruning = replica.prune(new Date())
+  assert.ok(performance.now() - startMs < 5_000)
+  holder.exec('COMMIT')
+  await replica.close()
+  assert.equal(replica.digest(1).number, 2)
+  await pruning
+})
+
+test('every worker follows all committed outcomes, and none that is rolled back', async (t) => {
+  silence(t)
+  const [log, file] = [logOf('a '.repeat(300)), aFile(t)]
+  const apply = (_: unknown, { text }: Entry) => (text === 'bad' ? assert.fail() : text)
+  const workers = [start(t, log, file, { apply }), start(t, log, file, { apply })]
+  await workers[0].atTip()
+  const follow = async (items: AsyncIterable<{ outcome: unknown }>) => {
+    let seen = ''
+    const read = async () => {
+      for await (const { outcome } of items) seen += outcome
+    }
+    await assert.rejects(read, { code: 'apply-failed' })
+    return seen
+  }
+  const feeds = workers.flatMap(({ replica }) => [replica.outcomes(), replica.outcomes({ after: 1 })])
+  log.add('b', 'c', 'bad')
+  const expected = ['bc', `${'a'.repeat(299)}bc`]
+  assert.deepEqual(await Promise.all(feeds.map(follow)), [...expected, ...expected])
+})
+
+test('following outcomes fails at a pruned one, and ends at its signal and at close', async (t) => {
+  const { replica } = start(t, logOf('a', 'b'))
+  await replica.caughtUp()
+  await replica.prune(new Date())
+  await assert.rejects(replica.outcomes({ after: 0 }).next(), { code: 'pruned' })
+  assert.throws(() => replica.outcomes({ after: Number.NaN }), /^RangeError: after/)
+  const { value } = await replica.outcomes({ after: 1 }).next()
+  assert.deepEqual(value, {
+    number: 2,
+    height: 2,
+    time: 2_000,
+    id: value?.id,
+    outcome: { text: 'b', count: 2 },
+  })
+  const caller = new AbortController()
+  const [aborted, closed] = [replica.outcomes({ signal: caller.signal }).next(), replica.outcomes().next()]
+  caller.abort()
+  assert.ok((await aborted).done)
+  await replica.close()
+  assert.ok((await closed).done)
 })
 
 test('a comparison finds a wrong outcome at any message, however far either replica has got or pruned', async (t) => {

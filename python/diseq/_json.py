@@ -1,0 +1,61 @@
+"""Reads a message's JSON. test/vectors/message-json.json holds src/connect/json.ts to the same values and refusals."""
+
+import json
+import re
+from itertools import accumulate
+from typing import Any, NoReturn
+
+_MAX_DEPTH = 64
+_MAX_INTEGER = 2**53 - 1
+_UNSTORABLE = re.compile('[\0\ud800-\udfff]')
+_INDEX, _INDEX_END = re.compile('0|[1-9][0-9]{0,9}'), 2**32 - 1
+
+
+def _refuse(what: str) -> NoReturn:
+    raise ValueError(what)
+
+
+# JavaScript reads every number as a double, and has no NaN or Infinity in JSON.
+_parse = json.JSONDecoder(parse_int=float, parse_constant=_refuse).decode
+
+
+def read_json(data: bytes | str) -> Any:
+    """Parses JSON to the same value as TypeScript's `readJson`, and never raises. A whole number is always an `int`.
+
+    The result is None for invalid JSON or UTF-8, more than 64 levels, a number beyond ±(2**53 - 1), and a string with
+    NUL or an unpaired surrogate.
+    """
+    try:
+        text = str(data.encode() if isinstance(data, str) else data, 'utf-8')
+        return None if _is_too_deep(text) else _portable(_parse(text))
+    except (TypeError, ValueError):
+        return None
+
+
+def _is_too_deep(text: str) -> bool:
+    """Judges the text, because each parser has its own limit, which even the value of a duplicate key can reach."""
+    if text.count('[') + text.count('{') <= _MAX_DEPTH:
+        return False
+    outside_strings = ''.join(re.sub(r'\\.', '', text).split('"')[::2])
+    steps = (1 if each in '[{' else -1 for each in re.findall(r'[\[\]{}]', outside_strings))
+    return any(depth > _MAX_DEPTH for depth in accumulate(steps))
+
+
+def _portable(value: Any) -> Any:
+    """Raises ValueError for a value that some language or SQLite driver would change."""
+    if isinstance(value, str):
+        return _refuse('string') if _UNSTORABLE.search(value) else value
+    if isinstance(value, float):
+        if abs(value) > _MAX_INTEGER:
+            _refuse('number')
+        return int(value) if value.is_integer() else value
+    if isinstance(value, list):
+        return list(map(_portable, value))
+    if isinstance(value, dict):
+        return {_portable(key): _portable(value[key]) for key in sorted(value, key=_rank)}
+    return value
+
+
+def _rank(key: str) -> int:
+    """JavaScript iterates over the keys that are array indexes first, in ascending order."""
+    return min(int(key), _INDEX_END) if _INDEX.fullmatch(key) else _INDEX_END

@@ -1,0 +1,58 @@
+"""A digest of tables. test/vectors/replica-tables.json defines it, and holds TypeScript to the same bytes."""
+
+from __future__ import annotations
+
+import hashlib
+import struct
+from collections.abc import Iterator, Sequence
+from typing import TYPE_CHECKING
+
+from ._replica_sql import OF_APPLICATION, plain_cursor, text_of
+
+if TYPE_CHECKING:
+    import sqlite3
+
+
+def digest_tables(db: sqlite3.Connection, tables: Sequence[str] | None = None) -> str:
+    """A hash of the names, values and types in these tables, by default all of the application's.
+
+    It does not depend on the driver, on the order of rows or columns, or on empty tables. It reads and sorts every row.
+    """
+    if isinstance(tables, str):
+        raise TypeError('tables: expected a list of names')
+    known = _names_in(db, f"sqlite_master WHERE type = 'table' AND {OF_APPLICATION}")
+    wanted = set(known if tables is None else tables)
+    if unknown := wanted.difference(known):
+        raise ValueError(f'tables: the application has no table {min(unknown)!r}')
+    digest = '0' * 64
+    for table in sorted(wanted):
+        for line in _lines_of(db, table):
+            digest = hashlib.sha256((digest + line).encode()).hexdigest()
+    return digest
+
+
+def _lines_of(db: sqlite3.Connection, table: str) -> Iterator[str]:
+    """SQLite encodes all but REAL values, so that no driver converts them. Its text for a REAL varies by version."""
+    columns = [_quoted(name) for name in _names_in(db, "pragma_table_info(?, 'main')", table)]
+    cells = ','.join(
+        f"CASE typeof({name}) WHEN 'real' THEN {name} ELSE typeof({name}) || hex({name}) END AS c{at}"
+        for at, name in enumerate(columns)
+    )
+    order = ','.join(str(at + 1) for at in range(len(columns)))
+    for at, row in enumerate(plain_cursor(db).execute(f'SELECT {cells} FROM main.{_quoted(table)} ORDER BY {order}')):
+        if at == 0:
+            yield ','.join([_quoted(table), *columns])
+        yield ','.join(map(_cell_of, row))
+
+
+def _cell_of(value: object) -> str:
+    # -0.0 and 0.0 sort as equal, so they must have one encoding.
+    return 'real' + struct.pack('>d', value or 0.0).hex() if isinstance(value, float) else text_of(value)
+
+
+def _names_in(db: sqlite3.Connection, source: str, *values: str) -> list[str]:
+    return [text_of(name) for (name,) in plain_cursor(db).execute(f'SELECT name FROM {source} ORDER BY name', values)]
+
+
+def _quoted(name: str) -> str:
+    return '"' + name.replace('"', '""') + '"'

@@ -1,0 +1,41 @@
+// Makes JavaScript's drivers bind parameters as Python's does. By themselves they bind every number as REAL, and differ
+// on undefined, booleans and empty byte arrays.
+import { isPlainObject } from './outcomes.ts'
+import type { SqliteDatabase } from './ports.ts'
+
+type Method = (...values: unknown[]) => unknown
+
+const bindingMethods = ['run', 'get', 'all', 'iterate', 'bind', 'values']
+/** `node:sqlite` binds an array without memory as NULL. */
+const emptyBlob = new Uint8Array(new ArrayBuffer(1), 0, 0)
+
+/** A view of the connection, whose statements convert their parameters. */
+export function withPortableBindings<Db extends SqliteDatabase>(db: Db): Db {
+  const prepare = (...args: Parameters<SqliteDatabase['prepare']>) => {
+    const statement = db.prepare(...args) as unknown as Record<string, Method | undefined>
+    for (const name of bindingMethods) {
+      const method = statement[name]
+      if (method) statement[name] = (...values) => method.apply(statement, values.map(parameterOf))
+    }
+    return statement
+  }
+  return new Proxy(db, {
+    get(_, name) {
+      const value: unknown = name === 'prepare' ? prepare : Reflect.get(db, name)
+      // Native methods refuse a proxy as their receiver.
+      return typeof value === 'function' && name !== 'constructor' ? value.bind(db) : value
+    },
+  })
+}
+
+/** An argument is a value, a list of values, or named values. */
+function parameterOf(given: unknown): unknown {
+  if (Array.isArray(given)) return given.map(boundValueOf)
+  if (!isPlainObject(given)) return boundValueOf(given)
+  return Object.fromEntries(Object.entries(given).map(([name, value]) => [name, boundValueOf(value)]))
+}
+
+function boundValueOf(value: unknown): unknown {
+  if (typeof value === 'boolean' || Number.isSafeInteger(value)) return BigInt(value as boolean | number)
+  return ArrayBuffer.isView(value) && value.byteLength === 0 ? emptyBlob : (value ?? null)
+}
