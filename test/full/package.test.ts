@@ -196,11 +196,18 @@ test('the package runs a network by npx in an empty folder, and a copy of its ex
 })
 
 const program = `
-import { Client, trustGenesis, verifyProof } from 'diseq'
+import { Client, type Connection, type Replica, replicate, type SqliteDatabase, trustGenesis, verifyProof } from 'diseq'
 import type { Client as SameClient } from 'diseq/client'
 import { LightClient } from 'diseq/light'
 import { startNetwork } from 'diseq/testing'
 import { type Trust, verifyFinality } from 'diseq/verify'
+
+export function start<Result>(diseq: Connection, db: SqliteDatabase, apply: () => Result): Replica<Result> {
+  // @ts-expect-error
+  replicate(diseq, db, { namespaces: [], apply: async () => 1 }).close()
+  replicate(diseq, db, { namespaces: [], apply: () => JSON.parse('1') }).close()
+  return replicate(diseq, db, { namespaces: [], apply })
+}
 
 export async function show(trust: Trust, proof: string): Promise<void> {
   const client: SameClient = new Client({ nodes: ['http://127.0.0.1:8080'] })
