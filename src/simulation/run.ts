@@ -24,6 +24,7 @@ import { Resuming } from './operators/resuming.ts'
 import { OutgoingValidators } from './outgoing-validators.ts'
 import type { Common } from './process.ts'
 import type { RunReport } from './report.ts'
+import { RetentionCheck } from './retention.ts'
 import type { ByzantineValidator, Scenario, Submission } from './scenario.ts'
 import { fakeSchemes, identityOf, realSchemes, standbyOf } from './schemes.ts'
 import { SetChanges } from './set-changes.ts'
@@ -83,6 +84,7 @@ class Run {
   readonly #nodes: SimulatedNode[] = []
   readonly #signers: StandbySigners
   readonly #links: Links
+  readonly #retention = new RetentionCheck()
   readonly #checks: Checks
   readonly #faults: FaultInjector
   readonly #changes: SetChanges
@@ -351,6 +353,7 @@ class Run {
     })
     node.clockOffsetMs = this.#scenario.clockOffsetsMs[validator] ?? 0
     node.history.keepsEras = this.#scenario.eraNodes?.includes(number) === true
+    node.history.retentionMs = this.#scenario.retention?.find((each) => each.node === number)?.ms
     this.#nodes.push(node)
     return node
   }
@@ -446,8 +449,11 @@ class Run {
       if (this.#isQuiet) this.#client.onTick()
       for (const node of this.#nodes) {
         if (node.isUp) node.behaviours.onTick()
-        if (node.replica !== undefined && !node.isByzantine)
-          this.#checks.onPoll(node.number, node.replica, this.#scenario.settings)
+        if (node.replica === undefined || node.isByzantine) continue
+        this.#checks.onPoll(node.number, node.replica, this.#scenario.settings)
+        const { blocks } = this.#checks.agreement
+        const fault = this.#retention.faultOf(node, (height) => blocks[height - 1]?.block.header.time)
+        if (fault !== undefined) this.#violate('retention', fault)
       }
       this.#everyTick()
     })

@@ -235,8 +235,10 @@ export interface Scenario {
   readonly operators?: { readonly mayDecide: boolean }
   /** The faults cause a fork, and operators choose a branch after `healMs`. */
   readonly hasFork?: boolean
-  /** Nodes with `history: eras`. */
+  /** Nodes that prune. */
   readonly eraNodes?: readonly number[]
+  /** Those of them that have a retention period. */
+  readonly retention?: readonly { readonly node: number; readonly ms: number }[]
   /** The topology, as fully connected groups of nodes; gossip relays frames and heartbeats between groups. By default
    *  a full mesh. */
   readonly links?: readonly (readonly number[])[]

@@ -182,11 +182,12 @@ export class NodeProcess extends NodeHttp {
 export async function aNodeProcess(
   scope: TestScope,
   { home, genesis, config }: { home: string; genesis: Genesis; config?: Partial<NodeConfig> },
+  environment: NodeJS.ProcessEnv = {},
 ): Promise<NodeProcess> {
   const httpPort = await freePorts(2)
   const address = `/ip4/127.0.0.1/tcp/${httpPort + 1}`
   const http = { host: '127.0.0.1', port: httpPort }
   const { keys } = makeHome({ home, genesis, config: { http, p2p: [address], ...config } })
   const p2pAddress = `${address}/p2p/${publicKeysOf(keys).peerId}`
-  return new NodeProcess({ name: basename(home), home, httpPort, p2pAddress }).ownedBy(scope)
+  return new NodeProcess({ name: basename(home), home, httpPort, p2pAddress, environment }).ownedBy(scope)
 }

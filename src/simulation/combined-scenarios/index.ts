@@ -3,6 +3,7 @@
 // ordinary scenario, so validators, limits and protocol versions change at the same time.
 import { eraLeadBlocks } from '../../sequencing/index.ts'
 import type { FaultModel } from '../../types/index.ts'
+import { withRetention } from '../retention.ts'
 import type { Fault, Scenario } from '../scenario.ts'
 import { Random } from '../world/random.ts'
 import { deliveryScenarios } from './delivery.ts'
@@ -141,7 +142,7 @@ const withEraNodes: CombinedScenario = (scenario, random) => {
   }
   submissions.sort((a, b) => a.atMs - b.atMs)
   const eraNodes = [...Array(total).keys()].filter((node) => node === late || random.chance(0.5))
-  return {
+  return withRetention({
     ...scenario,
     observers: 1,
     incoming: 0,
@@ -157,7 +158,7 @@ const withEraNodes: CombinedScenario = (scenario, random) => {
     faults: [away, ...faults],
     clockOffsetsMs: [...scenario.clockOffsetsMs.slice(0, late), 0],
     submissions,
-  }
+  })
 }
 
 /** Extends `withEraNodes`: validators change just before era boundaries, messages are resent, the late node has a

@@ -2,6 +2,7 @@
 import { defaultProtocol, eraBlocksBounds } from '../../codec/index.ts'
 import { eraLeadBlocks } from '../../sequencing/index.ts'
 import { queueFlooderBehaviour } from '../byzantine/index.ts'
+import { withRetention } from '../retention.ts'
 import type { Scenario } from '../scenario.ts'
 import type { Random } from '../world/random.ts'
 import { crashOf } from './relay-faults.ts'
@@ -65,7 +66,7 @@ export function withPruning(scenario: Scenario, options: PruningOptions): Scenar
     node: random.pick(honest.filter((node) => node !== late)),
     messages: [{ data: Buffer.from('history'), timestamp }],
   }))
-  return {
+  return withRetention({
     ...withEraLength(scenario, eraBlocks),
     genesisRules: { protocol: genesisRules?.protocol ?? defaultProtocol, eraBlocks },
     lateUpgrades: [],
@@ -76,5 +77,5 @@ export function withPruning(scenario: Scenario, options: PruningOptions): Scenar
     settings: { ...settings, viewTimeoutMs: 150, proposalGraceMs: 0 },
     faults: [crashOf(late, { atMs: 0, forMs: random.between(startMs, healMs) }, random), ...faults],
     submissions: [...history, ...submissions],
-  }
+  })
 }

@@ -31,6 +31,7 @@ const features: Record<string, Feature> = {
   'limited bandwidth': ({ hardware }) => hardware?.uplinkMegabits !== undefined,
   'proposals by reference': ({ referenceThresholdBytes }) => referenceThresholdBytes === 0,
   'pruning nodes on a graph': ({ links, eraNodes }) => links !== undefined && eraNodes !== undefined,
+  'a retention period': ({ retention = [] }) => retention.length > 0,
   'set changes in the liveness mode': ({ healed, plannedChanges }) =>
     healed !== undefined && plannedChanges.length > 0,
 }

@@ -2,6 +2,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ChainStore, StorageError } from '../../../src/storage/index.ts'
+import type { KeyRange } from '../../../src/storage/key-value.ts'
+import { heightKey } from '../../../src/storage/keys.ts'
 import { aBusyChain, contentOf, copyOf, partMessages } from '../../support/chains/copied-chain.ts'
 import { MemoryStore } from '../../support/memory-store.ts'
 
@@ -92,4 +94,36 @@ test('era after era the store stays as large', async () => {
   }
   const [first = 0, second = 0, third = 0] = sizes
   assert.ok(first > second && first - second === second - third, String(sizes))
+})
+
+test('an old archive is pruned slice by slice, with the same result, also if it is interrupted', async () => {
+  const chain = await aBusyChain(30)
+  const far = { whole: 26, ids: 22 }
+  const [atOnce, sliced] = [new MemoryStore(), new MemoryStore()]
+  await letGo(await copyOf(chain, atOnce), far)
+  const store = await copyOf(chain, sliced)
+  for await (const blocksLeft of store.prune(far, 5)) if (blocksLeft === 20) break
+  assert.deepEqual(
+    [5, 11].map((height) => sliced.get(heightKey('header', height)) !== undefined),
+    [false, true],
+  )
+  assert.deepEqual([...new Set(await Array.fromAsync(store.prune(far, 5)))], [15, 10, 5])
+  assert.deepEqual(await contentOf(sliced), await contentOf(atOnce))
+})
+
+test('pruning compacts in proportion to what it deletes, and reaches every id in turn', async () => {
+  const ranges: KeyRange[] = []
+  const disk = Object.assign(new MemoryStore(), {
+    compact: async (range: KeyRange) => void ranges.push(range),
+  })
+  const store = await copyOf(await aBusyChain(40), disk)
+  const firstBytes: unknown[] = []
+  for (let ids = 2; ids < 10; ids += 1) {
+    await letGo(store, { whole: ids, ids })
+    const compacted = ranges.splice(0)
+    const rewritten = await Promise.all(compacted.map((range) => Array.fromAsync(disk.iterate(range))))
+    assert.ok(rewritten.flat().length < 25, `${rewritten.flat().length} entries were rewritten`)
+    firstBytes.push(compacted.at(-1)?.gte[1])
+  }
+  assert.equal(new Set(firstBytes).size, 8)
 })

@@ -4,6 +4,7 @@ import { networkOf } from '../../../../src/check/check-chain.ts'
 import { type StateSyncOptions, StateSync, withDisk } from '../../../../src/replica/index.ts'
 import { keptFrom } from '../../../../src/sequencing/index.ts'
 import { type ChainStore, StorageError } from '../../../../src/storage/index.ts'
+import { metaKeys } from '../../../../src/storage/keys.ts'
 import { ChainBuilder } from '../../../support/chain-builder.ts'
 import { MemoryStore } from '../../../support/memory-store.ts'
 import { powerChange } from '../../../support/power-change.ts'
@@ -18,6 +19,7 @@ const quiet = () => undefined
 async function joinBeside(
   oldOf: (peer: ChainStore) => object | undefined,
   ownChain?: ChainStore,
+  overrides: object = {},
 ): Promise<number | undefined> {
   const chain = await ChainBuilder.create({ validatorCount: 1 })
   await chain.addBlock()
@@ -54,7 +56,7 @@ async function joinBeside(
     },
     log: { debug: quiet, info: quiet, warn: quiet, error: quiet },
   }
-  const sync = new StateSync({ ...options, onJoined, onFatal } as unknown as StateSyncOptions)
+  const sync = new StateSync({ ...options, ...overrides, onJoined, onFatal } as unknown as StateSyncOptions)
   sync.start()
   return promise.finally(() => sync.stop())
 }
@@ -114,4 +116,11 @@ test('a node does not join again if its damaged database seems to start inside t
   sync.start()
   await polled.promise
   await sync.stop()
+})
+
+test('a state sync that is called off leaves no database that a restart would switch to', async () => {
+  const store = Object.assign(new MemoryStore(), { close: async () => undefined })
+  const lastResort = { isDue: async () => true, isStillDue: async () => false, stop: quiet }
+  assert.equal(await joinBeside(quiet, undefined, { lastResort, openStore: async () => store }), undefined)
+  assert.equal(store.get(metaKeys.tip), undefined)
 })

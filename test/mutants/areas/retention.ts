@@ -1,0 +1,48 @@
+// Retention by time.
+import type { Mutant } from '../index.ts'
+
+export default [
+  {
+    name: 'retention-by-clock-alone',
+    patch: {
+      file: 'replica/history/retention.ts',
+      from: 'Math.min(tipTime, this.#now())',
+      to: 'this.#now()',
+    },
+    killedBy: 'deletes nothing early if either the clock',
+  },
+  {
+    name: 'retention-follows-clock-jump',
+    patch: { file: 'replica/history/retention.ts', from: 'time + 2 * (elapsedMs - atMs)', to: 'Infinity' },
+    killedBy: 'deletes nothing early if the clock jumps',
+  },
+  {
+    name: 'retained-blocks-skipped-beside-archive',
+    patch: { file: 'replica/history/last-resort.ts', from: '!isServed && ', to: '' },
+    killedBy: 'never starts while one peer serves the next block',
+  },
+  {
+    name: 'partial-block-puts-off-state-sync',
+    patch: {
+      file: 'replica/history/last-resort.ts',
+      from: 'if (final !== undefined) requireWhole(final)',
+      to: '',
+    },
+    killedBy: 'is not put off by a peer that claims blocks',
+  },
+  {
+    name: 'repairing-node-counts-as-new',
+    patch: { file: 'replica/history/last-resort.ts', from: '=== 0 && !isRepairing', to: '=== 0' },
+    killedBy: 'starts at once only if the node is new',
+  },
+  {
+    name: 'state-sync-not-called-off',
+    patch: { file: 'replica/sync/era-join.ts', from: '!(await confirm())', to: 'false' },
+    killedBy: 'a state sync that is called off leaves no database',
+  },
+  {
+    name: 'pruning-compacts-all-ids',
+    patch: { file: 'storage/pruning.ts', from: 'parts < prefixes &&', to: 'false &&' },
+    killedBy: 'pruning compacts in proportion to what it deletes',
+  },
+] satisfies Mutant[]
