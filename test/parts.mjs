@@ -53,6 +53,7 @@ export const parts = {
     'full/disk/eras',
     'full/disk/lost-volume',
     'full/disk/only-validator',
+    'full/disk/retention',
     'full/procedures/three',
   ],
   proofs: [

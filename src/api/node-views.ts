@@ -81,7 +81,7 @@ export interface AlarmView {
   readonly remedy: string
 }
 
-export interface StatusView {
+export interface StatusView extends GrowthView {
   readonly health: HealthView
   readonly alarms: readonly AlarmView[]
   readonly chainId: string
@@ -123,6 +123,14 @@ export interface StatusView {
   /** Problems that need the operator's attention. */
   readonly warnings: readonly WarningView[]
   readonly synchrony?: SynchronyView
+}
+
+/** How fast the chain grows, and how much of it the node keeps. */
+export interface GrowthView {
+  readonly firstBlockTime?: TimeMs | undefined
+  readonly blocksPerSecond?: number | undefined
+  readonly history?: string
+  readonly disk?: (OperatorView['disk'] & { readonly growthBytesPerDay: number | null }) | undefined
 }
 
 export interface MemoryView {

@@ -213,7 +213,8 @@ export class VerifiedClient {
     return this.#first(this.#httpFor(range), (context) => fetchHeaders(context, this.#sets, range))
   }
 
-  /** An `expiresAt` for a signed message: 4,096 above a proven final height. The proof stops a node from inflating the
+  /** An `expiresAt` for a signed message: 4,096 above a proven final height, which is 41 s at 100 blocks/s.
+   *  The proof stops a node from inflating the
    *  height, holding the message back and having it sequenced much later.
    *  @throws ClientError if no node proves its height. */
   async expiry(call?: Cancellable): Promise<number> {

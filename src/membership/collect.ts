@@ -3,6 +3,7 @@ import { encodeReadyBody, rulesOf } from '../codec/index.ts'
 import { createSigner, signingInput, verifySignature } from '../crypto/native/index.ts'
 import { HomeError } from '../home/home-error.ts'
 import { powerOf } from '../quorum/index.ts'
+import { readyWindowOf } from '../sequencing/index.ts'
 import type {
   FaultModel,
   Hash,
@@ -14,6 +15,7 @@ import type {
   ValidatorIndex,
   ValidatorSet,
 } from '../types/index.ts'
+import { atCurrentRate } from '../util/rate-text.ts'
 import type { RequestFile, SignatureFile } from './files.ts'
 
 export { encodeSetChange } from '../codec/index.ts'
@@ -135,4 +137,13 @@ function ascending<T extends { readonly validator: ValidatorIndex }>(
   byIndex: ReadonlyMap<ValidatorIndex, T>,
 ): T[] {
   return [...byIndex.values()].sort((a, b) => a.validator - b.validator)
+}
+
+/** Tells an incoming validator how long its readiness confirmation lasts. */
+export function readinessNote(
+  set: { readonly eraBlocks: number },
+  blocksPerSecond: number | undefined,
+): string {
+  const blocks = readyWindowOf(set)
+  return `This confirmation is valid for ${blocks} blocks${atCurrentRate(blocks, blocksPerSecond)} or one hour, whichever ends first; submit the request within that time.`
 }

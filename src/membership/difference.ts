@@ -1,6 +1,7 @@
 // Describes the effect of a change request, for the operators who sign it.
 import { rulesOf } from '../codec/index.ts'
 import type { FaultModel, SetPlan, Validator, ValidatorIndex } from '../types/index.ts'
+import { atCurrentRate } from '../util/rate-text.ts'
 import { type ChangedParameter, changedParameters } from './parameters.ts'
 
 export { indispensable } from '../quorum/index.ts'
@@ -29,7 +30,12 @@ export interface Difference {
   readonly warnings: readonly string[]
 }
 
-export function differenceOf(before: SetPlan, after: SetPlan, faultModel: FaultModel): Difference {
+export function differenceOf(
+  before: SetPlan,
+  after: SetPlan,
+  faultModel: FaultModel,
+  blocksPerSecond?: number,
+): Difference {
   const changed = after.validators.flatMap((validator, index): ChangedValidator[] => {
     const known = before.validators[index]
     const powerBefore = known?.power ?? 0
@@ -41,7 +47,10 @@ export function differenceOf(before: SetPlan, after: SetPlan, faultModel: FaultM
     after: strengthOf(after, faultModel),
   }
   const parameters = changedParameters(before, after)
-  const warnings = [...warningsOf(changed, strengths), ...parameters.flatMap(warningOfParameter)]
+  const warnings = [
+    ...warningsOf(changed, strengths),
+    ...parameters.flatMap((each) => warningOfParameter(each, blocksPerSecond)),
+  ]
   return { changed, parameters, ...strengths, warnings }
 }
 
@@ -59,12 +68,15 @@ export function strengthOf(set: Pick<SetPlan, 'validators' | 'limits'>, faultMod
 }
 
 /** Warns about irreversible changes. */
-function warningOfParameter({ name, after }: ChangedParameter): string[] {
+function warningOfParameter(
+  { name, after }: ChangedParameter,
+  blocksPerSecond: number | undefined,
+): string[] {
   if (name === 'protocol')
     return [`nodes whose release does not support protocol ${after} will halt until they are upgraded`]
   if (name === 'eraBlocks')
     return [
-      `eras cannot be disabled: messages will expire in less than ${after} blocks, and the trie will hold only one era's data`,
+      `eras cannot be disabled: messages will expire in less than ${after} blocks${atCurrentRate(after, blocksPerSecond)}, and the trie will hold only one era's data`,
     ]
   return []
 }

@@ -1,5 +1,5 @@
 // What the operators should know about a genesis file before they launch: what it tolerates, and what is hard to change.
-import { rulesOf } from '../codec/index.ts'
+import { durationOf, rulesOf } from '../codec/index.ts'
 import { isClosedChain } from '../home/closed.ts'
 import { protocolOfSpans } from '../sequencing/index.ts'
 import type { Genesis } from '../types/index.ts'
@@ -39,6 +39,10 @@ function lastingChoicesOf({ faultModel, protocol = 1, eraBlocks = 0 }: Genesis):
   if (eraBlocks === 0)
     lines.push(
       `Eras, which pruning requires, are off. Enable them with --set eraBlocks=N${later(protocol === 1)}.`,
+    )
+  else
+    lines.push(
+      `An era of ${eraBlocks} blocks lasts ${durationOf(eraBlocks * 200)} at 5 blocks/s, and ${durationOf(eraBlocks * 10)} at 100.`,
     )
   return lines
 }

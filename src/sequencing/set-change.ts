@@ -30,6 +30,11 @@ export const readyWindowBlocks = 65_536
 /** Maximum time difference, either way, between a ready confirmation and the block that includes the request. */
 export const readyWindowMs = 3_600_000
 
+/** For how many blocks a ready confirmation lasts. On a chain with eras, blocks older than one era may have been pruned. */
+export function readyWindowOf(set: Pick<ValidatorSet, 'eraBlocks'>): number {
+  return set.eraBlocks === 0 ? readyWindowBlocks : Math.min(readyWindowBlocks, set.eraBlocks - 1)
+}
+
 /** The block that would include a request. */
 export interface ChangeContext {
   /** The set in effect at the height after the block. */
@@ -147,12 +152,11 @@ function checkReady(
   { request, ready }: SetChange,
   { set, height, time, blockIdAt }: ChangeContext,
 ): string | undefined {
-  // On a chain with eras, blocks older than one era may have been pruned.
-  const window = set.eraBlocks === 0 ? readyWindowBlocks : Math.min(readyWindowBlocks, set.eraBlocks - 1)
+  const window = readyWindowOf(set)
   for (const word of ready) {
     const isRecent = word.height < height && word.height >= height - window && word.height >= 1
     if (!isRecent || Math.abs(word.time - time) > readyWindowMs)
-      return `the ready confirmation of validator ${word.validator} is too old, or from a future block`
+      return `the ready confirmation of validator ${word.validator} is too old, or from a future block; it lasts for ${window} blocks or one hour, whichever ends first`
     if (blockIdAt(word.height) !== word.blockId)
       return `the ready confirmation of validator ${word.validator} refers to a block that is not in this chain`
   }

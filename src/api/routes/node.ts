@@ -36,7 +36,9 @@ function addStatus(scope: FastifyInstance, { ports }: ApiContext): void {
       const readiness = ports.readiness()
       const why = readiness.isReady ? {} : { reason: readiness.reason, reasonCode: readiness.code }
       const { isReady } = readiness
-      const hidden = caller.allows('monitoring') ? {} : { alarms: [], warnings: [], memory: undefined }
+      const hidden = caller.allows('monitoring')
+        ? {}
+        : { alarms: [], warnings: [], memory: undefined, disk: undefined }
       return { ...ports.status(), ...hidden, isReady, ...why, pool: { messageCount, sizeBytes, maxBytes } }
     },
   })

@@ -6,6 +6,7 @@ import { linksUpTo, newestHeaderOf, withLinks } from '../../proofs/attach-sets.t
 import { maxPatterns, parseSelection, selectionOfName } from '../../proofs/selection.ts'
 import { protocolOfSpans, spanLengths, spanNamespace } from '../../sequencing/spans.ts'
 import type { MessageId, ProtocolLimits } from '../../types/index.ts'
+import { atCurrentRate } from '../../util/rate-text.ts'
 import type { Pace } from '../../util/steps.ts'
 import { requireMessageRight } from '../access.ts'
 import { laneOf, takeTurn } from '../budget/requests.ts'
@@ -355,7 +356,7 @@ function addTrie(scope: FastifyInstance, { ports }: ApiContext): void {
       const key = hexToBytes(request.params.key)
       const pace = await takeTurn(reply, 'single')
       const proof = await ports.trieProof(key, height === undefined ? undefined : heightOf(height))
-      if (proof === 'too-old') throw stateNotKept()
+      if (proof === 'too-old') throw stateNotKept(ports)
       if (proof === 'too-large')
         throw new ApiError(
           'proof-too-large',
@@ -401,7 +402,7 @@ function addTrieRange(scope: FastifyInstance, { ports }: ApiContext): void {
         throw new ApiError('invalid-parameter', 'to must not be less than from.')
       const pace = await takeTurn(reply, 'single')
       const proof = await ports.trieRangeProof(hexToBytes(request.params.key), { from, to, height })
-      if (proof === 'too-old') throw stateNotKept()
+      if (proof === 'too-old') throw stateNotKept(ports)
       return sendProof(
         reply,
         await textOf(ports, request, proof, pace),
@@ -411,10 +412,10 @@ function addTrieRange(scope: FastifyInstance, { ports }: ApiContext): void {
   )
 }
 
-function stateNotKept(): ApiError {
+function stateNotKept(ports: ApiContext['ports']): ApiError {
   return new ApiError(
     'not-found',
-    'That state has been pruned; only those of the latest 65 blocks are kept, and none of an earlier era.',
+    `That state has been pruned; only those of the latest 65 blocks are kept${atCurrentRate(65, ports.status().blocksPerSecond)}, and none of an earlier era.`,
     { isUnaffectedByLag: true },
   )
 }

@@ -395,6 +395,32 @@ const status = objectOf(
     peerId: text,
     validator: { ...nullable(u32), description: "This node's validator index; null for a follower." },
     firstHeight: { ...integer, description: 'The first block that this node has.' },
+    firstBlockTime: timeMs,
+    blocksPerSecond: {
+      type: 'number',
+      format: 'double',
+      description: 'The block rate over the last 256 blocks.',
+    },
+    history: {
+      type: 'string',
+      description: "The node's option of this name: all, eras, or a period such as 30d.",
+    },
+    disk: objectOf(
+      {
+        freeBytes: integer,
+        growthBytesPerDay: {
+          type: ['number', 'null'],
+          format: 'double',
+          description: 'Null for ten minutes after a start.',
+        },
+        daysLeft: {
+          type: ['number', 'null'],
+          format: 'double',
+          description: 'Null while free space is not shrinking.',
+        },
+      },
+      { description: 'The disk that will be full first. Requires the same right as memory.' },
+    ),
     finalHeight: integer,
     finalBlockId: hexHash,
     finalBlockTime: timeMs,
@@ -464,6 +490,10 @@ const status = objectOf(
       'guards',
       'attests',
       'usesStateSync',
+      'firstBlockTime',
+      'blocksPerSecond',
+      'history',
+      'disk',
       'allows',
       'memory',
       'synchrony',

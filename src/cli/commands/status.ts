@@ -1,6 +1,7 @@
 // `diseq status`: shows the network's health and a node's status.
 import type { Command } from 'commander'
 import { Client, type NodeStatus } from '../../client/index.ts'
+import { atCurrentRate, blockRateText, diskText, historyText } from '../../util/rate-text.ts'
 import { verdictOf } from '../../util/verdict.ts'
 import { type CommonOptions, type Context, newCommand, nodeOption } from '../command.ts'
 import { exitCodes, Failure } from '../errors.ts'
@@ -88,7 +89,7 @@ export function headlinesOf({ health, alarms = [] }: NodeStatus): readonly strin
 /** Human-readable labels and values. */
 export function rowsOf(status: NodeStatus, details: Details = {}): Row[] {
   const { refused = [], p2pAddresses = [], validators = [] } = details
-  const { validator, signing, membership, warnings = [], finalHeight, firstHeight = 1, synchrony } = status
+  const { validator, signing, membership, warnings = [], finalHeight, synchrony } = status
   const { memory } = status
   const role = validator === null ? 'follower (non-voting)' : `validator ${validator}`
   const ready = status.isReady ? 'ready' : `not ready: ${status.reason ?? 'starting'}`
@@ -100,7 +101,7 @@ export function rowsOf(status: NodeStatus, details: Details = {}): Row[] {
     ...warnings.map(({ reason }): Row => ['warning', reason]),
     ...(synchrony === undefined ? [] : [['delays', delaysText(synchrony)] as const]),
     ['final height', `${finalHeight} (${blockTime})`],
-    ...rowIf(firstHeight !== 1, 'first block', `${firstHeight}; earlier blocks are not stored on this node`),
+    ...growthRows(status),
     ['next height', `${status.height}, view ${status.view}`],
     ['pool', `${status.pool.messageCount} messages, ${formatBytes(status.pool.sizeBytes)}`],
     ...rowIf(
@@ -129,6 +130,18 @@ export function rowsOf(status: NodeStatus, details: Details = {}): Row[] {
   ]
 }
 
+function growthRows(status: NodeStatus): Row[] {
+  const { firstHeight = 1, firstBlockTime, blocksPerSecond, history, eraBlocks, disk } = status
+  const date = firstBlockTime === undefined ? '' : ` (${formatTime(firstBlockTime)})`
+  const earlier = firstHeight === 1 ? '' : '; earlier blocks are not stored on this node'
+  const rows: Row[] = []
+  if (date !== '' || earlier !== '') rows.push(['first block', `${firstHeight}${date}${earlier}`])
+  if (history !== undefined) rows.push(['history', historyText(history, eraBlocks)])
+  if (blocksPerSecond) rows.push(['block rate', blockRateText(blocksPerSecond)])
+  if (disk !== undefined) rows.push(['disk', diskText(disk, formatBytes)])
+  return rows
+}
+
 function rowIf(isShown: boolean, label: string, value = ''): readonly Row[] {
   return isShown ? [[label, value]] : []
 }
@@ -148,8 +161,9 @@ function allowsText({ validators, listedPeers }: NonNullable<NodeStatus['allows'
   return `${plural(validators, 'validator')} and ${plural(listedPeers, 'listed peer')}`
 }
 
-function rulesText({ faultModel, rules, eraBlocks = 0 }: NodeStatus): string {
-  const eras = eraBlocks === 0 ? 'no eras' : `eras of ${eraBlocks} blocks`
+function rulesText({ faultModel, rules, eraBlocks = 0, blocksPerSecond }: NodeStatus): string {
+  const eras =
+    eraBlocks === 0 ? 'no eras' : `eras of ${eraBlocks} blocks${atCurrentRate(eraBlocks, blocksPerSecond)}`
   return `protocol ${rules}, fault model ${faultModel}, ${eras}`
 }
 

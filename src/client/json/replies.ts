@@ -120,6 +120,20 @@ export interface NodeStatus {
   readonly attests?: boolean | undefined
   /** Whether the node skips blocks when it is far behind. Absent in releases up to 0.6.0. */
   readonly usesStateSync?: boolean
+  /** Time of the node's oldest block. This and the next three are absent in releases up to 0.6.0. */
+  readonly firstBlockTime?: number | undefined
+  /** The block rate over the last 256 blocks. */
+  readonly blocksPerSecond?: number | undefined
+  /** What the node retains: `all`, `eras`, or a period such as `30d`. */
+  readonly history?: string
+  /** The disk that will be full first. Requires the same right as `memory`. */
+  readonly disk?:
+    | {
+        readonly freeBytes: number
+        readonly growthBytesPerDay: number | null
+        readonly daysLeft: number | null
+      }
+    | undefined
   /** Present only if the node is permissioned. */
   readonly allows?: { readonly validators: number; readonly listedPeers: number }
   readonly pool: {

@@ -1,10 +1,12 @@
 // One message: its content, its timeline from submission to finality, and its inclusion proof.
 import type { MessageState } from '../../client/index.ts'
 import type { FinalityProofJson, Verdict as ProofVerdict, Proven } from '../../proofs/index.ts'
+import { atCurrentRate } from '../../util/rate-text.ts'
 import { Attesters } from '../components/attesters.tsx'
 import {
   BlockLink,
   Card,
+  countOf,
   Download,
   Facts,
   Hash,
@@ -13,14 +15,14 @@ import {
   Page,
   Placeholder,
   Time,
-  Verdict,
   validatorName,
+  Verdict,
 } from '../components/common.tsx'
 import { useAsync } from '../components/hooks.ts'
 import { ContentDetails } from '../components/message-content.tsx'
 import { client } from '../data/api.ts'
 import { loadOrder } from '../data/blocks.ts'
-import { isConfined, live } from '../data/feed.ts'
+import { isConfined, live, status } from '../data/feed.ts'
 import { verify } from '../data/verifier.ts'
 import { merkleSteps } from '../logic/merkle-steps.ts'
 import { batchOfMessage } from '../logic/order.ts'
@@ -101,7 +103,7 @@ function Final({ id, path, proven }: { id: string; path: readonly string[]; prov
                 ['Namespace', <NamespaceLink namespace={message.namespace} />],
                 ['Block time', <Time at={time} />],
                 ['Client timestamp', message.timestamp || undefined],
-                ['Expiry height', message.expiresAt?.toLocaleString()],
+                ['Expiry height', expiryText(message.expiresAt, height)],
               ]}
             />
           </Card>
@@ -188,4 +190,10 @@ function preciseTime(ms: number): string {
     second: '2-digit',
     fractionalSecondDigits: 3,
   })
+}
+
+function expiryText(expiresAt: number | undefined, height: number): string | undefined {
+  if (expiresAt === undefined || expiresAt <= height) return expiresAt?.toLocaleString()
+  const time = atCurrentRate(expiresAt - height, status.value?.blocksPerSecond)
+  return `${expiresAt.toLocaleString()}, ${countOf(expiresAt - height, 'block')} later${time}`
 }

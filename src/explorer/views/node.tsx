@@ -1,18 +1,22 @@
-// The node that serves the explorer: alarms, identity and peers for everyone; disk and log level for local users.
+// The node that serves the explorer: alarms, identity, storage and peers for everyone; the log level for local users.
 import { useState } from 'preact/hooks'
+import type { NodeStatus } from '../../client/index.ts'
 import { durationOf } from '../../codec/index.ts'
+import { atCurrentRate, blockRateText, diskText, historyText } from '../../util/rate-text.ts'
 import {
   Card,
+  countOf,
   Facts,
   Hash,
   LinkButton,
   Page,
   Placeholder,
-  Stats,
   sizeOf,
+  Stats,
   Table,
-  Verdict,
+  Time,
   validatorName,
+  Verdict,
 } from '../components/common.tsx'
 import { useAsync, useNow } from '../components/hooks.ts'
 import { getJson, ownNode } from '../data/api.ts'
@@ -59,23 +63,36 @@ export function NodeView() {
             ['Peer id', <code>{node.peerId}</code>],
             ['Chain', `${node.chainId}, protocol ${node.rules ?? 1}, ${node.faultModel} fault model`],
             ['Genesis hash', <code>{node.genesisHash}</code>],
-            [
-              'Stored blocks',
-              node.finalHeight === 0
-                ? 'none'
-                : `${(node.firstHeight ?? 1).toLocaleString()} to ${node.finalHeight.toLocaleString()}`,
-            ],
             ['Not ready', node.reason],
           ]}
         />
       </Card>
+      <Storage {...node} />
       <Peers />
-      {isLocal ? (
-        <Operations />
-      ) : (
-        <p class="quiet">Disk space and the log level are shown only on the node’s own machine.</p>
-      )}
+      {isLocal ? <Operations /> : <p class="quiet">The log level is shown only on the node’s own machine.</p>}
     </Page>
+  )
+}
+
+function Storage(node: NodeStatus) {
+  const { firstHeight = 1, finalHeight, firstBlockTime, history, eraBlocks, blocksPerSecond, disk } = node
+  const stored = `${firstHeight.toLocaleString()} to ${finalHeight.toLocaleString()}`
+  return (
+    <Card title="Storage">
+      <Facts
+        rows={[
+          ['Stored blocks', finalHeight === 0 ? 'none' : stored],
+          ['Oldest block', firstBlockTime === undefined ? undefined : <Time at={firstBlockTime} />],
+          ['History', history && historyText(history, eraBlocks)],
+          ['Block rate', blocksPerSecond ? blockRateText(blocksPerSecond) : undefined],
+          [
+            'Era',
+            eraBlocks ? countOf(eraBlocks, 'block') + atCurrentRate(eraBlocks, blocksPerSecond) : undefined,
+          ],
+          ['Disk', disk && diskText(disk, sizeOf)],
+        ]}
+      />
+    </Card>
   )
 }
 
@@ -122,7 +139,7 @@ function Operations() {
     setChanges(changes + 1)
   }
   if (loaded.value === undefined) return <Placeholder loaded={loaded} />
-  const { alarms, unreachable, disk, logLevel } = loaded.value
+  const { alarms, unreachable, logLevel } = loaded.value
   const select = (
     <select
       aria-label="Log level"
@@ -160,10 +177,6 @@ function Operations() {
             [
               'Connectivity',
               unreachable.length === 0 ? 'All validators and bootstrap peers are reachable.' : undefined,
-            ],
-            [
-              'Disk',
-              `${sizeOf(disk.freeBytes)} free${disk.daysLeft === null ? '' : `, full in about ${disk.daysLeft} days`}`,
             ],
             [
               'Log level',

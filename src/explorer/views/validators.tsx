@@ -95,8 +95,9 @@ export function ValidatorsView({ to }: { to?: number }) {
         </Table>
         {heights.length > 0 && (
           <p class="note">
-            Blocks {heights[0]?.height.toLocaleString()} to {heights.at(-1)?.height.toLocaleString()}. A block
-            needs only a quorum, so a healthy but slower validator is often absent.
+            Blocks {heights[0]?.height.toLocaleString()} to {heights.at(-1)?.height.toLocaleString()}, made in{' '}
+            {durationOf((heights.at(-1)?.time ?? 0) - (heights[0]?.time ?? 0))}. A block needs only a quorum,
+            so a healthy but slower validator is often absent.
           </p>
         )}
       </Card>

@@ -21,7 +21,7 @@ import type { Genesis, Height, ValidatorIndex } from '../../types/index.ts'
 import { memoryView } from '../memory-limit.ts'
 import type { NodeSynchrony } from '../synchronous/warnings.ts'
 import { remedies } from '../status/alarms.ts'
-import type { Disk } from '../status/disk-forecast.ts'
+import type { Disks } from '../status/disk-forecast.ts'
 import type { DiskStall } from '../status/disk-stall.ts'
 import type { PhaseTime } from '../status/height-clock.ts'
 import type { ValidatorDelays } from '../status/validator-delays.ts'
@@ -38,7 +38,7 @@ interface MetricsSources {
   readonly accounts: Pick<Accounts, 'all'>
   readonly store: { readonly repairs: Pick<Repairs, 'counts'> }
   readonly unrepaired: () => readonly string[]
-  readonly disk: Pick<Disk, 'forecast'>
+  readonly disk: Pick<Disks, 'forecast'>
   readonly stall: Pick<DiskStall, 'reason'>
   readonly delays: Pick<ValidatorDelays, 'figures'>
   readonly poolMaxBytes: number

@@ -1,8 +1,10 @@
 // Tracks free disk space and forecasts the days until a disk is full at the current rate.
 import { statfs } from 'node:fs/promises'
 
-export interface DiskForecast {
+interface DiskForecast {
   readonly freeBytes: number
+  /** How fast free space shrinks; negative if it grows. Null during the first minutes. */
+  readonly growthBytesPerDay: number | null
   /** Null if free space is not shrinking, and during the first minutes. */
   readonly daysLeft: number | null
 }
@@ -51,12 +53,15 @@ export class Disk {
     const [first] = this.#samples
     const last = this.#samples.at(-1)
     if (first === undefined || last === undefined)
-      return { freeBytes: Number.MAX_SAFE_INTEGER, daysLeft: null }
+      return { freeBytes: Number.MAX_SAFE_INTEGER, growthBytesPerDay: null, daysLeft: null }
     const tookMs = last.atMs - first.atMs
     const fellBytes = first.freeBytes - last.freeBytes
-    if (tookMs < windowMinMs || fellBytes <= 0) return { freeBytes: last.freeBytes, daysLeft: null }
-    const daysLeft = (last.freeBytes * tookMs) / fellBytes / dayMs
-    return { freeBytes: last.freeBytes, daysLeft: Math.round(daysLeft * 10) / 10 }
+    const { freeBytes } = last
+    if (tookMs < windowMinMs) return { freeBytes, growthBytesPerDay: null, daysLeft: null }
+    const growthBytesPerDay = Math.round((fellBytes * dayMs) / tookMs)
+    if (fellBytes <= 0) return { freeBytes, growthBytesPerDay, daysLeft: null }
+    const daysLeft = (freeBytes * tookMs) / fellBytes / dayMs
+    return { freeBytes, growthBytesPerDay, daysLeft: Math.round(daysLeft * 10) / 10 }
   }
 }
 
@@ -84,13 +89,17 @@ export class Disks {
     for (const disk of this.#disks) disk.stop()
   }
 
+  /** The disk that will be full first. If none is filling up, the one with the least free space. */
+  get firstToFill(): DiskForecast {
+    const daysOf = ({ daysLeft }: DiskForecast) => daysLeft ?? Number.MAX_VALUE
+    return this.#disks
+      .map(({ forecast }) => forecast)
+      .reduce((a, b) => ((daysOf(a) - daysOf(b) || a.freeBytes - b.freeBytes) <= 0 ? a : b))
+  }
+
   /** The minimum free space and the minimum time left across all disks. */
-  get forecast(): DiskForecast {
-    const forecasts = this.#disks.map(({ forecast }) => forecast)
-    const days = forecasts.flatMap(({ daysLeft }) => daysLeft ?? [])
-    return {
-      freeBytes: Math.min(...forecasts.map(({ freeBytes }) => freeBytes)),
-      daysLeft: days.length === 0 ? null : Math.min(...days),
-    }
+  get forecast(): Omit<DiskForecast, 'growthBytesPerDay'> {
+    const freeBytes = Math.min(...this.#disks.map(({ forecast }) => forecast.freeBytes))
+    return { freeBytes, daysLeft: this.firstToFill.daysLeft }
   }
 }

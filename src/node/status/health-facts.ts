@@ -13,7 +13,7 @@ import type { ValidatorIndex } from '../../types/index.ts'
 import { type Alarm, alarmsOf } from './alarms.ts'
 import { attesterProblem } from './attester-spare.ts'
 import { awaitedOf } from './awaited.ts'
-import type { Disk } from './disk-forecast.ts'
+import type { Disks } from './disk-forecast.ts'
 import { healthOf } from './health.ts'
 import type { HeightLog } from './height-log.ts'
 import type { Presence } from './presence.ts'
@@ -23,7 +23,7 @@ export interface HealthSources {
   readonly network: Network
   readonly presence: Pick<Presence, 'offlineMs' | 'contactOf' | 'stuckAt'>
   readonly heights: Pick<HeightLog, 'timesToFinal'>
-  readonly disk: Pick<Disk, 'forecast'>
+  readonly disk: Pick<Disks, 'forecast'>
   readonly poolMaxBytes: number
   readonly startedAt: number
   /** Damaged parts of the database. */

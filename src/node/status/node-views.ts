@@ -4,6 +4,7 @@ import { basename } from 'node:path'
 import {
   type ApiPorts,
   type ApiServer,
+  type GrowthView,
   ReadBudget,
   readMemoryBytes,
   type WarningView,
@@ -23,6 +24,7 @@ import { createReceiptSigner } from '../signing/own-keys.ts'
 import { softwareVersion } from '../version.ts'
 import { accessView } from './access-view.ts'
 import { type ApiViewOptions, apiView } from './api-view.ts'
+import { ChainTimes } from './chain-times.ts'
 import { Disks } from './disk-forecast.ts'
 import { LagWatch } from './lag-watch.ts'
 import { leftoverWarnings } from './leftovers.ts'
@@ -59,9 +61,6 @@ export function createViews(home: OpenHome, chain: OpenChain, servers: readonly 
     if (height >= replica.bestKnownHeight && replica.head.state.time >= startedAt)
       presence.noteVoters(finalization.signatures.map(({ validator }) => validator))
   })
-  const disk = Disks.of([home.home, home.paths.database])
-  disk.start()
-  parts.add(() => disk.stop())
   const lost = lostBlocksOf({ replica, old: home.old, signing: role.signing })
   const transport = createTransport(network)
   const stranding = new Stranding({
@@ -87,7 +86,7 @@ export function createViews(home: OpenHome, chain: OpenChain, servers: readonly 
     presence,
     delays: chain.delays,
     pendingKeys,
-    disk,
+    ...watchGrowth(home, chain),
     log,
     trie: replica.trie,
     namespaces: home.namespaces,
@@ -159,6 +158,20 @@ function createBudgets({ replica }: OpenChain): Budgets {
   const readBudget = new ReadBudget({ memoryBytes: readMemoryBytes * budgetShare() })
   replica.onFinal(({ height }) => readBudget.noteBlock(height))
   return { readBudget, writeBudget: new WriteBudget() }
+}
+
+function watchGrowth(home: OpenHome, { replica }: OpenChain): Pick<ApiViewOptions, 'disk' | 'growth'> {
+  const { store, config, parts } = home
+  const disk = Disks.of([home.home, home.paths.database])
+  disk.start()
+  parts.add(() => disk.stop())
+  const times = new ChainTimes({ replica, store, nowMs: Date.now })
+  parts.add(times.start())
+  const growth = (): GrowthView => {
+    const { firstBlockTime, blocksPerSecond } = times
+    return { firstBlockTime, blocksPerSecond, history: config.history, disk: disk.firstToFill }
+  }
+  return { disk, growth }
 }
 
 function warningsOf(

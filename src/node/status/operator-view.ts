@@ -2,12 +2,12 @@
 import type { ApiPorts, LogLevel, OperatorView } from '../../api/index.ts'
 import type { Network } from '../../network/index.ts'
 import type { Replica } from '../../replica/index.ts'
-import type { Disk } from './disk-forecast.ts'
+import type { Disks } from './disk-forecast.ts'
 
 export interface OperatorSources {
   readonly replica: Replica
   readonly network: Network
-  readonly disk: Pick<Disk, 'forecast'>
+  readonly disk: Pick<Disks, 'forecast'>
   /** A logger whose level may be changed. */
   readonly log: { level?: string }
 }

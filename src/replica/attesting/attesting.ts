@@ -20,7 +20,8 @@ import { pause, spaced, Turns } from './timing.ts'
 
 /** How long to wait for a block that peers already have. */
 const awaitedMs = 2_000
-const awaitedBlocksMax = 8
+/** The most blocks that a chain makes in that time, at 5 ms each. */
+const awaitedBlocksMax = awaitedMs / 5
 const pollIntervalMs = 50
 /** Rate limit for queries to all validators. Without it, clients could make this node appear to flood its peers. */
 const questionEveryMs = 50

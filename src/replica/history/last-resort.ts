@@ -7,7 +7,7 @@ import type { Replica } from '../replica.ts'
 import type { EraJoinOptions } from '../sync/era-join.ts'
 import { Pauses } from './pauses.ts'
 
-export interface LastResortOptions extends Pick<EraJoinOptions, 'transport' | 'verifier' | 'log'> {
+interface LastResortOptions extends Pick<EraJoinOptions, 'transport' | 'verifier' | 'log'> {
   readonly replica: Pick<Replica, 'head' | 'anchor' | 'statusOf'>
   readonly clock: Clock
   /** Whether the node's blocks are in a damaged database, from which it is rebuilding. */

@@ -2,6 +2,7 @@
 import { eraLeadBlocks, eraStart, keptAt, keptFrom } from '../../sequencing/index.ts'
 import { type ChainStore, isDamage } from '../../storage/index.ts'
 import type { KeptFrom } from '../../types/index.ts'
+import { Progress } from '../../util/progress.ts'
 import type { Clock, Log } from '../ports.ts'
 import type { Replica } from '../replica.ts'
 import { Pauses } from './pauses.ts'
@@ -89,16 +90,13 @@ export class Pruning {
 
   async #prune(kept: KeptFrom): Promise<void> {
     const { store, clock, log, pauseMs = 20 } = this.#options
-    let last: { readonly blocksLeft: number; readonly atMs: number } | undefined
+    const progress = new Progress(() => clock.elapsedMs())
+    let total: number | undefined
     for await (const blocksLeft of store.prune(kept)) {
       if (this.#pauses.isStopped) return
-      const atMs = clock.elapsedMs()
-      last ??= { blocksLeft, atMs }
-      if (atMs - last.atMs >= reportEveryMs && blocksLeft < last.blocksLeft) {
-        const leftMs = (blocksLeft * (atMs - last.atMs)) / (last.blocksLeft - blocksLeft)
-        log.info({ blocksLeft, minutesLeft: Math.ceil(leftMs / 60_000) }, 'still pruning old eras')
-        last = { blocksLeft, atMs }
-      }
+      total ??= blocksLeft
+      progress.update(total - blocksLeft, total)
+      if (progress.isReportDue(reportEveryMs)) log.info({ blocksLeft }, `pruning old eras: ${progress.text}`)
       await this.#pauses.pause(pauseMs)
     }
   }

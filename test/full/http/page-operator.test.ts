@@ -47,6 +47,21 @@ test("an operator's explorer", { skip: noBrowser }, async (t) => {
     assert.equal(await page.locator('.health .badge').textContent(), 'Alarm')
   })
 
+  await t.test('the node page shows the date of the oldest block, and the disk forecast', async () => {
+    await page.goto(`${node}/#/node`)
+    const date = await page.locator('dd time').getAttribute('datetime')
+    assert.equal(Date.parse(date), (await network.client.status()).firstBlockTime)
+    await page.getByText(/free; growth per day is shown after ten minutes/).waitFor()
+    const disk = { freeBytes: 90 * 2 ** 30, growthBytesPerDay: 2 ** 31, daysLeft: 45 }
+    const later = { disk, history: '30d', eraBlocks: 100_000, blocksPerSecond: 20 }
+    const json = { ...(await network.client.status()), ...later }
+    await page.route('**/v1/status', async (route) => route.fulfill({ response: await route.fetch(), json }))
+    await page.reload()
+    await page.getByText(/2\.0 GiB per day; full in about 45 days/).waitFor()
+    await page.getByText(/about 83 minutes at the current rate/).waitFor()
+    await page.unrouteAll({ behavior: 'wait' })
+  })
+
   await t.test('a validator is not absent from the blocks before it joined', async (t) => {
     const [dora, files] = [join(network.folder, 'dora'), new Operators(t)]
     const run = async (name: string, ...args: string[]) => {

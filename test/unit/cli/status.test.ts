@@ -108,3 +108,25 @@ test('a sentence about what a node lacks ends with why it is not ready', async (
   const gone = () => Promise.reject(new ClientError('unreachable', 'a does not answer', { node: 'a' }))
   assert.equal(await unreadyHint('a', gone), '')
 })
+
+test('status shows the oldest block, the growth, the days left, and how long an era lasts', () => {
+  const firstBlockTime = new Date(2030, 0, 31, 12).getTime()
+  assert.deepEqual(rowOf('first block', { firstBlockTime }), ['1 (2030-01-31 12:00:00.000)'])
+  const diskRow = (growthBytesPerDay: number | null, daysLeft: number | null) =>
+    String(rowOf('disk', { disk: { freeBytes: 90 * 2 ** 30, growthBytesPerDay, daysLeft } }))
+  assert.equal(
+    diskRow(2 ** 31, 45),
+    '90.0 GiB free; usage grows by 2.0 GiB per day; full in about 45 days at this rate',
+  )
+  assert.match(diskRow(-5, null), /not growing/)
+  assert.match(diskRow(null, null), /after ten minutes/)
+  const chain = { faultModel: 'byzantine', eraBlocks: 100_000, history: '30d' } as const
+  assert.match(
+    String(rowOf('rules', { ...chain, blocksPerSecond: 20 })),
+    /blocks \(about 83 minutes at the current rate\)$/,
+  )
+  assert.match(String(rowOf('rules', chain)), /100000 blocks$/)
+  assert.deepEqual(rowOf('history', chain), ['keeps at least 30d, in whole eras'])
+  assert.match(String(rowOf('history', { history: '30d' })), /every block.*needs a chain with eras/)
+  for (const label of ['first block', 'history', 'block rate', 'disk']) assert.deepEqual(rowOf(label, {}), [])
+})

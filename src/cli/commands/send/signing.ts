@@ -1,5 +1,6 @@
 // `diseq send --sign`: signs each group of messages just before it is sent.
 import {
+  Client,
   type MessageSender,
   type OutgoingMessage,
   type SenderTrust,
@@ -8,6 +9,7 @@ import {
   VerifiedClient,
 } from '../../../client/index.ts'
 import { readSenderKey, senderTrustOf } from '../../../home/senders.ts'
+import { atCurrentRate } from '../../../util/rate-text.ts'
 import { UsageError } from '../../errors.ts'
 import { readTrust } from '../../genesis-trust.ts'
 
@@ -52,11 +54,12 @@ export function signingOf({ nodes, sign, genesis, timestamp, expiresAt: chosen }
     const usual = await client.expiry()
     const latest = usual + signedLifeBlocks / 2
     const expiresAt = chosen ?? usual
-    if (expiresAt > latest)
-      throw new UsageError(
-        `--expires-at ${expiresAt}: a signed message lives for at most ${signedLifeBlocks} blocks, so the latest is now ${latest}`,
-      )
-    return expiresAt
+    if (expiresAt <= latest) return expiresAt
+    const status = await new Client({ nodes }).status().catch(() => undefined)
+    const time = atCurrentRate(signedLifeBlocks, status?.blocksPerSecond)
+    throw new UsageError(
+      `--expires-at ${expiresAt}: a signed message lives for at most ${signedLifeBlocks} blocks${time}, so the latest is now ${latest}`,
+    )
   }
   return { trust: senderTrustOf(client.trust.genesis.hash), sender, expiry }
 }

@@ -9,6 +9,7 @@ import {
   encodeSetChange,
   type FoundSignature,
   ownIndex,
+  readinessNote,
   signReadiness,
   validatorsNamespace,
 } from '../../../membership/collect.ts'
@@ -43,14 +44,15 @@ export async function printReady(
   terminal: Terminal,
 ): Promise<void> {
   const file = readRequest(path)
-  const confirmation = await retryWhileLagging(node, terminal, async () => {
+  const { own, confirmation } = await retryWhileLagging(node, terminal, async () => {
     const own = await askNodeWithBlock(node, terminal)
     requirePossible(path, file, own)
     const { votingSeed } = readVotingKeys(home)
-    return confirmReadiness(file, { own, votingSeed, index: ownIndexOf(file, votingSeed, home) })
+    const index = ownIndexOf(file, votingSeed, home)
+    return { own, confirmation: confirmReadiness(file, { own, votingSeed, index }) }
   })
   terminal.print(signatureToJson(confirmation))
-  terminal.note('This confirmation is valid for one hour; submit the request within that time.')
+  terminal.note(readinessNote(own.set, own.status.blocksPerSecond))
 }
 
 export async function submitRequest({

@@ -74,6 +74,11 @@ test('watches the disks of the database and of the home, and reports the one tha
   Object.assign(state, { database: 80_000, nowMs: 86_400_000 })
   await sample()
   assert.deepEqual(new Disks(disks).forecast, { freeBytes: 5_000, daysLeft: 8 })
+  assert.deepEqual(new Disks(disks).firstToFill, {
+    freeBytes: 80_000,
+    growthBytesPerDay: 10_000,
+    daysLeft: 8,
+  })
   Object.assign(state, { database: 1_000, nowMs: 2 * 86_400_000 })
   await sample()
   assert.equal(new Disks(disks).forecast.freeBytes, 1_000)
@@ -91,7 +96,7 @@ test('forecasts how many days the disk lasts, after watching it for ten minutes'
   assert.equal(disk.forecast.daysLeft, null)
   Object.assign(state, { freeBytes: 900, nowMs: 86_400_000 })
   await disk.sample()
-  assert.deepEqual(disk.forecast, { freeBytes: 900, daysLeft: 9 })
+  assert.deepEqual(disk.forecast, { freeBytes: 900, growthBytesPerDay: 100, daysLeft: 9 })
   state.freeBytes = 2_000
   await disk.sample()
   assert.equal(disk.forecast.daysLeft, null)

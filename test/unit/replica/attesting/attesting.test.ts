@@ -31,6 +31,7 @@ test('a validator signs its own final blocks, waits a moment for the next, and s
     assert.deepEqual((await world.answerOf(1, block(height))).attestations, [await wordOf(world, 1, height)])
   for (const request of [
     block(3),
+    block(200),
     batch(1, 3),
     { kind: 'attesters', height: 3, cards: [0, 2, 3].map((at) => world.keyOf(at)) } as const,
   ]) {

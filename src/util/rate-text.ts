@@ -1,0 +1,45 @@
+// Words for what depends on the chain's pace. The node, the commands and the explorer share them.
+import { durationOf } from './duration-text.ts'
+
+/** How long blocks take, as a suffix such as " (about 43 s at the current rate)"; empty if the rate is unknown. */
+export function atCurrentRate(blocks: number, blocksPerSecond: number | undefined): string {
+  if (!blocksPerSecond) return ''
+  const ms = (1_000 * blocks) / blocksPerSecond
+  return ` (${roughly(ms)} at the current rate)`
+}
+
+export function blockRateText(blocksPerSecond: number): string {
+  return blocksPerSecond > 1
+    ? `${blocksPerSecond} blocks/s`
+    : `a block every ${durationOf(1_000 / blocksPerSecond)}`
+}
+
+/** What a value of the option `history` retains. */
+export function historyText(history: string, eraBlocks = 0): string {
+  if (history === 'all') return 'keeps every block'
+  if (eraBlocks === 0) return `keeps every block; "history: ${history}" needs a chain with eras`
+  return history === 'eras' ? 'keeps the last two eras' : `keeps at least ${history}, in whole eras`
+}
+
+export function diskText(
+  disk: {
+    readonly freeBytes: number
+    readonly growthBytesPerDay?: number | null
+    readonly daysLeft: number | null
+  },
+  sizeOf: (bytes: number) => string,
+): string {
+  const { freeBytes, growthBytesPerDay = null, daysLeft } = disk
+  const free = `${sizeOf(freeBytes)} free`
+  if (growthBytesPerDay === null) return `${free}; growth per day is shown after ten minutes of uptime`
+  if (daysLeft === null) return `${free}; usage is not growing`
+  // The forecast is rounded to a tenth of a day.
+  const left = daysLeft === 0 ? 'under 2 hours' : roughly(daysLeft * dayMs)
+  return `${free}; usage grows by ${sizeOf(growthBytesPerDay)} per day; full in ${left} at this rate`
+}
+
+const dayMs = 86_400_000
+
+function roughly(ms: number): string {
+  return ms > 3_650 * dayMs ? 'over 10 years' : `about ${durationOf(ms)}`
+}
