@@ -152,7 +152,12 @@ for (const [intervalsMs, seconds, name, script] of mixed)
     assert.ok(everyMs >= Math.min(...intervalsMs), `a block every ${everyMs} ms`)
   })
 
-test('validators that leaders leave out in turn do not undercut the block interval', async () => {
-  const { everyMs } = await measure(all(200), load(10, 20), { settings: { proposalGraceMs: 0 } })
-  assert.ok(everyMs >= 200, `a block every ${everyMs} ms`)
-})
+for (const [validators, faultModel] of [
+  [4, 'byzantine'],
+  [3, 'crash'],
+] as const)
+  test(`validators that leaders leave out in turn do not undercut the block interval (${faultModel})`, async () => {
+    const script = { faultModel, settings: { proposalGraceMs: 0 } }
+    const { everyMs } = await measure(Array(validators).fill(200), load(10, 20), script)
+    assert.ok(everyMs >= 200, `a block every ${everyMs} ms`)
+  })

@@ -21,8 +21,9 @@ interface BlockRestOptions {
   readonly onChange: () => void
 }
 
-/** The first `free` excess misses are chance. The rest then shrinks evenly, to nothing at `max`. */
-const excessMisses = { free: 2, max: 10 }
+/** The first `free` excess misses are chance. The rest then shrinks evenly, to nothing at `max`. That takes at most
+ *  14 misses in a row, fewer than demote a validator (L2). */
+const excessMisses = { free: 2, max: 7 }
 
 export class BlockRest {
   readonly #options: BlockRestOptions
@@ -68,7 +69,8 @@ export class BlockRest {
 
   /** A validator that rests longer than the others misses their blocks, so it shortens its rest until it is in most.
    *  The tolerated share of misses is below the half that raises an alarm. It is above the share of power that a block can
-   *  omit, so validators cannot keep undercutting each other. */
+   *  omit, so validators cannot keep undercutting each other. Simply skipping the rest after a miss would let them do so in
+   *  the crash model, where one validator can start a height. */
   onFinal({ header, commitments }: Pick<Block, 'header' | 'commitments'>): void {
     const { self, thresholds } = this.#options.core.context.voters
     if (header.height !== this.#height) return
