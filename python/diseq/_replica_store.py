@@ -10,7 +10,7 @@ import logging
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import AbstractContextManager, contextmanager, nullcontext, suppress
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any, NamedTuple, TypedDict
+from typing import TYPE_CHECKING, Any, NamedTuple, NoReturn, TypedDict
 
 from ._items import Cursor, Entry
 from ._messages import Message
@@ -35,10 +35,6 @@ _SCHEMA = [
     'PRIMARY KEY (sender, key))',
 ]
 _SYNCHRONOUS_FULL = 2
-# Has a row if a rollback has undone the mark of the current page, or the outcome with this number.
-_LOST_WRITES = (
-    'SELECT 1 FROM diseq_state WHERE NOT is_applying OR ifnull((SELECT max(number) FROM diseq_outcomes), 0) < ?'
-)
 # The most outcomes that one call parses, and that one call searches. Each takes milliseconds.
 _OUTCOMES_PER_READ, _OUTCOMES_PER_SEARCH = 256, 50_000
 SIGNED_LIFE_BLOCKS = 8_192
@@ -263,8 +259,12 @@ class Store:
             self._row('INSERT INTO diseq_state VALUES (0, NULL, 1)')
             if init:
                 with self._guarded():
-                    self._run(init)
-                self._require_same_transaction('init', has_lost_writes=not self._exists())
+                    if self._strictness:
+                        self._strictness.run(init)
+                    else:
+                        init(self._db)
+                if not self._db.in_transaction or not self._exists():
+                    raise self._mark_inconsistent('init')
             self._row('UPDATE diseq_state SET is_applying = 0')
 
     def _commit(self, entries: Sequence[Entry], height: int, cursor: Cursor) -> None:
@@ -284,6 +284,7 @@ class Store:
             self._row('UPDATE diseq_state SET is_applying = 1')
             with self._guarded():
                 self._apply_all(new, digest)
+            self._require_all_written(number, new)
             self._row('UPDATE diseq_state SET height = ?, cursor = ?, is_applying = 0', height, json.dumps(cursor))
 
     def _apply_all(self, entries: Sequence[Entry], digest: bytes) -> None:
@@ -298,29 +299,31 @@ class Store:
     def _guarded(self) -> AbstractContextManager[None]:
         return self._strictness.guard() if self._strictness else nullcontext()
 
-    def _run(self, rule: Callable[..., object], *arguments: Entry) -> object:
-        return self._strictness.run(rule, *arguments) if self._strictness else rule(self._db, *arguments)
-
     def _outcome_of(self, entry: Entry) -> str:
+        strictness = self._strictness
         try:
-            outcome = self._run(self._apply, without_nul(entry) if self._strictness else entry)
-            self._require_same_transaction('apply', has_lost_writes=bool(self._row(_LOST_WRITES, entry.number - 1)))
-            return canonical_json(outcome, may_round=self._strictness is not None)
+            outcome = strictness.run(self._apply, without_nul(entry)) if strictness else self._apply(self._db, entry)
+            if not self._db.in_transaction:
+                raise self._mark_inconsistent('apply')
+            return canonical_json(outcome, may_round=strictness is not None)
         except Exception as cause:
-            place = f'message {entry.number} (block {entry.height}, index {entry.index}, id {entry.id})'
-            error = ReplicaError(f'apply failed at {place}: {type(cause).__name__}: {cause}', code='apply-failed')
-            error.entry = entry
-            raise error from cause
+            _fail_at(entry, cause)
 
-    def _require_same_transaction(self, name: str, *, has_lost_writes: bool) -> None:
-        """Lost writes reveal a rollback that is followed by `BEGIN`."""
-        if has_lost_writes and self._db.in_transaction:
-            self._row('ROLLBACK')
-        if not self._db.in_transaction:
-            with suppress(self._db.Error):
-                self._row('UPDATE diseq_state SET is_applying = 1')
-            why = f'{name} must not commit or roll back, as "with db" and executescript do; use a savepoint'
-            raise ReplicaError(why, code='bad-database')
+    def _require_all_written(self, after: int, entries: Sequence[Entry]) -> None:
+        """A rollback that is followed by `BEGIN` undoes the mark of the page, or the outcomes before its message."""
+        sql = 'SELECT is_applying, (SELECT count(*) FROM diseq_outcomes WHERE number > ?) FROM diseq_state'
+        is_marked, count = self._row(sql, after)
+        if not is_marked or count != len(entries):
+            _fail_at(entries[-count], self._mark_inconsistent('apply'))
+
+    def _mark_inconsistent(self, name: str) -> ReplicaError:
+        """Writes may have been committed without their outcomes, so the database must not be used again."""
+        with suppress(self._db.Error):
+            if self._db.in_transaction:
+                self._row('ROLLBACK')
+            self._row('UPDATE diseq_state SET is_applying = 1')
+        why = f'{name} must not commit or roll back, as "with db" and executescript do; use a savepoint'
+        return ReplicaError(why, code='bad-database')
 
     def _require_no_transaction(self) -> None:
         if self._db.in_transaction:
@@ -358,6 +361,13 @@ class Store:
         """The first row, or an empty one. Fetching all rows releases the statement's lock."""
         rows = self._sql.execute(statement, values).fetchall()
         return rows[0] if rows else ()
+
+
+def _fail_at(entry: Entry, cause: Exception) -> NoReturn:
+    place = f'message {entry.number} (block {entry.height}, index {entry.index}, id {entry.id})'
+    error = ReplicaError(f'apply failed at {place}: {type(cause).__name__}: {cause}', code='apply-failed')
+    error.entry = entry
+    raise error from cause
 
 
 def _log_of(cursor: Cursor) -> list[object]:

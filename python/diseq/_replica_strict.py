@@ -39,6 +39,8 @@ class Strictness:
         """Configures the connection."""
         self._db, self._sql = db, plain_cursor(db)
         self._checked_version, self._denial = None, ''
+        # Only a newly compiled statement can change the schema, because a change expires the cached ones.
+        self._has_compiled = False
         if text_of(self._pragma('encoding')) != 'UTF-8':
             raise _refusal('the database is not in UTF-8')
         self._use_wal()
@@ -71,10 +73,13 @@ class Strictness:
         finally:
             if self._denial:
                 raise _refusal(self._denial)
-        self.check()
+        if self._has_compiled:
+            self.check()
+            self._has_compiled = False
         return result
 
     def _authorize(self, action: int, name: str | None, value: str | None, *_: object) -> int:
+        self._has_compiled = True
         if action == _SQLITE_TRANSACTION:
             self._denial = _NO_COMMIT
         elif action == _SQLITE_PRAGMA and str(name).lower() == 'defer_foreign_keys' and value is not None:

@@ -8,6 +8,8 @@ type Method = (...values: unknown[]) => unknown
 const bindingMethods = ['run', 'get', 'all', 'iterate', 'bind', 'values']
 /** `node:sqlite` binds an array without memory as NULL. */
 const emptyBlob = new Uint8Array(new ArrayBuffer(1), 0, 0)
+/** By the driver's method. Statements share them, because rules often prepare one for each message. */
+const converters = new WeakMap<Method, Method>()
 
 /** A view of the connection, whose statements convert their parameters. */
 export function withPortableBindings<Db extends SqliteDatabase>(db: Db): Db {
@@ -15,17 +17,27 @@ export function withPortableBindings<Db extends SqliteDatabase>(db: Db): Db {
     const statement = db.prepare(...args) as unknown as Record<string, Method | undefined>
     for (const name of bindingMethods) {
       const method = statement[name]
-      if (method) statement[name] = (...values) => method.apply(statement, values.map(parameterOf))
+      if (method) statement[name] = converters.get(method) ?? converterOf(method)
     }
     return statement
   }
   return new Proxy(db, {
     get(_, name) {
-      const value: unknown = name === 'prepare' ? prepare : Reflect.get(db, name)
+      if (name === 'prepare') return prepare
+      const value: unknown = Reflect.get(db, name)
       // Native methods refuse a proxy as their receiver.
       return typeof value === 'function' && name !== 'constructor' ? value.bind(db) : value
     },
   })
+}
+
+function converterOf(method: Method): Method {
+  function converter(this: unknown, ...values: unknown[]): unknown {
+    return method.apply(this, values.map(parameterOf))
+  }
+  // A driver that caches its statements returns them already converted.
+  converters.set(method, converter).set(converter, converter)
+  return converter
 }
 
 /** An argument is a value, a list of values, or named values. */

@@ -20,9 +20,6 @@ const schema = `
   CREATE TABLE IF NOT EXISTS diseq_requests (sender TEXT NOT NULL, key TEXT NOT NULL, id TEXT NOT NULL UNIQUE,
     namespace TEXT NOT NULL, data BLOB NOT NULL, timestamp INTEGER NOT NULL, expires_at INTEGER NOT NULL,
     number INTEGER, PRIMARY KEY (sender, key))`
-/** Has a row if a rollback has undone the mark of the current page, or the outcome with this number. */
-const lostWrites =
-  'SELECT 1 FROM diseq_state WHERE NOT is_applying OR ifnull((SELECT max(number) FROM diseq_outcomes), 0) < ?'
 const synchronousFull = 2
 /** The most outcomes that one call parses, and that one call searches. Each takes milliseconds. */
 const outcomesPerRead = 256
@@ -118,9 +115,12 @@ export class Store {
 
   /** Applies a page. If `apply` fails, the replica ends up just before that message, however pages were cut. */
   commit(entries: readonly Entry[], end: PageEnd): void {
+    const hadFailed = this.#strictness?.hasFailed
     try {
       this.#transaction(() => this.#applyPage(entries, end), 'at-once')
     } catch (error) {
+      // A check after each message would be slow, so it runs only to find the message that has failed a page.
+      if (this.#strictness?.hasFailed && !hadFailed) this.commit(entries, end)
       const failed = error instanceof ReplicaError ? error.entry : undefined
       if (failed !== undefined) this.#commitBefore(failed, entries)
       throw error
@@ -272,7 +272,7 @@ export class Store {
     this.#db.exec(`${schema}; INSERT INTO diseq_state VALUES (0, NULL, 1)`)
     this.#guarded(() => {
       init()
-      this.#requireSameTransaction('init', () => !this.#exists())
+      if (!this.#isInTransaction() || !this.#exists()) throw this.#markInconsistent('init')
     })
     this.#strictness?.check()
     this.#db.exec('UPDATE diseq_state SET is_applying = 0')
@@ -312,7 +312,9 @@ export class Store {
         insert.run(entry.number, entry.height, entry.time, entry.id, outcome, digest)
         if (entry.expiresAt !== undefined) link.run(entry.number, entry.id)
       }
+      this.#requireAllWritten(number, fresh)
     })
+    this.#strictness?.check()
     const advance = this.#sql.prepared('UPDATE diseq_state SET height = ?, cursor = ?, is_applying = 0')
     advance.run(height, JSON.stringify(cursor))
   }
@@ -320,12 +322,11 @@ export class Store {
   #outcomeOf(entry: Entry): string {
     try {
       const outcome = this.#apply(entry)
-      this.#requireSameTransaction('apply', () => this.#sql.row(lostWrites, entry.number - 1) !== undefined)
-      this.#strictness?.check()
+      if (!this.#isInTransaction()) throw this.#markInconsistent('apply')
+      if (this.#strictness?.hasFailed) this.#strictness.check()
       return canonicalJson(outcome ?? null)
     } catch (cause) {
-      const place = `message ${entry.number} (block ${entry.height}, index ${entry.index}, id ${entry.id})`
-      throw new ReplicaError('apply-failed', `apply failed at ${place}: ${String(cause)}`, { cause, entry })
+      throw failureAt(entry, cause)
     }
   }
 
@@ -334,14 +335,20 @@ export class Store {
     else work()
   }
 
-  /** @param hasLostWrites reveals a rollback that is followed by `BEGIN`. */
-  #requireSameTransaction(name: string, hasLostWrites: () => boolean): void {
-    if (this.#isInTransaction()) {
-      if (!hasLostWrites()) return
-      this.#db.exec('ROLLBACK')
-    }
+  /** A rollback that is followed by `BEGIN` undoes the mark of the page, or the outcomes before its message. */
+  #requireAllWritten(after: number, entries: readonly Entry[]): void {
+    const sql =
+      'SELECT is_applying, (SELECT count(*) FROM diseq_outcomes WHERE number > ?) AS count FROM diseq_state'
+    const { is_applying: isMarked, count } = this.#sql.row(sql, after) ?? {}
+    if (isMarked && Number(count) === entries.length) return
+    throw failureAt(entries.at(-Number(count)) as Entry, this.#markInconsistent('apply'))
+  }
+
+  /** Writes may have been committed without their outcomes, so the database must not be used again. */
+  #markInconsistent(name: string): ReplicaError {
+    if (this.#isInTransaction()) this.#db.exec('ROLLBACK')
     if (this.#exists()) this.#db.exec('UPDATE diseq_state SET is_applying = 1')
-    throw new ReplicaError('bad-database', `${name} must not commit or roll back; use a savepoint`)
+    return new ReplicaError('bad-database', `${name} must not commit or roll back; use a savepoint`)
   }
 
   #requireNoTransaction(): void {
@@ -368,6 +375,11 @@ export class Store {
       if (this.#isInTransaction()) this.#db.exec('ROLLBACK')
     }
   }
+}
+
+function failureAt(entry: Entry, cause: unknown): ReplicaError {
+  const place = `message ${entry.number} (block ${entry.height}, index ${entry.index}, id ${entry.id})`
+  return new ReplicaError('apply-failed', `apply failed at ${place}: ${String(cause)}`, { cause, entry })
 }
 
 /** A database without a cursor fits any subject. */

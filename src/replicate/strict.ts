@@ -16,6 +16,8 @@ const pragmas = [
 ]
 
 export class Strictness {
+  /** Whether `check` has ever found a problem. */
+  hasFailed = false
   readonly #sql: Sql
   #checkedVersion: unknown
 
@@ -29,11 +31,11 @@ export class Strictness {
 
   /** Cheap unless the schema has changed. @throws ReplicaError `bad-database` */
   check(): void {
-    if (this.#sql.row('PRAGMA defer_foreign_keys')?.defer_foreign_keys)
-      throw refusal('foreign keys must not be deferred')
     const version = this.#sql.row('PRAGMA schema_version')?.schema_version
-    if (version === this.#checkedVersion) return
-    const problems = schemaProblems(this.#sql, true)
+    const problems = version === this.#checkedVersion ? [] : schemaProblems(this.#sql, true)
+    if (this.#sql.row('PRAGMA defer_foreign_keys')?.defer_foreign_keys)
+      problems.push('foreign keys must not be deferred')
+    this.hasFailed ||= problems.length > 0
     if (problems.length > 0) throw refusal(problems.join('; '))
     this.#checkedVersion = version
   }

@@ -11,6 +11,7 @@ import type * as Verifier from '../../../src/proofs/index.ts'
 import { aBrowser, noBrowser } from '../../support/programs/browser.ts'
 import { aLocalNetwork } from '../../support/local-network.ts'
 import { type ProofVectors, vectorsPath } from '../../support/vectors/proof-vectors.ts'
+import { waitFor } from '../../support/wait.ts'
 
 /** Globals that the bundles define in the page. */
 declare const diseqVerify: typeof Verifier
@@ -77,6 +78,41 @@ async function runClients({ genesis, nodes }: Errand): Promise<object> {
   }
 }
 
+/** Runs in the page: resolves to the number of the first message. */
+async function consumeOne({ genesis, nodes }: Errand): Promise<number> {
+  const { value: trust } = diseqClients.trustGenesis(genesis)
+  for await (const item of diseqClients.consume({ trust, nodes, namespace: 'tabs' }))
+    if (item.kind === 'message') return item.number
+  return 0
+}
+
+async function consumeInTabs(browser: Awaited<ReturnType<typeof aBrowser>>, errand: Errand): Promise<void> {
+  const [context, bundle] = [await browser.newContext(), await bundleOf('diseqClients', 'client', 'light')]
+  const consumers: Promise<number>[] = []
+  const held = new Set<unknown>()
+  context.on('request', (request) => request.url().includes('waitMs') && held.add(request))
+  for (const end of ['requestfinished', 'requestfailed']) context.on(end, (request) => held.delete(request))
+  for (let count = 0; count < 6; count++) {
+    const tab = await context.newPage()
+    await tab.goto(`${errand.nodes[0]}/health/live`)
+    await tab.evaluate(bundle, undefined)
+    const isIdle = tab.waitForResponse(
+      (response) => response.url().includes('-proofs') && response.status() === 404,
+    )
+    consumers.push(tab.evaluate(consumeOne, errand))
+    await isIdle
+  }
+  // With six held requests, no tab would poll.
+  for (let count = 0; count < 4; count++)
+    await context.waitForEvent('response', (response) => /-proofs(?!.*waitMs)/.test(response.url()))
+  await waitFor('four tabs hold a request', () => held.size === 4)
+  const send = ({ nodes }: Errand) =>
+    new diseqClients.Client({ nodes }).send({ namespace: 'tabs', data: Uint8Array.of(1) })
+  await context.pages()[0].evaluate(send, errand)
+  assert.deepEqual(await Promise.all(consumers), Array(6).fill(1))
+  await context.close()
+}
+
 test('a browser checks proofs as Node does', { skip: noBrowser }, async (t) => {
   const browser = await aBrowser(t)
   const page = await browser.newPage()
@@ -114,6 +150,10 @@ test('a browser checks proofs as Node does', { skip: noBrowser }, async (t) => {
         isFollowed: true,
       })
     },
+  )
+
+  await t.test('six consuming tabs leave connections for a send', async () =>
+    consumeInTabs(browser, { genesis: JSON.stringify(await client.genesis()), nodes: addresses.slice(0, 1) }),
   )
 
   await t.test('a page of another origin is told what to set, and is let in where that is set', async () => {

@@ -67,7 +67,7 @@ export default [
   },
   {
     name: 'rollback-and-begin-unnoticed',
-    patch: { file: 'replicate/store.ts', from: 'if (!hasLostWrites()) return', to: 'return' },
+    patch: { file: 'replicate/store.ts', from: ' && Number(count) === entries.length', to: '' },
     killedBy: 'a transaction that apply replaces with another',
   },
   {

@@ -147,7 +147,8 @@ for (const statement of ['COMMIT', 'ROLLBACK', 'ROLLBACK; BEGIN'])
     const apply = (db: DatabaseSync, entry: Entry) => db.exec(statement) ?? append(db, entry)
     await assert.rejects(
       start(t, log, file, { apply }).replica.caughtUp(),
-      /message 1 .* must not commit or roll back/,
+      // The last rollback of a page erases the traces of the others.
+      new RegExp(`message ${statement.endsWith('BEGIN') ? 2 : 1} .* must not commit or roll back`),
     )
     assert.throws(() => start(t, log, file), { code: 'bad-database', message: /rebuild it/ })
   })
