@@ -28,6 +28,15 @@ test('the Python package', { skip: lacksPythonClient() || lacksRegistry() }, asy
   await t.test('keeps the ledger of the guide to a replicated application', () =>
     manual.follow('docs/guides/replicated-application.md'),
   )
+  await t.test('shares a private namespace, and proves and erases a record', async (t) => {
+    await manual.follow('docs/guides/private-data.md')
+    writeFileSync(join(reader.folder, 'large'), Buffer.alloc(3_000_000, 'abc'))
+    writeFileSync(join(reader.folder, 'large.salt'), Buffer.alloc(32, 1))
+    assert.equal(
+      await run(t, tool('python'), ['fingerprint.py', 'large'], reader.folder),
+      await run(t, process.execPath, ['fingerprint.mjs', 'large'], reader.folder),
+    )
+  })
   await reader.close()
 
   await t.test('passes the test in the guide to testing', () =>
@@ -42,6 +51,9 @@ test('the Python package', { skip: lacksPythonClient() || lacksRegistry() }, asy
     await run(t, tool('ruff'), ['format', '--diff', '--no-cache'], pythonFolder)
     await run(t, tool('ruff'), ['check', '--no-cache'], pythonFolder)
     await run(t, tool('mypy'), ['--cache-dir', tempDir(t)], pythonFolder)
+    const example = '../examples/private'
+    await run(t, tool('ruff'), ['check', '--no-cache', '--config', 'pyproject.toml', example], pythonFolder)
+    await run(t, tool('mypy'), ['--cache-dir', tempDir(t), example], pythonFolder)
   })
 
   await t.test(
