@@ -295,6 +295,8 @@ export class LevelStore implements KeyValueStore {
     const inspection = { tableBytesMax, select, mayWrite: async () => true, onShortLog, rewriteTable }
     for await (const finding of inspectFiles(this.#directory, inspection)) {
       if (finding?.droppedBytes !== undefined && finding.isLost !== true) await this.#replaceLog()
+      // After a failed read, the node opens its database again.
+      if (finding?.isReplaced) this.#guard.fail(new ReadFailure(finding.path, new Error(finding.fault)))
       yield finding
     }
     if (isLogShort) await this.#replaceLog()

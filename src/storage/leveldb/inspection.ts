@@ -14,6 +14,8 @@ import { repairTable, type Verdict } from './table.ts'
 export interface Finding extends Verdict {
   readonly path: string
   readonly fault: string
+  /** The repair is in a new file, which takes effect when the database is next opened. */
+  readonly isReplaced?: true
   /** Set for a write-ahead log that lacks writes: their size, or 0 if it is unknown. */
   readonly droppedBytes?: number
 }
@@ -187,8 +189,8 @@ async function repaired(
   { fault, isLossy }: { readonly fault: string; readonly isLossy: boolean },
   { mayWrite }: Inspection,
 ): Promise<Finding> {
-  if (await mayWrite()) await file.writeBack({ isLossy })
-  return { path: file.path, fault }
+  const isReplaced = (await mayWrite()) && (await file.writeBack({ isLossy }))
+  return { path: file.path, fault, ...(isReplaced && { isReplaced }) }
 }
 
 export function pathOf(directory: string, number: number, extension: string): string {

@@ -4,6 +4,7 @@ import { createHash } from 'node:crypto'
 import {
   appendFileSync,
   cpSync,
+  linkSync,
   readdirSync,
   readFileSync,
   renameSync,
@@ -189,6 +190,23 @@ describe("LevelDB's files", () => {
     assert.ok(lost.length > 10 && lost.length < 100, `${lost.length} keys`)
     for (const key of lost) assert.ok(await store.reconcile(key))
     assert.deepEqual(await found(store.differences()), [])
+  })
+
+  it('get a lossy repair in a new file if a backup shares them, and are then opened again', async (t) => {
+    const { directory, pathOf, open } = await aDatabase(t)
+    const failures: string[] = []
+    const store = await LevelStore.open(directory, ({ code }) => failures.push(code))
+    const backup = join(tempDir(t), 'table')
+    linkSync(pathOf(/\.ldb$/), backup)
+    change(backup, (bytes) => bytes.fill(7, 100, 200))
+    const damaged = readFileSync(backup)
+    await found(store.scrubFiles())
+    await store.close()
+    assert.ok(readFileSync(backup).equals(damaged))
+    assert.deepEqual(failures, ['read-failed'])
+    const reopened = await open()
+    assert.deepEqual(reopened.findings, [])
+    assertWhole(reopened)
   })
 
   it('keep the neighbors of an overwritten value, and never stop a compaction', async (t) => {
