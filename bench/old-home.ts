@@ -13,6 +13,7 @@ import { parseArgs } from 'node:util'
 import { freePorts } from '../src/cli/commands/bench/bench-network.ts'
 import { homePaths } from '../src/home/home.ts'
 import { tableBytes } from '../src/storage/leveldb/database.ts'
+import { backUpUnderLoad } from './old-home/backup-load.ts'
 import { buildHomes } from './old-home/build.ts'
 import { printDiskTable } from './old-home/disk.ts'
 import { MeasuredNode } from './old-home/measured-node.ts'
@@ -21,6 +22,7 @@ import './steal-time.ts'
 
 /** At 20 blocks/s. */
 const yearBytes = 1.5e12
+const names = ['small', 'large', 'year']
 const [starts, scrapes, roundBlocks, warmUpBlocks] = [3, 9, 100, 300]
 
 const { values } = parseArgs({
@@ -46,9 +48,7 @@ if (!values.disk && !values.build) await measure(homes)
 async function measure(kept: string): Promise<void> {
   const folder = mkdtempSync(join(kept, 'run-'))
   const port = Number(values.port ?? (await freePorts(8)))
-  const nodes = ['small', 'large', 'year'].map(
-    (name, at) => new MeasuredNode(main, join(folder, name), port + 2 * at),
-  )
+  const nodes = names.map((name, at) => new MeasuredNode(main, join(folder, name), port + 2 * at))
   try {
     for (const [name, blocks] of Object.entries({ small, large, year: large }))
       clone(join(kept, blocks), join(folder, name))
@@ -129,13 +129,16 @@ async function measureScrapes(nodes: readonly MeasuredNode[]): Promise<void> {
 
 /** The backup is copied first, as if from another disk. */
 async function measureRestore(folder: string, nodes: readonly MeasuredNode[], port: number): Promise<void> {
-  const [backup, copy, home] = [join(folder, 'backup'), join(folder, 'copy'), join(folder, 'restored')]
+  const [backup, copy, home] = [join(folder, 'large-backup'), join(folder, 'copy'), join(folder, 'restored')]
   const diseq = (...args: string[]) => execFileSync(process.execPath, [main, ...args], { stdio: 'pipe' })
   const report = async (what: string, action: () => unknown) =>
     console.log(`${what}: ${((await msOf(action)) / 1_000).toFixed(1)} s`)
-  await report('\nbackup of the large home while it runs', () =>
-    diseq('backup', backup, '--home', join(folder, 'large'), '--database'),
-  )
+  console.log()
+  for (const [at, running] of nodes.entries()) {
+    const source = join(folder, names[at] ?? '')
+    const args = [main, 'backup', `${source}-backup`, '--home', source, '--database']
+    console.log(`backup of the ${names[at]} home at 100 messages/s: ${await backUpUnderLoad(running, args)}`)
+  }
   await Promise.all(nodes.map((node) => node.stop()))
   await report('copying the backup', () => cpSync(backup, copy, { recursive: true }))
   const node = new MeasuredNode(main, home, port)

@@ -63,6 +63,11 @@ export const parts = {
     'full/span-proofs',
     'full/summaries',
   ],
-  storage: ['full/disk/live-damage', 'full/disk/offline-commands', 'full/disk/slow-disk'],
+  storage: [
+    'full/disk/backups',
+    'full/disk/live-damage',
+    'full/disk/offline-commands',
+    'full/disk/slow-disk',
+  ],
   trie: ['full/cpu/trie-prove', 'full/cpu/trie-slab'],
 }

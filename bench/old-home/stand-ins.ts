@@ -10,8 +10,8 @@ import { compactRange, type Database } from '../../src/storage/leveldb/database.
 import { pathOf } from '../../src/storage/leveldb/inspection.ts'
 
 const firstNumber = 10_000_000
-/** Below the limit of ext4. */
-const linksMax = 60_000
+/** Below the limit of ext4, even with a backup's and a restore's links. */
+const linksMax = 20_000
 /** See leveldb/db/version_edit.cc and leveldb/doc/log_format.md. */
 const tags = { nextFileNumber: 3, newTable: 7 }
 const [lastLevel, blockBytes, headerBytes] = [6, 32 * 1024, 7]

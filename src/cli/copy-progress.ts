@@ -1,23 +1,21 @@
 // Shows the progress of `backup` and `restore`: on a terminal's last line, and as a line every half minute for a log.
+import { Progress } from '../util/progress.ts'
 import { formatCount } from './format.ts'
 import type { Terminal } from './terminal.ts'
 
-const everyMs = { progress: 250, note: 30_000 }
+const everyMs = { terminal: 250, log: 30_000 }
 
 export function showCopyProgress(
   terminal: Terminal,
-): (progress: { doneFiles: number; totalFiles: number }) => void {
-  const startedAt = performance.now()
-  const shownAt = { progress: startedAt, note: startedAt }
+): (step: { doneFiles: number; totalFiles: number }) => void {
+  const progress = new Progress(() => performance.now())
+  let shownAt = performance.now()
   return ({ doneFiles, totalFiles }) => {
-    const now = performance.now()
-    for (const output of ['note', 'progress'] as const) {
-      if (doneFiles === 0 || now - shownAt[output] < everyMs[output]) continue
-      shownAt[output] = now
-      const leftMinutes = Math.ceil(((now - startedAt) * (totalFiles / doneFiles - 1)) / 60_000)
-      terminal[output](
-        `copied ${formatCount(doneFiles)} of ${formatCount(totalFiles)} files; about ${leftMinutes} min left`,
-      )
-    }
+    if (performance.now() - shownAt < everyMs.terminal) return
+    shownAt = performance.now()
+    progress.update(doneFiles, totalFiles)
+    const line = `copying ${formatCount(totalFiles)} files: ${progress.text}`
+    if (progress.isReportDue(everyMs.log)) terminal.note(line)
+    else terminal.progress(line)
   }
 }

@@ -123,7 +123,11 @@ class DatabaseCopy {
     const descriptor = held ?? openSync(path, 'r')
     try {
       const { size, mtimeMs } = fstatSync(descriptor)
-      if (typeof file === 'number' && size < (this.#live.tables.get(file) ?? 0) && !this.#live.isReopened)
+      if (
+        typeof file === 'number' &&
+        size < (this.#live.tables.get(file)?.sizeBytes ?? 0) &&
+        !this.#live.isReopened
+      )
         throw damaged(path, 'it is truncated')
       shareFile(descriptor, join(to, name), [path, join(earlier, name)])
       if (typeof file === 'number') this.#done.tables.add(file)

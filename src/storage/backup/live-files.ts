@@ -3,10 +3,10 @@
 import { closeSync, fstatSync, openSync, readFileSync, readSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { errorCode } from '../../util/errors.ts'
+import { atOnce } from '../../util/steps.ts'
 import { StorageError } from '../errors.ts'
 import { pathOf } from '../leveldb/inspection.ts'
-import { blockBytes, parseLog } from '../leveldb/log.ts'
-import { type Edit, editsOf } from './manifest-edits.ts'
+import { blockBytes, Manifest, parseLog, type TableSelection } from '../leveldb/log.ts'
 import { eachName } from './large-folders.ts'
 
 /** Bytes of the manifest that are read at a time, unless a record is longer. */
@@ -34,11 +34,7 @@ export function readAt(descriptor: number, start = 0, end = fstatSync(descriptor
   return bytes.subarray(0, at)
 }
 
-type Selection = (table: Extract<Edit, { kind: 'new-table' }>) => boolean
-
 export class LiveFiles {
-  /** The size of each selected table, by its number. */
-  readonly tables = new Map<number, number>()
   /** Numbers of the write-ahead logs, oldest first. */
   logs: readonly number[] = []
   /** `sizeBytes` ends with the last record that was read. Each start of the node begins a manifest with another `id`. */
@@ -46,13 +42,18 @@ export class LiveFiles {
   /** Descriptors by the files' names within the directory. */
   readonly held = new Map<string, number>()
   readonly #directory: string
-  readonly #isSelected: Selection
-  #firstLog = 0
+  readonly #isSelected: TableSelection
+  #listed = new Manifest()
   #lastMissing: string | undefined
 
-  constructor(directory: string, isSelected: Selection = () => true) {
+  constructor(directory: string, isSelected: TableSelection = () => true) {
     this.#directory = directory
     this.#isSelected = isSelected
+  }
+
+  /** The selected tables, by their numbers. */
+  get tables(): Manifest['tables'] {
+    return this.#listed.tables
   }
 
   /** Reads what the manifest has gained, and holds it and the logs. */
@@ -64,11 +65,12 @@ export class LiveFiles {
     const current = this.#currentManifest()
     if (current.id !== this.manifest.id) {
       this.manifest = { ...current, sizeBytes: 0 }
-      this.tables.clear()
+      this.#listed = new Manifest(this.#isSelected)
     }
     this.#readManifest(this.hold(current.name))
-    const later = listed.filter((number) => number > this.#firstLog).sort((a, b) => a - b)
-    this.logs = this.#firstLog === 0 ? later : [this.#firstLog, ...later]
+    const { firstLog } = this.#listed
+    const later = listed.filter((number) => number > firstLog).sort((a, b) => a - b)
+    this.logs = firstLog === 0 ? later : [firstLog, ...later]
     for (const number of this.logs) this.hold(pathOf('', number, 'log'))
   }
 
@@ -118,16 +120,10 @@ export class LiveFiles {
         const last = fragments.at(-1) ?? bytes
         const end = start + last.byteOffset - bytes.byteOffset + last.length
         if (end <= from) continue
-        for (const edit of editsOf(fragments)) this.#apply(edit)
+        atOnce(this.#listed.apply({ records: [fragments] }))
         this.manifest.sizeBytes = end
       }
       lengthBytes = this.manifest.sizeBytes > from ? windowBytes : 4 * lengthBytes
     }
-  }
-
-  #apply(edit: Edit): void {
-    if (edit.kind === 'first-log') this.#firstLog = edit.number
-    if (edit.kind === 'deleted-table') this.tables.delete(edit.number)
-    if (edit.kind === 'new-table' && this.#isSelected(edit)) this.tables.set(edit.number, edit.sizeBytes)
   }
 }

@@ -122,14 +122,21 @@ export function liveFilesOf(edits: Log): LiveFiles {
   return live
 }
 
+export type TableSelection = (table: ListedTable) => boolean
+
 /** The sum of a manifest's edits. */
 export class Manifest implements LiveFiles {
   readonly tables = new Map<number, ListedTable>()
   firstLog = 0
-  lastSequence = 0;
+  lastSequence = 0
+  readonly #isSelected: TableSelection
+
+  constructor(isSelected: TableSelection = () => true) {
+    this.#isSelected = isSelected
+  }
 
   /** Yields between steps. Applying the latest edits again changes nothing. */
-  *apply({ records }: Log): Generator<undefined, void> {
+  *apply({ records }: Pick<Log, 'records'>): Generator<undefined, void> {
     let count = 0
     for (const fragments of records) {
       const bytes = Buffer.concat(fragments)
@@ -149,7 +156,8 @@ export class Manifest implements LiveFiles {
     if (tag === tags.logNumber) this.firstLog = first
     if (tag === tags.lastSequence) this.lastSequence = first
     if (tag === tags.deletedTable) this.tables.delete(number)
-    if (tag === tags.newTable) this.tables.set(number, new ListedTable(sizeBytes, bytes, edit.offset))
+    const table = tag === tags.newTable && new ListedTable(sizeBytes, bytes, edit.offset)
+    if (table && this.#isSelected(table)) this.tables.set(number, table)
     for (let left = stringsOfTag[tag] ?? 0; left > 0; left -= 1) edit.skip()
   }
 }
@@ -168,5 +176,11 @@ class ListedTable {
 
   get firstKey(): Uint8Array {
     return new Cursor(this.#edit.subarray(this.#keyAt)).bytes().subarray(0, -keySuffixBytes)
+  }
+
+  get lastKey(): Uint8Array {
+    const keys = new Cursor(this.#edit.subarray(this.#keyAt))
+    keys.skip()
+    return keys.bytes().subarray(0, -keySuffixBytes)
   }
 }

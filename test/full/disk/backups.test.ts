@@ -1,0 +1,104 @@
+// Backups of real nodes under load, pruning and kills, and restores into a network that has changed since.
+import assert from 'node:assert/strict'
+import { watch } from 'node:fs'
+import { test } from 'node:test'
+import { peersIn } from '../../../src/home/backup/public-files.ts'
+import { loseDisk, runToSuccess } from '../../support/backup-processes.ts'
+import { distantDir, succeeds } from '../../support/backups.ts'
+import { heightOf } from '../../support/chains.ts'
+import { commandFile } from '../../support/command.ts'
+import { startLoad } from '../../support/load.ts'
+import { Operators } from '../../support/operators.ts'
+import { type NodeProcess, TestNetwork } from '../../support/processes.ts'
+import { tempDir } from '../../support/scope.ts'
+import { enableEras, importShortEras } from '../../support/short-eras.ts'
+import { spawn } from '../../support/spawn.ts'
+import { waitFor } from '../../support/wait.ts'
+
+const command = [importShortEras, commandFile]
+const shortEras = { environment: () => ({ NODE_OPTIONS: importShortEras }) }
+const statusOf = (node: NodeProcess) => node.json<{ firstHeight?: number }>('/v1/status')
+
+test('backups of a loaded, pruning node pass the check, also if the node or the backup is killed', async (t) => {
+  const network = await TestNetwork.running(t, { ...shortEras, powers: [1], config: { history: 'eras' } })
+  const node = network.node(0)
+  await enableEras(network, new Operators(t))
+  const load = startLoad(() => network.running, { perSecond: 40, sizeBytes: 40_000 })
+  // With eras this short, the first pruning keeps blocks from before the eras, which lack the ids that the check needs.
+  await waitFor('it prunes', async () => ((await statusOf(node)).firstHeight ?? 1) > 16)
+  const [linked, copied, ofKilled] = [tempDir(t), distantDir(t), tempDir(t)]
+  const backup = (directory: string) => ['backup', directory, '--home', node.home, '--database']
+  const height = await heightOf(node)
+  await Promise.all([linked, copied].map((directory) => runToSuccess(t, ['diseq', ...backup(directory)])))
+
+  const killed = spawn(t, process.execPath, [...command, ...backup(copied)])
+  const watcher = watch(copied, () => killed.process.kill('SIGKILL'))
+  await killed.ended.finally(() => watcher.close())
+  await node.kill()
+  await load.stop()
+  await runToSuccess(t, ['diseq', ...backup(ofKilled)])
+
+  for (const directory of [linked, copied, ofKilled]) {
+    const home = tempDir(t)
+    await runToSuccess(t, ['diseq', 'restore', directory, '--home', home])
+    const checked = JSON.parse(await runToSuccess(t, ['diseq', 'check', '--home', home, '--json']))
+    assert.ok(checked.height >= height)
+  }
+})
+
+test("a backup's pending message is not final again when its node is restored eras later", async (t) => {
+  const network = await TestNetwork.running(t, { ...shortEras, powers: [1], config: { history: 'eras' } })
+  const validator = network.node(0)
+  await enableEras(network, new Operators(t))
+  for (let count = 0; count < 20; count += 1) await network.finalize(`in an era ${count}`)
+  const follower = await network.addFollower(validator)
+  await follower.start()
+  await network.finalize('before', follower)
+  await validator.stop()
+  const { status, text } = await follower.post('/v1/messages', { data: 'cGF5' })
+  assert.equal(status, 202, text)
+  const stateAt = async (node: NodeProcess) =>
+    JSON.parse((await node.get(`/v1/messages/${JSON.parse(text).ids[0]}`)).text).state
+  const backup = tempDir(t)
+  await runToSuccess(t, ['diseq', 'backup', backup, '--home', follower.home, '--database'])
+  await validator.start()
+  await waitFor('it is final', async () => (await stateAt(validator)) === 'final')
+  await loseDisk(follower)
+  for (let count = 0; (await stateAt(validator)) === 'final'; count += 1)
+    await network.finalize(`later ${count}`)
+
+  await runToSuccess(t, ['diseq', 'restore', backup, '--home', follower.home])
+  await follower.start()
+  const height = await heightOf(validator)
+  await waitFor('it has skipped ahead', async () => (await heightOf(follower)) >= height)
+  await network.finalize('after', follower)
+  assert.notEqual(await stateAt(validator), 'final')
+})
+
+test("a permissioned node finds a later validator by its backup's checkpoint and peers", async (t) => {
+  const network = await TestNetwork.running(t, { powers: [1] })
+  const founder = network.node(0)
+  const [successor, node] = [await network.addFollower(founder), await network.addFollower(founder)]
+  await Promise.all([successor.start(), node.start()])
+  await network.finalize('by the founder')
+  const operators = new Operators(t)
+  const request = await operators.propose(
+    successor,
+    '--add',
+    await operators.recordOf(successor),
+    '--remove',
+    founder.name,
+  )
+  const { code, err } = await operators.submit(request, await operators.sign(request, [founder]), successor)
+  assert.equal(code, 0, err)
+  await network.finalize('by the successor', successor)
+  await waitFor('it has saved both peers', async () => (await peersIn(node.home)).length === 2)
+  const backup = tempDir(t)
+  await succeeds('backup', backup, '--home', node.home)
+  await Promise.all([loseDisk(founder), loseDisk(node)])
+
+  await succeeds('restore', backup, '--home', node.home)
+  await node.start('--permissioned', 'on')
+  await network.finalize('after the restore', node)
+  assert.doesNotMatch(await succeeds('status', '--home', node.home), /record/)
+})

@@ -1,0 +1,47 @@
+// Backups and restores.
+import type { Mutant } from '../index.ts'
+
+export default [
+  {
+    name: 'restore-keeps-pool',
+    patch: {
+      file: 'storage/backup/restored-database.ts',
+      from: "['poolBatch', 'logEntry',",
+      to: "['logEntry',",
+    },
+    killedBy: 'makes a home that recovers its signatures, and has no pending messages',
+  },
+  {
+    name: 'restore-keeps-foreign-signing-number',
+    patch: { file: 'storage/backup/restored-database.ts', from: 'isOwn ? []', to: 'true ? []' },
+    killedBy: 'gives a new member the chain without another',
+  },
+  {
+    name: 'restore-skips-recovery',
+    patch: {
+      file: 'home/backup/restore.ts',
+      from: 'if (votingKey !== undefined) await',
+      to: 'if (false) await',
+    },
+    killedBy: 'recovers the signatures of a validator whose keys came from elsewhere',
+  },
+  {
+    name: 'backup-misses-a-value-file',
+    patch: { file: 'storage/backup/database-copy.ts', from: 'mayHaveMissed(before, after) || ', to: '' },
+    killedBy: 'takes another round if a value file came and went unseen',
+  },
+  {
+    name: 'backup-reuses-by-name',
+    patch: {
+      file: 'storage/backup/file-copies.ts',
+      from: ' && Math.abs(other.mtimeMs - mtimeMs) < 0.01',
+      to: '',
+    },
+    killedBy: 'reuses the files of an earlier or interrupted copy',
+  },
+  {
+    name: 'linked-pages-truncated',
+    patch: { file: 'storage/pages/page-files.ts', from: 'await this.#unshare(last)', to: '' },
+    killedBy: 'keeps a linked page file when the node truncates its own',
+  },
+] satisfies Mutant[]
