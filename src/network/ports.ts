@@ -177,6 +177,8 @@ export interface Permissions {
   readonly open: readonly PeerId[]
   /** Connected peers with which this node exchanges no messages (protocol C7). */
   readonly unconfirmed?: readonly PeerId[]
+  /** Whether this closed node may know only outdated validators. */
+  readonly isSearching?: boolean
 }
 
 export interface NetworkOptions extends PeerPolicy {

@@ -16,6 +16,7 @@ import { SimulatedHistory } from './history.ts'
 import { type Common, type Machine, type ProcessEvents, SimulatedProcess } from './process.ts'
 import type { Identity } from './schemes.ts'
 import { SimulatedDisk } from './world/disk.ts'
+import type { Guard } from './world/guard.ts'
 import { Hardware } from './world/hardware.ts'
 import type { Random } from './world/random.ts'
 import { SimulatedRecordFile } from './world/record-disk.ts'
@@ -137,6 +138,10 @@ export class SimulatedNode implements Machine {
     return this.#process?.inbound?.references
   }
 
+  get guard(): Guard | undefined {
+    return this.#process?.guard
+  }
+
   hasBanned(peer: PeerId): boolean {
     return this.#process?.inbound?.peerScores.isBanned(peer) === true
   }
@@ -218,7 +223,10 @@ export class SimulatedNode implements Machine {
     const process = this.#process
     if (process?.replica === undefined) return undefined
     const answers = this.behaviours.answersOf(process.replica.answers)
-    const records = await process.inbound?.answer({ name, body, from }, answers)
+    const records = await process.inbound?.answer(
+      { name, body, from },
+      process.guard?.answersOf(answers) ?? answers,
+    )
     return process.isAlive ? records : undefined
   }
 

@@ -22,6 +22,7 @@ import type { SimulatedHistory } from './history.ts'
 import type { Identity, SimulatedSchemes } from './schemes.ts'
 import { createVerifier } from './verifier.ts'
 import type { SimulatedDisk } from './world/disk.ts'
+import type { Guard } from './world/guard.ts'
 import type { HardwareSpec } from './world/hardware.ts'
 import { Inbound, type InboundOptions } from './world/inbound.ts'
 import { LateTrie } from './world/late-trie.ts'
@@ -49,6 +50,8 @@ export interface Common {
   readonly requestTimeoutMs?: number | undefined
   /** Standby nodes, each with its validator. */
   readonly delegations: readonly { readonly peer: PeerId; readonly validator: ValidatorIndex }[]
+  /** Called at each start of a node of a closed network. */
+  readonly guardOf?: (node: number, sets: ValidatorSets) => Guard
   /** The accounts that a node applies to its peers' batches; called at each of its starts. */
   readonly accountsOf?: ((node: Identity, now: () => number) => InboundOptions['accounts']) | undefined
 }
@@ -135,6 +138,7 @@ class ByzantineSigning extends Signing {
 }
 
 export class SimulatedProcess {
+  guard: Guard | undefined
   readonly #options: ProcessOptions
   #isAlive = true
   #replica: Replica | undefined
@@ -199,6 +203,7 @@ export class SimulatedProcess {
     const signing = await this.#openSigning(store, sets, log)
     if (signing !== undefined) this.#reportDiscards(signing)
     this.#signing = signing
+    this.guard = common.guardOf?.(machine.number, sets)
     const inbound = this.#inboundOf({ sets, verifier, store, log })
     const transport = this.#wire(sets, inbound)
     if (events.referenceLinks !== undefined && genesis.deltaMs === undefined) {
@@ -380,6 +385,7 @@ export class SimulatedProcess {
     const heightWindow = () => this.#replica?.heightWindow() ?? { final: store.tip.height }
     return new Inbound({
       ...parts,
+      ...(this.guard && { access: this.guard.access, isListed: this.guard.isListed }),
       genesis: common.genesis,
       accounts: common.accountsOf?.(identity, () => common.scheduler.nowMs),
       onSeen: events.onSeen,
@@ -394,7 +400,7 @@ export class SimulatedProcess {
   #wire(sets: ValidatorSets, inbound: Inbound): Transport {
     const { events } = this.#options
     const { peerScores, rules } = inbound
-    return createWire({
+    const wire = createWire({
       rules,
       requestTimeoutMs: this.#options.common.requestTimeoutMs,
       carry: events.carry,
@@ -414,6 +420,7 @@ export class SimulatedProcess {
         this.#after(delayMs, action)
       },
     })
+    return { ...wire, ask: this.guard?.requesterOf(wire.ask) ?? wire.ask }
   }
 
   #after(delayMs: number, action: () => void): () => void {

@@ -15,6 +15,7 @@ import { type BootstrapLog, dialFailure } from './bootstrap-log.ts'
 import { resolveDnsaddr } from './dnsaddr.ts'
 import type { AddressOrigin } from './known-addresses.ts'
 import type { PeerScores } from './peer-scores.ts'
+import { Search } from './search.ts'
 
 export interface DiallerOptions {
   readonly node: Pick<Libp2pNode, 'dial'>
@@ -22,7 +23,7 @@ export interface DiallerOptions {
   readonly peerScores: PeerScores
   readonly counters: Counters
   readonly self: PeerId
-  readonly access: Pick<PeerAccess, 'allows' | 'listed' | 'isDenied'>
+  readonly access: Pick<PeerAccess, 'allows' | 'listed' | 'isDenied' | 'isSearching' | 'found'>
   /** Addresses of bootstrap peers and persistent peers. */
   readonly bootstrap: readonly string[]
   /** Whether peer exchange is on. If not, only the addresses above are used. */
@@ -65,6 +66,9 @@ const silentMs = 4_000
 
 export class Dialler {
   readonly #options: DiallerOptions
+  readonly #search: Search
+  /** Addresses that are being dialled only to learn who is there. */
+  readonly #probing = new Set<string>()
   #connected: ReadonlySet<PeerId> = new Set()
   readonly #running = new Set<DialTime>()
   #tickedAt = 0
@@ -83,6 +87,15 @@ export class Dialler {
 
   constructor(options: DiallerOptions) {
     this.#options = options
+    const { book, isValidator } = options
+    const ofValidators = () =>
+      book
+        .known()
+        .flatMap(({ peer, addresses: [address] }) => (isValidator(peer) && address ? { peer, address } : []))
+    this.#search = new Search({
+      ...options,
+      addresses: () => [...this.#configured.values(), ...ofValidators()],
+    })
     // Every dial that waits for DNS listens to it.
     setMaxListeners(0, this.#stopping.signal)
   }
@@ -112,6 +125,14 @@ export class Dialler {
     const { book, hasPex } = this.#options
     if (hasPex && book.learn(peer, validIn(advertised.scope, advertised.addresses), advertised.origin))
       this.#isBookChanged = true
+  }
+
+  /** Call after the handshake of every dial. Returns false if the connection would only duplicate an open one. */
+  answered(peer: PeerId, dialled: string): boolean {
+    const { address = '', peer: expected } = parseAddress(dialled) ?? {}
+    if (!this.#search.noteAnswer(address, peer)) return true
+    if (this.#options.book.learn(peer, [address], 'worked')) this.#isBookChanged = true
+    return expected !== undefined || !this.#probing.has(address) || !this.#connected.has(peer)
   }
 
   /** Call when a connection has ended, unless `refused` applies. */
@@ -145,6 +166,8 @@ export class Dialler {
       if (target.peer !== undefined && peerScores.isBanned(target.peer)) book.dialled(target, 'skipped')
       else void this.#dial(target)
     }
+    const address = this.#search.takeDue(connected)
+    if (address !== undefined) void this.#probe(address)
     if (this.#isBookChanged && now() - this.#savedAt >= saveEveryMs) this.#save()
   }
 
@@ -241,6 +264,24 @@ export class Dialler {
       if (signal.aborted) this.#options.book.dialled(target, 'skipped')
       else
         this.#onFailed(target, { error, reason: withResolution(dialFailure(error), resolution), startedAt })
+    }
+  }
+
+  /** Dials whichever peer is at an address. */
+  async #probe(address: string): Promise<void> {
+    const { node, handler, now } = this.#options
+    const { signal } = this.#stopping
+    const name = dnsNameOf(address)
+    this.#probing.add(address)
+    try {
+      if (name !== undefined) await names.resolve(name, { isLearned: !this.#isConfigured(address), signal })
+      signal.throwIfAborted()
+      const time = new DialTime(now)
+      await node.dial(multiaddr(address), time).finally(() => time.end())
+    } catch (error) {
+      handler.log.debug({ address, error: messageOf(error) }, 'found no new validator')
+    } finally {
+      this.#probing.delete(address)
     }
   }
 

@@ -12,6 +12,8 @@ interface GateOptions extends BudgetClock {
   readonly access: Pick<PeerAccess, 'allows' | 'isTrusted'>
   /** Called when a peer that is not allowed has dialled this node. */
   readonly onRefused: (peer: PeerId, host: string) => void
+  /** Called when a peer has answered a dial, before it is judged. Returns false to close the connection. */
+  readonly onDialled?: (peer: PeerId, address: string) => boolean
   /** Maximum connections to untrusted peers, including visitors. */
   readonly maxConnections: number
   readonly connections: () => readonly Pick<Connection, 'remotePeer'>[]
@@ -46,7 +48,8 @@ export function createConnectionGater(options: GateOptions): ConnectionGater {
   }
   return {
     denyDialPeer: isDenied,
-    denyOutboundEncryptedConnection: isDenied,
+    denyOutboundEncryptedConnection: (id, connection) =>
+      options.onDialled?.(peerOf(id), connection.remoteAddr.toString()) === false || isDenied(id),
     denyInboundConnection: (connection) =>
       new Promise((deny) => {
         if (connection.status !== 'open') return deny(true)

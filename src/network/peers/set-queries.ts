@@ -2,7 +2,7 @@
 // clients' messages during a long block sync. The replica follows the links themselves (replica/peers/set-links.ts).
 import type { Ask, SetsReply } from '../../codec/index.ts'
 import type { Height, PeerId } from '../../types/index.ts'
-import { networkErrorCode } from '../errors.ts'
+import { RequestFailed } from '../../util/errors.ts'
 import type { NetworkHandler, NetworkSets } from '../ports.ts'
 import type { Confirmation } from './confirmation.ts'
 
@@ -34,7 +34,7 @@ export class SetQueries {
     if (this.#notBefore.has(peer) || !confirmation.awaits(peer)) return
     const after = this.#knownUpTo
     this.observe(peer, after, this.#options.ask(peer, 'sets', after)).catch((error: unknown) => {
-      if (networkErrorCode(error) === undefined) throw error
+      if (!(error instanceof RequestFailed)) throw error
     })
   }
 

@@ -11,6 +11,9 @@ interface Sources {
 
 /** Maximum number of peers named in one warning. */
 const namedMax = 3
+/** It names no refused peer, because anybody can be one, and anybody can read the readiness. */
+const allowAdvice =
+  'get a current validator\'s peer id from its operator and run "diseq access allow ID"; if it does not connect, add its address to bootstrap'
 
 export function permissionsStatus({ network, sets }: Sources): Pick<StatusView, 'permissioned' | 'allows'> {
   const permissions = network.permissions()
@@ -47,7 +50,7 @@ export function permissionWarnings({ network, sets }: Sources): WarningView[] {
   }
   const { unconfirmed = [] } = permissions
   if (unconfirmed.length > 0) {
-    const reason = `exchanging no messages with ${namesOf(unconfirmed, sets)} until a quorum confirms that they are still validators; without a quorum, put a current validator on the allowlist`
+    const reason = `exchanging no messages with ${namesOf(unconfirmed, sets)} until a quorum confirms that they are still validators; without a quorum, ${allowAdvice}`
     warnings.push({ code: 'validators-unconfirmed', reason })
   }
   return warnings
@@ -107,12 +110,18 @@ function namesOf(peers: readonly PeerId[], { newest }: Pick<ValidatorSets, 'newe
   return `${peers.slice(0, namedMax).map(nameOf).join(', ')}${more}`
 }
 
-/** Adds the likely cause when a validator's second node, such as a standby, reaches no quorum: its peer id is in no
- *  validator set, so the other validators must allowlist it. */
+/** Adds the likely causes when a permissioned node reaches no quorum. A validator's second node, such as a standby, is in
+ *  no validator set, so the other validators must allowlist it. A restored node may know only outdated validators. */
 export function withAllowlistHint(readiness: Readiness, { network, sets }: Sources): Readiness {
-  if (readiness.isReady || readiness.code !== 'no-quorum' || network.permissions() === undefined)
+  if (readiness.isReady || (readiness.code !== 'no-quorum' && readiness.code !== 'no-validators'))
     return readiness
-  if (sets.validatorPeers.newest.has(network.peerId)) return readiness
-  const hint = `the other validators must have ${network.peerId} on their allowlists`
-  return { ...readiness, reason: `${readiness.reason}; ${hint}` }
+  const permissions = network.permissions()
+  if (permissions === undefined) return readiness
+  const { newest } = sets.validatorPeers
+  const reasons = [readiness.reason]
+  if (readiness.code === 'no-quorum' && !newest.has(network.peerId))
+    reasons.push(`the other validators must have ${network.peerId} on their allowlists`)
+  if (permissions.isSearching)
+    reasons.push(`if the validators have changed since its last block, ${allowAdvice}`)
+  return reasons.length === 1 ? readiness : { ...readiness, reason: reasons.join('; ') }
 }

@@ -107,6 +107,7 @@ export class Gossip {
       if (!node.replica?.sets.members.has(peerId) || Math.abs(node.nowMs() - time) > heartbeat.ageMaxMs)
         return false
       this.#routerOf(node)?.heardMs.set(peerId, scheduler.nowMs)
+      node.guard?.onHeartbeat(peerId, finalHeight, time)
       node.replica.onHeartbeat(peerId, finalHeight)
       return true
     }

@@ -27,9 +27,10 @@ import type { NetworkOptions } from '../../network/ports.ts'
 import { type AskingRules, createResponder } from '../../network/requests/endpoints.ts'
 import type { ValidatorSets } from '../../replica/index.ts'
 import type { Genesis, PeerId } from '../../types/index.ts'
+import type { Guard } from './guard.ts'
 import { listOf } from './wire.ts'
 
-export interface InboundOptions {
+export interface InboundOptions extends Partial<Pick<Guard, 'access' | 'isListed'>> {
   readonly accounts?: NetworkOptions['accounts']
   readonly genesis: Genesis
   readonly sets: ValidatorSets

@@ -225,6 +225,7 @@ export class Links {
 
   #areLinked(a: SimulatedNode, b: SimulatedNode): boolean {
     if (a.peerId === b.peerId) return false
+    if (a.guard?.allows(b.peerId) === false || b.guard?.allows(a.peerId) === false) return false
     return this.gossip === undefined || this.#linked.get(a.number)?.has(b.number) === true
   }
 
@@ -271,6 +272,7 @@ export class Links {
   #transmit(from: SimulatedNode, to: SimulatedNode, transmission: Transmission, onArrived: () => void): void {
     const { scheduler, onCarried } = this.#options
     const { kind, sizeBytes, connection, delaysMs, onSent } = transmission
+    if (kind === 'batch' && from.guard?.access.withholdsFrom(to.peerId)) return
     onCarried(from.number, to.number, sizeBytes, kind)
     // There is no connection to a node that is down, so it takes no bandwidth.
     from.hardware.send(`${connection} to ${to.number}`, to.isUp ? sizeBytes : 0, () => {

@@ -49,4 +49,37 @@ export default [
     patch: { file: 'node/standby-blocks.ts', from: 'sets.validatorPeers.next.has(peer)', to: 'true' },
     killedBy: 'a closed quorum that depends on a standby',
   },
+  {
+    name: 'pending-change-confirms-nobody',
+    patch: { file: 'network/peers/confirmation.ts', from: ' || this.#isChangePending', to: '' },
+    killedBy: 'the outgoing set confirms itself',
+  },
+  {
+    name: 'former-node-key-skips-account',
+    patch: {
+      file: 'network/frames/batch-limits.ts',
+      from: 'access?.isUnconfirmed(peerIdOf(author)) === true',
+      to: 'sets.isRecentMember(peerIdOf(author)) && access?.isUnconfirmed(peerIdOf(author)) === true',
+    },
+    killedBy: 'also through a read-only account',
+  },
+  {
+    name: 'restored-node-refuses-successors',
+    patch: { file: 'network/peers/access.ts', from: 'if (this.#mayBeSuccessor(peer)) return true', to: '' },
+    killedBy: 'a restored founder finds the validators',
+  },
+  {
+    name: 'former-validator-reads-blocks',
+    patch: {
+      file: 'network/requests/withholding.ts',
+      from: 'access.withholdsFrom(from) ? [] : answers.blocks',
+      to: 'answers.blocks',
+    },
+    killedBy: 'an expelled founder gets nothing',
+  },
+  {
+    name: 'former-validator-writes-batches',
+    patch: { file: 'network/frames/batch-limits.ts', from: "return 'unconfirmed'", to: 'return undefined' },
+    killedBy: 'an expelled founder gets nothing',
+  },
 ] satisfies readonly Mutant[]

@@ -103,6 +103,31 @@ test('an outgoing validator is confirmed for a last block that comes late, and t
   assert.deepEqual(hear(2, anna, cleo), [anna, cleo, dora])
 })
 
+test('the outgoing set confirms itself before its last block, unless the new set can do without it', () => {
+  for (const [powers, count] of [
+    [[1, 1, 1, 1, 1], 4],
+    [[1, 1, 1, 0, 100], 0],
+  ]) {
+    const { sets, state, hear } = aNode()
+    sets.advance(++state.final, setOf(powers), 0)
+    assert.deepEqual([hear(0, anna).length, hear(2, cleo).length, hear(0, dan).length], [0, 0, count])
+  }
+})
+
+test('a node admits an unknown peer that it has found only while it is in doubt, and never a former validator', () => {
+  const { sets, state, access, hear } = aNode()
+  sets.prove(50, withoutDan, 0)
+  for (state.final = 1; state.final < 50; state.final++) sets.advance(state.final, withoutDan, 0)
+  access.found.set('one', 'unknown').set('two', dan)
+  const allowed = () => ['unknown', 'outsider', dan].filter((peer) => access.allows(peer))
+  state.blockTime = state.nowMs - 1
+  assert.deepEqual(allowed(), [])
+  state.nowMs += 10_000
+  assert.deepEqual([allowed(), access.withholdsFrom('unknown')], [['unknown'], true])
+  hear(0, anna, cleo)
+  assert.deepEqual(allowed(), [])
+})
+
 test('listed peers and those with an account need no confirmation', () => {
   const policy = { allowlist: [anna], accounts: { peers: new Map([[dan, {}]]) } }
   assert.deepEqual(aNode({ policy }).served(), [anna, dan])
@@ -184,6 +209,9 @@ test("an unconfirmed validator's batch is refused on every channel, also through
     assert.deepEqual(verdicts(), new Set([refusal]))
     node.hear(0, anna, cleo)
     assert.deepEqual(verdicts(), new Set([undefined]))
+    // Long after its removal, its node key still exempts nothing.
+    for (let height = 1; height < 100; height++) node.sets.advance(height, setOf([1, 1, 1, 0]), 0)
+    assert.deepEqual(verdicts(), new Set([refusal]))
   }
 })
 

@@ -26,3 +26,9 @@ test('only a permissioned standby node without a quorum is advised to get listed
   assert.equal(withAllowlistHint(readiness, sourcesOf(anna, {})), readiness)
   assert.equal(withAllowlistHint(readiness, sourcesOf('standby')), readiness)
 })
+
+test('a node that may know only outdated validators says what it needs', () => {
+  const readiness = { isReady: false, code: 'no-validators', reason: 'alone' } as const
+  const { reason } = withAllowlistHint(readiness, sourcesOf(anna, { isSearching: true }))
+  assert.match(reason, /^alone; if the validators have changed .* "diseq access allow ID"/)
+})

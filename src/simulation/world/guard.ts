@@ -1,0 +1,13 @@
+// The points at which a simulated process applies its rules of access to its peers, as network/parts.ts does.
+import type { Answers, Ask } from '../../codec/index.ts'
+import type { Height, PeerId, TimeMs } from '../../types/index.ts'
+
+export interface Guard {
+  /** Two nodes are connected only while each allows the other. */
+  allows(peer: PeerId): boolean
+  readonly access: { withholdsFrom(peer: PeerId): boolean; isUnconfirmed(peer: PeerId): boolean }
+  readonly isListed: (peer: PeerId) => boolean
+  requesterOf(ask: Ask): Ask
+  answersOf(answers: Answers): Answers
+  onHeartbeat(peer: PeerId, finalHeight: Height, time: TimeMs): void
+}
