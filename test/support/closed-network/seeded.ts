@@ -33,17 +33,17 @@ function change(story: Story): Promise<void> {
     ...random.pick(kinds),
     halts: random.pick([false, false, 'at-random', 'at-request'] as const),
   }
-  if (random.chance(0.3)) return story.sleepThrough(sleeper, () => story.change(chosen))
+  if (sleeper !== undefined && random.chance(0.3))
+    return story.sleepThrough(sleeper, () => story.change(chosen))
   return story.change({ ...chosen, expels: random.chance(0.3) })
 }
 
 async function restore(story: Story): Promise<void> {
-  const { world, random, backups, former } = story
+  const { world, random, former } = story
   const lost = random.shuffle(world.running).slice(0, random.pick([1, 1, 2]))
-  const checkpoint = random.chance(0.25) ? checkpointOf(world.nodes[world.host]) : undefined
+  const checkpoint = random.chance(0.25) ? checkpointOf(world.node(world.host)) : undefined
   if (checkpoint !== undefined) await story.intrude(former)
-  const backupOf = (number: number) =>
-    checkpoint ? { ...keysOnly, checkpoint } : random.pick(backups[number])
+  const backupOf = (number: number) => (checkpoint ? { ...keysOnly, checkpoint } : story.anyBackupOf(number))
   return story.restore(new Map(lost.map(({ number }) => [number, backupOf(number)])))
 }
 

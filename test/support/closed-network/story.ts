@@ -45,15 +45,19 @@ export class Story {
   async launch(): Promise<void> {
     const { world } = this
     for (const each of [...founders, follower, ...(world.shape.hasSentry ? [sentry] : [])])
-      world.nodes[each].start()
+      world.node(each).start()
     await world.settle()
+  }
+
+  anyBackupOf(number: number): Backup {
+    return this.random.pick(this.backups[number] ?? [])
   }
 
   backUp(): void {
     for (const node of this.world.running) {
       const checkpoint = checkpointOf(node)
       const image = node.disk.image()
-      this.backups[node.number].push({ image }, { image, checkpoint }, { ...keysOnly, checkpoint })
+      this.backups[node.number]?.push({ image }, { image, checkpoint }, { ...keysOnly, checkpoint })
     }
   }
 
@@ -81,7 +85,7 @@ export class Story {
     if (adds && world.hosts.includes(removes)) world.hosts[world.hosts.indexOf(removes)] = this.#joined - 1
     // A friendly leaver hands over its messages, unless its ten minutes have passed in the halt.
     await world.settle(world.running.filter(({ number }) => !halts || number !== removes))
-    world.nodes[removes].crash({ losesPower: false })
+    world.node(removes).crash({ losesPower: false })
     this.former.push(removes)
     await this.intrude([removes])
   }
@@ -89,7 +93,7 @@ export class Story {
   /** The grace period passes, and these former validators try to get back in, each from an old backup. */
   async intrude(numbers: readonly number[]): Promise<void> {
     const { world } = this
-    for (const each of world.intruders) world.nodes[each].crash({ losesPower: false })
+    for (const each of world.intruders) world.node(each).crash({ losesPower: false })
     world.skip(afterGraceMs)
     // What was sent within the grace period may still be under way.
     await world.run(200)
@@ -101,9 +105,9 @@ export class Story {
   /** The nodes meet only each other and the intruders at first. */
   async restore(backups: ReadonlyMap<number, Backup>): Promise<void> {
     const { world, random } = this
-    const nodes = [...backups.keys()].map((each) => world.nodes[each])
+    const nodes = [...backups.keys()].map((each) => world.node(each))
     for (const [number, backup] of backups) {
-      const node = world.nodes[number]
+      const node = world.node(number)
       world.trace(
         `EVENT restore ${number}: ${backup.image.values.size} values, checkpoint ${backup.checkpoint?.height}`,
       )
@@ -126,10 +130,10 @@ export class Story {
   async sleepThrough(number: number, event: () => Promise<void>): Promise<void> {
     const { world } = this
     world.trace(`EVENT ${number} is offline`)
-    world.nodes[number].crash({ losesPower: true })
+    world.node(number).crash({ losesPower: true })
     await event()
     world.isCut = (a, b) => a === number || b === number
-    world.nodes[number].start()
+    world.node(number).start()
     await world.run(4_000)
     world.isCut = () => false
     await world.settle()
@@ -139,7 +143,7 @@ export class Story {
   async halt({ isLine }: { readonly isLine: boolean }): Promise<void> {
     const { world, random } = this
     const stopped = await this.#stopAll()
-    const absent = world.nodes[random.pick(world.members)]
+    const absent = world.node(random.pick(world.members))
     const back = stopped.filter((node) => node !== absent)
     world.trace(`EVENT halt without ${absent.number}`)
     if (isLine) this.#joinInLine(back.map(({ number }) => number))
@@ -152,8 +156,8 @@ export class Story {
 
   async #join(): Promise<number> {
     const { world } = this
-    const node = world.nodes[this.#joined++]
-    await world.until('a host is up', () => world.nodes[world.host].isUp)
+    const node = world.node(this.#joined++)
+    await world.until('a host is up', () => world.node(world.host).isUp)
     world.allowed.push([world.host, node.number])
     node.start()
     await world.catchUp([node])
@@ -170,9 +174,9 @@ export class Story {
   }
 
   #startIntruder(number: number): void {
-    const node = this.world.nodes[number]
+    const node = this.world.node(number)
     this.world.intruders.add(number)
-    wipe(node, { image: this.random.pick(this.backups[number]).image })
+    wipe(node, { image: this.anyBackupOf(number).image })
     node.history.keepsEras = false
     node.start()
   }
@@ -197,7 +201,7 @@ export class Story {
       replica?.head.state.nextSet.number !== replica?.head.state.set.number
     await world.run(100_000, () => world.running.some(hasRequest))
     const nodes = random.shuffle(world.running)
-    const [hosting = []] = world.allowed
+    const hosting = world.allowed.flat()
     for (const node of nodes) node.crash({ losesPower: false })
     await world.run(200)
     world.skip(afterGraceMs)
@@ -227,7 +231,7 @@ export class Story {
     const { world } = this
     const able = world.members.filter((each) => !restored.includes(each) && !world.isHidden(each))
     if (!world.hosts.some((each) => able.includes(each)))
-      world.allowed = restored.map((each) => [each, able[0]])
+      world.allowed = restored.map((each) => [each, Math.min(...able)])
   }
 
   async #resumeSigning(): Promise<void> {

@@ -67,7 +67,7 @@ export class World {
       delegations: [],
       hasImmediateTries: true,
       requestTimeoutMs: 5_000,
-      guardOf: (number, sets) => this.#guardOf(this.nodes[number], sets),
+      guardOf: (number, sets) => this.#guardOf(this.node(number), sets),
     }
     for (let number = 0; number <= follower; number++) nodes.push(this.#createNode(seed, number))
     this.#links = new Links({
@@ -86,6 +86,10 @@ export class World {
   /** The honest nodes that are running. */
   get running(): SimulatedNode[] {
     return this.nodes.filter(({ isUp, number }) => isUp && !this.intruders.has(number))
+  }
+
+  node(number: number): SimulatedNode {
+    return this.nodes[number] ?? assert.fail(`no node ${number}`)
   }
 
   isHidden(node: number): boolean {
@@ -142,10 +146,10 @@ export class World {
 
   /** When its host is gone, the follower's operator restarts it with another's address. */
   #rehost(): void {
-    const able = this.members.filter((each) => this.nodes[each].isUp && !this.isHidden(each))
+    const able = this.members.filter((each) => this.node(each).isUp && !this.isHidden(each))
     if (able.length === 0 || able.includes(this.host)) return
-    this.host = able[able.length - 1]
-    const node = this.nodes[follower]
+    this.host = Math.max(...able)
+    const node = this.node(follower)
     if (!node.isUp) return
     node.crash({ losesPower: false })
     node.start()
@@ -170,7 +174,7 @@ export class World {
     const around: Surroundings = {
       now: () => this.scheduler.nowMs,
       reaches: (peer) => this.#reaches(number, nodeOfPeerId(peer)),
-      connected: () => this.#links.peersOf(node).map(({ peerId }) => this.nodes[nodeOfPeerId(peerId)]),
+      connected: () => this.#links.peersOf(node).map(({ peerId }) => this.node(nodeOfPeerId(peerId))),
       policy: () => ({
         allowlist: [...fixed, ...this.allowed.flatMap(([at, peer]) => (at === number ? peer : []))].map(
           peerIdOfNode,
@@ -182,7 +186,7 @@ export class World {
         ...(founders.includes(number) || number === sentry ? [] : [{ address: 'host' }]),
       ],
       peerAt: (address) => {
-        const other = this.nodes[this.hosts[Number(address)] ?? this.host]
+        const other = this.node(this.hosts[Number(address)] ?? this.host)
         return other !== node && other.isUp && this.#reaches(number, other.number) ? other.peerId : undefined
       },
     }
