@@ -59,9 +59,9 @@ describe('peer selection', { concurrency: true }, () => {
     await untilGossipReaches(follower, anna)
     assert.deepEqual([outsider.handler.statuses.size, outsider.handler.frames.length], [0, 0])
     assert.deepEqual([...anna.handler.statuses.keys()], [idOf(2)])
-    const { refused = [], open } = anna.network.permissions() ?? {}
+    const { open } = anna.network.permissions() ?? {}
     assert.deepEqual(
-      refused.map(({ peer, host }) => [peer, host]),
+      anna.network.refused().map(({ peer, host }) => [peer, host]),
       [[idOf(3), '127.0.0.1']],
     )
     assert.deepEqual(open, [idOf(2)], 'the follower is not permissioned')
@@ -79,7 +79,7 @@ describe('peer selection', { concurrency: true }, () => {
     await untilGossipReaches(dora, anna)
     await waitFor('no peer is open', () => anna.network.permissions()?.open.length === 0)
     newest.delete(idOf(2))
-    await waitFor('its own dial is refused', () => anna.network.permissions()?.refused[0]?.peer === idOf(2))
+    await waitFor('its own dial is refused', () => anna.network.refused()[0]?.peer === idOf(2))
     assert.deepEqual(anna.network.peers(), [])
   })
 
