@@ -74,6 +74,8 @@ interface HeldBid extends Callable {
   readonly sizeBytes: number
   readonly tally: Tally
   readonly auction: Auction
+  /** Whether a block at or after the deadline has its call, so that validators owe an answer. */
+  isCalled?: boolean
 }
 
 /** An auction has a call of its own: the empty call, which makes an idle chain produce a block past the deadline. */
@@ -106,13 +108,15 @@ export class Auctions {
   }
 
   /** The earliest auction so far, complete or not. */
-  get first():
-    | (Round & { readonly dueAtMs: number | undefined; readonly silent: readonly string[] })
-    | undefined {
+  get first(): (Round & { readonly dueAtMs: number | undefined }) | undefined {
     const [auction] = this.#inOrder()
-    if (auction === undefined) return undefined
-    const silent = new Set(auction.bids.filter(isPending).flatMap(({ tally }) => tally.silent))
-    return { ...roundOf(auction), dueAtMs: auction.dueAtMs, silent: [...silent] }
+    return auction && { ...roundOf(auction), dueAtMs: auction.dueAtMs }
+  }
+
+  /** The tallies of the earliest auction's bids that are pending despite a call. */
+  get unanswered(): Tally[] {
+    const bids = this.#inOrder()[0]?.bids ?? []
+    return bids.filter((bid) => bid.isCalled && isPending(bid)).map(({ tally }) => tally)
   }
 
   /** Makes an auction exist even if nobody bids. */
@@ -144,9 +148,13 @@ export class Auctions {
 
   /** Removes and returns the earliest auction if no bid can be added to it and all are decided. */
   takeComplete(): Round | undefined {
+    return this.#inOrder()[0]?.bids.some(isPending) ? undefined : this.takeClosed()
+  }
+
+  /** Like `takeComplete`, even if bids are pending. */
+  takeClosed(): Round | undefined {
     const [auction] = this.#inOrder()
-    if (auction === undefined || auction.opensAt > this.#time || auction.bids.some(isPending))
-      return undefined
+    if (auction === undefined || auction.opensAt > this.#time) return undefined
     this.#auctions.delete(auction.opensAt)
     for (const { origin, sizeBytes } of auction.bids) {
       this.#bids.delete(origin.id)
@@ -231,6 +239,7 @@ export class Auctions {
     const bid = called && this.#bids.get(messageIdOf(called, trust.sha256))
     const auction = called === undefined ? this.#inOrder()[0] : bid?.auction
     if (auction === undefined) return
+    if (bid !== undefined && this.#time >= auction.opensAt) bid.isCalled = true
     const target: Callable = bid ?? auction
     // Another reader has already sent this call, so postpone ours. It is postponed only once, so that other readers'
     // calls cannot suppress it indefinitely.

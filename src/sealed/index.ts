@@ -1,12 +1,12 @@
 // `diseq/sealed`: messages that stay encrypted until a deadline, and auctions made of them (docs/guides/sealed-messages.md).
 export type { Announcement } from './announcement.ts'
 export type { Bid, Round, SkippedMessage } from './auctions.ts'
+export { PendingError } from './pending.ts'
 export {
   type AuctionOptions,
   findAnnouncement,
   followRounds,
   openAuction,
-  PendingError,
   type RoundsOptions,
   type SealedReaderOptions,
   verifyAuction,

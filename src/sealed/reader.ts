@@ -9,6 +9,7 @@ import {
   ClientError,
   type ClientOptions,
   isPruned,
+  type OutgoingMessage,
   VerifiedClient,
   type VerifiedClientOptions,
 } from '../client/index.ts'
@@ -17,6 +18,7 @@ import { isHexOf } from '../codec/index.ts'
 import { type Anchor, anchorBefore, anchorOf, provenLatest } from '../light/heights.ts'
 import { LightClient } from '../light/index.ts'
 import {
+  asSpans,
   genesisBlock,
   type SpanBlock,
   type Trust,
@@ -25,9 +27,11 @@ import {
   trustOfProof,
   type Verdict,
   verifyNamespace,
+  verifySpans,
 } from '../proofs/index.ts'
 import { type Announcement, announcementOf } from './announcement.ts'
 import { type AuctionRules, Auctions, type Bid, type Round, type SkippedMessage } from './auctions.ts'
+import { type Failures, type PendingError, pendingOf } from './pending.ts'
 import { peekSealed, type X25519 } from './scheme.ts'
 import { committeeAt, requireTime } from './seal.ts'
 
@@ -64,27 +68,8 @@ export interface RoundsOptions extends SealedReaderOptions {
   readonly windowMs?: number
   /** Only rounds with a later deadline; by default the current time. To resume, pass the last round's `opensAt`. */
   readonly after?: number
-}
-
-/** An auction was not decided within `waitTimeoutMs`. Its bids remain binding, and a later reader can still open them. */
-export class PendingError extends Error {
-  override readonly name = 'PendingError'
-  readonly code = 'pending'
-  /** The bids so far. More may follow if no block has reached the deadline yet. */
-  readonly round: Round
-  /** Names of the validators that have not answered for a pending bid. */
-  readonly validators: readonly string[]
-
-  constructor(round: Round, validators: readonly string[]) {
-    const count = round.bids.filter(({ verdict }) => verdict === 'pending').length
-    super(
-      count === 0
-        ? 'no final block has reached the deadline yet: the chain is halted, the nodes are behind, or this clock is ahead'
-        : `${count} of ${round.bids.length} bids are still sealed: no answer from ${validators.join(', ')}`,
-    )
-    this.round = round
-    this.validators = validators
-  }
+  /** Gets each round whose bids are still sealed after `waitTimeoutMs`. The reader skips it instead of throwing. */
+  readonly onPending?: (error: PendingError) => void
 }
 
 const optionNames: OptionNames<SealedReaderOptions> = {
@@ -194,7 +179,15 @@ function firstAnnouncementIn(
 /** Yields each round that has bids, in order, until `signal` aborts. It reads every block once. A round has the same bids for every
  *  reader, wherever it started. @throws as `openAuction` */
 export async function* followRounds(options: RoundsOptions): AsyncGenerator<Round> {
-  warnOfUnknown('followRounds', options, { ...optionNames, everyMs: true, windowMs: true, after: true })
+  warnOfUnknown('followRounds', options, {
+    ...optionNames,
+    everyMs: true,
+    windowMs: true,
+    after: true,
+    onPending: true,
+  })
+  if (options.onPending !== undefined && options.waitTimeoutMs === undefined)
+    throw new TypeError('onPending: also pass waitTimeoutMs')
   const { everyMs, windowMs = 10 * everyMs, after = Date.now(), senders } = options
   for (const [name, ms] of Object.entries({ everyMs, windowMs }))
     if (!Number.isSafeInteger(ms) || ms < 1)
@@ -208,10 +201,13 @@ export async function* followRounds(options: RoundsOptions): AsyncGenerator<Roun
   const onSkip = (skipped: SkippedMessage) =>
     (skipped.opensAt ?? Infinity) > after && options.onSkip?.(skipped)
   const auctions = new Auctions({ counts, senders, onSkip }, start.time)
-  yield* read({ ...options, trust }, { auctions, start, idleMs: Math.min(everyMs / 4, pollMaxMs) })
+  yield* read(
+    { ...options, trust },
+    { auctions, start, idleMs: Math.min(everyMs / 4, pollMaxMs), onPending: options.onPending },
+  )
 }
 
-/** The bids of an auction, offline, from consecutive namespace proofs (text or parsed) that start at its first height.
+/** The bids of an auction, offline, from consecutive span or namespace proofs (text or parsed) that start at its first height.
  *  @throws RangeError if a proof is invalid or they leave a gap; PendingError if they end too early. */
 export function verifyAuction({
   proofs,
@@ -229,22 +225,32 @@ export function verifyAuction({
       if (verdict.ok) return verdict
       throw new RangeError(`proofs[${at}]: ${verdict.reason} ${verdict.detail ?? ''}`.trim())
     }
-    const { blocks, block: last } = ensure(
-      verifyNamespace({ trust: options.trust, proof, namespace, from, trusted }),
-    )
+    const claim = { trust: options.trust, proof, namespace, from, trusted }
+    const spans = verifySpans(claim)
+    const isOtherType = !spans.ok && spans.reason === 'other-type'
+    const { blocks, block: last } = isOtherType ? asSpans(ensure(verifyNamespace(claim))) : ensure(spans)
     const { trust } = ensure(trustOfProof({ trust: options.trust, proof }))
-    for (const { header, messages } of blocks) auctions.add({ ...trust, x25519 }, { ...header, messages }, 0)
-    from += blocks.length
+    // The last block may be the only one that shows that the deadline has passed.
+    for (const block of [...blocks, { ...last.header, messages: [] }])
+      auctions.add({ ...trust, x25519 }, block, 0)
+    from = last.header.height + 1
     trusted = trustedBlockOf(trust, last)
   }
   const round = auctions.takeComplete()
-  if (round === undefined) throw pendingOf(auctions)
+  if (round === undefined) throw pendingOf(auctions, options.trust, 'offline')
   return round.bids
+}
+
+interface Reading {
+  readonly auctions: Auctions
+  readonly start: TrustedBlock
+  readonly idleMs: number
+  readonly onPending?: RoundsOptions['onPending']
 }
 
 async function* read(
   options: SealedReaderOptions,
-  { auctions, start, idleMs }: { auctions: Auctions; start: TrustedBlock; idleMs: number },
+  { auctions, start, idleMs, onPending }: Reading,
 ): AsyncGenerator<Round> {
   const { namespace, signal, onFailure, x25519 } = options
   const http = withSignal(callContextOf(clientOptionsOf(options)), options)
@@ -265,21 +271,37 @@ async function* read(
   // Calls go to the nodes in turn, so that one that drops them cannot keep a bid sealed.
   const caller = new Client({ ...clientOptionsOf(options), isSpread: options.fanout === undefined })
   const errors: ClientError[] = []
+  const failures: Failures = {}
   const nextBlocks = async (): Promise<readonly SpanBlock[]> => {
     try {
       const blocks = await light.nextMessages(namespace, { signal })
       hasRead = true
+      failures.read = undefined
       return blocks
     } catch (error) {
       if (!signal?.aborted && !isTransient(error)) throw error
-      errors.push(error as ClientError)
+      failures.read = error as ClientError
+      errors.push(failures.read)
       return []
     }
   }
   const noteFailure = (error: unknown): void => {
     if (!(error instanceof ClientError)) throw error
     errors.push(error)
+    failures.call = error
     if (!signal?.aborted) onFailure?.(error)
+  }
+  // Even a refusal does not end the reader, because any other reader's call opens the bids too.
+  const send = async (messages: readonly OutgoingMessage[]): Promise<void> => {
+    if (messages.length === 0) return
+    failures.call = undefined
+    await caller.send(messages, { signal }).catch(noteFailure)
+  }
+  const giveUpFirst = (): void => {
+    const pending = pendingOf(auctions, light.trust, failures)
+    if (onPending === undefined || failures.read !== undefined || auctions.takeClosed() === undefined)
+      throw pending
+    onPending(pending)
   }
   for (;;) {
     const before = light.tip.height
@@ -297,18 +319,15 @@ async function* read(
     // The chain skips duplicate messages, so an identical call sent before the deadline would suppress this one. Taking
     // the timestamp from the latest block id prevents that, because nobody can predict the id.
     const timestamp = Number.parseInt(light.tip.id.slice(0, 8), 16)
-    const messages = calls.map((data) => ({ namespace, data, timestamp }))
-    if (messages.length > 0) await caller.send(messages, { signal }).catch(noteFailure)
+    await send(calls.map((data) => ({ namespace, data, timestamp })))
     const { opensAt = Infinity, dueAtMs } = auctions.first ?? {}
-    if (dueAtMs !== undefined && now() - dueAtMs > waitTimeoutMs) throw pendingOf(auctions)
+    if (dueAtMs !== undefined && now() - dueAtMs > waitTimeoutMs) {
+      giveUpFirst()
+      continue
+    }
     const waitMs = dueAtMs === undefined ? opensAt - Date.now() : Math.max(pollMinMs, (now() - dueAtMs) / 10)
     await pause(http, Math.max(1, Math.min(waitMs, Math.max(idleMs, pollMinMs))), errors.splice(0))
   }
-}
-
-function pendingOf({ first }: Auctions): PendingError {
-  const { opensAt = 0, bids = [], silent = [] } = first ?? {}
-  return new PendingError({ opensAt, bids }, silent)
 }
 
 /** The proven block before an auction's first. */

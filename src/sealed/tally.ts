@@ -1,7 +1,7 @@
 // Opens a sealed message, or finds it invalid, from the validators' answers in later blocks (docs/protocol.md, Z7).
 import type { SealedAnswer } from '../codec/index.ts'
 import type { Trust } from '../proofs/index.ts'
-import type { Header, Message, ValidatorIndex } from '../types/index.ts'
+import type { Header, Message, ValidatorIndex, ValidatorSet } from '../types/index.ts'
 import {
   type Committee,
   complaintInput,
@@ -62,17 +62,22 @@ export class Tally {
     return this.#names(false)
   }
 
+  /** Those of `silent` that have no power in a later set. */
+  silentOutside(later: ValidatorSet): string[] {
+    return this.#names(false, (index) => !later.validators[index]?.power)
+  }
+
   /** Names of the validators whose valid answers were counted. */
   get answered(): string[] {
     return this.#names(true)
   }
 
-  #names(haveAnswered: boolean): string[] {
+  #names(haveAnswered: boolean, isWanted = (_: ValidatorIndex) => true): string[] {
     const { set, members } = this.#committee
     const hasAnswered = (index: ValidatorIndex) =>
       this.#complainers.has(index) || this.#shares.has(members[index]?.first ?? 0)
     return set.validators.flatMap(({ name, power }, index) =>
-      power > 0 && hasAnswered(index) === haveAnswered ? name : [],
+      power > 0 && hasAnswered(index) === haveAnswered && isWanted(index) ? name : [],
     )
   }
 

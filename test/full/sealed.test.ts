@@ -2,6 +2,7 @@
 // test/soak/sealed.test.ts.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { setAccounts } from '../support/accounts.ts'
 import { Auction, sealedCallsOf } from '../support/auction.ts'
 import { heightOf } from '../support/chains.ts'
 import { TestNetwork } from '../support/processes.ts'
@@ -16,6 +17,12 @@ test('a bid stays pending while its only validator does not answer, and opens th
   await network.finalize('it signs')
   const auction = new Auction(t, network, 6_000)
   await auction.bid(node, 'alice', '120')
+
+  await setAccounts(node.home, { anonymousClients: { bytesPerDay: 0, read: 'all' } })
+  const refused = await auction.open(node, '--wait-timeout', '1')
+  assert.match(refused.err, /requires the right to write.*still sealed: this reader's call failed/s)
+  assert.doesNotMatch(refused.err, /no answer/)
+  await setAccounts(node.home, { anonymousClients: { bytesPerDay: 1e9, read: 'all' } })
 
   const pending = await auction.open(node, '--wait-timeout', '1')
   assert.deepEqual([pending.code, pending.out], [1, 'alice  pending\n'])

@@ -1,6 +1,13 @@
 // `diseq open`: waits for an auction's deadline, has the validators open its bids, and prints them.
 import { type Command, Option } from 'commander'
-import { type ClientError, type Senders, type SkipReason, senderAt, toBase64 } from '../../client/index.ts'
+import {
+  type ClientError,
+  isDenied,
+  type Senders,
+  type SkipReason,
+  senderAt,
+  toBase64,
+} from '../../client/index.ts'
 import { decodeEnvelope } from '../../home/senders.ts'
 import {
   type AuctionOptions,
@@ -95,9 +102,16 @@ async function open(options: Options, { terminal }: Context): Promise<void> {
   if (size < 1 || size > 64) throw new UsageError(`--namespace: expected 1 to 64 bytes, got ${size}`)
   const trust = loadSealingTrust(options)
   const failed = new Set<string>()
-  const onFailure = ({ node, message }: ClientError) => {
-    if (!failed.has(node)) terminal.note(`diseq: ${formatText(message)}`)
-    failed.add(node)
+  const onFailure = (error: ClientError) => {
+    const key = `${error.node} ${error.code === 'refused'}`
+    if (failed.has(key)) return
+    failed.add(key)
+    terminal.note(`diseq: ${formatText(error.message)}`)
+    // Only the errors of writes say whether their messages may become final.
+    if (isDenied(error) && error.mayBecomeFinal !== undefined)
+      terminal.note(
+        `Opening bids requires the right to write to "${formatText(namespace)}". Waiting up to ${options.waitTimeout} s for another reader to open them.`,
+      )
   }
   const nodes = [options.node ?? defaultNode(terminal.env)].flat()
   const skipped = new Skipped(terminal)

@@ -112,4 +112,9 @@ export default [
     ],
     killedBy: 'X25519 uses OpenSSL if libsodium does not load',
   },
+  {
+    name: 'blames-uncalled-validators',
+    patch: { file: 'sealed/auctions.ts', from: 'bid.isCalled && ', to: '' },
+    killedBy: 'a reader whose call is refused',
+  },
 ] satisfies Mutant[]

@@ -18,6 +18,7 @@ import type { BlockId, Message } from '../../../src/types/index.ts'
 import { aMessage } from '../../support/chain-builder.ts'
 import { fetchOf } from '../../support/chain-node.ts'
 import { powerChange } from '../../support/power-change.ts'
+import { spanProofOf } from '../../support/proven-chain.ts'
 import { blockIdAt } from '../../support/set-changes.ts'
 import { callFor, deadline, World } from './world.ts'
 
@@ -260,4 +261,64 @@ test('a reader survives the outage of its node, and stops at its signal', async 
     /enough/,
   )
   await assert.rejects(openAuction({ ...reader, ...terms, from: 100 }), /block 99 is not final/)
+})
+
+test('an auction verifies offline from span proofs, which must be consecutive and reach its end', async () => {
+  const world = await World.make({ validatorCount: 1, rules: { protocol: 4 } })
+  for (let height = 1; height <= 70; height++)
+    await world.block(height % 25 === 0 ? await world.bid(`${height}`) : aMessage(`${height}`))
+  assert.deepEqual(await open(world), ['25', '50'])
+  const spans = (from: number, to: number, namespace = 'lot') =>
+    spanProofOf(world.chain, namespace, { from, to })
+  const offline = (proofs: unknown[], namespace = 'lot') =>
+    texts(verifyAuction({ ...terms, trust: world.chain.trust, namespace, proofs }))
+  const [start, rest] = [await spans(1, 40), await spans(41, 72)]
+  assert.deepEqual(offline([JSON.stringify(start), rest]), ['25', '50'])
+  assert.deepEqual(offline([await world.chain.maker.namespace('lot', { from: 1, count: 40 }), rest]), [
+    '25',
+    '50',
+  ])
+  assert.throws(() => offline([rest]), /proofs\[0\]: other-range/)
+  assert.throws(() => offline([start]), /still sealed: the proofs end too early/)
+  const empty = await spans(1, 72, 'empty')
+  assert.deepEqual(offline([empty], 'empty'), [])
+  assert.throws(() => offline([empty]), /other-namespace/)
+})
+
+test('a reader whose call is refused, or whose node is gone, blames no validator', async () => {
+  const world = await World.make()
+  const bid = await world.bid('120')
+  await world.block(bid)
+  world.timeMs = deadline
+  const { fetch: served = assert.fail } = world.reader()
+  const readOnly: typeof fetch = async (url, init) =>
+    init?.method === 'POST' ? new Response('read only', { status: 403 }) : served(url, init)
+  await assert.rejects(openAuction({ ...world.reader(), ...terms, fetch: readOnly }), {
+    message: /still sealed: this reader's call failed: .*403/,
+    validators: [],
+  })
+  let isGone = false
+  const gone: typeof fetch = (...request) =>
+    isGone ? Promise.reject(new Error('down')) : readOnly(...request)
+  await assert.rejects(openAuction({ ...world.reader(() => (isGone = true)), ...terms, fetch: gone }), {
+    message: /still sealed: this reader gets no further blocks/,
+    validators: [],
+  })
+  world.node.waiting.push(callFor(bid))
+  assert.deepEqual(await open(world, { fetch: readOnly }), ['120'], "another reader's call opens the bid")
+})
+
+test('a round that needs former validators names them, and with onPending holds back no later round', async () => {
+  const world = await World.make()
+  await world.block(await world.bid('old set'))
+  await world.block(powerChange(world.chain.builder, [1, 0, 0, 0]))
+  await world.block(aMessage('last block of the old set'))
+  await world.block(await world.bid('new set', { opensAt: deadline + 1_000 }))
+  for (const validator of [1, 2, 3]) world.down.add(validator)
+  world.timeMs = deadline + 1_000
+  const options = { ...world.reader(), everyMs: 1_000, windowMs: 100_000, after: deadline - 1 }
+  await assert.rejects(followRounds(options).next(), /v1, v2, v3 left the validator set, .* allowlist/)
+  const skipped: number[] = []
+  const rounds = followRounds({ ...options, onPending: ({ round }) => skipped.push(round.opensAt) })
+  assert.deepEqual([texts((await rounds.next()).value.bids), skipped], [['new set'], [deadline]])
 })

@@ -153,7 +153,11 @@ export class World {
     const fresh = [...this.node.waiting.splice(0), ...messages].filter(isNew)
     if (fresh.length === 0) return
     const { builder } = this.chain
-    const event = await builder.addBlock({ messages: fresh, timeMs: this.timeMs })
+    const lease = builder.state.set.eraBlocks > 0 ? { lastHeight: builder.state.height + 1 } : {}
+    const event = await builder.addBlock({
+      messages: fresh.map((message) => ({ ...lease, ...message })),
+      timeMs: this.timeMs,
+    })
     this.#sets.advance(event.height, builder.state.nextSet)
     this.blocks.push(event)
     this.show(event)
