@@ -165,7 +165,7 @@
 #signer: off
 
 # Whether this validator signs attestations for Ethereum contracts: final blocks on request, and every
-# validator set change (docs/guides/ethereum.md). (DISEQ_ATTEST)
+# validator set change. It cannot attest pruned blocks (docs/guides/ethereum.md). (DISEQ_ATTEST)
 #attest: off
 
 # Whether this validator releases its key shares of sealed messages after their deadline

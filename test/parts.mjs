@@ -32,6 +32,7 @@ export const parts = {
     'full/simulation/slow-validators',
   ],
   ethereum: [
+    'full/attesting/earlier-release',
     'full/attesting/network',
     'full/attesting/outsiders',
     'full/ethereum/changes',

@@ -1,4 +1,4 @@
-// Wire format of the `attest` and `attesters` requests (docs/reference/attesting.md), which nodes use to collect signatures for
+// Wire format of the `attest`, `range` and `attesters` requests (docs/reference/attesting.md), which nodes use to collect signatures for
 // Ethereum contracts and to exchange their stored attester lists.
 import type { Height, ValidatorIndex } from '../types/index.ts'
 import { bytesToHex } from '../util/hex.ts'
@@ -6,7 +6,8 @@ import {
   type Attestation,
   type AddressBinding,
   ethereumAddressBytes,
-  type NamespaceBlocks,
+  maxRangeBlocks,
+  type RangeQuery,
   readNamespaceBlocks,
   type SignedList,
 } from './attestation.ts'
@@ -17,7 +18,7 @@ import { ByteWriter } from './writer.ts'
 /** A final block, or a namespace in final blocks. */
 export type AttestSubject =
   | { readonly kind: 'block'; readonly height: Height }
-  | ({ readonly kind: 'batch' } & NamespaceBlocks)
+  | ({ readonly kind: 'batch' } & RangeQuery)
 
 export type AttestRequest =
   /** With `isForAll`, the responder collects attestations from all validators. Without it, the responder answers only
@@ -70,13 +71,25 @@ export function decodeAttestRequest(bytes: Uint8Array): Decoded<AttestRequest> {
     switch (reader.u8()) {
       case tags.block:
         return { kind: 'block', height: readHeight(reader), isForAll: readFlag(reader) }
-      case tags.batch:
-        return { kind: 'batch', ...readNamespaceBlocks(reader), isForAll: readFlag(reader) }
+      case tags.batch: {
+        const blocks = readNamespaceBlocks(reader)
+        if (blocks.to - blocks.from >= maxRangeBlocks)
+          throw new DecodeError(`more than ${maxRangeBlocks} blocks`)
+        return { kind: 'batch', ...blocks, isForAll: readFlag(reader) }
+      }
       case tags.attesters:
         return { kind: 'attesters', height: readHeight(reader), cards: readBindings(reader) }
       default:
         throw new DecodeError('unknown kind of statement')
     }
+  })
+}
+
+/** The request `range` has the bytes of a request `attest` for a range, with any number of blocks. */
+export function decodeRangeRequest(bytes: Uint8Array): Decoded<AttestRequest> {
+  return decodeAll(bytes, (reader): AttestRequest => {
+    if (reader.u8() !== tags.batch) throw new DecodeError('not a range')
+    return { kind: 'batch', ...readNamespaceBlocks(reader), isLong: true, isForAll: readFlag(reader) }
   })
 }
 

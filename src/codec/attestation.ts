@@ -9,7 +9,7 @@ import { ByteWriter } from './writer.ts'
 
 export const ethereumAddressBytes = 20
 const entryBytes = ethereumAddressBytes + 8
-/** Maximum number of blocks in a range that nodes sign. */
+/** Maximum number of blocks in a short range, which nodes of every release sign. */
 export const maxRangeBlocks = 1_000
 
 /** An address binding: a validator's signed statement that an Ethereum address acts on its behalf. */
@@ -47,6 +47,11 @@ export interface NamespaceBlocks {
   readonly namespace: string
   readonly from: Height
   readonly to: Height
+}
+
+export interface RangeQuery extends NamespaceBlocks {
+  /** Whether the range may skip blocks by their summaries, and have more than `maxRangeBlocks`. */
+  readonly isLong?: boolean
 }
 
 /** All messages of a namespace in a block range: their count and the Merkle root of their ids in order. */
@@ -130,7 +135,6 @@ export function decodeRange(bytes: Uint8Array): Decoded<NamespaceRange> {
 export function readNamespaceBlocks(reader: ByteReader): NamespaceBlocks {
   const namespace = reader.text(1, maxNamespaceBytes)
   const [from, to] = [reader.u64(), reader.u64()]
-  if (from === 0 || to < from || to - from >= maxRangeBlocks)
-    throw new DecodeError(`not 1 to ${maxRangeBlocks} blocks above genesis`)
+  if (from === 0 || to < from) throw new DecodeError('not a range of blocks above genesis')
   return { namespace, from, to }
 }

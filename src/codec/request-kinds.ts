@@ -10,6 +10,7 @@ import {
   decodeAttestRequest,
   decodeBindingsAndLists,
   decodeKeptListsRequest,
+  decodeRangeRequest,
   encodeAttestReply,
   encodeAttestRequest,
   encodeBindingsAndLists,
@@ -127,6 +128,21 @@ const ofFrames = {
   pushed: ({ pushed }: { readonly pushed: readonly Uint8Array[] }) => pushed,
 }
 
+const ofAttestations = {
+  requestMaxBytes: maxAttestRequestBytes,
+  recordMaxBytes: maxAttestReplyBytes,
+  // Allows the peer to wait for a block that it does not have yet, and to query all other validators.
+  timeoutMs: 8_000,
+  // A node has up to four user requests and one list request in flight, and may send more while those are closing.
+  inboundPerPeer: 10,
+  inboundMax: 64,
+  encode: encodeAttestRequest,
+  records: (reply: AttestReply) => [encodeAttestReply(reply)],
+  read: decodeAttestReply,
+  // One signature, and possibly a request to every validator.
+  answerCostMs: ({ attestations, declined }: AttestReply) => 2 * (attestations.length + declined.length),
+}
+
 function rowsOf(genesis: Genesis, context: FrameContext) {
   return {
     status: {
@@ -175,21 +191,9 @@ function rowsOf(genesis: Genesis, context: FrameContext) {
       read: decodeSetsReply,
     },
     /** Signatures for Ethereum contracts: the responder's own, or those of all validators. */
-    attest: {
-      requestMaxBytes: maxAttestRequestBytes,
-      recordMaxBytes: maxAttestReplyBytes,
-      // Allows the peer to wait for a block that it does not have yet, and to query all other validators.
-      timeoutMs: 8_000,
-      // A node has up to four user requests and one list request in flight, and may send more while those are closing.
-      inboundPerPeer: 10,
-      inboundMax: 64,
-      encode: encodeAttestRequest,
-      decode: decodeAttestRequest,
-      records: (reply: AttestReply) => [encodeAttestReply(reply)],
-      read: decodeAttestReply,
-      // One signature, and possibly a request to every validator.
-      answerCostMs: ({ attestations, declined }: AttestReply) => 2 * (attestations.length + declined.length),
-    },
+    attest: { ...ofAttestations, decode: decodeAttestRequest },
+    /** The same for a long range. */
+    range: { ...ofAttestations, requestMaxBytes: 128, decode: decodeRangeRequest },
     /** Validators' address bindings and a node's stored signed attester lists. The requester verifies them. */
     attesters: {
       requestMaxBytes: maxAttestRequestBytes,

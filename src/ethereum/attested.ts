@@ -4,6 +4,7 @@ import {
   type AttestationsReply,
   type Cancellable,
   Client,
+  ClientError,
   type ClientOptions,
   fromBase64,
   type RangeAttestationsReply,
@@ -110,7 +111,8 @@ export async function attestedMessage({
   return { ...signed, data, height, header, message, index, path }
 }
 
-/** The range may end before `to`; continue after the result's `to`. Undefined if block `from` is not final. */
+/** A long range if enough validators sign it, and otherwise a short one. It may end before `to`; continue after the
+ *  result's `to`. Undefined if block `from` is not final. */
 export async function attestedBatch({
   namespace,
   from: first,
@@ -126,15 +128,26 @@ export async function attestedBatch({
   const from = toHeight('from', first)
   const to = last === undefined ? undefined : toHeight('to', last)
   const client = new Client(options)
-  const reply = await client.rangeAttestations(namespace, { from, to, signal })
-  if (reply === undefined) return undefined
-  const range = fromBase64(reply.range)
-  const facts = sentValue(options, 'range', decodeRange(range))
-  if (facts.namespace !== namespace || facts.from !== from || facts.to > (to ?? facts.to))
-    throw badReply(options, 'another range')
-  const { genesisHash } = await client.status({ signal })
-  const signed = counted(reply, statementHash('batch', genesisHash, range), list)
-  return { data: encodeCall('accept(bytes,bytes)', range, signed.signatures), ...facts, range, ...signed }
+  const ask = async (isLong: boolean): Promise<AttestedBatch | undefined> => {
+    const reply = await client.rangeAttestations(namespace, { from, to, isLong, signal })
+    if (reply === undefined) return undefined
+    const range = fromBase64(reply.range)
+    const facts = sentValue(options, 'range', decodeRange(range))
+    if (facts.namespace !== namespace || facts.from !== from || facts.to > (to ?? facts.to))
+      throw badReply(options, 'another range')
+    const { genesisHash } = await client.status({ signal })
+    const signed = counted(reply, statementHash('batch', genesisHash, range), list)
+    return { data: encodeCall('accept(bytes,bytes)', range, signed.signatures), ...facts, range, ...signed }
+  }
+  // The client falls back, not the node, which neither verifies the signatures nor knows the contract's list.
+  try {
+    const long = await ask(true)
+    if (long === undefined || long.power >= long.threshold) return long
+  } catch (error) {
+    // Nodes up to release 0.6.0 refuse the parameter.
+    if (!(error instanceof ClientError && error.status === 400)) throw error
+  }
+  return ask(false)
 }
 
 type Counted = Omit<AttestedCall, 'data'>

@@ -198,7 +198,7 @@ const options = {
   }),
   attest: option(oneOf(['off', 'on']), 'off', signing, {
     description:
-      'Whether this validator signs attestations for Ethereum contracts: final blocks on request, and every validator set change (docs/guides/ethereum.md).',
+      'Whether this validator signs attestations for Ethereum contracts: final blocks on request, and every validator set change. It cannot attest pruned blocks (docs/guides/ethereum.md).',
   }),
   answerSealed: option(oneOf(['off', 'on']), 'on', signing, {
     description:

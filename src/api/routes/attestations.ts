@@ -69,6 +69,8 @@ const refusals = problems(['invalid-parameter', 'not-found', 'pruned', 'busy', '
 const asking =
   'The node requests signatures from the validators and returns them unverified, even if there are too few. Verify and count them as a contract would.'
 
+const ifPruned = 'attesting an older one takes a node and a quorum of validators that keep it'
+
 function heightText(description: string) {
   return { type: 'string', pattern: patterns.positive, description } as const
 }
@@ -100,7 +102,7 @@ function addBlock(scope: FastifyInstance, { ports }: ApiContext): void {
     { schema, config: { shows: 'chain' } },
     async (request, reply) => {
       const height = heightOf(request.params.height)
-      requireKept(ports, height)
+      requireKept(ports, height, ifPruned)
       const found = requireAnswer(await ports.attestations(height), height)
       const block = { height, id: found.id, header: base64Of(found.header) }
       return sendJson(reply, JSON.stringify({ ...block, ...attestedJson(found) }))
@@ -121,19 +123,25 @@ function addRange(scope: FastifyInstance, { ports }: ApiContext): void {
     operationId: 'getRangeAttestations',
     summary:
       "Get attestations of a namespace's complete contents in a range of blocks, for Ethereum contracts",
-    description: `${asking} The range ends early at the latest block, after ${maxRangeBlocks} blocks, or when a read limit is reached.`,
+    description: `${asking} The range ends early at the latest block, after ${maxRangeBlocks} blocks unless it is long, or when a read limit is reached.`,
     tags,
     querystring: objectOf(
       {
         namespace: namespaceParam,
         from: heightText('The first height.'),
         to: heightText('The last height. Default: as far as possible.'),
+        long: {
+          type: 'string',
+          enum: ['true', 'false'],
+          description:
+            "If true, the range skips other namespaces' blocks. Validators up to release 0.6.0 do not sign it.",
+        },
       },
-      { optional: ['to'] },
+      { optional: ['to', 'long'] },
     ),
     response: { ...refusals, 200: json('Sorted by validator index.', objectOf({ ...facts, ...attested })) },
   }
-  type Query = { namespace: string; from: string; to?: string }
+  type Query = { namespace: string; from: string; to?: string; long?: string }
   scope.get<{ Querystring: Query }>(
     '/v1/attestations',
     { schema, config: { shows: 'namespaces' } },
@@ -143,12 +151,15 @@ function addRange(scope: FastifyInstance, { ports }: ApiContext): void {
       const to = query.to === undefined ? Number.POSITIVE_INFINITY : heightOf(query.to)
       requireNamespace(namespace)
       if (to < from) throw new ApiError('invalid-parameter', 'A range cannot end before it starts.')
-      requireKept(ports, from)
+      requireKept(ports, from, ifPruned)
       const lane = laneOf(reply, { from, count: to - from + 1, tip: ports.tipHeight() })
       // Waiting for the validators takes no turn.
-      const answer = await ports.rangeAttestations({ namespace, from, to }, (read) =>
-        inTurn(readerOf(reply).begin(lane), read),
+      const answer = await ports.rangeAttestations(
+        { namespace, from, to, isLong: query.long === 'true' },
+        (read) => inTurn(readerOf(reply).begin(lane), read),
       )
+      // The blocks may have been pruned during the read.
+      if (answer === undefined) requireKept(ports, from, ifPruned)
       // Every run of a relayer ends here. Clients do not retry `no-validator`, so a cut-off node delays none.
       if (answer === undefined) requireCurrent(ports, 'no-validator')
       const found = requireAnswer(answer, from)

@@ -8,7 +8,6 @@ import {
   decodeAttesters,
   inboxConstructorData,
   maxNamespaceBytes,
-  maxRangeBlocks,
 } from '../../ethereum/index.ts'
 import { plainHex } from '../../home/text.ts'
 import { type Context, hashOf, integerOption, newCommand, noteIdleOptions } from '../command.ts'
@@ -75,8 +74,8 @@ export function addAttestCommand(program: Command, context: Context): void {
     .option('--height <height>', 'with --namespace: the first block (default: 1)', height)
     .option(
       '--blocks <count>',
-      `with --namespace: the maximum number of blocks (default: ${maxRangeBlocks})`,
-      integerOption({ min: 1, max: maxRangeBlocks }),
+      'with --namespace: the maximum number of blocks (default: as many as possible)',
+      height,
     )
     .option(
       '--inbox <address>',
@@ -103,6 +102,7 @@ async function attest(id: string | undefined, given: Given): Promise<void> {
     throw new UsageError(
       '--list applies only to calls with signatures: a message id, --record or --namespace',
     )
+  noteLargeBlobs(given)
   if (inbox !== undefined && namespace !== undefined) return printInbox(inbox, namespace, given)
   const options = { ...given, node: await bestNodeOf(nodesOf(given)) }
   // Not retried, because it prints the available calls even if it then fails.
@@ -113,6 +113,14 @@ async function attest(id: string | undefined, given: Given): Promise<void> {
     if (check !== undefined) return printCheck(check, options)
     return namespace === undefined ? printList(options) : printRange(namespace, options)
   })
+}
+
+/** The blob API keeps the parts of a large blob in other namespaces. */
+function noteLargeBlobs({ namespace = '', terminal }: Given): void {
+  if (/^0x0{38}[0-9a-f]{20}$/.test(namespace))
+    terminal.note(
+      'Note: an inbox omits blobs that are larger than a message, and may omit others of the same blob.Submit (docs/guides/ethereum.md).',
+    )
 }
 
 function listOf(text: string): Uint8Array {
@@ -153,7 +161,7 @@ async function printRecord(height: number, options: AttestOptions): Promise<void
 
 async function printRange(namespace: string, options: AttestOptions): Promise<void> {
   const { node, height: from = 1, blocks, list, terminal, json } = options
-  const to = blocks === undefined ? undefined : from + blocks - 1
+  const to = blocks === undefined ? undefined : Math.min(from + blocks - 1, Number.MAX_SAFE_INTEGER)
   const found = await attestedBatch({ ...atOnce(node), namespace, from, to, list })
   if (found === undefined) throw new MaybeLagging(`block ${from}: not final at ${node}`)
   await requireThreshold(`blocks ${from} to ${found.to}`, found, options)
@@ -167,4 +175,6 @@ async function printRange(namespace: string, options: AttestOptions): Promise<vo
 function printInbox(lightClient: string, namespace: string, options: Given): void {
   const values = inboxConstructorData({ lightClient, namespace, from: options.height ?? 1 })
   print({ data: creationOf('OrderedInbox', values) }, options)
+  if (options.height === undefined && options.json !== true)
+    options.terminal.note('The inbox starts at block 1. If validators prune, pass a --height that they keep.')
 }

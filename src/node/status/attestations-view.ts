@@ -41,7 +41,7 @@ export function attestationPorts({
       const range = await inTurn((pace) => replica.attesting.ranges.of(blocks, pace))
       return range === undefined || range === 'busy'
         ? range
-        : attested({ kind: 'batch', ...range }, { range })
+        : attested({ kind: 'batch', ...blocks, to: range.to }, { range })
     },
     attesters: async () => {
       const kept = await replica.attesting.lists.current()

@@ -11,7 +11,7 @@ import {
   hexToBytes,
 } from '../../codec/index.ts'
 import type { Height, PeerId, ValidatorIndex } from '../../types/index.ts'
-import { askToAttest, noAnswer, registryPeers } from './requests.ts'
+import { askToAttest, noAnswer, registryPeers, requestNameOf } from './requests.ts'
 import { ListKeeper } from './list-keeper.ts'
 import type { AttestingOptions } from './options.ts'
 import { Ranges } from './ranges.ts'
@@ -70,7 +70,7 @@ export class Attesting {
   /** Collects all validators' attestations of final blocks. Address bindings are always verified, signatures only where
    *  two differ. Returns undefined if this node is overloaded. */
   all(subject: AttestSubject): Promise<AttestReply> | undefined {
-    const name = bytesToHex(encodeAttestRequest({ ...subject, isForAll: true }))
+    const name = requestNameOf(subject) + bytesToHex(encodeAttestRequest({ ...subject, isForAll: true }))
     const known = this.#answers.get(name)
     if (known !== undefined || this.#turns.isFull) return known
     const answer = this.#turns.run(() => this.#askAll(subject))

@@ -2,6 +2,7 @@
 import type { VerifySigned } from '../../sequencing/index.ts'
 import type { ChainStore } from '../../storage/index.ts'
 import type { Genesis, Height } from '../../types/index.ts'
+import type { SummaryStore } from '../blocks/stored-summaries.ts'
 import type { AttesterStore, AttestingKey, Clock, Keys, Log, Transport } from '../ports.ts'
 import type { ValidatorSets } from '../validator-sets.ts'
 
@@ -11,16 +12,13 @@ export interface AttestingOptions {
   readonly head: { readonly state: { readonly height: Height } }
   /** Nothing is signed until the stored blocks are tied to the anchor. */
   readonly anchor: { readonly isTied: boolean }
-  readonly store: Pick<
-    ChainStore,
-    'firstHeight' | 'readHeader' | 'readHeaders' | 'readContent' | 'readSets' | 'readServedSets'
-  >
+  readonly store: SummaryStore & Pick<ChainStore, 'readHeaders' | 'readContent' | 'readServedSets'>
   readonly keys: Pick<Keys, 'votingKey'>
   /** Undefined if the node does not sign for contracts. */
   readonly attestingKey?: AttestingKey | undefined
   readonly attesterStore?: AttesterStore | undefined
   readonly verifySigned: VerifySigned
-  readonly transport: Omit<Transport<'attest' | 'attesters'>, 'publish'>
+  readonly transport: Omit<Transport<'attest' | 'attesters' | 'range'>, 'publish'>
   readonly clock: Pick<Clock, 'elapsedMs' | 'schedule'>
   readonly log: Log
 }

@@ -1,43 +1,36 @@
 // Computes the count and root of a namespace's messages over a range of final blocks (EA5). Anyone may request this,
 // so reads are throttled: one range at a time, with pauses in between.
-import {
-  bytesToHex,
-  hexToBytes,
-  maxRangeBlocks,
-  type NamespaceBlocks,
-  type NamespaceRange,
-} from '../../codec/index.ts'
-import { sha256 } from '../../crypto/native/index.ts'
+import { maxRangeBlocks, type NamespaceRange, type RangeQuery } from '../../codec/index.ts'
 import { BoundedMap } from '../../util/bounded-map.ts'
-import { type Pace, paced, unpaced } from '../../util/steps.ts'
-import { MerkleTree } from '../../sequencing/index.ts'
-import type { Hash, MessageId } from '../../types/index.ts'
+import { type Pace, unpaced } from '../../util/steps.ts'
+import { StoredSummaries } from '../blocks/stored-summaries.ts'
+import { LongRange } from './long-range.ts'
 import type { AttestingOptions } from './options.ts'
+import { readShortRange, rootOfIds } from './range-blocks.ts'
 import { pause, Turns } from './timing.ts'
 
-/** A range ends with the block that exceeds this size. The count is deterministic, so all nodes sign the same range. */
-const readMaxBytes = 8 * 1024 * 1024
-/** Fixed read cost of a message, expressed in bytes of data. */
-const messageBytes = 200
 const keptMax = 256
 
 export class Ranges {
   readonly #options: AttestingOptions
   readonly #turns = new Turns({ runningMax: 1, waitingMax: 16 })
   readonly #kept = new BoundedMap<string, NamespaceRange>(keptMax)
+  readonly #summaries: StoredSummaries
   #restedAtMs = 0
 
   constructor(options: AttestingOptions) {
     this.#options = options
+    this.#summaries = new StoredSummaries(options.store)
   }
 
   /** The range may end before `to`. Undefined if this node does not have block `from`. */
   async of(
-    { namespace, from, to }: NamespaceBlocks,
+    { namespace, from, to, isLong = false }: RangeQuery,
     pace: Pace = unpaced,
   ): Promise<NamespaceRange | 'busy' | undefined> {
     const { head, store } = this.#options
-    const blocks = { namespace, from, to: Math.min(to, head.state.height, from + maxRangeBlocks - 1) }
+    const last = Math.min(to, head.state.height, isLong ? to : from + maxRangeBlocks - 1)
+    const blocks = { namespace, from, to: last, isLong }
     if (from < store.firstHeight || from > blocks.to) return undefined
     const known = () => this.#kept.touch(nameOf(blocks))
     return (
@@ -47,39 +40,29 @@ export class Ranges {
   }
 
   /** Pauses for as long as the previous read took. */
-  async #afterRest(blocks: NamespaceBlocks, pace: Pace): Promise<NamespaceRange | undefined> {
+  async #afterRest(blocks: RangeQuery, pace: Pace): Promise<NamespaceRange | undefined> {
     const { clock } = this.#options
     if (this.#restedAtMs > clock.elapsedMs()) await pause(clock, this.#restedAtMs - clock.elapsedMs())
     const startMs = clock.elapsedMs()
     const range = await this.#read(blocks, pace)
     this.#restedAtMs = 2 * clock.elapsedMs() - startMs
-    if (range !== undefined) for (const each of [blocks, range]) this.#kept.set(nameOf(each), range)
+    if (range !== undefined)
+      for (const { to } of [blocks, range]) this.#kept.set(nameOf({ ...blocks, to }), range)
     return range
   }
 
-  async #read({ namespace, from, to }: NamespaceBlocks, pace: Pace): Promise<NamespaceRange | undefined> {
+  async #read(blocks: RangeQuery, pace: Pace): Promise<NamespaceRange | undefined> {
     const { store } = this.#options
-    const ids: MessageId[] = []
-    let last = from - 1
-    let readBytes = 0
-    for (const { header } of await store.readHeaders(from, to - from + 1)) {
-      if (readBytes > readMaxBytes) break
-      const messages =
-        header.namespaceCount === 0 ? [] : (await store.readContent(header.height, pace))?.messages
-      // Blocks may have been pruned in the meantime.
-      if (header.height !== last + 1 || messages === undefined) return undefined
-      for (const { id, message } of messages) {
-        readBytes += messageBytes + message.data.length
-        if (message.namespace === namespace) ids.push(id)
-      }
-      last = header.height
-    }
-    if (last < from) return undefined
-    const { root } = await paced(MerkleTree.of(ids, hexToBytes, sha256), pace)
-    return { namespace, from, to: last, count: ids.length, root: bytesToHex(root) as Hash }
+    const { namespace, from, isLong } = blocks
+    const read = isLong
+      ? await new LongRange({ store, summaries: this.#summaries, pace }, blocks).read()
+      : await readShortRange(store, blocks, pace)
+    return (
+      read && { namespace, from, to: read.to, count: read.ids.length, root: await rootOfIds(read.ids, pace) }
+    )
   }
 }
 
-function nameOf({ namespace, from, to }: NamespaceBlocks): string {
-  return `${from} ${to} ${namespace}`
+function nameOf({ namespace, from, to, isLong }: RangeQuery): string {
+  return `${isLong} ${from} ${to} ${namespace}`
 }

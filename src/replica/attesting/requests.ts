@@ -1,5 +1,5 @@
 // Requests attestations from individual peers.
-import type { AttestReply, AttestRequest } from '../../codec/index.ts'
+import type { AttestReply, AttestRequest, AttestSubject } from '../../codec/index.ts'
 import type { PeerId, ValidatorIndex } from '../../types/index.ts'
 import { logFailure } from '../failed-requests.ts'
 import type { AttestingOptions } from './options.ts'
@@ -24,13 +24,18 @@ export function registryPeers({ sets, transport }: AttestingOptions): RegistryPe
   })
 }
 
+/** Releases up to 0.6.0 penalize a request `attest` for a long range, but not a request that they do not know. */
+export function requestNameOf(request: AttestSubject | AttestRequest): 'attest' | 'range' {
+  return request.kind === 'batch' && request.isLong ? 'range' : 'attest'
+}
+
 export async function askToAttest(
   { transport, clock, log }: AttestingOptions,
   peer: PeerId,
   request: AttestRequest,
 ): Promise<AttestReply> {
   try {
-    const reply = transport.ask(peer, 'attest', request)
+    const reply = transport.ask(peer, requestNameOf(request), request)
     const isForAll = request.kind !== 'attesters' && request.isForAll
     return (await (isForAll ? reply : within(clock, ownAnswerMs, reply))) ?? noAnswer
   } catch (error) {

@@ -107,6 +107,8 @@ export function createPeerAnswers(options: PeerAnswersOptions) {
     /** Signatures for contracts on Ethereum. */
     attest: (request: AttestRequest, from: PeerId) => attesting.answer(request, from),
 
+    range: (request: AttestRequest, from: PeerId) => attesting.answer(request, from),
+
     attesters: (request: KeptListsRequest, from: PeerId) => attesting.lists.answer(request, from),
 
     headers: ({ from, count }: IdsRequest) =>

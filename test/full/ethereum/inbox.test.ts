@@ -98,7 +98,7 @@ test('an inbox', async (t) => {
     },
   )
 
-  await t.test('takes 1,000 blocks across a change, whose root has each message at its place', async () => {
+  await t.test('takes 1,001 blocks across a change, whose root has each message at its place', async () => {
     await world.change([0, 1])
     await world.pass()
     world.stop(0)
@@ -108,9 +108,9 @@ test('an inbox', async (t) => {
     for (const { data } of (await attesterChanges({ ...node, after: list })).calls)
       await client.sendData(data)
     assert.equal(await errorOf(4), undefined)
-    assert.deepEqual([await inbox.number('doneHeight'), await inbox.number('messageCount')], [1_003, 6])
+    assert.deepEqual([await inbox.number('doneHeight'), await inbox.number('messageCount')], [1_004, 8])
     const { root, count } = await batchOf(4)
-    const ids = [...(await idsOf(chain, 4)), ...(await idsOf(chain, 1_003))]
+    const ids = [...(await idsOf(chain, 4)), ...(await idsOf(chain, 1_003)), ...(await idsOf(chain, 1_004))]
     for (const [index, id] of ids.entries()) {
       const words = sequencePath(ids, index, sha256).map(hexToBytes)
       assert.equal(

@@ -62,4 +62,32 @@ export default [
     patch: { file: 'replica/attesting/handover.ts', from: 'power > thresholds.faultyMax', to: 'power > 0' },
     killedBy: 'EA8: an outgoing validator stays',
   },
+  {
+    name: 'signs-unchecked-tables',
+    patch: {
+      file: 'replica/attesting/long-range.ts',
+      from: '(span) => this.#isProven(span)',
+      to: 'async () => true',
+    },
+    killedBy: 'EA10: wrong or missing tables',
+  },
+  {
+    name: 'reads-range-without-limit',
+    patch: {
+      file: 'replica/attesting/long-range.ts',
+      from: 'height === to || this.#leftBytes < 0',
+      to: 'height === to',
+    },
+    killedBy: 'EA10: a long range reads few',
+  },
+  {
+    name: 'signs-unchecked-blocks',
+    patch: { file: 'replica/attesting/range-blocks.ts', from: 'ids !== undefined &&', to: 'false &&' },
+    killedBy: 'EA5: a block whose messages differ',
+  },
+  {
+    name: 'keeps-unsigned-long-range',
+    patch: { file: 'ethereum/attested.ts', from: 'long.power >= long.threshold', to: 'true' },
+    killedBy: 'EA10: a client falls back',
+  },
 ] satisfies Mutant[]

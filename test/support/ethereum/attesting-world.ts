@@ -36,6 +36,7 @@ import { unpaced } from '../../../src/util/steps.ts'
 /** The answers of a node. A missing function stands for a release that does not know the request. */
 interface Answering {
   readonly attest?: (request: AttestRequest, from: PeerId) => AttestReply | Promise<AttestReply>
+  readonly range?: (request: AttestRequest, from: PeerId) => AttestReply | Promise<AttestReply>
   readonly attesters?: (request: KeptListsRequest, from: PeerId) => BindingsAndLists
 }
 
@@ -58,7 +59,7 @@ export class AttestingWorld {
   /** A chain with a block, on which no node runs yet. @param powers 0 for those that join later. */
   static async create(
     powers: readonly number[] = [1, 1, 1, 1],
-    model: Pick<ChainBuilderOptions, 'faultModel'> = {},
+    model: Pick<ChainBuilderOptions, 'faultModel' | 'rules'> = {},
   ): Promise<AttestingWorld> {
     const world = new AttestingWorld(
       await provenChain({ powers: powers.map((power) => power || 1), ...model }),
@@ -270,6 +271,7 @@ export class AttestingWorld {
     this.#nodes.set(at, { attesting, sets })
     this.answering.set(at, {
       attest: (request, from) => attesting.answer(request, from),
+      range: (request, from) => attesting.answer(request, from),
       attesters: (request, from) => attesting.lists.answer(request, from),
     })
     attesting.lists.start()

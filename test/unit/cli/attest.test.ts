@@ -21,7 +21,7 @@ test('wrong calls of attest are refused with a sentence, before a node is asked'
     [['--inbox', address], /requires --namespace/],
     [['--namespace', 'a', '--inbox', address.slice(0, -1)], /40 hex digits/],
     [['--namespace', 'ä'.repeat(33)], /1 to 64 bytes/],
-    [['--namespace', 'a', '--blocks', '1001'], /--blocks/],
+    [['--namespace', 'a', '--blocks', '0'], /--blocks/],
   ] as const) {
     const { code, err } = await diseq(['attest', ...args])
     assert.equal(code, 2, err)
@@ -29,4 +29,12 @@ test('wrong calls of attest are refused with a sentence, before a node is asked'
   }
   const { out } = await diseq(['attest', '--namespace', 'ä'.repeat(32), '--inbox', address, '--json'])
   assert.match(JSON.parse(out).data, /0{24}(ab){20}.*(c3a4){32}$/)
+})
+
+test("an inbox's deployment warns of large blobs, and of a start that may be pruned", async () => {
+  const notesOf = async (...args: string[]) =>
+    (await diseq(['attest', '--inbox', 'ab'.repeat(20), '--namespace', ...args])).err
+  assert.match(await notesOf(`0x${'ab'.repeat(10).padStart(58, '0')}`, '--json'), /omits blobs/)
+  assert.match(await notesOf('a'), /starts at block 1/)
+  assert.equal(await notesOf('a', '--height', '5'), '')
 })

@@ -65,7 +65,7 @@ export async function requireThreshold(
   if (silent.length > 0) parts.push(`${await namesOf(node, silent)} did not respond`)
   if (declined.length > 0)
     parts.push(
-      `${await namesOf(node, declined)} did not attest, which requires "attest: on", the blocks and the key`,
+      `${await namesOf(node, declined)} did not attest, which requires "attest: on", the blocks and the key; a validator cannot attest blocks that it has pruned`,
     )
   if (list !== undefined)
     parts.push('if the validator set has changed since this list, --after prints the updates')

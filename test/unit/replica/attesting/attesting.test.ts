@@ -159,8 +159,14 @@ test('a range has the messages of its namespace alone, and is not signed without
 
 test('a range ends with the block that exceeds 8 MiB, and 16 ranges wait at most', async () => {
   const messages = [{ id: '00'.repeat(32), message: { namespace: 'a', data: new Uint8Array(2 ** 20 - 200) } }]
+  const root = sequenceRoot(
+    messages.map(({ id }) => id as never),
+    sha256,
+  )
   const readHeaders = async (from: number, length: number) =>
-    Array.from({ length }, (_, at) => ({ header: { height: from + at, namespaceCount: 1 } }))
+    Array.from({ length }, (_, at) => ({
+      header: { height: from + at, namespaceCount: 1, sequenceRoot: root },
+    }))
   const store = { firstHeight: 1, readHeaders, readContent: async () => ({ messages }) }
   const ranges = new Ranges({
     store,
