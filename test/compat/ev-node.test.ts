@@ -1,5 +1,5 @@
-// An unmodified ev-node reads through `diseq blob-proxy` while every node behind the proxy restarts. It needs ev-node's
-// `testapp` on the PATH (docs/guides/rollups.md).
+// An unmodified ev-node reads through `diseq blob-proxy` while every node behind the proxy restarts, on the
+// network of docs/run/launch.md. It needs ev-node's `testapp` on the PATH (docs/guides/rollups.md).
 import assert from 'node:assert/strict'
 import { spawnSync } from 'node:child_process'
 import { createHash } from 'node:crypto'
@@ -7,7 +7,8 @@ import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { Client } from '../../src/client/index.ts'
-import { closed, setAccounts, tokenOf, tokensOf } from '../support/accounts.ts'
+import { homePaths } from '../../src/home/home-paths.ts'
+import { closed, tokenOf, tokensOf } from '../support/accounts.ts'
 import { commandFile } from '../support/command.ts'
 import { freePorts } from '../support/free-ports.ts'
 import { TestNetwork } from '../support/processes.ts'
@@ -19,6 +20,24 @@ const skip = spawnSync('testapp', ['--help']).status === 0 ? false : "ev-node's 
 const namespaceOf = (name: string) =>
   `0x${createHash('sha256').update(name).digest('hex').slice(0, 20).padStart(58, '0')}`
 const namespace = namespaceOf('demo-txs')
+
+/** A closed network with eras and a block interval. Each node has its own token for the rollup. */
+async function launchNetwork(t: TestContext, powers: readonly number[]): Promise<TestNetwork> {
+  const config = { trieThread: 'never', blockIntervalMs: 200 } as const
+  const network = await TestNetwork.make(t, {
+    chainId: 'harbour--closed',
+    protocol: 4,
+    eraBlocks: 100_000,
+    powers,
+    config,
+  })
+  const namespaces = ['demo-txs', 'demo-headers', 'demo-data'].map((name) => `${namespaceOf(name)}*`)
+  for (const { home, name } of network.nodes) {
+    const demo = { ...tokensOf(name), namespaces, read: 'own' }
+    writeFileSync(homePaths(home).accounts, JSON.stringify({ ...closed, accounts: { demo } }))
+  }
+  return network
+}
 
 /** Starts a based rollup as the manual does. @returns a function that lists the values it has applied, by its blocks. */
 async function startRollup(t: TestContext, blobApi: string, token = ''): Promise<() => Promise<number[]>> {
@@ -71,16 +90,23 @@ async function startRollup(t: TestContext, blobApi: string, token = ''): Promise
 }
 
 test('ev-node applies every transaction while all nodes behind the proxy restart', { skip }, async (t) => {
-  const network = await TestNetwork.make(t, { config: { trieThread: 'never' } })
+  const network = await launchNetwork(t, [1, 1, 1, 1])
   const port = await freePorts(4)
   const blobApis = network.nodes.map((_, index) => `127.0.0.1:${port + index}`)
   const startAll = () =>
     Promise.all(network.nodes.map((node, index) => node.start('--blob-api', blobApis[index] ?? '')))
+  const tokenFile = join(tempDir(t), 'tokens')
+  writeFileSync(
+    tokenFile,
+    network.nodes.map(({ name }, at) => `http://${blobApis[at]} ${tokenOf(name)}\n`).join(''),
+  )
   const proxy = spawn(t, process.execPath, [
     commandFile,
     'blob-proxy',
     '--listen',
     '127.0.0.1:0',
+    '--token-file',
+    tokenFile,
     '--upstream',
     ...blobApis,
   ])
@@ -89,7 +115,7 @@ test('ev-node applies every transaction while all nodes behind the proxy restart
   const applied = await startRollup(t, address)
   await waitFor('the rollup runs', applied)
 
-  const client = new Client({ nodes: network.nodes.map(({ url }) => url) })
+  const client = new Client({ nodes: network.nodes.map(({ url, name }) => ({ url, token: tokenOf(name) })) })
   const sent: number[] = []
   const sendTenBlocks = async () => {
     for (let block = 0; block < 10; block += 1) {
@@ -112,16 +138,11 @@ test('ev-node applies every transaction while all nodes behind the proxy restart
 })
 
 test('ev-node reads with a token, directly and through the proxy', { skip }, async (t) => {
-  const network = await TestNetwork.make(t, { powers: [1] })
+  const network = await launchNetwork(t, [1])
   const node = network.node(0)
   const blobApi = `127.0.0.1:${await freePorts(1)}`
   await node.start('--blob-api', blobApi)
-  const namespaces = ['demo-txs', 'demo-headers', 'demo-data'].map((name) => `${namespaceOf(name)}*`)
-  await setAccounts(node.home, {
-    ...closed,
-    accounts: { demo: { ...tokensOf('demo'), namespaces, read: 'own' } },
-  })
-  const token = tokenOf('demo')
+  const token = tokenOf(node.name)
   const args = [commandFile, 'blob-proxy', '--listen', '127.0.0.1:0', '--upstream', blobApi]
   const proxy = spawn(t, process.execPath, args, { env: { ...childEnvironment, DISEQ_TOKEN: token } })
   const [, address = ''] = await proxy.waitForOutput(/^Running: blob API at (\S+)/m)

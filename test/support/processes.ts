@@ -19,6 +19,8 @@ export { NodeProcess, type Reply } from './node-process.ts'
 export interface NetworkShape {
   /** By default that of a new network. */
   readonly protocol?: number
+  readonly eraBlocks?: number
+  readonly chainId?: string
   /** Power of each validator; default four of power 1. */
   readonly powers?: readonly number[]
   readonly faultModel?: FaultModel
@@ -69,13 +71,13 @@ export class TestNetwork {
   }
 
   private constructor(shape: NetworkShape, keys: readonly NodeKeys[], folder: string) {
-    const { powers, faultModel = 'byzantine', deltaMs, protocol } = shape
+    const { powers, faultModel = 'byzantine', deltaMs, protocol, eraBlocks = 0, chainId = 'e2e' } = shape
     const records = keys.map((own, index) => {
       const record = validatorRecordOf(own, { name: `node${index}`, power: powers?.[index] ?? 1 })
       return { source: `node${index}`, text: JSON.stringify(record) }
     })
     this.genesis = makeGenesis({
-      ...{ chainId: 'e2e', records, faultModel, time: Date.now() },
+      ...{ chainId, eraBlocks, records, faultModel, time: Date.now() },
       ...(deltaMs === undefined ? {} : { deltaMs }),
       ...(protocol === undefined ? {} : { protocol }),
     })
