@@ -9,6 +9,7 @@
 
 const engine = ['docker.io', 'debootstrap']
 const compose = 'docker-compose=5.5.1'
+export const anvilPackage = `@foundry-rs/anvil-${process.platform}-${process.arch === 'x64' ? 'amd64' : process.arch}`
 
 export const toolsOf = {
   alarms: { apt: ['prometheus', 'faketime', 'gcc', 'libc6-dev'] },
@@ -37,5 +38,6 @@ export const toolsOf = {
   },
   prometheus: { apt: ['prometheus'] },
   replicas: { npm: ['node-22@npm:node@22.18.0', 'node-24@npm:node@24.24.0', 'better-sqlite3@13.2.0'] },
+  relayer: { npm: [`${anvilPackage}@1.7.1`, 'viem@2.58.13'] },
   schemathesis: { pip: ['schemathesis==4.32.5'] },
 }
