@@ -45,7 +45,7 @@ export function callsTo(
   node = new FakeNode(),
 ): Calls<FakeNode> {
   const reported: string[] = []
-  const writeBudget = new WriteBudget(overrides.now)
+  const writeBudget = overrides.writeBudget ?? new WriteBudget(overrides.now)
   const server = createServer(node, {
     writeBudget,
     onReply: ({ method, route, status }) => reported.push(`${method} ${route} ${status}`),

@@ -1,4 +1,5 @@
-// A short form of bench/overload.ts, which also measures how quickly the node responds.
+// A short form of bench/overload.ts, which also measures how quickly the node responds. The work that a probe waits for
+// is bounded in test/full/cpu/overload.test.ts.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { overload } from '../../../bench/overload/run.ts'

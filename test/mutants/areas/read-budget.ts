@@ -39,4 +39,18 @@ export default [
     patch: { file: 'api/budget/long-work.ts', from: 'while (pausedCount > 0)', to: 'if (false)' },
     killedBy: 'a large request starts only after long work that is under way',
   },
+  {
+    name: 'write-window-doubled',
+    patch: { file: 'api/budget/write-budget.ts', from: 'windowBytes = 1024', to: 'windowBytes = 2048' },
+    killedBy: 'an overloaded server handles one full array per iteration',
+  },
+  {
+    name: 'body-parsed-before-its-turn',
+    patch: {
+      file: 'api/context.ts',
+      from: 'const due = turnToParse(context, request, costBytes)',
+      to: "parseJson(body, ''); const due = turnToParse(context, request, costBytes)",
+    },
+    killedBy: 'an overloaded server handles one full array per iteration',
+  },
 ] satisfies Mutant[]
