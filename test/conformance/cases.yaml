@@ -520,11 +520,12 @@ Starting and catching up:
       - { read: *resume, yields: [b6, b7], cursor: { since: null, from: 6, number: 3 } }
 
   - title: a consumer whose first node is stale has caught up only with the other, $name
-    isLarge: true
     client: { nodes: [a, b], hasGenesis: true }
     each: { without an end: { to: 99 }, up to the latest block: { to: latest } }
     steps:
-      - set: { a: { height: 2 }, b: { height: 5 } }
+      # The second that a later report gets (N7) is tested for each client in virtual time.
+      - set: { a: { height: 2, holdsStatus: true }, b: { height: 5 } }
+      - { on: b reports, do: [{ set: { a: { holdsStatus: false } } }] }
       - { read: { namespaces: [orders/*], to: $value.to }, stopsAt: lag 0, yields: [b1, b2, b3, b4, b5] }
 
   - title: a consumer catches up although another node $name

@@ -60,6 +60,8 @@ export class ModelNode {
   ignoresChain = false
   /** A proxy refuses `/v1/status`. */
   isStatusClosed = false
+  /** It responds to `/v1/status` only once this is false. */
+  holdsStatus = false
   /** A block takes its messages whenever any node is asked for states. */
   isFinalizing = false
   /** Acknowledged messages that are not final, oldest first. */
@@ -109,7 +111,7 @@ const idOfInput = ({ data, expiresAt }: Input): string =>
 
 export const idOf = ({ text, ...rest }: Message): string => idOfInput({ data: btoa(text), ...rest })
 
-/** Emits "a accepts", "a refuses" (a write), "a is asked" (for states) and "a closes", and the same for the others. */
+/** Emits "a accepts", "a refuses" (a write), "a is asked" (for states), "a reports" and "a closes", for each node. */
 export class ModelNetwork extends EventEmitter {
   readonly nodes = { a: new ModelNode('a'), b: new ModelNode('b'), c: new ModelNode('c') }
   readonly chain: string[] = []
@@ -182,9 +184,7 @@ export class ModelNetwork extends EventEmitter {
     const refusal = admit(node, route, request, response)
     if (refusal) return refuse(response, refusal)
     const waitMs = Number(searchParams.get('waitMs'))
-    const stall = node.fault === 'stalled' && { isReady: false, reasonCode: 'disk-stalled' }
-    if (route === 'status')
-      return reply(response, 200, { isReady: true, finalHeight: node.height, ...node.status, ...stall })
+    if (route === 'status') return this.#report(node, response)
     if (route === 'messages') return this.#submit(node, response, body as Input[], searchParams.has('group'))
     if (route.startsWith('messages/'))
       return this.#lookUp(node, response, body ?? route.split('/')[1], waitMs)
@@ -193,6 +193,13 @@ export class ModelNetwork extends EventEmitter {
     await this.#hold(node, response, () => waitMs === 0, waitMs)
     this.longPollCount--
     refuse(response, { status: 404, code: 'not-found' })
+  }
+
+  async #report(node: ModelNode, response: ServerResponse): Promise<void> {
+    await this.#hold(node, response, () => !node.holdsStatus)
+    const stall = node.fault === 'stalled' && { isReady: false, reasonCode: 'disk-stalled' }
+    reply(response, 200, { isReady: true, finalHeight: node.height, ...node.status, ...stall })
+    this.emit(`${node.name} reports`)
   }
 
   async #submit(node: ModelNode, response: ServerResponse, inputs: readonly Input[], isGroup: boolean) {

@@ -193,7 +193,7 @@ export default [
   {
     name: 'lag-by-one-node',
     patch: { file: 'light/lag.ts', from: '.nodes.length > 1', to: '.nodes.length > 9' },
-    killedBy: 'a consumer whose first node is stale has caught up only with the other',
+    killedBy: 'a node has one second to report more than a stale one',
   },
   {
     name: 'acknowledgement-unchecked',

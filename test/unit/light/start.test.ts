@@ -83,6 +83,27 @@ test('progress shows the lag, and a resumed consumer on an idle chain says that 
   }
 })
 
+for (const to of [99, 'latest'] as const)
+  test(`a node has one second to report more than a stale one, up to block ${to}`, async (t) => {
+    const [stale, current] = [await aNode(4, ['a']), await aNode(4, ['a', 'b'])]
+    const direct = fetchOf({ 'http://a': stale, 'http://b': current })
+    t.mock.timers.enable({ apis: ['setTimeout'] })
+    const caughtUpAt = async (delayMs: number) => {
+      const fetch = async (url, init) => {
+        if (!url.endsWith('/v1/status')) return direct(url, init)
+        if (url.startsWith('http://a')) return Response.json({ finalHeight: 1, isReady: true })
+        // The client handles the other report before the time passes, and its timers afterwards.
+        await setImmediate()
+        t.mock.timers.tick(delayMs)
+        await setImmediate()
+        return Response.json({ finalHeight: 2, isReady: true })
+      }
+      for await (const item of consume(optionsOf(stale, { nodes: ['http://a', 'http://b'], fetch, to })))
+        if (item.kind === 'progress' && item.lag === 0) return item.height
+    }
+    assert.deepEqual([await caughtUpAt(999), await caughtUpAt(1_000)], [2, 1])
+  })
+
 test('a consumer that has said so makes no request until it is asked for its next item', async () => {
   const node = await aNode(3, [])
   const { fetch } = optionsOf(node)
