@@ -12,7 +12,7 @@ import { rewrite, until, whileLocked } from '../file-edits.ts'
 import { requireHome } from '../home-folder.ts'
 import { askNodeOfHome } from '../home-node.ts'
 import { keepOwner } from '../home-owner.ts'
-import { type PeerLists, withLists } from './access/peer-lists.ts'
+import { type PeerLists, withLists } from '../peer-lists.ts'
 import { accessReport } from './access/report.ts'
 
 interface Options extends CommonOptions {

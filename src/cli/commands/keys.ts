@@ -13,11 +13,13 @@ import {
   writeKeys,
 } from '../../home/keys.ts'
 import { readNewPassphrase } from '../../home/passphrase.ts'
-import { readTextFile } from '../../home/text.ts'
+import { isThere, readTextFile } from '../../home/text.ts'
 import { validatorRecordOf } from '../../home/validator-record.ts'
 import { type CommonOptions, type Context, homeOption, integerOption, newCommand } from '../command.ts'
 import { UsageError } from '../errors.ts'
+import { rewrite } from '../file-edits.ts'
 import { requireHome } from '../home-folder.ts'
+import { withLists } from '../peer-lists.ts'
 
 interface Options extends CommonOptions {
   readonly home: string
@@ -78,19 +80,32 @@ function makeNextKeys(options: Options, context: Context): void {
 
 async function switchKeys({ home, json }: Options, { terminal }: Context): Promise<void> {
   requireHome(home)
-  const { peerId, retired } = await finishRotation(home, async () => {})
+  const { peerId, retired } = await finishRotation(home, (old) => deny(home, old))
   if (json) return terminal.print(JSON.stringify({ home, peerId, retired }))
   terminal.print(`${home} now has the new keys. Start the node, and submit the change request.`)
   terminal.print(`The old keys are in ${retired}; delete them once the change is in effect.`)
 }
 
+/** The old key stays a validator's for a while, so a thief could read and write through this node. */
+function deny(home: string, peerId: string): void {
+  const path = homePaths(home).config
+  const text = isThere(path) ? readTextFile(path) : ''
+  rewrite(
+    path,
+    withLists(text, path, ({ allowlist, denylist }) => ({
+      allowlist,
+      denylist: [...new Set([...denylist, peerId])],
+    })),
+  )
+}
+
 function makeOrShowKeys(options: Options, { terminal }: Context): void {
   const { home, name, power, ownVrfKey, encrypt, decrypt } = options
   const folder = homePaths(home).keys
-  const isThere = hasKeys(home)
+  const hadKeys = hasKeys(home)
   // Prompt before generating the keys, so that a failed prompt does not leave them unencrypted.
-  const early = encrypt && !isThere ? readNewPassphrase(folder) : undefined
-  if (isThere) {
+  const early = encrypt && !hadKeys ? readNewPassphrase(folder) : undefined
+  if (hadKeys) {
     if (ownVrfKey)
       throw new UsageError(`${folder}: keys already exist; --own-vrf-key applies only to new keys`)
     terminal.note(`Using the existing keys in ${folder}.`)

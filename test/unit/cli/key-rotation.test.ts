@@ -4,6 +4,7 @@ import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { runCli } from '../../../src/cli/program.ts'
 import type { Terminal } from '../../../src/cli/terminal.ts'
+import { loadConfig } from '../../../src/home/config.ts'
 import { readGenesisFile } from '../../../src/home/genesis.ts'
 import { homePaths } from '../../../src/home/home.ts'
 import { nextKeysHome } from '../../../src/home/key-rotation.ts'
@@ -50,6 +51,7 @@ test('rotated keys wait until --finish, and may then sign beside the old databas
   const { retired } = await rotate('--finish')
   assert.deepEqual(keysOf(home), { votingKey, vrfKey, nodeKey, peerId })
   assert.deepEqual(keysOf(retired), old)
+  assert.deepEqual(loadConfig({ home, env: {} }).denylist, [old.peerId])
   const obstacles = await withSigningRecord(home, async ({ record, problem }) => [
     problem,
     record.gap,

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { withLists } from '../../../src/cli/commands/access/peer-lists.ts'
+import { withLists } from '../../../src/cli/peer-lists.ts'
 import { readConfigFile } from '../../../src/home/config.ts'
 import { configFileText } from '../../../src/home/config-file.ts'
 

@@ -1,7 +1,7 @@
 // Edits the allowlist and denylist of config.yaml, and keeps its other lines.
 import { isDeepStrictEqual } from 'node:util'
-import { readConfigFile } from '../../../home/config.ts'
-import { Failure } from '../../errors.ts'
+import { readConfigFile } from '../home/config.ts'
+import { Failure } from './errors.ts'
 
 export type PeerLists = Readonly<Record<'allowlist' | 'denylist', readonly string[]>>
 
