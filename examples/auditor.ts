@@ -22,7 +22,11 @@ const { values } = parseArgs({
     evidence: { type: 'string', default: 'fork.json' },
   },
 })
-const { trust, options } = await connect({ nodes: values.node, genesisFile: values.genesis })
+const { trust, options } = await connect({
+  nodes: values.node,
+  genesisFile: values.genesis,
+  tokenFile: process.env.DISEQ_TOKEN_FILE || undefined,
+})
 const light = new LightClient({ ...options, pollMs: 200, crossCheckMs: 1_000 })
 const client = new VerifiedClient(options)
 const until = values.until === undefined ? Number.POSITIVE_INFINITY : Number(values.until)

@@ -18,7 +18,7 @@ const { values } = parseArgs({
 })
 const { room, name } = values
 const namespace = `chat/${room}`
-const diseq = await connect({ nodes: values.node })
+const diseq = await connect({ nodes: values.node, tokenFile: process.env.DISEQ_TOKEN_FILE || undefined })
 
 /** Lines end at line feeds only: Node's readline would also split at U+2028. */
 async function* linesOf(input: NodeJS.ReadStream): AsyncGenerator<string> {

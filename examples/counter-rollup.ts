@@ -33,7 +33,11 @@ function apply(state: State, transaction: string): State {
   return Number.isSafeInteger(counter) ? { counter, applied: state.applied + 1 } : state
 }
 
-const diseq = await connect({ nodes: values.node, genesisFile: values.genesis })
+const diseq = await connect({
+  nodes: values.node,
+  genesisFile: values.genesis,
+  tokenFile: process.env.DISEQ_TOKEN_FILE || undefined,
+})
 const items = diseq.consume({
   namespace: values.namespace,
   to: values.until === undefined ? undefined : Number(values.until),

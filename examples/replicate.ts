@@ -19,7 +19,11 @@ const { values } = parseArgs({
   },
 })
 
-const diseq = await connect({ nodes: values.node, genesisFile: values.genesis })
+const diseq = await connect({
+  nodes: values.node,
+  genesisFile: values.genesis,
+  tokenFile: process.env.DISEQ_TOKEN_FILE || undefined,
+})
 
 const database = new DatabaseSync(values.database, { timeout: 5_000 })
 database.exec(`
