@@ -37,7 +37,7 @@ export async function heightOf(node: NodeHttp): Promise<number> {
 }
 
 /** Final blocks from a height on, without genesis. */
-export async function blocksOf(node: NodeHttp, from = 1): Promise<BlockSummary[]> {
+export async function blocksOf(node: Pick<NodeHttp, 'json'>, from = 1): Promise<BlockSummary[]> {
   const blocks: BlockSummary[] = []
   let next: number | null = from
   while (next !== null) {

@@ -142,7 +142,7 @@ test('the manual and the changelog name the version of the package', () => {
 
 test('a test follows every page that has commands', () => {
   const read = (name) => readFileSync(join(repository, 'test', name), 'utf8')
-  const files = ['manual', 'launch', 'examples', 'bootstrap', 'python-package'].map(
+  const files = ['manual', 'consortium', 'examples', 'bootstrap', 'python-package'].map(
     (name) => `full/${name}.test.ts`,
   )
   const tests = [...files, 'soak/manual.test.ts', 'support/manual/procedures.ts'].map(read).join('\n')

@@ -15,9 +15,9 @@ export const portsOfMachine = 11
 /** Commands that run until Ctrl-C, and the line by which they say that they do. */
 const lasting: readonly (readonly [RegExp, RegExp])[] = [
   [/^(npm start|(npx )?diseq devnet)\b/, /^Final blocks/m],
-  [/^((npx )?diseq start|systemctl enable --now diseq)\b/, /^Running: /m],
+  [/^((npx )?diseq start|systemctl (enable --now|start|restart) diseq$)\b/, /^Running: /m],
   [/^(npx )?diseq (signer|blob-proxy)\b/, /^Running: /m],
-  [/^\S+ (node )?examples\/ledger\//, /^Caught up/m],
+  [/^\S+ (node .*)?examples\/ledger\//, /^Caught up/m],
   [/^(npx )?diseq follow (?!.*--(count|to)\b)/, /^/],
 ]
 
@@ -115,6 +115,17 @@ export class Machine {
 
   /** Types the commands, and fails with their output if one of them fails or prints other lines. */
   async type(text: string, { shown, place }: { shown: readonly string[]; place: string }): Promise<string> {
+    // The service is one of this machine's programs, so its commands are typed apart.
+    const parts = text.split(/^(systemctl .* diseq)$/m).filter((part) => part.trim() !== '')
+    let printed = ''
+    for (const [index, part] of parts.entries()) {
+      if (/^systemctl (stop|restart) diseq$/.test(part)) await this.interrupt('SIGTERM')
+      printed += await this.#run(part, index === parts.length - 1 ? shown : [], place)
+    }
+    return printed
+  }
+
+  async #run(text: string, shown: readonly string[], place: string): Promise<string> {
     // Folders of the system are below that of the machine.
     const commands = this.onOwnPorts(text).replace(/(?<= )\/(?=(var|etc|mnt)\/)/g, `${this.folder}/`)
     const ready = lasting.find(([command]) => command.test(text.trim()))?.[1]

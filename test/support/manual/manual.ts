@@ -20,7 +20,6 @@ export interface Readers {
   readonly preload?: URL
   /** With a host for each person. By default, all share this machine's network. */
   readonly hosts?: Hosts
-  readonly afterStep?: (place: string) => Promise<void>
 }
 
 /** Differences between a page's story and that of its readers. */
@@ -29,22 +28,18 @@ export interface Reading {
   readonly words?: Readonly<Record<string, string>>
   /** Lines of output that are not compared, because the page shows them for its own number of people. */
   readonly otherLines?: RegExp
-  /** Somebody who takes the steps alone, whoever else the page names. */
-  readonly by?: string
 }
 
 export class Manual {
   readonly #machines = new Map<string, Machine>()
   readonly #away = new Set<string>()
-  #afterStep: Readers['afterStep']
 
   /** Everything ends with the test. */
-  static async open(test: TestScope, { people, preload, hosts, afterStep }: Readers): Promise<Manual> {
+  static async open(test: TestScope, { people, preload, hosts }: Readers): Promise<Manual> {
     const folder = tempDir(test)
     const tools = installTools(folder, preload)
     const first = await freePorts(people.length * portsOfMachine)
     const manual = new Manual()
-    manual.#afterStep = afterStep
     for (const [index, name] of people.entries()) {
       const basePort = first + index * portsOfMachine
       const launcher = hosts?.launcherOf(name)
@@ -83,20 +78,16 @@ export class Manual {
   async follow(page: string, part?: string, reading: Reading = {}): Promise<void> {
     const steps = stepsOf(page, part)
     assert(steps.length > 0, `${page} has no steps`)
-    for (const step of steps) {
-      await this.#take(retold(step, reading), reading.by)
-      await this.#afterStep?.(step.place)
-    }
+    for (const step of steps) await this.take(retold(step, reading))
   }
 
   get #present(): string[] {
     return [...this.#machines.keys()].filter((name) => !this.#away.has(name))
   }
 
-  async #take(step: Step, by: string | undefined): Promise<void> {
+  async take(step: Step): Promise<void> {
     const [named = this.#present[0] ?? ''] = step.who
-    const everybody = step.who.length === 0 ? [named] : step.who
-    const who = by !== undefined && this.#present.includes(named) ? [by] : everybody
+    const who = step.who.length === 0 ? [named] : step.who
     // All at once, as several people would, because some commands wait for those of others.
     await Promise.all(
       who
@@ -123,16 +114,17 @@ export class Manual {
   #send(from: Machine, before: ReadonlyMap<string, string>): void {
     for (const [name, text] of from.letters) {
       if (before.get(name) === text) continue
+      if (name === `${from.name}.json`) this.#notePeerId(from.name, text)
       this.#newestNodeKey = /"nodeKey": *"(\w+)"/.exec(text)?.[1] ?? this.#newestNodeKey
       for (const machine of this.#machines.values()) if (machine !== from) machine.write(name, text)
     }
   }
 
-  /** What `init` printed for each person. The pages write Dora's as 12D3KooWDora…. */
+  /** What a command printed for each person, or their record has. The pages write Dora's as 12D3KooWDora…. */
   readonly #peerIds = new Map<string, string>()
 
   #notePeerId(name: string, printed: string): void {
-    const id = /peer id\D+(12D3KooW\w+)/i.exec(printed)?.[1]
+    const id = /peer ?id\D+(12D3KooW\w+)/i.exec(printed)?.[1]
     if (id !== undefined) this.#peerIds.set(name, id)
   }
 
@@ -173,7 +165,7 @@ async function waitForPosted(printed: string, { name, url }: Machine): Promise<v
   await waitFor('the posted message is final', async () => (await state()).state === 'final')
 }
 
-function retold(step: Step, { words = {}, otherLines }: Reading): Step {
+export function retold(step: Step, { words = {}, otherLines }: Reading): Step {
   const tell = (text: string) =>
     text.replace(/[\w-]+/g, (word) => (Object.hasOwn(words, word) ? (words[word] ?? word) : word))
   const who = [...new Set(step.who.map(tell))]

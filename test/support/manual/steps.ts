@@ -4,6 +4,7 @@
 // ```text             lines that the commands before it print, in this order
 // ```ts name.ts       a file that the reader writes
 // <!-- stop anna -->  Ctrl-C for the program that Anna started last. Without names: the reader.
+// <!-- launch dora 5 6 -->  Dora follows these steps of the launch page.
 //
 // The prose between them is never read, so it can say the same in any words.
 import { readFileSync } from 'node:fs'
@@ -26,12 +27,12 @@ export function stepsOf(page: string, part?: string): Step[] {
   const steps: Step[] = []
   const whole = readFileSync(`${root}/${page}`, 'utf8')
   const parts = (part === undefined ? whole : partOf(whole, part)).matchAll(
-    /^( *)```(\w*) ?(.*)\n([\s\S]*?)^\1```$|<!-- stop((?: [\w-]+)*) -->/gm,
+    /^( *)```(\w*) ?(.*)\n([\s\S]*?)^\1```$|<!-- stop((?: [\w-]+)*) -->|<!-- launch ([\w ]+) -->/gm,
   )
   let line = 1
   let from = 0
   for (const part of parts) {
-    const [, indent = '', language = '', words = '', text = '', stopping] = part
+    const [, indent = '', language = '', words = '', text = '', stopping, launch] = part
     line += countLines(part.input.slice(from, part.index))
     from = part.index
     const place = `${page}:${line}`
@@ -40,6 +41,9 @@ export function stepsOf(page: string, part?: string): Step[] {
     const last = steps.at(-1)
     if (stopping !== undefined) {
       steps.push({ kind: 'ctrl-c', place, who })
+    } else if (launch !== undefined) {
+      const [name = '', ...numbers] = launch.split(' ')
+      steps.push(...launchSteps(name, numbers.map(Number)))
     } else if (language === 'sh') {
       steps.push({ kind: 'commands', place, who, text: own, output: [] })
     } else if (language === 'text' && last?.kind === 'commands') {
@@ -49,6 +53,20 @@ export function stepsOf(page: string, part?: string): Step[] {
     }
   }
   return steps
+}
+
+/** Anna's part in numbered steps of the launch page, as another takes it. Her `second` server keeps her name. */
+export function launchSteps(name: string, numbers: readonly number[]): Step[] {
+  const page = 'docs/run/launch.md'
+  const headings = readFileSync(`${root}/${page}`, 'utf8').match(/(?<=^## )\d\. .*/gm) ?? []
+  const renamed = (text: string) => (name === 'second' ? text : text.replaceAll('anna', name))
+  return numbers
+    .flatMap((number) => stepsOf(page, headings[number - 1] ?? `step ${number}`))
+    .flatMap((step) =>
+      step.kind === 'commands' && step.who.includes('anna')
+        ? { ...step, who: [name], text: renamed(step.text) }
+        : [],
+    )
 }
 
 /** The lines below a heading, down to the next one that is not below it; for '' those before the first one below the title.

@@ -35,13 +35,23 @@ esac`,
     // Without the owner, who does not exist here.
     install: `[ "$3" != -o ] || set -- "$1" "$2" "$5" "$6"
 PATH=\${PATH#*:} exec install "$@"`,
-    systemctl: `[ "$1" = enable ] || exit 0
-unit=etc/systemd/system/diseq.service
-eval "$(sed -n 's/^Environment=\\(.*\\)/export "\\1"/p' $unit)"
-export DISEQ_HOME="$PWD$DISEQ_HOME"
-exec $(sed -n 's/^ExecStart=//p' $unit)`,
+    // Runs a unit's commands with its variables. Relative paths give a backup the layout that it has on a server.
+    systemctl: `case "$*" in
+  'start diseq-backup') unit=diseq-backup prefix=; [ ! -e .no-backups ] || exit 0 ;;
+  'enable --now diseq' | *'start diseq') unit=diseq prefix=exec ;;
+  *) exit 0 ;;
+esac
+set -ae
+script=$(sed -nE -e 's#([= -])/(var|etc)/#\\1\\2/#g' -e 's/^Environment=(.*)/export "\\1"/p' \\
+  -e 's#^EnvironmentFile=([^-].*)#. ./\\1#p' -e "s/^ExecStart=/$prefix /p" etc/systemd/system/$unit.service)
+eval "$script"`,
+    // A backup server is a folder beside the machines.
+    restic: `[ ! -e .no-backups ] || exit 0
+on_disk() { printf %s "$1" | sed 's#^sftp:\\(.*\\):#${folder}/\\1/#'; }
+for word; do set -- "$@" "$(on_disk "$word")"; shift; done
+RESTIC_REPOSITORY=$(on_disk "$RESTIC_REPOSITORY") PATH=\${PATH#*:} exec restic --no-cache "$@"`,
     scp: `for word; do
-  case "$word" in *:*) word="${folder}/\${word%%:*}/\${word#*:}" ;; esac
+  case "$word" in *:*) word="${folder}/\${word%%[.:]*}/\${word#*:}" ;; esac
   set -- "$@" "$word"; shift
 done
 exec cp "$@"`,

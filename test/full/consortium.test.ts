@@ -1,0 +1,131 @@
+// A consortium's first year. Its companies follow 'docs/run/launch.md' and 'docs/run/consortium.md' as written, on hosts that
+// find each other by name, under load and across eras. The soak run has every event, in an order that the seed draws.
+import assert from 'node:assert/strict'
+import { spawnSync } from 'node:child_process'
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { test } from 'node:test'
+import { Random } from '../../src/simulation/world/random.ts'
+import { Consortium, eventsPage, founders, launchPage } from '../support/consortium/consortium.ts'
+import { events } from '../support/consortium/events.ts'
+import { followGuide, prepareGuides } from '../support/consortium/guides.ts'
+import { isLong } from '../support/extent.ts'
+import { lacksHosts } from '../support/manual/hosts.ts'
+import { root, type Step, stepsOf } from '../support/manual/steps.ts'
+import { lacksPythonClient } from '../support/python.ts'
+import { testSeed } from '../support/seed.ts'
+
+type EventName = keyof typeof events
+
+/** Each with the companies that play Anna, Ben and Dan. */
+const shortYear: Partial<Record<EventName, string[]>> = {
+  'a company is added': ['anna', 'ben', 'dan'],
+  'a company is expelled, and keeps its node running': ['anna', 'ben', 'dan'],
+  'a token leaks': ['anna', 'ben', 'cleo'],
+  'a disk fills up': ['anna', 'ben', 'cleo'],
+  'a key is rotated': ['dora', 'cleo', 'ben'],
+  'a server is lost': ['anna', 'ben', 'cleo'],
+}
+
+const textOf = (page: string) => readFileSync(join(root, page), 'utf8')
+const lacksRestic = () => spawnSync('restic', ['version']).status !== 0 && 'restic is not installed'
+
+function commandCount(steps: readonly Step[], ...names: string[]): number {
+  const typed = names.flatMap((name) =>
+    steps.map((step) => (step.kind === 'commands' && step.who.includes(name) ? step.text : '')),
+  )
+  return typed.join('').match(/^diseq /gm)?.length ?? 0
+}
+
+test('the launch page has at most 1,200 words, and takes each company at most six diseq commands', () => {
+  assert(textOf(launchPage).split(/\s+/).length <= 1_200)
+  for (const name of founders) assert(commandCount(stepsOf(launchPage), name) <= 6, name)
+})
+
+test('an event takes each company at most five diseq commands, and ends with a check', () => {
+  for (const heading of textOf(eventsPage).match(/(?<=^## ).*/gm) ?? []) {
+    const before = heading === 'Two lost servers' ? stepsOf(eventsPage, 'A lost server').slice(0, -1) : []
+    const steps = [...before, ...stepsOf(eventsPage, heading)]
+    for (const name of [...founders, 'dora'])
+      assert(commandCount(steps, name, 'second') <= 5, `${heading}: ${name}`)
+    const last = steps.at(-1)
+    assert(last?.kind === 'commands' && last.output.length > 0, heading)
+  }
+})
+
+test('a consortium gets through its first year, and nobody else gets in', {
+  skip: lacksHosts() || lacksRestic() || lacksPythonClient(),
+}, async (t) => {
+  const consortium = await Consortium.open(t)
+  const skipBackups = (name: string) => consortium.manual.machine(name).write('.no-backups', '')
+  /** Ends the story at the first failure, because each chapter builds on those before. */
+  const chapter = async (title: string, act: () => Promise<void>) => {
+    let isWell = false
+    await t.test(title, async () => {
+      await act()
+      await consortium.assertWell()
+      isWell = true
+    })
+    assert(isWell, title)
+  }
+
+  // Each call of restic derives a key for half a second. The gate makes one backup, which is outdated when Cleo needs it.
+  if (!isLong) ['anna', 'ben', 'dan', 'dora'].forEach(skipBackups)
+  await chapter('four companies launch a network', async () => {
+    await consortium.launch()
+    assert.equal((await consortium.server('ben').send('forged', { namespace: 'anna/orders' })).status, 403)
+  })
+  if (!isLong) skipBackups('cleo')
+
+  const random = new Random(testSeed)
+  for (const name of (isLong ? random.shuffle(Object.keys(events)) : Object.keys(shortYear)) as EventName[]) {
+    const [anna = '', ben = '', dan = ''] = (!isLong && shortYear[name]) || random.shuffle(consortium.members)
+    await chapter(`${name} (${anna}, ${ben}, ${dan})`, () => events[name](consortium, { anna, ben, dan }))
+  }
+  consortium.load.stop()
+  t.diagnostic(consortium.load.summary)
+  for (const { machine } of consortium.outside.nodes) await machine.close()
+
+  const server = await consortium.archive()
+  const guide = (page: string, part?: string) =>
+    t.test(`${page} works with a company's token`, () => followGuide(server, page, part))
+  prepareGuides(server)
+  await guide('README.md', 'Send and consume')
+  await guide('docs/guides/replicated-application.md', 'Write one')
+  if (isLong) {
+    await guide('docs/guides/auction.md')
+    await guide('docs/guides/private-data.md')
+    for (const part of ['Rebuild into a new file', 'Snapshots and pruning', 'Add a namespace'])
+      await guide('docs/guides/replicated-application.md', part)
+    // The other guides have namespaces of their own. That on testing starts its own networks.
+    const { name } = await server.json<{ name: string }>('/v1/account')
+    await server.type(`diseq accounts set ${name} --all-namespaces --home /var/lib/diseq`)
+    await server.type(
+      "echo 'blobApi: 127.0.0.1:26658' >> /var/lib/diseq/config.yaml\nsystemctl restart diseq",
+    )
+    await server.type('diseq status --home /var/lib/diseq', 'voting key signing')
+    for (const name of [
+      'client-guide',
+      'python',
+      'reading',
+      'signed-messages',
+      'sealed-messages',
+      'audit-log',
+      'ethereum',
+      'rollups',
+    ])
+      await guide(`docs/guides/${name}.md`)
+    await guide('docs/guides/replicated-application.md', 'A whole service')
+  }
+
+  await t.test(
+    "only an explicit setting opens a node, which also shows that the outsider's attempts can succeed",
+    async () => {
+      await server.machine.close()
+      await server.type('diseq start --home /var/lib/diseq --permissioned off')
+      assert.equal((await consortium.dial('07'.repeat(32), [server]))[0]?.peer, 'admitted')
+      const other = consortium.members.map((name) => consortium.server(name)).find((each) => each !== server)
+      await other?.type('diseq status --home /var/lib/diseq', 'warning … not closed: …')
+    },
+  )
+})

@@ -1,0 +1,149 @@
+// The events of docs/run/consortium.md: what happens to the companies, and what the page's prose tells them to do.
+import assert from 'node:assert/strict'
+import { parse } from 'yaml'
+import type { Step } from '../manual/steps.ts'
+import { waitFor } from '../wait.ts'
+import type { Consortium } from './consortium.ts'
+import type { Server } from './server.ts'
+
+/** The companies that play the page's parts. */
+type Cast = Readonly<Record<'anna' | 'ben' | 'dan', string>>
+type Event = (consortium: Consortium, cast: Cast) => Promise<void>
+
+export const events = {
+  async 'a company is added'(consortium, { anna, ben }) {
+    await consortium.addServer('dora')
+    await consortium.take(consortium.stepsOf('Add a company', { anna, ben, dora: 'dora' }))
+    await untilAllAttest(consortium)
+  },
+
+  async 'a company is expelled, and keeps its node running'(consortium, cast) {
+    const expelled = consortium.server(cast.dan)
+    consortium.servers.delete(cast.dan)
+    await consortium.load.forgive(expelled)
+    await noteFormerKey(consortium, expelled)
+    const steps = consortium.stepsOf('Expel a company', cast)
+    await consortium.take(steps.slice(0, 1))
+    await consortium.load.trespass(expelled)
+    await consortium.take(steps.slice(1))
+    consortium.outside.tokens.push(expelled.token)
+    consortium.outside.nodes.push(expelled)
+    await untilAllAttest(consortium)
+  },
+
+  async 'a token leaks'(consortium, cast) {
+    consortium.outside.tokens.push(consortium.server(cast.anna).token)
+    await consortium.take(consortium.stepsOf('A leaked token', cast))
+  },
+
+  async 'a key is rotated'(consortium, cast) {
+    const steps = await rotationSteps(consortium, cast)
+    const switching = indexOf(steps, '--finish')
+    await consortium.take(steps.slice(0, switching))
+    // Only its own disk has this message, in a batch that the denied key has signed.
+    assert(await consortium.load.send(consortium.server(cast.dan)))
+    await consortium.take(steps.slice(switching))
+    await untilAllAttest(consortium)
+  },
+
+  async 'a backup is stolen, and the thief runs it'(consortium, cast) {
+    const steps = await rotationSteps(consortium, cast)
+    const thief = await consortium.reach('thief')
+    thief.machine.write('backup.password', consortium.server(cast.dan).read('etc/diseq/backup.password'))
+    const restoring = consortium.stepsOf('A lost server', cast)
+    for (const step of restoring.slice(0, indexOf(restoring, 'chown') + 1))
+      await consortium.manual.take({ ...step, who: ['thief'] })
+    await waitFor('another company has an alarm', async () => {
+      const { alarms = [] } = await consortium.server(cast.anna).status()
+      return alarms.some(({ name }) => name === 'DiseqDuplicatePeer')
+    })
+    await consortium.take(steps.splice(indexOf(steps, 'access deny'), 1))
+    await consortium.load.trespass(thief)
+    consortium.outside.nodes.push(thief)
+    await events['a token leaks'](consortium, { ...cast, anna: cast.dan })
+    await consortium.take(steps)
+    await untilAllAttest(consortium)
+  },
+
+  async 'a server is lost'(consortium, { dan }) {
+    await consortium.loseServer(dan)
+    await restore(consortium, dan)
+    await consortium.take(consortium.stepsOf('A lost server', { dan }).slice(-1))
+  },
+
+  async 'two servers are lost'(consortium, { ben: cleo, dan }) {
+    await Promise.all([cleo, dan].map((name) => consortium.loseServer(name)))
+    await Promise.all([cleo, dan].map((name) => restore(consortium, name)))
+    // Polling by command for minutes would cost more than the nodes do.
+    const until = (name: string, reason: RegExp) =>
+      waitFor(`${name}: ${reason}`, async () =>
+        reason.test((await consortium.server(name).status()).signing?.reason ?? ''),
+      )
+    const steps = consortium.stepsOf('Two lost servers', { cleo, dan })
+    await until(dan, /--now/)
+    await consortium.take(steps.slice(0, -1))
+    for (const name of [dan, cleo]) await until(name, /^signing$/)
+    await consortium.take(steps.slice(-1))
+  },
+
+  async 'an application gets a second node'(consortium, cast) {
+    await consortium.addServer('second')
+    await consortium.take(consortium.stepsOf('A second node for an application', cast))
+  },
+
+  async 'a disk fills up'(consortium, cast) {
+    const server = consortium.server(cast.ben)
+    await consortium.take(consortium.stepsOf('A filling disk', cast))
+    await waitFor('the node has pruned', async () => {
+      await consortium.load.send(server)
+      return (await server.call('/v1/blocks/1')).status === 410
+    })
+    const read =
+      'diseq follow --light --genesis genesis.json --home /var/lib/diseq --namespace shared/load --to latest'
+    await server.type(read, 'diseq: …start later with "from"…')
+  },
+} satisfies Record<string, Event>
+
+function indexOf(steps: readonly Step[], words: string): number {
+  const index = steps.findIndex((step) => step.kind === 'commands' && step.text.includes(words))
+  assert(index >= 0, `no step has "${words}"`)
+  return index
+}
+
+async function noteFormerKey({ outside }: Consortium, server: Server): Promise<void> {
+  outside.nodeSeeds.push(server.nodeSeed)
+  outside.peerIds.push((await server.status()).peerId)
+}
+
+/** Three validators first make two of them a quorum. */
+async function rotationSteps(consortium: Consortium, cast: Cast): Promise<Step[]> {
+  await noteFormerKey(consortium, consortium.server(cast.dan))
+  const steps = consortium.stepsOf('A stolen or rotated key', cast)
+  if (consortium.members.length > 3) return steps
+  await consortium.take(consortium.stepsOf('With three validators', cast))
+  const propose = `propose --power ${cast.anna}=1 ${cast.ben}=1`
+  return steps.map((step) =>
+    step.kind === 'commands' ? { ...step, text: step.text.replace('propose', propose) } : step,
+  )
+}
+
+/** Up to the check. Before the start, the operator repeats the denials that the backup lacks. */
+async function restore(consortium: Consortium, dan: string): Promise<void> {
+  const server = consortium.server(dan)
+  const steps = consortium.stepsOf('A lost server', { dan }).slice(0, -1)
+  await consortium.take(steps.splice(0, indexOf(steps, 'chown')))
+  const { denylist = [] } = parse(server.read('var/lib/diseq/config.yaml'))
+  const missing = consortium.outside.peerIds.filter((id) => !denylist.includes(id))
+  if (missing.length > 0) await server.type(`diseq access deny ${missing.join(' ')} --home /var/lib/diseq`)
+  await consortium.take(steps)
+}
+
+async function untilAllAttest(consortium: Consortium): Promise<void> {
+  const server = await consortium.archive()
+  const attesters = 'diseq attest --attesters --genesis genesis.json --home /var/lib/diseq || true'
+  await waitFor('all validators attest', async () => {
+    const printed = await server.type(attesters)
+    if (printed.includes(`Listed voting power: ${consortium.members.length};`)) return true
+    throw new Error(printed)
+  })
+}
