@@ -7,7 +7,7 @@ import { openAuction, verifyAuction } from '../src/sealed/index.ts'
 import { verifySpans } from '../src/proofs/index.ts'
 import { defaultCheckpointRule } from '../src/trie/index.ts'
 import { aMessage, builderTimeMs } from '../test/support/chain-builder.ts'
-import { assertProven, spanProofOf } from '../test/support/proven-chain.ts'
+import { assertProven, indexOf, spanProofOf } from '../test/support/proven-chain.ts'
 import { World } from '../test/unit/sealed/world.ts'
 import './steal-time.ts'
 
@@ -42,6 +42,8 @@ for (const isLong of [false, true]) {
   console.log(`${isLong ? 'long' : 'short'} ranges: ${rangeCount} transactions, ${cpuMs} ms of CPU time`)
 }
 
+// Otherwise the reader's first request would build the index, and time out.
+await indexOf(world.chain)
 world.timeMs = terms.opensAt
 await openAuction({ ...world.reader(), ...terms })
 const proofs: string[] = []
