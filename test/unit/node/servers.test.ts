@@ -10,6 +10,7 @@ test('clients get the connections that the present validators leave', async () =
   const servers = []
   const limits = { maxBodyBytes: 1_000, corsOrigins: [], trustedProxies: [], rateLimitPerSecond: 0 }
   await openServers({
+    budgets: {},
     config: { http: at, internalHttp: at, blobApi: at, ...limits },
     ports: new FakeNode(),
     log: {},
