@@ -5,9 +5,9 @@ import { checkpointIn } from '../../home/checkpoint.ts'
 import { loadSettings } from '../../home/config.ts'
 import { homePaths } from '../../home/home-paths.ts'
 import { type CommonOptions, type Context, folder, homeOption, newCommand } from '../command.ts'
-import { showCopyProgress } from '../copy-progress.ts'
 import { formatBytes } from '../format.ts'
 import { requireHome } from '../home-folder.ts'
+import { showCopyProgress } from '../progress-line.ts'
 
 interface Options extends CommonOptions {
   readonly home: string

@@ -5,14 +5,11 @@ import type { CheckStage, OnProgress } from '../../check/check.ts'
 import { accountsOfHome } from '../../home/accounts-file.ts'
 import { loadSettings } from '../../home/config.ts'
 import { homePaths } from '../../home/home-paths.ts'
-import { Progress } from '../../util/progress.ts'
 import { type CommonOptions, type Context, homeOption, newCommand } from '../command.ts'
 import { exitCodes, lineOf } from '../errors.ts'
 import { plural, shellWord } from '../format.ts'
 import { requireHome } from '../home-folder.ts'
-
-/** A note reaches a log too, unlike the line of progress on a terminal. */
-const everyMs = { line: 100, note: 600_000 }
+import { progressLine } from '../progress-line.ts'
 
 /** The same steps that a node takes when it detects damage. If the database is a symlink, rename its target. */
 function repairHint(home: string): string {
@@ -31,21 +28,11 @@ export function addCheckCommand(program: Command, context: Context): void {
 }
 
 function progressOn(terminal: Context['terminal'], stages: readonly CheckStage[]): OnProgress {
-  let current: { readonly stage: CheckStage; readonly progress: Progress } | undefined
-  let notedMs = performance.now()
+  const show = progressLine(terminal)
   return async (stage, done, total) => {
-    if (current?.stage !== stage) current = { stage, progress: new Progress(() => performance.now()) }
-    const { progress } = current
-    progress.update(done, total)
-    if (!progress.isReportDue(everyMs.line)) return
-    const line = `checking ${stage} (stage ${stages.indexOf(stage) + 1} of ${stages.length}): ${progress.text}`
-    if (performance.now() - notedMs >= everyMs.note) {
-      notedMs = performance.now()
-      terminal.note(line)
-    }
-    terminal.progress(line)
+    const task = `checking ${stage} (stage ${stages.indexOf(stage) + 1} of ${stages.length})`
     // Lets Ctrl-C through.
-    await nextTurn()
+    if (show(task, done, total)) await nextTurn()
   }
 }
 

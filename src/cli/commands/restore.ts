@@ -3,8 +3,8 @@ import type { Command } from 'commander'
 import { type Restored, restore } from '../../home/backup/restore.ts'
 import { peerIdOfHome } from '../../home/keys.ts'
 import { type CommonOptions, type Context, folder, homeOption, newCommand } from '../command.ts'
-import { showCopyProgress } from '../copy-progress.ts'
 import { formatTime } from '../format.ts'
+import { showCopyProgress } from '../progress-line.ts'
 
 interface Options extends CommonOptions {
   readonly home: string
@@ -23,7 +23,12 @@ export function addRestoreCommand(program: Command, { terminal }: Context): void
         return
       }
       const chain = database ? `with the chain up to block ${database.height}` : 'without a database'
-      terminal.print(`Restored ${home} from the backup of ${formatTime(time)}, ${chain}.`)
+      const from = `from the backup of ${formatTime(time)}`
+      terminal.print(
+        restored.isUpdate
+          ? `Updated the checkpoint and peers of ${home} ${from}.`
+          : `Restored ${home} ${from}, ${chain}.`,
+      )
       for (const line of notesOn(home, restored)) terminal.note(line)
     })
 }

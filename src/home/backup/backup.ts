@@ -19,12 +19,13 @@ import { accountsPathOf, type Settings } from '../config.ts'
 import { readGenesisFile } from '../genesis.ts'
 import { HomeError } from '../home-error.ts'
 import { homePaths } from '../home-paths.ts'
-import { requireIntactKeys } from '../keys.ts'
+import { peerIdOfHome, requireIntactKeys } from '../keys.ts'
 import { isThere } from '../text.ts'
 import {
   backupType,
   type Contents,
   chainNames,
+  contentsIn,
   hashFiles,
   keyNames,
   listName,
@@ -44,6 +45,8 @@ interface BackupOptions {
   readonly onWarning: (text: string) => void
 }
 
+const keptRemedy = 'choose another directory, or delete this one if it is obsolete'
+
 /** @throws HomeError, StorageError or the system error, leaving the directory's earlier backup in place. */
 export async function backUp(options: BackupOptions): Promise<Contents> {
   const { home, directory, settings, hasKeys, hasDatabase } = options
@@ -54,9 +57,11 @@ export async function backUp(options: BackupOptions): Promise<Contents> {
   }
   requireReplaceable(directory, home, origin)
   requireWhole(options)
+  if (hasKeys) await requireNoLostKeys(options)
   return replaceBackup(directory, async (draft) => {
     for (const name of [...chainNames, 'checkpoint.json']) copyIfThere(join(home, name), join(draft, name))
     const database = hasDatabase ? await addDatabase(options, draft, genesis) : undefined
+    requireNoLostBlocks(directory, database)
     if (!hasDatabase)
       await addCheckpoint(homePaths(home).database, draft, genesis).catch((error: unknown) => {
         // The keys matter most when the disk is failing.
@@ -93,6 +98,29 @@ function requireWhole({ home, directory, settings, hasKeys, hasDatabase }: Backu
       'missing',
       `${database}: no database; start the node, mount its disk, or omit --database`,
     )
+}
+
+/** A home that was set up anew has other keys. So has one after a rotation, which denies the old peer id. */
+async function requireNoLostKeys({ home, directory, settings }: BackupOptions): Promise<void> {
+  const saved = contentsIn(directory)?.files['keys/node.seed']
+  if (saved === undefined || saved !== (await hashFiles(directory))['keys/node.seed']) return
+  const peerId = peerIdOfHome(directory)
+  if (peerId === peerIdOfHome(home) || settings.config.denylist.includes(peerId)) return
+  throw new HomeError(
+    'exists',
+    `${directory}: it holds other keys than the home's, those of ${peerId}; ${keptRemedy}`,
+  )
+}
+
+/** A node that has lost its database begins an empty one. */
+function requireNoLostBlocks(directory: string, next: Contents['database']): void {
+  const { height = 0 } = contentsIn(directory)?.database ?? {}
+  if (height <= (next?.height ?? 0)) return
+  const loss = next ? `the home has it only up to block ${next.height}` : '--database was not given'
+  throw new HomeError(
+    'exists',
+    `${directory}: it holds the chain up to block ${height}, but ${loss}; ${keptRemedy}`,
+  )
 }
 
 function copyIfThere(from: string, to: string): void {

@@ -21,12 +21,17 @@ export async function writePublicFiles(home: string, config: NodeConfig, directo
   // The same rule as for peer exchange.
   const isPublic = (peer: string) =>
     config.pex === 'on' && !config.privatePeerIds.some((id) => peer.endsWith(id))
-  const peers = (await peersIn(home)).filter(({ peerId }) => isPublic(peerId))
+  const own = ownPeer(home, config)
+  // A home that has its own settings finds this node only among the peers.
+  const peers = [...own, ...(await peersIn(home))].filter(({ peerId }) => isPublic(peerId))
   await new PeerFile(homePaths(directory).peers).save(peers)
   const chosen = optionKeys
     .filter((key) => sharedOptions.includes(key))
     .filter((key) => JSON.stringify(config[key]) !== JSON.stringify(optionOf(key).default))
-  const bootstrap = [...new Set([...ownAddresses(home, config), ...config.bootstrap])].filter(isPublic)
+  const ownAddresses = own.flatMap(({ peerId, addresses }) =>
+    addresses.map((each) => `${each}/p2p/${peerId}`),
+  )
+  const bootstrap = [...new Set([...ownAddresses, ...config.bootstrap])].filter(isPublic)
   const shared = { ...Object.fromEntries(chosen.map((key) => [key, config[key]])), bootstrap }
   replaceFileSync(join(directory, 'config.yaml'), configFileText(shared, []))
 }
@@ -37,9 +42,11 @@ export async function peersIn(directory: string): Promise<KnownPeer[]> {
   return (await loading.catch((error: unknown) => (isDamage(error) ? [] : Promise.reject(error)))) ?? []
 }
 
-function ownAddresses(home: string, { announce, p2p }: NodeConfig): string[] {
+/** Empty unless the settings name an address that others can dial. */
+function ownPeer(home: string, { announce, p2p }: NodeConfig): KnownPeer[] {
   if (!exists(homePaths(home).nodeSeed)) return []
-  return (announce.length > 0 ? announce : p2p)
+  const addresses = (announce.length > 0 ? announce : p2p)
     .filter((address) => !/^\/ip[46]\/(0\.0\.0\.0|::)\/|\/tcp\/0$/.test(address))
-    .map((address) => `${address.replace(/\/p2p\/.*/, '')}/p2p/${peerIdOfHome(home)}`)
+    .map((address) => address.replace(/\/p2p\/.*/, ''))
+  return addresses.length > 0 ? [{ peerId: peerIdOfHome(home), addresses }] : []
 }

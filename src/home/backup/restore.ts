@@ -39,6 +39,8 @@ export interface Restored {
   readonly hasNewKeys: boolean
   /** The home's files that differ from the backup's. */
   readonly kept: readonly string[]
+  /** Whether the home had a database, and got only a checkpoint and peers. */
+  readonly isUpdate: boolean
 }
 
 /** @throws HomeError, StorageError or the system error. */
@@ -50,9 +52,10 @@ export async function restore(
   const genesis = readGenesisFile(homePaths(directory).genesis)
   const owner = nextOwnerOf(home, contents.source?.owner)
   const restoring = { ...options, contents, genesis, owner }
-  requireVacant(restoring)
+  const isUpdate = contents.source === undefined && contents.database === undefined && hasChain(home)
+  if (!isUpdate) requireVacant(restoring)
   requireSameNode(restoring)
-  const votingKey = keyToRecover(restoring)
+  const votingKey = isUpdate ? undefined : keyToRecover(restoring)
   if (contents.database !== undefined) await requireAllFiles(directory)
 
   const { database, signingRecord } = homePaths(home)
@@ -66,7 +69,8 @@ export async function restore(
     const draft = `${database}.restoring`
     const databaseNumber = contents.database === undefined ? 0 : await restoreDatabase(restoring, draft)
     if (votingKey !== undefined) await startRecovery(restoring, votingKey, databaseNumber)
-    const kept = await restoreFiles(restoring)
+    await updateContacts(restoring)
+    const kept = isUpdate ? [] : await restoreFiles(restoring)
     const hasNewKeys = !hasKeys(home)
     if (hasNewKeys) writeKeys(home, randomKeys())
     giveHome(restoring)
@@ -74,13 +78,17 @@ export async function restore(
       renameSync(draft, database)
       await syncDirectory(dirname(database))
     }
-    return { contents, owner, isRecovering: votingKey !== undefined, hasNewKeys, kept }
+    return { contents, owner, isRecovering: votingKey !== undefined, hasNewKeys, kept, isUpdate }
   } catch (error) {
     giveHome(restoring)
     throw error
   } finally {
     await unlock()
   }
+}
+
+function hasChain(home: string): boolean {
+  return hasKeys(home) && exists(join(homePaths(home).database, 'CURRENT')) && !isBackup(home)
 }
 
 /** A running node always has a database, so its lock need not be tried. */
@@ -178,13 +186,19 @@ async function restoreFiles({ directory, home, contents, owner }: Restoring): Pr
     if (add('accounts.yaml', path, isInside ? 0o600 : 0o640))
       give(path, isInside ? owner : owner && { ...owner, uid: 0 })
   }
-  for (const name of chainNames) add(name)
+  for (const name of [...chainNames, 'checkpoint.json']) add(name)
+  mkdirSync(to.keys, { recursive: true, mode: 0o700 })
+  for (const name of keyNames) add(name)
+  return kept
+}
 
+/** Updates what a node needs to find the current validators: its checkpoint and its peers. */
+async function updateContacts({ directory, home, contents }: Restoring): Promise<void> {
+  const [from, to] = [homePaths(directory), homePaths(home)]
   // With a database, the home's checkpoint stays, so that the node verifies the database against it.
   const isNewer = (checkpointIn(from)?.height ?? 0) > (checkpointIn(to)?.height ?? 0)
   if (isNewer && contents.database === undefined)
     replaceFileSync(to.checkpoint, readFileSync(from.checkpoint))
-  else add('checkpoint.json')
   const peers = Map.groupBy([...(await peersIn(directory)), ...(await peersIn(home))], ({ peerId }) => peerId)
   await new PeerFile(to.peers).save(
     [...peers].map(([peerId, known]) => ({
@@ -192,10 +206,6 @@ async function restoreFiles({ directory, home, contents, owner }: Restoring): Pr
       addresses: [...new Set(known.flatMap(({ addresses }) => addresses))],
     })),
   )
-
-  mkdirSync(to.keys, { recursive: true, mode: 0o700 })
-  for (const name of keyNames) add(name)
-  return kept
 }
 
 /** Gives the owner those of the home's files that belong to root. */

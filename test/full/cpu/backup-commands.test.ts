@@ -136,6 +136,32 @@ describe('diseq backup', () => {
     await save('--database')
   })
 
+  it('keeps the only copy of blocks that the home has lost', async (t) => {
+    const { home, backup, paths, chain, save, restoring } = await aHome(t)
+    await save('--database')
+    rmSync(paths.database, { recursive: true })
+    await refuses(/up to block 6/, 'backup', backup, '--home', home)
+    // A restarted node begins a new database.
+    await withLevel(home, (store) => ChainStore.open({ store, genesis: chain.genesis }))
+    await refuses(/up to block 6/, 'backup', backup, '--home', home, '--database')
+    assert.match(await succeeds(...restoring), /up to block 6/)
+  })
+
+  it('keeps the only copy of keys, unless the home has retired them', async (t) => {
+    const { home, backup, paths, save } = await aHome(t)
+    await save()
+    const old = peerIdOfHome(home)
+    rmSync(paths.keys, { recursive: true })
+    writeKeys(home, randomKeys())
+    await refuses(/other keys/, 'backup', backup, '--home', home)
+    assert.equal(peerIdOfHome(backup), old)
+    appendFileSync(paths.config, `denylist: [${old}]\n`)
+    await save()
+    writeFileSync(homePaths(backup).nodeSeed, 'damaged')
+    await save()
+    assert.equal(peerIdOfHome(backup), peerIdOfHome(home))
+  })
+
   it('saves the keys of a node whose database is damaged', async (t) => {
     const { paths, save } = await aHome(t)
     writeFileSync(join(paths.database, 'CURRENT'), 'damaged')
@@ -173,7 +199,7 @@ describe('diseq backup', () => {
     )
     assert.deepEqual(
       (await peersIn(backup)).map(({ peerId }) => peerId),
-      [open],
+      [peerIdOfHome(home), open],
     )
     const bootstrap = [`/dns/b.example/tcp/1/p2p/${peerIdOfHome(home)}`]
     assert.deepEqual(loadSettings({ home: backup, env: {} }).layers.file, { attest: 'on', bootstrap })
@@ -224,6 +250,26 @@ describe('diseq restore', () => {
     assert.deepEqual(readFileSync(paths.signingRecord), record)
     assert.ok(lstatSync(paths.database).isSymbolicLink())
     assert.match(await save('--database'), /at block 6/)
+  })
+
+  it("adds only a member's checkpoint and peers to a stopped home that has a database", async (t) => {
+    const { folder, home, restored, paths, save, restoring } = await aHome(t)
+    await save('--database')
+    await succeeds(...restoring)
+    const { checkpoint, config, signingRecord } = homePaths(restored)
+    for (const path of [checkpoint, config, signingRecord]) rmSync(path)
+    const given = join(folder, 'given')
+    appendFileSync(paths.config, 'announce: [/dns/b.example/tcp/1]\n')
+    await succeeds('backup', given, '--home', home, '--no-keys')
+    const unlock = await lockRecord(signingRecord)
+    await refuses(/in use/, 'restore', given, '--home', restored).finally(unlock)
+    const before = hashesIn(restored)
+    assert.match(await succeeds('restore', given, '--home', restored), /checkpoint and peers/)
+    const changed = Object.entries(hashesIn(restored)).flatMap(([name, hash]) =>
+      hash === before[name] || name.includes('.lock') ? [] : name,
+    )
+    assert.deepEqual(changed.sort(), ['checkpoint.json', 'peers.json'])
+    assert.deepEqual((await peersIn(restored))[0]?.addresses, ['/dns/b.example/tcp/1'])
   })
 
   it('leaves the record to a remote signer, and puts accounts where the settings name them', async (t) => {

@@ -44,4 +44,14 @@ export default [
     patch: { file: 'storage/pages/page-files.ts', from: 'await this.#unshare(last)', to: '' },
     killedBy: 'keeps a linked page file when the node truncates its own',
   },
+  {
+    name: 'backup-replaces-lost-blocks',
+    patch: { file: 'home/backup/backup.ts', from: 'requireNoLostBlocks(directory, database)', to: '' },
+    killedBy: 'keeps the only copy of blocks that the home has lost',
+  },
+  {
+    name: 'backup-replaces-lost-keys',
+    patch: { file: 'home/backup/backup.ts', from: 'if (hasKeys) await requireNoLostKeys(options)', to: '' },
+    killedBy: 'keeps the only copy of keys, unless the home has retired them',
+  },
 ] satisfies Mutant[]

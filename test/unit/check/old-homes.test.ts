@@ -26,6 +26,7 @@ import {
 import { formatVersion, metaKeys } from '../../../src/storage/keys.ts'
 import { decodeVersion } from '../../../src/storage/records.ts'
 import type { MessageId } from '../../../src/types/index.ts'
+import { succeeds } from '../../support/backups.ts'
 import { settle } from '../../support/chains/indexed-node.ts'
 import { defer, tempDir } from '../../support/scope.ts'
 
@@ -128,6 +129,13 @@ for (const format of [5, 6, 7, 8, 9]) {
       assert.deepEqual((await checkHome({ home })).problems, [])
     })
   }
+
+  test(`a backup of a killed home of format ${format} restores its chain`, async (t) => {
+    const [backup, home] = [tempDir(t), tempDir(t)]
+    await succeeds('backup', backup, '--home', unpack(t, old, 'killed'), '--database')
+    await succeeds('restore', backup, '--home', home)
+    assert.deepEqual(await checkHome({ home }), { problems: [], height: old.views.killed.tip.height })
+  })
 
   test(`proofs made from a home of format ${format} are those that its own build made`, async (t) => {
     const home = unpack(t, old, 'stopped')
