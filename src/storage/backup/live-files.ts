@@ -13,6 +13,8 @@ import { eachName } from './large-folders.ts'
 const windowBytes = 32 * blockBytes
 /** Attempts to catch all files of one state. Nearly every first attempt succeeds. */
 export const attemptsMax = 100
+/** How long a node may take to retire an empty log. */
+const retiring = { pauseMs: 20, pausesMax: 250 }
 
 export function damaged(path: string, fault: string): StorageError {
   const remedy = 'let the node repair its database first (docs/run/repair.md)'
@@ -67,7 +69,22 @@ export class LiveFiles {
       this.manifest = { ...current, sizeBytes: 0 }
       this.#listed = new Manifest(this.#isSelected)
     }
-    this.#readManifest(this.hold(current.name))
+    for (let pauses = 0; ; pauses += 1) {
+      this.#readManifest(this.hold(current.name))
+      this.#holdLogs(listed)
+      if (!this.#isRetiringLog || pauses === retiring.pausesMax) return
+      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, retiring.pauseMs)
+    }
+  }
+
+  /** Pruning's compactions begin a new log even if the last is empty. Until the manifest has retired that one, it looks
+   *  as if it had lost its writes. */
+  get #isRetiringLog(): boolean {
+    const [first = 0, second] = this.logs
+    return second !== undefined && fstatSync(this.hold(pathOf('', first, 'log'))).size === 0
+  }
+
+  #holdLogs(listed: readonly number[]): void {
     const { firstLog } = this.#listed
     const later = listed.filter((number) => number > firstLog).sort((a, b) => a - b)
     this.logs = firstLog === 0 ? later : [firstLog, ...later]

@@ -87,6 +87,26 @@ describe('the copy of a database', () => {
     await writer.assertCopy(to, 1)
   })
 
+  it('waits until a compaction has retired an empty log, which would look like lost writes', async (t) => {
+    const writer = await aWriter(t)
+    const pathOf = (name: RegExp) =>
+      join(writer.from, readdirSync(writer.from).find((each) => name.test(each)) ?? '')
+    const replaceLog = () => writer.store().compact({ gte: Uint8Array.of(0), lt: Uint8Array.of(0) })
+    await writer.compact()
+    await replaceLog()
+    const [manifest, emptyLog] = [pathOf(/^MANIFEST/), pathOf(/\.log$/)]
+    const before = readFileSync(manifest)
+    await replaceLog().then(writer.write)
+    await writer.store().close()
+    const after = readFileSync(manifest)
+    writeFileSync(manifest, before)
+    writeFileSync(emptyLog, '')
+    t.mock.method(Atomics, 'wait', () => writeFileSync(manifest, after))
+    const to = tempDir(t)
+    Array.from(copyDatabase({ ...writer, to }))
+    await writer.assertCopy(to)
+  })
+
   it('finishes although every file is replaced faster than it is copied', async (t) => {
     const writer = await aWriter(t)
     const to = distantDir(t)

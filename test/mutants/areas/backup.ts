@@ -54,4 +54,9 @@ export default [
     patch: { file: 'home/backup/backup.ts', from: 'if (hasKeys) await requireNoLostKeys(options)', to: '' },
     killedBy: 'keeps the only copy of keys, unless the home has retired them',
   },
+  {
+    name: 'backup-takes-an-empty-log',
+    patch: { file: 'storage/backup/live-files.ts', from: '!this.#isRetiringLog ||', to: 'true ||' },
+    killedBy: 'waits until a compaction has retired an empty log',
+  },
 ] satisfies Mutant[]
