@@ -44,7 +44,7 @@ class Group:
     def key(self, key_id: str) -> GroupKey:
         """Raises for a missing key, which stops the replica."""
         if key_id not in self._keys:
-            secrets = [path.read_bytes() for path in self._folder.iterdir()]
+            secrets = [path.read_bytes() for path in self._folder.iterdir() if path.is_file()]
             keys = [GroupKey(secret) for secret in secrets if len(secret) == 32]
             self._keys = {key.id: key for key in keys}
         if key_id not in self._keys:

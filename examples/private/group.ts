@@ -1,5 +1,5 @@
 // The rules of a private namespace, and how a member writes to it. group.py has the same ones.
-import { readdirSync, readFileSync } from 'node:fs'
+import { readdirSync, readFileSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import type { DatabaseSync } from 'node:sqlite'
 import { readJson, type Entry, type Replica, ReplicaError } from 'diseq'
@@ -9,7 +9,8 @@ export const namespace = 'shared/private'
 
 /** Every file in the folder is a secret of 32 random bytes. Keep the old ones: a rebuild needs them. */
 function keysIn(folder: string): Map<string, GroupKey> {
-  const secrets = readdirSync(folder).map((name) => readFileSync(join(folder, name)))
+  const paths = readdirSync(folder).map((name) => join(folder, name))
+  const secrets = paths.filter((path) => statSync(path).isFile()).map((path) => readFileSync(path))
   const keys = secrets.filter(({ length }) => length === 32).map(groupKey)
   return new Map(keys.map((key) => [key.id, key]))
 }

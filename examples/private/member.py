@@ -18,6 +18,7 @@ parser.add_argument('words', nargs='*')
 parser.add_argument('--genesis', default='.diseq/node0/genesis.json')
 parser.add_argument('--node', action='append')
 parser.add_argument('--token-file')
+parser.add_argument('--db')
 parser.add_argument('--from', dest='first', type=int, default=1)
 args = parser.parse_args()
 if len(args.words) != {'list': 0, 'confirm': 1, 'send': 2}.get(args.command):
@@ -27,7 +28,7 @@ sender = diseq.Sender.load(f'{args.company}.key')
 client = diseq.Client(args.node or 'http://127.0.0.1:8080', trust=diseq.Trust(args.genesis), token_file=args.token_file)
 secrets = Path(f'{args.company}.secrets')
 group = Group(secrets)
-db = sqlite3.connect(f'{args.company}-private.sqlite', check_same_thread=False)
+db = sqlite3.connect(args.db or f'{args.company}-private.sqlite', check_same_thread=False)
 with diseq.replicate(
     client,
     db,

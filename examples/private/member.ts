@@ -1,5 +1,5 @@
 // One member of a private namespace (docs/guides/private-data.md). It signs with COMPANY.key, finds the group's keys in
-// COMPANY.secrets, and stores in COMPANY-private.sqlite.
+// COMPANY.secrets, and stores in COMPANY-private.sqlite, or in the file of --db.
 import { randomUUID } from 'node:crypto'
 import { readFileSync } from 'node:fs'
 import { DatabaseSync } from 'node:sqlite'
@@ -12,6 +12,7 @@ const options = {
   genesis: { type: 'string', default: '.diseq/node0/genesis.json' },
   node: { type: 'string', multiple: true, default: ['http://127.0.0.1:8080'] as string[] },
   'token-file': { type: 'string' },
+  db: { type: 'string' },
   from: { type: 'string', default: '1' },
 } as const
 const { values, positionals } = parseArgs({ options, allowPositionals: true })
@@ -27,13 +28,13 @@ const diseq = await connect({
   sender,
 })
 const group = new Group(`${company}.secrets`)
-const db = new DatabaseSync(`${company}-private.sqlite`)
+const db = new DatabaseSync(values.db ?? `${company}-private.sqlite`)
 const replica = replicate(diseq, db, {
   namespaces: [namespace],
   from: Number(values.from),
   strict: true,
-  init: () => init(db, readFileSync('group.txt', 'utf8').match(/[0-9a-f]{64}/g) ?? []),
-  apply: (_, entry) => group.apply(db, entry),
+  init: (db) => init(db, readFileSync('group.txt', 'utf8').match(/[0-9a-f]{64}/g) ?? []),
+  apply: (db, entry) => group.apply(db, entry),
 })
 await replica.caughtUp()
 if (command === 'confirm') {

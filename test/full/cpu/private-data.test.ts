@@ -1,7 +1,7 @@
 // The rules of examples/private in both languages. Its guide runs on real nodes in python-package.test.ts.
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
-import { rmSync, writeFileSync } from 'node:fs'
+import { mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import { delimiter, join } from 'node:path'
 import { DatabaseSync } from 'node:sqlite'
 import { test } from 'node:test'
@@ -47,6 +47,8 @@ const outcomes = messages.map(([, , outcome]) => outcome)
 function aFolder(t) {
   const folder = tempDir(t)
   for (const [at, secret] of secrets.entries()) writeFileSync(join(folder, `${at}`), secret)
+  // As in a mounted Kubernetes secret.
+  mkdirSync(join(folder, '..data'))
   return folder
 }
 
