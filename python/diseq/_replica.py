@@ -23,7 +23,7 @@ from ._messages import Message
 from ._outcomes import Outcome
 from ._replica_core import Comparison, Deadline, ReplicaCore, busy_pause
 from ._replica_sql import BUSY_TIMEOUT_MS
-from ._replica_steps import Pause, Reread, Send, Sign, Step, Until
+from ._replica_steps import Latest, Pause, Reread, Send, Sign, Step, Until
 from ._replica_store import Application, Applied, Apply, Init
 from ._signing import Sender
 from ._tasks import Work
@@ -44,7 +44,7 @@ class Replica(ReplicaCore):
     def _run(self, client: Client) -> None:
         self._client, self._changes = client, threading.Condition(self.lock)
         with self._contact.of_new_consumer():
-            items = client.consume(**self._range, cursor=self._store.position()[1])
+            items = client.consume(**self._range)
         threading.Thread(target=self._follow, args=[items], name='diseq-replica', daemon=True).start()
 
     def __enter__(self) -> Replica:
@@ -125,15 +125,20 @@ class Replica(ReplicaCore):
                     return error
             case Reread():
                 return self._reread(step, deadline)
+            case Latest(cursor):
+                with interrupted_by(partial(self._require_time, deadline)):
+                    items = self._client.consume(namespaces=self._names, cursor=cursor, last='latest')
+                    return max((item.height for item in items), default=0)
             case Pause(seconds):
                 time.sleep(min(seconds, deadline.left()))
                 return None
 
-    def _reread(self, step: Reread, deadline: Deadline) -> bool:
-        def check() -> None:
-            self._require_running()
-            deadline.left()
+    def _require_time(self, deadline: Deadline) -> None:
+        self._require_running()
+        deadline.left()
 
+    def _reread(self, step: Reread, deadline: Deadline) -> bool:
+        check = partial(self._require_time, deadline)
         with interrupted_by(check), _unless_pruned():
             for item in self._client.consume(namespaces=self._names, first=step.blocks.start):
                 if step.ends_at(item):
@@ -189,7 +194,7 @@ class AsyncReplica(ReplicaCore):
         self._client, self._change = client, asyncio.Event()
         self._prunings: set[asyncio.Task[None]] = set()
         with self._contact.of_new_consumer():
-            items = client.consume(**self._range, cursor=self._store.position()[1])
+            items = client.consume(**self._range)
         self._task = asyncio.get_running_loop().create_task(self._follow(items))
 
     async def __aenter__(self) -> AsyncReplica:
@@ -285,9 +290,15 @@ class AsyncReplica(ReplicaCore):
                     return error
             case Reread():
                 return await self._unless_stopped(self._reread(step), deadline)
+            case Latest():
+                return await self._unless_stopped(self._latest(step), deadline)
             case Pause(seconds):
                 await asyncio.sleep(min(seconds, deadline.left()))
                 return None
+
+    async def _latest(self, step: Latest) -> int:
+        async with aclosing(self._client.consume(namespaces=self._names, cursor=step.cursor, last='latest')) as items:
+            return max([item.height async for item in items], default=0)
 
     async def _reread(self, step: Reread) -> bool:
         with _unless_pruned():
@@ -413,7 +424,7 @@ def replicate(
     init: `init(db)` writes the initial state, once for each database.
     sender: signs for `submit`.
     first: the first block of these namespaces.
-    last: the replica closes after this block.
+    last: the replica closes after this block, and at once if the database is past it.
     strict: makes the drivers agree, and refuses a schema on which they cannot. By default that gets a warning.
     """
     import sqlite3

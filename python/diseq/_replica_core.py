@@ -23,7 +23,7 @@ from ._items import Entry, Item, Progress
 from ._messages import Message, Position, require_message
 from ._reading import Closes
 from ._replica_sql import ReplicaError, is_busy
-from ._replica_steps import Pause, Reread, Send, Sign, Step, Until
+from ._replica_steps import Latest, Pause, Reread, Send, Sign, Step, Until
 from ._replica_store import SIGNED_LIFE_BLOCKS, Application, Applied, Digest, Request, Store
 from ._signing import Sender
 
@@ -98,6 +98,10 @@ class ReplicaCore:
         self._end: BaseException | None = None
         self._is_closed, self._process = False, os.getpid()
         self._closes, self._closes_before = closes, closes.count
+        if self._store.is_superseded(cursor := self._store.position()[1]):
+            self._stop()
+        else:
+            self._range['cursor'] = cursor
 
     @property
     def status(self) -> ReplicaStatus:
@@ -226,16 +230,17 @@ class ReplicaCore:
         self._require_running()
         return self._store.position()[0] >= self._first - 1
 
-    def _is_near(self, expires_at: int | None) -> bool:
-        """False until the replica can tell. Raises ValueError if the next block would count the message as unsigned."""
-        last = self._store.position()[0] + SIGNED_LIFE_BLOCKS
-        if expires_at is None or expires_at <= last:
-            return True
-        if not self._is_caught_up():
-            return False
-        raise ValueError(
-            f'expires_at: expected a block height up to {last}, got {expires_at}; the signature would not count'
-        )
+    def _require_near(self, expires_at: int) -> Generator[Step, Any, None]:
+        """Raises ValueError if the next block would count the message as unsigned."""
+        needed = expires_at - SIGNED_LIFE_BLOCKS
+        yield Until(lambda: self._store.position()[0] >= needed or self._is_caught_up() or None)
+        height, cursor = yield Until(self._store.position)
+        # Even at a lag of 0, the caller may know of blocks that are still on their way to the replica.
+        if height < needed and (height := max(height, (yield Latest(cursor)))) < needed:
+            raise ValueError(
+                f'expires_at: expected a block height up to {height + SIGNED_LIFE_BLOCKS}, got {expires_at}; '
+                'the signature would not count'
+            )
 
     def _find(self, sender: Sender, key: str, message: Message) -> Request | None:
         """Raises if the replica is closed, or the key has another message."""
@@ -272,7 +277,9 @@ class ReplicaCore:
             return Until(partial(self._over_or, sender, key, message, is_ready))
 
         while (yield Until(lambda: self._find(sender, key, message) is None)):
-            yield Until(lambda: (self._has_begun() and self._is_near(message.expires_at)) or None)
+            yield Until(lambda: self._has_begun() or None)
+            if message.expires_at is not None:
+                yield from self._require_near(message.expires_at)
             signed_at, _ = yield Until(self._store.position)
             signed = yield Sign(_with_nonce(message), sender)
             if (yield Until(partial(self._add, sender, key, signed, signed_at))):

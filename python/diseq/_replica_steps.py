@@ -3,7 +3,7 @@
 from collections.abc import Callable
 from typing import NamedTuple
 
-from ._items import Item, Progress
+from ._items import Cursor, Item, Progress
 from ._messages import Message
 from ._signing import Sender
 
@@ -35,8 +35,14 @@ class Reread(NamedTuple):
         return item.height >= self.blocks[-1] if isinstance(item, Progress) else item.id == self.id
 
 
+class Latest(NamedTuple):
+    """Gives the height of the nodes' latest block, or 0 if none follows the cursor."""
+
+    cursor: Cursor | None
+
+
 class Pause(NamedTuple):
     seconds: float
 
 
-Step = Until | Sign | Send | Reread | Pause
+Step = Until | Sign | Send | Reread | Latest | Pause

@@ -101,6 +101,7 @@ class Request(NamedTuple):
 class Store:
     def __init__(self, db: sqlite3.Connection, application: Application) -> None:
         self._db, self._sql, self._apply = db, plain_cursor(db), application.apply
+        self._last = application.last
         self._require_no_transaction()
         if self._row('PRAGMA busy_timeout')[0] == 0:
             self._row(f'PRAGMA busy_timeout = {BUSY_TIMEOUT_MS}')
@@ -118,7 +119,7 @@ class Store:
                 '; '.join(problems),
             )
         subject, (_, cursor) = subject_of(namespaces=application.namespaces), self.position()
-        if cursor and subject_in(cursor) != subject:
+        if cursor and not self.is_superseded(cursor) and subject_in(cursor) != subject:
             self._change_subject(subject, application.first)
         self._check_start(application.first)
 
@@ -129,6 +130,10 @@ class Store:
             why = 'apply or init has ended its transaction, so the database may be inconsistent; rebuild it'
             raise ReplicaError(why, code='bad-database')
         return height, cursor and json.loads(cursor)
+
+    def is_superseded(self, cursor: Cursor | None) -> bool:
+        """Whether an earlier run, or another worker, has moved on to the namespaces that follow block `last`."""
+        return bool(cursor and self._last and cursor['from'] > self._last)
 
     def commit(self, entries: Sequence[Entry], height: int, cursor: Cursor) -> None:
         """Applies a page. If `apply` fails, the replica ends up just before that message, however pages were cut."""
@@ -223,7 +228,7 @@ class Store:
         """The numbers, the digest and the keys continue, so all members must change namespaces at the same block."""
         with self._transaction():
             height, cursor = self.position()
-            if cursor is None or subject_in(cursor) == subject:
+            if cursor is None or self.is_superseded(cursor) or subject_in(cursor) == subject:
                 return
             stored = cursor.pop('namespaces', [cursor['namespace']])
             if first != height + 1 or cursor['next'] != {'height': first, 'index': 0}:
@@ -238,7 +243,7 @@ class Store:
 
     def _check_start(self, first: int) -> None:
         _, cursor = self.position()
-        if cursor and cursor['from'] != first:
+        if cursor and cursor['from'] != first and not self.is_superseded(cursor):
             why = (
                 f'first is {first}, but the database reads its namespaces from block {cursor["from"]}; '
                 'pass that, or rebuild into a new file'
@@ -270,6 +275,8 @@ class Store:
     def _commit(self, entries: Sequence[Entry], height: int, cursor: Cursor) -> None:
         with self._transaction(at_once=True):
             stored_height, stored = self.position()
+            if self.is_superseded(stored):
+                return
             last = self._row('SELECT number, digest FROM diseq_outcomes ORDER BY number DESC LIMIT 1')
             number, digest = last or (0, FIRST_DIGEST)
             is_same_log = stored is None or _log_of(stored) == _log_of(cursor)

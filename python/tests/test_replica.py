@@ -69,8 +69,9 @@ class Log(diseq.Client):
         return mock.Mock(diseq.Position, height=next(at for at, each in enumerate(self.blocks, 1) if message in each))
 
     def consume(
-        self, *, namespaces: list[str], cursor: Any = None, first: int = 1, last: int | None = None
+        self, *, namespaces: list[str], cursor: Any = None, first: int = 1, last: Any = None
     ) -> Iterator[Entry | Progress]:
+        last = len(self.blocks) if last == 'latest' else last
         start = {'checkpoint': {'genesis': ''}, 'namespace': '', 'namespaces': namespaces, 'from': first, 'number': 1}
         cursor = cursor or start
         while not self.is_closed:
@@ -543,6 +544,24 @@ class Replicas(unittest.TestCase):
         for first in 1, 2, 4:
             self.assertRaisesRegex(diseq.ReplicaError, 'up to block 2', self.start, log, namespaces=['*'], first=first)
         self.start(log, namespaces=['*'], first=3, strict=True).caught_up()
+
+    def test_the_step_before_a_change_of_namespaces_ends_in_a_slower_worker_and_at_a_restart(self) -> None:
+        log, behind = Log('a', 'b', 'c'), Log('a')
+        slower = self.start(behind, last=2)
+        slower.caught_up()
+        for _ in 'changed', 'restarted':
+            self.start(log, last=2, strict=True).join()
+            self.start(log, namespaces=['*'], first=3, strict=True).caught_up()
+        behind.add(*log.blocks[1])
+        slower.join()
+        self.assert_fails('bad-database', lambda: self.start(log, last=3))
+
+    def test_an_expiry_counts_from_the_latest_block_even_if_that_has_not_reached_the_replica(self) -> None:
+        log = Log('a')
+        replica = self.start(log)
+        replica.caught_up()
+        log.blocks.append([])
+        self.assertEqual(replica.submit(Message('b', 'app', expires_at=8_194), key='k'), 2)
 
     def test_refuses_an_expiry_at_which_the_signature_would_not_count(self) -> None:
         replica = self.start(Log('a'))

@@ -138,7 +138,7 @@ export class Replica<Result = Outcome> {
         this.#end.signal.throwIfAborted()
         // Before block `from`, a message could become final where the replica does not look.
         await until(() => this.#store.position().height >= this.#from - 1 || undefined)
-        await until(() => this.#isNear(message.expiresAt) || undefined)
+        await this.#requireNear(call, message.expiresAt)
         const signedAt = await until(() => this.#store.position().height)
         const [timestamp = 0] = crypto.getRandomValues(new Uint32Array(1))
         const signed = await this.#diseq.sign({ ...message, timestamp }, { signal, timeoutMs: leftMs() })
@@ -214,14 +214,22 @@ export class Replica<Result = Outcome> {
     return this.#hasNode && !this.#isLocked && !this.#end.signal.aborted ? this.#reportedLag : undefined
   }
 
-  /** False until the replica can tell. @throws RangeError if the next block would count the message as unsigned. */
-  #isNear(expiresAt = 0): boolean {
-    const last = this.#store.position().height + signedLifeBlocks
-    if (!(expiresAt > last)) return true
-    if (this.#lag !== 0) return false
-    throw new RangeError(
-      `expiresAt: expected a block height up to ${last}, got ${expiresAt}; the signature would not count`,
-    )
+  /** @throws RangeError if the next block would count the message as unsigned. */
+  async #requireNear(call: Call, expiresAt = 0): Promise<void> {
+    const isFarFrom = (height: number) => expiresAt > height + signedLifeBlocks
+    let { height, cursor } = await call.until(() => {
+      const position = this.#store.position()
+      return this.#lag === 0 || !isFarFrom(position.height) ? position : undefined
+    })
+    if (!isFarFrom(height)) return
+    // Even at a lag of 0, the caller may know of blocks that are still on their way to the replica.
+    const range = { namespaces: this.#namespaces, cursor, signal: deadlineOf(call) }
+    for await (const item of this.#diseq.consume({ ...range, to: 'latest' })) height = item.height
+    if (range.signal.aborted) await call.until<never>(() => undefined)
+    if (isFarFrom(height))
+      throw new RangeError(
+        `expiresAt: expected a block height up to ${height + signedLifeBlocks}, got ${expiresAt}; the signature would not count`,
+      )
   }
 
   async *#outcomesAfter(
@@ -323,14 +331,13 @@ export class Replica<Result = Outcome> {
 
   /** Whether a request without an outcome may be final. The database speaks only for the blocks whose outcomes it has,
    *  so the others are read again. */
-  async #mayBeMissing({ signal, leftMs, until }: Call, request: StoredRequest): Promise<boolean> {
+  async #mayBeMissing(call: Call, request: StoredRequest): Promise<boolean> {
+    const { until } = call
     if (request.wasApplied) return true
     const from = firstBlockOf(request)
     const last = Math.min(request.message.expiresAt, await until(() => this.#store.missingHeight()))
     if (last < from) return false
-    const reading = childOf(signal)
-    void sleep(leftMs(), reading.signal).then(() => reading.abort())
-    const range = { namespaces: this.#namespaces, from, signal: reading.signal }
+    const range = { namespaces: this.#namespaces, from, signal: deadlineOf(call) }
     try {
       for await (const item of this.#diseq.consume(range)) {
         if (item.kind === 'message' && item.id === request.id) return true
@@ -345,6 +352,7 @@ export class Replica<Result = Outcome> {
   }
 
   async #follow(cursor: Cursor | undefined, to: number): Promise<void> {
+    if (this.#store.isSuperseded(cursor)) return
     const { signal } = this.#end
     let page: Entry[] = []
     for await (const item of this.#diseq.consume({
@@ -465,6 +473,13 @@ export class Replica<Result = Outcome> {
       call.abort()
     }
   }
+}
+
+/** Aborts when the call ends or times out. */
+function deadlineOf({ signal, leftMs }: Call): AbortSignal {
+  const deadline = childOf(signal)
+  void sleep(leftMs(), deadline.signal).then(() => deadline.abort())
+  return deadline.signal
 }
 
 /** False if the database is busy. */

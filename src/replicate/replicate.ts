@@ -20,7 +20,7 @@ export interface ReplicateOptions<Db, Result> {
   readonly init?: ((db: Db) => unknown) | undefined
   /** The first block of these namespaces, 1 by default. */
   readonly from?: number | undefined
-  /** The replica closes after this block. */
+  /** The replica closes after this block, and at once if the database is past it. */
   readonly to?: number | undefined
   /** Makes the drivers agree, and refuses a schema on which they cannot. By default such a schema gets a warning. */
   readonly strict?: boolean | undefined
@@ -66,6 +66,7 @@ export function replicate<Db extends SqliteDatabase, Result = Outcome>(
     init: () => init?.(view),
     subject,
     from,
+    to,
     strict,
   })
   return new Replica<Result>(diseq, store, { namespaces: [...namespaces], from, to }) as ReplicaOf<Result>

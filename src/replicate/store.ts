@@ -44,6 +44,7 @@ interface Application {
   readonly init: () => void
   readonly subject: Subject
   readonly from: number
+  readonly to: number
   readonly strict: boolean | undefined
 }
 
@@ -78,10 +79,12 @@ export class Store {
   readonly #db: SqliteDatabase
   readonly #apply: (entry: Entry) => unknown
   readonly #sql: Sql
+  readonly #to: number
   readonly #strictness: Strictness | undefined
 
-  constructor(db: SqliteDatabase, { apply, init, subject, from, strict }: Application) {
+  constructor(db: SqliteDatabase, { apply, init, subject, from, to, strict }: Application) {
     this.#db = db
+    this.#to = to
     this.#sql = new Sql(db)
     this.#apply = apply
     this.#requireNoTransaction()
@@ -98,7 +101,8 @@ export class Store {
       console.warn(
         `diseq: replicas on different drivers may diverge unnoticed: ${problems.join('; ')}. Agree on the option strict with the other members, or pass strict: false`,
       )
-    if (!isOfSubject(this.position().cursor, subject))
+    const { cursor } = this.position()
+    if (!this.isSuperseded(cursor) && !isOfSubject(cursor, subject))
       this.#transaction(() => this.#changeSubject(subject, from))
     this.#checkStart(from)
   }
@@ -111,6 +115,11 @@ export class Store {
         'apply or init has ended its transaction, so the database may be inconsistent; rebuild it',
       )
     return { height: Number(height), cursor: cursor ? JSON.parse(String(cursor)) : undefined }
+  }
+
+  /** Whether an earlier run, or another worker, has moved on to the namespaces that follow block `to`. */
+  isSuperseded(cursor: Cursor | undefined): boolean {
+    return cursor !== undefined && cursor.from > this.#to
   }
 
   /** Applies a page. If `apply` fails, the replica ends up just before that message, however pages were cut. */
@@ -244,7 +253,7 @@ export class Store {
   /** The numbers, the digest and the keys continue, so all members must change their namespaces at the same block. */
   #changeSubject(subject: Subject, from: number): void {
     const { height, cursor } = this.position()
-    if (cursor === undefined || isOfSubject(cursor, subject)) return
+    if (cursor === undefined || this.isSuperseded(cursor) || isOfSubject(cursor, subject)) return
     const { namespace, namespaces = [namespace], ...position } = cursor
     if (from !== height + 1 || cursor.next.height !== from || cursor.next.index !== 0)
       throw new ReplicaError(
@@ -257,8 +266,9 @@ export class Store {
   }
 
   #checkStart(from: number): void {
-    const stored = this.position().cursor?.from ?? from
-    if (stored === from) return
+    const { cursor } = this.position()
+    const stored = cursor?.from ?? from
+    if (stored === from || this.isSuperseded(cursor)) return
     const sentence = `from is ${from}, but the database reads its namespaces from block ${stored}; pass that, or rebuild into a new file`
     if (this.#strictness) throw new ReplicaError('bad-database', sentence)
     console.warn(`diseq: ${sentence}`)
@@ -290,6 +300,7 @@ export class Store {
 
   #applyPage(entries: readonly Entry[], { height, cursor }: PageEnd): void {
     const stored = this.position()
+    if (this.isSuperseded(stored.cursor)) return
     const last = this.#sql.row('SELECT number, digest FROM diseq_outcomes ORDER BY number DESC LIMIT 1')
     const number = Number(last?.number ?? 0)
     if (logOf(stored.cursor ?? cursor) !== logOf(cursor) || number < cursor.number - 1 - entries.length)

@@ -76,6 +76,7 @@ export class ModelLog {
       }
       cursor = { ...cursor, height: Math.max(cursor.height, height) }
       yield { kind: 'progress', height, lag: this.blocks.length - height, cursor }
+      if (height === this.blocks.length && subject.to === 'latest') return
       if (height === this.blocks.length) await once(this.#changes, 'block', { signal }).catch(() => undefined)
     }
   }

@@ -72,8 +72,18 @@ export default [
   },
   {
     name: 'far-expiry-signed',
-    patch: { file: 'replicate/replica.ts', from: '!(expiresAt > last)', to: 'true' },
+    patch: { file: 'replicate/replica.ts', from: 'expiresAt > height + signedLifeBlocks', to: 'false' },
     killedBy: 'an expiry at which its signature would not count',
+  },
+  {
+    name: 'expiry-judged-by-a-stale-height',
+    patch: { file: 'replicate/replica.ts', from: 'height = item.height', to: 'void item' },
+    killedBy: 'an expiry counts from the latest block',
+  },
+  {
+    name: 'earlier-namespaces-refused-at-a-restart',
+    patch: { file: 'replicate/store.ts', from: 'cursor.from > this.#to', to: 'false' },
+    killedBy: 'the step before a change of namespaces ends',
   },
   {
     name: 'far-expiry-called-expired',

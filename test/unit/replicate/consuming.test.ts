@@ -114,6 +114,26 @@ test('namespaces change only at the block after the last, and the digest continu
   }
 })
 
+test('the step before a change of namespaces ends in a slower worker, and at a restart', async (t) => {
+  const [file, node] = [join(tempDir(t), 'app.sqlite'), new ChainNode(await logChain())]
+  const run = (options: object) => start(t, { 'http://a': node }, file, options)
+  const slower = await run({ to: 8 })
+  await slower.replica.caughtUp()
+  slower.down.add('http://a')
+  await slower.lagAfterPolls()
+  await node.makeBlock()
+  const firstStep = async () => (await run({ to: 8 })).replica.join()
+  await firstStep()
+  const { replica } = await run({ namespaces: ['other', 'log'], from: 9 })
+  await replica.caughtUp()
+  const { status } = replica
+  slower.down.clear()
+  await assert.doesNotReject(slower.replica.join())
+  await assert.doesNotReject(firstStep)
+  assert.deepEqual(replica.status, status)
+  await assert.rejects(run({ to: 9 }), { code: 'bad-database' })
+})
+
 // Release 0.6.0 applied blocks 1 to 4 of `logChain`, and pruned the outcomes of block 1.
 test('a database of release 0.6.0 resumes with its digest, its keys and its schema', async (t) => {
   const file = join(tempDir(t), 'app.sqlite')

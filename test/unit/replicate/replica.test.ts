@@ -461,6 +461,15 @@ test('a request with an expiry at which its signature would not count is refused
   assert.deepEqual(await submit(8_195), { text: 'd', count: 4 })
 })
 
+test('an expiry counts from the latest block, even if that has not reached the replica', async (t) => {
+  const log = logOf('a')
+  const { replica } = start(t, log)
+  await replica.caughtUp()
+  log.blocks.push([])
+  const outcome = replica.submit({ namespace: 'app', data: 'b', expiresAt: 8_194 }, { key: 'k' })
+  assert.deepEqual(await outcome.catch(String), { text: 'b', count: 2 })
+})
+
 test('an imported request with a far expiry finds its outcome before and after that block', async (t) => {
   for (const number of [null, 9])
     for (const laterBlocks of [2_000, 9_000]) {
