@@ -11,6 +11,11 @@ SCHEMA = Path(__file__).with_name('schema.sql').read_text()
 CREDIT_LIMIT = 1_000
 
 
+def is_strict(db: Connection) -> bool:
+    """False for a database of release 0.6.0, whose tables are not STRICT. These rules agree either way."""
+    return bool(db.execute("SELECT strict FROM pragma_table_list('members')").fetchone()[0])
+
+
 def init(db: Connection) -> None:
     """Every company starts with the same first member: a public key and a name."""
     db.execute('INSERT INTO members VALUES (?, ?)', Path('founder.txt').read_text('utf-8-sig').split())

@@ -7,6 +7,11 @@ export const namespaces = ['ledger/members', 'ledger/payments/*']
 export const schema = readFileSync(new URL('schema.sql', import.meta.url), 'utf8')
 const creditLimit = 1_000
 
+/** False for a database of release 0.6.0, whose tables are not STRICT. These rules give the same results either way. */
+export function isStrict(db: DatabaseSync): boolean {
+  return db.prepare("SELECT strict FROM pragma_table_list('members')").get()?.strict === 1
+}
+
 /** Every company starts with the same first member: a public key and a name. */
 export function init(db: DatabaseSync): void {
   db.prepare('INSERT INTO members VALUES (?, ?)').run(

@@ -5,7 +5,7 @@ import sqlite3
 
 import diseq
 from routes import serve
-from rules import NAMESPACES, SCHEMA, apply, init
+from rules import NAMESPACES, SCHEMA, apply, init, is_strict
 
 parser = argparse.ArgumentParser(description=__doc__)
 parser.add_argument('--company', default='acme', help='signs with COMPANY.key, and stores in COMPANY.sqlite')
@@ -19,7 +19,9 @@ client = diseq.Client(args.node or 'http://127.0.0.1:8080', trust=diseq.Trust(ar
 sender = diseq.Sender.load(f'{args.company}.key')
 db = sqlite3.connect(f'{args.company}.sqlite', check_same_thread=False)
 db.executescript(SCHEMA)
-with diseq.replicate(client, db, namespaces=NAMESPACES, init=init, apply=apply, sender=sender, strict=True) as replica:
+with diseq.replicate(
+    client, db, namespaces=NAMESPACES, init=init, apply=apply, sender=sender, strict=is_strict(db)
+) as replica:
     replica.caught_up()
     serve(replica, db, args.port)
     replica.join()

@@ -4,7 +4,7 @@ import { DatabaseSync } from 'node:sqlite'
 import { parseArgs } from 'node:util'
 import { connect, replicate } from 'diseq'
 import { serve } from './routes.ts'
-import { apply, init, namespaces, schema } from './rules.ts'
+import { apply, init, isStrict, namespaces, schema } from './rules.ts'
 
 const options = {
   company: { type: 'string', default: 'acme' },
@@ -18,7 +18,7 @@ const { company, genesis, node, port, 'token-file': tokenFile } = parseArgs({ op
 const diseq = await connect({ nodes: node, genesisFile: genesis, tokenFile, keyFile: `${company}.key` })
 const db = new DatabaseSync(`${company}.sqlite`, { timeout: 5_000 })
 db.exec(schema)
-const replica = replicate(diseq, db, { namespaces, init, apply, strict: true })
+const replica = replicate(diseq, db, { namespaces, init, apply, strict: isStrict(db) })
 await replica.caughtUp()
 await serve(replica, db, Number(port))
 await replica.join()
