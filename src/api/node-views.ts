@@ -128,7 +128,7 @@ export interface StatusView extends GrowthView {
 /** How fast the chain grows, and how much of it the node keeps. */
 export interface GrowthView {
   readonly firstBlockTime?: TimeMs | undefined
-  readonly blocksPerSecond?: number | undefined
+  readonly blocksPerDay?: number | undefined
   readonly history?: string
   readonly disk?: (OperatorView['disk'] & { readonly growthBytesPerDay: number | null }) | undefined
 }

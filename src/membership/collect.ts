@@ -140,10 +140,7 @@ function ascending<T extends { readonly validator: ValidatorIndex }>(
 }
 
 /** Tells an incoming validator how long its readiness confirmation lasts. */
-export function readinessNote(
-  set: { readonly eraBlocks: number },
-  blocksPerSecond: number | undefined,
-): string {
+export function readinessNote(set: { readonly eraBlocks: number }, blocksPerDay: number | undefined): string {
   const blocks = readyWindowOf(set)
-  return `This confirmation is valid for ${blocks} blocks${atCurrentRate(blocks, blocksPerSecond)} or one hour, whichever ends first; submit the request within that time.`
+  return `This confirmation is valid for ${blocks} blocks${atCurrentRate(blocks, blocksPerDay)} or one hour, whichever ends first; submit the request within that time.`
 }

@@ -34,7 +34,7 @@ export function differenceOf(
   before: SetPlan,
   after: SetPlan,
   faultModel: FaultModel,
-  blocksPerSecond?: number,
+  blocksPerDay?: number,
 ): Difference {
   const changed = after.validators.flatMap((validator, index): ChangedValidator[] => {
     const known = before.validators[index]
@@ -49,7 +49,7 @@ export function differenceOf(
   const parameters = changedParameters(before, after)
   const warnings = [
     ...warningsOf(changed, strengths),
-    ...parameters.flatMap((each) => warningOfParameter(each, blocksPerSecond)),
+    ...parameters.flatMap((each) => warningOfParameter(each, blocksPerDay)),
   ]
   return { changed, parameters, ...strengths, warnings }
 }
@@ -68,15 +68,12 @@ export function strengthOf(set: Pick<SetPlan, 'validators' | 'limits'>, faultMod
 }
 
 /** Warns about irreversible changes. */
-function warningOfParameter(
-  { name, after }: ChangedParameter,
-  blocksPerSecond: number | undefined,
-): string[] {
+function warningOfParameter({ name, after }: ChangedParameter, blocksPerDay: number | undefined): string[] {
   if (name === 'protocol')
     return [`nodes whose release does not support protocol ${after} will halt until they are upgraded`]
   if (name === 'eraBlocks')
     return [
-      `eras cannot be disabled: messages will expire in less than ${after} blocks${atCurrentRate(after, blocksPerSecond)}, and the trie will hold only one era's data`,
+      `eras cannot be disabled: messages will expire in less than ${after} blocks${atCurrentRate(after, blocksPerDay)}, and the trie will hold only one era's data`,
     ]
   return []
 }

@@ -2,16 +2,15 @@
 import { durationOf } from './duration-text.ts'
 
 /** How long blocks take, as a suffix such as " (about 43 s at the current rate)"; empty if the rate is unknown. */
-export function atCurrentRate(blocks: number, blocksPerSecond: number | undefined): string {
-  if (!blocksPerSecond) return ''
-  const ms = (1_000 * blocks) / blocksPerSecond
+export function atCurrentRate(blocks: number, blocksPerDay: number | undefined): string {
+  if (!blocksPerDay) return ''
+  const ms = (dayMs * blocks) / blocksPerDay
   return ` (${roughly(ms)} at the current rate)`
 }
 
-export function blockRateText(blocksPerSecond: number): string {
-  return blocksPerSecond > 1
-    ? `${blocksPerSecond} blocks/s`
-    : `a block every ${durationOf(1_000 / blocksPerSecond)}`
+export function blockRateText(blocksPerDay: number): string {
+  const perSecond = Number(((1_000 * blocksPerDay) / dayMs).toPrecision(2))
+  return perSecond > 1 ? `${perSecond} blocks/s` : `a block every ${durationOf(dayMs / blocksPerDay)}`
 }
 
 /** What a value of the option `history` retains. */
@@ -33,8 +32,8 @@ export function diskText(
   const free = `${sizeOf(freeBytes)} free`
   if (growthBytesPerDay === null) return `${free}; growth per day is shown after ten minutes of uptime`
   if (daysLeft === null) return `${free}; usage is not growing`
-  // The forecast is rounded to a tenth of a day.
-  const left = daysLeft === 0 ? 'under 2 hours' : roughly(daysLeft * dayMs)
+  // `daysLeft` counts whole days, which is too coarse for a disk that is nearly full.
+  const left = roughly((dayMs * freeBytes) / growthBytesPerDay)
   return `${free}; usage grows by ${sizeOf(growthBytesPerDay)} per day; full in ${left} at this rate`
 }
 

@@ -415,7 +415,7 @@ function addTrieRange(scope: FastifyInstance, { ports }: ApiContext): void {
 function stateNotKept(ports: ApiContext['ports']): ApiError {
   return new ApiError(
     'not-found',
-    `That state has been pruned; only those of the latest 65 blocks are kept${atCurrentRate(65, ports.status().blocksPerSecond)}, and none of an earlier era.`,
+    `That state has been pruned; only those of the latest 65 blocks are kept${atCurrentRate(65, ports.status().blocksPerDay)}, and none of an earlier era.`,
     { isUnaffectedByLag: true },
   )
 }

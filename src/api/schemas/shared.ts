@@ -370,6 +370,7 @@ const peer = objectOf(
   { optional: ['guards', 'attests'] },
 )
 
+// Every number must be an integer, because released Python clients refuse a status that has a fraction.
 const status = objectOf(
   {
     health: objectOf(
@@ -396,9 +397,8 @@ const status = objectOf(
     validator: { ...nullable(u32), description: "This node's validator index; null for a follower." },
     firstHeight: { ...integer, description: 'The first block that this node has.' },
     firstBlockTime: timeMs,
-    blocksPerSecond: {
-      type: 'number',
-      format: 'double',
+    blocksPerDay: {
+      ...integer,
       description: 'The block rate over the last 256 blocks.',
     },
     history: {
@@ -409,13 +409,13 @@ const status = objectOf(
       {
         freeBytes: integer,
         growthBytesPerDay: {
-          type: ['number', 'null'],
-          format: 'double',
+          type: ['integer', 'null'],
+          format: 'int64',
           description: 'Null for ten minutes after a start.',
         },
         daysLeft: {
-          type: ['number', 'null'],
-          format: 'double',
+          type: ['integer', 'null'],
+          format: 'int64',
           description: 'Null while free space is not shrinking.',
         },
       },
@@ -491,7 +491,7 @@ const status = objectOf(
       'attests',
       'usesStateSync',
       'firstBlockTime',
-      'blocksPerSecond',
+      'blocksPerDay',
       'history',
       'disk',
       'allows',

@@ -131,13 +131,13 @@ export function rowsOf(status: NodeStatus, details: Details = {}): Row[] {
 }
 
 function growthRows(status: NodeStatus): Row[] {
-  const { firstHeight = 1, firstBlockTime, blocksPerSecond, history, eraBlocks, disk } = status
+  const { firstHeight = 1, firstBlockTime, blocksPerDay, history, eraBlocks, disk } = status
   const date = firstBlockTime === undefined ? '' : ` (${formatTime(firstBlockTime)})`
   const earlier = firstHeight === 1 ? '' : '; earlier blocks are not stored on this node'
   const rows: Row[] = []
   if (date !== '' || earlier !== '') rows.push(['first block', `${firstHeight}${date}${earlier}`])
   if (history !== undefined) rows.push(['history', historyText(history, eraBlocks)])
-  if (blocksPerSecond) rows.push(['block rate', blockRateText(blocksPerSecond)])
+  if (blocksPerDay) rows.push(['block rate', blockRateText(blocksPerDay)])
   if (disk !== undefined) rows.push(['disk', diskText(disk, formatBytes)])
   return rows
 }
@@ -161,9 +161,9 @@ function allowsText({ validators, listedPeers }: NonNullable<NodeStatus['allows'
   return `${plural(validators, 'validator')} and ${plural(listedPeers, 'listed peer')}`
 }
 
-function rulesText({ faultModel, rules, eraBlocks = 0, blocksPerSecond }: NodeStatus): string {
+function rulesText({ faultModel, rules, eraBlocks = 0, blocksPerDay }: NodeStatus): string {
   const eras =
-    eraBlocks === 0 ? 'no eras' : `eras of ${eraBlocks} blocks${atCurrentRate(eraBlocks, blocksPerSecond)}`
+    eraBlocks === 0 ? 'no eras' : `eras of ${eraBlocks} blocks${atCurrentRate(eraBlocks, blocksPerDay)}`
   return `protocol ${rules}, fault model ${faultModel}, ${eras}`
 }
 

@@ -123,7 +123,7 @@ export interface NodeStatus {
   /** Time of the node's oldest block. This and the next three are absent in releases up to 0.6.0. */
   readonly firstBlockTime?: number | undefined
   /** The block rate over the last 256 blocks. */
-  readonly blocksPerSecond?: number | undefined
+  readonly blocksPerDay?: number | undefined
   /** What the node retains: `all`, `eras`, or a period such as `30d`. */
   readonly history?: string
   /** The disk that will be full first. Requires the same right as `memory`. */

@@ -194,6 +194,6 @@ function preciseTime(ms: number): string {
 
 function expiryText(expiresAt: number | undefined, height: number): string | undefined {
   if (expiresAt === undefined || expiresAt <= height) return expiresAt?.toLocaleString()
-  const time = atCurrentRate(expiresAt - height, status.value?.blocksPerSecond)
+  const time = atCurrentRate(expiresAt - height, status.value?.blocksPerDay)
   return `${expiresAt.toLocaleString()}, ${countOf(expiresAt - height, 'block')} later${time}`
 }

@@ -75,7 +75,7 @@ export function NodeView() {
 }
 
 function Storage(node: NodeStatus) {
-  const { firstHeight = 1, finalHeight, firstBlockTime, history, eraBlocks, blocksPerSecond, disk } = node
+  const { firstHeight = 1, finalHeight, firstBlockTime, history, eraBlocks, blocksPerDay, disk } = node
   const stored = `${firstHeight.toLocaleString()} to ${finalHeight.toLocaleString()}`
   return (
     <Card title="Storage">
@@ -84,10 +84,10 @@ function Storage(node: NodeStatus) {
           ['Stored blocks', finalHeight === 0 ? 'none' : stored],
           ['Oldest block', firstBlockTime === undefined ? undefined : <Time at={firstBlockTime} />],
           ['History', history && historyText(history, eraBlocks)],
-          ['Block rate', blocksPerSecond ? blockRateText(blocksPerSecond) : undefined],
+          ['Block rate', blocksPerDay ? blockRateText(blocksPerDay) : undefined],
           [
             'Era',
-            eraBlocks ? countOf(eraBlocks, 'block') + atCurrentRate(eraBlocks, blocksPerSecond) : undefined,
+            eraBlocks ? countOf(eraBlocks, 'block') + atCurrentRate(eraBlocks, blocksPerDay) : undefined,
           ],
           ['Disk', disk && diskText(disk, sizeOf)],
         ]}

@@ -51,14 +51,14 @@ export class ChainTimes {
     return this.#first?.height === this.#options.store.firstHeight ? this.#first.time : undefined
   }
 
-  /** To two significant digits; undefined before the second block. It falls while the chain is idle. A node that is
+  /** Rounded up; undefined before the second block. It falls while the chain is idle. A node that is
    *  catching up reports the rate at its own tip. */
-  get blocksPerSecond(): number | undefined {
+  get blocksPerDay(): number | undefined {
     const { replica, nowMs } = this.#options
     const [from, { height, time }] = [this.#rateFrom, replica.head.state]
     if (from === undefined || height <= from.height) return undefined
     const end = replica.bestKnownHeight - height > behindMax ? time : Math.max(time, nowMs())
-    return Number(((1_000 * (height - from.height)) / (end - from.time)).toPrecision(2))
+    return Math.ceil((86_400_000 * (height - from.height)) / Math.max(1, end - from.time))
   }
 
   async #dated(height: Height, known: Dated | undefined): Promise<Dated | undefined> {

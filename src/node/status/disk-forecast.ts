@@ -89,8 +89,13 @@ export class Disks {
     for (const disk of this.#disks) disk.stop()
   }
 
-  /** The disk that will be full first. If none is filling up, the one with the least free space. */
+  /** The disk that will be full first, in whole days. If none is filling up, the one with the least free space. */
   get firstToFill(): DiskForecast {
+    const { daysLeft, ...disk } = this.#first
+    return { ...disk, daysLeft: daysLeft && Math.floor(daysLeft) }
+  }
+
+  get #first(): DiskForecast {
     const daysOf = ({ daysLeft }: DiskForecast) => daysLeft ?? Number.MAX_VALUE
     return this.#disks
       .map(({ forecast }) => forecast)
@@ -100,6 +105,6 @@ export class Disks {
   /** The minimum free space and the minimum time left across all disks. */
   get forecast(): Omit<DiskForecast, 'growthBytesPerDay'> {
     const freeBytes = Math.min(...this.#disks.map(({ forecast }) => forecast.freeBytes))
-    return { freeBytes, daysLeft: this.firstToFill.daysLeft }
+    return { freeBytes, daysLeft: this.#first.daysLeft }
   }
 }

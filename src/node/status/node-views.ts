@@ -168,8 +168,8 @@ function watchGrowth(home: OpenHome, { replica }: OpenChain): Pick<ApiViewOption
   const times = new ChainTimes({ replica, store, nowMs: Date.now })
   parts.add(times.start())
   const growth = (): GrowthView => {
-    const { firstBlockTime, blocksPerSecond } = times
-    return { firstBlockTime, blocksPerSecond, history: config.history, disk: disk.firstToFill }
+    const { firstBlockTime, blocksPerDay } = times
+    return { firstBlockTime, blocksPerDay, history: config.history, disk: disk.firstToFill }
   }
   return { disk, growth }
 }

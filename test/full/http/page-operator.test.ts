@@ -53,7 +53,7 @@ test("an operator's explorer", { skip: noBrowser }, async (t) => {
     assert.equal(Date.parse(date), (await network.client.status()).firstBlockTime)
     await page.getByText(/free; growth per day is shown after ten minutes/).waitFor()
     const disk = { freeBytes: 90 * 2 ** 30, growthBytesPerDay: 2 ** 31, daysLeft: 45 }
-    const later = { disk, history: '30d', eraBlocks: 100_000, blocksPerSecond: 20 }
+    const later = { disk, history: '30d', eraBlocks: 100_000, blocksPerDay: 1_728_000 }
     const json = { ...(await network.client.status()), ...later }
     await page.route('**/v1/status', async (route) => route.fulfill({ response: await route.fetch(), json }))
     await page.reload()

@@ -122,7 +122,7 @@ test('status shows the oldest block, the growth, the days left, and how long an 
   assert.match(diskRow(null, null), /after ten minutes/)
   const chain = { faultModel: 'byzantine', eraBlocks: 100_000, history: '30d' } as const
   assert.match(
-    String(rowOf('rules', { ...chain, blocksPerSecond: 20 })),
+    String(rowOf('rules', { ...chain, blocksPerDay: 1_728_000 })),
     /blocks \(about 83 minutes at the current rate\)$/,
   )
   assert.match(String(rowOf('rules', chain)), /100000 blocks$/)

@@ -56,7 +56,7 @@ export function signingOf({ nodes, sign, genesis, timestamp, expiresAt: chosen }
     const expiresAt = chosen ?? usual
     if (expiresAt <= latest) return expiresAt
     const status = await new Client({ nodes }).status().catch(() => undefined)
-    const time = atCurrentRate(signedLifeBlocks, status?.blocksPerSecond)
+    const time = atCurrentRate(signedLifeBlocks, status?.blocksPerDay)
     throw new UsageError(
       `--expires-at ${expiresAt}: a signed message lives for at most ${signedLifeBlocks} blocks${time}, so the latest is now ${latest}`,
     )

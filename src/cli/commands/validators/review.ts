@@ -21,7 +21,7 @@ export async function confirmChange(file: RequestFile, own: OwnNode, terminal: T
 /** Returns the risks that a signer confirms, and prints the rest. Scripts answer a fixed number of questions, so a new
  *  finding must not become one. */
 async function describe(file: RequestFile, own: OwnNode, terminal: Terminal): Promise<string[]> {
-  const difference = differenceOf(own.set, file.request, own.genesis.faultModel, own.status.blocksPerSecond)
+  const difference = differenceOf(own.set, file.request, own.genesis.faultModel, own.status.blocksPerDay)
   for (const line of differenceLines(file, difference, own.genesis)) terminal.note(line)
   for (const line of await consequencesOf(file, own)) terminal.note(line)
   return difference.warnings.map((warning) => `${capital(warning)}.`)

@@ -52,7 +52,7 @@ export async function printReady(
     return { own, confirmation: confirmReadiness(file, { own, votingSeed, index }) }
   })
   terminal.print(signatureToJson(confirmation))
-  terminal.note(readinessNote(own.set, own.status.blocksPerSecond))
+  terminal.note(readinessNote(own.set, own.status.blocksPerDay))
 }
 
 export async function submitRequest({
