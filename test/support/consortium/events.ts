@@ -13,7 +13,10 @@ type Event = (consortium: Consortium, cast: Cast) => Promise<void>
 export const events = {
   async 'a company is added'(consortium, { anna, ben }) {
     await consortium.addServer('dora')
-    await consortium.take(consortium.stepsOf('Add a company', { anna, ben, dora: 'dora' }))
+    const steps = consortium.stepsOf('Add a company', { anna, ben, dora: 'dora' })
+    await consortium.take(steps.splice(0, indexOf(steps, 'validators submit')))
+    await waitFor('her node has caught up', async () => (await consortium.server('dora').status()).isReady)
+    await consortium.take(steps)
     await untilAllAttest(consortium)
   },
 

@@ -53,12 +53,16 @@ export function prepareGuides({ machine }: Server): void {
     )
 }
 
-export async function followGuide({ machine }: Server, page: string, part?: string): Promise<void> {
+export async function followGuide(server: Server, page: string, part?: string): Promise<void> {
+  const { machine } = server
+  // An Ethereum inbox must start at a block that the pruning validators still have.
+  const start = ` --height ${(await server.status()).finalHeight}`
   for (const step of stepsOf(page, part)) {
     if (step.kind === 'file') machine.write(step.name, adapted(step.text))
     if (step.kind !== 'commands' || step.who.length > 0 || ofLocalNetwork.test(step.text)) continue
     // The pages show a new chain's heights.
-    const shown = step.output.map((line) => line.replace(/(?<=blocks 1 to )\d+| \d+(?=\/\d)/, '…'))
-    await machine.type(adapted(step.text), { shown, place: step.place })
+    const shown = step.output.map((line) => line.replace(/(?<=blocks )1 to \d+| \d+(?=\/\d)/, '…'))
+    const commands = adapted(step.text).replace(/(attest --namespace \S+)( --height 1\b)?/g, `$1${start}`)
+    await machine.type(commands, { shown, place: step.place })
   }
 }
