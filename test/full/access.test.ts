@@ -75,8 +75,18 @@ test('an operator sees who has access, and ends it', async (t) => {
     await twin.stop()
   })
 
+  await t.test("a list that includes the node's own id denies nobody, and says so", async () => {
+    const annaId = anna.p2pAddress.split('/').at(-1) ?? ''
+    const { code, err } = await diseq(['access', 'deny', benId, annaId, '--home', anna.home])
+    assert.equal(code, 2)
+    assert.match(err, new RegExp(`nothing was changed, because ${annaId} is`))
+    await shows(connected)
+  })
+
   await t.test('a denied validator is disconnected at once, and stays out after a restart', async () => {
-    assert.equal((await run(anna, 'access deny node1')).trim(), `Denied node1 (${benId}).`)
+    const { code, out, err } = await diseq(['access', 'deny', 'node1', '--home', anna.home])
+    assert.deepEqual([code, out.trim()], [0, `Denied node1 (${benId}).`])
+    assert.match(err, /These still have access: account prometheus\./)
     assert.deepEqual(JSON.parse((await anna.get('/v1/peers', monitor)).text).peers, [])
     assert.equal(await isAlarmed(), false)
     await anna.stop()

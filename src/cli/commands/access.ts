@@ -101,8 +101,9 @@ async function change(
     return undefined
   })
   const peers = words.flatMap((word) => peersOf(word, view, edit))
-  if (peers.some(({ peerId }) => peerId === peerIdOfHome(home)))
-    throw new UsageError("that is this node's own peer id; run the command on its peers")
+  const own = peers.find(({ peerId }) => peerId === peerIdOfHome(home))
+  if (own !== undefined)
+    throw new UsageError(`nothing was changed, because ${own.peerId} is this node's own peer id`)
   await writeLists(home, peers, edit)
   const isApplied = (now: AccessView) =>
     peers.every((peer) =>
@@ -198,6 +199,8 @@ function denialNotes(denied: readonly Peer[], { peers, accounts, anonymousPeers 
       : 'A denied peer can still read and write through any node that has not denied it.',
     ...(remaining.length === 0
       ? []
-      : [`Remove any of these that have the same owner: ${remaining.join(', ')}.`]),
+      : [
+          `These still have access: ${remaining.join(', ')}. Remove any that are stolen or belong to an expelled operator.`,
+        ]),
   ]
 }

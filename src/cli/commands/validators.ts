@@ -168,7 +168,7 @@ async function propose(
   terminal.print(requestToJson(file))
   const { changed } = differenceOf(own.set, request, own.genesis.faultModel)
   const incoming = changed.some(({ powerBefore }) => powerBefore === 0)
-    ? '; incoming validators run "diseq validators ready"'
+    ? '; incoming validators run "diseq validators ready", unless they submit it themselves'
     : ''
   terminal.note(`Each operator runs "diseq validators sign" on this file${incoming}.`)
 }

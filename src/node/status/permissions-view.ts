@@ -121,6 +121,8 @@ export function withAllowlistHint(readiness: Readiness, { network, sets }: Sourc
   const reasons = [readiness.reason]
   if (readiness.code === 'no-quorum' && !newest.has(network.peerId))
     reasons.push(`the other validators must have ${network.peerId} on their allowlists`)
+  if (readiness.code === 'no-validators')
+    reasons.push('"diseq access" on another node shows whether it refuses this one')
   if (permissions.isSearching)
     reasons.push(`if the validators have changed since its last block, ${allowAdvice}`)
   return reasons.length === 1 ? readiness : { ...readiness, reason: reasons.join('; ') }

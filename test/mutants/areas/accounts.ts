@@ -86,6 +86,15 @@ export default [
     killedBy: 'only validators that say that they have no accounts',
   },
   {
+    name: 'refused-node-without-hint',
+    patch: {
+      file: 'node/status/permissions-view.ts',
+      from: "readiness.code === 'no-validators'",
+      to: 'false',
+    },
+    killedBy: 'only a permissioned node that reaches no validator',
+  },
+  {
     name: 'aliases-searched-each-time',
     patch: {
       file: 'home/accounts-file.ts',

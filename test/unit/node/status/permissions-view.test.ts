@@ -30,5 +30,12 @@ test('only a permissioned standby node without a quorum is advised to get listed
 test('a node that may know only outdated validators says what it needs', () => {
   const readiness = { isReady: false, code: 'no-validators', reason: 'alone' } as const
   const { reason } = withAllowlistHint(readiness, sourcesOf(anna, { isSearching: true }))
-  assert.match(reason, /^alone; if the validators have changed .* "diseq access allow ID"/)
+  assert.match(reason, /^alone; .*; if the validators have changed .* "diseq access allow ID"/)
+})
+
+test('only a permissioned node that reaches no validator is told that it may be refused', () => {
+  const readiness = { isReady: false, code: 'no-validators', reason: 'alone' } as const
+  const { reason } = withAllowlistHint(readiness, sourcesOf(anna, {}))
+  assert.equal(reason, 'alone; "diseq access" on another node shows whether it refuses this one')
+  assert.equal(withAllowlistHint(readiness, sourcesOf(anna)), readiness)
 })
