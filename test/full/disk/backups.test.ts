@@ -4,7 +4,7 @@ import { watch } from 'node:fs'
 import { test } from 'node:test'
 import { peersIn } from '../../../src/home/backup/public-files.ts'
 import { loseDisk, runToSuccess } from '../../support/backup-processes.ts'
-import { distantDir, succeeds } from '../../support/backups.ts'
+import { distantDir, refuses, succeeds } from '../../support/backups.ts'
 import { heightOf } from '../../support/chains.ts'
 import { commandFile } from '../../support/command.ts'
 import { startLoad } from '../../support/load.ts'
@@ -80,7 +80,9 @@ test("a permissioned node finds a later validator by its backup's checkpoint and
   const founder = network.node(0)
   const [successor, node] = [await network.addFollower(founder), await network.addFollower(founder)]
   await Promise.all([successor.start(), node.start()])
-  await network.finalize('by the founder')
+  await network.finalize('by the founder', node)
+  const old = tempDir(t)
+  await succeeds('backup', old, '--home', node.home, '--database')
   const operators = new Operators(t)
   const request = await operators.propose(
     successor,
@@ -101,4 +103,13 @@ test("a permissioned node finds a later validator by its backup's checkpoint and
   await node.start('--permissioned', 'on')
   await network.finalize('after the restore', node)
   assert.doesNotMatch(await succeeds('status', '--home', node.home), /record/)
+
+  // A backup that knows only the founder needs a member's too.
+  const given = tempDir(t)
+  await succeeds('backup', given, '--home', node.home, '--no-keys')
+  await refuses(/in use/, 'restore', given, '--home', node.home)
+  await loseDisk(node)
+  for (const directory of [old, given]) await succeeds('restore', directory, '--home', node.home)
+  await node.start('--permissioned', 'on')
+  await network.finalize('after the older restore', node)
 })
