@@ -151,7 +151,7 @@ class Node:
         status, own = response.status, trust.hash.hex()
         demand(response.headers.get('diseq-genesis-hash', own) == own, 'other-chain', 'it has another genesis')
         if status == 410:
-            raise Refused('pruned', 'it no longer has block %s%s' % (query.get('from'), later_start_hint(response.body)))
+            raise Refused('pruned', '%sit no longer has block %s' % (later_start_hint(response.body), query.get('from')))
         demand(status not in (401, 403), 'denied', 'HTTP %d%s' % (status, self.token_hint(status)))
         if status in (429, 503) and re.fullmatch('[0-9]{1,9}', response.headers.get('retry-after', '')):
             self.paused_until = monotonic() + min(int(response.headers['retry-after']), 30)

@@ -88,4 +88,4 @@ def is_not_there(body: bytes) -> bool:
 def later_start_hint(body: bytes) -> str:
     """For a 410, which names the node's first block."""
     found = re.search(rb'"firstHeight": ?([0-9]{1,15})', body)
-    return '; to do without it, start at block %d or later (first=, or --from)' % int(found[1]) if found else ''
+    return 'start at block %d or later (first=, or --from) to skip what the node has pruned: ' % int(found[1]) if found else ''

@@ -169,7 +169,7 @@ test('Python sends a password, and names the cause when it cannot go on', { skip
     [['--node', urlOf('locked', 'ann:secret@')], /denied: HTTP 401\n$/],
     [
       ['--node', urlOf('pruned')],
-      /every node failed: .*pruned: it no longer has block 1; .*start at block \d+ or later/,
+      /every node failed: .*start at block \d+ or later.* pruned: it no longer has block 1\n$/,
     ],
     [['--node', 'ann:secret@node'], /expected a URL/],
     ...[
