@@ -122,6 +122,9 @@ export class StateSync {
         ...(old === undefined ? {} : { transport: withDisk(old, { others: transport, onFault }) }),
         own: replica.ownChain,
         bestHeight: () => best,
+        // Until it hears its peers, a node knows only the height of its checkpoint's validators.
+        isOutdated: () =>
+          old === undefined && isErasBehind(replica.sets.newest.set, best, replica.bestKnownHeight),
         confirm: lastResort && (() => lastResort.isStillDue()),
       })
       return await this.#join.run(store)

@@ -43,6 +43,7 @@ export interface EraJoinOptions {
   readonly bestHeight: () => Height
   /** Asked before the database is completed, after which it replaces the node's own. */
   readonly confirm?: (() => Promise<boolean>) | undefined
+  readonly isOutdated?: () => boolean
   readonly clock: PeerSourceOptions['clock']
   readonly log: Log
   /** Passed to `PeerSource`. */

@@ -28,6 +28,8 @@ export interface PeerSourceOptions {
   readonly log: Log
   /** Number of rounds through all peers before giving up. By then the chain has advanced, so the caller starts over. */
   readonly roundsMax?: number
+  /** Whether the chain has advanced so far that a download which no peer serves is not worth another round. */
+  readonly isOutdated?: () => boolean
 }
 
 /** Delay between rounds. */
@@ -76,7 +78,7 @@ export class PeerSource {
       const result = this.isPaused ? undefined : await this.#round(what, attempt, attempts)
       if (result !== undefined) return result
       left = attempts.progress > 0 ? Math.min(roundsMax, rounds) - 1 : left - 1
-      if (left <= 0 || this.#isStopped) break
+      if (left <= 0 || this.#isStopped || this.#options.isOutdated?.()) break
       await new Promise<void>((resolve) => {
         clock.schedule(pauseMs, resolve)
       })

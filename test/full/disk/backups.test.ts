@@ -4,7 +4,7 @@ import { watch } from 'node:fs'
 import { test } from 'node:test'
 import { peersIn } from '../../../src/home/backup/public-files.ts'
 import { loseDisk, runToSuccess } from '../../support/backup-processes.ts'
-import { distantDir, refuses, succeeds } from '../../support/backups.ts'
+import { distantDir, hashesIn, refuses, succeeds } from '../../support/backups.ts'
 import { heightOf } from '../../support/chains.ts'
 import { commandFile } from '../../support/command.ts'
 import { startLoad } from '../../support/load.ts'
@@ -50,21 +50,21 @@ test("a backup's pending message is not final again when its node is restored er
   const network = await TestNetwork.running(t, { ...shortEras, powers: [1], config: { history: 'eras' } })
   const validator = network.node(0)
   await enableEras(network, new Operators(t))
-  for (let count = 0; count < 20; count += 1) await network.finalize(`in an era ${count}`)
   const follower = await network.addFollower(validator)
   await follower.start()
-  await network.finalize('before', follower)
+  for (let count = 0; count < 20; count += 1) await network.finalize(`in an era ${count}`, follower)
   await validator.stop()
   const { status, text } = await follower.post('/v1/messages', { data: 'cGF5' })
   assert.equal(status, 202, text)
-  const stateAt = async (node: NodeProcess) =>
-    JSON.parse((await node.get(`/v1/messages/${JSON.parse(text).ids[0]}`)).text).state
+  const finalHeightAt = async (node: NodeProcess) =>
+    JSON.parse((await node.get(`/v1/messages/${JSON.parse(text).ids[0]}`)).text).height
   const backup = tempDir(t)
   await runToSuccess(t, ['diseq', 'backup', backup, '--home', follower.home, '--database'])
   await validator.start()
-  await waitFor('it is final', async () => (await stateAt(validator)) === 'final')
+  await waitFor('it is final', async () => (await finalHeightAt(validator)) !== undefined)
+  const finalHeight = await finalHeightAt(validator)
   await loseDisk(follower)
-  for (let count = 0; (await stateAt(validator)) === 'final'; count += 1)
+  for (let count = 0; ((await statusOf(validator)).firstHeight ?? 1) <= finalHeight; count += 1)
     await network.finalize(`later ${count}`)
 
   await runToSuccess(t, ['diseq', 'restore', backup, '--home', follower.home])
@@ -72,7 +72,8 @@ test("a backup's pending message is not final again when its node is restored er
   const height = await heightOf(validator)
   await waitFor('it has skipped ahead', async () => (await heightOf(follower)) >= height)
   await network.finalize('after', follower)
-  assert.notEqual(await stateAt(validator), 'final')
+  // The index is pruned in whole runs, so it may still have the first position.
+  assert.equal((await finalHeightAt(validator)) ?? finalHeight, finalHeight)
 })
 
 test("a permissioned node finds a later validator by its backup's checkpoint and peers", async (t) => {
@@ -112,4 +113,36 @@ test("a permissioned node finds a later validator by its backup's checkpoint and
   for (const directory of [old, given]) await succeeds('restore', directory, '--home', node.home)
   await node.start('--permissioned', 'on')
   await network.finalize('after the older restore', node)
+})
+
+test('a validator signs again after its peer has pruned the blocks of its backup', async (t) => {
+  const network = await TestNetwork.running(t, { ...shortEras, powers: [3, 1], config: { history: 'eras' } })
+  const [peer, node] = [network.node(0), network.node(1)]
+  await enableEras(network, new Operators(t))
+  let count = 0
+  const growUntil = async (isDone: () => Promise<boolean>) => {
+    while (!(await isDone())) await network.finalize(`message ${count++}`, peer)
+  }
+  const hasPruned = (at: NodeProcess, height: number) => async () =>
+    ((await statusOf(at)).firstHeight ?? 1) > height
+  await growUntil(hasPruned(node, 16))
+  const [small, full] = [tempDir(t), tempDir(t)]
+  await runToSuccess(t, ['diseq', 'backup', small, '--home', node.home])
+  await runToSuccess(t, ['diseq', 'backup', full, '--home', node.home, '--database'])
+  const saved = hashesIn(full)
+  await growUntil(hasPruned(peer, (await heightOf(node)) + 32))
+
+  for (const directory of [small, full]) {
+    await loseDisk(node)
+    await runToSuccess(t, ['diseq', 'restore', directory, '--home', node.home])
+    await node.start()
+    const height = await heightOf(peer)
+    await waitFor('it has skipped ahead', async () => (await heightOf(node)) >= height)
+    // Peers make the empty blocks for only one recovery a minute.
+    await waitFor('it signs', async () => {
+      await network.finalize(`message ${count++}`, peer)
+      return /voting key +signing/.test(await succeeds('status', '--home', node.home))
+    })
+  }
+  assert.deepEqual(hashesIn(full), saved)
 })

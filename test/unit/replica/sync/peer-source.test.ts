@@ -6,7 +6,7 @@ import { VirtualPeers } from '../../../support/virtual-peers.ts'
 const quiet = () => undefined
 
 /** Peers that answer a request for links after these times. */
-function aSource(replyMs: Record<string, number>, validators: readonly string[] = []) {
+function aSource(replyMs: Record<string, number>, validators: readonly string[] = [], options = {}) {
   const world = new VirtualPeers([])
   const source = new PeerSource({
     transport: {
@@ -18,6 +18,7 @@ function aSource(replyMs: Record<string, number>, validators: readonly string[] 
     },
     clock: world.clock,
     log: { debug: quiet, error: assert.fail },
+    ...options,
   })
   const heard: string[] = []
   const attempt = async (peer, line) => {
@@ -54,4 +55,12 @@ test('a stop does not wait for a slow peer', async () => {
   const { world, source, attempt } = aSource({ slow: 9_000 })
   world.clock.schedule(10, () => source.stop())
   assert.equal(await world.timeOf(assert.rejects(source.ask('links', attempt), SourceEnded)), 10)
+})
+
+test('a download that no peer serves ends as soon as it is outdated', async () => {
+  let rounds = 0
+  const { world, source } = aSource({ pruned: 100 }, [], { isOutdated: () => rounds === 2 })
+  const asking = source.ask('ids', async () => void rounds++)
+  await world.timeOf(assert.rejects(asking, SourceEnded))
+  assert.equal(rounds, 2)
 })
