@@ -4,7 +4,7 @@
 // messages known, it needs only the longest spans.
 //
 // Neither uses the namespace index, nor any block after the range. So where one node's limit ends a range, every other
-// node reaches that end within its own.
+// node reaches that end within its own, unless it has pruned the start of a span and must read those blocks instead.
 import { bytesToHex, type NamespaceBlocks } from '../../codec/index.ts'
 import { sha256 } from '../../crypto/native/index.ts'
 import {
