@@ -9,11 +9,12 @@ import { shellWord } from './format.ts'
 
 /** @param remedy appended to the error if there is no home to suggest. @throws UsageError */
 export function requireHome(home: string, remedy = ''): void {
+  const hasHomeFiles = isHome(home, isThere)
   if (isBackup(home))
     throw new UsageError(
       `${home}: a backup, not a node's home; run "diseq restore ${shellWord(home)} --home DIR"`,
     )
-  if (isHome(home, isThere)) return
+  if (hasHomeFiles) return
   const meant = intendedHome(home)
   const { movedTo } = homePaths(home)
   if (isThere(movedTo)) throw new UsageError(`${home}: not a node's home; ${readTextFile(movedTo).trim()}`)
