@@ -1,6 +1,7 @@
 """One member of a private namespace. member.ts is the same program."""
 
 import argparse
+import os
 import re
 import sqlite3
 import uuid
@@ -25,7 +26,8 @@ if len(args.words) != {'list': 0, 'confirm': 1, 'send': 2}.get(args.command):
     parser.error('expected "list", "confirm SECRET" or "send REQUEST NOTE"')
 
 sender = diseq.Sender.load(f'{args.company}.key')
-client = diseq.Client(args.node or 'http://127.0.0.1:8080', trust=diseq.Trust(args.genesis), token_file=args.token_file)
+nodes = args.node or os.environ.get('DISEQ_NODE') or 'http://127.0.0.1:8080'
+client = diseq.Client(nodes, trust=diseq.Trust(args.genesis), token_file=args.token_file)
 secrets = Path(f'{args.company}.secrets')
 group = Group(secrets)
 db = sqlite3.connect(args.db or f'{args.company}-private.sqlite', check_same_thread=False)

@@ -10,7 +10,11 @@ import { Group, init, namespace } from './group.ts'
 
 const options = {
   genesis: { type: 'string', default: '.diseq/node0/genesis.json' },
-  node: { type: 'string', multiple: true, default: ['http://127.0.0.1:8080'] as string[] },
+  node: {
+    type: 'string',
+    multiple: true,
+    default: [process.env.DISEQ_NODE || 'http://127.0.0.1:8080'] as string[],
+  },
   'token-file': { type: 'string' },
   db: { type: 'string' },
   from: { type: 'string', default: '1' },
