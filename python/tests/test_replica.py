@@ -393,7 +393,8 @@ class Replicas(unittest.TestCase):
 
         def respond(handler: Any) -> None:
             if handler.path == '/v1/status':
-                return handler.respond(200, {'finalHeight': 0, 'reasonCode': fault, 'isReady': not fault})
+                code = '' if fault == 'down' else fault
+                return handler.respond(200, {'finalHeight': 0, 'reasonCode': code, 'isReady': not code})
             return handler.respond(500 if fault == 'down' else 404, {'type': 'urn:diseq:problem:not-found'})
 
         with (
