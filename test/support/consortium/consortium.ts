@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict'
 import { fileURLToPath } from 'node:url'
 import { parse } from 'yaml'
+import { SerialQueue } from '../../../src/util/serial-queue.ts'
 import { Hosts } from '../manual/hosts.ts'
 import { Manual, retold } from '../manual/manual.ts'
 import { type Step, stepsOf } from '../manual/steps.ts'
@@ -33,6 +34,7 @@ export class Consortium {
   readonly #test: TestScope
   readonly #hosts: Hosts
   readonly #outsider: Child
+  readonly #dials = new SerialQueue()
   readonly #spares = [...spares]
 
   static async open(test: TestScope): Promise<Consortium> {
@@ -152,13 +154,15 @@ export class Consortium {
   }
 
   /** Dials these servers from the outsider's host, with a node's key. */
-  async dial(seed: string, servers: readonly Server[]): Promise<Attempt[]> {
+  dial(seed: string, servers: readonly Server[]): Promise<Attempt[]> {
     const program = this.#outsider
     const addresses = servers.map(({ machine }) => this.#hosts.addressOf(machine.name))
-    program.out = ''
-    program.process.stdin?.write(`${seed} ${addresses.join(' ')}\n`)
-    await waitFor('the outsider has tried every node', () => program.out.endsWith('\n'))
-    return JSON.parse(program.out)
+    return this.#dials.run(async () => {
+      program.out = ''
+      program.process.stdin?.write(`${seed} ${addresses.join(' ')}\n`)
+      await waitFor('the outsider has tried every node', () => program.out.endsWith('\n'))
+      return JSON.parse(program.out)
+    })
   }
 
   async #assertClosed(servers: readonly Server[]): Promise<void> {
