@@ -1,7 +1,7 @@
 // Compares the CPU time of two builds inside one network, where both see the same blocks and the same noise:
 // `node bench/paired-cost.ts --baseline CHECKOUT [--candidate .] [--rate 20,600] [--warm-up 25] [--duration 20]
-// [--group 1] [--at-most RATIO]`. Both checkouts must be built. Two validators run each build, and a second network swaps their
-// places. The ratio is good to about 2%, where separate runs differ by 15%. A request has --group messages.
+// [--at-most RATIO]`. Both checkouts must be built. Two validators run each build, and a second network swaps their
+// places. The ratio is good to about 2%, where separate runs differ by 15%. Each message is a request of its own.
 // Work that a build causes for its peers, as by sending more frames, falls on both sides: count that in the simulator.
 import { existsSync } from 'node:fs'
 import { join, resolve } from 'node:path'
@@ -18,13 +18,10 @@ const { values } = parseArgs({
     rate: text('20,600'),
     'warm-up': text('25'),
     duration: text('20'),
-    group: text('1'),
     'at-most': text('Infinity'),
   },
 })
 const rates = values.rate.split(',').map(Number)
-const groupSize = Number(values.group)
-const form = groupSize === 1 ? 'single' : 'array'
 
 function mainOf(checkout: string | undefined): string {
   const main = join(resolve(checkout ?? ''), 'dist/cli/main.js')
@@ -58,12 +55,12 @@ async function measure(isCandidate: (index: number) => boolean): Promise<number[
   })
   try {
     const { addresses: nodes, processes } = network
-    const target = new DiseqTarget({ nodes, reader: nodes.at(-1) ?? '', form, processes })
+    const target = new DiseqTarget({ nodes, reader: nodes.at(-1) ?? '', form: 'single', processes })
     const ratios: number[] = []
     for (const rate of rates) {
       const figures = await runStage(target, randomWorkload(200), {
         rate,
-        groupSize,
+        groupSize: 1,
         inFlight: 512,
         pendingMax: Number.POSITIVE_INFINITY,
         warmUpMs: 1_000 * Number(values['warm-up']),
