@@ -49,7 +49,7 @@ export class Presence {
   /** Connected validators, with the final height at which each connection began. */
   #connected: ReadonlyMap<ValidatorIndex, Height> = new Map()
   /** Validators that are heard from and behind this node, and since when each has been at its height. */
-  #behind: ReadonlyMap<ValidatorIndex, { readonly height: Height; readonly sinceMs: number }> = new Map()
+  #behind = new Map<ValidatorIndex, { readonly height: Height; readonly sinceMs: number }>()
   #polledAt = Number.NEGATIVE_INFINITY
   #timer: NodeJS.Timeout | undefined
 
@@ -121,6 +121,8 @@ export class Presence {
   /** Call with the voters of each new block, unless it predates this process or came from block sync. */
   noteVoters(voters: Iterable<ValidatorIndex>): void {
     for (const validator of voters) {
+      // Its claim may just be old: a standby sends no heartbeats.
+      this.#behind.delete(validator)
       if (this.#connected.has(validator) || this.#freshBeatOf(validator) !== undefined) continue
       const offlineMs = this.offlineMs(validator)
       if (offlineMs === undefined ? !this.#connected.has(validator) : offlineMs > lateVotesMs)

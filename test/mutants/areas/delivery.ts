@@ -232,4 +232,9 @@ export default [
     patch: { file: 'node/status/health.ts', from: ' || stuckAt !== undefined', to: '' },
     killedBy: 'a stuck validator does not count as online',
   },
+  {
+    name: 'voting-validator-called-stuck',
+    patch: { file: 'node/status/presence.ts', from: 'this.#behind.delete(validator)', to: '' },
+    killedBy: 'a validator that votes is not stuck',
+  },
 ] satisfies Mutant[]

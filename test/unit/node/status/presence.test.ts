@@ -115,3 +115,13 @@ test('a validator is stuck once it has been behind at one height for ten seconds
   pass(10_000)
   assert.deepEqual(stuck(), [undefined, undefined, 7])
 })
+
+test('a validator that votes is not stuck, however rarely it reports its height', () => {
+  const { state, presence, pass } = aPresence()
+  state.claimed.set(1, 0).set(2, 0)
+  for (; state.height < 30; state.height++) {
+    presence.noteVoters([1])
+    pass(1_000)
+  }
+  assert.deepEqual([presence.stuckAt(1), presence.stuckAt(2)], [undefined, 0])
+})
