@@ -104,6 +104,7 @@ interface AlarmFacts {
   readonly pool: { readonly sizeBytes: number; readonly maxBytes: number; readonly clientUsage: number }
   /** How long messages have been pending without a new block, at most since startup. */
   readonly waitingMs: number
+  readonly uptimeMs: number
   /** What consensus is waiting for. */
   readonly awaited: string
   /** Damaged parts of the database. */
@@ -116,6 +117,9 @@ const poolShareMax = 0.8
 const memoryShareMax = 0.9
 const freeBytesMin = 2 * 1024 * 1024 * 1024
 const daysLeftMin = 3
+/** A forecast counts only this far ahead for each hour of uptime. Over a short time, a burst of writes such as catching
+ *  up looks like steady growth. */
+const forecastDaysPerHour = 0.5
 
 export function alarmsOf(facts: AlarmFacts): readonly Alarm[] {
   const { readiness, signing, warnings, caught, pool, waitingMs, disk } = facts
@@ -158,9 +162,10 @@ export function alarmsOf(facts: AlarmFacts): readonly Alarm[] {
   const more = others.length > 0 ? ` and ${others.length} more` : ''
   if (part !== undefined) raise('DiseqStorageDamaged', `damaged and not repaired yet: ${part}${more}`)
   const free = `${Math.round(disk.freeBytes / 1024 / 1024)} MiB free`
+  const horizonDays = Math.min(daysLeftMin, (forecastDaysPerHour * facts.uptimeMs) / 3_600_000)
   if (disk.freeBytes < freeBytesMin)
     raise('DiseqDiskNearlyFull', `only ${free} on the disk that holds the home`)
-  else if (disk.daysLeft !== null && disk.daysLeft < daysLeftMin)
+  else if (disk.daysLeft !== null && disk.daysLeft < horizonDays)
     raise(
       'DiseqDiskNearlyFull',
       `at the current rate, the disk that holds the home will be full within ${Math.ceil(24 * (disk.daysLeft + 0.05))} hours (${free})`,

@@ -80,6 +80,7 @@ export function alarmsAt(sources: HealthSources, findings: Findings): readonly A
     slow: findings.slow.map(([validator, delays]) => ({ ...delays, name: nameIn(replica, validator) })),
     pool: { sizeBytes: bytes, maxBytes: poolMaxBytes, clientUsage: replica.clientUsage },
     waitingMs: Math.min(waitingMsOf(replica, now), now - startedAt),
+    uptimeMs: now - startedAt,
     awaited: awaitedAt(replica),
     unrepaired: sources.unrepaired(),
     disk: disk.forecast,

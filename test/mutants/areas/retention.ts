@@ -45,4 +45,9 @@ export default [
     patch: { file: 'storage/pruning.ts', from: 'parts < prefixes &&', to: 'false &&' },
     killedBy: 'pruning compacts in proportion to what it deletes',
   },
+  {
+    name: 'disk-alarm-trusts-a-short-forecast',
+    patch: { file: 'node/status/alarms.ts', from: '< horizonDays', to: '< daysLeftMin' },
+    killedBy: 'a burst of writes after a start raises no disk alarm',
+  },
 ] satisfies Mutant[]

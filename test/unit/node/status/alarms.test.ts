@@ -9,6 +9,7 @@ const well = {
   signing: { isSigning: true, code: 'signing', reason: 'signing' },
   warnings: [],
   caught: [],
+  uptimeMs: 86_400_000,
   memory: { usedBytes: 90, limitBytes: 100 },
   pool: { sizeBytes: 10, maxBytes: 100, clientUsage: 0.8 },
   waitingMs: 120_000,
@@ -109,4 +110,24 @@ test('the disk alarm names the forecast if that raised it', () => {
     /full within 38 hours \(61440 MiB free\)/,
   )
   assert.match(problemOf({ freeBytes: 2 ** 30, daysLeft: 1.5 }), /^only 1024 MiB free/)
+})
+
+/** The first minute of a day at which the disk alarm is raised, on a disk that starts with 100 GB free. */
+async function firstAlarmMinute(usedBytesAt: (minute: number) => number): Promise<number | undefined> {
+  let minute = 0
+  const uptimeMs = () => minute * 60_000
+  const disk = new Disk(async () => 100e9 - usedBytesAt(minute), uptimeMs)
+  for (; minute <= 24 * 60; minute++) {
+    await disk.sample()
+    if (namesOf({ disk: disk.forecast, uptimeMs: uptimeMs() }).length > 0) return minute
+  }
+  return undefined
+}
+
+test('a burst of writes after a start raises no disk alarm, but steady growth does', async () => {
+  assert.equal(await firstAlarmMinute((minute) => 0.3e9 * Math.min(minute, 15)), undefined)
+  for (const minutesToFill of [60, 600, 3 * 24 * 60]) {
+    const raised = await firstAlarmMinute((minute) => (100e9 * minute) / minutesToFill)
+    assert.ok(raised !== undefined && raised <= Math.max(10, minutesToFill / 10), `minute ${raised}`)
+  }
 })
