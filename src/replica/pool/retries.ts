@@ -30,11 +30,15 @@ export async function prepareRetry(
   const ids = messages
     .slice(0, end < 0 ? undefined : end)
     .map((message): MessageId => messageIdOf(message, sha256))
+  // These are not looked up again after a new block, because reading their positions can take longer than a block.
+  const final = new Set<MessageId>()
   for (;;) {
     const { set, height } = head.state
-    const positions = await store.messagePositions(ids)
+    const open = ids.filter((id) => !final.has(id))
+    const positions = await store.messagePositions(open)
+    for (const [at, id] of open.entries()) if (positions[at] !== undefined) final.add(id)
     if (height !== head.state.height) continue
-    const areHeld = ids.map((id, at) => positions[at] !== undefined || mempool.pinnedHasMessage(id))
+    const areHeld = ids.map((id) => final.has(id) || mempool.pinnedHasMessage(id))
     const prepared = prepare(messages, options, areHeld)
     if (!('kind' in prepared) || prepared.code !== 'expired') return prepared
     const { expiresAt = Infinity } = messages[prepared.index ?? 0] ?? {}

@@ -4,8 +4,13 @@ import type { Mutant } from '../index.ts'
 export default [
   {
     name: 'refused-retry-not-looked-up',
-    patch: { file: 'replica/pool/retries.ts', from: 'positions[at] !== undefined || ', to: '' },
+    patch: { file: 'replica/pool/retries.ts', from: 'final.has(id) || ', to: '' },
     killedBy: 'a retry of a final message or group',
+  },
+  {
+    name: 'retry-looked-up-anew-with-each-block',
+    patch: { file: 'replica/pool/retries.ts', from: 'ids.filter((id) => !final.has(id))', to: 'ids' },
+    killedBy: 'a retry is answered although',
   },
   {
     name: 'retry-after-an-era-is-new',

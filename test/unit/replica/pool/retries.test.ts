@@ -97,3 +97,16 @@ test('a node that has skipped blocks logs the acknowledged messages that it drop
   const { mempool } = await aPoolNode({ chain, log: { warn: (fields) => logged.push(...fields.ids) } })
   assert.deepEqual([logged, mempool.stats().messages], [[ids[1]], 0])
 })
+
+test('a retry is answered although reading its positions takes longer than a block', async () => {
+  const final = aMessage('a', { expiresAt: 3 })
+  const { chain, store, submissions } = await aNodeAt(5, [final])
+  const lookUp = store.messagePositions.bind(store)
+  store.messagePositions = async (ids) => {
+    const positions = await lookUp(ids)
+    assert(chain.state.height < 10, 'the lookup starts over with every block')
+    if (positions.some(Boolean)) await chain.addBlock()
+    return positions
+  }
+  assert.deepEqual((await submissions.submit([final, aMessage('new')])).duplicates, [0])
+})
