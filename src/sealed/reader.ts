@@ -309,6 +309,8 @@ async function* read(
     if (signal?.aborted) return
     const trust = { ...light.trust, x25519 }
     for (const block of blocks) auctions.add(trust, block, now())
+    // The timeout is judged as of this read, because bids may open while the program handles a round.
+    const readAtMs = now()
     for (let round = auctions.takeComplete(); round !== undefined; round = auctions.takeComplete())
       yield round
     // The validators' answers may be in the next page, so read it before sending calls. Even a short page may not be
@@ -321,7 +323,7 @@ async function* read(
     const timestamp = Number.parseInt(light.tip.id.slice(0, 8), 16)
     await send(calls.map((data) => ({ namespace, data, timestamp })))
     const { opensAt = Infinity, dueAtMs } = auctions.first ?? {}
-    if (dueAtMs !== undefined && now() - dueAtMs > waitTimeoutMs) {
+    if (dueAtMs !== undefined && readAtMs - dueAtMs > waitTimeoutMs) {
       giveUpFirst()
       continue
     }

@@ -96,6 +96,11 @@ export default [
     killedBy: 'a bidder cannot bury',
   },
   {
+    name: 'round-given-up-by-an-old-read',
+    patch: { file: 'sealed/reader.ts', from: 'readAtMs - dueAtMs', to: 'now() - dueAtMs' },
+    killedBy: 'a program that is slow with one round',
+  },
+  {
     name: 'rounds-without-window',
     patch: { file: 'sealed/reader.ts', from: ' && opensAt - time <= windowMs', to: '' },
     killedBy: 'rounds follow each other',

@@ -322,3 +322,19 @@ test('a round that needs former validators names them, and with onPending holds 
   const rounds = followRounds({ ...options, onPending: ({ round }) => skipped.push(round.opensAt) })
   assert.deepEqual([texts((await rounds.next()).value.bids), skipped], [['new set'], [deadline]])
 })
+
+test('a program that is slow with one round does not lose the next, which has opened meanwhile', async () => {
+  const world = await World.make({ validatorCount: 1 })
+  const first = await world.bid('first')
+  await world.block(first, await world.bid('second', { opensAt: deadline + 1_000 }))
+  // The reader is not catching up: these blocks are newer than its start.
+  world.timeMs = Date.now() + 60_000
+  await world.block(callFor(first))
+  const reader = world.reader()
+  const { sleep = assert.fail, waitTimeoutMs = 0 } = reader
+  const options = { ...reader, everyMs: 1_000, windowMs: 100_000, after: deadline - 1 }
+  const rounds = followRounds({ ...options, onPending: assert.ifError })
+  assert.deepEqual(texts((await rounds.next()).value.bids), ['first'])
+  await sleep(waitTimeoutMs)
+  assert.deepEqual(texts((await rounds.next()).value.bids), ['second'])
+})
