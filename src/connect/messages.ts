@@ -100,9 +100,14 @@ const textProperty = {
   },
 }
 
+/** A program may replace it with a field of its own. */
 const jsonProperty = {
+  configurable: true,
   get(this: Entry): Json {
     return readJson(this.content)
+  },
+  set(this: Entry, value: unknown): void {
+    Object.defineProperty(this, 'json', { value, writable: true, enumerable: true })
   },
 }
 

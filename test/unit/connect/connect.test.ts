@@ -234,3 +234,12 @@ test('a genesis file may have come by email or chat', async () => {
       assert.equal(await hashOf(given).catch(String), await hashOf({ genesisFile }))
   await assert.rejects(hashOf({ genesis: genesisText + genesisText }), RangeError)
 })
+
+test('a program may store its own json on an entry', async () => {
+  const { diseq } = await aNetwork()
+  await diseq.send(entry('[1]'))
+  const [item] = await entriesOf(diseq.consume({ namespace: 'log', to: 1 }))
+  assert.deepEqual([item.json, { ...item }.json], [[1], undefined])
+  item.json = 'own'
+  assert.equal({ ...item }.json, 'own')
+})
