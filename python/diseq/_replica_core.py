@@ -245,6 +245,7 @@ class ReplicaCore:
     def _find(self, sender: Sender, key: str, message: Message) -> Request | None:
         """Raises if the replica is closed, or the key has another message."""
         with self._using():
+            self._stop_with_client()
             if self._is_closed and self._is_released:
                 self._require_running()
             request = self._store.request(sender.public_key, key)

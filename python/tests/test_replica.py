@@ -462,6 +462,19 @@ class Replicas(unittest.TestCase):
         self.assert_fails('aborted', replica.caught_up)
         replica.join()
 
+    def test_does_not_use_the_database_after_its_client_is_closed(self) -> None:
+        node, options = FakeNode(self), {'namespaces': ['app'], 'apply': append, 'sender': SENDER}
+
+        async def main() -> None:
+            with closing(self.open()) as db:
+                async with diseq.AsyncClient(node.url, trust=TRUST) as client:
+                    replica = diseq.replicate(client, db, **options)
+                    await asyncio.sleep(0)
+                await asyncio.wait_for(replica._task, PATIENCE_SECONDS)
+            await submit(replica, 'a', 'k')
+
+        self.assert_fails('aborted', asyncio.run, main())
+
     def test_close_ends_a_request_that_is_waiting_for_a_node(self) -> None:
         node, options = FakeNode(self), {'namespaces': ['app'], 'apply': append, 'sender': SENDER}
         node.is_open.clear()

@@ -103,6 +103,8 @@ export class Replica<Result = Outcome> {
         this.#end.abort(this.#closed)
       },
       (error: unknown) => {
+        // When its client is closed, a consumer with a last block throws, and any other ends.
+        if (to !== Infinity && error instanceof ClientError && error.code === 'aborted') this.#release()
         if (!this.#end.signal.aborted) console.error(`diseq: the replica has stopped: ${printable(error)}`)
         this.#end.abort(error)
       },
@@ -199,8 +201,7 @@ export class Replica<Result = Outcome> {
 
   /** Stops using the database. The client and the database stay open. */
   async close(): Promise<void> {
-    this.#isReleased = true
-    this.#end.abort(this.#closed)
+    this.#release()
     await this.#following
     await this.#pruning
   }
@@ -208,6 +209,11 @@ export class Replica<Result = Outcome> {
   /** Closes the replica. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.close()
+  }
+
+  #release(): void {
+    this.#isReleased = true
+    this.#end.abort(this.#closed)
   }
 
   get #lag(): number | undefined {

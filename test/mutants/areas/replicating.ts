@@ -46,6 +46,11 @@ export default [
     killedBy: 'the lag is unknown while all nodes are down',
   },
   {
+    name: 'closed-client-fails-a-range',
+    patch: { file: 'replicate/replica.ts', from: "error.code === 'aborted'", to: 'false' },
+    killedBy: 'a replica closes with its client',
+  },
+  {
     name: 'contact-before-its-page',
     patch: { file: 'light/contact.ts', from: 'page === undefined || !this.hasNode', to: 'true' },
     killedBy: 'the lag is unknown while all nodes are down',

@@ -46,7 +46,7 @@ async function start(t: TestContext, nodes: Record<string, ChainNode>, file = ':
     await waitFor('the nodes have been polled', () => counts.polls > 20)
     return replica.status.lag
   }
-  return { db, down, replica, lagAfterPolls }
+  return { db, diseq, down, replica, lagAfterPolls }
 }
 
 test('the lag is unknown while all nodes are down, until the replica has what it missed', async (t) => {
@@ -132,6 +132,18 @@ test('the step before a change of namespaces ends in a slower worker, and at a r
   await assert.doesNotReject(firstStep)
   assert.deepEqual(replica.status, status)
   await assert.rejects(run({ to: 9 }), { code: 'bad-database' })
+})
+
+test('a replica closes with its client, also before its last block', async (t) => {
+  const errors = t.mock.method(console, 'error', () => undefined).mock
+  const nodes = { 'http://a': new ChainNode(await logChain()) }
+  for (const to of [undefined, 100]) {
+    const { diseq, replica } = await start(t, nodes, ':memory:', { to })
+    await replica.caughtUp()
+    await diseq.close()
+    await assert.doesNotReject(replica.join())
+    assert.deepEqual([await Array.fromAsync(replica.outcomes({ after: 0 })), errors.callCount()], [[], 0])
+  }
 })
 
 // Release 0.6.0 applied blocks 1 to 4 of `logChain`, and pruned the outcomes of block 1.
