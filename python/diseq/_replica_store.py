@@ -16,7 +16,7 @@ from ._items import Cursor, Entry
 from ._messages import Message
 from ._outcomes import FIRST_DIGEST, Outcome, canonical_json, next_digest
 from ._replica_schema import schema_problems
-from ._replica_sql import BUSY_TIMEOUT_MS, ReplicaError, plain_cursor
+from ._replica_sql import BUSY_TIMEOUT_MS, ReplicaError, plain_cursor, text_of
 from ._replica_strict import Strictness, without_nul
 from ._verifier.subjects import subject_in, subject_of
 
@@ -159,7 +159,7 @@ class Store:
             rows = self._sql.execute(sql, (after, _OUTCOMES_PER_READ)).fetchall()
         if rows and rows[0][0] != after + 1:
             raise ReplicaError(f'the outcome of message {after + 1} is pruned', code='pruned')
-        return [Applied(number, height, time, id, json.loads(text)) for number, height, time, id, text in rows]
+        return [Applied(number, height, time, text_of(id), json.loads(text)) for number, height, time, id, text in rows]
 
     def request(self, sender: str, key: str) -> Request | None:
         """It has its outcome only if it was in the table when the message was applied; otherwise see `search`."""
@@ -172,14 +172,18 @@ class Store:
                 sender,
                 key,
             )
-        return Request(Message(*row[:4]), row[4], row[5], row[3], row[6] is not None, row[7]) if row else None
+        if not row:
+            return None
+        data, namespace, timestamp, expires_at, outcome, id, number, blocks_left = row
+        message = Message(data, text_of(namespace), timestamp, expires_at)
+        return Request(message, outcome and text_of(outcome), text_of(id), expires_at, number is not None, blocks_left)
 
     def search(self, request: Request) -> str | None:
         """Finds an outcome by id, because a request may come from another database, with no number or a wrong one. It
         reads only the outcomes since the request's first block. An index of ids would slow down every page."""
         sql = 'SELECT id, outcome FROM diseq_outcomes WHERE id = ? OR height < ? ORDER BY number DESC LIMIT 1'
         row = self._row(sql, request.id, request.first_block)
-        return row[1] if row and row[0] == request.id else None
+        return text_of(row[1]) if row and text_of(row[0]) == request.id else None
 
     def search_after(self, message_id: str, after: int) -> str | int:
         """One step of a search of all outcomes: the outcome, or the number after which to go on, or '' at the end."""
@@ -191,7 +195,8 @@ class Store:
             message_id,
             after + _OUTCOMES_PER_SEARCH,
         )
-        return row[0] if row else ''
+        (found,) = row or ('',)
+        return found if isinstance(found, int) else text_of(found)
 
     def missing_blocks(self, request: Request) -> range:
         """Those that may have the request, and whose outcomes are pruned or precede the first block."""

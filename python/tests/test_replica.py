@@ -594,6 +594,16 @@ class Replicas(unittest.TestCase):
             replica.caught_up()
             self.assertEqual(submit(replica, 'a', 'k'), 1)
 
+    def test_a_connection_may_read_text_as_bytes(self) -> None:
+        log, db = Log(), self.open(isolation_level=None)
+        db.text_factory = bytes
+        replica = self.start(log, db)
+        for _ in 'new', 'imported':
+            self.assertEqual(submit(replica, 'a', 'k'), 1)
+            with replica.lock:
+                db.execute('UPDATE diseq_requests SET number = NULL')
+        self.assertEqual(next(replica.outcomes(after=0)).id, log.sent[0].id)
+
     def test_every_worker_follows_all_committed_outcomes(self) -> None:
         log = Log('a ' * 300)
         first, second = self.start(log), self.start(log)
