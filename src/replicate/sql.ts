@@ -9,6 +9,10 @@ export const ofApplication =
   "name NOT GLOB 'sqlite_*' AND name NOT IN ('diseq_state', 'diseq_outcomes', 'diseq_requests')"
 
 export const busyTimeoutMs = 5_000
+/** Another worker usually holds the lock for one commit, so the first pauses are short. */
+export const busyPauseMs = (attempt: number) => Math.min(2 ** attempt, 50)
+export const locked =
+  'the database is locked by another connection, or by a query that was not read to its end'
 
 /** Drivers agree only on SQLite's own text. The second is that of better-sqlite3 while an iterator is open. */
 const busyTexts = ['database is locked', 'This database connection is busy executing a query']
@@ -16,6 +20,17 @@ const busyTexts = ['database is locked', 'This database connection is busy execu
 /** Whether another connection's lock, or an unfinished query, is in the way. */
 export function isBusy(error: unknown): boolean {
   return busyTexts.includes(Object(error).message)
+}
+
+/** False if the database is busy. */
+export function unlessBusy(work: () => void): boolean {
+  try {
+    work()
+    return true
+  } catch (error) {
+    if (isBusy(error)) return false
+    throw error
+  }
 }
 
 export class Sql {

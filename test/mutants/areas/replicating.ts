@@ -18,7 +18,7 @@ export default [
   },
   {
     name: 'expired-in-missing-blocks',
-    patch: { file: 'replicate/replica.ts', from: 'if (last < from) return false', to: 'return false' },
+    patch: { file: 'replicate/requests.ts', from: 'if (last < from) return false', to: 'return false' },
     killedBy: 'a request in blocks whose outcomes the database lacks',
   },
   {
@@ -77,12 +77,12 @@ export default [
   },
   {
     name: 'far-expiry-signed',
-    patch: { file: 'replicate/replica.ts', from: 'expiresAt > height + signedLifeBlocks', to: 'false' },
+    patch: { file: 'replicate/requests.ts', from: 'expiresAt > height + signedLifeBlocks', to: 'false' },
     killedBy: 'an expiry at which its signature would not count',
   },
   {
     name: 'expiry-judged-by-a-stale-height',
-    patch: { file: 'replicate/replica.ts', from: 'height = item.height', to: 'void item' },
+    patch: { file: 'replicate/requests.ts', from: 'height = item.height', to: 'void item' },
     killedBy: 'an expiry counts from the latest block',
   },
   {
@@ -92,7 +92,7 @@ export default [
   },
   {
     name: 'far-expiry-called-expired',
-    patch: { file: 'replicate/replica.ts', from: '|| !isThorough', to: '|| true' },
+    patch: { file: 'replicate/requests.ts', from: '|| !isThorough', to: '|| true' },
     killedBy: 'an imported request with a far expiry',
   },
   {
