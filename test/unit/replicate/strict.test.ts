@@ -4,7 +4,9 @@ import { join } from 'node:path'
 import { DatabaseSync } from 'node:sqlite'
 import { type TestContext, test } from 'node:test'
 import { type Entry, readJson } from '../../../src/connect/index.ts'
+import { consumedOf } from '../../../src/connect/messages.ts'
 import { digestTables, type ReplicateOptions, replicate } from '../../../src/replicate/index.ts'
+import { withoutNul } from '../../../src/replicate/strict.ts'
 import { ModelLog } from '../../support/model-log.ts'
 import { defer, tempDir } from '../../support/scope.ts'
 import json from '../../vectors/message-json.json' with { type: 'json' }
@@ -147,4 +149,11 @@ test('a changed first block is refused by a strict replica, and otherwise gets a
   await assert.rejects(run(db, { from: 2 }), { code: 'bad-database', message: /^from is 2, .* from block 1/ })
   await run(db, { from: 2, strict: undefined })
   assert.equal(warnings.callCount(), 1)
+})
+
+test("a NUL does not keep a strict replica's rules from reading or assigning json", () => {
+  const item = { kind: 'message', namespace: 'app\0', data: new TextEncoder().encode('[1]') }
+  const entry = withoutNul(consumedOf(item as Entry) as Entry)
+  assert.deepEqual(entry.json, [1])
+  assert.equal(Object.assign(entry, { json: 'own' }).json, 'own')
 })
