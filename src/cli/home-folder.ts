@@ -7,14 +7,18 @@ import { isThere, readTextFile } from '../home/text.ts'
 import { UsageError } from './errors.ts'
 import { shellWord } from './format.ts'
 
-/** @param remedy appended to the error if there is no home to suggest. @throws UsageError */
-export function requireHome(home: string, remedy = ''): void {
-  const hasHomeFiles = isHome(home, isThere)
+/** A signer would sign there without its record, and opening the database makes a backup unfit to restore.
+ *  @throws UsageError */
+export function refuseBackup(home: string): void {
   if (isBackup(home))
     throw new UsageError(
       `${home}: a backup, not a node's home; run "diseq restore ${shellWord(home)} --home DIR"`,
     )
-  if (hasHomeFiles) return
+}
+
+/** @param remedy appended to the error if there is no home to suggest. @throws UsageError */
+export function requireHome(home: string, remedy = ''): void {
+  if (isHome(home, isThere)) return
   const meant = intendedHome(home)
   const { movedTo } = homePaths(home)
   if (isThere(movedTo)) throw new UsageError(`${home}: not a node's home; ${readTextFile(movedTo).trim()}`)

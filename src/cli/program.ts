@@ -5,6 +5,7 @@ import { type Context, defaultNode } from './command.ts'
 import { addCredentialOptions, keepCredentials, loadCredentials, withoutSecrets } from './credentials.ts'
 import { exitCodes, explain, UsageError } from './errors.ts'
 import { formatOutput, formatText } from './format.ts'
+import { refuseBackup } from './home-folder.ts'
 import { keepOwner } from './home-owner.ts'
 import { Silence } from './silence.ts'
 import type { Terminal } from './terminal.ts'
@@ -123,6 +124,7 @@ export async function makeProgram(context: Context, called?: string): Promise<Co
     for (const flag of (command as TerminalCommand).overridden)
       terminal.note(`Note: ${flag} is given more than once; the last value is used.`)
     const home: unknown = command.getOptionValue('home')
+    if (typeof home === 'string' && command.name() !== 'restore') refuseBackup(home)
     // A backup creates no file of the home, and a restore chooses the owner itself.
     if (typeof home === 'string' && !['backup', 'restore'].includes(command.name()))
       terminal.onExit?.(keepOwner(home))

@@ -2,9 +2,8 @@
 // genesis file with another field. The genesis hash covers the id, so a node knows before it meets a peer, and no peer can
 // convince it otherwise.
 import type { AccountsFile } from '../accounts/index.ts'
-import { isJson } from '../util/json.ts'
+import { isJson, originalJson } from '../util/json.ts'
 import type { NodeConfig } from './options.ts'
-import { originalJson } from '../util/json.ts'
 import { isThere, readTextFile } from './text.ts'
 
 /** With two hyphens, like the `xn--` of domain names, so that no name that people choose has it by accident. */

@@ -2,6 +2,7 @@
 import type { Command } from 'commander'
 import { moveHome } from '../../home/move.ts'
 import { type CommonOptions, type Context, folder, newCommand } from '../command.ts'
+import { refuseBackup } from '../home-folder.ts'
 import { commandFor } from '../own-command.ts'
 
 export function addMoveCommand(program: Command, { terminal }: Context): void {
@@ -9,6 +10,7 @@ export function addMoveCommand(program: Command, { terminal }: Context): void {
     .argument('<home>', "the node's home directory", folder)
     .argument('<to>', 'new directory, on the same file system', folder)
     .action(async (home: string, to: string, { json }: CommonOptions) => {
+      refuseBackup(home)
       const { databaseAt } = await moveHome(home, to)
       if (json) terminal.print(JSON.stringify({ home: to, ...(databaseAt && { databaseAt }) }))
       else

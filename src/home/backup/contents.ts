@@ -3,8 +3,9 @@
 // backup.json     what the backup is, with the hash of each file outside the database. Written last
 // database.files  a line for each file of the database: its name and its size. The files have their own checksums
 import { createHash } from 'node:crypto'
-import { createReadStream, lstatSync, readFileSync } from 'node:fs'
+import { createReadStream, lstatSync, readFileSync, statSync } from 'node:fs'
 import { join } from 'node:path'
+import { isIoError } from '../../storage/errors.ts'
 import { exists } from '../../storage/whole-file.ts'
 import { isJson } from '../../util/json.ts'
 import { HomeError } from '../home-error.ts'
@@ -13,8 +14,10 @@ import type { Owner } from './owner.ts'
 export const backupType = 'diseq/1/backup'
 export const contentsName = 'backup.json'
 export const listName = 'database.files'
+const contentsBytesMax = 64 * 1024
 
-/** The voting key is last, so a home that has it has all keys. */
+/** The voting key is last, so a home that has it has all keys. The waiting keys of a rotation are left out: they may sign
+ *  after the backup, and finishing the rotation again would give them an empty signing record. */
 export const keyNames = ['keys/vrf.seed', 'keys/node.seed', 'keys/voting.seed']
 export const settingNames = ['guards.yaml', 'config.yaml']
 /** The same at every node. */
@@ -59,7 +62,14 @@ export function contentsIn(directory: string): Contents | undefined {
 
 /** A backup looks like a home, but a node must not run in it: it has old pending messages, and no signing record. */
 export function isBackup(directory: string): boolean {
-  return contentsIn(directory) !== undefined
+  try {
+    const { size } = statSync(join(directory, contentsName))
+    return size <= contentsBytesMax && contentsIn(directory) !== undefined
+  } catch (error) {
+    if (isIoError(error)) throw error
+    // A home may have an unrelated file of that name, such as a dump that only root can read.
+    return false
+  }
 }
 
 export function contentsText(contents: Contents): string {

@@ -108,6 +108,27 @@ describe('diseq backup', () => {
     await refuses(/a backup, not a node's home/, 'check', '--home', backup)
   })
 
+  it('is neither changed nor run by a command that expects a home', async (t) => {
+    const { backup, restored, save, restoring } = await aHome(t)
+    await save('--database')
+    const reason = /a backup, not a node's home/
+    for (const command of [['signing', 'resume'], ['keys', '--encrypt'], ['signer']])
+      await refuses(reason, ...command, '--home', backup)
+    await refuses(reason, 'move', backup, restored)
+    await succeeds(...restoring)
+  })
+
+  it('accepts a home with an unrelated backup.json', async (t) => {
+    const { home, save } = await aHome(t)
+    const path = join(home, 'backup.json')
+    writeFileSync(path, '')
+    truncateSync(path, 2 ** 29)
+    await save()
+    rmSync(path)
+    mkdirSync(path)
+    await save()
+  })
+
   it('keeps the earlier backup if it fails midway, or the home has lost a part', async (t) => {
     const { home, backup, paths, save, restoring } = await aHome(t)
     await save('--database')

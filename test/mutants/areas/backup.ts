@@ -59,4 +59,9 @@ export default [
     patch: { file: 'storage/backup/live-files.ts', from: '!this.#isRetiringLog ||', to: 'true ||' },
     killedBy: 'waits until a compaction has retired an empty log',
   },
+  {
+    name: 'backup-taken-for-home',
+    patch: { file: 'cli/program.ts', from: "command.name() !== 'restore'", to: "command.name() === 'start'" },
+    killedBy: 'is neither changed nor run by a command that expects a home',
+  },
 ] satisfies Mutant[]
