@@ -11,9 +11,10 @@ import { loadOf, ratesOf, workloadOf } from '../src/cli/commands/bench.ts'
 import { exitCodes, explain, Failure, UsageError } from '../src/cli/errors.ts'
 import { runBackground } from './compare/background.ts'
 import { findCometbft } from './compare/cometbft.ts'
-import type { Contender, Form, Found, RunningContender } from './compare/contender.ts'
+import { type Contender, type Form, type Found, isOwn, type RunningContender } from './compare/contender.ts'
 import { DelayProxy } from './compare/delay-proxy.ts'
 import { diseqContender } from './compare/diseq.ts'
+import { launchContender } from './compare/diseq-launch.ts'
 import { findEtcd } from './compare/etcd.ts'
 import type { Fault } from './compare/fault.ts'
 import { findNats } from './compare/nats.ts'
@@ -32,7 +33,7 @@ import {
 } from './compare/tcp-links.ts'
 
 const otherSystems = ['cometbft', 'nats', 'etcd'] as const
-const peerNames = [...otherSystems, 'defaults'] as const
+const peerNames = [...otherSystems, 'launch', 'baseline'] as const
 type PeerName = (typeof peerNames)[number]
 
 interface Options {
@@ -41,7 +42,6 @@ interface Options {
   readonly nats: string
   readonly etcd: string
   readonly baseline?: string
-  readonly blockInterval: number
   readonly validators: number
   readonly rounds: number
   readonly stealMax: number
@@ -98,7 +98,7 @@ function makeProgram(): Command {
     .addOption(
       new Option(
         '--peers <list>',
-        'any of cometbft, nats, etcd and defaults (DISEQ with those), comma-separated',
+        "any of cometbft, nats, etcd, launch (DISEQ with the launch page's settings) and baseline, comma-separated",
       )
         .default(otherSystems, otherSystems.join())
         .argParser(peersOf),
@@ -106,8 +106,7 @@ function makeProgram(): Command {
     .option('--cometbft <path>', 'its program', 'cometbft')
     .option('--nats <path>', 'its program', 'nats-server')
     .option('--etcd <path>', 'its program', 'etcd')
-    .option('--baseline <checkout>', 'another built checkout for the peer "defaults"')
-    .option('--block-interval <ms>', "DISEQ's blockIntervalMs", count(0, 500), 0)
+    .option('--baseline <checkout>', 'another built checkout for the peer "baseline"')
     .option(
       '--validators <n>',
       'validators of each system; needs --peers cometbft',
@@ -217,7 +216,7 @@ async function compare(options: Options): Promise<void> {
         await takeTurn(contender, round, options, { turns, syncs, proxy })
       } catch (error) {
         // A peer that fails has no figures for this round. Without DISEQ's figures there is nothing to compare.
-        if (contender.name === 'diseq' || !(error instanceof Error)) throw error
+        if (isOwn(contender.name) || !(error instanceof Error)) throw error
         console.error(`${contender.name} has no figures of round ${round + 1}: ${error.message}`)
       } finally {
         await proxy.close()
@@ -245,6 +244,8 @@ function checkOptions(options: Options): void {
   if (hasOthers && options.coreEach) throw new UsageError('--core-each works only with --peers cometbft')
   if (options.coreEach && options.validators > cpus().length)
     throw new UsageError(`--core-each allows at most ${cpus().length} validators on this machine`)
+  if (options.peers.includes('launch') && (options.sentries || options.coreEach || faultOf(options)))
+    throw new UsageError('the peer "launch" supports no sentries, faults or --core-each')
   checkFault(options, { hasOthers })
 }
 
@@ -271,10 +272,10 @@ function findPeer(name: PeerName, options: Options): Found {
       return findNats(options.nats)
     case 'etcd':
       return findEtcd(options.etcd)
-    case 'defaults':
-      return {
-        contender: { ...diseqContender({ ...options, blockInterval: 0, checkout: options.baseline }), name },
-      }
+    case 'launch':
+      return { contender: launchContender(options) }
+    case 'baseline':
+      return { contender: { ...diseqContender({ ...options, checkout: options.baseline }), name } }
   }
 }
 
@@ -382,7 +383,7 @@ function report(
   }
   // A peer's lost and repeated messages are only reported in its row.
   const isWhole = stages.every(
-    ({ target, missing, doubled }) => target !== 'diseq' || (missing === 0 && doubled === 0),
+    ({ target, missing, doubled }) => !isOwn(target) || (missing === 0 && doubled === 0),
   )
   if (!isWhole)
     throw new Failure('messages that DISEQ accepted are missing from the chain, or duplicated in it')

@@ -1,11 +1,12 @@
-// Prints the table of docs/performance.md: `node bench/table.ts DIR [SETUP…]`, after `npm run build` and with `cometbft`,
+// Prints the comparisons of docs/performance.md: `node bench/table.ts DIR [SETUP…]`, after `npm run build` and with `cometbft`,
 // `nats-server` and `etcd` on the PATH. It measures the setups (table/setups.ts) whose results are not in DIR yet.
 import { execFileSync } from 'node:child_process'
 import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import type { Turn } from './compare/ratios.ts'
-import { rowsOf, tableHead } from './table/rows.ts'
+import type { SyncFigures } from './compare/sync.ts'
+import { rowsOf, syncRowsOf, syncTableHead, tableHead } from './table/rows.ts'
 import { setups } from './table/setups.ts'
 
 const compare = fileURLToPath(new URL('./compare.ts', import.meta.url))
@@ -15,6 +16,7 @@ if (directory === undefined || names.some((name) => setups[name] === undefined))
   process.exit(2)
 }
 
+const syncRows: string[] = []
 console.log(tableHead.join('\n'))
 for (const [name, setup] of Object.entries(setups)) {
   if (names.length > 0 && !names.includes(name)) continue
@@ -22,6 +24,11 @@ for (const [name, setup] of Object.entries(setups)) {
   const results = join(output, 'compare.json')
   const args = [compare, ...setup.options.split(' '), '--rounds', '3', '--steal-max', '5', '--output', output]
   if (!existsSync(results)) execFileSync(process.execPath, args, { stdio: ['ignore', 2, 2] })
-  const { turns } = JSON.parse(readFileSync(results, 'utf8')) as { turns: Turn[] }
+  const { turns, syncs } = JSON.parse(readFileSync(results, 'utf8')) as {
+    turns: Turn[]
+    syncs: SyncFigures[]
+  }
   console.log(rowsOf(setup, turns).join('\n'))
+  syncRows.push(...syncRowsOf(setup, syncs))
 }
+if (syncRows.length > 0) console.log(['', ...syncTableHead, ...syncRows].join('\n'))

@@ -200,7 +200,7 @@ async function startJoining({
   configure(home, { rpcPort, p2pPort: rpcPort + 1, peers })
   const startedMs = performance.now()
   const pid = processes.start('joining', program, ['start', '--home', home])
-  return { startedMs, pid, height: () => heightOf(`http://${host}:${rpcPort}`) }
+  return { startedMs, pid, home, height: () => heightOf(`http://${host}:${rpcPort}`) }
 }
 
 async function heightOf(node: string): Promise<number> {

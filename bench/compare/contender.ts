@@ -7,6 +7,11 @@ export type Form = 'single' | 'array'
 /** Returns the port at which other sites reach the node that listens on `port`. */
 export type PortTo = (port: number) => Promise<number>
 
+/** Whether a contender of this name runs this checkout. */
+export function isOwn(name: string): boolean {
+  return name === 'diseq' || name === 'launch'
+}
+
 export interface Contender {
   readonly name: string
   /** Human-readable version and settings. */
@@ -34,6 +39,8 @@ export interface JoiningNode {
   /** Time of `performance.now()` at which its process was started. */
   readonly startedMs: number
   readonly pid: number
+  /** The folder with all its files. */
+  readonly home: string
   /** Height of its chain. Rejects while the node does not answer. */
   height(): Promise<number>
 }

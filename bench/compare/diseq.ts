@@ -5,6 +5,7 @@ import { fileURLToPath } from 'node:url'
 import { DiseqTarget } from '../../src/bench/index.ts'
 import { BenchNetwork } from '../../src/cli/commands/bench/bench-network.ts'
 import { Failure } from '../../src/cli/errors.ts'
+import type { NodeStatus } from '../../src/client/index.ts'
 import type { Contender, Form, JoiningNode, PortTo, RunningContender } from './contender.ts'
 import { startBehindSentries } from './diseq-sentries.ts'
 import { applyFault, type Fault, launcherOf } from './fault.ts'
@@ -13,30 +14,32 @@ import { jsonFrom, PeerProcesses } from './peer-processes.ts'
 
 const ownCheckout = fileURLToPath(new URL('../..', import.meta.url))
 
+/** The built program, as users install it. From its sources a node starts a second later. */
+export function builtMain(checkout = ownCheckout): string {
+  const main = resolve(checkout, 'dist/cli/main.js')
+  if (!existsSync(main)) throw new Failure(`DISEQ is not built: run "npm run build" in ${checkout}`)
+  return main
+}
+
 export function diseqContender({
   form,
   validators,
   coreEach = false,
   sentries = false,
-  blockInterval = 0,
-  checkout = ownCheckout,
+  checkout,
 }: {
   form: Form
   validators: number
   coreEach?: boolean
   sentries?: boolean
-  blockInterval?: number
   checkout?: string | undefined
 }): Contender {
-  // The built program, as users install it. From its sources a node starts a second later.
-  const main = resolve(checkout, 'dist/cli/main.js')
-  const interval = blockInterval > 0 ? { DISEQ_BLOCK_INTERVAL_MS: String(blockInterval) } : {}
-  const env = { ...process.env, ...interval }
+  const { env } = process
   return {
     name: 'diseq',
-    description: `${validators} validators${sentries ? ' behind a sentry each' : ''}, byzantine mode, defaults of a local network${blockInterval > 0 ? ` and a block interval of ${blockInterval} ms` : ''}; messages by HTTP, final blocks from the stream of the last node`,
+    description: `${validators} validators${sentries ? ' behind a sentry each' : ''}, byzantine mode, defaults of a local network; messages by HTTP, final blocks from the stream of the last node`,
     start: async (portTo, fault) => {
-      if (!existsSync(main)) throw new Failure(`DISEQ is not built: run "npm run build" in ${checkout}`)
+      const main = builtMain(checkout)
       if (sentries) return startSites({ form, validators, main, env, portTo, fault })
       const network = await BenchNetwork.start({
         validators,
@@ -80,19 +83,21 @@ async function startSites(options: {
 }
 
 async function startJoining(network: BenchNetwork): Promise<JoiningNode> {
-  const { address, pid, startedMs } = await network.join()
-  return { startedMs, pid, height: () => heightOf(address) }
+  const { address, ...node } = await network.join()
+  return { ...node, height: async () => (await statusOf(address)).finalHeight }
 }
 
-async function heightOf(node: string): Promise<number> {
-  const { finalHeight } = (await jsonFrom(`${node}/v1/status`)) as { finalHeight: number }
-  return finalHeight
+export async function statusOf(node: string, headers: Record<string, string> = {}): Promise<NodeStatus> {
+  return (await jsonFrom(`${node}/v1/status`, headers)) as NodeStatus
 }
 
-async function chainOf(node: string): Promise<{ readonly height: number; readonly messages: number }> {
-  const height = await heightOf(node)
+export async function chainOf(
+  node: string,
+  headers: Record<string, string> = {},
+): Promise<{ readonly height: number; readonly messages: number }> {
+  const { finalHeight: height } = await statusOf(node, headers)
   // Counts all messages since the node's start, which was for this run.
-  const metrics = await (await fetch(`${node}/metrics`)).text()
+  const metrics = await (await fetch(`${node}/metrics`, { headers })).text()
   const [, count] = /^diseq_chain_messages_total (\d+)$/m.exec(metrics) ?? []
   if (count === undefined) throw new Error(`${node} does not report its message count`)
   return { height, messages: Number(count) }

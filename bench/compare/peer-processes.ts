@@ -81,8 +81,8 @@ export function outputOf(program: string, args: readonly string[]): string | und
 }
 
 /** The JSON answer of an address. Rejects for any other answer. */
-export async function jsonFrom(address: string): Promise<unknown> {
-  const reply = await fetch(address, { signal: AbortSignal.timeout(replyTimeoutMs) })
+export async function jsonFrom(address: string, headers: Record<string, string> = {}): Promise<unknown> {
+  const reply = await fetch(address, { headers, signal: AbortSignal.timeout(replyTimeoutMs) })
   if (!reply.ok) throw new Error(`${address} answered ${reply.status}`)
   return reply.json()
 }

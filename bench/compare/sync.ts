@@ -1,4 +1,6 @@
 // Measures how fast a new node fetches the chain of a turn, from the start of its process.
+import { readdirSync, statSync } from 'node:fs'
+import { join as joinPath } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
 import { usageOf } from '../../src/bench/processes.ts'
 import { Failure } from '../../src/cli/errors.ts'
@@ -20,6 +22,8 @@ export interface SyncFigures {
   readonly messagesPerSecond: number
   /** Highest resident memory, in bytes. */
   readonly residentMaxBytes: number
+  /** Size of its files once it has the chain. */
+  readonly diskBytes: number
 }
 
 /** @throws Failure if the new node does not have the whole chain within `timeoutMs`. */
@@ -32,7 +36,7 @@ export async function measureSync(
   }: { readonly target: string; readonly round: number; readonly timeoutMs: number },
 ): Promise<SyncFigures> {
   const { height: blocks, messages } = await quietChain(chain)
-  const { startedMs, pid, height } = await join()
+  const { startedMs, pid, home, height } = await join()
   const seconds = () => (performance.now() - startedMs) / 1_000
   let firstSeconds: number | undefined
   let residentMaxBytes = 0
@@ -57,7 +61,17 @@ export async function measureSync(
     seconds: took,
     messagesPerSecond: messages / took,
     residentMaxBytes,
+    diskBytes: sizeOf(home),
   }
+}
+
+function sizeOf(folder: string): number {
+  return (
+    readdirSync(folder, { recursive: true, encoding: 'utf8' })
+      // A compaction may delete a file meanwhile.
+      .map((name) => statSync(joinPath(folder, name), { throwIfNoEntry: false }))
+      .reduce((sum, stats) => sum + (stats?.isFile() ? stats.size : 0), 0)
+  )
 }
 
 async function quietChain(chain: Syncing['chain']): Promise<Awaited<ReturnType<Syncing['chain']>>> {
@@ -85,8 +99,9 @@ export function syncTableOf(all: readonly SyncFigures[]): string {
       'messages/s',
       'diseq ÷ it',
       'MiB',
+      'disk B/msg',
     ],
-    ['---', '---:', '---:', '---:', '---:', '---:', '---:', '---:', '---:'],
+    ['---', '---:', '---:', '---:', '---:', '---:', '---:', '---:', '---:', '---:'],
     ...all.map((figures) => {
       const { target, round, messages, blocks, messagesPerSecond } = figures
       const ratio = (own(round)?.messagesPerSecond ?? Number.NaN) / messagesPerSecond
@@ -100,6 +115,7 @@ export function syncTableOf(all: readonly SyncFigures[]): string {
         messagesPerSecond.toFixed(0),
         Number.isFinite(ratio) ? ratio.toFixed(2) : '–',
         (figures.residentMaxBytes / 2 ** 20).toFixed(0),
+        (figures.diskBytes / messages).toFixed(0),
       ]
     }),
   ]

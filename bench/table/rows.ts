@@ -1,6 +1,8 @@
 // Summarizes the rounds of one setup as rows of a Markdown table: the median, and the range where it matters most.
 import type { StageFigures } from '../../src/bench/index.ts'
+import { isOwn } from '../compare/contender.ts'
 import type { Turn } from '../compare/ratios.ts'
+import type { SyncFigures } from '../compare/sync.ts'
 import type { Setup } from './setups.ts'
 
 type Figure = (figures: StageFigures) => number
@@ -10,6 +12,18 @@ export const tableHead = [
   '|---|---|---|---:|---:|---:|---:|---:|---:|---:|',
 ]
 
+export const syncTableHead = [
+  '| chain | figure | DISEQ | CometBFT | DISEQ ÷ CometBFT |',
+  '|---|---|---:|---:|---:|',
+]
+
+/** Rates leave out the time until the first block, which does not grow with the chain. */
+const syncFigures: Readonly<Record<string, (figures: SyncFigures) => number>> = {
+  'messages/s': ({ messages, seconds, firstSeconds }) => messages / (seconds - firstSeconds),
+  'blocks/s': ({ blocks, seconds, firstSeconds }) => blocks / (seconds - firstSeconds),
+  'bytes/message': ({ diskBytes, messages }) => diskBytes / messages,
+}
+
 const p50: Figure = ({ latency }) => latency.p50
 const p99: Figure = ({ latency }) => latency.p99
 const throughput: Figure = ({ finalPerSecond }) => finalPerSecond
@@ -18,20 +32,51 @@ const memoryMiB: Figure = ({ processes }) =>
   Math.max(...processes.map(({ residentMaxBytes }) => residentMaxBytes)) / 2 ** 20
 const stealPercent: Figure = ({ stealShare = Number.NaN }) => 100 * stealShare
 
-/** One row for each load and peer. */
+/** One row for each load and pair of systems. */
 export function rowsOf({ title, loads }: Setup, turns: readonly Turn[]): string[] {
   const bySystem = Map.groupBy(turns, ({ figures }) => figures.target)
   const roundsOf = (system: string, load: number): (StageFigures | undefined)[] => {
     const byRound = Map.groupBy(bySystem.get(system) ?? [], ({ round }) => round)
     return [...new Set(turns.map(({ round }) => round))].map((round) => byRound.get(round)?.[load]?.figures)
   }
-  const peers = [...bySystem.keys()].filter((system) => system !== 'diseq')
   return loads.flatMap((label, load) =>
-    peers.map((peer) => {
-      const name = peers.length > 1 ? `${title}, beside ${peer}` : title
-      return `| ${[name, label, ...cellsOf(roundsOf('diseq', load), roundsOf(peer, load))].join(' | ')} |`
-    }),
+    (label === undefined ? [] : pairsOf(title, [...bySystem.keys()])).map(({ name, own, peer }) =>
+      rowOf([name, label, ...cellsOf(roundsOf(own, load), roundsOf(peer, load))]),
+    ),
   )
+}
+
+/** One row for each figure of a new node, and pair of systems. */
+export function syncRowsOf({ title }: Setup, syncs: readonly SyncFigures[]): string[] {
+  const rounds = [...Map.groupBy(syncs, ({ round }) => round).values()]
+  const pairs = pairsOf(title, [...new Set(syncs.map(({ target }) => target))])
+  return Object.entries(syncFigures).flatMap(([label, figure]) => {
+    const valuesOf = (system: string): number[] =>
+      rounds.map((round) => round.filter(({ target }) => target === system).map(figure)[0] ?? Number.NaN)
+    return pairs.map(({ name, own, peer }) =>
+      rowOf([name, label, ...compared(valuesOf(own), valuesOf(peer))]),
+    )
+  })
+}
+
+/** Each of DISEQ's settings beside the first peer, and its defaults beside the other peers. */
+function pairsOf(title: string, systems: readonly string[]): { name: string; own: string; peer: string }[] {
+  const [first = '', ...others] = systems.filter((system) => !isOwn(system))
+  return [
+    ...systems
+      .filter(isOwn)
+      .map((own) => ({ name: own === 'diseq' ? title : `${title}, ${own}`, own, peer: first })),
+    ...others.map((peer) => ({ name: `${title}, beside ${peer}`, own: 'diseq', peer })),
+  ]
+}
+
+function rowOf(cells: readonly (string | undefined)[]): string {
+  return `| ${cells.join(' | ')} |`
+}
+
+function compared(ours: readonly number[], theirs: readonly number[]): string[] {
+  const ratios = ours.map((value, round) => value / (theirs[round] ?? Number.NaN))
+  return [spreadOf(ours, 0), spreadOf(theirs, 0), spreadOf(ratios, 2)]
 }
 
 function cellsOf(...sides: [(StageFigures | undefined)[], (StageFigures | undefined)[]]): string[] {
@@ -44,12 +89,9 @@ function cellsOf(...sides: [(StageFigures | undefined)[], (StageFigures | undefi
   // The latency at full load depends on how many messages the generator keeps pending.
   const isFullLoad = sides[0][0]?.offered === 'max'
   const [ours = [], theirs = []] = valuesOf(isFullLoad ? throughput : p50)
-  const ratios = ours.map((value, round) => value / (theirs[round] ?? Number.NaN))
   return [
     isFullLoad ? 'messages/s' : 'p50 ms',
-    spreadOf(ours, 0),
-    spreadOf(theirs, 0),
-    spreadOf(ratios, 2),
+    ...compared(ours, theirs),
     isFullLoad ? '' : pair(p99, 0),
     pair(cores, 2),
     pair(memoryMiB, 0),

@@ -3,41 +3,30 @@
 export interface Setup {
   readonly title: string
   readonly options: string
-  /** A label for each load of `--rate`. */
-  readonly loads: readonly string[]
+  /** A label for each load of `--rate`. A load without one only warms the nodes up. */
+  readonly loads: readonly (string | undefined)[]
 }
 
-const rates = ['20', '100', '300', '1,000']
 /** Each load runs twice: within the first minute of new nodes, and then again. */
 const twice = {
-  options: '--peers cometbft --form single --rate 20,100,300,1000,20,100,300,1000 --warm-up 2 --duration 8',
-  loads: [...rates.map((rate) => `${rate}/s, first minute`), ...rates.map((rate) => `${rate}/s, warm`)],
+  options: '--form single --rate 20,100,300,1000,20,100,300,1000 --warm-up 2 --duration 8',
+  loads: ['20/s, cold', undefined, undefined, undefined, '20/s', '100/s', '300/s', '1,000/s'],
 }
 /** A block takes seconds at full load, so a short stage would count only a few. */
 const full = '--rate max --warm-up 15 --duration 30'
 const light = '--peers cometbft --rate 20 --duration 12'
 const distant = `${light} --delay 100 --bandwidth 100`
-/** The launch page's settings. */
-const launch = {
-  title: '200 ms block interval, beside the defaults',
-  options: '--peers defaults --block-interval 200',
-}
+const withLaunch = '--peers cometbft,launch'
 
 export const setups: Readonly<Record<string, Setup>> = {
-  max: { title: 'arrays of 100', options: full, loads: ['full load'] },
-  shared: { title: 'single messages', ...twice },
+  max: { title: 'arrays', options: `${full} ${withLaunch},nats,etcd --sync 300`, loads: ['full load'] },
+  shared: { ...twice, title: 'single messages', options: `${twice.options} ${withLaunch} --sync 300` },
   'core-each': {
     ...twice,
-    title: 'two validators with a core each',
-    options: `${twice.options} --validators 2 --core-each`,
+    title: 'a core each',
+    options: `${twice.options} --peers cometbft --validators 2 --core-each`,
   },
-  launch: {
-    ...launch,
-    options: `${launch.options} --form single --rate 20,100 --warm-up 8 --duration 8`,
-    loads: ['20/s', '100/s'],
-  },
-  'launch-max': { ...launch, options: `${launch.options} ${full}`, loads: ['full load'] },
-  regions: { title: 'regions', options: `${distant} --warm-up 12`, loads: ['20/s'] },
+  regions: { title: 'regions', options: `${distant} --warm-up 12 ${withLaunch}`, loads: ['20/s'] },
   'regions-busy': {
     title: 'regions',
     options: `${distant} --warm-up 12 --background 1`,

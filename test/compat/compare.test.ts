@@ -33,20 +33,20 @@ test('the same messages go through DISEQ and etcd in turns, and a peer that is n
   skip: hasEtcd ? false : 'the program etcd is missing',
 }, async (t) => {
   const load = ['--rate', '50', '--group', '5', '--warm-up', '1', '--duration', '3', '--rounds', '1']
-  const peers = ['--peers', 'etcd,nats', '--nats', '/nonexistent/nats-server']
+  const peers = ['--peers', 'etcd,launch,nats', '--nats', '/nonexistent/nats-server']
   const args = [program, ...peers, ...load, '--sync', '60', '--json']
   const { code, out, err } = await runProgram(t, process.execPath, args)
   assert.equal(code, 0, err)
   const { systems, leftOut, turns, ratios, syncs } = JSON.parse(out) as Comparison
   assert.deepEqual(
     systems.map(({ name }) => name),
-    ['diseq', 'etcd'],
+    ['diseq', 'etcd', 'launch'],
   )
   assert.equal(leftOut.length, 1)
   assert.match(leftOut[0] ?? '', /^nats: .*\/nonexistent\/nats-server/)
   assert.deepEqual(
     turns.map(({ figures }) => figures.target),
-    ['diseq', 'etcd'],
+    ['diseq', 'etcd', 'launch'],
   )
   for (const { figures } of turns) {
     const { target, accepted, missing, doubled, latency } = figures
@@ -61,7 +61,7 @@ test('the same messages go through DISEQ and etcd in turns, and a peer that is n
   // New members of etcd load a snapshot instead.
   assert.deepEqual(
     syncs.map(({ target }) => target),
-    ['diseq'],
+    ['diseq', 'launch'],
   )
   const [own] = turns
   const [{ blocks, messages } = { blocks: 0, messages: 0 }] = syncs

@@ -1,6 +1,8 @@
 import assert from 'node:assert/strict'
+import { readFileSync } from 'node:fs'
 import { test } from 'node:test'
-import { rowsOf } from '../../../bench/table/rows.ts'
+import { launchFlags } from '../../../bench/compare/diseq-launch.ts'
+import { rowsOf, syncRowsOf } from '../../../bench/table/rows.ts'
 import { setups } from '../../../bench/table/setups.ts'
 
 function turn(round, target, p50) {
@@ -23,6 +25,42 @@ test('a row has the median and range of its load, divides within each round, and
     warm,
     '| setup | warm | p50 ms | 20 (10–30) | 25 (10–40, 2 of 3 rounds) | 1.13 (0.25–2.00, 2 of 3 rounds) | 40 / 50 | 0.30 / 0.30 | 2 / 2 | 2 |',
   )
+})
+
+test('both settings of DISEQ are divided by the peer, and a sync counts from its first block', () => {
+  const sync = (target, seconds, diskBytes) => ({
+    target,
+    round: 0,
+    blocks: 8,
+    messages: 80,
+    firstSeconds: 1,
+    seconds,
+    diskBytes,
+  })
+  const rows = syncRowsOf({ title: 'chain' }, [
+    sync('diseq', 3, 800),
+    sync('peer', 5, 1_600),
+    sync('launch', 2, 400),
+  ])
+  assert.deepEqual(
+    rows.map((row) => row.replace(/ \(.*?\)/g, '')),
+    [
+      '| chain | messages/s | 40 | 20 | 2.00 |',
+      '| chain, launch | messages/s | 80 | 20 | 4.00 |',
+      '| chain | blocks/s | 4 | 2 | 2.00 |',
+      '| chain, launch | blocks/s | 8 | 2 | 4.00 |',
+      '| chain | bytes/message | 10 | 20 | 0.50 |',
+      '| chain, launch | bytes/message | 5 | 20 | 0.25 |',
+    ],
+  )
+})
+
+test("the benchmark has all the launch page's settings", () => {
+  const page = readFileSync(new URL('../../../docs/run/launch.md', import.meta.url), 'utf8')
+  assert.deepEqual(launchFlags, {
+    genesis: /^diseq genesis (.*) --validator/m.exec(page)[1],
+    init: /^diseq init .* genesis\.json (.*) \\\s+--hosts [^-]*$/m.exec(page)[1],
+  })
 })
 
 test('every load of a setup has a label', () => {

@@ -1,10 +1,13 @@
 import assert from 'node:assert/strict'
+import { mkdirSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
 import { test } from 'node:test'
 import type { Syncing } from '../../../../bench/compare/contender.ts'
 import { measureSync, type SyncFigures, syncTableOf } from '../../../../bench/compare/sync.ts'
+import { tempDir } from '../../../support/scope.ts'
 
 /** A network whose height is the next entry of `chain` at each call, and a joining node with the next of `joining`. */
-function aSyncing(chain: readonly number[], joining: readonly (number | 'busy')[]): Syncing {
+function aSyncing(chain: readonly number[], joining: readonly (number | 'busy')[], home = ''): Syncing {
   const heights = [...chain]
   const answers = [...joining]
   const next = <T>(list: T[]): T => (list.length > 1 ? list.shift() : list[0]) as T
@@ -16,6 +19,7 @@ function aSyncing(chain: readonly number[], joining: readonly (number | 'busy')[
     join: async () => ({
       startedMs: performance.now(),
       pid: process.pid,
+      home,
       height: async () => {
         const answer = next(answers)
         if (answer === 'busy') throw new Error('connection refused')
@@ -25,8 +29,11 @@ function aSyncing(chain: readonly number[], joining: readonly (number | 'busy')[
   }
 }
 
-test('a new node is measured on the chain as it is when no more blocks come', async () => {
-  const syncing = aSyncing([3, 5, 5], ['busy', 0, 2, 'busy', 5])
+test('a new node is measured on the chain as it is when no more blocks come', async (t) => {
+  const home = tempDir(t)
+  mkdirSync(join(home, 'data'))
+  for (const name of ['config', 'data/table']) writeFileSync(join(home, name), '12345')
+  const syncing = aSyncing([3, 5, 5], ['busy', 0, 2, 'busy', 5], home)
   const figures = await measureSync(syncing, { target: 'diseq', round: 1, timeoutMs: 60_000 })
   const { target, round, blocks, messages, firstSeconds, seconds, messagesPerSecond } = figures
   assert.deepEqual(
@@ -35,6 +42,7 @@ test('a new node is measured on the chain as it is when no more blocks come', as
   )
   assert.ok(firstSeconds > 0 && firstSeconds < seconds, `${firstSeconds} s of ${seconds} s`)
   assert.equal(messagesPerSecond, 500 / seconds)
+  assert.equal(figures.diskBytes, 10)
   // Memory is read from /proc.
   assert.equal(figures.residentMaxBytes > 2 ** 20, process.platform === 'linux')
 })
@@ -57,6 +65,7 @@ test("the table divides DISEQ's figure by that of the same round", () => {
     seconds: 1_000 / messagesPerSecond,
     messagesPerSecond,
     residentMaxBytes: 100 * 2 ** 20,
+    diskBytes: 250_000,
   })
   const table = syncTableOf([
     figures('diseq', 0, 300),
@@ -65,8 +74,8 @@ test("the table divides DISEQ's figure by that of the same round", () => {
   ])
   const [, , ...rows] = table.split('\n')
   assert.deepEqual(rows, [
-    '| diseq | 1 | 1000 | 10 | 1.50 | 3.3 | 300 | 1.00 | 100 |',
-    '| cometbft | 1 | 1000 | 10 | 1.50 | 10.0 | 100 | 3.00 | 100 |',
-    '| cometbft | 2 | 1000 | 10 | 1.50 | 5.0 | 200 | – | 100 |',
+    '| diseq | 1 | 1000 | 10 | 1.50 | 3.3 | 300 | 1.00 | 100 | 250 |',
+    '| cometbft | 1 | 1000 | 10 | 1.50 | 10.0 | 100 | 3.00 | 100 | 250 |',
+    '| cometbft | 2 | 1000 | 10 | 1.50 | 5.0 | 200 | – | 100 | 250 |',
   ])
 })
