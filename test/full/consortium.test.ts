@@ -1,12 +1,17 @@
 // A consortium's first year. Its companies follow 'docs/run/launch.md' and 'docs/run/consortium.md' as written, on hosts that
 // find each other by name, under load and across eras. The soak run has every event, in an order that the seed draws.
 import assert from 'node:assert/strict'
-import { spawnSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { Random } from '../../src/simulation/world/random.ts'
-import { Consortium, eventsPage, founders, launchPage } from '../support/consortium/consortium.ts'
+import {
+  Consortium,
+  eventsPage,
+  founders,
+  lacksRestic,
+  launchPage,
+} from '../support/consortium/consortium.ts'
 import { events } from '../support/consortium/events.ts'
 import { followGuide, prepareGuides } from '../support/consortium/guides.ts'
 import { isLong } from '../support/extent.ts'
@@ -28,7 +33,6 @@ const shortYear: Partial<Record<EventName, string[]>> = {
 }
 
 const textOf = (page: string) => readFileSync(join(root, page), 'utf8')
-const lacksRestic = () => spawnSync('restic', ['version']).status !== 0 && 'restic is not installed'
 
 function commandCount(steps: readonly Step[], ...names: string[]): number {
   const typed = names.flatMap((name) =>

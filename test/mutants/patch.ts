@@ -24,13 +24,13 @@ export function applyPatch(source: string, { file, from, to }: Patch): string {
   return parts.join(to)
 }
 
-/** Patches the modules that this process loads from now on, whether from src/ or from dist/. */
+/** Patches the modules that this process loads from now on, whether from src/, dist/ or an earlier release. */
 export function loadWithPatches(patches: readonly Patch[]): void {
   registerHooks({
     load: (url, context, next) => {
       const loaded = next(url, context)
       const own = patches.filter(
-        ({ file }) => url === sourceUrl + file || url === builtUrl + file.replace(/ts$/, 'js'),
+        ({ file }) => url.endsWith(`/src/${file}`) || url === builtUrl + file.replace(/ts$/, 'js'),
       )
       if (own.length === 0) return loaded
       return {

@@ -1,5 +1,6 @@
 // Companies that follow the two pages for a consortium on hosts of their own, and what must hold after each event.
 import assert from 'node:assert/strict'
+import { spawnSync } from 'node:child_process'
 import { fileURLToPath } from 'node:url'
 import { parse } from 'yaml'
 import { SerialQueue } from '../../../src/util/serial-queue.ts'
@@ -17,6 +18,7 @@ export const launchPage = 'docs/run/launch.md'
 export const eventsPage = 'docs/run/consortium.md'
 export const founders = ['anna', 'ben', 'cleo', 'dan']
 export const preload = new URL('short-days.mjs', import.meta.url)
+export const lacksRestic = () => spawnSync('restic', ['version']).status !== 0 && 'restic is not installed'
 const spares = ['spare1', 'spare2', 'spare3']
 
 export class Consortium {
@@ -62,13 +64,14 @@ export class Consortium {
 
   /** The first server that has the whole chain. */
   async archive(): Promise<Server> {
-    for (const server of this.servers.values()) if ((await server.status()).history === 'all') return server
+    for (const server of this.servers.values())
+      if (((await server.status()).history ?? 'all') === 'all') return server
     assert.fail('every node prunes')
   }
 
-  async launch(): Promise<void> {
+  async launch(steps = stepsOf(launchPage)): Promise<void> {
     for (const name of founders) await this.addServer(name)
-    await this.take(stepsOf(launchPage).map((step) => retold(step, { words: { 100000: '48' } })))
+    await this.take(steps.map((step) => retold(step, { words: { 100000: '48' } })))
     void this.load.run(this.#test, () => [...this.servers.values()])
   }
 
@@ -118,7 +121,7 @@ export class Consortium {
   }
 
   /** Every node takes a message and has the same chain, nothing is lost or doubled, and nobody else gets in. */
-  async assertWell(): Promise<void> {
+  async assertWell({ hasMonitorTokens = true } = {}): Promise<void> {
     const servers = [...this.servers.values()]
     const outsideHeights = () =>
       Promise.all(this.outside.nodes.map(async (node) => (await node.status()).finalHeight))
@@ -148,7 +151,7 @@ export class Consortium {
           return true
         throw new Error(JSON.stringify({ isReady, signing, warnings }))
       })
-      await assertMonitored(server)
+      if (hasMonitorTokens) await assertMonitored(server)
     }
     assert.deepEqual(await outsideHeights(), before, 'a former member still gets blocks')
   }

@@ -24,9 +24,13 @@ export type Step = {
 
 /** `page`: its path from the project's root. `part`: a heading. */
 export function stepsOf(page: string, part?: string): Step[] {
-  const steps: Step[] = []
   const whole = readFileSync(`${root}/${page}`, 'utf8')
-  const parts = (part === undefined ? whole : partOf(whole, part)).matchAll(
+  return stepsIn(part === undefined ? whole : partOf(whole, part), page)
+}
+
+export function stepsIn(markdown: string, page: string): Step[] {
+  const steps: Step[] = []
+  const parts = markdown.matchAll(
     /^( *)```(\w*) ?(.*)\n([\s\S]*?)^\1```$|<!-- stop((?: [\w-]+)*) -->|<!-- launch ([\w ]+) -->/gm,
   )
   let line = 1

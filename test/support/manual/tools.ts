@@ -18,8 +18,9 @@ export function installTools(folder: string, preload?: URL): string {
   set -- "$@" --base-http-port "$MANUAL_PORT" --base-p2p-port $((MANUAL_PORT + 4))
 fi
 export NODE_OPTIONS="$NODE_OPTIONS "'${quickImports}'
-[ ! -e .release ] || exec node .release/src/cli/main.ts "$@"
-exec node ${preload === undefined ? '' : `--import '${preload.href}'`} '${commandFile}' "$@"`,
+main='${commandFile}'
+[ ! -e .release ] || main=.release/src/cli/main.ts
+exec node ${preload === undefined ? '' : `--import '${preload.href}'`} "$main" "$@"`,
     'diseq-verify': `exec '${pythonVerifier}' "$@"`,
     ...(existsSync(cachedPython) && { python3: `exec '${cachedPython}' "$@"` }),
     npx: 'exec "$@"',
