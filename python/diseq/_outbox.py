@@ -258,8 +258,11 @@ class Outbox:
             largest = max(imports, key=imports.__getitem__)
             if retry_at := self._failover.retry_time(failure, largest.patience):
                 return self._park(largest, failure, retry_at)
+        # That a request is too old to repeat says nothing about messages that no node has stored.
+        repeated = {each for each, _ in parts if each.delivered_age and error.status == 410}
         while True:
-            times = {each: self._failover.retry_time(failure, each.patience) for each in self._queue}
+            affected = [each for each in self._queue if each in repeated or not repeated]
+            times = {each: self._failover.retry_time(failure, each.patience) for each in affected}
             for submission in [each for each, at in times.items() if at is None]:
                 self.end(submission, copy_of(error))
             left = min(filter(None, times.values()), default=0) - time.monotonic()

@@ -3,9 +3,12 @@
 import asyncio
 import gc
 import itertools
+import time
 import unittest
 import warnings
 from collections.abc import AsyncIterator, Callable, Iterator
+from typing import Any
+from unittest import mock
 
 from fake_node import PATIENCE_SECONDS, FakeNode, wait_for
 from test_offline import VECTORS
@@ -42,6 +45,29 @@ class Async(unittest.IsolatedAsyncioTestCase):
         first, sent, last = await asyncio.gather(send(A), self.client.send_many(MANY), send(B))
         self.assertEqual(self.node.writes, [[each.data for each in [A, *MANY, B]]])
         self.assertEqual([each.id for each in [first, *sent, last]], [each.id for each in [A, *MANY, B]])
+
+    async def test_a_request_that_is_too_old_to_repeat_fails_no_other_call(self) -> None:
+        def fail_much_later(handler: Any) -> None:
+            handler.rfile.read(int(handler.headers['content-length']))
+            handler.hold(self.node.is_open)
+            clock.return_value += 3_600
+            failing.stop()
+            handler.respond(502, {})
+
+        status = {'finalHeight': 90_000, 'firstHeight': 80_000, 'eraBlocks': 8_192}
+        failing = mock.patch('fake_node._Handler.do_POST', fail_much_later)
+        failing.start()
+        self.addCleanup(failing.stop)
+        self.node.is_open.clear()
+        with (
+            mock.patch('time.time', return_value=time.time()) as clock,
+            mock.patch('fake_node._Handler.do_GET', lambda handler: handler.respond(200, status)),
+        ):
+            old = asyncio.create_task(self.client.send(A))
+            await until(lambda: self.node.held_count)
+            self.node.is_open.set()
+            error, _ = await asyncio.gather(old, self.client.send(B), return_exceptions=True)
+        self.assertEqual((error.status, error.may_become_final, self.node.stored), (410, True, [B.data]))
 
     async def test_waits_share_a_request_and_a_lost_message_delays_no_other(self) -> None:
         await self.client.send_many(MANY)

@@ -9,8 +9,8 @@ import { askAll } from '../core/survey.ts'
 import type { NodeStatus } from '../json/replies.ts'
 import { statesOf } from './finality.ts'
 
-/** The API's limit on ids per request. */
-const idsMax = 10_000
+/** The API's limit on messages per request. */
+export const maxMessagesPerRequest = 10_000
 /** Assumed minimum block interval, which gives a lower bound on an era's duration. */
 const blockMinMs = 5
 const statusRepeatsMax = 8
@@ -36,8 +36,8 @@ type Status = Partial<NodeStatus> & { readonly nodeId?: string | undefined }
 export async function lookUp(context: OneNode, ids: readonly MessageId[], waitMs = 0): Promise<Lookup> {
   const lookup: Lookup = { open: new Map(ids.map((id) => [id, 'unknown'])), nodeIds: new Set() }
   const untilMs = context.now() + waitMs
-  for (let at = 0; at < ids.length; at += idsMax) {
-    const some = ids.slice(at, at + idsMax)
+  for (let at = 0; at < ids.length; at += maxMessagesPerRequest) {
+    const some = ids.slice(at, at + maxMessagesPerRequest)
     const { states, nodeId } = await statesOf(context, some, {
       waitMs: Math.max(0, Math.round(untilMs - context.now())),
     })

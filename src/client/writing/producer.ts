@@ -4,14 +4,15 @@
 // Calls normally go through the main queue, whatever their namespaces. Those that would hold up others get a side
 // queue for their namespaces, until it has drained: large calls, groups, and those of a request that a node has refused
 // or throttled.
-import { Cancelled, cancelled, ClientError, OverQuota } from '../core/errors.ts'
+import { Cancelled, cancelled, ClientError, isPruned, OverQuota } from '../core/errors.ts'
 import type { CallContext } from '../core/options.ts'
 import { onAbort } from '../core/signals.ts'
 import type { OutgoingMessage } from '../json/replies.ts'
 import { type Acceptance, Call, type CallOptions, type OrderKey } from './call.ts'
+import { maxMessagesPerRequest } from './lookup.ts'
 import type { Outbox } from './outbox.ts'
 import { sendCalls } from './shared-request.ts'
-import { maxMessagesPerRequest, mergedBytesMax } from './submission.ts'
+import { mergedBytesMax } from './submission.ts'
 
 /** Limit on the client's copies of messages that no node has acknowledged yet. */
 const bufferBytesMax = 32 * 1024 * 1024
@@ -200,7 +201,8 @@ export class Producer {
       if (queue[0] === calls[half]) await this.#sendInOrder(queue.splice(0, calls.length - half), queue)
       return
     }
-    const isOfNodes = error instanceof ClientError && !isRefusal(error) && !(error instanceof Cancelled)
+    const isOfNodes =
+      error instanceof ClientError && !isRefusal(error) && !isPruned(error) && !(error instanceof Cancelled)
     const waited = isOfNodes ? queue.findLastIndex(({ number }) => number < startedAt) + 1 : 0
     for (const call of [...calls, ...queue.splice(0, waited)]) call.reject(error)
   }

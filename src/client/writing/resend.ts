@@ -4,9 +4,17 @@ import { ClientError, isPruned } from '../core/errors.ts'
 import type { CallContext, OneNode } from '../core/options.ts'
 import { poll, within } from '../core/retries.ts'
 import { overdueMs } from './finality.ts'
-import { type Age, clearingNodeOf, type Lookup, lookUp, statusAfter, unsafeAmong } from './lookup.ts'
+import {
+  type Age,
+  clearingNodeOf,
+  type Lookup,
+  lookUp,
+  maxMessagesPerRequest,
+  statusAfter,
+  unsafeAmong,
+} from './lookup.ts'
 import type { Entry, SentLog } from './sent-log.ts'
-import { maxMessagesPerRequest, mergedBytesMax, type Submission } from './submission.ts'
+import { mergedBytesMax, type Submission } from './submission.ts'
 
 type Post = (submission: Submission) => Promise<void>
 

@@ -11,8 +11,6 @@ import type { Call } from './call.ts'
 import { overdueMs } from './finality.ts'
 import { type Age, requireCurrent, requireRepeatable, statusIfShown } from './lookup.ts'
 
-/** The API's limit on messages per request. */
-export const maxMessagesPerRequest = 10_000
 /** Maximum size of a merged request. nginx rejects more than 1 MiB by default. */
 export const mergedBytesMax = 1_000_000
 const balancedNodesMax = 16

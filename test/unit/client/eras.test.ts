@@ -142,3 +142,19 @@ test('every method gets from the next node what one has pruned, and says so if n
   for (const ask of questions({ nodes: ['http://pruned'], fetch }).byHeight)
     await assert.rejects(ask, (error: ClientError) => isPruned(error), String(ask))
 })
+
+test('a request that is too old to repeat fails no call that waits behind it', async () => {
+  let nowMs = 0
+  const respond = async (url: unknown) => {
+    if (String(url).endsWith('/status'))
+      return Response.json({ finalHeight: 90_000, firstHeight: 80_000, eraBlocks })
+    if (String(url).includes('/states')) return Response.json({ messages: [{ state: 'unknown' }] })
+    if (nowMs > 0) return Response.json({ ids: ['new'] }, { status: 202 })
+    nowMs += 10_000
+    return Response.json({}, { status: 502 })
+  }
+  const client = new Client({ nodes: ['http://a', 'http://b'], fetch: respond, now: () => nowMs })
+  const old = client.send([{ namespace: 'a', data: Buffer.from('old') }], { isGroup: true })
+  const later = client.send({ namespace: 'a', data: Buffer.from('new') })
+  await Promise.all([assert.rejects(old, { status: 410 }), assert.doesNotReject(later)])
+})
