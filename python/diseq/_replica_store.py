@@ -236,7 +236,8 @@ class Store:
             if cursor is None or self.is_superseded(cursor) or subject_in(cursor) == subject:
                 return
             stored = cursor.pop('namespaces', [cursor['namespace']])
-            if first != height + 1 or cursor['next'] != {'height': first, 'index': 0}:
+            # After a failure of `apply`, the cursor is that of the last applied message, in any block up to `first`.
+            if first != height + 1 or (cursor['next']['height'], cursor['next']['index']) > (first, 0):
                 raise ReplicaError(
                     f'the database has applied other namespaces, {stored}, up to block {height}; to change them, stop '
                     'every replica at one block with the argument last, and pass the next block as first; or rebuild '
@@ -244,7 +245,8 @@ class Store:
                     code='bad-database',
                 )
             names = {'namespace': '', 'namespaces': subject} if isinstance(subject, list) else {'namespace': subject}
-            self._row('UPDATE diseq_state SET cursor = ?', json.dumps({**cursor, **names, 'from': first}))
+            start = {'from': first, 'next': {'height': first, 'index': 0}}
+            self._row('UPDATE diseq_state SET cursor = ?', json.dumps({**cursor, **names, **start}))
 
     def _check_start(self, first: int) -> None:
         _, cursor = self.position()

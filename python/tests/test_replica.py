@@ -79,6 +79,7 @@ class Log(diseq.Client):
             placed = [(height, *each) for height, block in blocks[first - 1 :] for each in enumerate(block)]
             for number, (height, index, message) in list(enumerate(placed, 1))[cursor['number'] - 1 :]:
                 cursor, content = {**cursor, 'number': number + 1}, message.data[111 if message.expires_at else 0 :]
+                cursor['next'] = {'height': height, 'index': index + 1}
                 fields = message.id, 'app', message.data, content, 0, message.expires_at, None, None, cursor
                 yield Entry(number, height, index, 1_000 * height, *fields)
             yield Progress(len(blocks), 0, {**cursor, 'next': {'height': len(blocks) + 1, 'index': 0}}, lag=0)
@@ -558,6 +559,18 @@ class Replicas(unittest.TestCase):
         for first in 1, 2, 4:
             self.assertRaisesRegex(diseq.ReplicaError, 'up to block 2', self.start, log, namespaces=['*'], first=first)
         self.start(log, namespaces=['*'], first=3, strict=True).caught_up()
+
+    def test_namespaces_change_at_a_block_in_which_apply_has_failed_unless_a_part_of_it_is_applied(self) -> None:
+        def change_after_failure(block: str) -> object:
+            log, db = Log('1', '', block), self.open(':memory:')
+            with self.assertLogs('diseq'), self.start(log, db, apply=lambda _, entry: int(entry.text)) as replica:
+                self.assert_fails('apply-failed', replica.caught_up)
+            with mock.patch.object(log, 'consume', wraps=log.consume) as consume:
+                self.start(log, db, namespaces=['*'], first=3).caught_up()
+            return consume.call_args.kwargs['cursor']['next']
+
+        self.assertEqual(change_after_failure('bad'), {'height': 3, 'index': 0})
+        self.assert_fails('bad-database', change_after_failure, '2 bad')
 
     def test_the_step_before_a_change_of_namespaces_ends_in_a_slower_worker_and_at_a_restart(self) -> None:
         log, behind = Log('a', 'b', 'c'), Log('a')

@@ -124,12 +124,9 @@ export class Store {
 
   /** Applies a page. If `apply` fails, the replica ends up just before that message, however pages were cut. */
   commit(entries: readonly Entry[], end: PageEnd): void {
-    const hadFailed = this.#strictness?.hasFailed
     try {
       this.#transaction(() => this.#applyPage(entries, end), 'at-once')
     } catch (error) {
-      // A check after each message would be slow, so it runs only to find the message that has failed a page.
-      if (this.#strictness?.hasFailed && !hadFailed) this.commit(entries, end)
       const failed = error instanceof ReplicaError ? error.entry : undefined
       if (failed !== undefined) this.#commitBefore(failed, entries)
       throw error
@@ -255,14 +252,15 @@ export class Store {
     const { height, cursor } = this.position()
     if (cursor === undefined || this.isSuperseded(cursor) || isOfSubject(cursor, subject)) return
     const { namespace, namespaces = [namespace], ...position } = cursor
-    if (from !== height + 1 || cursor.next.height !== from || cursor.next.index !== 0)
+    // After a failure of `apply`, the cursor is that of the last applied message, which may be in any block up to `from`.
+    if (from !== height + 1 || cursor.next.height + Math.sign(cursor.next.index) > from)
       throw new ReplicaError(
         'bad-database',
         `the database has applied other namespaces, ${JSON.stringify(namespaces)}, up to block ${height}; to change them, stop every replica at one block with the option to, and pass the next block as from; or rebuild into a new file`,
       )
     this.#sql
       .prepared('UPDATE diseq_state SET cursor = ?')
-      .run(JSON.stringify({ ...position, ...subject, from }))
+      .run(JSON.stringify({ ...position, ...subject, from, next: { height: from, index: 0 } }))
   }
 
   #checkStart(from: number): void {
@@ -325,7 +323,6 @@ export class Store {
       }
       this.#requireAllWritten(number, fresh)
     })
-    this.#strictness?.check()
     const advance = this.#sql.prepared('UPDATE diseq_state SET height = ?, cursor = ?, is_applying = 0')
     advance.run(height, JSON.stringify(cursor))
   }
@@ -334,7 +331,8 @@ export class Store {
     try {
       const outcome = this.#apply(entry)
       if (!this.#isInTransaction()) throw this.#markInconsistent('apply')
-      if (this.#strictness?.hasFailed) this.#strictness.check()
+      // A later message may undo the problem, and replicas cut their pages differently.
+      this.#strictness?.check()
       return canonicalJson(outcome ?? null)
     } catch (cause) {
       throw failureAt(entry, cause)

@@ -16,8 +16,6 @@ const pragmas = [
 ]
 
 export class Strictness {
-  /** Whether `check` has ever found a problem. */
-  hasFailed = false
   readonly #sql: Sql
   #checkedVersion: unknown
 
@@ -35,7 +33,6 @@ export class Strictness {
     const problems = version === this.#checkedVersion ? [] : schemaProblems(this.#sql, true)
     if (this.#sql.row('PRAGMA defer_foreign_keys')?.defer_foreign_keys)
       problems.push('foreign keys must not be deferred')
-    this.hasFailed ||= problems.length > 0
     if (problems.length > 0) throw refusal(problems.join('; '))
     this.#checkedVersion = version
   }

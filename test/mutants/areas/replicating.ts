@@ -115,4 +115,9 @@ export default [
     patch: { file: 'connect/json.ts', from: ' || !value.isWellFormed()', to: '' },
     killedBy: 'readJson gives the values of the vectors',
   },
+  {
+    name: 'new-namespaces-start-within-a-block',
+    patch: { file: 'replicate/store.ts', from: ' + Math.sign(cursor.next.index)', to: '' },
+    killedBy: 'namespaces change at a block in which apply has failed',
+  },
 ] satisfies Mutant[]

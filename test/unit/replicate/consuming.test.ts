@@ -114,6 +114,23 @@ test('namespaces change only at the block after the last, and the digest continu
   }
 })
 
+test('namespaces change at a block in which apply has failed, unless a part of it is applied', async (t) => {
+  t.mock.method(console, 'error', () => undefined)
+  const nodes = { 'http://a': new ChainNode(await logChain()) }
+  const changeAfterFailure = async (failing: number) => {
+    const file = join(tempDir(t), 'app.sqlite')
+    const apply = (_: unknown, { number }: { number: number }) => assert.notEqual(number, failing)
+    const stopped = (await start(t, nodes, file, { apply })).replica
+    const from = await stopped.join().catch(({ entry }) => entry.height)
+    const { db, replica } = await start(t, nodes, file, { namespaces: ['other', 'log'], from })
+    await replica.caughtUp()
+    return db.prepare("SELECT group_concat(height, '') AS heights FROM diseq_outcomes").get()?.heights
+  }
+  assert.equal(await changeAfterFailure(3).catch(String), '11333457')
+  assert.equal(await changeAfterFailure(6).catch(String), '1133357')
+  await assert.rejects(changeAfterFailure(4), { code: 'bad-database' })
+})
+
 test('the step before a change of namespaces ends in a slower worker, and at a restart', async (t) => {
   const [file, node] = [join(tempDir(t), 'app.sqlite'), new ChainNode(await logChain())]
   const run = (options: object) => start(t, { 'http://a': node }, file, options)

@@ -128,6 +128,13 @@ test('a strict replica stops at a message that defers keys or creates a loose ta
   }
 })
 
+test('a strict replica stops at a loose table that a later message of the page drops', async (t) => {
+  t.mock.method(console, 'error', () => undefined)
+  const apply = (db: DatabaseSync, { number }: Entry) =>
+    db.exec(number === 2 ? 'CREATE TABLE loose (a)' : 'DROP TABLE IF EXISTS loose')
+  await assert.rejects(run(open(t), { apply }), { code: 'apply-failed', message: /message 2 .* strict: / })
+})
+
 test('a transaction that apply replaces with another stops the replica', async (t) => {
   t.mock.method(console, 'error', () => undefined)
   const commitThenRollBack = (db: DatabaseSync, { number }: Entry) =>
