@@ -31,7 +31,7 @@ import {
   listName,
   settingNames,
 } from './contents.ts'
-import { replaceBackup, requireReplaceable } from './destination.ts'
+import { finishExchange, replaceBackup, requireReplaceable } from './destination.ts'
 import { ownerOf } from './owner.ts'
 import { writePublicFiles } from './public-files.ts'
 
@@ -55,6 +55,7 @@ export async function backUp(options: BackupOptions): Promise<Contents> {
     genesis: genesis.hash,
     ...(hasKeys && { source: { home: realpathSync(home), owner: ownerOf(home) } }),
   }
+  await finishExchange(directory)
   requireReplaceable(directory, home, origin)
   requireWhole(options)
   if (hasKeys) await requireNoLostKeys(options)

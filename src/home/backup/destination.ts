@@ -1,6 +1,6 @@
 // Replaces the backup in a directory. The new one is built in a subdirectory, so the old one stays whole until a few
 // renames exchange them. The directory itself may be a mount point, and is never renamed.
-import { mkdirSync, readdirSync, realpathSync, renameSync, rmSync } from 'node:fs'
+import { mkdirSync, readdirSync, realpathSync, renameSync } from 'node:fs'
 import { join, resolve, sep } from 'node:path'
 import { lockRecord, removeTree } from '../../storage/index.ts'
 import { exists, makeFolderSync, replaceFileSync, syncDirectory } from '../../storage/whole-file.ts'
@@ -11,7 +11,8 @@ import { type Contents, contentsIn, contentsName, contentsText, fileNames } from
 
 /** Exists while a backup runs, and after one was interrupted. */
 const workName = '.unfinished'
-const entryNames = [...new Set(fileNames.map((name) => name.replace(/\/.*/, ''))), 'database']
+const entryOf = (name: string) => name.replace(/\/.*/, '')
+const entryNames = [...new Set(fileNames.map(entryOf)), 'database']
 
 /** Refuses a directory in which a backup would replace anything but an earlier one of the same kind. @throws HomeError */
 export function requireReplaceable(
@@ -46,32 +47,69 @@ export async function replaceBackup(
   directory: string,
   write: (draft: string) => Promise<Contents>,
 ): Promise<Contents> {
-  const work = join(directory, workName)
-  const [draft, old] = [join(work, 'new'), join(work, 'old')]
+  const { work, draft, old } = workPaths(directory)
   makeFolderSync(draft, 0o700)
-  const unlock = await lockRecord(draft).catch((error: unknown) => {
+  const unlock = await lock(directory)
+  try {
+    removeTree(old)
+    for (const name of readdirSync(draft)) if (name !== 'database') removeTree(join(draft, name))
+    const contents = await write(draft).catch((error: unknown) => {
+      // A refused copy is not worth resuming.
+      if (errorCode(error) === 'exists') for (const folder of [draft, work]) removeTree(folder)
+      throw error
+    })
+    if (contents.database === undefined) removeTree(join(draft, 'database'))
+    replaceFileSync(join(draft, contentsName), contentsText(contents), { mode: 0o600 })
+    await exchange(directory, contents)
+    return contents
+  } finally {
+    await unlock()
+  }
+}
+
+/** Call before reading a backup. Completes the renames, if a crash has interrupted them. @throws HomeError */
+export async function finishExchange(directory: string): Promise<void> {
+  const { draft } = workPaths(directory)
+  if (exists(join(directory, contentsName)) || !exists(join(draft, contentsName))) return
+  // A symlink in somebody else's backup must not move files that are outside it.
+  if (realpathSync(draft) !== workPaths(realpathSync(directory)).draft) return
+  const unlock = await lock(directory)
+  try {
+    const contents = contentsIn(draft)
+    if (contents !== undefined) await exchange(directory, contents)
+  } finally {
+    await unlock()
+  }
+}
+
+/** Puts the complete draft in place. It can be repeated until its last rename. */
+async function exchange(directory: string, { files, database }: Contents): Promise<void> {
+  const { work, draft, old } = workPaths(directory)
+  const wanted = [...Object.keys(files).map(entryOf), ...(database ? ['database'] : [])]
+  const outdated = entryNames.filter((name) => !wanted.includes(name) || exists(join(draft, name)))
+  removeTree(old)
+  mkdirSync(old)
+  move([contentsName, ...outdated], directory, old)
+  move([...entryNames, contentsName], draft, directory)
+  await syncDirectory(directory)
+  // The lock is in `work`, so it goes last.
+  removeTree(old)
+  removeTree(work)
+}
+
+function workPaths(directory: string): Record<'work' | 'draft' | 'old', string> {
+  const work = join(directory, workName)
+  return { work, draft: join(work, 'new'), old: join(work, 'old') }
+}
+
+function lock(directory: string): Promise<() => Promise<void>> {
+  return lockRecord(workPaths(directory).draft).catch((error: unknown) => {
     if (errorCode(error) !== 'home-locked') throw error
     throw new HomeError(
       'exists',
       `${directory}: another "diseq backup" is writing to it; wait until it is done`,
     )
   })
-  try {
-    removeTree(old)
-    for (const name of readdirSync(draft)) if (name !== 'database') removeTree(join(draft, name))
-    const contents = await write(draft)
-    if (contents.database === undefined) removeTree(join(draft, 'database'))
-    replaceFileSync(join(draft, contentsName), contentsText(contents), { mode: 0o600 })
-    mkdirSync(old)
-    move([contentsName, ...entryNames], directory, old)
-    move([...entryNames, contentsName], draft, directory)
-    await syncDirectory(directory)
-    removeTree(old)
-    rmSync(work, { recursive: true })
-    return contents
-  } finally {
-    await unlock()
-  }
 }
 
 function move(names: readonly string[], from: string, to: string): void {

@@ -26,6 +26,7 @@ import {
   settingNames,
   verifiedContents,
 } from './contents.ts'
+import { finishExchange } from './destination.ts'
 import { give, nextOwnerOf, type Owner } from './owner.ts'
 import { peersIn } from './public-files.ts'
 import { type Restoring, requireAllFiles, restoreDatabase } from './restore-database.ts'
@@ -48,6 +49,7 @@ export async function restore(
   options: Pick<Restoring, 'directory' | 'home' | 'onProgress'>,
 ): Promise<Restored> {
   const { directory, home } = options
+  await finishExchange(directory)
   const contents = await verifiedContents(directory)
   const genesis = readGenesisFile(homePaths(directory).genesis)
   const owner = nextOwnerOf(home, contents.source?.owner)

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import {
+import fs, {
   appendFileSync,
   chownSync,
   cpSync,
@@ -15,6 +15,7 @@ import {
   truncateSync,
   writeFileSync,
 } from 'node:fs'
+import { syncBuiltinESMExports } from 'node:module'
 import { join } from 'node:path'
 import { describe, it, type TestContext } from 'node:test'
 import { backUp } from '../../../src/home/backup/backup.ts'
@@ -165,7 +166,34 @@ describe('diseq backup', () => {
     // A restarted node begins a new database.
     await withLevel(home, (store) => ChainStore.open({ store, genesis: chain.genesis }))
     await refuses(/up to block 6/, 'backup', backup, '--home', home, '--database')
+    assert.equal(existsSync(join(backup, '.unfinished')), false)
     assert.match(await succeeds(...restoring), /up to block 6/)
+  })
+
+  it('stays restorable and guarded after a crash at any rename', async (t) => {
+    const { folder, home, backup, paths, save } = await aHome(t)
+    await new PeerFile(paths.peers).save([])
+    await save('--database')
+    rmSync(paths.peers)
+    const [crashes, rename] = [[] as string[], renameSync]
+    const { mock } = t.mock.method(fs, 'renameSync', (from: string, to: string) => {
+      rename(from, to)
+      if (existsSync(join(backup, 'backup.json'))) return
+      const copy = join(folder, `crash${crashes.length}`)
+      cpSync(backup, copy, { recursive: true })
+      crashes.push(copy)
+    })
+    syncBuiltinESMExports()
+    await save('--database').finally(() => {
+      mock.restore()
+      syncBuiltinESMExports()
+    })
+    assert.ok(crashes.length > 10)
+    for (const [at, copy] of crashes.entries()) {
+      if (at % 3 === 0) await succeeds('restore', copy, '--home', `${copy}-home`)
+      else await refuses(/up to block 6/, 'backup', copy, '--home', home)
+      assert.deepEqual(hashesIn(copy), hashesIn(backup))
+    }
   })
 
   it('keeps the only copy of keys, unless the home has retired them', async (t) => {

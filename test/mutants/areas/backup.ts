@@ -64,4 +64,9 @@ export default [
     patch: { file: 'cli/program.ts', from: "command.name() !== 'restore'", to: "command.name() === 'start'" },
     killedBy: 'is neither changed nor run by a command that expects a home',
   },
+  {
+    name: 'backup-ignores-interrupted-exchange',
+    patch: { file: 'home/backup/backup.ts', from: 'await finishExchange(directory)', to: '' },
+    killedBy: 'stays restorable and guarded after a crash at any rename',
+  },
 ] satisfies Mutant[]
