@@ -1,9 +1,27 @@
 // Edits the allowlist and denylist of config.yaml, and keeps its other lines.
 import { isDeepStrictEqual } from 'node:util'
 import { readConfigFile } from '../home/config.ts'
+import { homePaths } from '../home/home-paths.ts'
+import { isThere, readTextFile } from '../home/text.ts'
 import { Failure } from './errors.ts'
+import { rewrite, whileLocked } from './file-edits.ts'
+import { keepOwner } from './home-owner.ts'
 
 export type PeerLists = Readonly<Record<'allowlist' | 'denylist', readonly string[]>>
+
+/** Waits for any other command that is editing them. @throws Failure, HomeError */
+export function editLists(home: string, change: (lists: PeerLists) => PeerLists): Promise<void> {
+  const path = homePaths(home).config
+  const write = () => {
+    // Not only at exit: the node must be able to read a new file now.
+    const restoreOwner = keepOwner(home)
+    const text = isThere(path) ? readTextFile(path) : ''
+    const after = withLists(text, path, change)
+    if (after !== text) rewrite(path, after)
+    restoreOwner()
+  }
+  return whileLocked(path, write, { subject: 'the configuration', remedy: 'change the list in its source' })
+}
 
 /** @param path for errors. @throws HomeError if the text is invalid, before or after the change. */
 export function withLists(text: string, path: string, change: (lists: PeerLists) => PeerLists): string {

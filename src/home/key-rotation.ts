@@ -37,7 +37,10 @@ export function nextKeysHome(home: string): string {
 /** Puts the waiting keys in place. After an interruption, the next call completes the work.
  *  @param onRetired called with the old peer id, before any key is replaced.
  *  @throws HomeError; StorageError `home-locked` while the node is running. */
-export async function finishRotation(home: string, onRetired: (peerId: PeerId) => void): Promise<Rotation> {
+export async function finishRotation(
+  home: string,
+  onRetired: (peerId: PeerId) => Promise<void>,
+): Promise<Rotation> {
   const [paths, next] = [homePaths(home), nextKeysHome(home)]
   if (!exists(homePaths(next).votingSeed))
     throw new HomeError('missing', `${home}: no new keys are waiting; "diseq keys --rotate" generates them`)
@@ -55,7 +58,7 @@ export async function finishRotation(home: string, onRetired: (peerId: PeerId) =
       const number = database === undefined ? 0 : readSigningNumber(database)
       // Until the record is replaced, the node may have run and signed again.
       if (!isRecordOf(votingKey, paths.signingRecord)) copyFiles(home, retired, ['signingRecord', ...seeds])
-      onRetired(peerIdOfHome(retired))
+      await onRetired(peerIdOfHome(retired))
       // From here until the voting key is replaced, a node refuses to start with another key's record.
       const owner = { genesisHash: genesis.hash, faultModel: genesis.faultModel, votingKey }
       replaceFileSync(paths.signingRecord, newRecordOf(owner, number), { mode: 0o600 })

@@ -4,15 +4,14 @@ import { Client, ClientError } from '../../client/index.ts'
 import { homePaths } from '../../home/home-paths.ts'
 import { peerIdOfHome } from '../../home/keys.ts'
 import { peerIds } from '../../home/option-types.ts'
-import { isThere, readTextFile } from '../../home/text.ts'
+import { isThere } from '../../home/text.ts'
 import type { AccessView } from '../../node/status/access-view.ts'
 import { type CommonOptions, type Context, homeOption, newCommand, nodeOption } from '../command.ts'
 import { Failure, UsageError } from '../errors.ts'
-import { rewrite, until, whileLocked } from '../file-edits.ts'
+import { until } from '../file-edits.ts'
 import { requireHome } from '../home-folder.ts'
 import { askNodeOfHome } from '../home-node.ts'
-import { keepOwner } from '../home-owner.ts'
-import { type PeerLists, withLists } from '../peer-lists.ts'
+import { editLists, type PeerLists } from '../peer-lists.ts'
 import { accessReport } from './access/report.ts'
 
 interface Options extends CommonOptions {
@@ -26,11 +25,13 @@ interface Edit {
   /** The key of the JSON output. */
   readonly result: string
   readonly sentence: (who: string) => string
-  /** Whether the peer belongs on each list afterwards; unchanged if absent. */
-  readonly placesOf: (peer: Peer) => Partial<Record<keyof PeerLists, boolean>>
+  /** Whether the peer belongs on each list afterwards; unchanged if absent.
+   *  @param offline the lists so far, if no node responds, so that the peer's `reasons` are unknown. */
+  readonly placesOf: (peer: Peer, offline?: PeerLists) => Partial<Record<keyof PeerLists, boolean>>
   /** A name stands for every key that it has had. Otherwise it must have had one, as another may be stolen. */
   readonly takesAllOfName?: true
   readonly notesOf?: (peers: readonly Peer[], view: AccessView) => string[]
+  readonly offlineNote?: string
 }
 
 const edits: Readonly<Record<string, Edit>> = {
@@ -47,10 +48,14 @@ const edits: Readonly<Record<string, Edit>> = {
     result: 'allowed',
     sentence: (who) => `Allowed ${who}.`,
     // The allowlist would outlast a validator's removal, and would lift an account's limits.
-    placesOf: ({ reasons }) =>
-      reasons.includes('account') || (reasons.includes('validator') && !reasons.includes('unconfirmed'))
+    placesOf: ({ peerId, reasons }, offline) =>
+      offline?.denylist.includes(peerId) ||
+      reasons.includes('account') ||
+      (reasons.includes('validator') && !reasons.includes('unconfirmed'))
         ? { denylist: false }
         : { denylist: false, allowlist: true },
+    offlineNote:
+      'Without a running node, a denied peer only leaves the denylist, and any other joins the allowlist. It stays there until "diseq access remove", even if it is removed as a validator.',
   },
   remove: {
     description: 'take peers off the allowlist',
@@ -104,7 +109,7 @@ async function change(
   const own = peers.find(({ peerId }) => peerId === peerIdOfHome(home))
   if (own !== undefined)
     throw new UsageError(`nothing was changed, because ${own.peerId} is this node's own peer id`)
-  await writeLists(home, peers, edit)
+  await writeLists(home, peers, edit, view === undefined)
   const isApplied = (now: AccessView) =>
     peers.every((peer) =>
       lists.every((list) => edit.placesOf(peer)[list] !== !peerOf(peer.peerId, now).reasons.includes(list)),
@@ -117,33 +122,31 @@ async function change(
   else
     for (const { name, peerId } of peers)
       terminal.print(edit.sentence(name === null ? peerId : `${name} (${peerId})`))
+  if (view === undefined && edit.offlineNote !== undefined) terminal.note(edit.offlineNote)
   if (view !== undefined) for (const note of edit.notesOf?.(peers, view) ?? []) terminal.note(note)
   else if (isThere(processId))
     terminal.note('The node does not respond; check the result with "diseq access".')
 }
 
-function writeLists(home: string, peers: readonly Peer[], { placesOf }: Edit): Promise<void> {
-  const path = homePaths(home).config
+function writeLists(
+  home: string,
+  peers: readonly Peer[],
+  { placesOf }: Edit,
+  isStopped: boolean,
+): Promise<void> {
   const changed = (before: PeerLists, list: keyof PeerLists) => {
     const ids = new Set(before[list])
     for (const peer of peers) {
-      if (placesOf(peer)[list] === true) ids.add(peer.peerId)
-      if (placesOf(peer)[list] === false) ids.delete(peer.peerId)
+      const isListed = placesOf(peer, isStopped ? before : undefined)[list]
+      if (isListed === true) ids.add(peer.peerId)
+      if (isListed === false) ids.delete(peer.peerId)
     }
     return [...ids]
   }
-  const write = () => {
-    // Not only at exit: the node must be able to read a new file now.
-    const restoreOwner = keepOwner(home)
-    const text = isThere(path) ? readTextFile(path) : ''
-    const after = withLists(text, path, (before) => ({
-      allowlist: changed(before, 'allowlist'),
-      denylist: changed(before, 'denylist'),
-    }))
-    if (after !== text) rewrite(path, after)
-    restoreOwner()
-  }
-  return whileLocked(path, write, { subject: 'the configuration', remedy: 'change the list in its source' })
+  return editLists(home, (before) => ({
+    allowlist: changed(before, 'allowlist'),
+    denylist: changed(before, 'denylist'),
+  }))
 }
 
 /** @throws ClientError if the node does not respond. */

@@ -13,13 +13,12 @@ import {
   writeKeys,
 } from '../../home/keys.ts'
 import { readNewPassphrase } from '../../home/passphrase.ts'
-import { isThere, readTextFile } from '../../home/text.ts'
+import { readTextFile } from '../../home/text.ts'
 import { validatorRecordOf } from '../../home/validator-record.ts'
 import { type CommonOptions, type Context, homeOption, integerOption, newCommand } from '../command.ts'
 import { UsageError } from '../errors.ts'
-import { rewrite } from '../file-edits.ts'
 import { requireHome } from '../home-folder.ts'
-import { withLists } from '../peer-lists.ts'
+import { editLists } from '../peer-lists.ts'
 
 interface Options extends CommonOptions {
   readonly home: string
@@ -87,16 +86,11 @@ async function switchKeys({ home, json }: Options, { terminal }: Context): Promi
 }
 
 /** The old key stays a validator's for a while, so a thief could read and write through this node. */
-function deny(home: string, peerId: string): void {
-  const path = homePaths(home).config
-  const text = isThere(path) ? readTextFile(path) : ''
-  rewrite(
-    path,
-    withLists(text, path, ({ allowlist, denylist }) => ({
-      allowlist,
-      denylist: [...new Set([...denylist, peerId])],
-    })),
-  )
+function deny(home: string, peerId: string): Promise<void> {
+  return editLists(home, ({ allowlist, denylist }) => ({
+    allowlist,
+    denylist: [...new Set([...denylist, peerId])],
+  }))
 }
 
 function makeOrShowKeys(options: Options, { terminal }: Context): void {

@@ -17,4 +17,9 @@ export default [
     patch: { file: 'node/accounts/token-log.ts', from: ' || current.logged.size >= linesMax', to: '' },
     killedBy: 'a flood of invented tokens',
   },
+  {
+    name: 'undone-denial-joins-allowlist',
+    patch: { file: 'cli/commands/access.ts', from: 'isStopped ? before : undefined', to: 'undefined' },
+    killedBy: 'undoing a denial adds nothing to the allowlist',
+  },
 ] satisfies readonly Mutant[]

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { cpSync, existsSync, readFileSync } from 'node:fs'
+import { cpSync, existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { runCli } from '../../../src/cli/program.ts'
@@ -13,6 +13,7 @@ import { withSigningRecord } from '../../../src/home/signing-file.ts'
 import { defaultTestnetOptions, makeTestnet } from '../../../src/home/testnet.ts'
 import { ChainStore, LevelStore } from '../../../src/storage/index.ts'
 import { tempDir } from '../../support/scope.ts'
+import { waitFor } from '../../support/wait.ts'
 
 const keysOf = (home: string) => publicKeysOf(readKeys(home))
 
@@ -63,6 +64,18 @@ test('rotated keys wait until --finish, and may then sign beside the old databas
   await rotate('--finish')
   assert.equal(keysOf(home).vrfKey, third.vrfKey)
   assert.deepEqual(keysOf(retired), old)
+})
+
+test('a rotation waits for another command that is changing the configuration', async (t) => {
+  const { home, paths, rotate, old } = await aHome(t)
+  await rotate('--name', 'dan')
+  writeFileSync(`${paths.config}.lock`, '')
+  const finishing = rotate('--finish')
+  await waitFor('the old keys are copied', () => existsSync(join(paths.keys, 'retired')))
+  assert.deepEqual(keysOf(home), old)
+  rmSync(`${paths.config}.lock`)
+  await finishing
+  assert.deepEqual(loadConfig({ home, env: {} }).denylist, [old.peerId])
 })
 
 test('keys stay in place while the node runs, or if the chain needs them', async (t) => {
