@@ -107,7 +107,7 @@ function resultText({ name, comment, base, members }: Declaration): string {
 /** Options that `ClientOptions` makes optional. */
 function httpOptions(): Member[] {
   const { members = [] } = declarationsOf(sourceOf('client/core/options.ts')).get('RequestOptions') ?? {}
-  return members.map((member) => ({ ...member, signature: member.signature.replace(':', '?:') }))
+  return members.map((member) => ({ ...member, signature: member.signature.replace(/\??:/, '?:') }))
 }
 
 function sourceOf(path: string): string {
