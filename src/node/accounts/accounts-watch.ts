@@ -71,7 +71,7 @@ export class AccountsWatch {
   warnings(): WarningView[] {
     const { file } = this.#accounts
     const isPermissioned = this.#home.config.permissioned === 'on'
-    const isTrusted = this.#network.isTrusted.bind(this.#network)
+    const isTrusted = this.#network.access.isTrusted.bind(this.#network.access)
     const loopholes = file === undefined ? [] : loopholesOf(file, { isPermissioned, isTrusted })
     const reason = `accounts can be bypassed: ${loopholes.join('; ')}`
     const overruled =

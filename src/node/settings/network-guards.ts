@@ -108,7 +108,7 @@ function surveyPeers(home: OpenHome, node: StartingNode, lacking: () => Guard[])
       nowMs - startedMs >= holdMaxMs
     const survey = { met, powerOf, faultyMax, hosts, isDependent: isNew && isHoldOver }
     // Anybody may run a bootstrap peer of an open network.
-    const strict = { ...survey, hosts: hosts.filter((peer) => network.isTrusted(peer)) }
+    const strict = { ...survey, hosts: hosts.filter((peer) => network.access.isTrusted(peer)) }
     const shown = lacking().filter((guard) => isGuarded(guard, guard === 'closed' ? strict : survey))
     // `closed` brings the others, and lets the node start without an accounts file.
     const found = shown.includes('closed') ? (['closed'] as const) : shown

@@ -5,6 +5,7 @@ import type { WarningView } from '../../api/index.ts'
 import type { Network } from '../../network/index.ts'
 import type { ValidatorSets } from '../../replica/index.ts'
 import type { PeerId, TimeMs } from '../../types/index.ts'
+import { shortList } from './permissions-view.ts'
 
 interface Sources {
   readonly network: Pick<Network, 'peerId' | 'access' | 'guards'>
@@ -13,7 +14,6 @@ interface Sources {
 }
 
 const reminderMs = 86_400_000
-const namedMax = 3
 
 export function leftoverWarnings({ network, sets, accounts }: Sources, nowMs: TimeMs): WarningView[] {
   if (!network.guards.isPermissioned) return []
@@ -33,10 +33,10 @@ export function leftoverWarnings({ network, sets, accounts }: Sources, nowMs: Ti
       !validators.some(({ peerId }) => peerId === peer),
   )
   const reasons = [
-    named.length > 0 && `accounts that are named after a former validator still work: ${some(named)}`,
+    named.length > 0 && `accounts that are named after a former validator still work: ${shortList(named)}`,
     recent.length > 0 &&
       followers.length > 0 &&
-      `check with "diseq access" that no peer on the allowlist belongs to former validator ${some(recent.map(({ name }) => name))}: ${some(followers)}`,
+      `check with "diseq access" that no peer on the allowlist belongs to former validator ${shortList(recent.map(({ name }) => name))}: ${shortList(followers)}`,
   ].filter((reason) => reason !== false)
   return reasons.length === 0 ? [] : [{ code: 'former-validator-allowed', reason: reasons.join('; ') }]
 }
@@ -44,11 +44,4 @@ export function leftoverWarnings({ network, sets, accounts }: Sources, nowMs: Ti
 /** `dan` for `dan`, `dan2` and `Dan-app`, so that a rotation of keys does not count as leaving. */
 function ownerOf(name: string): string {
   return /^\p{L}*/u.exec(name.toLowerCase())?.[0] ?? ''
-}
-
-function some(names: readonly string[]): string {
-  return (
-    names.slice(0, namedMax).join(', ') +
-    (names.length > namedMax ? ` and ${names.length - namedMax} more` : '')
-  )
 }

@@ -76,11 +76,11 @@ export function closedWarnings({
   network,
   sets,
 }: {
-  readonly network: Pick<Network, 'peerGuards' | 'isTrusted'>
+  readonly network: Pick<Network, 'peerGuards' | 'access'>
   readonly sets: Pick<ValidatorSets, 'newest'>
 }): WarningView[] {
   const open = [...network.peerGuards()].flatMap(([peer, guards]) =>
-    (guards.isClosed ?? guards.hasAccounts) === false && network.isTrusted(peer) ? peer : [],
+    (guards.isClosed ?? guards.hasAccounts) === false && network.access.isTrusted(peer) ? peer : [],
   )
   const reason = `outsiders may get in through peers that are not closed: ${namesOf(open.sort(), sets)}`
   return open.length === 0 ? [] : [{ code: 'validator-without-accounts', reason }]
@@ -106,8 +106,12 @@ export function duplicateWarnings({
 
 function namesOf(peers: readonly PeerId[], { newest }: Pick<ValidatorSets, 'newest'>): string {
   const nameOf = (peer: PeerId) => newest.set.validators.find(({ peerId }) => peerId === peer)?.name || peer
-  const more = peers.length > namedMax ? ` and ${peers.length - namedMax} more` : ''
-  return `${peers.slice(0, namedMax).map(nameOf).join(', ')}${more}`
+  return shortList(peers.map(nameOf))
+}
+
+export function shortList(names: readonly string[]): string {
+  const more = names.length > namedMax ? ` and ${names.length - namedMax} more` : ''
+  return `${names.slice(0, namedMax).join(', ')}${more}`
 }
 
 /** Adds the likely causes when a permissioned node reaches no quorum. A validator's second node, such as a standby, is in

@@ -44,7 +44,10 @@ test('one faulty validator cannot close a new node of an open network by being t
 
 test('a closed node names the trusted peers that say that they are not closed, or have no accounts', () => {
   const agents = [`${closed} closed`, closed, `${closed} not-closed`, open, open]
-  const network = { peerGuards: () => claimsOf(agents), isTrusted: (peer: PeerId) => peer !== 'p4' }
+  const network = {
+    peerGuards: () => claimsOf(agents),
+    access: { isTrusted: (peer: PeerId) => peer !== 'p4' } as never,
+  }
   const sets = { newest: { set: { validators: [] } } }
   assert.match(closedWarnings({ network, sets: sets as never })[0]?.reason ?? '', /not closed: p2, p3$/)
 })
