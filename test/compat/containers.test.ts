@@ -157,6 +157,63 @@ test('each node has its own keys and nobody else’s, and runs as no root', { sk
   }
 })
 
+test("the tarball's image runs a closed validator as the launch page says, and its host can back it up", {
+  skip,
+  timeout: 600_000,
+}, async (t) => {
+  const [prefix, home] = [join(scratch, 'prefix'), join(scratch, 'home')]
+  const saved = (name: string, text: string) => {
+    writeFileSync(join(scratch, name), text)
+    return join(scratch, name)
+  }
+  const tarball = run('npm', ['pack', '--silent', '--pack-destination', scratch]).split('\n').at(-1) ?? ''
+  run('npm', ['install', '--global', '--prefix', prefix, join(scratch, tarball)])
+  const installed = join(prefix, 'lib/node_modules/diseq')
+  const diseq = (...args: string[]) => run(join(prefix, 'bin/diseq'), args)
+  const record = saved('anna.json', diseq('keys', '--home', home, '--name', 'anna'))
+  const genesis = saved(
+    'genesis.json',
+    diseq('genesis', '--closed', '--chain', 'harbour', '--validator', record),
+  )
+  const address = `127.0.0.1:${await freePorts(1)}`
+  diseq('init', '--home', home, '--genesis', genesis, '--http', address)
+  const token = saved('app.token', diseq('accounts', 'add', 'anna', '--home', home))
+
+  engine('build', '--tag', 'diseq-test-tarball', '-f', join(installed, 'config/docker/Dockerfile'), installed)
+  run('chown', ['-R', '1000:1000', home])
+  const own = `services:\n  node:\n    image: diseq-test-tarball\n    ports: !override ["${address}:8080"]\n`
+  const files = ['-f', join(installed, 'config/docker/compose.yaml'), '-f', saved('own.yaml', own)]
+  const service = (...args: string[]) =>
+    run('env', [
+      `NODE_HOME=${home}`,
+      ...(compose ?? []),
+      '--project-name',
+      `${project}-tarball`,
+      ...files,
+      ...args,
+    ])
+  t.after(() => service('down'))
+  service('up', '--detach', '--wait')
+  await waitForReady(`http://${address}`)
+
+  assert.match(diseq('status', '--home', home), /^guards +closed/m)
+  assert.equal((await fetch(`http://${address}/v1/blocks/latest`)).status, 401)
+  diseq(
+    'send',
+    '--wait',
+    '--node',
+    `http://${address}`,
+    '--token-file',
+    token,
+    '--namespace',
+    'anna/orders',
+    'one',
+  )
+  diseq('backup', join(scratch, 'backup'), '--database', '--home', home)
+  diseq('restore', join(scratch, 'backup'), '--home', join(scratch, 'restored'))
+  assert.match(diseq('check', '--home', join(scratch, 'restored')), /\b1 message\b/)
+})
+
 async function start(): Promise<string[]> {
   const base = await freePorts(4)
   const ports = [0, 1, 2, 3].map(
