@@ -49,7 +49,7 @@ test('bids of two validator sets open after a restart of all nodes, once the out
     [1, 'alice  pending\nbob  pending\ncarol  "95"\n'],
     partial.err,
   )
-  assert.match(partial.err, /no answer from node1, node2, node3$/)
+  assert.match(partial.err, /no answer from node1, node2, node3; node3 left the validator set/)
 
   await outgoing.start()
   const results = await Promise.all([second, third, outgoing].map((node) => auction.open(node)))
