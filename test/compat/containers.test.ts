@@ -175,13 +175,20 @@ test("the tarball's image runs a closed validator as the launch page says, and i
     'genesis.json',
     diseq('genesis', '--closed', '--chain', 'harbour', '--validator', record),
   )
-  const address = `127.0.0.1:${await freePorts(1)}`
-  diseq('init', '--home', home, '--genesis', genesis, '--http', address)
+  diseq('init', '--home', home, '--genesis', genesis)
   const token = saved('app.token', diseq('accounts', 'add', 'anna', '--home', home))
 
   engine('build', '--tag', 'diseq-test-tarball', '-f', join(installed, 'config/docker/Dockerfile'), installed)
   run('chown', ['-R', '1000:1000', home])
-  const own = `services:\n  node:\n    image: diseq-test-tarball\n    ports: !override ["${address}:8080"]\n`
+  // Commands with --home look for the port on which the node listens, so the host must publish the same one.
+  const port = await freePorts(1)
+  const address = `127.0.0.1:${port}`
+  const own = `services:
+  node:
+    image: diseq-test-tarball
+    environment: { DISEQ_HTTP: "0.0.0.0:${port}" }
+    ports: !override ["${address}:${port}"]
+`
   const files = ['-f', join(installed, 'config/docker/compose.yaml'), '-f', saved('own.yaml', own)]
   const service = (...args: string[]) =>
     run('env', [
@@ -193,7 +200,7 @@ test("the tarball's image runs a closed validator as the launch page says, and i
       ...args,
     ])
   t.after(() => service('down'))
-  service('up', '--detach', '--wait')
+  service('up', '--detach')
   await waitForReady(`http://${address}`)
 
   assert.match(diseq('status', '--home', home), /^guards +closed/m)
@@ -211,7 +218,7 @@ test("the tarball's image runs a closed validator as the launch page says, and i
   )
   diseq('backup', join(scratch, 'backup'), '--database', '--home', home)
   diseq('restore', join(scratch, 'backup'), '--home', join(scratch, 'restored'))
-  assert.match(diseq('check', '--home', join(scratch, 'restored')), /\b1 message\b/)
+  assert.match(diseq('check', '--home', join(scratch, 'restored')), /OK: verified up to block [1-9]/)
 })
 
 async function start(): Promise<string[]> {

@@ -37,6 +37,10 @@ const whileRunning: readonly Row[] = [
   ['accounts rotate acme --home $host > acme', /diseq_/],
   ['accounts rotate acme --home $host --finish', /Revoked 1 token/],
   ['accounts list --home $host', /^acme +2,000,000,000 +acme\/\* +own +1 token$/m],
+  ['access deny $peer --home $host', /Denied/],
+  ['access allow $peer --home $host', /Allowed/],
+  ['access remove $peer --home $host', /Removed/],
+  ['access list --home $host', /acme/],
   ['status ACME', /validator 0/],
   ['status --home $host', /validator 0/],
   [`send ACME ${own} --wait hello > id`, /^\w{64} \d+ 0/],
@@ -79,6 +83,7 @@ const whileRunning: readonly Row[] = [
   ['bench ADMIN --rate 10 --form single --warm-up 0 --duration 1', /messages\/s/],
   ['blob-proxy --upstream $blobs --token-file @acme --listen 127.0.0.1:0 &', /upstream is up.*Running/s],
   ['debug dump --home $host --output @dump', /dump/],
+  ['backup @backup --database --home $host', /backup/],
   ['validators list ACME', /node0/],
   ['keys --home $follower --name node1 > record', /votingKey/],
   ['validators propose --home $host --add @record > request', /node1/],
@@ -102,6 +107,8 @@ const whileStopped: readonly Row[] = [
   ['signing import @signed --home $host', /signing/],
   ['signing resume --home $host', /signing/],
   ['signing start-over --home $host', /signing/],
+  ['restore @backup --home @restored', /restored/],
+  ['accounts list --home @restored', /^acme /m],
   ['move $host @moved', /Moved/],
   ['accounts list --home @moved', /^acme /m],
   ['genesis --chain other --validator @record > other', /other/],
@@ -191,7 +198,8 @@ test('every command and every deployment has a row', async () => {
   )
   const shipped = globSync(
     ['Dockerfile*', 'compose*', 'bootstrap/compose*', 'config/{docker,kubernetes,systemd}/*'],
-    { cwd: root },
+    // These units start no node. The row `backup` has their command.
+    { cwd: root, exclude: ['config/systemd/diseq-backup.*'] },
   )
   assert.deepEqual(new Set(shipped), new Set(Object.values(deployments).flat()))
 })
