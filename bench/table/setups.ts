@@ -13,7 +13,7 @@ const twice = {
   loads: ['20/s, cold', undefined, undefined, undefined, '20/s', '100/s', '300/s', '1,000/s'],
 }
 /** A block takes seconds at full load, so a short stage would count only a few. */
-const full = '--rate max --warm-up 15 --duration 30'
+const full = '--rate max --warm-up 12 --duration 20'
 const light = '--peers cometbft --rate 20 --duration 12'
 const distant = `${light} --delay 100 --bandwidth 100`
 const withLaunch = '--peers cometbft,launch'
