@@ -275,7 +275,7 @@ ${table(
 
 ![leader bias](scale/leader-bias.svg)
 
-Each view in which the coalition stays silent is wasted. It ends when its leader votes to nullify, or otherwise when it times out.
+Each view in which the coalition stays silent is wasted.
 
 ## Order under a leader's choice of quorum
 
@@ -294,6 +294,6 @@ ${table(
 
 ![choice of quorum](scale/quorum-choice.svg)
 
-If all honest validators received two batches in the same order, every quorum preserves that order (protocol §3.3). A leader can reorder only batches that reached different regions in different orders.
+A leader can reorder only batches that reached different regions in different orders.
 `
 }

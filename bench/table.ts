@@ -22,7 +22,17 @@ for (const [name, setup] of Object.entries(setups)) {
   if (names.length > 0 && !names.includes(name)) continue
   const output = join(directory, name)
   const results = join(output, 'compare.json')
-  const args = [compare, ...setup.options.split(' '), '--rounds', '3', '--steal-max', '5', '--output', output]
+  // On a virtual disk, a system's own synced writes come with up to 5% of steal time.
+  const args = [
+    compare,
+    ...setup.options.split(' '),
+    '--rounds',
+    '3',
+    '--steal-max',
+    '10',
+    '--output',
+    output,
+  ]
   if (!existsSync(results)) execFileSync(process.execPath, args, { stdio: ['ignore', 2, 2] })
   const { turns, syncs } = JSON.parse(readFileSync(results, 'utf8')) as {
     turns: Turn[]

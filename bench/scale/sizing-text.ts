@@ -29,7 +29,7 @@ export function withSizingTable(page: string): string {
 export function sizingMethod(): string {
   return `## The sizing model
 
-[What a node needs](../run/install.md#what-a-node-needs) assumes two blocks per second, and two batches per validator and block. A node uses ${cost.idleCores} cores when idle, ${cost.frameMs} ms for each frame that it receives, and ${1_000 * cost.messageMs} µs for each message. Frames are batches, and a commitment and two votes per validator and block. The node receives ${cost.frameBytes} bytes per frame, ${cost.messageBytes} per message, and ${entryBytes} per batch and validator, or twice that if proposals carry their commitments in full. The constants are fitted to these runs of real processes, which had full proposals and shared two cores of an AMD EPYC (Zen 3). The slower processor of [Performance](../performance.md) needs about twice the time:
+[What a node needs](../run/install.md#what-a-node-needs) assumes two blocks per second, and two batches per validator and block. A node uses ${cost.idleCores} cores when idle, ${cost.frameMs} ms for each frame that it receives, and ${1_000 * cost.messageMs} µs for each message. Frames are batches, and a commitment and two votes per validator and block. The node receives ${cost.frameBytes} bytes per frame, ${cost.messageBytes} per message, and ${entryBytes} per batch and validator, or twice that if proposals carry their commitments in full. The constants are fitted to these runs of real processes, which had full proposals and shared two cores of an AMD EPYC (Zen 3). A 2 GHz Xeon needs about twice the time:
 
 ${table(
   [

@@ -8,21 +8,14 @@ import type { Setup } from './setups.ts'
 type Figure = (figures: StageFigures) => number
 
 export const tableHead = [
-  '| setup | load | figure | DISEQ | peer | DISEQ ÷ peer | p99 ms | CPU, cores | MiB per node | steal % |',
-  '|---|---|---|---:|---:|---:|---:|---:|---:|---:|',
+  '| setup | load | DISEQ | peer | DISEQ ÷ peer | p99 ms | CPU, cores | MiB per node | steal % |',
+  '|---|---|---:|---:|---:|---:|---:|---:|---:|',
 ]
 
 export const syncTableHead = [
-  '| chain | figure | DISEQ | CometBFT | DISEQ ÷ CometBFT |',
-  '|---|---|---:|---:|---:|',
+  '| chain | synced messages/s | ratio | blocks/s | bytes per message | ratio |',
+  '|---|---:|---:|---:|---:|---:|',
 ]
-
-/** Rates leave out the time until the first block, which does not grow with the chain. */
-const syncFigures: Readonly<Record<string, (figures: SyncFigures) => number>> = {
-  'messages/s': ({ messages, seconds, firstSeconds }) => messages / (seconds - firstSeconds),
-  'blocks/s': ({ blocks, seconds, firstSeconds }) => blocks / (seconds - firstSeconds),
-  'bytes/message': ({ diskBytes, messages }) => diskBytes / messages,
-}
 
 const p50: Figure = ({ latency }) => latency.p50
 const p99: Figure = ({ latency }) => latency.p99
@@ -46,16 +39,25 @@ export function rowsOf({ title, loads }: Setup, turns: readonly Turn[]): string[
   )
 }
 
-/** One row for each figure of a new node, and pair of systems. */
+/** One row for each pair of systems. Rates leave out the time until the first block, which does not grow with the chain. */
 export function syncRowsOf({ title }: Setup, syncs: readonly SyncFigures[]): string[] {
   const rounds = [...Map.groupBy(syncs, ({ round }) => round).values()]
-  const pairs = pairsOf(title, [...new Set(syncs.map(({ target }) => target))])
-  return Object.entries(syncFigures).flatMap(([label, figure]) => {
-    const valuesOf = (system: string): number[] =>
-      rounds.map((round) => round.filter(({ target }) => target === system).map(figure)[0] ?? Number.NaN)
-    return pairs.map(({ name, own, peer }) =>
-      rowOf([name, label, ...compared(valuesOf(own), valuesOf(peer))]),
-    )
+  return pairsOf(title, [...new Set(syncs.map(({ target }) => target))]).map(({ name, own, peer }) => {
+    const valuesOf = (figure: (figures: SyncFigures) => number): number[][] =>
+      [own, peer].map((system) =>
+        rounds.map((round) => round.filter(({ target }) => target === system).map(figure)[0] ?? Number.NaN),
+      )
+    const messages = valuesOf((sync) => sync.messages / (sync.seconds - sync.firstSeconds))
+    const blocks = valuesOf((sync) => sync.blocks / (sync.seconds - sync.firstSeconds))
+    const bytes = valuesOf((sync) => sync.diskBytes / sync.messages)
+    return rowOf([
+      name,
+      mediansOf(messages),
+      ratioOf(messages),
+      mediansOf(blocks),
+      mediansOf(bytes),
+      ratioOf(bytes),
+    ])
   })
 }
 
@@ -74,27 +76,27 @@ function rowOf(cells: readonly (string | undefined)[]): string {
   return `| ${cells.join(' | ')} |`
 }
 
-function compared(ours: readonly number[], theirs: readonly number[]): string[] {
+function ratioOf([ours = [], theirs = []]: readonly number[][]): string {
   const ratios = ours.map((value, round) => value / (theirs[round] ?? Number.NaN))
-  return [spreadOf(ours, 0), spreadOf(theirs, 0), spreadOf(ratios, 2)]
+  return spreadOf(ratios, 2)
+}
+
+function mediansOf(sides: readonly number[][], digits = 0): string {
+  return sides.map((values) => shown(medianOf(values), digits)).join(' / ')
 }
 
 function cellsOf(...sides: [(StageFigures | undefined)[], (StageFigures | undefined)[]]): string[] {
   const valuesOf = (figure: Figure): number[][] =>
     sides.map((rounds) => rounds.map((figures) => (figures === undefined ? Number.NaN : figure(figures))))
-  const pair = (figure: Figure, digits: number): string =>
-    valuesOf(figure)
-      .map((values) => shown(medianOf(values), digits))
-      .join(' / ')
   // The latency at full load depends on how many messages the generator keeps pending.
   const isFullLoad = sides[0][0]?.offered === 'max'
-  const [ours = [], theirs = []] = valuesOf(isFullLoad ? throughput : p50)
+  const main = valuesOf(isFullLoad ? throughput : p50)
   return [
-    isFullLoad ? 'messages/s' : 'p50 ms',
-    ...compared(ours, theirs),
-    isFullLoad ? '' : pair(p99, 0),
-    pair(cores, 2),
-    pair(memoryMiB, 0),
+    ...main.map((values) => spreadOf(values, 0)),
+    ratioOf(main),
+    isFullLoad ? '' : mediansOf(valuesOf(p99)),
+    mediansOf(valuesOf(cores), 2),
+    mediansOf(valuesOf(memoryMiB)),
     shown(Math.max(...valuesOf(stealPercent).flat().filter(Number.isFinite)), 0),
   ]
 }

@@ -23,7 +23,7 @@ test('a row has the median and range of its load, divides within each round, and
   const [, warm] = rowsOf({ title: 'setup', options: '', loads: ['cold', 'warm'] }, [...ours, ...theirs])
   assert.equal(
     warm,
-    '| setup | warm | p50 ms | 20 (10–30) | 25 (10–40, 2 of 3 rounds) | 1.13 (0.25–2.00, 2 of 3 rounds) | 40 / 50 | 0.30 / 0.30 | 2 / 2 | 2 |',
+    '| setup | warm | 20 (10–30) | 25 (10–40, 2 of 3 rounds) | 1.13 (0.25–2.00, 2 of 3 rounds) | 40 / 50 | 0.30 / 0.30 | 2 / 2 | 2 |',
   )
 })
 
@@ -45,12 +45,8 @@ test('both settings of DISEQ are divided by the peer, and a sync counts from its
   assert.deepEqual(
     rows.map((row) => row.replace(/ \(.*?\)/g, '')),
     [
-      '| chain | messages/s | 40 | 20 | 2.00 |',
-      '| chain, launch | messages/s | 80 | 20 | 4.00 |',
-      '| chain | blocks/s | 4 | 2 | 2.00 |',
-      '| chain, launch | blocks/s | 8 | 2 | 4.00 |',
-      '| chain | bytes/message | 10 | 20 | 0.50 |',
-      '| chain, launch | bytes/message | 5 | 20 | 0.25 |',
+      '| chain | 40 / 20 | 2.00 | 4 / 2 | 10 / 20 | 0.50 |',
+      '| chain, launch | 80 / 20 | 4.00 | 8 / 2 | 5 / 20 | 0.25 |',
     ],
   )
 })
