@@ -106,11 +106,12 @@ export class PageFetcher {
     const race = firstAnswer({ ...this.context, signal }, unlessPaused, {
       patience,
       onFailure: this.#onFailure,
-      betweenRounds: async ({ errors, hasNothing, isFlowing }, over) => {
+      betweenRounds: async ({ errors, hasNothing, isFlowing, reportFailures }, over) => {
         const error = giveUp(errors.length === new Set(nodes).size ? errors : [])
         if (error !== undefined) throw error
+        reportFailures()
         if (!(hasNothing && !isFlowing && (await isPauseSkipped?.())))
-          await pause({ ...this.context, signal: over }, this.#pollMs, errors)
+          await pause({ ...this.context, signal: over }, this.#pollMs)
       },
     })
     const answer = await answerUnlessAborted(race)

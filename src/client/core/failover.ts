@@ -22,6 +22,8 @@ export interface Hedging {
 interface Round extends Outcome<never> {
   /** Whether a node is still sending its answer. */
   readonly isFlowing: boolean
+  /** Reports the failures since its last call. Call it unless the round ends the race with an error. */
+  readonly reportFailures: () => void
 }
 
 export interface Outcome<T> {
@@ -46,6 +48,8 @@ export async function firstAnswer<T>(
   const running = new Map<string, AbortController>()
   const downloads = new Downloads(endpoints.lostTrials)
   const results = new Map<string, ClientError | 'nothing'>()
+  const unreported: ClientError[] = []
+  const reportFailures = (): void => endpoints.reports.noteRetried(unreported.splice(0))
   let end: { readonly answer: T } | { readonly thrown: unknown } | undefined
   const outcome = (): Outcome<never> => ({
     errors: [...results.values()].filter((result) => result !== 'nothing'),
@@ -64,6 +68,7 @@ export async function firstAnswer<T>(
       if (!(error instanceof ClientError)) throw error
       if (!isWithheld(error)) endpoints.failed(node)
       results.set(node, error)
+      unreported.push(error)
       onFailure?.(error)
     }
   }
@@ -93,7 +98,7 @@ export async function firstAnswer<T>(
       for (const node of nodes)
         if (!running.has(node) && !race.signal.aborted) await patience(node, start(node))
       if (!race.signal.aborted)
-        await betweenRounds?.({ ...outcome(), isFlowing: downloads.isFlowing }, race.signal)
+        await betweenRounds?.({ ...outcome(), isFlowing: downloads.isFlowing, reportFailures }, race.signal)
     } while (betweenRounds !== undefined && !race.signal.aborted)
     // A slow node may be the only one with an answer. A frozen one is awaited only if no other has responded.
     while (running.size > 0 && !outcome().hasNothing && !race.signal.aborted)
@@ -105,7 +110,7 @@ export async function firstAnswer<T>(
   if (end !== undefined && 'thrown' in end) throw end.thrown
   const result = { ...outcome(), ...end }
   const isCancelled = end === undefined && context.signal?.aborted === true
-  if (end !== undefined || result.hasNothing || isCancelled) endpoints.reports.noteRetried(result.errors)
+  if (end !== undefined || result.hasNothing || isCancelled) reportFailures()
   if (isCancelled) throw cancelled(context.nodes[0] ?? '', context.signal)
   return result
 }
