@@ -106,15 +106,21 @@ async function overSocket(address, call) {
   return socket.next().finally(() => socket.close())
 }
 
-async function metric({ httpAddress }, name) {
-  const text = await (await fetch(`${httpAddress}/metrics`, { headers: bearerOf('full') })).text()
+async function getText({ httpAddress }, path, account) {
+  const reply = await fetch(`${httpAddress}/${path}`, { headers: bearerOf(account) })
+  const text = await reply.text()
+  assert.equal(reply.status, 200, text)
+  return text
+}
+
+async function metric(node, name) {
+  const text = await getText(node, 'metrics', 'full')
   return text.match(new RegExp(`(?<=^${name}\\S* ).+`, 'gm')).map(Number)
 }
 
 async function effectsOn(node, account) {
   const { httpAddress } = node
-  const get = (path) =>
-    fetch(`${httpAddress}/v1/${path}`, { headers: bearerOf(account) }).then((reply) => reply.json())
+  const get = async (path) => JSON.parse(await getText(node, `v1/${path}`, account))
   // An accepted message may still be in the log, which a later one takes along.
   const marker = await fetch(`${httpAddress}/v1/messages?wait=final`, {
     method: 'POST',
@@ -144,7 +150,8 @@ async function aNode(t, eraBlocks) {
     { bytesPerDay: 1_000, read: 'all', ...plan, ...tokensOf(name) },
   ])
   writeFileSync(paths.accounts, JSON.stringify({ ...closed, accounts: Object.fromEntries(accounts) }))
-  return startLocalNode(t, home, { blobApi: `127.0.0.1:${port + 2}` })
+  // Tokens are rate limited on loopback too, and a fast machine would reach the limit.
+  return startLocalNode(t, home, { blobApi: `127.0.0.1:${port + 2}`, rateLimitPerSecond: '0' })
 }
 
 const size = fc.constantFrom(1, 300, 150_000, 'limit', 'limit', 600_000)
