@@ -15,7 +15,13 @@ USAGE = 'expected PUT /members?key=KEY or /payments/EUR?key=KEY, or GET /, /dige
 
 
 def respond(replica: diseq.Replica, db: Connection, http: BaseHTTPRequestHandler) -> tuple[int, str]:
-    url, body = urlsplit(http.path), http.rfile.read(int(http.headers.get('content-length', 0)))
+    # http.server leaves framing to the handler. The start of a payment can be a valid, smaller payment.
+    if 'transfer-encoding' in http.headers:
+        return 411, 'expected a body with Content-Length, not a chunked one'
+    length = int(http.headers.get('content-length', 0))
+    url, body = urlsplit(http.path), http.rfile.read(length)
+    if len(body) != length:
+        return 400, f'the body ended after {len(body)} of {length} bytes'
     route, query = f'{http.command} {url.path}', dict(parse_qsl(url.query))
     if 'key' in query and re.fullmatch('PUT /(members|payments/[A-Z]{3})', route):
         return 200, replica.submit(diseq.Message(body, f'ledger{url.path}'), key=query['key'])
@@ -41,9 +47,12 @@ def serve(replica: diseq.Replica, db: Connection, port: int) -> None:
                 status, text = STATUS_OF_CODE.get(error.code, 413 if error.status == 413 else 503), str(error)
             except (OSError, ValueError) as error:
                 status, text = 503, str(error)
+            body = f'{text}\n'.encode()
             self.send_response_only(status)
+            # Without a length, a response that a crash truncates would look complete.
+            self.send_header('content-length', str(len(body)))
             self.end_headers()
-            self.wfile.write(f'{text}\n'.encode())
+            self.wfile.write(body)
 
         do_PUT = do_GET
 

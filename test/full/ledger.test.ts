@@ -2,8 +2,10 @@
 import assert from 'node:assert/strict'
 import { generateKeyPairSync } from 'node:crypto'
 import { cpSync, readFileSync, writeFileSync } from 'node:fs'
+import { createConnection } from 'node:net'
 import { join, resolve } from 'node:path'
 import { DatabaseSync } from 'node:sqlite'
+import { text } from 'node:stream/consumers'
 import { type TestContext, test } from 'node:test'
 import { apply, namespaces } from '../../examples/ledger/rules.ts'
 import { homePaths } from '../../src/home/home-paths.ts'
@@ -31,6 +33,8 @@ test('the replicas of the ledger', { skip: lacksPythonClient() }, async (t) => {
   await t.test('find the message at which one with a wrong rule diverged', () => plantWrongRule(ledger))
   await t.test('take a pruned copy of the database as a snapshot', () => joinLate(ledger))
   await t.test('report a request as expired only if it was not applied', (t) => expire(t, ledger))
+  await t.test('submit no part of a truncated request', () => truncateRequests(ledger))
+  await t.test('frame their responses, so that a caller notices a truncated one', () => checkFraming(ledger))
 })
 
 async function aLedger(t: TestContext) {
@@ -235,4 +239,30 @@ async def main(genesis, token_file, *nodes):
 asyncio.run(main(*sys.argv[1:]))`
   const { out, err } = await runProgram(t, clientPython(), ['-c', program, ...network], { cwd: folder, env })
   assert.deepEqual([out, err], ['applied expired applied\n', ''])
+}
+
+/** A caller dies after `pay acme 1` of `pay acme 10`. If any of it were submitted, its retry would be a key conflict. */
+async function truncateRequests({ urlOf, put }: Ledger): Promise<void> {
+  const endings = [
+    'content-length: 11\r\n\r\npay acme 1',
+    'transfer-encoding: chunked\r\n\r\nb\r\npay acme 1',
+  ]
+  for (const name of ['acme', 'cask']) {
+    const { hostname, port } = new URL(await urlOf(name))
+    for (const [at, ending] of endings.entries()) {
+      const socket = createConnection(Number(port), hostname)
+      socket.end(`PUT /payments/CHF?key=truncated${at} HTTP/1.1\r\nhost: ${hostname}\r\n${ending}`)
+      assert.match(await text(socket), /^HTTP\/1\.[01] (400|411) /)
+      assert.equal(await put(name, 'payments/CHF', `truncated${at}`, 'pay acme 10'), '200 paid')
+    }
+  }
+}
+
+async function checkFraming({ urlOf }: Ledger): Promise<void> {
+  for (const name of ['acme', 'cask']) {
+    const response = await fetch(await urlOf(name))
+    const { length } = await response.bytes()
+    if (response.headers.get('transfer-encoding') !== 'chunked')
+      assert.equal(response.headers.get('content-length'), String(length), name)
+  }
 }
