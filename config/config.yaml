@@ -95,7 +95,8 @@
 #maxBodyBytes: 10000000
 
 # Sustained HTTP requests/s per client address, and as many again for the proofs that consumers read. Excess
-# requests are rejected with 429. 0: unlimited. Local addresses are exempt. (DISEQ_RATE_LIMIT_PER_SECOND)
+# requests are rejected with 429. 0: unlimited. Local addresses are exempt, but each account token has this
+# limit at any address. (DISEQ_RATE_LIMIT_PER_SECOND)
 #rateLimitPerSecond: 200
 
 # Burst size of the HTTP rate limit, per client address. (DISEQ_RATE_LIMIT_BURST)

@@ -133,7 +133,7 @@ const options = {
   }),
   rateLimitPerSecond: option(integer({ min: 0, max: 1_000_000 }), 200, limits, {
     description:
-      'Sustained HTTP requests/s per client address, and as many again for the proofs that consumers read. Excess requests are rejected with 429. 0: unlimited. Local addresses are exempt.',
+      'Sustained HTTP requests/s per client address, and as many again for the proofs that consumers read. Excess requests are rejected with 429. 0: unlimited. Local addresses are exempt, but each account token has this limit at any address.',
   }),
   rateLimitBurst: option(integer({ min: 1, max: 1_000_000 }), 1_000, limits, {
     description: 'Burst size of the HTTP rate limit, per client address.',
