@@ -1,6 +1,6 @@
 // Runs the nodes in containers, with compose.yaml unchanged. Volumes are folders of this machine, so that the run can
 // fill, damage and inspect a home. Faults between nodes are made inside their network namespaces.
-import { readFileSync } from 'node:fs'
+import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
 import { readGenesisFile } from '../../src/home/genesis.ts'
@@ -81,7 +81,8 @@ class Containers implements Testbed {
     )
     if (fakeTimeLibrary() === undefined) this.missing.set('clock', 'libfaketime is not installed')
     this.#timer = setInterval(() => {
-      for (const node of this.nodes) node.poll()
+      // Asking the engine blocks the event loop, on a busy machine for longer than the interval.
+      for (const node of this.nodes) if (node.isRunning && !existsSync(`/proc/${node.pid}`)) node.poll()
     }, pollIntervalMs)
   }
 
