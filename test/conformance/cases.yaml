@@ -48,13 +48,13 @@ Ordering and failover:
   - title: a failover resends no message that has expired, or that a pruned node may have sequenced
     steps:
       - sendMany: [{ text: expired, expiresAt: 9 }, { text: timely, expiresAt: 10 }, heard]
-      - set: { a: { fault: down }, b: { status: { finalHeight: 9 } } }
+      - set: { a: { fault: down }, b: { minHeight: 9, status: { finalHeight: 9 } } }
       - send: new
       - expect: { b: { queue: [timely, heard, new] } }
-      # An era of 5 ms.
+      # An era of 5 ms. The height that b has named clears the newer messages, however long the failover takes.
       - set: { b: { fault: frozen }, c: { heard: [heard], status: { finalHeight: 9, firstHeight: 2, eraBlocks: 1 } } }
       - send: last
-      - expect: { c: { queue: [heard, last] } }
+      - expect: { c: { queue: [heard, new, last] } }
 
   - title: a group is resent as a group, once the next node no longer has it pending
     steps:
