@@ -127,7 +127,10 @@ class Order:
     async def resend_lost(self, node: Node, ids: Iterable[str], asked_at: float) -> None:
         """Catches up a node that did not know these messages. If it is ready, it also gets the next ones."""
         if self._caught_up_at.get(node, 0) < asked_at and any(each in self._log.records for each in ids):
-            holder, status = await self._catch_up(node)
+            try:
+                holder, status = await self._catch_up(node)
+            except OtherNodeError as move:
+                holder, status = await self._catch_up(node, move.node_id)
             if status.get('isReady') is not False:
                 self._holder = holder
                 self._failover.prefer(node)

@@ -36,13 +36,18 @@ class Session:
         asked: list[Node] = []
 
         async def poll(node: Node) -> States:
+            states: States = {}
             if next(turns):
                 asked_at = time.monotonic()
                 states = await self._lookups.states_of(node, pending)
                 if lost := [each for each, state in states.items() if state['state'] == 'unknown']:
                     await self.outbox.resend_lost(node, lost, asked_at)
             asked[:] = [*(each for each in asked if each is not node), node]
-            return await self._lookups.states_of(node, pending, min(time.monotonic() + OVERDUE_SECONDS, deadline))
+            # Behind a load balancer, the long-polls may never reach the node that has just answered.
+            if unsettled := [each for each in pending if each not in states or states[each]['state'] in OPEN_STATES]:
+                until = min(time.monotonic() + OVERDUE_SECONDS, deadline)
+                states |= await self._lookups.states_of(node, unsettled, until)
+            return states
 
         while pending := [each for each in dict.fromkeys(ids) if each not in positions]:
             polled_at = time.monotonic()

@@ -168,6 +168,22 @@ Ordering and failover:
       - send: m3
       - expect: { chain: [m1, m2], c: { queue: [m3] } }
 
+  - title: a wait ends whichever of its requests a load balancer gives to the only node that knows, $name
+    client: { nodes: [balancer] }
+    each:
+      the first of two: { turns: [a, b], heard: [m1] }
+      the second of two: { turns: [b, a], heard: [m1] }
+      the first of four: { turns: [a, b, b, b], heard: [] }
+      the second of four: { turns: [b, a, b, b], heard: [] }
+      the third of four: { turns: [b, b, a, b], heard: [] }
+      the fourth of four: { turns: [b, b, b, a], heard: [] }
+    steps:
+      - send: m1
+      - finalize: a
+      - set: { b: { lacks: [m1], heard: $value.heard } }
+      - balancer: $value.turns
+      - wait: m1
+
   - title: a wait does not move the client to a node that is not ready
     client: { nodes: [a, b] }
     steps:

@@ -18,8 +18,15 @@ const replyMarginMs = 500
 /** A message that is not final after this time is looked up on another node. */
 export const overdueMs = 5_000
 
-/** Resends messages to another node if it has not seen them. Resolves to whether another node now has them. */
-export type ResendHook = (context: CallContext, ids: readonly MessageId[]) => Promise<boolean>
+type OnStates = (states: readonly KnownState[]) => void
+
+/** Resends messages to another node if it has not seen them. Resolves to whether another node now has them.
+ *  @param onStates gets each node's answer. Behind a load balancer, the caller's own polls may never reach that node. */
+export type ResendHook = (
+  context: CallContext,
+  ids: readonly MessageId[],
+  onStates?: OnStates,
+) => Promise<boolean>
 
 /** The address that has acknowledged messages, and the way to another. */
 export interface Holder {
@@ -32,11 +39,11 @@ export interface Holder {
 function watchdog(
   context: CallContext,
   resendHook: ResendHook,
-): (ids: readonly MessageId[], isLost: boolean) => Promise<boolean> {
+): (ids: readonly MessageId[], isLost: boolean, onStates?: OnStates) => Promise<boolean> {
   let checkedAt = context.now()
-  return async (ids, isLost) => {
+  return async (ids, isLost, onStates) => {
     if (!isLost && (context.now() - checkedAt < overdueMs || timeLeftMs(context) === 0)) return true
-    const isResent = await resendHook(isLost ? context : { ...context, busyTimeoutMs: 0 }, ids)
+    const isResent = await resendHook(isLost ? context : { ...context, busyTimeoutMs: 0 }, ids, onStates)
     checkedAt = context.now()
     return !isLost || isResent
   }
@@ -62,7 +69,7 @@ export async function waitFor<T>(
   ask: (
     context: CallContext,
     round: number,
-    watch: (isLost: boolean) => Promise<boolean>,
+    watch: (isLost: boolean, onStates?: OnStates) => Promise<boolean>,
   ) => Promise<T | undefined>,
 ): Promise<T> {
   warnOfUnknown('wait', others, {})
@@ -72,9 +79,13 @@ export async function waitFor<T>(
     { signal, timeoutMs: requireDuration('timeoutMs', timeoutMs), isWait: true },
     (context) => {
       const watch = watchdog(context, resendHook)
-      return poll(context, (round) => ask(context, round, (isLost) => watch(ids, isLost)), {
-        hasAnswered: false,
-      })
+      return poll(
+        context,
+        (round) => ask(context, round, (isLost, onStates) => watch(ids, isLost, onStates)),
+        {
+          hasAnswered: false,
+        },
+      )
     },
   ).catch((error: unknown) => {
     throw withOutcome(error, error instanceof Cancelled ? { ids } : { mayBecomeFinal: true })
@@ -85,6 +96,10 @@ export async function waitFor<T>(
 
 export interface KnownState extends Omit<MessageState, 'state'> {
   readonly state: MessageState['state'] | 'unknown'
+}
+
+export function isSettled(known: KnownState): known is MessageState {
+  return known.state !== 'pending' && known.state !== 'unknown'
 }
 
 /** Waits until none of the accepted messages is pending. @param settled gets their states as they come.
@@ -100,6 +115,12 @@ export async function untilFinal(
   // The poll retries, so a busy node does not keep it from asking the next.
   const impatient = { ...context, busyTimeoutMs: 0 }
   const watch = watchdog(context, resendHook)
+  const note: OnStates = (states) => {
+    for (const state of states.filter(isSettled)) {
+      settled.set(state.id, state)
+      open.delete(state.id)
+    }
+  }
   const ask = async (round: number): Promise<true | undefined> => {
     const leftMs = timeLeftMs(context)
     const waitMs = Math.round(Math.min(longestMs, leftMs - Math.min(replyMarginMs, leftMs / 2)))
@@ -111,16 +132,15 @@ export async function untilFinal(
       waitMs,
     })
     longestMs = waitMs
-    for (const { id, state, ...position } of reply.states) {
-      if (state === 'pending' || state === 'unknown') continue
-      settled.set(id, { id, state, ...position })
-      open.delete(id)
-    }
+    note(reply.states)
     if (open.size === 0) return true
     const isDecisive = reply.node === node && reply.notReady !== 'catching-up'
-    const lost = isDecisive ? reply.states.find(({ state }) => state === 'unknown') : undefined
-    if (await watch([...open], lost !== undefined)) return undefined
-    throw new ClientError('refused', `${node} no longer knows message ${lost?.id}`, { node })
+    const unknown = isDecisive ? reply.states.filter(({ state }) => state === 'unknown') : []
+    const isHeld = await watch([...open], unknown.length > 0, note)
+    if (open.size === 0) return true
+    const lost = unknown.find(({ id }) => !settled.has(id))
+    if (isHeld || lost === undefined) return undefined
+    throw new ClientError('refused', `${node} no longer knows message ${lost.id}`, { node })
   }
   // The node may freeze before it has gossiped the messages. If this resend fails, the watchdog tries again.
   const done = isAlone ? undefined : childOf(context.signal)

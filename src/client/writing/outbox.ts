@@ -78,10 +78,10 @@ export class Outbox {
   /** The resend hook for `wait(id)`. It does nothing if this client did not send the message or no longer has it. */
   resendHookOf(id: string): ResendHook {
     let resendHook: ResendHook | undefined
-    return async (context, ids) => {
+    return async (context, ids, onStates) => {
       const entry = resendHook === undefined ? this.#log.find(id) : undefined
       if (entry !== undefined) resendHook = this.#createResendHook(entry)
-      return (await resendHook?.(context, ids)) ?? false
+      return (await resendHook?.(context, ids, onStates)) ?? false
     }
   }
 
@@ -103,7 +103,7 @@ export class Outbox {
   /** Each call asks the next node whether it has seen the messages, and resends them there if not. */
   #createResendHook(entry: Entry): ResendHook {
     let round = 0
-    return async (call, ids) => {
+    return async (call, ids, onStates) => {
       const { endpoints } = call
       const context = { ...call, timeoutMs: Math.min(call.timeoutMs, overdueMs) }
       const holder = entry.holders[0]?.node
@@ -115,6 +115,7 @@ export class Outbox {
           const { states, nodeId } = await unlessFrozen(context, node, (own) =>
             statesOf(own, ids, { waitMs: 0 }),
           )
+          onStates?.(states)
           if (states.every(({ state }) => state !== 'unknown')) return true
           if (entry.holders.some((each) => each.node === node && each.nodeId === nodeId)) continue
           await this.#moveTo(forNode(context, node), entry, nodeId)

@@ -100,3 +100,21 @@ test('a simulated resend to a node that lags by an era does not drop a message i
     },
   })
 })
+
+test('a simulated send ends although only one node behind a load balancer knows that its message has expired', async () => {
+  // The other call shifts the balancer's turns.
+  for (const others of [[], [{ atMs: 21_000, kind: 'message', name: 'first' } as const]])
+    await delivers({
+      chain: { pruningNodes: [] },
+      traffic: growth(8),
+      faults: [fault('silent-partition', 1, 2_500, 20_000), fault('silent-partition', 2, 2_500, 20_000)],
+      application: {
+        addresses: ['balancer'],
+        steps: [
+          send(2_000, 'first'),
+          send(2_600, 'brief', { lifeBlocks: 2, isFinalAwaited: true }),
+          ...others,
+        ],
+      },
+    })
+})
