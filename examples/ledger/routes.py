@@ -16,11 +16,11 @@ USAGE = 'expected PUT /members?key=KEY or /payments/EUR?key=KEY, or GET /, /dige
 
 def respond(replica: diseq.Replica, db: Connection, http: BaseHTTPRequestHandler) -> tuple[int, str]:
     # http.server leaves framing to the handler. The start of a payment can be a valid, smaller payment.
-    if 'transfer-encoding' in http.headers:
-        return 411, 'expected a body with Content-Length, not a chunked one'
-    length = int(http.headers.get('content-length', 0))
-    url, body = urlsplit(http.path), http.rfile.read(length)
-    if len(body) != length:
+    length = http.headers.get('content-length', '0' if http.command == 'GET' else '').strip()
+    if not length.isdecimal():
+        return 411, 'expected a body with Content-Length'
+    url, body = urlsplit(http.path), http.rfile.read(int(length))
+    if len(body) != int(length):
         return 400, f'the body ended after {len(body)} of {length} bytes'
     route, query = f'{http.command} {url.path}', dict(parse_qsl(url.query))
     if 'key' in query and re.fullmatch('PUT /(members|payments/[A-Z]{3})', route):

@@ -241,20 +241,23 @@ asyncio.run(main(*sys.argv[1:]))`
   assert.deepEqual([out, err], ['applied expired applied\n', ''])
 }
 
-/** A caller dies after `pay acme 1` of `pay acme 10`. If any of it were submitted, its retry would be a key conflict. */
+/** A caller may die at any byte. If `pay acme 1` or an empty message were submitted, its retry would be a key conflict. */
 async function truncateRequests({ urlOf, put }: Ledger): Promise<void> {
   const endings = [
-    'content-length: 11\r\n\r\npay acme 1',
-    'transfer-encoding: chunked\r\n\r\nb\r\npay acme 1',
+    'content-length: 11\r\n\r\npay acme 10',
+    'transfer-encoding: chunked\r\n\r\nb\r\npay acme 10\r\n0\r\n\r\n',
   ]
   for (const name of ['acme', 'cask']) {
     const { hostname, port } = new URL(await urlOf(name))
-    for (const [at, ending] of endings.entries()) {
-      const socket = createConnection(Number(port), hostname)
-      socket.end(`PUT /payments/CHF?key=truncated${at} HTTP/1.1\r\nhost: ${hostname}\r\n${ending}`)
-      assert.match(await text(socket), /^HTTP\/1\.[01] (400|411) /)
-      assert.equal(await put(name, 'payments/CHF', `truncated${at}`, 'pay acme 10'), '200 paid')
+    for (const ending of endings) {
+      const request = `PUT /payments/CHF?key=truncated HTTP/1.1\r\nhost: ${hostname}\r\n${ending}`
+      for (let length = 1; length < request.length; length++) {
+        const sent = request.slice(0, length)
+        const response = await text(createConnection(Number(port), hostname).end(sent))
+        assert.doesNotMatch(response, /^HTTP\S+ [25]/, `${name}: ${sent}`)
+      }
     }
+    assert.equal(await put(name, 'payments/CHF', 'truncated', 'pay acme 10'), '200 paid')
   }
 }
 
