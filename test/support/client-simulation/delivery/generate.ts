@@ -50,6 +50,8 @@ export function generateDelivery(seed: number): DeliveryScenario {
       ...periodOf(frame),
     })),
   ]
+  // An archive can only catch up from another, so the first node is one. If it may fall behind, so is the second.
+  const archives = validators > 1 && faults.some((fault) => 'node' in fault && fault.node === 0) ? 2 : 1
   return {
     ...plainWorld,
     seed,
@@ -57,8 +59,7 @@ export function generateDelivery(seed: number): DeliveryScenario {
       ...{ seed, validators, followers },
       rules: { protocol: 4, ...(hasEras && !isRequested && { eraBlocks }) },
       requestedEraBlocks: isRequested ? eraBlocks : undefined,
-      // An archive can only catch up from another, so the first node is one.
-      pruningNodes: nodes.filter((node) => hasEras && node > 0 && random.chance(0.6)),
+      pruningNodes: nodes.filter((node) => hasEras && node > 0 && random.chance(0.6) && node >= archives),
       batchMaxDelayMs: random.pick([5, 5, 200]),
       latencyMs: random.pick([2, 10, 30]),
     },
