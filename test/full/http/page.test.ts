@@ -40,7 +40,14 @@ test('the explorer', { skip: noBrowser }, async (t) => {
     )
     return states
   }
-  const seen = (page, text) => page.getByText(text).first().waitFor()
+  const seen = (page, text) =>
+    page
+      .getByText(text)
+      .first()
+      .waitFor()
+      .catch(async (cause) => {
+        throw new Error(`the page lacks ${text}:\n${await page.locator('body').textContent()}`, { cause })
+      })
   const statOf = (page, name) => page.locator('.stats > div', { has: page.getByText(name, { exact: true }) })
   const follow = (page, name) => page.getByRole('link', { name, exact: true }).first().click()
   const positions = (page) => page.locator('tbody tr > :first-child').allTextContents()
