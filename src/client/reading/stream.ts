@@ -38,10 +38,11 @@ export async function* followBlocks(
     if (error === undefined || follower.isOver) continue
     const isPatient = context.now() - startedAtMs < context.busyTimeoutMs
     const fatal = isInvalid(error) ? error : follower.verdict({ isPatient })
-    if (fatal !== undefined) throw fatal
+    if (fatal?.node === node) throw fatal
     endpoints.failed(node)
     if (options.onFailure === undefined) endpoints.reports.noteRetried([error])
     else options.onFailure(error)
+    if (fatal !== undefined) throw fatal
   }
 }
 

@@ -182,3 +182,11 @@ test('a simulated wait outlasts the lease that a lagging node gave its message',
       application: { addresses: ['node1', 'node0'], steps },
     })
 })
+
+test("a simulated stream that ends with one node's error reports the other's", async () => {
+  await passes({
+    reader: { kind: 'stream', addresses: ['node1', 'foreign'], restartsMs: [4_000] },
+    writer: { steps: [send(2_000)] },
+    faults: [{ kind: 'other-chain', address: 'node1', atMs: 3_000, forMs: 5_000 }],
+  })
+})
