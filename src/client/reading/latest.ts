@@ -138,7 +138,9 @@ export async function isLagging(context: CallContext, node: string): Promise<boo
   let wanted = 0
   for (const isSecondLook of [false, true]) {
     await sleep(hedgeMs, context.signal)
-    const { answers = [] } = await survey(context).catch(() => ({}) as Partial<Survey<Report>>)
+    const { answers = [], errors = [] } = await survey(context).catch(() => ({}) as Partial<Survey<Report>>)
+    // A survey leaves the errors to its caller if every node has failed.
+    if (answers.length === 0) context.endpoints.reports.noteRetried(errors)
     const own = answers.find((report) => report.node === node)
     if (own === undefined) return false
     if (!isSecondLook) wanted = Math.max(...answers.map(({ height }) => height))

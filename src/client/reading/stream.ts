@@ -2,7 +2,15 @@
 // individual nodes or their proxies fail.
 import type { Hash } from '../../types/index.ts'
 import { Endpoints } from '../core/endpoints.ts'
-import { ClientError, decisiveOf, isInvalid, isPermanent, requireChain, worstOf } from '../core/errors.ts'
+import {
+  Cancelled,
+  ClientError,
+  decisiveOf,
+  isInvalid,
+  isPermanent,
+  requireChain,
+  worstOf,
+} from '../core/errors.ts'
 import type { CallContext } from '../core/options.ts'
 import { unlessFrozen } from '../core/probes.ts'
 import { requestJson } from '../core/requests.ts'
@@ -173,7 +181,9 @@ async function hasBlock(context: CallContext, node: string, height: number | und
       requestJson(own, { path: '/v1/status', timeoutMs: askTimeoutMs }),
     )
     return (reply.body as NodeStatus).finalHeight >= height
-  } catch {
+  } catch (error) {
+    if (error instanceof ClientError && !(error instanceof Cancelled))
+      context.endpoints.reports.noteRetried([error])
     // Treat an unresponsive node as not ahead.
     return false
   }

@@ -190,3 +190,11 @@ test("a simulated stream that ends with one node's error reports the other's", a
     faults: [{ kind: 'other-chain', address: 'node1', atMs: 3_000, forMs: 5_000 }],
   })
 })
+
+test('a simulated stream reports the failures that it meets when it compares heights', async () => {
+  await passes({
+    reader: { kind: 'stream', addresses: ['node1', 'foreign'] },
+    writer: { steps: [send(2_000)] },
+    faults: [{ kind: 'proxy-503', address: 'node1', atMs: 1_800, forMs: 1_000 }],
+  })
+})
