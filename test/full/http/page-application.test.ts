@@ -125,7 +125,8 @@ test('the explorer shows applications', { skip: noBrowser }, async (t) => {
     const rows = ['✓ Acme: opened 120', 'unlisted key: opened 135', 'unsigned: opened 95']
     rows.push(later, '✓ Acme: not a bid became final after its deadline')
     await expectRows(...rows)
-    await seen(/^1\d\d protocol messages folded/)
+    // The table freezes under the pointer, so it must have more than the forged shares before the click.
+    await seen(/^(?!120)1\d\d protocol messages folded/)
     await page.getByRole('button', { name: 'Show them' }).click()
     await page.getByRole('link', { name: 'request to open' }).first().waitFor()
 
