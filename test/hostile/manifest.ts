@@ -64,7 +64,7 @@ export interface Manifest {
   readonly minutes: number
   readonly deployment: Deployment
   /** From this round on (0 is the first) no fault ends the witness's process. Its memory shows whether the program
-   *  leaks. */
+   *  leaks, so it never runs the last release. */
   readonly witness: { readonly node: number; readonly sparedFromRound: number }
   /** The node with a disk so small that it can be filled. */
   readonly smallDisk: { readonly node: number; readonly mebibytes: number }
@@ -121,7 +121,9 @@ export interface Shape {
 
 export function makeManifest({ seed, minutes, deployment = drawDeployment(seed) }: Shape): Manifest {
   const random = new Random(seed)
-  const [witness = 0, small = 0, clocked = 0] = random.shuffled(nodesIn(deployment))
+  const nodes = random.shuffled(nodesIn(deployment))
+  const witness = nodes.find((node) => !deployment.released.includes(node)) ?? 0
+  const [small = 0, clocked = 0] = nodes.filter((node) => node !== witness)
   const draw = new Draw(random, { deployment, witness, small, clocked })
   const rounds: { faults: Fault[] }[] = []
   const totalMs = minutes * 60_000

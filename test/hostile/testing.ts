@@ -21,10 +21,11 @@ export async function assertSurvivesFaults(
   const args = [...source, '--ground', ground]
   const { code, out, err } = await runProgram(t, process.execPath, [program, ...args])
   assert.equal(code, 0, `node test/hostile/run.ts ${args.join(' ')}\n${err}`)
-  const { deployment, faults, leftOut, messages, blocks, statements } = JSON.parse(out) as Outcome
+  const { deployment, faults, leftOut, messages, blocks, statements, memory } = JSON.parse(out) as Outcome
   const sum = Object.values(faults).reduce((total, count) => total + count, 0)
   t.diagnostic(
     `${'file' in plan ? plan.file : `seed ${plan.seed}`} (${deployment}): ${sum} faults, ${messages} messages, ${blocks} blocks, ${statements} signatures`,
   )
+  for (const line of memory) t.diagnostic(line)
   for (const [kind, skip] of Object.entries(leftOut)) await t.test(`faults of the kind ${kind}`, { skip })
 }

@@ -3,7 +3,14 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { homePaths } from '../../src/home/home.ts'
 import { SignatureLedger } from '../support/signature-ledger.ts'
-import { flatnessOf, growthOf, inMebibytes, memoryMaxBytes, memoryRunMinMs, type Sample } from './flatness.ts'
+import {
+  flatnessOf,
+  growthOf,
+  inMebibytes,
+  memoryMaxBytes,
+  memoryUptimeMinMs,
+  type Sample,
+} from './flatness.ts'
 import type { TestbedNode } from './testbed.ts'
 
 /** Shorter than a signing record keeps its lines: it is rewritten after some hundred signatures. */
@@ -49,7 +56,6 @@ export class Watch {
 
   /** Values that grew too much. @param witness the node whose process lived through the last two thirds. */
   growth(witness: number): { readonly problems: readonly string[]; readonly lines: readonly string[] } {
-    const runMs = performance.now() - this.#startedAt
     const problems: string[] = []
     const lines: string[] = []
     for (const [index, samples] of this.#samples.entries()) {
@@ -59,14 +65,14 @@ export class Watch {
       lines.push(`${name}: at most ${inMebibytes(peak)} and ${files} open files, ${samples.length} looks`)
       if (peak > memoryMaxBytes) problems.push(`${name} took ${inMebibytes(peak)}`)
     }
-    const flatness = flatnessOf(this.#samples[witness] ?? [], runMs)
+    const flatness = flatnessOf(this.#samples[witness] ?? [])
     if (flatness === undefined) problems.push(`node${witness} was not seen long enough to tell what it takes`)
     else {
-      const { memoryBytes, openFiles } = flatness
+      const { uptimeMs, memoryBytes, openFiles } = flatness
       const memory = memoryBytes.map(inMebibytes).join(', then ')
-      if (runMs < memoryRunMinMs) lines.push('too short a run to judge memory')
+      if (uptimeMs < memoryUptimeMinMs) lines.push('too short a run to judge memory')
       lines.push(`node${witness}, middle and last third: ${memory}; open files ${openFiles.join(', then ')}`)
-      for (const growth of growthOf(flatness, runMs)) problems.push(`node${witness}: ${growth}`)
+      for (const growth of growthOf(flatness)) problems.push(`node${witness}: ${growth}`)
     }
     return { problems, lines }
   }

@@ -53,6 +53,11 @@ test('a round has at most one fault of a node itself', () => {
   }
 })
 
+test('the witness runs the code under test, not the last release', () => {
+  for (const { seed, deployment, witness } of manifests)
+    assert.ok(!deployment.released.includes(witness.node), `seed ${seed}`)
+})
+
 test('the witness is spared after a third of the real time, however slow the rounds are', () => {
   const manifest = makeManifest({ seed: 0, minutes: 4, deployment: plainDeployment })
   const run = (roundMs: number) => {
