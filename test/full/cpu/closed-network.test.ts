@@ -50,6 +50,10 @@ test('an idle closed network stays confirmed, and a former validator stays out',
   await story.world.settle()
 })
 
+test('a message that a restored follower drops in state sync is final after a resend', async () => {
+  assert.equal((await runSeed(17504322925)).resends, 1)
+})
+
 for (let at = 0; at < (isLong ? 100 : 2); at++) {
   const seed = 100 * testSeed + at
   test(`a closed network's life, from seed ${seed}`, async () => void (await runSeed(seed)))

@@ -45,11 +45,14 @@ export class World {
   /** Requests that intruders have sent to members, so that a test can rule out a vacuous run. */
   attempts = 0
   stateSyncs = 0
+  resends = 0
   readonly #links: Links
   readonly #blocks = new Map<number, string>()
   readonly #final = new Set<MessageId>()
   /** With the node that has acknowledged each. */
-  readonly #promised = new Map<MessageId, number>()
+  readonly #promised = new Map<MessageId, { readonly node: SimulatedNode; readonly data: Uint8Array }>()
+  /** Messages that a node has logged as dropped by state sync. */
+  readonly #dropped = new Set<MessageId>()
   #sentCount = 0
   #violation: string | undefined
 
@@ -114,10 +117,7 @@ export class World {
   }
 
   send(node: SimulatedNode): void {
-    if (node.replica === undefined) return
-    void node.submit([{ timestamp: 0, data: Buffer.from(`secret ${this.#sentCount++}`) }]).then((result) => {
-      if (result.kind !== 'refused') for (const id of result.ids) this.#promised.set(id, node.number)
-    })
+    if (node.replica !== undefined) this.#submit(node, Buffer.from(`secret ${this.#sentCount++}`))
   }
 
   /** Sends a message through each node, and waits until they have the chain with all that they have acknowledged. */
@@ -127,7 +127,7 @@ export class World {
     await this.run(100)
     for (const { number } of nodes)
       await this.until(`the messages of node ${number} are final`, () =>
-        [...this.#promised].every(([id, at]) => at !== number || this.#final.has(id)),
+        [...this.#promised].every(([id, { node }]) => node.number !== number || this.#final.has(id)),
       )
     await this.catchUp(nodes)
   }
@@ -144,6 +144,23 @@ export class World {
     this.#violation ??= text
   }
 
+  #submit(node: SimulatedNode, data: Uint8Array): void {
+    void node.submit([{ timestamp: 0, data }]).then((result) => {
+      if (result.kind === 'refused') return
+      for (const id of result.ids) {
+        this.#promised.set(id, { node, data })
+        if (this.#dropped.delete(id)) this.resends += 1
+      }
+    })
+  }
+
+  /** As docs/run/pruning.md requires of clients. A message that is lost in any other way fails the run. */
+  #resendDropped(): void {
+    for (const [id, { node, data }] of this.#promised)
+      if (this.#dropped.has(id) && !this.#final.has(id) && this.running.includes(node) && node.replica)
+        this.#submit(node, data)
+  }
+
   /** When its host is gone, the follower's operator restarts it with another's address. */
   #rehost(): void {
     const able = this.members.filter((each) => this.node(each).isUp && !this.isHidden(each))
@@ -157,6 +174,7 @@ export class World {
 
   #tick(): void {
     this.#rehost()
+    this.#resendDropped()
     for (const { guard, replica } of this.nodes) if (replica) (guard as TickingGuard).tick()
     this.scheduler.after(tickMs, () => this.#tick())
   }
@@ -245,7 +263,11 @@ export class World {
           this.stateSyncs += 1
         },
         onFatal: (error) => isIntruder() || this.violate(`node ${number} stopped: ${errorStack(error)}`),
-        onLog: (level, text) => this.trace(`node ${number} ${level}: ${text}`),
+        onLog: (level, text, fields) => {
+          this.trace(`node ${number} ${level}: ${text}`)
+          if (text.startsWith('dropped acknowledged messages'))
+            for (const id of (fields as { ids: MessageId[] }).ids) this.#dropped.add(id)
+        },
       },
     })
     node.history.keepsEras = this.shape.prunes
