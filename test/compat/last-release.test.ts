@@ -17,9 +17,10 @@ import { corrections } from './last-release/corrections.ts'
 /** Patterns of the release's test files, without `test/` and `.test.ts`. */
 const patterns = [
   'unit/{client,connect,light}/*',
-  'unit/{ethereum/calls,replicate/replica,sealed/reader}',
+  'unit/{ethereum/calls,replicate/{consuming,replica,strict},sealed/reader}',
   'unit/proofs/{forest,forged,honest,one-file,set-vectors,sets,spans,state-height,vectors}',
   'full/cpu/{audit,client-connections,client-waiting,conformance,consumer-transport,python-*,readers,selection-python}',
+  'full/cpu/{ledger-rules,private-data}',
   'full/{consumer,examples,interop,ledger,manual,position-file,process/temporary-network,python-package}',
 ]
 /** Titles of tests in those files that are about operators or the project's own tools, not about programs. */
