@@ -25,10 +25,13 @@ export function askNodeOfHome(command: Command): Command {
   })
 }
 
-/** Adds `--home` to a command that needs a home only to find its node. DISEQ_HOME is ignored, because scripts that set
- *  it expect the default address. The flag overrides DISEQ_NODE, unless that is another address of the same node. */
+/** Adds `--home` to a command that needs a home only to find its node. The flag overrides DISEQ_NODE, unless that is
+ *  another address of the same node. For DISEQ_HOME, see home-variable.ts. */
 export function addHomeOfNode(command: Command): Command {
-  const option = new Option('--home <dir>', 'use the node that runs in this home').argParser(folder)
+  const option = new Option(
+    '--home <dir>',
+    'use the node that runs in this home (default: DISEQ_HOME)',
+  ).argParser(folder)
   return command.addOption(option).hook('preAction', async (called) => {
     const { home, node } = called.opts<{ readonly home?: string; readonly node: string | string[] }>()
     if (home === undefined) return

@@ -119,7 +119,7 @@ export async function makeProgram(context: Context, called?: string): Promise<Co
     },
   })
   // Servers keep running when the reader of their output goes away.
-  program.hook('preAction', (_, command) => {
+  program.hook('preAction', async (_, command) => {
     if (!['start', 'signer', 'blob-proxy'].includes(command.name())) terminal.endWithReader?.()
     for (const flag of (command as TerminalCommand).overridden)
       terminal.note(`Note: ${flag} is given more than once; the last value is used.`)
@@ -128,7 +128,12 @@ export async function makeProgram(context: Context, called?: string): Promise<Co
     // A backup creates no file of the home, and a restore chooses the owner itself.
     if (typeof home === 'string' && !['backup', 'restore'].includes(command.name()))
       terminal.onExit?.(keepOwner(home))
-    return loadCredentials(command, terminal, () => defaultNode(terminal.env))
+    const addTokenOfHome =
+      home === undefined && terminal.env.DISEQ_HOME && hasDefaultNode(command)
+        ? await (await import('./home-variable.ts')).useHomeVariable(command, terminal)
+        : undefined
+    await loadCredentials(command, terminal, () => defaultNode(terminal.env))
+    addTokenOfHome?.()
   })
   const all = Object.entries(commands).flatMap(([heading, group]) =>
     Object.entries(group).map(([name, load]) => ({ heading, name, load })),
@@ -143,6 +148,11 @@ export async function makeProgram(context: Context, called?: string): Promise<Co
   program.helpCommand('help [command]', 'show help for a command')
   addCredentialOptions(program)
   return program
+}
+
+/** Without `--node`, `bench` starts a network of its own. */
+function hasDefaultNode(command: Command): boolean {
+  return command.name() !== 'bench' && command.options.some(({ flags }) => flags.startsWith('--node <url'))
 }
 
 interface Call {
