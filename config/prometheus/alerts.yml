@@ -187,6 +187,12 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "The disk of {{ $labels.instance }} is nearly full; the node stops when a write fails"
+      - alert: DiseqBackupFailed
+        expr: max without (alarm) (diseq_node_alarm{alarm="DiseqBackupFailed"}) == 1
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "The last backup of {{ $labels.instance }} failed, or none has reached its repository for 36 hours"
       - alert: DiseqDiskStalled
         expr: diseq_storage_stalled == 1
         for: 30s

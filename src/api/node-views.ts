@@ -131,6 +131,16 @@ export interface GrowthView {
   readonly blocksPerDay?: number | undefined
   readonly history?: string
   readonly disk?: (OperatorView['disk'] & { readonly growthBytesPerDay: number | null }) | undefined
+  readonly backup?: BackupView | undefined
+}
+
+/** The scheduled backups of the node's home. */
+export interface BackupView {
+  /** Of the last backup that reached its repository; null before the first. */
+  readonly time: TimeMs | null
+  /** Since then, or since backups were set up. */
+  readonly ageMs: number
+  readonly problem: string | null
 }
 
 export interface MemoryView {

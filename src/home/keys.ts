@@ -4,7 +4,13 @@ import { rmSync, statSync } from 'node:fs'
 import { basename, dirname, resolve } from 'node:path'
 import { peerIdOf } from '../codec/index.ts'
 import { fromHex, publicKeyOf, toHex, vrfPublicKeyOf, vrfSeedFromVotingSeed } from '../crypto/native/index.ts'
-import { behindLinks, exists, makeFolderSync, replaceFileSync } from '../storage/whole-file.ts'
+import {
+  behindLinks,
+  exists,
+  makeFolderSync,
+  removeDraftsOf,
+  replaceFileSync,
+} from '../storage/whole-file.ts'
 import type { PeerId, PublicKey, VrfPublicKey } from '../types/index.ts'
 import { HomeError } from './home-error.ts'
 import { homePaths } from './home-paths.ts'
@@ -172,6 +178,8 @@ export function sealKeys(home: string, passphrase: string | undefined): void {
     const text =
       passphrase === undefined ? toHex(seed) : encryptKey(seed, { name: basename(path), passphrase, salt })
     replaceFileSync(path, `${text}\n`, { mode: 0o600 })
+    // A killed command may have left an unencrypted copy.
+    removeDraftsOf(path)
   }
 }
 

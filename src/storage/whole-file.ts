@@ -11,6 +11,8 @@ import {
   lstatSync,
   mkdirSync,
   openSync,
+  readdirSync,
+  readFileSync,
   readlinkSync,
   realpathSync,
   renameSync,
@@ -164,6 +166,19 @@ export function replaceFileSync(
   syncDirectorySync(dirname(draft))
 }
 
+/** Whether a directory is the top of a mount, which cannot be renamed. */
+export function isMountPoint(path: string): boolean {
+  if (!exists(path)) return false
+  const real = realpathSync(path)
+  // Device numbers would miss a bind mount of the same disk.
+  const table = '/proc/self/mountinfo'
+  if (!exists(table)) return statSync(real).dev !== statSync(dirname(real)).dev
+  const escaped = real.replace(/[ \t\n\\]/g, (char) => `\\${char.charCodeAt(0).toString(8).padStart(3, '0')}`)
+  return readFileSync(table, 'utf8')
+    .split('\n')
+    .some((line) => line.split(' ')[4] === escaped)
+}
+
 /** Creates a directory and its parents. Node.js reports a read-only disk as a missing directory, so this function finds
  *  and throws the real error. */
 export function makeFolderSync(path: string, mode = 0o777): void {
@@ -218,6 +233,15 @@ function ofFile(error: unknown, path: string): unknown {
 function draftOf(path: string): string {
   draftCount += 1
   return join(dirname(resolve(path)), `.${basename(path)}.${process.pid}.${draftCount}.new`)
+}
+
+/** Removes the temporary files that killed processes have left for this file. No other process may be writing it. */
+export function removeDraftsOf(name: string): void {
+  const path = resolve(behindLinks(name))
+  const [folder, prefix] = [dirname(path), `.${basename(path)}.`]
+  for (const entry of exists(folder) ? readdirSync(folder) : [])
+    if (entry.startsWith(prefix) && /^\d+\.\d+\.new$/.test(entry.slice(prefix.length)))
+      rmSync(join(folder, entry), { force: true })
 }
 
 function writeDraft(draft: string, bytes: Uint8Array, mode: number): void {

@@ -421,6 +421,18 @@ const status = objectOf(
       },
       { description: 'The disk that will be full first. Requires the same right as memory.' },
     ),
+    backup: objectOf(
+      {
+        time: {
+          type: ['integer', 'null'],
+          format: 'int64',
+          description: 'Of the last backup that reached its repository; null before the first.',
+        },
+        ageMs: { ...integer, description: 'Since then, or since backups were set up.' },
+        problem: { type: ['string', 'null'], description: 'Why DiseqBackupFailed is raised.' },
+      },
+      { description: 'Only on a node with scheduled backups. Requires the same right as memory.' },
+    ),
     finalHeight: integer,
     finalBlockId: hexHash,
     finalBlockTime: timeMs,
@@ -494,6 +506,7 @@ const status = objectOf(
       'blocksPerDay',
       'history',
       'disk',
+      'backup',
       'allows',
       'memory',
       'synchrony',

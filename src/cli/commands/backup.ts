@@ -5,7 +5,8 @@ import { checkpointIn } from '../../home/checkpoint.ts'
 import { loadSettings } from '../../home/config.ts'
 import { homePaths } from '../../home/home-paths.ts'
 import { type CommonOptions, type Context, folder, homeOption, newCommand } from '../command.ts'
-import { formatBytes } from '../format.ts'
+import { UsageError } from '../errors.ts'
+import { formatBytes, shellWord } from '../format.ts'
 import { requireHome } from '../home-folder.ts'
 import { showCopyProgress } from '../progress-line.ts'
 
@@ -24,8 +25,19 @@ export function addBackupCommand(program: Command, context: Context): void {
     .action((directory: string, options: Options) => run(directory, options, context))
 }
 
+/** As scp and rsync read it, a colon before the first slash makes an address. Times of day and drive letters do not. */
+function refuseAddress(directory: string): void {
+  const first = directory.replace(/\/.*/s, '').replace(/(?<=\d):(?=\d\d)/g, '')
+  const isDrive = process.platform === 'win32' && /^[a-z]:/i.test(directory)
+  if (directory !== '-' && (!first.includes(':') || isDrive)) return
+  throw new UsageError(
+    `${directory}: not a local directory; for backups to another machine, run "diseq service install --restic-repository", and for a directory of this name, write ${shellWord(`./${directory}`)}`,
+  )
+}
+
 async function run(directory: string, options: Options, { terminal }: Context): Promise<void> {
   const { home, keys: hasKeys } = options
+  refuseAddress(directory)
   requireHome(home)
   const { time, database } = await backUp({
     home,

@@ -1,6 +1,7 @@
 // `diseq status`: shows the network's health and a node's status.
 import type { Command } from 'commander'
 import { Client, type NodeStatus } from '../../client/index.ts'
+import { durationOf } from '../../util/duration-text.ts'
 import { atCurrentRate, blockRateText, diskText, historyText } from '../../util/rate-text.ts'
 import { verdictOf } from '../../util/verdict.ts'
 import { type CommonOptions, type Context, newCommand, nodeOption } from '../command.ts'
@@ -139,7 +140,14 @@ function growthRows(status: NodeStatus): Row[] {
   if (history !== undefined) rows.push(['history', historyText(history, eraBlocks)])
   if (blocksPerDay) rows.push(['block rate', blockRateText(blocksPerDay)])
   if (disk !== undefined) rows.push(['disk', diskText(disk, formatBytes)])
+  if (status.backup !== undefined) rows.push(['backup', backupText(status.backup)])
   return rows
+}
+
+function backupText({ time, ageMs }: NonNullable<NodeStatus['backup']>): string {
+  return time === null
+    ? 'none has reached the repository yet'
+    : `${durationOf(ageMs)} ago (${formatTime(time)})`
 }
 
 function rowIf(isShown: boolean, label: string, value = ''): readonly Row[] {

@@ -134,6 +134,11 @@ export interface NodeStatus {
         readonly daysLeft: number | null
       }
     | undefined
+  /** The last scheduled backup that reached its repository, if the node has such backups. Requires the same right as
+   *  `memory`. */
+  readonly backup?:
+    | { readonly time: number | null; readonly ageMs: number; readonly problem: string | null }
+    | undefined
   /** Present only if the node is permissioned. */
   readonly allows?: { readonly validators: number; readonly listedPeers: number }
   readonly pool: {

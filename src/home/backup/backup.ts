@@ -8,6 +8,7 @@ import {
   copyDatabase,
   databaseFolders,
   filesOfCopy,
+  Room,
   readLastBlock,
   StorageError,
 } from '../../storage/index.ts'
@@ -136,11 +137,9 @@ async function addDatabase(
   genesis: Genesis,
 ): Promise<Contents['database']> {
   const to = join(draft, 'database')
-  for (const progress of copyDatabase({
-    from: homePaths(home).database,
-    to,
-    earlier: join(directory, 'database'),
-  }))
+  const { database: from, signingRecord } = homePaths(home)
+  const room = new Room(directory, [home, from, dirname(signingRecord)])
+  for (const progress of copyDatabase({ from, to, earlier: join(directory, 'database'), room }))
     onProgress(progress)
   for (const folder of databaseFolders) await syncDirectory(join(to, folder))
   const totals = { fileCount: 0, sizeBytes: 0 }

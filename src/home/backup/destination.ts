@@ -1,7 +1,8 @@
 // Replaces the backup in a directory. The new one is built in a subdirectory, so the old one stays whole until a few
 // renames exchange them. The directory itself may be a mount point, and is never renamed.
-import { mkdirSync, readdirSync, realpathSync, renameSync } from 'node:fs'
+import { mkdirSync, readdirSync, realpathSync, renameSync, rmdirSync } from 'node:fs'
 import { join, resolve, sep } from 'node:path'
+import { setTimeout as pause } from 'node:timers/promises'
 import { lockRecord, removeTree } from '../../storage/index.ts'
 import { exists, makeFolderSync, replaceFileSync, syncDirectory } from '../../storage/whole-file.ts'
 import { errorCode } from '../../util/errors.ts'
@@ -9,7 +10,7 @@ import { HomeError } from '../home-error.ts'
 import { homePaths } from '../home-paths.ts'
 import { type Contents, contentsIn, contentsName, contentsText, fileNames } from './contents.ts'
 
-/** Exists while a backup runs, and after one was interrupted. */
+/** Exists while a backup runs, and after one was killed. */
 const workName = '.unfinished'
 const entryOf = (name: string) => name.replace(/\/.*/, '')
 const entryNames = [...new Set(fileNames.map(entryOf)), 'database']
@@ -42,35 +43,33 @@ export function requireReplaceable(
   )
 }
 
-/** @param write fills a directory, which is empty except for the database of an interrupted run. */
+/** A failure leaves the earlier backup, and nothing of the new one: it may have filled a disk that the node needs.
+ *  @param write fills a directory, which is empty except for the database of a run that was killed. */
 export async function replaceBackup(
   directory: string,
   write: (draft: string) => Promise<Contents>,
 ): Promise<Contents> {
   const { work, draft, old } = workPaths(directory)
-  makeFolderSync(draft, 0o700)
+  makeFolderSync(work, 0o700)
   const unlock = await lock(directory)
   try {
     removeTree(old)
+    makeFolderSync(draft, 0o700)
     for (const name of readdirSync(draft)) if (name !== 'database') removeTree(join(draft, name))
-    const contents = await write(draft).catch((error: unknown) => {
-      // A refused copy is not worth resuming.
-      if (errorCode(error) === 'exists') for (const folder of [draft, work]) removeTree(folder)
-      throw error
-    })
+    const contents = await write(draft)
     if (contents.database === undefined) removeTree(join(draft, 'database'))
     replaceFileSync(join(draft, contentsName), contentsText(contents), { mode: 0o600 })
     await exchange(directory, contents)
     return contents
   } finally {
-    await unlock()
+    await cleanUp(directory, unlock)
   }
 }
 
 /** Call before reading a backup. Completes the renames, if a crash has interrupted them. @throws HomeError */
 export async function finishExchange(directory: string): Promise<void> {
   const { draft } = workPaths(directory)
-  if (exists(join(directory, contentsName)) || !exists(join(draft, contentsName))) return
+  if (!isExchanging(directory)) return
   // A symlink in somebody else's backup must not move files that are outside it.
   if (realpathSync(draft) !== workPaths(realpathSync(directory)).draft) return
   const unlock = await lock(directory)
@@ -78,13 +77,45 @@ export async function finishExchange(directory: string): Promise<void> {
     const contents = contentsIn(draft)
     if (contents !== undefined) await exchange(directory, contents)
   } finally {
-    await unlock()
+    await cleanUp(directory, unlock)
+  }
+}
+
+/** Whether the draft is complete, and is the only backup. */
+function isExchanging(directory: string): boolean {
+  return !exists(join(directory, contentsName)) && exists(join(workPaths(directory).draft, contentsName))
+}
+
+/** Releases the lock, and removes the work directory unless `finishExchange` needs it. What cannot be removed is left
+ *  to the next run, so that it neither fails a complete backup nor hides the cause of a failed one. */
+async function cleanUp(directory: string, unlock: () => Promise<void>): Promise<void> {
+  const { work, draft, old } = workPaths(directory)
+  const released = join(work, 'released')
+  const isCleared = attempt(() => {
+    if (isExchanging(directory)) return
+    for (const path of [old, draft, released]) removeTree(path)
+    // A network file system cannot remove the directory of an open file, and once it is closed another run may hold it.
+    renameSync(`${draft}.lock`, released)
+  })
+  await unlock()
+  // FUSE deletes such a file a moment after it is closed.
+  for (let tries = 0; isCleared && tries < 10 && !attempt(() => removeTree(released)); tries += 1)
+    await pause(100)
+  attempt(() => rmdirSync(work))
+}
+
+function attempt(action: () => void): boolean {
+  try {
+    action()
+    return true
+  } catch {
+    return false
   }
 }
 
 /** Puts the complete draft in place. It can be repeated until its last rename. */
 async function exchange(directory: string, { files, database }: Contents): Promise<void> {
-  const { work, draft, old } = workPaths(directory)
+  const { draft, old } = workPaths(directory)
   const wanted = [...Object.keys(files).map(entryOf), ...(database ? ['database'] : [])]
   const outdated = entryNames.filter((name) => !wanted.includes(name) || exists(join(draft, name)))
   removeTree(old)
@@ -92,9 +123,6 @@ async function exchange(directory: string, { files, database }: Contents): Promi
   move([contentsName, ...outdated], directory, old)
   move([...entryNames, contentsName], draft, directory)
   await syncDirectory(directory)
-  // The lock is in `work`, so it goes last.
-  removeTree(old)
-  removeTree(work)
 }
 
 function workPaths(directory: string): Record<'work' | 'draft' | 'old', string> {
@@ -103,8 +131,14 @@ function workPaths(directory: string): Record<'work' | 'draft' | 'old', string> 
 }
 
 function lock(directory: string): Promise<() => Promise<void>> {
-  return lockRecord(workPaths(directory).draft).catch((error: unknown) => {
-    if (errorCode(error) !== 'home-locked') throw error
+  const { work, draft } = workPaths(directory)
+  return lockRecord(draft).catch((error: unknown) => {
+    if (errorCode(error) !== 'home-locked') {
+      // Even the lock may not fit.
+      attempt(() => removeTree(`${draft}.lock`))
+      attempt(() => rmdirSync(work))
+      throw error
+    }
     throw new HomeError(
       'exists',
       `${directory}: another "diseq backup" is writing to it; wait until it is done`,

@@ -5,8 +5,22 @@
 import { lstatSync, mkdirSync, readdirSync, readFileSync, renameSync } from 'node:fs'
 import { dirname, join, resolve, sep } from 'node:path'
 import { publicKeyOf } from '../../crypto/native/index.ts'
-import { lockRecord, NodeRecordFile, eachName, PeerFile, SigningRecord } from '../../storage/index.ts'
-import { exists, makeFolderSync, replaceFileSync, syncDirectory } from '../../storage/whole-file.ts'
+import {
+  lockRecord,
+  NodeRecordFile,
+  eachName,
+  PeerFile,
+  removeTree,
+  SigningRecord,
+} from '../../storage/index.ts'
+import {
+  exists,
+  isMountPoint,
+  makeFolderSync,
+  removeDraftsOf,
+  replaceFileSync,
+  syncDirectory,
+} from '../../storage/whole-file.ts'
 import type { PublicKey } from '../../types/index.ts'
 import { errorCode } from '../../util/errors.ts'
 import { readAccountsFile } from '../accounts-file.ts'
@@ -55,7 +69,7 @@ export async function restore(
   const owner = nextOwnerOf(home, contents.source?.owner)
   const restoring = { ...options, contents, genesis, owner }
   const isUpdate = contents.source === undefined && contents.database === undefined && hasChain(home)
-  if (!isUpdate) requireVacant(restoring)
+  if (!isUpdate) requireVacant(home, { hasDatabase: contents.database !== undefined })
   requireSameNode(restoring)
   const votingKey = isUpdate ? undefined : keyToRecover(restoring)
   if (contents.database !== undefined) await requireAllFiles(directory)
@@ -67,8 +81,10 @@ export async function restore(
     if (errorCode(error) !== 'home-locked') throw error
     throw new HomeError('exists', `${home} is in use by another diseq process; stop it first`)
   })
+  const draft = `${database}.restoring`
   try {
-    const draft = `${database}.restoring`
+    // A restore that was killed may have left a key in a temporary file.
+    for (const name of fileNames) removeDraftsOf(join(home, name))
     const databaseNumber = contents.database === undefined ? 0 : await restoreDatabase(restoring, draft)
     if (votingKey !== undefined) await startRecovery(restoring, votingKey, databaseNumber)
     await updateContacts(restoring)
@@ -82,6 +98,7 @@ export async function restore(
     }
     return { contents, owner, isRecovering: votingKey !== undefined, hasNewKeys, kept, isUpdate }
   } catch (error) {
+    removeTree(draft)
     giveHome(restoring)
     throw error
   } finally {
@@ -93,8 +110,8 @@ function hasChain(home: string): boolean {
   return hasKeys(home) && exists(join(homePaths(home).database, 'CURRENT')) && !isBackup(home)
 }
 
-/** A running node always has a database, so its lock need not be tried. */
-function requireVacant({ home }: Restoring): void {
+/** A running node always has a database, so its lock need not be tried. @throws HomeError */
+export function requireVacant(home: string, { hasDatabase }: { readonly hasDatabase: boolean }): void {
   const { database, damagedDatabase, joiningDatabase, leftDatabase, movedTo } = homePaths(home)
   if (isBackup(home))
     throw new HomeError('exists', `${home}: this directory is a backup; choose another home`)
@@ -105,6 +122,11 @@ function requireVacant({ home }: Restoring): void {
         'exists',
         `${home} is in use: it has a database; choose another home, or stop its node and move ${path} away`,
       )
+  if (hasDatabase && isMountPoint(database))
+    throw new HomeError(
+      'contradiction',
+      `${database}: a mount point, which a restore or a repair cannot replace; mount the disk elsewhere, and make ${join(home, 'database')} a symlink to a directory on it`,
+    )
   if (database !== join(home, 'database') && !exists(database))
     throw new HomeError(
       'not-mounted',
@@ -113,8 +135,8 @@ function requireVacant({ home }: Restoring): void {
 }
 
 function isEmpty(directory: string): boolean {
-  const [first] = eachName(directory)
-  return first === undefined
+  for (const name of eachName(directory)) if (name !== 'lost+found' || !isMountPoint(directory)) return false
+  return true
 }
 
 function requireSameNode({ directory, home, genesis, contents }: Restoring): void {

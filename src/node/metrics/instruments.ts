@@ -273,6 +273,10 @@ function machineInstruments({ gauge, counter, histogram }: Make) {
       'diseq_storage_days_left',
       'Days until the disk is full at the current rate; infinite while free space is not shrinking',
     ),
+    backupAge: gauge(
+      'diseq_storage_backup_age_seconds',
+      'Age of the last scheduled backup that reached its repository; before the first, the time since they were set up. No sample on a node without them',
+    ),
 
     // HTTP
     requests: counter('diseq_http_requests_total', 'HTTP requests served', ['method', 'route', 'status']),

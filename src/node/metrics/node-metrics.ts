@@ -43,7 +43,7 @@ interface MetricsSources {
   readonly delays: Pick<ValidatorDelays, 'figures'>
   readonly poolMaxBytes: number
   readonly version: string
-  readonly status: () => Pick<StatusView, 'signing' | 'alarms'>
+  readonly status: () => Pick<StatusView, 'signing' | 'alarms' | 'backup'>
   readonly clockAheadMs: () => number | undefined
   readonly warnings: () => readonly WarningView[]
   readonly isReady: () => boolean
@@ -204,7 +204,9 @@ export class NodeMetrics {
     const set = this.#instruments
     set.isReady.set(sources.isReady() ? 1 : 0)
     this.#nameNode(sources)
-    const { signing, alarms } = sources.status()
+    const { signing, alarms, backup } = sources.status()
+    if (backup === undefined) set.backupAge.remove()
+    else set.backupAge.set(backup.ageMs / 1_000)
     const { isSigning, code } = signing
     set.isSigning.set(isSigning ? 1 : 0)
     set.keyUsedElsewhere.set(code === 'used-elsewhere' ? 1 : 0)

@@ -48,6 +48,8 @@ export const remedies = {
     'raise the memory limit, or lower `poolMaxBytes`; the kernel kills a node that reaches its limit',
   DiseqDiskNearlyFull: 'free up space or move the home to a larger disk; a node stops when a write fails',
   DiseqDiskStalled: 'check the disk and the kernel log. The node resumes by itself once the write completes',
+  DiseqBackupFailed:
+    'run `journalctl -u diseq-backup` for the cause, then `systemctl start diseq-backup`. If you ended the backups on purpose, delete `last-backup.json` in the home',
   DiseqStorageDamaged:
     'wait, or start a peer that has the blocks. Then replace the disk: see "A damaged database" in docs/run/repair.md',
 } as const
@@ -100,6 +102,7 @@ interface AlarmFacts {
   readonly caught: readonly string[]
   readonly memory: MemoryView
   readonly attesterProblem?: string | undefined
+  readonly backupProblem?: string | undefined
   readonly slow?: readonly SlowValidator[]
   readonly pool: { readonly sizeBytes: number; readonly maxBytes: number; readonly clientUsage: number }
   /** How long messages have been pending without a new block, at most since startup. */
@@ -122,7 +125,7 @@ const daysLeftMin = 3
 const forecastDaysPerHour = 0.5
 
 export function alarmsOf(facts: AlarmFacts): readonly Alarm[] {
-  const { readiness, signing, warnings, caught, pool, waitingMs, disk } = facts
+  const { readiness, signing, warnings, caught, pool, waitingMs } = facts
   const alarms: Alarm[] = []
   const raise = (name: keyof typeof remedies, problem: string, remedy: string = remedies[name]): void => {
     if (alarms.some((alarm) => alarm.name === name && alarm.problem === problem)) return
@@ -161,16 +164,19 @@ export function alarmsOf(facts: AlarmFacts): readonly Alarm[] {
   const [part, ...others] = facts.unrepaired ?? []
   const more = others.length > 0 ? ` and ${others.length} more` : ''
   if (part !== undefined) raise('DiseqStorageDamaged', `damaged and not repaired yet: ${part}${more}`)
-  const free = `${Math.round(disk.freeBytes / 1024 / 1024)} MiB free`
-  const horizonDays = Math.min(daysLeftMin, (forecastDaysPerHour * facts.uptimeMs) / 3_600_000)
-  if (disk.freeBytes < freeBytesMin)
-    raise('DiseqDiskNearlyFull', `only ${free} on the disk that holds the home`)
-  else if (disk.daysLeft !== null && disk.daysLeft < horizonDays)
-    raise(
-      'DiseqDiskNearlyFull',
-      `at the current rate, the disk that holds the home will be full within ${Math.ceil(24 * (disk.daysLeft + 0.05))} hours (${free})`,
-    )
+  if (facts.backupProblem !== undefined) raise('DiseqBackupFailed', facts.backupProblem)
+  const diskProblem = diskProblemOf(facts)
+  if (diskProblem !== undefined) raise('DiseqDiskNearlyFull', diskProblem)
   return alarms
+}
+
+function diskProblemOf({ disk, uptimeMs }: AlarmFacts): string | undefined {
+  const free = `${Math.round(disk.freeBytes / 1024 / 1024)} MiB free`
+  const horizonDays = Math.min(daysLeftMin, (forecastDaysPerHour * uptimeMs) / 3_600_000)
+  if (disk.freeBytes < freeBytesMin) return `only ${free} on the disk that holds the home`
+  if (disk.daysLeft !== null && disk.daysLeft < horizonDays)
+    return `at the current rate, the disk that holds the home will be full within ${Math.ceil(24 * (disk.daysLeft + 0.05))} hours (${free})`
+  return undefined
 }
 
 function slownessOf({ name, proposalMs, voteMs, turns, missedTurns }: SlowValidator): string {

@@ -13,6 +13,7 @@ import type { ValidatorIndex } from '../../types/index.ts'
 import { type Alarm, alarmsOf } from './alarms.ts'
 import { attesterProblem } from './attester-spare.ts'
 import { awaitedOf } from './awaited.ts'
+import type { BackupWatch } from './backup-watch.ts'
 import type { Disks } from './disk-forecast.ts'
 import { healthOf } from './health.ts'
 import type { HeightLog } from './height-log.ts'
@@ -24,6 +25,7 @@ export interface HealthSources {
   readonly presence: Pick<Presence, 'offlineMs' | 'contactOf' | 'stuckAt'>
   readonly heights: Pick<HeightLog, 'timesToFinal'>
   readonly disk: Pick<Disks, 'forecast'>
+  readonly backups?: Pick<BackupWatch, 'view'>
   readonly poolMaxBytes: number
   readonly startedAt: number
   /** Damaged parts of the database. */
@@ -84,6 +86,7 @@ export function alarmsAt(sources: HealthSources, findings: Findings): readonly A
     awaited: awaitedAt(replica),
     unrepaired: sources.unrepaired(),
     disk: disk.forecast,
+    backupProblem: sources.backups?.view?.problem ?? undefined,
   })
 }
 

@@ -24,6 +24,7 @@ import { createReceiptSigner } from '../signing/own-keys.ts'
 import { softwareVersion } from '../version.ts'
 import { accessView } from './access-view.ts'
 import { type ApiViewOptions, apiView } from './api-view.ts'
+import { BackupWatch } from './backup-watch.ts'
 import { ChainTimes } from './chain-times.ts'
 import { Disks } from './disk-forecast.ts'
 import { LagWatch } from './lag-watch.ts'
@@ -160,18 +161,29 @@ function createBudgets({ replica }: OpenChain): Budgets {
   return { readBudget, writeBudget: new WriteBudget() }
 }
 
-function watchGrowth(home: OpenHome, { replica }: OpenChain): Pick<ApiViewOptions, 'disk' | 'growth'> {
+function watchGrowth(
+  home: OpenHome,
+  { replica }: OpenChain,
+): Pick<ApiViewOptions, 'disk' | 'growth' | 'backups'> {
   const { store, config, parts } = home
   const disk = Disks.of([home.home, home.paths.database])
   disk.start()
   parts.add(() => disk.stop())
   const times = new ChainTimes({ replica, store, nowMs: Date.now })
   parts.add(times.start())
+  const backups = new BackupWatch(home.home)
+  parts.add(backups.start())
   const growth = (): GrowthView => {
     const { firstBlockTime, blocksPerDay } = times
-    return { firstBlockTime, blocksPerDay, history: config.history, disk: disk.firstToFill }
+    return {
+      firstBlockTime,
+      blocksPerDay,
+      history: config.history,
+      disk: disk.firstToFill,
+      backup: backups.view,
+    }
   }
-  return { disk, growth }
+  return { disk, growth, backups }
 }
 
 function warningsOf(

@@ -3,15 +3,16 @@
 //
 // Most files never change, and are linked or copied in rounds, each of which takes only what is new. Once few are left,
 // these are all opened, and the logs' lengths fix the moment. The rest of the copy may then take any time.
-import { closeSync, fstatSync, mkdirSync, openSync, rmSync, statSync } from 'node:fs'
+import { closeSync, fstatSync, linkSync, mkdirSync, openSync, rmSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { errorCode } from '../../util/errors.ts'
 import { pathOf } from '../leveldb/inspection.ts'
 import { poolLane } from '../values/references.ts'
 import { exists, replaceFileSync } from '../whole-file.ts'
-import { copyFile, shareFile } from './file-copies.ts'
+import { copyFile, isSame, shareFile } from './file-copies.ts'
 import { eachName } from './large-folders.ts'
 import { attemptsMax, damaged, LiveFiles, tooBusy } from './live-files.ts'
+import type { Room } from './room.ts'
 
 export const databaseFolders = ['', 'values', 'pages']
 /** The files of a copy that may have other names: a node replaces such a file rather than write to it. */
@@ -30,11 +31,13 @@ interface CopyOptions {
   readonly to: string
   /** An earlier copy on the same file system as `to`, whose unchanged files are linked. */
   readonly earlier: string
+  /** Asked for the whole copy before it starts, and again for each file, because the disk has other users. */
+  readonly room?: Room
   /** Unchanging files that may be open at once. Only tests set it. */
   readonly heldMax?: number
 }
 
-/** The caller syncs the directories. @throws StorageError `read-failed`, or the system error. */
+/** The caller syncs the directories. @throws StorageError `read-failed` or that of `room`, or the system error. */
 export function copyDatabase(options: CopyOptions): Generator<CopyProgress, void> {
   return new DatabaseCopy(options).run()
 }
@@ -53,6 +56,7 @@ class DatabaseCopy {
   *run(): Generator<CopyProgress, void> {
     for (const folder of databaseFolders)
       mkdirSync(join(this.#options.to, folder), { recursive: true, mode: 0o700 })
+    this.#options.room?.require(bytesToCopy(this.#options))
     for (let round = 0; round < attemptsMax; round += 1)
       try {
         if (yield* this.#round()) return
@@ -95,6 +99,7 @@ class DatabaseCopy {
     if (mayHaveMissed(before, after) || live.isReopened) return false
 
     yield* this.#share(due, totalFiles)
+    this.#options.room?.require([...lengths.values()].reduce((a, b) => a + b))
     for (const [name, sizeBytes] of lengths) copyFile(live.hold(name), join(to, name), sizeBytes)
     this.#keepOnly((name) => known.has(name) || lengths.has(name))
     replaceFileSync(join(to, 'CURRENT'), `${live.manifest.name}\n`, { mode: 0o600 })
@@ -129,7 +134,7 @@ class DatabaseCopy {
         !this.#live.isReopened
       )
         throw damaged(path, 'it is truncated')
-      shareFile(descriptor, join(to, name), [path, join(earlier, name)])
+      shareFile(descriptor, join(to, name), [path, join(earlier, name)], this.#options.room)
       if (typeof file === 'number') this.#done.tables.add(file)
       else this.#done.others.set(name, isPages(name) ? mtimeMs : 0)
     } finally {
@@ -148,6 +153,37 @@ class DatabaseCopy {
     const isLiveTable = (name: string) =>
       name.endsWith('.ldb') && this.#live.tables.has(Number.parseInt(name, 10))
     for (const name of filesOfCopy(to)) if (!isLiveTable(name) && !isNeeded(name)) rmSync(join(to, name))
+  }
+}
+
+/** An estimate: the size of the files that can be neither linked nor reused. */
+function bytesToCopy({ from, to, earlier }: CopyOptions): number {
+  const statsIn = (directory: string, name: string) =>
+    statSync(join(directory, name), { throwIfNoEntry: false })
+  const { closed, growing } = listAppended(from)
+  const own = Array.from(eachName(from))
+  const changing = [...growing, ...own.filter((name) => unsharedName.test(name))]
+  const fixed = canLink(from, to) ? [] : [...closed, ...own.filter((name) => sharedName.test(name))]
+  let sizeBytes = 0
+  for (const name of changing) sizeBytes += statsIn(from, name)?.size ?? 0
+  for (const name of fixed) {
+    const stats = statsIn(from, name)
+    if (stats !== undefined && ![to, earlier].some((copy) => isSame(statsIn(copy, name), stats)))
+      sizeBytes += stats.size
+  }
+  return sizeBytes
+}
+
+/** Equal device numbers do not settle it, because links cannot cross bind mounts. */
+function canLink(from: string, to: string): boolean {
+  const probe = join(to, 'PROBE')
+  try {
+    rmSync(probe, { force: true })
+    linkSync(join(from, 'CURRENT'), probe)
+    rmSync(probe)
+    return true
+  } catch {
+    return false
   }
 }
 

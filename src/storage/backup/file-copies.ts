@@ -12,12 +12,18 @@ import {
   type Stats,
   writeFileSync,
 } from 'node:fs'
+import type { Room } from './room.ts'
 
 let buffer: Buffer | undefined
 
 /** For a file that will never change. Keeps `target` if it is that file or a finished copy of it. Otherwise links the
  *  first of `candidates` that is, or else copies. */
-export function shareFile(descriptor: number, target: string, candidates: readonly string[]): void {
+export function shareFile(
+  descriptor: number,
+  target: string,
+  candidates: readonly string[],
+  room?: Room,
+): void {
   const source = fstatSync(descriptor)
   const existing = lstatSync(target, { throwIfNoEntry: false })
   if (isSame(existing, source)) return
@@ -30,12 +36,16 @@ export function shareFile(descriptor: number, target: string, candidates: readon
     } catch {
       // Another file system, or one without hard links. The copy reports any other cause.
     }
+  room?.require(source.size)
   copyFile(descriptor, target, source.size)
 }
 
-/** The name is not enough, because file numbers repeat after a rebuild. Node.js sets times in whole microseconds. */
-function isSame(other: Stats | undefined, { size, mtimeMs }: Stats): boolean {
-  return other?.isFile() === true && other.size === size && Math.abs(other.mtimeMs - mtimeMs) < 0.01
+/** The name is not enough, because file numbers repeat after a rebuild. Node.js sets times in whole microseconds,
+ *  SFTP keeps whole seconds, and FAT even ones. */
+export function isSame(other: Stats | undefined, { size, mtimeMs }: Stats): boolean {
+  if (other?.isFile() !== true) return false
+  const precisionMs = other.mtimeMs % 1_000 === 0 && mtimeMs % 1_000 !== 0 ? 2_000 : 0.01
+  return other.size === size && Math.abs(other.mtimeMs - mtimeMs) < precisionMs
 }
 
 /** Copies the start of a file. The copy gets the original's time only once it is on disk. Syncing each file also keeps a

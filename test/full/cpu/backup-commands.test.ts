@@ -25,7 +25,7 @@ import { checkpointIn } from '../../../src/home/checkpoint.ts'
 import { loadConfig, loadSettings } from '../../../src/home/config.ts'
 import { homePaths } from '../../../src/home/home.ts'
 import { genesisToJson } from '../../../src/codec/index.ts'
-import { peerIdOfHome, publicKeysOf, randomKeys, writeKeys } from '../../../src/home/keys.ts'
+import { peerIdOfHome, publicKeysOf, randomKeys, sealKeys, writeKeys } from '../../../src/home/keys.ts'
 import { withSigningRecord } from '../../../src/home/signing-file.ts'
 import {
   allOf,
@@ -33,6 +33,7 @@ import {
   LevelStore,
   lockRecord,
   PeerFile,
+  Room,
   readSigningNumber,
 } from '../../../src/storage/index.ts'
 import { distantDir, hashesIn, refuses, succeeds } from '../../support/backups.ts'
@@ -80,6 +81,17 @@ async function aHome(t: TestContext) {
 async function withLevel<T>(home: string, action: (level: LevelStore) => Promise<T>): Promise<T> {
   const level = await LevelStore.open(homePaths(home).database)
   return action(level).finally(() => level.close())
+}
+
+/** Replaces a function of `node:fs` until the test ends. */
+function replaceFs(t: TestContext, name: keyof typeof fs, replacement: (...args: never[]) => unknown) {
+  const { mock } = t.mock.method(fs, name as 'statSync', replacement as never)
+  syncBuiltinESMExports()
+  t.after(() => {
+    mock.restore()
+    syncBuiltinESMExports()
+  })
+  return mock
 }
 
 const isRecovering = (home: string) =>
@@ -143,6 +155,7 @@ describe('diseq backup', () => {
       onWarning: fail,
     }
     await assert.rejects(backUp({ ...options, settings: loadSettings({ home, env: {} }) }), /interrupted/)
+    assert.equal(existsSync(join(backup, '.unfinished')), false)
     for (const path of [
       paths.votingSeed,
       paths.nodeSeed,
@@ -156,6 +169,98 @@ describe('diseq backup', () => {
     }
     assert.match(await succeeds(...restoring), /up to block 6/)
     await save('--database')
+  })
+
+  it('refuses before it copies if the disk lacks the space, and leaves nothing behind', async (t) => {
+    const { home } = await aHome(t)
+    const far = distantDir(t)
+    const disk = { bavail: 0 }
+    replaceFs(t, 'statfsSync', () => ({ blocks: 1, bsize: 1, ...disk }))
+    const copies = replaceFs(t, 'futimesSync', fs.futimesSync)
+    await refuses(/not enough space: the backup needs/, 'backup', far, '--home', home, '--database')
+    assert.deepEqual([readdirSync(far), copies.callCount()], [[], 0])
+    await succeeds('backup', far, '--home', home)
+    disk.bavail = 2 ** 20
+    await succeeds('backup', far, '--home', home, '--database')
+  })
+
+  it('stops, and frees what it took, if the disk fills up meanwhile', async (t) => {
+    const { home, backup, save, restoring } = await aHome(t)
+    await save('--database')
+    let calls = 0
+    replaceFs(t, 'statfsSync', () => ({ blocks: 1, bsize: 1, bavail: ++calls <= 2 ? 2 ** 40 : 2 ** 30 }))
+    await refuses(/1024.0 MiB must stay free for the node/, 'backup', backup, '--home', home, '--database')
+    assert.equal(existsSync(join(backup, '.unfinished')), false)
+    await succeeds(...restoring)
+  })
+
+  it("leaves the node 1 GiB, or half of a fuller disk's free space, and needs no reserve elsewhere", (t) => {
+    const [folder, disk] = [tempDir(t), { bavail: 0 }]
+    replaceFs(t, 'statfsSync', () => ({ blocks: 1, bsize: 1, ...disk }))
+    const cases = [
+      [10 * 2 ** 30, [folder], 9 * 2 ** 30],
+      [1_000, [folder], 500],
+      [1_000, [join(folder, 'missing')], 1_000],
+    ] as const
+    for (const [freeBytes, used, fittingBytes] of cases) {
+      disk.bavail = freeBytes
+      const room = new Room(folder, used)
+      room.require(fittingBytes)
+      assert.throws(() => room.require(fittingBytes + 1), /not enough space/)
+    }
+  })
+
+  it('deletes no file that it has open, which a network file system would keep', async (t) => {
+    if (!existsSync('/proc/self/fd')) return t.skip('only Linux has /proc')
+    const { backup, save } = await aHome(t)
+    const [unlink, kept] = [fs.unlinkSync, [] as string[]]
+    replaceFs(t, 'unlinkSync', (path: string) => {
+      const isOpen = (entry: string) => existsSync(entry) && fs.readlinkSync(entry) === path
+      if (readdirSync('/proc/self/fd').some((name) => isOpen(`/proc/self/fd/${name}`))) kept.push(path)
+      unlink(path)
+    })
+    for (const _ of [1, 2]) await save('--database')
+    assert.deepEqual([kept, existsSync(join(backup, '.unfinished'))], [[], false])
+  })
+
+  it('reuses the copies on a file system whose times are whole seconds', async (t) => {
+    const { home } = await aHome(t)
+    const far = distantDir(t)
+    const saveFar = () => succeeds('backup', far, '--home', home, '--database')
+    await saveFar()
+    const table = join(far, aTableIn(far))
+    // Without a second file system, the table is the node's own.
+    if (statSync(table).nlink > 1) return
+    const { ino, mtimeMs } = statSync(table)
+    for (const [earlierSeconds, isReused] of [
+      [0, true],
+      [3, false],
+    ] as const) {
+      fs.utimesSync(table, 0, Math.floor(mtimeMs / 1_000) - earlierSeconds)
+      await saveFar()
+      assert.equal(statSync(table).ino === ino, isReused)
+    }
+  })
+
+  it('refuses an address or "-" as its directory, but not a name with a time of day', async (t) => {
+    const { folder, home } = await aHome(t)
+    const before = process.cwd()
+    process.chdir(folder)
+    t.after(() => process.chdir(before))
+    const addresses = [
+      'sftp:host:diseq',
+      'root@host:diseq',
+      's3://bucket/diseq',
+      '192.0.2.1:/srv',
+      '[::1]:a',
+      '-',
+    ]
+    for (const address of addresses) {
+      await refuses(/not a local directory/, 'backup', address, '--home', home)
+      assert.deepEqual(readdirSync(folder), ['home'])
+    }
+    for (const name of ['2030-01-01T10:00:00+01:00', './a:b', 'old/a:b'])
+      await succeeds('backup', name, '--home', home)
   })
 
   it('keeps the only copy of blocks that the home has lost', async (t) => {
@@ -342,6 +447,32 @@ describe('diseq restore', () => {
     for (const name of ['', ...readdirSync(restored, { recursive: true, encoding: 'utf8' })])
       assert.equal(statSync(join(restored, name)).uid, statSync(home).uid, name)
     assert.equal(statSync(join(home, aTableIn(home))).uid, process.geteuid?.())
+  })
+
+  it('refuses a mount point as the database before it copies, and names the remedy', async (t) => {
+    if (!existsSync('/proc/self/mountinfo')) return t.skip('only Linux has /proc')
+    const { restored, save, restoring } = await aHome(t)
+    await save('--database')
+    const { database } = homePaths(restored)
+    mkdirSync(join(database, 'lost+found'), { recursive: true })
+    const [read, point] = [readFileSync, fs.realpathSync(database).replaceAll(' ', '\\040')]
+    replaceFs(t, 'readFileSync', (path: string, options: BufferEncoding) =>
+      path === '/proc/self/mountinfo' ? `90 30 8:16 / ${point} rw - ext4 /dev/sdb rw\n` : read(path, options),
+    )
+    await refuses(/a mount point.*symlink/, ...restoring)
+    assert.deepEqual(readdirSync(restored), ['database'])
+  })
+
+  it('leaves no copy of a key that a killed restore was writing', async (t) => {
+    const { restored, paths, save, restoring } = await aHome(t)
+    await save()
+    const { keys } = homePaths(restored)
+    const leaveDraft = () => cpSync(paths.votingSeed, join(keys, '.voting.seed.4321.7.new'))
+    for (const action of [() => succeeds(...restoring), () => sealKeys(restored, 'a passphrase')]) {
+      leaveDraft()
+      await action()
+      assert.deepEqual(readdirSync(keys).sort(), readdirSync(paths.keys).sort())
+    }
   })
 
   it('refuses a home that is in use, or has other keys', async (t) => {

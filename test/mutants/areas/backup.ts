@@ -34,7 +34,7 @@ export default [
     name: 'backup-reuses-by-name',
     patch: {
       file: 'storage/backup/file-copies.ts',
-      from: ' && Math.abs(other.mtimeMs - mtimeMs) < 0.01',
+      from: ' && Math.abs(other.mtimeMs - mtimeMs) < precisionMs',
       to: '',
     },
     killedBy: 'reuses the files of an earlier or interrupted copy',

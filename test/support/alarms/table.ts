@@ -10,6 +10,7 @@ import { multiaddr } from '@multiformats/multiaddr'
 import { Client, type NodeStatus } from '../../../src/client/index.ts'
 import { encodeVoteBody, protocolNumber } from '../../../src/codec/index.ts'
 import { createSigner, sha256, signingInput } from '../../../src/crypto/native/index.ts'
+import { lastBackupPath, writeLastBackup } from '../../../src/home/backup/last-backup.ts'
 import { homePaths } from '../../../src/home/home.ts'
 import { readKeys } from '../../../src/home/keys.ts'
 import { topicOf } from '../../../src/network/frames/topics.ts'
@@ -147,6 +148,15 @@ const smallHost: Scene<{ readonly network: TestNetwork; readonly node: NodeProce
   },
   rows: [
     { alert: 'DiseqDiskNearlyFull', when: '1 GiB is free', says: /only 1024 MiB free/ },
+    {
+      alert: 'DiseqBackupFailed',
+      when: 'the last backup is two days old',
+      provoke: ({ node }, t) => {
+        writeLastBackup(node.home, { time: Date.now() - 2 * 86_400_000, hasSucceeded: true })
+        defer(t, () => rmSync(lastBackupPath(node.home)))
+      },
+      says: /no backup has reached the repository for 2 days/,
+    },
     {
       alert: 'DiseqStorageDamaged',
       when: 'the only copy of a batch is overwritten',

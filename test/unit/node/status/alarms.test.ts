@@ -39,6 +39,7 @@ test('Prometheus knows every alarm of the page', () => {
 test('a node that is well has no alarm, and each fault raises its own', () => {
   assert.deepEqual(namesOf({}), [])
   assert.deepEqual(namesOf({ waitingMs: 120_001 }), ['DiseqChainStalled'])
+  assert.deepEqual(namesOf({ backupProblem: 'the last backup failed' }), ['DiseqBackupFailed'])
   assert.match(
     alarmsOf({ ...well, waitingMs: 120_001 })[0]?.problem ?? '',
     /; waiting for a proposal from anna/,

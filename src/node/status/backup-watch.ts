@@ -1,0 +1,55 @@
+// Follows the record of the home's scheduled backups, for the status, a metric and an alarm.
+import type { BackupView } from '../../api/index.ts'
+import { type LastBackup, readLastBackup } from '../../home/backup/last-backup.ts'
+import { durationOf } from '../../util/duration-text.ts'
+
+const pollMs = 1_000
+/** Daily backups start up to 28 hours apart, and may take hours. */
+const overdueMs = 36 * 3_600_000
+const clockSlackMs = 3_600_000
+
+export class BackupWatch {
+  readonly #home: string
+  #record: LastBackup | undefined
+
+  constructor(home: string) {
+    this.#home = home
+  }
+
+  /** Returns the function that stops it. One read at a time, so that a stalled disk piles up none. */
+  start(): () => void {
+    let timer: NodeJS.Timeout | undefined
+    let isStopped = false
+    const poll = async () => {
+      this.#record = await readLastBackup(this.#home)
+      if (!isStopped) timer = setTimeout(() => void poll(), pollMs).unref()
+    }
+    void poll()
+    return () => {
+      isStopped = true
+      clearTimeout(timer)
+    }
+  }
+
+  /** Undefined if the home has no scheduled backups. */
+  get view(): BackupView | undefined {
+    return this.#record && backupViewOf(this.#record, Date.now())
+  }
+}
+
+export function backupViewOf(record: LastBackup, nowMs: number): BackupView {
+  const ageMs = nowMs - record.time
+  return {
+    time: record.hasSucceeded ? record.time : null,
+    ageMs: Math.max(0, ageMs),
+    problem: problemOf(record, ageMs) ?? null,
+  }
+}
+
+function problemOf({ failure }: LastBackup, ageMs: number): string | undefined {
+  if (failure !== undefined) return `the last backup failed: ${failure}`
+  if (ageMs > overdueMs) return `no backup has reached the repository for ${durationOf(ageMs)}`
+  // Otherwise one run with a wrong clock would silence the alarm until that date.
+  if (ageMs < -clockSlackMs) return `the last backup is dated ${durationOf(-ageMs)} ahead of this clock`
+  return undefined
+}

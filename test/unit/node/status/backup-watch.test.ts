@@ -1,0 +1,48 @@
+import assert from 'node:assert/strict'
+import { rmSync, writeFileSync } from 'node:fs'
+import { test } from 'node:test'
+import { lastBackupPath, writeLastBackup } from '../../../../src/home/backup/last-backup.ts'
+import { BackupWatch, backupViewOf } from '../../../../src/node/status/backup-watch.ts'
+import { tempDir } from '../../../support/scope.ts'
+import { waitFor } from '../../../support/wait.ts'
+
+const [time, hourMs] = [1e12, 3_600_000]
+
+test('a backup is overdue after 36 hours, which count from the set-up until the first one succeeds', () => {
+  for (const hasSucceeded of [true, false]) {
+    assert.deepEqual(backupViewOf({ time, hasSucceeded }, time + 36 * hourMs), {
+      time: hasSucceeded ? time : null,
+      ageMs: 36 * hourMs,
+      problem: null,
+    })
+    assert.match(backupViewOf({ time, hasSucceeded }, time + 36 * hourMs + 1).problem ?? '', /for 36 hours/)
+  }
+})
+
+test('a failed backup is a problem at once, and keeps the age of the last good one', () => {
+  assert.deepEqual(backupViewOf({ time, hasSucceeded: true, failure: 'no space' }, time + 5), {
+    time,
+    ageMs: 5,
+    problem: 'the last backup failed: no space',
+  })
+})
+
+test('a backup that is dated in the future does not silence the alarm', () => {
+  assert.equal(backupViewOf({ time, hasSucceeded: true }, time - hourMs).problem, null)
+  assert.match(
+    backupViewOf({ time, hasSucceeded: true }, time - hourMs - 1).problem ?? '',
+    /ahead of this clock/,
+  )
+})
+
+test('a node follows the record in its home, and reports a damaged one', async (t) => {
+  const home = tempDir(t)
+  const watch = new BackupWatch(home)
+  writeLastBackup(home, { time, hasSucceeded: true })
+  t.after(watch.start())
+  await waitFor('the record is read', () => watch.view?.time === time)
+  writeFileSync(lastBackupPath(home), '{"time":')
+  await waitFor('the damage is reported', () => /damaged/.test(watch.view?.problem ?? ''))
+  rmSync(lastBackupPath(home))
+  await waitFor('the record is gone', () => watch.view === undefined)
+})
