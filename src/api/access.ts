@@ -82,7 +82,9 @@ export function parametersOf({ params, query }: FastifyRequest, name: string): s
 export function patternsOf(request: FastifyRequest): readonly string[] {
   const prefixes = parametersOf(request, 'prefix').map((prefix) => `${prefix}*`)
   const named = [...parametersOf(request, 'namespace'), ...prefixes]
-  return named.length > 0 ? named : billedPatterns(request.caller.account?.terms ?? {})
+  if (named.length > 0) return named
+  // The operator's token may write to one namespace, but stands for the whole node.
+  return request.caller.hasHomeToken ? ['*'] : billedPatterns(request.caller.account?.terms ?? {})
 }
 
 function needsOf(request: FastifyRequest): readonly Need[] {

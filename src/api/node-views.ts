@@ -81,6 +81,27 @@ export interface AlarmView {
   readonly remedy: string
 }
 
+/** An open change request that needs a command from this node's operator. */
+export interface AwaitingRequestView {
+  readonly id: string
+  readonly summary: string
+  readonly action: 'sign' | 'submit'
+}
+
+export interface ChangeRequestsView {
+  /** The last block whose requests are included. */
+  readonly height: Height
+  readonly requests: readonly {
+    readonly id: string
+    readonly state: 'open' | 'expired' | 'applied' | 'superseded'
+    readonly summary: string
+    readonly until: TimeMs
+    readonly signers: readonly ValidatorIndex[]
+    /** The request with its signatures, in base64. */
+    readonly data: string
+  }[]
+}
+
 export interface StatusView extends GrowthView {
   readonly health: HealthView
   readonly alarms: readonly AlarmView[]
@@ -120,6 +141,8 @@ export interface StatusView extends GrowthView {
   readonly signing: SigningView
   /** Undefined if the node remains a validator, or never was one. */
   readonly membership?: MembershipView
+  /** Absent if there are none. */
+  readonly changeRequests?: readonly AwaitingRequestView[]
   /** Problems that need the operator's attention. */
   readonly warnings: readonly WarningView[]
   readonly synchrony?: SynchronyView

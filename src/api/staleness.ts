@@ -25,6 +25,7 @@ const upToTheTip = new Set([
   '/v1/namespaces/:namespace/messages',
   '/v1/usage',
   '/v1/validators',
+  '/v1/validators/requests',
   '/v1/validators/sets',
 ])
 

@@ -13,15 +13,16 @@ export class NotYet extends MaybeLagging {}
 
 /** A node can be one block behind without knowing it. */
 const graceMs = 3_000
-const waitMaxMs = 30_000
+const usualWaitMs = 30_000
 const pollMs = 200
 
-/** Retries `attempt` while it throws `MaybeLagging` or `Shortfall`: for 3 s, or for up to 30 s if the failure is a `NotYet` or the
- *  node reports that it is behind. Then rethrows the failure. `attempt` must not print before it fails. */
+/** Retries `attempt` while it throws `MaybeLagging` or `Shortfall`: for 3 s, or for up to `waitMaxMs` if the failure is a `NotYet`, and
+ *  30 s if the node reports that it is behind. Then rethrows the failure. `attempt` must not print before it fails. */
 export async function retryWhileLagging<T>(
   node: string,
   terminal: Pick<Terminal, 'note'>,
   attempt: () => Promise<T>,
+  waitMaxMs = usualWaitMs,
 ): Promise<T> {
   const startedAt = performance.now()
   for (let isNoted = false; ; await sleep(pollMs)) {
@@ -32,7 +33,7 @@ export async function retryWhileLagging<T>(
       return await attempt()
     } catch (error) {
       const isLag = error instanceof MaybeLagging || error instanceof Shortfall
-      const isTransient = error instanceof NotYet || (isLag && mayLag)
+      const isTransient = error instanceof NotYet || (isLag && mayLag && waitedMs <= usualWaitMs)
       if (!isTransient || waitedMs > waitMaxMs) throw error
       if (isNoted || waitedMs < graceMs) continue
       terminal.note(`Retrying for up to ${waitMaxMs / 1000} s: ${error.message}`)

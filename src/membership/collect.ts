@@ -6,7 +6,6 @@ import { powerOf } from '../quorum/index.ts'
 import { readyWindowOf } from '../sequencing/index.ts'
 import type {
   FaultModel,
-  Hash,
   PublicKey,
   SetApproval,
   SetChange,
@@ -19,7 +18,7 @@ import { atCurrentRate } from '../util/rate-text.ts'
 import type { RequestFile, SignatureFile } from './files.ts'
 
 export { encodeSetChange } from '../codec/index.ts'
-export { validatorsNamespace } from '../sequencing/index.ts'
+export { readyWindowMs, validatorsNamespace } from '../sequencing/index.ts'
 
 /** A signature file and where it was found. */
 export interface FoundSignature {
@@ -27,7 +26,7 @@ export interface FoundSignature {
   readonly file: SignatureFile
 }
 
-interface Collected {
+export interface Collected {
   readonly change: SetChange
   /** Voting power that has approved, and the power required. */
   readonly power: number
@@ -40,20 +39,33 @@ interface Collected {
 
 /** @throws HomeError 'wrong-file' for a signature of a different request or by the wrong key. */
 export function collectSignatures({
-  request: file,
   found,
-  set,
-  faultModel,
+  ...rest
 }: {
   readonly request: RequestFile
   readonly found: readonly FoundSignature[]
   readonly set: ValidatorSet
   readonly faultModel: FaultModel
 }): Collected {
+  for (const { source, file } of found) requireSigned(rest.request, file, source)
+  return tallySignatures({ ...rest, signatures: found.map(({ file }) => file) })
+}
+
+/** Like `collectSignatures`, for signatures that have been verified. */
+export function tallySignatures({
+  request: file,
+  signatures,
+  set,
+  faultModel,
+}: {
+  readonly request: RequestFile
+  readonly signatures: readonly SignatureFile[]
+  readonly set: ValidatorSet
+  readonly faultModel: FaultModel
+}): Collected {
   const approvals = new Map<ValidatorIndex, SetApproval>()
   const ready = new Map<ValidatorIndex, SetReady>()
-  for (const { source, file: signature } of found) {
-    requireSigned(file, signature, source)
+  for (const signature of signatures) {
     if (signature.kind === 'approval') approvals.set(signature.approval.validator, signature.approval)
     // A validator's latest declaration wins.
     else if ((ready.get(signature.ready.validator)?.time ?? 0) < signature.ready.time)
@@ -103,34 +115,33 @@ function sign(
   return createSigner(votingSeed).sign(signingInput({ kind, genesisHash, bytes }))
 }
 
-function requireSigned(file: RequestFile, signature: SignatureFile, source: string): void {
+/** @throws HomeError 'wrong-file' for a signature of a different request or by the wrong key. */
+export function requireSigned(file: RequestFile, signature: SignatureFile, source: string): void {
   if (signature.requestHash !== file.hash)
     throw new HomeError('wrong-file', `${source}: signs a different request; ask for a signature of this one`)
-  const isApproval = signature.kind === 'approval'
-  const { validator, signature: bytes } = isApproval ? signature.approval : signature.ready
+  const validator = signerOf(signature)
   const key = file.request.validators[validator]?.votingKey
-  const kind = isApproval ? 'set-approval' : 'set-ready'
-  const signed = isApproval ? file.bytes : encodeReadyBody(file.hash, signature.ready)
-  if (
-    key !== undefined &&
-    isSigned({ kind, key, bytes: signed, signature: bytes, genesisHash: file.genesisHash })
-  )
-    return
+  if (key !== undefined && isSignedBy(key, file, signature)) return
   throw new HomeError(
     'wrong-file',
     `${source}: not a valid signature of validator ${validator}; ask for it again`,
   )
 }
 
-function isSigned(signed: {
-  readonly kind: SetSignatureKind
-  readonly key: PublicKey
-  readonly bytes: Uint8Array
-  readonly signature: Uint8Array
-  readonly genesisHash: Hash
-}): boolean {
-  const { key, signature, ...input } = signed
-  return verifySignature({ publicKey: key, message: signingInput(input), signature })
+export function signerOf(signature: SignatureFile): ValidatorIndex {
+  return signature.kind === 'approval' ? signature.approval.validator : signature.ready.validator
+}
+
+export function isSignedBy(
+  publicKey: PublicKey,
+  { genesisHash, bytes, hash }: Omit<RequestFile, 'request'>,
+  signed: SignatureFile,
+): boolean {
+  const [kind, body, { signature }] =
+    signed.kind === 'approval'
+      ? (['set-approval', bytes, signed.approval] as const)
+      : (['set-ready', encodeReadyBody(hash, signed.ready), signed.ready] as const)
+  return verifySignature({ publicKey, message: signingInput({ kind, genesisHash, bytes: body }), signature })
 }
 
 function ascending<T extends { readonly validator: ValidatorIndex }>(

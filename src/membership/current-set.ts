@@ -4,7 +4,7 @@ import { decodeSet, setOfGenesis } from '../codec/index.ts'
 import { sha256 } from '../crypto/native/index.ts'
 import { HomeError } from '../home/home-error.ts'
 import { checkRequest } from '../sequencing/index.ts'
-import type { Genesis, TimeMs, ValidatorSet } from '../types/index.ts'
+import type { Genesis, SetRequest, TimeMs, ValidatorSet } from '../types/index.ts'
 import type { RequestFile } from './files.ts'
 import { changedParameters } from './parameters.ts'
 
@@ -25,12 +25,18 @@ export function refusalOf(
   if (genesisHash !== genesis.hash)
     return `it is for the chain with genesis ${genesisHash}, but this node has genesis ${genesis.hash}`
   // The operator may be retrying a submission that had already succeeded.
-  const isTaken =
-    request.number === set.number &&
-    isDeepStrictEqual(request.validators, set.validators) &&
-    changedParameters(set, request).length === 0
-  if (isTaken) return `this request has already been applied, as change ${set.number}; nothing to do`
+  if (isApplied(request, set))
+    return `this request has already been applied, as change ${set.number}; nothing to do`
   if (request.number <= set.number)
     return `superseded by change ${set.number}; propose a new request and collect signatures again`
   return checkRequest(request, { set, time })
+}
+
+/** Whether this set is the request's result. */
+export function isApplied(request: SetRequest, set: ValidatorSet): boolean {
+  return (
+    request.number === set.number &&
+    isDeepStrictEqual(request.validators, set.validators) &&
+    changedParameters(set, request).length === 0
+  )
 }

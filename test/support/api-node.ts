@@ -354,6 +354,10 @@ export class FakeNode implements ApiPorts {
     this.logLevel = level
   }
 
+  changeRequests(): ReturnType<ApiPorts['changeRequests']> {
+    return { height: this.tipHeight(), requests: [] }
+  }
+
   genesisText(): string {
     return '{\n  "chainId": "test"\n}\n'
   }

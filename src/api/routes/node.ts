@@ -38,7 +38,14 @@ function addStatus(scope: FastifyInstance, { ports }: ApiContext): void {
       const { isReady } = readiness
       const hidden = caller.allows('monitoring')
         ? {}
-        : { alarms: [], warnings: [], memory: undefined, disk: undefined, backup: undefined }
+        : {
+            alarms: [],
+            warnings: [],
+            memory: undefined,
+            disk: undefined,
+            backup: undefined,
+            changeRequests: undefined,
+          }
       return { ...ports.status(), ...hidden, isReady, ...why, pool: { messageCount, sizeBytes, maxBytes } }
     },
   })

@@ -1,11 +1,11 @@
-// Routes for the validator set at any height, and for proofs of its changes.
+// Routes for the validator set at any height, for proofs of its changes, and for the requests to change it.
 import type { FastifyInstance } from 'fastify'
 import { rulesOf } from '../../codec/index.ts'
 import { takeTurn } from '../budget/requests.ts'
 import type { ApiContext } from '../context.ts'
 import { ApiError } from '../errors.ts'
 import type { ApiPorts, ValidatorActivity } from '../ports.ts'
-import { nullable } from '../schemas/parts.ts'
+import { base64, nullable, text, timeMs, validatorIndex } from '../schemas/parts.ts'
 import { patterns } from '../schemas/patterns.ts'
 import { json, problems } from '../schemas/routes.ts'
 import { hexHash, integer, listOf, objectOf, ref } from '../schemas/shared.ts'
@@ -14,6 +14,7 @@ import { heightOf, sendJson } from './replies.ts'
 export function registerValidatorRoutes(scope: FastifyInstance, context: ApiContext): void {
   addValidators(scope, context)
   addSetChain(scope, context)
+  addChangeRequests(scope, context)
 }
 
 /** Activity reported for a validator that is not active at the next height. */
@@ -130,10 +131,40 @@ function addSetChain(scope: FastifyInstance, { ports }: ApiContext): void {
     async (request, reply) => {
       const after = heightOf(request.query.after)
       await takeTurn(reply, 'single')
-      const text = await ports.setChain(after)
-      if (text === undefined)
+      const proof = await ports.setChain(after)
+      if (proof === undefined)
         throw new ApiError('not-found', `The validator set has not changed since block ${after}.`)
-      return sendJson(reply, text)
+      return sendJson(reply, proof)
     },
   )
+}
+
+function addChangeRequests(scope: FastifyInstance, { ports }: ApiContext): void {
+  const request = objectOf({
+    id: { ...text, description: "The first 20 hex digits of the request's SHA-256." },
+    state: { type: 'string', enum: ['open', 'expired', 'applied', 'superseded'] },
+    summary: { ...text, description: 'What it changes, in words; empty once it is applied or superseded.' },
+    until: timeMs,
+    signers: listOf(validatorIndex),
+    data: { ...base64, description: 'The request and its signatures, encoded as in `diseq/validators`.' },
+  })
+  const schema = {
+    operationId: 'listChangeRequests',
+    summary: 'List the change requests that validators have published',
+    tags: ['node'],
+    response: {
+      ...problems([]),
+      200: json(
+        'Those with the most voting power come first.',
+        objectOf({
+          height: { ...integer, description: 'The last block that the node has searched for requests.' },
+          requests: listOf(request),
+        }),
+      ),
+    },
+  }
+  scope.get('/v1/validators/requests', { schema }, async (_request, reply) => {
+    await takeTurn(reply, 'single')
+    return sendJson(reply, JSON.stringify(ports.changeRequests()))
+  })
 }

@@ -443,6 +443,10 @@ const status = objectOf(
     reason: { ...text, description: 'Why the node is not ready.' },
     reasonCode: { type: 'string', enum: notReadyCodes, description: 'The reason as a code.' },
     signing: ref('Signing'),
+    changeRequests: listOf(
+      objectOf({ id: text, summary: text, action: { type: 'string', enum: ['sign', 'submit'] } }),
+      { description: "Open change requests that await this node's operator; absent if there are none." },
+    ),
     membership: objectOf(
       {
         state: { type: 'string', enum: ['joins', 'leaves', 'left'] },
@@ -499,6 +503,7 @@ const status = objectOf(
       'reason',
       'reasonCode',
       'membership',
+      'changeRequests',
       'guards',
       'attests',
       'usesStateSync',

@@ -99,6 +99,12 @@ export function rowsOf(status: NodeStatus, details: Details = {}): Row[] {
     ['node', `${role}, version ${status.version}, ${ready}`],
     ...rowIf(validator !== null && signing !== undefined, 'voting key', signing?.reason),
     ...rowIf(membership !== undefined, 'membership', membership?.reason),
+    ...(status.changeRequests ?? []).map(
+      ({ id, summary, action }): Row => [
+        'request',
+        formatText(`${summary}; awaits "diseq validators ${action} ${id}"`),
+      ],
+    ),
     ...warnings.map(({ reason }): Row => ['warning', reason]),
     ...(synchrony === undefined ? [] : [['delays', delaysText(synchrony)] as const]),
     ['final height', `${finalHeight} (${blockTime})`],

@@ -1,12 +1,10 @@
-// `diseq validators`: lists and changes the validator set. Operators pass a change request around as a file, each
-// signs it on their own machine, and the last one submits it with all signatures.
+// `diseq validators`: lists and changes the validator set. Each operator signs a change request on their own machine.
+// Requests and signatures travel on the chain, under an id, or as files.
 import { existsSync } from 'node:fs'
 import { type Command, InvalidArgumentError } from 'commander'
 import { Client } from '../../client/index.ts'
-import { readVotingKeys } from '../../home/keys.ts'
 import { readSentFile } from '../../home/sent-json.ts'
 import { checkValidatorRecord } from '../../home/validator-record.ts'
-import { approve } from '../../membership/collect.ts'
 import { differenceOf } from '../../membership/difference.ts'
 import { requestFileOf, requestToJson, signatureToJson } from '../../membership/files.ts'
 import type { WantedParameter } from '../../membership/parameters.ts'
@@ -15,6 +13,7 @@ import type { Validator } from '../../types/index.ts'
 import {
   type CommonOptions,
   type Context,
+  folder,
   homeOption,
   integerOption,
   newCommand,
@@ -26,8 +25,19 @@ import { addHomeOfNode, askNodeOfHome } from '../home-node.ts'
 import { addParameter } from '../parameter-option.ts'
 import { retryWhileLagging } from '../lagging-node.ts'
 import { unreadyHint } from '../unready-notes.ts'
-import { askOwnNode, requirePossible, ownIndexOf, readRequest } from './validators/own-node.ts'
-import { confirmChange, reviewChange } from './validators/review.ts'
+import { approveChange, type SignOptions } from './validators/approve.ts'
+import { type ListOptions, listRequests } from './validators/list-requests.ts'
+import {
+  publishFiles,
+  publishProposal,
+  publishReadiness,
+  signPublished,
+  submitPublished,
+} from './validators/on-chain.ts'
+import { askOwnNode, chainNow, readRequest, requirePossible } from './validators/own-node.ts'
+import { idIn, requireVotingKey } from './validators/published.ts'
+import { reviewChange } from './validators/review.ts'
+import { untilStarted } from './validators/starting-node.ts'
 import { printReady, submitRequest } from './validators/submit-request.ts'
 
 interface NodeOptions extends CommonOptions {
@@ -39,9 +49,8 @@ interface ProposeOptions extends NodeOptions {
   readonly power?: readonly WantedPower[]
   readonly set?: readonly WantedParameter[]
   readonly days: number
-}
-interface SignOptions extends NodeOptions {
-  readonly home: string
+  readonly publish?: true
+  readonly home?: string
   readonly yes?: true
 }
 interface SubmitOptions extends NodeOptions {
@@ -66,7 +75,7 @@ export function addValidatorsCommand(program: Command, context: Context): void {
     newCommand(
       validators,
       'propose',
-      'create a request to change the validator set or chain parameters, and print it',
+      'create a request to change the validator set or chain parameters, and print or publish it',
     ),
   )
     .addOption(nodeOption())
@@ -82,26 +91,70 @@ export function addValidatorsCommand(program: Command, context: Context): void {
       addParameter,
     )
     .option('--days <n>', 'how long the request remains valid', integerOption({ min: 1, max: 365 }), 7)
+    .option('--publish', "sign the request with the home's key, publish it on the chain, and print its id")
+    .option('--yes', 'with --publish: skip the confirmation prompts')
     .action((options: ProposeOptions) => propose(options, context))
-  askNodeOfHome(
-    newCommand(validators, 'sign', 'review a change request, confirm it, and print your signature'),
+  addHomeOfNode(
+    newCommand(
+      validators,
+      'requests',
+      'list the open change requests, their signers, and what they still need',
+    ),
   )
-    .argument('<request>', 'output of "diseq validators propose"')
+    .argument('[id]', 'only this request')
+    .addOption(nodeOption())
+    .option('--export', 'print the request as a file, for an offline key or an older release')
+    .action((id: string | undefined, options: ListOptions) => listRequests(id, options, context.terminal))
+  addSigningCommands(validators, context)
+}
+
+function addSigningCommands(validators: Command, { terminal }: Context): void {
+  const request = [
+    '<request>',
+    'the id of a published request, or a file from "diseq validators propose"',
+  ] as const
+  askNodeOfHome(
+    newCommand(
+      validators,
+      'sign',
+      'review a change request, and sign it: publish the signature for an id, or print it for a file',
+    ),
+  )
+    .argument(...request)
     .addOption(homeOption())
     .addOption(nodeOption())
     .option('--yes', 'skip the confirmation prompts')
-    .action((file: string, options: SignOptions) => sign(file, options, context))
+    .action((given: string, options: SignOptions) => {
+      const id = idIn(given)
+      return id === undefined ? signFile(given, options, terminal) : signPublished(id, options, terminal)
+    })
   askNodeOfHome(
     newCommand(
       validators,
       'ready',
-      "print an incoming validator's signed confirmation that its node is in sync",
+      "publish or print an incoming validator's signed confirmation that its node is in sync",
     ),
   )
-    .argument('<request>', 'output of "diseq validators propose"')
+    .argument(...request)
     .addOption(homeOption())
     .addOption(nodeOption())
-    .action((file: string, options: SignOptions) => printReady(file, options, context.terminal))
+    .action((given: string, options: SignOptions) => {
+      const id = idIn(given)
+      return id === undefined ? printReady(given, options, terminal) : publishReadiness(id, options, terminal)
+    })
+  addHomeOfNode(
+    newCommand(
+      validators,
+      'publish',
+      'publish signatures that were made as files, and submit the request if they complete it',
+    ),
+  )
+    .argument(...request)
+    .argument('<files...>', 'output of "sign" and "ready"; other JSON files are ignored')
+    .addOption(nodeOption())
+    .action((given: string, files: readonly string[], options: NodeOptions) =>
+      publishFiles(given, files, options, terminal),
+    )
   askNodeOfHome(
     newCommand(
       validators,
@@ -109,7 +162,7 @@ export function addValidatorsCommand(program: Command, context: Context): void {
       'submit a change request with its signatures, and wait until it takes effect',
     ),
   )
-    .argument('<request>', 'output of "diseq validators propose"')
+    .argument(...request)
     .argument('[files...]', 'output of "sign" and "ready"; other JSON files are ignored')
     .addOption(homeOption().makeOptionMandatory(false))
     .addOption(nodeOption())
@@ -117,9 +170,12 @@ export function addValidatorsCommand(program: Command, context: Context): void {
       '--without <validator...>',
       'validators whose nodes not to wait for: they may halt at a protocol upgrade, or be unreachable from this node',
     )
-    .action((file: string, others: readonly string[], options: SubmitOptions) =>
-      submitRequest({ file, others, options, terminal: context.terminal }),
-    )
+    .action(async (file: string, others: readonly string[], options: SubmitOptions) => {
+      const id = idIn(file)
+      if (id === undefined) return await submitRequest({ file, others, options, terminal })
+      const node = await untilStarted(options.node, options.home, terminal)
+      await submitPublished(id, others, { ...options, node }, terminal)
+    })
 }
 
 async function list(
@@ -152,18 +208,21 @@ async function list(
   }
 }
 
-async function propose(
-  { node, add = [], remove = [], power = [], set: parameters = [], days }: ProposeOptions,
-  { terminal }: Context,
-) {
+async function propose(options: ProposeOptions, { terminal }: Context) {
+  const { node, add = [], remove = [], power = [], set: parameters = [], days, yes } = options
   if (add.length + remove.length + power.length + parameters.length === 0)
     throw new UsageError('one of --add, --remove, --power or --set is required')
+  const home = options.publish && signingHome(options, terminal)
   const added = add.map(readIncoming)
   const own = await retryWhileLagging(node, terminal, () => askOwnNode(node))
   const powers = [...remove.map((who) => ({ who, power: 0 })), ...power]
-  const until = Date.now() + days * dayMs
+  const until = chainNow(own).time + days * dayMs
   const request = proposeChange({ set: own.set, added, powers, parameters, until })
   const file = requestFileOf(own.genesis.hash, request)
+  if (home !== undefined) {
+    requirePossible('the request', file, own)
+    return await publishProposal(file, own, { node, home, yes }, terminal)
+  }
   await reviewChange(file, own, terminal)
   terminal.print(requestToJson(file))
   const { changed } = differenceOf(own.set, request, own.genesis.faultModel)
@@ -173,23 +232,22 @@ async function propose(
   terminal.note(`Each operator runs "diseq validators sign" on this file${incoming}.`)
 }
 
-async function sign(path: string, { home, node, yes }: SignOptions, context: Context): Promise<void> {
-  const { terminal } = context
+function signingHome({ home }: ProposeOptions, { env }: Context['terminal']): string {
+  const found = home ?? (env.DISEQ_HOME ? folder(env.DISEQ_HOME) : undefined)
+  if (found === undefined)
+    throw new UsageError("--publish signs the request, so it requires a validator's --home")
+  requireVotingKey(found)
+  return found
+}
+
+async function signFile(path: string, options: SignOptions, terminal: Context['terminal']): Promise<void> {
   const file = readRequest(path)
-  const own = await retryWhileLagging(node, terminal, async () => {
-    const asked = await askOwnNode(node)
+  const own = await retryWhileLagging(options.node, terminal, async () => {
+    const asked = await askOwnNode(options.node)
     requirePossible(path, file, asked)
     return asked
   })
-  const { votingSeed } = readVotingKeys(home)
-  const index = ownIndexOf(file, votingSeed, home)
-  if ((own.set.validators[index]?.power ?? 0) === 0)
-    throw new UsageError(
-      `${home}: this key does not belong to a validator yet; incoming validators run "diseq validators ready"`,
-    )
-  if (yes === true) await reviewChange(file, own, terminal)
-  else if (!(await confirmChange(file, own, terminal))) throw new Failure('not signed')
-  terminal.print(signatureToJson(approve(file, index, votingSeed)))
+  terminal.print(signatureToJson(await approveChange(file, own, options, terminal)))
 }
 
 /** Reads RECORD or RECORD=POWER; the default power is 1. The name of an existing file is never split at `=`. */

@@ -88,6 +88,12 @@ export interface NodeStatus {
   readonly signing?: SigningStatus
   /** Problems that need the operator's attention. */
   readonly warnings?: readonly { readonly code: string; readonly reason: string }[]
+  /** Open change requests that await a `diseq validators` command from the node's operator. */
+  readonly changeRequests?: readonly {
+    readonly id: string
+    readonly summary: string
+    readonly action: string
+  }[]
   /** Present only if the node is joining, is leaving or has left the validator set. */
   readonly membership?: {
     readonly state: 'joins' | 'leaves' | 'left'

@@ -1,5 +1,6 @@
 // The home view: network health, headline figures, and the latest blocks and messages.
 import { verdictOf } from '../../util/verdict.ts'
+import { AwaitingRequests } from '../components/awaiting-requests.tsx'
 import { FinalityChart } from '../components/chart.tsx'
 import { countOf, isActive, Link, Page, Stats, sizeOf, Verdict } from '../components/common.tsx'
 import { useAsync, useNow } from '../components/hooks.ts'
@@ -30,6 +31,7 @@ export function OverviewView() {
         </Link>
       </div>
       <Alarms />
+      <AwaitingRequests />
       <Totals />
       <Strip />
       <div class="columns">

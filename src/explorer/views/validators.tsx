@@ -1,5 +1,6 @@
 // Validators: voting power, participation in the last 100 blocks, and evidence of double-signing.
 import { durationOf } from '../../codec/index.ts'
+import { AwaitingRequests } from '../components/awaiting-requests.tsx'
 import {
   Badge,
   Card,
@@ -42,6 +43,7 @@ export function ValidatorsView({ to }: { to?: number }) {
   const tolerance = `${set.faultModel === 'crash' ? 'crashed' : 'Byzantine'} power${deltaMs === undefined ? '' : `, if delays stay below ${durationOf(deltaMs)}`}`
   return (
     <Page title="Validators" lead="A block is final once a quorum of the voting power has signed it.">
+      <AwaitingRequests />
       <Stats
         items={[
           [

@@ -19,6 +19,7 @@ import { closesAccounts, effectiveAccounts } from '../../home/closed.ts'
 import { accountsPathOf, reloadSettings, sourceOf } from '../../home/config.ts'
 import { recordGuards } from '../../home/guards.ts'
 import { isThere, readTextFile } from '../../home/text.ts'
+import { requestsNamespace } from '../../membership/board.ts'
 import type { Network } from '../../network/index.ts'
 import { replaceFile, replaceFileSync } from '../../storage/whole-file.ts'
 import type { OpenHome } from '../open-home.ts'
@@ -72,7 +73,10 @@ export class AccountsWatch {
     const { file } = this.#accounts
     const isPermissioned = this.#home.config.permissioned === 'on'
     const isTrusted = this.#network.access.isTrusted.bind(this.#network.access)
-    const loopholes = file === undefined ? [] : loopholesOf(file, { isPermissioned, isTrusted })
+    // Anyone may write to the home's namespace, where only validators' signatures count.
+    const { [homeAccount]: _, ...accounts } = file?.accounts ?? {}
+    const loopholes =
+      file === undefined ? [] : loopholesOf({ ...file, accounts }, { isPermissioned, isTrusted })
     const reason = `accounts can be bypassed: ${loopholes.join('; ')}`
     const overruled =
       'this node is closed, so it takes no anonymous writes, although its accounts file allows them'
@@ -88,7 +92,7 @@ export class AccountsWatch {
     const file = effectiveAccounts(written, config)
     const anonymous = [written.anonymousClients, written.anonymousPeers]
     this.#isOverruled = closesAccounts(config) && anonymous.some((terms) => terms && terms.bytesPerDay !== 0)
-    const own = { tokens: [tokenHashOf(this.#token)], bytesPerDay: 0, read: 'all' } as const
+    const own = { tokens: [tokenHashOf(this.#token)], namespaces: [requestsNamespace], read: 'all' } as const
     this.#accounts.replace({ ...file, accounts: { ...file.accounts, [homeAccount]: own } })
     this.#recordGuards()
     this.#writeToken()

@@ -14,6 +14,7 @@ import { sha256 } from '../../crypto/native/index.ts'
 import { genesisTimeProblem } from '../../home/genesis-time.ts'
 import { chargeWrites } from '../accounts/client-writes.ts'
 import { watchWrites } from '../accounts/write-watch.ts'
+import { ChangeRequests } from '../change-requests.ts'
 import { systemClock } from '../clock.ts'
 import { budgetShare } from '../memory-limit.ts'
 import { createTransport } from '../network-ports.ts'
@@ -31,6 +32,7 @@ import { LagWatch } from './lag-watch.ts'
 import { leftoverWarnings } from './leftovers.ts'
 import { lostBlocksOf } from './lost-blocks.ts'
 import { membershipOf } from './membership-view.ts'
+import { namespacePorts } from './namespace-view.ts'
 import { watchForOperator } from './operator-watch.ts'
 import { PauseWatch, untilAccepted } from './pause-watch.ts'
 import { PendingKeys } from './pending-keys.ts'
@@ -121,6 +123,7 @@ export function createViews(home: OpenHome, chain: OpenChain, servers: readonly 
         leaving: replica.leaving,
         handover: replica.attesting.lists.handover,
       }),
+    changeRequests: followRequests(home, chain),
     version: softwareVersion(),
     startedAt,
     proofs: new ProofMaker({
@@ -153,6 +156,25 @@ export function createViews(home: OpenHome, chain: OpenChain, servers: readonly 
     writeFigures: () => budgets.writeBudget.figures(),
   })
   return { ports, budgets, watch: (httpAddress) => watchForOperator({ ...view, ports, log, httpAddress }) }
+}
+
+function followRequests(home: OpenHome, { replica }: OpenChain): ChangeRequests {
+  const { genesis, store, role, parts, log } = home
+  const tip = () => replica.head.state
+  const requests = new ChangeRequests({
+    genesis,
+    votingKey: role.keys.votingKey,
+    readLog: namespacePorts({ store, index: home.namespaces, tipHeight: () => tip().height }).readLog,
+    firstHeight: () => store.firstHeight,
+    tip,
+    newestSet: () => replica.sets.newest.set,
+    nowMs: Date.now,
+    onSigned: () => undefined,
+    log,
+  })
+  replica.onFinal((event) => requests.onFinal(event))
+  parts.add(requests.start())
+  return requests
 }
 
 function createBudgets({ replica }: OpenChain): Budgets {

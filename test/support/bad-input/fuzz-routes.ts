@@ -58,6 +58,7 @@ export const requests: readonly (readonly [line: string, type: string, body: str
   ['GET /v1/status', '', ''],
   ['GET /v1/validators?height=2', '', ''],
   ['GET /v1/validators/sets?after=0', '', ''],
+  ['GET /v1/validators/requests', '', ''],
   ['GET /v1/peers', '', ''],
   ['GET /v1/pool', '', ''],
   ['GET /v1/commitments', '', ''],

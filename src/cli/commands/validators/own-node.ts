@@ -3,11 +3,13 @@ import { Client, type NodeStatus } from '../../../client/index.ts'
 import { readGenesisText } from '../../../home/genesis.ts'
 import { readTextFile } from '../../../home/text.ts'
 import { ownIndex } from '../../../membership/collect.ts'
-import { readCurrentSet, refusalOf } from '../../../membership/current-set.ts'
+import { isApplied, readCurrentSet, refusalOf } from '../../../membership/current-set.ts'
 import { type RequestFile, readRequestFile } from '../../../membership/files.ts'
 import { changedParameters, poolBytesFor, protocolNumber } from '../../../membership/parameters.ts'
-import type { Genesis, ValidatorIndex, ValidatorSet } from '../../../types/index.ts'
+import { type ChainNow, nextBlockTime } from '../../../membership/progress.ts'
+import type { Genesis, Height, ValidatorIndex, ValidatorSet } from '../../../types/index.ts'
 import { Failure, UsageError } from '../../errors.ts'
+import { formatTime } from '../../format.ts'
 import { isConnectingOrSyncing, MaybeLagging, NotYet } from '../../lagging-node.ts'
 
 export interface OwnNode {
@@ -17,6 +19,17 @@ export interface OwnNode {
   readonly genesis: Genesis
   /** The latest validator set determined by final blocks. */
   readonly set: ValidatorSet
+  /** Its first height. */
+  readonly setFrom: Height
+}
+
+export class AlreadyApplied extends Failure {
+  readonly own: OwnNode
+
+  constructor(message: string, own: OwnNode) {
+    super(message)
+    this.own = own
+  }
 }
 
 const timeoutMs = 10_000
@@ -35,7 +48,27 @@ export async function askOwnNode(address: string): Promise<OwnNode> {
     throw new Failure(
       `${address}: this node does not support validator set changes; upgrade it to the latest release`,
     )
-  return { address, client, status, genesis, set: readCurrentSet(reply.set, genesis, address) }
+  const set = readCurrentSet(reply.set, genesis, address)
+  return { address, client, status, genesis, set, setFrom: reply.from ?? 1 }
+}
+
+export function chainNow({ set, genesis: { faultModel }, status }: OwnNode): ChainNow {
+  return {
+    set,
+    faultModel,
+    finalHeight: status.finalHeight,
+    time: nextBlockTime(status.finalBlockTime, Date.now()),
+  }
+}
+
+/** Says by whose time a request has expired, because either may be wrong; undefined if it has not. */
+export function expiryOf({ request: { until } }: RequestFile, own: OwnNode): string | undefined {
+  const { finalBlockTime } = own.status
+  if (chainNow(own).time <= until) return undefined
+  const expired = `the request has expired: it was valid until ${formatTime(until)}`
+  return finalBlockTime < until
+    ? `${expired}, and this machine's clock says ${formatTime(Date.now())}; if that is right, propose it again`
+    : `${expired}, and the latest block's time is ${formatTime(finalBlockTime)}; propose it again`
 }
 
 export function readRequest(path: string): RequestFile {
@@ -44,12 +77,11 @@ export function readRequest(path: string): RequestFile {
 
 /** @throws Failure if the request cannot apply to the current set, whoever signs it, or if this node cannot support
  *  it. */
-export function requirePossible(
-  path: string,
-  file: RequestFile,
-  { set, genesis, status, address }: OwnNode,
-): void {
-  const reason = refusalOf(file, { set, genesis, time: Date.now() })
+export function requirePossible(path: string, file: RequestFile, own: OwnNode): void {
+  const { set, genesis, status, address } = own
+  const reason = refusalOf(file, { set, genesis, time: 0 }) ?? expiryOf(file, own)
+  if (file.genesisHash === genesis.hash && isApplied(file.request, set))
+    throw new AlreadyApplied(`${path}: ${reason}`, own)
   // The node may not have the block with the previous change yet.
   const isAhead = file.genesisHash === genesis.hash && file.request.number > set.number + 1
   if (reason !== undefined) throw new (isAhead ? MaybeLagging : Failure)(`${path}: ${reason}`)

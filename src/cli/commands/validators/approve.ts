@@ -1,0 +1,31 @@
+// Signs a change request with a home's voting key, once the operator has reviewed it.
+import { readVotingKeys } from '../../../home/keys.ts'
+import { approve } from '../../../membership/collect.ts'
+import type { RequestFile, SignatureFile } from '../../../membership/files.ts'
+import { Failure, UsageError } from '../../errors.ts'
+import type { Terminal } from '../../terminal.ts'
+import { type OwnNode, ownIndexOf } from './own-node.ts'
+import { confirmChange, reviewChange } from './review.ts'
+
+export interface SignOptions {
+  readonly node: string
+  readonly home: string
+  readonly yes?: true | undefined
+}
+
+export async function approveChange(
+  file: RequestFile,
+  own: OwnNode,
+  { home, yes }: SignOptions,
+  terminal: Terminal,
+): Promise<SignatureFile> {
+  const { votingSeed } = readVotingKeys(home)
+  const index = ownIndexOf(file, votingSeed, home)
+  if ((own.set.validators[index]?.power ?? 0) === 0)
+    throw new UsageError(
+      `${home}: this key does not belong to a validator yet; incoming validators run "diseq validators ready", or "submit" once the others have signed`,
+    )
+  if (yes === true) await reviewChange(file, own, terminal)
+  else if (!(await confirmChange(file, own, terminal))) throw new Failure('not signed')
+  return approve(file, index, votingSeed)
+}

@@ -1,0 +1,83 @@
+// `diseq validators requests`: the change requests on the chain, each with its review, its signers and what it needs.
+import { idDigits, idOf, type PublishedRequest } from '../../../membership/board.ts'
+import { requestToJson } from '../../../membership/files.ts'
+import { progressOf, summaryOf } from '../../../membership/progress.ts'
+import { UsageError } from '../../errors.ts'
+import { formatText, table } from '../../format.ts'
+import { retryWhileLagging } from '../../lagging-node.ts'
+import type { Terminal } from '../../terminal.ts'
+import { chainNow, expiryOf, type OwnNode } from './own-node.ts'
+import { findRequest, idIn, namesOf, needsText, readBoard } from './published.ts'
+import { reviewChange } from './review.ts'
+
+export interface ListOptions {
+  readonly node: string
+  readonly json?: boolean | undefined
+  readonly export?: true
+}
+
+export async function listRequests(
+  given: string | undefined,
+  options: ListOptions,
+  terminal: Terminal,
+): Promise<void> {
+  const id = given === undefined ? undefined : idIn(given)
+  if (id === undefined && (given !== undefined || options.export))
+    throw new UsageError(`expected a request id of ${idDigits} hex digits`)
+  const one = id === undefined ? undefined : await findRequest(id, options, terminal)
+  if (one !== undefined && options.export) return terminal.print(requestToJson(one.file))
+  const { own, requests } = one
+    ? { own: one.own, requests: [one] }
+    : await retryWhileLagging(options.node, terminal, () => readBoard(options.node))
+  const current = requests.filter(({ file }) => file.request.number === own.set.number + 1)
+  const open = current.filter(({ file }) => expiryOf(file, own) === undefined)
+  if (options.json) terminal.print(JSON.stringify({ requests: open.map((request) => jsonOf(request, own)) }))
+  else if (open.length === 0) terminal.print('No change request is open.')
+  else for (const request of open) await show(request, own, terminal)
+  if (open.length > 1)
+    terminal.note('These requests are rivals: the first to take effect supersedes the others.')
+  for (const { file } of current) {
+    const expiry = expiryOf(file, own)
+    if (expiry !== undefined)
+      terminal.note(`${idOf(file)} (${formatText(summaryOf(file.request, chainNow(own)))}): ${expiry}.`)
+  }
+  const { firstHeight = 1 } = own.status
+  if (firstHeight > own.setFrom)
+    terminal.note(
+      `This node has pruned the blocks before ${firstHeight}. If a signature is missing, its validator signs again.`,
+    )
+}
+
+async function show({ file, signatures }: PublishedRequest, own: OwnNode, terminal: Terminal): Promise<void> {
+  const progress = progressOf(file, signatures, chainNow(own))
+  const signers = namesOf(
+    file,
+    progress.change.approvals.map(({ validator }) => validator),
+  )
+  terminal.print(`${idOf(file)}  ${formatText(summaryOf(file.request, chainNow(own)))}`)
+  await reviewChange(file, own, { ...terminal, note: (line) => terminal.print(line) })
+  terminal.print(
+    table([
+      ['signed by', `${signers} (${progress.power} of the required ${progress.needed} voting power)`],
+      ['needs', needsText(file, progress)],
+    ]),
+  )
+  terminal.print('')
+}
+
+function jsonOf({ file, signatures }: PublishedRequest, own: OwnNode): object {
+  const progress = progressOf(file, signatures, chainNow(own))
+  const named = (indexes: readonly number[]) =>
+    indexes.map((index) => ({ index, name: file.request.validators[index]?.name }))
+  return {
+    id: idOf(file),
+    summary: summaryOf(file.request, chainNow(own)),
+    until: file.request.until,
+    signers: named(progress.change.approvals.map(({ validator }) => validator)),
+    unsigned: named(progress.silent),
+    unready: named(progress.unready),
+    power: progress.power,
+    quorum: progress.needed,
+    needs: needsText(file, progress),
+  }
+}

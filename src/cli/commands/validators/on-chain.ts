@@ -1,0 +1,217 @@
+// The `diseq validators` commands for a request that travels on the chain. The last signature submits it.
+import { setTimeout as sleep } from 'node:timers/promises'
+import { readVotingKeys } from '../../../home/keys.ts'
+import { approvalsPerValidator, idOf } from '../../../membership/board.ts'
+import { type FoundSignature, requireSigned, signerOf } from '../../../membership/collect.ts'
+import type { RequestFile, SignatureFile } from '../../../membership/files.ts'
+import { progressOf } from '../../../membership/progress.ts'
+import { Failure, UsageError } from '../../errors.ts'
+import { retryWhileLagging } from '../../lagging-node.ts'
+import type { Terminal } from '../../terminal.ts'
+import { approveChange, type SignOptions } from './approve.ts'
+import { deliver, reportEffect, takenMaxMs } from './deliver.ts'
+import {
+  AlreadyApplied,
+  askOwnNode,
+  chainNow,
+  type OwnNode,
+  ownIndexOf,
+  readRequest,
+  requirePossible,
+} from './own-node.ts'
+import {
+  type Found,
+  findRequest,
+  idIn,
+  namesOf,
+  needsText,
+  publishSignatures,
+  readBoard,
+  requireVotingKey,
+} from './published.ts'
+import { confirmReadiness, readSignatures, requireConfirmedBlocks } from './signatures.ts'
+
+interface Options {
+  readonly node: string
+  readonly home?: string
+  readonly without?: readonly string[]
+}
+
+const pollMs = 500
+
+/** `propose --publish`. Only the id goes to standard output. */
+export async function publishProposal(
+  file: RequestFile,
+  own: OwnNode,
+  options: SignOptions,
+  terminal: Terminal,
+): Promise<void> {
+  await retryWhileLagging(options.node, terminal, () => readBoard(options.node))
+  const signature = await approveChange(file, own, options, terminal)
+  await publishSignatures(file, [signature], own)
+  terminal.print(idOf(file))
+  const notes = { ...terminal, print: (line: string) => terminal.note(line) }
+  await unlessApplied(options, notes, () => continueAfter(file, [signature], options, notes))
+}
+
+export function signPublished(id: string, options: SignOptions, terminal: Terminal): Promise<void> {
+  return unlessApplied(options, terminal, async () => {
+    requireVotingKey(options.home)
+    const { file, own } = await findRequest(id, options, terminal)
+    const signature = await approveChange(file, own, options, terminal)
+    await publishSignatures(file, [signature], own)
+    await continueAfter(file, [signature], options, terminal)
+  })
+}
+
+export function publishReadiness(id: string, options: SignOptions, terminal: Terminal): Promise<void> {
+  return unlessApplied(options, terminal, async () => {
+    const { file, own } = await findRequest(id, options, terminal)
+    const signature = await readinessFor(file, options, terminal)
+    await publishSignatures(file, [signature], own)
+    await continueAfter(file, [signature], options, terminal)
+  })
+}
+
+/** `publish`: for signatures that were made as files. */
+export function publishFiles(
+  request: string,
+  paths: readonly string[],
+  options: Options,
+  terminal: Terminal,
+): Promise<void> {
+  return unlessApplied(options, terminal, async () => {
+    const id = idIn(request)
+    const found = readSignatures(paths, terminal)
+    if (found.length === 0)
+      throw new UsageError('none of these files is the output of "diseq validators sign" or "ready"')
+    const file = id === undefined ? readRequest(request) : (await findRequest(id, options, terminal)).file
+    for (const { source, file: signature } of found) requireSigned(file, signature, source)
+    const own = await retryWhileLagging(options.node, terminal, async () => {
+      const { own } = await readBoard(options.node)
+      requirePossible(request, file, own)
+      return own
+    })
+    // A readiness confirmation counts only after an approval.
+    const signatures = found.map(({ file }) => file).sort((a, b) => a.kind.localeCompare(b.kind))
+    await publishSignatures(file, signatures, own)
+    await continueAfter(file, signatures, options, terminal)
+  })
+}
+
+/** At an incoming validator, this waits until its node has caught up and the others have signed. */
+export function submitPublished(
+  id: string,
+  paths: readonly string[],
+  options: Options,
+  terminal: Terminal,
+): Promise<void> {
+  const mailed = readSignatures(paths, terminal)
+  const deadline = performance.now() + takenMaxMs
+  return unlessApplied(options, terminal, async () => {
+    for (let reported = ''; ; await sleep(pollMs)) {
+      const request = await findRequest(id, { ...options, waitMaxMs: takenMaxMs }, terminal)
+      const { file, own } = request
+      for (const { source, file: signature } of mailed) requireSigned(file, signature, source)
+      const index = file.request.validators.findIndex(
+        ({ peerId, power }, at) =>
+          peerId === own.status.peerId && power > 0 && !own.set.validators[at]?.power,
+      )
+      const { home } = options
+      const progress = progressOf(
+        file,
+        [...request.signatures, ...mailed.map(({ file }) => file)],
+        chainNow(own),
+      )
+      const isIncoming = index >= 0 && home !== undefined
+      const others = progress.unready.filter((each) => !isIncoming || each !== index)
+      const isSigned = progress.power >= progress.needed
+      if (isSigned && others.length === 0) {
+        const ready = isIncoming ? [await readinessFor(file, { ...options, home }, terminal)] : []
+        return await submit(
+          { ...request, signatures: [...request.signatures, ...ready] },
+          mailed,
+          options,
+          terminal,
+        )
+      }
+      const needs = needsText(file, { ...progress, unready: others })
+      if (!isIncoming || performance.now() > deadline) throw new Failure(`${id}: it still needs ${needs}`)
+      // The other incoming validators wait for this one in turn.
+      if (isSigned && progress.unready.includes(index))
+        await publishSignatures(file, [await readinessFor(file, { ...options, home }, terminal)], own)
+      if (needs !== reported)
+        terminal.note(`Waiting for up to ten minutes: the request still needs ${needs}.`)
+      reported = needs
+    }
+  })
+}
+
+/** Submits the request if these signatures, which are final, have completed it. Of several signers at once, the last in the
+ *  chain sees all the others. */
+async function continueAfter(
+  file: RequestFile,
+  published: readonly SignatureFile[],
+  options: Options,
+  terminal: Terminal,
+): Promise<void> {
+  const id = idOf(file)
+  const request = await retryWhileLagging(options.node, terminal, async () => {
+    const { own, requests } = await readBoard(options.node)
+    requirePossible(id, file, own)
+    const signatures = requests.find((each) => each.file.hash === file.hash)?.signatures ?? []
+    return { id, own, file, signatures }
+  })
+  const counted = new Set(request.signatures.map(signerOf))
+  const ignored = published.map(signerOf).filter((signer) => !counted.has(signer))
+  if (ignored.length > 0)
+    throw new Failure(
+      `${id}: the signature of ${namesOf(file, ignored)} does not count. A request needs a current validator's approval, and of each validator only the ${approvalsPerValidator} that expire last count; propose it with more --days, or use files`,
+    )
+  const progress = progressOf(file, request.signatures, chainNow(request.own))
+  if (progress.isComplete) return await submit(request, [], options, terminal, { isReviewed: true })
+  const signers = namesOf(
+    file,
+    progress.change.approvals.map(({ validator }) => validator),
+  )
+  terminal.print(`Request ${id} is signed by ${signers}. It still needs ${needsText(file, progress)}.`)
+  if (progress.silent.length > 0) terminal.note(`Each other operator runs "diseq validators sign ${id}".`)
+}
+
+async function submit(
+  { id, file, own, signatures }: Omit<Found, 'state'>,
+  mailed: readonly FoundSignature[],
+  options: Options,
+  terminal: Terminal,
+  { isReviewed = false } = {},
+): Promise<void> {
+  const found = [...signatures.map((signature) => ({ source: id, file: signature })), ...mailed]
+  await retryWhileLagging(options.node, terminal, async () =>
+    requireConfirmedBlocks(file, found, await askOwnNode(options.node)),
+  )
+  await deliver({ ...options, source: id, file, found, own, terminal, isReviewed, isPublished: true })
+}
+
+function readinessFor(
+  file: RequestFile,
+  { home, node }: SignOptions,
+  terminal: Terminal,
+): Promise<SignatureFile> {
+  requireVotingKey(home)
+  const { votingSeed } = readVotingKeys(home)
+  const index = ownIndexOf(file, votingSeed, home)
+  return retryWhileLagging(node, terminal, async () =>
+    confirmReadiness(file, { own: await askOwnNode(node), votingSeed, index }),
+  )
+}
+
+/** Another operator may complete the request at any moment, which is no failure. */
+async function unlessApplied({ home }: Options, terminal: Terminal, act: () => Promise<void>): Promise<void> {
+  try {
+    await act()
+  } catch (error) {
+    if (!(error instanceof AlreadyApplied)) throw error
+    terminal.note('The request has already been applied.')
+    await reportEffect(error.own, { from: error.own.setFrom, home }, terminal)
+  }
+}

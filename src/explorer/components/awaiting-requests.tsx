@@ -1,0 +1,25 @@
+// Change requests that await this node's operator. The explorer cannot sign them: it only shows the command.
+import { status } from '../data/feed.ts'
+import { Card } from './common.tsx'
+
+export function AwaitingRequests() {
+  const requests = status.value?.changeRequests ?? []
+  if (requests.length === 0) return null
+  return (
+    <Card title="Change requests that await this validator">
+      {requests.map(({ id, summary, action }) => (
+        <p key={id}>
+          <strong>{summary}</strong>. To review it, run{' '}
+          <code>{`diseq validators ${action === 'sign' ? action : 'requests'} ${id}`}</code>
+          {action === 'sign' ? (
+            '.'
+          ) : (
+            <>
+              , and then <code>{`diseq validators ${action} ${id}`}</code>.
+            </>
+          )}
+        </p>
+      ))}
+    </Card>
+  )
+}
