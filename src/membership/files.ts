@@ -1,10 +1,11 @@
 // The files that operators exchange to change the validator set: the change request, approvals and readiness
 // declarations. Each operator signs on their own machine, in any order.
+import { isDeepStrictEqual } from 'node:util'
 import { bytesToHex, decodeSetRequest, encodeSetRequest, hexToBytes, isHexOf } from '../codec/index.ts'
 import { sha256 } from '../crypto/native/index.ts'
 import { HomeError } from '../home/home-error.ts'
 import { wrongKindOf } from '../home/sent-json.ts'
-import { originalJson } from '../util/json.ts'
+import { isJson, originalJson } from '../util/json.ts'
 import { plainHex } from '../home/text.ts'
 import type { Hash, SetApproval, SetReady, SetRequest } from '../types/index.ts'
 
@@ -47,7 +48,11 @@ export function signatureToJson(file: SignatureFile): string {
 export function readRequestFile(text: string, source: string): RequestFile {
   const wrongKind = wrongKindOf(text, 'set-request')
   if (wrongKind !== undefined) throw wrongFile(source, wrongKind)
-  const value = jsonOf(text)
+  const [value, ...others] = valuesOf(text, [requestType])
+  if (value === undefined && text.includes(requestType))
+    throw wrongFile(source, 'the change request is cut off or damaged; ask for it again')
+  if (others.some((other) => !isDeepStrictEqual(other, value)))
+    throw wrongFile(source, 'the file has several change requests; keep only the one that is meant')
   const fields = value as { genesis?: unknown; request?: unknown }
   const isRequest = typeOf(value) === requestType && typeof fields.request === 'string'
   if (!isRequest || !isHexOf(plain(fields.genesis), 32))
@@ -63,9 +68,9 @@ export function readRequestFile(text: string, source: string): RequestFile {
 /** Parses a signature file; undefined for other kinds of file, which a `*.json` glob may also match.
  *  @throws HomeError 'wrong-file' if it is damaged. */
 export function readSignatureFile(text: string, source: string): SignatureFile | undefined {
-  const value = jsonOf(text)
+  const [value] = valuesOf(text, [approvalType, readyType])
+  if (value === undefined) return undefined
   const type = typeOf(value)
-  if (type !== approvalType && type !== readyType) return undefined
   const fields = value as Readonly<Record<string, unknown>>
   const numberOf = (name: string) => {
     const number = fields[name]
@@ -87,9 +92,23 @@ export function readSignatureFile(text: string, source: string): SignatureFile |
 
 /** Whether a file that `readSignatureFile` skips may have been a signature. */
 export function isDamagedFile(text: string): boolean {
+  if (valuesOf(text, [approvalType, readyType]).length > 0) return false
   const value = jsonOf(text)
+  // A cut signature can leave a quoted request as the only whole object.
+  if (text.includes(approvalType) || text.includes(readyType)) return true
   if (typeof value !== 'object' || value === null) return true
   return 'request' in value && ![requestType, approvalType, readyType].includes(String(typeOf(value)))
+}
+
+/** The objects of these types, the sender's own first: a reply may quote the request, or another's signature. None of them
+ *  nests objects. */
+function valuesOf(text: string, types: readonly string[]): unknown[] {
+  const isQuoted = (part: string) => Number(/^[>|]/m.test(part))
+  const parts = isJson(text) ? [text] : [...(text.match(/\{[^{}]*\}/g) ?? [])]
+  return parts
+    .sort((a, b) => isQuoted(a) - isQuoted(b))
+    .map(jsonOf)
+    .filter((value) => types.includes(String(typeOf(value))))
 }
 
 function jsonOf(text: string): unknown {

@@ -12,16 +12,20 @@ export function isJson(text: string): boolean {
 const machineValueLength = 40
 
 /** Extracts the JSON from an email or chat message. Returns the text unchanged if it is already JSON or contains
- *  none. */
+ *  none. A reply that also quotes JSON counts with its own lines. */
 export function originalJson(text: string): string {
   if (isJson(text)) return text
+  return jsonIn(text) ?? jsonIn(text.replace(/^>.*$/gm, '')) ?? text
+}
+
+function jsonIn(text: string): string | undefined {
   const unquoted = text.replace(/^(?:[>|] ?)+/gm, '')
   const object = unquoted.slice(unquoted.indexOf('{'), unquoted.lastIndexOf('}') + 1)
   const straight = object.includes('"') ? object : object.replace(/[“”„]/g, '"')
   const found = straight.replace(/"[^"\\]*(?:\\.[^"\\]*)*"|[^"]+/gs, (part) =>
     part.startsWith('"') ? unwrapped(part) : part.replace(/[\p{Zs}\u200b\ufeff]/gu, ' '),
   )
-  return isJson(found) ? found : text
+  return isJson(found) ? found : undefined
 }
 
 /** Removes line breaks that an email client inserted into a string. Names are wrapped at spaces, keys anywhere. */

@@ -38,6 +38,30 @@ test('requests and signatures come back from their files, also through a mail', 
   }
 })
 
+test('a reply that quotes the request, or another signature, counts as its own signature', () => {
+  const [own = '', other = ''] = approvals.map(signatureToJson)
+  const request = requestToJson(file)
+  for (const reply of [
+    `${own}\n\nAnna wrote:\n${mailed(request)}`,
+    `${mailed(request)}\n${own}`,
+    `${own}\n-----Original Message-----\n${request}`,
+    `${mailed(other)}\n${own}\n${mailed(request)}`,
+  ]) {
+    assert.deepEqual(readSignatureFile(reply, 'a.json'), approvals[0])
+    assert.equal(isDamagedFile(reply), false)
+    assert.deepEqual(readRequestFile(reply, 'a.json'), file)
+  }
+  assert.equal(isDamagedFile(`${mailed(request)}\n${own.slice(0, -20)}`), true)
+})
+
+test('a request that is cut off, or stands beside another, is called so', () => {
+  const request = requestToJson(file)
+  for (const cut of [request.slice(0, 200), mailed(request.slice(0, -3))])
+    assert.throws(() => readRequestFile(cut, 'a.json'), /a.json: the change request is cut off/)
+  const other = requestToJson(requestFileOf(genesis.hash, requestFrom(set, { 0: 0 })))
+  assert.throws(() => readRequestFile(`${request}\n${mailed(other)}`, 'a.json'), /several change requests/)
+})
+
 test('another file is named, and one beside the signatures is left out', () => {
   assert.throws(() => readRequestFile(signatureToJson(ready), 'a.json'), {
     code: 'wrong-file',
