@@ -8,12 +8,9 @@ import { plainValue } from './text.ts'
 
 const defaultPort = 9080
 
-/** A name that no validator with power has may be a later member's. Its address has no peer id, and comes with a note.
+/** An address needs a peer id, so the name must be that of a validator of genesis, or of a trusted checkpoint.
  *  @param given NAME=HOST or NAME=HOST:PORT. @throws HomeError 'wrong-config' */
-export function validatorAddressOf(
-  given: string,
-  { validators }: Pick<Genesis, 'validators'>,
-): { readonly address: string; readonly note?: string } {
+export function validatorAddressOf(given: string, { validators }: Pick<Genesis, 'validators'>): string {
   const wrong = (reason: string) => new HomeError('wrong-config', `--hosts ${given}: ${reason}`)
   const [, before = '', after = ''] = /^(.*)=(.*?)[,;]?$/s.exec(plainValue(given)) ?? []
   const [name, place] = [plainValue(before).normalize('NFC'), plainValue(after)]
@@ -25,10 +22,9 @@ export function validatorAddressOf(
   if (second !== undefined) throw wrong('several validators have this name; use --bootstrap')
   const { host, port } = read.value
   const address = `/${isIP(host) === 0 ? 'dns' : `ip${isIP(host)}`}/${host}/tcp/${port}`
-  if (validator !== undefined) return { address: `${address}/p2p/${validator.peerId}` }
+  if (validator !== undefined) return `${address}/p2p/${validator.peerId}`
   const names = members.map((each) => each.name)
-  return {
-    address,
-    note: `Note: assuming that ${name} became a validator later${suggestion(name, names) || '.'}`,
-  }
+  throw wrong(
+    `no validator has this name${suggestion(name, names)}; for one that joined later, add a recent --checkpoint from "diseq checkpoint"`,
+  )
 }

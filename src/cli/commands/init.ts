@@ -27,7 +27,10 @@ export function addInitCommand(program: Command, context: Context): void {
     .addOption(homeOption())
     .requiredOption('--genesis <file>', "the network's genesis file")
     .option('--checkpoint <file>', 'a trusted checkpoint: reject any other block at its height')
-    .option('--hosts <name=host...>', "validators' hosts, as bootstrap peers; the port defaults to 9080")
+    .option(
+      '--hosts <name=host...>',
+      "validators' hosts, as bootstrap peers; the port defaults to 9080. Later validators need --checkpoint",
+    )
   addConfigFlags(command, [
     'http',
     'p2p',
@@ -58,7 +61,7 @@ function initHome(
   const trusted =
     checkpoint === undefined ? undefined : readCheckpoint(checkpoint, readSentFile(file, 'genesis'))
   const named = hosts.map((host) => validatorAddressOf(host, trusted?.set ?? genesis))
-  const others = named.map(({ address }) => address).filter((address) => !address.endsWith(`/${own}`))
+  const others = named.filter((address) => !address.endsWith(`/${own}`))
   const flags =
     others.length === 0 ? given : { ...given, bootstrap: [given.bootstrap ?? [], others].flat().join() }
   // Validate the flags with the config loader before writing them. Other options keep their defaults.
@@ -77,7 +80,6 @@ function initHome(
   const { peerId } = publicKeysOf(keys)
   const problem = genesisTimeProblem(genesis, { nowMs: Date.now(), isUnused: false })
   const warn = () => {
-    for (const { note } of named) if (note !== undefined) terminal.note(note)
     if (problem !== undefined) terminal.note(`Warning: ${problem.reason}.`)
     if (validatorIndex === undefined && isNew)
       terminal.note(

@@ -53,13 +53,13 @@ test('no accounts file makes a closed node take anonymous writes', () => {
 test("a validator's name and host give its address", () => {
   const validators = ['anna', 'twin', 'twin'].map((name) => ({ name, peerId: 'ID', power: 1 }))
   validators.unshift({ name: 'anna', peerId: 'ROTATED', power: 0 })
-  const addressOf = (given: string) => validatorAddressOf(given, { validators } as never).address
+  const addressOf = (given: string) => validatorAddressOf(given, { validators } as never)
   assert.equal(addressOf('anna=anna.example'), '/dns/anna.example/tcp/9080/p2p/ID')
   assert.equal(addressOf(' anna = "192.0.2.1:19080",'), '/ip4/192.0.2.1/tcp/19080/p2p/ID')
   assert.equal(addressOf('anna=2001:db8::1'), '/ip6/2001:db8::1/tcp/9080/p2p/ID')
   assert.equal(addressOf('anna=[2001:db8::1]:7'), '/ip6/2001:db8::1/tcp/7/p2p/ID')
-  assert.equal(addressOf('dora=dora.example'), '/dns/dora.example/tcp/9080')
-  assert.match(validatorAddressOf('ana=a.example', { validators } as never).note ?? '', /later.*anna/)
+  assert.throws(() => addressOf('dora=dora.example'), /--hosts dora=.*joined later.*--checkpoint/)
+  for (const typo of ['ana', 'Anna']) assert.throws(() => addressOf(`${typo}=a.example`), /did you mean anna/)
   assert.throws(() => addressOf('twin=a.example'), /several validators/)
   for (const wrong of ['anna.example', 'anna=', 'anna=https://a.example'])
     assert.throws(() => addressOf(wrong), /expected NAME=HOST/)
