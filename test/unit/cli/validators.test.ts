@@ -188,6 +188,20 @@ test('a request is signed at a node that gets the previous change only a moment 
   assert.equal(code, 0, err)
 })
 
+test("a request's lifetime is measured in the chain's time too", async (t) => {
+  const propose = async () => (await run(['validators', 'propose', '--power', 'person 1=2'])).out
+  const before = saved('before.json', await propose())
+  const now = node.status()
+  t.mock.method(node, 'status', () => ({ ...now, finalBlockTime: Date.now() + 30 * 86_400_000 }))
+  for (const args of [
+    ['submit', before],
+    ['sign', before, '--yes', '--home', homes[1] ?? ''],
+  ])
+    assert.match((await run(['validators', ...args])).err, /has expired.*the latest block's time is/)
+  const { code, err } = await sign(saved('after.json', await propose()), 1, 'yes\nyes\nyes\n')
+  assert.equal(code, 0, err)
+})
+
 test('a request for another limit is explained, and needs a node whose pool has room for it', async () => {
   const { code, out, err } = await run(['validators', 'propose', '--set', ' maxblockbytes = 3000000'])
   assert.equal(code, 0, err)

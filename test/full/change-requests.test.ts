@@ -1,0 +1,182 @@
+// Change requests that travel on the chain of a closed network, by the commands that operators use.
+import assert from 'node:assert/strict'
+import { copyFileSync, existsSync, mkdirSync, readFileSync, renameSync } from 'node:fs'
+import { test } from 'node:test'
+import { Client } from '../../src/client/index.ts'
+import { homePaths } from '../../src/home/home-paths.ts'
+import { encodeSignature, requestsNamespace } from '../../src/membership/board.ts'
+import { approve } from '../../src/membership/collect.ts'
+import { readRequestFile } from '../../src/membership/files.ts'
+import { diseq, Operators } from '../support/operators.ts'
+import { type NodeProcess, TestNetwork } from '../support/processes.ts'
+import { votingSeedOf } from '../support/set-changes.ts'
+import { SignerProcess } from '../support/signer-process.ts'
+import { waitFor } from '../support/wait.ts'
+
+const run = ({ home }: { readonly home: string }, ...args: string[]) =>
+  diseq([...args, '--home', home], { input: 'yes\nyes\nyes\n' })
+
+async function must(at: { readonly home: string }, ...args: string[]): Promise<string> {
+  const { code, out, err } = await run(at, ...args)
+  assert.equal(code, 0, `${args.join(' ')}: ${err}`)
+  return out.trim()
+}
+
+const shows = (at: NodeProcess, pattern: RegExp, ...args: string[]) =>
+  waitFor(`${at.name}: ${args.join(' ')} shows ${pattern}`, async () => {
+    const { out, err } = await run(at, ...args)
+    if (pattern.test(`${out}${err}`)) return true
+    throw new Error(`${out}${err}`)
+  })
+
+test('on a closed network of four validators', async (t) => {
+  const network = await TestNetwork.make(t, { chainId: 'harbour--closed' })
+  const operators = new Operators(t)
+  const [anna, ben, cleo, dan] = network.nodes as [NodeProcess, NodeProcess, NodeProcess, NodeProcess]
+  const token = await must(anna, 'accounts', 'add', 'app', '--read', 'all', '--all-namespaces')
+  await Promise.all(network.nodes.map((node) => node.start()))
+  for (const node of network.nodes) await shows(node, /voting key +signing/, 'status')
+  const propose = (at: NodeProcess, ...args: string[]) =>
+    must(at, 'validators', 'propose', '--publish', ...args)
+
+  await t.test(
+    'a request is found behind junk and after a restart, and its last signature submits it',
+    async () => {
+      assert.equal(await must(ben, 'validators', 'requests'), 'No change request is open.')
+      const decoy = readRequestFile(await must(anna, 'validators', 'propose', '--remove', 'node0'), 'decoy')
+      const forged = encodeSignature(decoy, approve(decoy, 1, votingSeedOf(9)))
+      const junk = Array.from({ length: 1_500 }, (_, timestamp) => {
+        return { namespace: requestsNamespace, timestamp, data: forged.subarray(timestamp % 2) }
+      })
+      const client = new Client({ nodes: [{ url: anna.url, token }] })
+      await client.send(junk, { isFinalAwaited: true })
+      const id = await propose(anna, '--set', 'maxMessageBytes=310000')
+      assert.match(id, /^[0-9a-f]{20}$/)
+      const rival = await propose(dan, '--remove', 'node0')
+
+      await ben.stop()
+      await ben.start()
+      await shows(
+        ben,
+        new RegExp(`request +set maxMessageBytes to 310000; awaits "diseq validators sign ${id}"`),
+        'status',
+      )
+      assert.doesNotMatch(await must(anna, 'status'), new RegExp(id))
+      const listed = await must(ben, 'validators', 'requests', id)
+      assert.match(listed, /^maxMessageBytes +\d+ to 310000$/m)
+      assert.match(
+        listed,
+        /^signed by +node0 \(1 of the required 3 voting power\)\nneeds +2 more voting power, from node1, node2, node3$/m,
+      )
+      await shows(ben, /rivals/, 'validators', 'requests')
+      assert.equal(JSON.parse(await must(ben, 'validators', 'requests', '--json')).requests.length, 2)
+
+      const refused = await diseq(['validators', 'sign', id, '--home', ben.home], { input: 'no\n' })
+      assert.match(refused.err, /not signed$/)
+      assert.match((await run(ben, 'validators', 'sign', id.slice(0, 8))).err, /whole request id/)
+      assert.match((await run(ben, 'validators', 'submit', id)).err, /still needs 2 more voting power/)
+      assert.match(
+        await must(ben, 'validators', 'sign', id.toUpperCase()),
+        /signed by node0, node1\. It still needs 1 more/,
+      )
+      assert.match(await must(cleo, 'validators', 'sign', id), /^The change is in effect from height \d+\.$/)
+      assert.match(await must(dan, 'validators', 'sign', id), /^The change is in effect/)
+      assert.match((await run(cleo, 'validators', 'sign', rival)).err, /superseded by change 1/)
+      assert.doesNotMatch(await must(cleo, 'status'), /awaits/)
+    },
+  )
+
+  await t.test("the home's token writes nothing else, and still stands for the whole node", async () => {
+    assert.match(
+      (await run(anna, 'send', '--namespace', 'orders', 'text')).err,
+      /may not write to namespace "orders"/,
+    )
+    await new Client({ nodes: [{ url: anna.url, token }] }).send(
+      [{ namespace: 'orders', data: new Uint8Array(1) }],
+      { isFinalAwaited: true },
+    )
+    await shows(anna, /orders/, 'usage')
+  })
+
+  await t.test(
+    'a signature in a file joins those on the chain, and simultaneous signers both succeed',
+    async () => {
+      const id = await propose(anna, '--set', 'maxMessageBytes=320000')
+      const file = operators.file('change.json', await must(anna, 'validators', 'requests', id, '--export'))
+      const signed = operators.file('ben.json', await must(ben, 'validators', 'sign', file))
+      assert.match(await must(anna, 'validators', 'publish', id, signed), /signed by node0, node1\./)
+      for (const out of await Promise.all([cleo, dan].map((at) => must(at, 'validators', 'sign', id))))
+        assert.match(out, /in effect/)
+    },
+  )
+
+  await t.test(
+    'keys are rotated without a denial or a file, and submit waits for the start and for the signers',
+    async () => {
+      const record = operators.file('new.json', await must(dan, 'keys', '--rotate', '--name', 'node3'))
+      const id = await propose(dan, '--add', record, '--remove', 'node3')
+      await must(anna, 'validators', 'sign', id)
+      assert.match(
+        await must(ben, 'validators', 'sign', id),
+        /still needs "diseq validators submit \w+" at the incoming node3/,
+      )
+      await must(cleo, 'validators', 'sign', id)
+      for (const at of [anna, ben, cleo])
+        await must(at, 'access', 'allow', JSON.parse(readFileSync(record, 'utf8')).peerId)
+      await dan.stop()
+      await must(dan, 'keys', '--rotate', '--finish')
+      const [out] = await Promise.all([must(dan, 'validators', 'submit', id), dan.start()])
+      assert.match(out, /in effect/)
+      await shows(dan, /validator 4, .*\nvoting key +signing/, 'status')
+      const checkpoint = operators.file('checkpoint.json', await must(dan, 'checkpoint'))
+      const later = { home: operators.path('later') }
+      await must(
+        later,
+        'init',
+        '--genesis',
+        homePaths(dan.home).genesis,
+        '--checkpoint',
+        checkpoint,
+        '--hosts',
+        'node3=127.0.0.1',
+      )
+      assert.match(
+        readFileSync(homePaths(later.home).config, 'utf8'),
+        new RegExp(JSON.parse(readFileSync(record, 'utf8')).peerId),
+      )
+    },
+  )
+
+  await t.test(
+    "a remote signer's home signs with an account's token, and its node's home says so",
+    async () => {
+      const account = await must(
+        cleo,
+        'accounts',
+        'add',
+        'signer',
+        '--read',
+        'all',
+        '--namespace',
+        requestsNamespace,
+      )
+      await cleo.stop()
+      const signer = new SignerProcess(t, operators.path('signer'))
+      const [from, to] = [homePaths(cleo.home), homePaths(signer.home)]
+      mkdirSync(to.keys, { recursive: true })
+      copyFileSync(from.genesis, to.genesis)
+      for (const name of ['votingSeed', 'vrfSeed', 'signingRecord'] as const)
+        if (existsSync(from[name])) renameSync(from[name], to[name])
+      await signer.start()
+      await cleo.start('--signer', signer.socket)
+      await shows(cleo, /voting key +signing/, 'status')
+      const id = await propose(anna, '--set', 'maxMessageBytes=330000')
+      await shows(cleo, new RegExp(`sign ${id}`), 'status')
+      assert.match((await run(cleo, 'validators', 'sign', id)).err, /remote signer's home/)
+      await must(ben, 'validators', 'sign', id)
+      const access = ['--node', cleo.url, '--token-file', operators.file('signer.token', account)]
+      assert.match(await must(signer, 'validators', 'sign', id, ...access), /in effect/)
+      await cleo.stop()
+    },
+  )
+})
