@@ -19,7 +19,7 @@ import { MaybeLagging, NotYet, retryWhileLagging } from '../../lagging-node.ts'
 import type { Terminal } from '../../terminal.ts'
 import { askOwnNode, type OwnNode, requirePossible } from './own-node.ts'
 
-export interface Board {
+interface Board {
   readonly own: OwnNode
   readonly requests: readonly PublishedRequest[]
 }
