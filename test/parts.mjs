@@ -54,6 +54,7 @@ export const parts = {
     'full/disk/eras',
     'full/disk/lost-volume',
     'full/disk/only-validator',
+    'full/disk/restored-validator',
     'full/disk/retention',
     'full/procedures/three',
   ],

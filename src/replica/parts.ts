@@ -20,6 +20,7 @@ import { createBlockRepair } from './sync/block-repair.ts'
 import { typicalRoundTripMs } from './peers/round-trip.ts'
 import { GossipRepair } from './peers/gossip-repair.ts'
 import { Handover } from './peers/handover.ts'
+import { HeightProofs } from './peers/height-proofs.ts'
 import { MissingBatches } from './peers/missing-batches.ts'
 import { openSync } from './sync/open-sync.ts'
 import { PeerSource, unlessEnded } from './sync/peer-source.ts'
@@ -256,6 +257,9 @@ function createPeerParts(
   })
   const awaited = new AwaitedBlocks({ sets, head, inputs, clock, blocksMax: signsAbove(genesis) })
   const links = new SetLinks({ trust, anchor, sets, head, inputs, transport, clock, log, onFatal })
+  // After a fork, a finalization may be of the branch that the operators have abandoned (X1).
+  const hasForked = (options.forks?.known.length ?? 0) > 0
+  const heightProofs = hasForked ? undefined : new HeightProofs({ ...options, links, heights, head })
   const answers = createPeerAnswers({
     genesis,
     core,
@@ -283,22 +287,18 @@ function createPeerParts(
     awaited,
     statusIntervalMs: settings.statusIntervalMs,
     onFrame,
-    onStatus: (peer, status) => synchrony?.onStatus(peer, status),
+    onStatus: (peer, status) => {
+      heightProofs?.onPeerHeight(peer, status.finalHeight)
+      synchrony?.onStatus(peer, status)
+    },
     signedBlocks: async (height) => (await loadHeight(options, height)).restored.blocks,
   })
   const recovery =
     signing === undefined
       ? undefined
       : new SigningRecovery({
-          genesis,
-          keys,
-          sets,
-          store,
+          ...options,
           head,
-          transport,
-          clock,
-          log,
-          onFatal,
           signingGate,
           signing,
           heights,

@@ -8,6 +8,7 @@ import type {
   Checkpoint,
   FaultModel,
   Genesis,
+  Hash,
   Height,
   PeerId,
   PublicKey,
@@ -50,6 +51,8 @@ export class ValidatorSets {
   #proven: Period | undefined
   #final: Height
   #provenFrom: Height = 0
+  /** The highest block that a peer has proven by its finalization, and the set that signed it. */
+  #provenBlock: { readonly height: Height; readonly setHash: Hash } | undefined
   #members: ReadonlyMap<PeerId, ValidatorIndex> = new Map()
   #recentMembers: ReadonlySet<PeerId> = new Set()
   #newestPeers: ReadonlySet<PeerId> = new Set()
@@ -142,9 +145,12 @@ export class ValidatorSets {
     return this.#newestPeriod.from
   }
 
-  /** All blocks below this height are final, as proven by set links or a checkpoint. */
+  /** All blocks below this height are final, as proven by set links, a finalization or a checkpoint. */
   get provenFrom(): Height {
-    return this.#provenFrom
+    const block = this.#provenBlock
+    // Validators that turn out to have left before that height could sign anything for it.
+    const counts = block !== undefined && (this.at(block.height) ?? this.newest).set.hash === block.setHash
+    return Math.max(this.#provenFrom, counts ? block.height + 1 : 0)
   }
 
   /** Defined if a known set requires a newer protocol version than this node supports (protocol U4). */
@@ -268,6 +274,13 @@ export class ValidatorSets {
   prove(from: Height, set: ValidatorSet, time?: TimeMs): void {
     this.#provenFrom = Math.max(this.#provenFrom, from)
     this.#learn({ from, set }, time)
+  }
+
+  /** Takes a height as final, from a verified finalization by `newest`. @returns false if that was proven already. */
+  proveFinal(height: Height): boolean {
+    if (height < this.provenFrom) return false
+    this.#provenBlock = { height, setHash: this.newest.set.hash }
+    return true
   }
 
   /** Calls `listener` after each change of `members`. */

@@ -55,7 +55,8 @@ export function healthAt(sources: HealthSources, findings: Findings): HealthView
     const contact = isOwn ? 'connected' : presence.contactOf(index).kind
     const isSilent = !isSigning && code !== 'unknown'
     const isSlow = findings.slow.some(([slow]) => slow === index)
-    return { name: nameIn(replica, index), power, offlineMs, stuckAt, isSilent, isSlow, contact }
+    const isForked = !isOwn && code === 'forked'
+    return { name: nameIn(replica, index), power, offlineMs, stuckAt, isSilent, isSlow, isForked, contact }
   })
   const now = Date.now()
   return healthOf({

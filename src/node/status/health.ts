@@ -20,6 +20,8 @@ export interface HealthFacts {
     /** Whether it is online but not signing. */
     readonly isSilent?: boolean
     readonly isSlow?: boolean
+    /** Whether it reports another final block than this node has at that height. */
+    readonly isForked?: boolean
     /** How this node is linked to the validator; irrelevant if it is offline. Defaults to `connected`. */
     readonly contact?: Contact['kind']
   }[]
@@ -38,6 +40,12 @@ const standsStillAfterMs = 10_000
 
 export function healthOf(facts: HealthFacts): HealthView {
   const { state, sentence } = availabilityOf(facts)
+  const forked = facts.validators.filter(({ isForked }) => isForked === true)
+  if (forked.length > 0)
+    return {
+      state,
+      sentence: `Fork: this node's final blocks differ from those of ${namesOf(forked)}. ${sentence}`,
+    }
   const slow = facts.validators.filter(({ isSlow }) => isSlow === true)
   if (slow.length === 0) return { state, sentence }
   return { state, sentence: `${sentence} ${namesOf(slow)} ${slow.length === 1 ? 'is' : 'are'} slow.` }

@@ -50,6 +50,8 @@ export class Presence {
   #connected: ReadonlyMap<ValidatorIndex, Height> = new Map()
   /** Validators that are heard from and behind this node, and since when each has been at its height. */
   #behind = new Map<ValidatorIndex, { readonly height: Height; readonly sinceMs: number }>()
+  /** For each of those, a height that this node had at some time, and that the validator has not come near since. */
+  #lagging = new Map<ValidatorIndex, { readonly target: Height; readonly sinceMs: number }>()
   #polledAt = Number.NEGATIVE_INFINITY
   #timer: NodeJS.Timeout | undefined
 
@@ -93,6 +95,21 @@ export class Presence {
         return [validator, known?.height === height ? known : { height, sinceMs: this.#polledAt }]
       }),
     )
+    this.#lagging = new Map(
+      behind.map(([validator, height]) => {
+        const known = this.#lagging.get(validator)
+        const isStillBelow = known !== undefined && known.target - height > behindMax
+        return [validator, isStillBelow ? known : { target: finalHeight(), sinceMs: this.#polledAt }]
+      }),
+    )
+  }
+
+  /** The height of a validator that still lacks blocks which this node had five heartbeats ago. It may be catching up,
+   *  or building another chain on a block that this node has pruned. */
+  laggingAt(validator: ValidatorIndex): Height | undefined {
+    const sinceMs = this.#lagging.get(validator)?.sinceMs ?? this.#polledAt
+    const patienceMs = 5 * heartbeatIntervalMs(this.#options.memberCount())
+    return this.#polledAt - sinceMs >= patienceMs ? this.#behind.get(validator)?.height : undefined
   }
 
   /** The height of a validator that is behind and has not advanced for five heartbeats. It cannot vote. */
@@ -123,6 +140,7 @@ export class Presence {
     for (const validator of voters) {
       // Its claim may just be old: a standby sends no heartbeats.
       this.#behind.delete(validator)
+      this.#lagging.delete(validator)
       if (this.#connected.has(validator) || this.#freshBeatOf(validator) !== undefined) continue
       const offlineMs = this.offlineMs(validator)
       if (offlineMs === undefined ? !this.#connected.has(validator) : offlineMs > lateVotesMs)

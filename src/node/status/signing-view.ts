@@ -14,7 +14,14 @@ import { blocksBehind, forkedAt, releaseProblem } from './readiness.ts'
 export interface SigningSources {
   readonly replica: Pick<
     Replica,
-    'head' | 'sets' | 'bestKnownHeight' | 'synchrony' | 'recovery' | 'lacksOwnBatches' | 'firstHeightOf'
+    | 'head'
+    | 'sets'
+    | 'bestKnownHeight'
+    | 'synchrony'
+    | 'recovery'
+    | 'lacksOwnBatches'
+    | 'firstHeightOf'
+    | 'forkHeightOf'
   >
   readonly validator: ValidatorIndex | undefined
   readonly signing:
@@ -24,7 +31,7 @@ export interface SigningSources {
   readonly signingProblem: SigningProblem | undefined
   readonly lost?: Pick<LostBlocks, 'isRebuilding'>
   readonly attendance: Pick<Attendance, 'missedInARow' | 'lastSignedBy'>
-  readonly presence: Pick<Presence, 'offlineMs' | 'contactOf' | 'stuckAt'>
+  readonly presence: Pick<Presence, 'offlineMs' | 'contactOf' | 'stuckAt' | 'laggingAt'>
 }
 
 /** Consecutive blocks without a validator's signature after which it counts as absent. At that point it also moves to
@@ -162,9 +169,10 @@ function obstacleOf(sources: SigningSources): SigningView | undefined {
 /** Status while a validator waits for its peers to report its previous signatures. It asks them after every start and
  *  after losing its signing record (protocol D6 to D9). */
 function waitOf(
-  { replica: { recovery, sets, head }, presence }: SigningSources,
+  { replica, presence }: SigningSources,
   signing: NonNullable<SigningSources['signing']>,
 ): SigningView | undefined {
+  const { recovery, sets, head } = replica
   const { gap } = signing
   const awaited = recovery?.awaited ?? []
   if (gap === undefined && awaited.length === 0) return undefined
@@ -175,6 +183,8 @@ function waitOf(
   const others = awaited.length === 0 ? 'the other validators' : namesOf(awaited)
   const asks = `it is asking ${others} for its previous signatures`
   if (gap === undefined) return not('awaits-others', asks)
+  const later = laterBlockOf(replica)
+  if (later !== undefined) return not('awaits-others', later)
   // A node that reaches no one has a different problem, and must not be advised to proceed alone.
   const hasAnswers = () =>
     awaited.length + 1 < sets.newest.set.validators.filter(({ power }) => power > 0).length
@@ -187,6 +197,8 @@ function waitOf(
   const silent = awaited.filter((each) => !recovering.includes(each))
   const too = `${namesOf(recovering)} ${recovering.length === 1 ? 'is' : 'are'} recovering too`
   if (recovery?.needsDecision !== true && !awaitsAbsent) {
+    if (recovery?.isSole === true)
+      return not('awaits-others', 'it is looking for peers with later blocks, which may take a minute')
     if (isDecided || awaited.length === 0) return not('awaits-others', `${asks}, which may take a minute`)
     return not(
       'awaits-others',
@@ -206,6 +218,16 @@ function waitOf(
   )
 }
 
+/** Why a recovering validator must not be advised to override: a peer has a later block, or claims one (protocol D9). */
+function laterBlockOf({ bestKnownHeight, head, recovery }: SigningSources['replica']): string | undefined {
+  const { height } = head.state
+  if (bestKnownHeight > height)
+    return `block ${bestKnownHeight} is final, but its database ends at block ${height}; it must catch up first. If it cannot, see "Start from another node's database" in docs/run/backup.md`
+  const claimed = recovery?.unprovenHeight
+  if (claimed === undefined) return undefined
+  return `a peer claims to have block ${claimed}, and it is waiting for the proof; check again in two minutes`
+}
+
 /** Any validator's signing status, as seen by this node. */
 export function signingOf(validator: ValidatorIndex, sources: SigningSources): SigningView {
   if (validator === sources.validator) return ownSigning(sources)
@@ -214,8 +236,14 @@ export function signingOf(validator: ValidatorIndex, sources: SigningSources): S
   const offlineMs = presence.offlineMs(validator)
   if (offlineMs !== undefined)
     return { isSigning: false, code: 'absent', reason: `offline for ${durationOf(offlineMs)}` }
+  const forkHeight = replica.forkHeightOf(validator)
+  if (forkHeight !== undefined)
+    return not('forked', `its block ${forkHeight} differs from this node's; contact its operator`)
   const stuckAt = presence.stuckAt(validator)
   if (stuckAt !== undefined) return not('catching-up', `it is stuck at block ${stuckAt}; see its own status`)
+  const laggingAt = presence.laggingAt(validator)
+  if (laggingAt !== undefined)
+    return not('catching-up', `it is behind, at block ${laggingAt}; see its own status`)
   const first = replica.firstHeightOf(validator)
   if (first !== undefined) return not('awaits-height', `it starts signing at block ${first}`)
   const missed = attendance.missedInARow(validator)

@@ -3,7 +3,7 @@
 // no peer can make a healthy node refuse writes.
 import type { Readiness, SubmitRefusal } from '../../api/index.ts'
 import type { NodeConfig } from '../../home/options.ts'
-import { behindMax, type Replica } from '../../replica/index.ts'
+import { areQuorum, behindMax, othersOf, type Replica } from '../../replica/index.ts'
 import type { Clock, Log, Transport } from '../../replica/ports.ts'
 import { isErasBehind } from '../../sequencing/index.ts'
 import type { Height } from '../../types/index.ts'
@@ -11,7 +11,7 @@ import { LagWatch } from './lag-watch.ts'
 import type { LostBlocks } from './lost-blocks.ts'
 
 interface StrandingOptions {
-  readonly replica: Pick<Replica, 'head' | 'sets' | 'bestKnownHeight' | 'statusOf'>
+  readonly replica: Pick<Replica, 'head' | 'sets' | 'bestKnownHeight' | 'statusOf' | 'validator'>
   readonly transport: Pick<Transport<'sets'>, 'peers' | 'ask'>
   readonly history: NodeConfig['history']
   readonly lost: Pick<LostBlocks, 'isRebuilding'>
@@ -76,7 +76,9 @@ export class Stranding {
     const connect = 'add a node that has that block ("history: all") to `persistentPeers`'
     const skip = this.#isErasBehind
       ? 'set "history: eras" to skip to the latest era and give up older blocks; then restart this node'
-      : 'wait for the next era, to which a pruning node skips; restart this node after a change'
+      : this.#isNeeded
+        ? 'see "Start from another node\'s database" in docs/run/backup.md; the chain is halted until then'
+        : 'wait for the next era, to which a pruning node skips; restart this node after a change'
     return { isReady: false, code: 'catching-up', reason, remedy: `${connect}, or ${skip}` }
   }
 
@@ -93,6 +95,12 @@ export class Stranding {
     const { replica, history, lost } = this.#options
     if (lost.isRebuilding() || (history !== 'all' && this.#isErasBehind)) return false
     return replica.bestKnownHeight - replica.head.state.height > behindMax
+  }
+
+  /** Whether the others are no quorum without this validator, so that no next era will come. */
+  get #isNeeded(): boolean {
+    const { sets, validator } = this.#options.replica
+    return validator !== undefined && !areQuorum([sets.newest], othersOf([sets.newest], validator))
   }
 
   get #isErasBehind(): boolean {

@@ -1,5 +1,5 @@
-// Tracks each peer's latest status, in particular its height. Only validators' claims determine whether this node is
-// behind. Otherwise an untrusted peer could report a fake height and make every node appear to lag forever.
+// Tracks each peer's latest status, in particular its height. Only validators' claims, and proofs
+// (height-proofs.ts), determine whether this node is behind. Otherwise an untrusted peer could report a fake height and make every node appear to lag forever.
 import type { PeerStatus } from '../../codec/index.ts'
 import { exceedsByzantine } from '../../quorum/index.ts'
 import type { Height, PeerId, ValidatorIndex } from '../../types/index.ts'
@@ -68,7 +68,7 @@ export class PeerHeights {
   }
 
   /** The highest height known to be final: either more than the tolerated Byzantine power claims it, so that one claim
-   *  is honest, or a later set is proven. 0 if neither applies. */
+   *  is honest, or a later set or block is proven. 0 if neither applies. */
   get knownFinal(): Height {
     const { provenFrom, newest } = this.#sets
     const proven = Math.max(0, provenFrom - 1)

@@ -1,7 +1,7 @@
 // Learns later validator sets ahead of the blocks that introduce them (protocol §3.8): requests set links from peers
 // that are ahead, for `ChainTrust` to judge. A node that is far behind thus knows whose height claims to trust, even if
 // all the validators that it knew have left.
-import type { Height, PeerId, SetLink, ValidatorSet } from '../../types/index.ts'
+import type { Finalization, Hash, Height, PeerId, SetLink, ValidatorSet } from '../../types/index.ts'
 import { mark } from '../../util/marks.ts'
 import { type Clock, type Inputs, type Log, type Transport, trusted } from '../ports.ts'
 import type { ChainTrust } from '../trust/chain-trust.ts'
@@ -32,12 +32,12 @@ const pauseMs = 2_000
 
 export class SetLinks {
   readonly #options: SetLinksOptions
-  readonly #asking = new Set<PeerId>()
+  readonly #asking = new Map<PeerId, Promise<void>>()
   #askedMs = Number.NEGATIVE_INFINITY
-  /** The newest link. This node signs nothing at its height (S9). If the peers that finalized the block are gone, the
-   *  remaining validators might not reach a quorum without this node's vote, so it sends them the finalization
-   *  instead. */
-  #held: LinkedSet | undefined
+  /** The finalization of the highest proven block, and the set that signed it. This node signs nothing at its height
+   *  (S9). If the peers that finalized the block are gone, the remaining validators might not reach a quorum without
+   *  this node's vote, so it sends them the finalization instead. */
+  #held: { readonly finalization: Finalization; readonly setHash: Hash } | undefined
 
   constructor(options: SetLinksOptions) {
     this.#options = options
@@ -45,18 +45,33 @@ export class SetLinks {
 
   /** Call for every status of a peer. */
   onPeerHeight(peer: PeerId, finalHeight: Height): void {
-    const { head, clock, sets, onFatal } = this.#options
+    const { head, clock, sets } = this.#options
     const nowMs = clock.elapsedMs()
     const isSoon = nowMs - this.#askedMs < pauseMs * 2 ** this.#asking.size
     if (this.#asking.has(peer) || isSoon || finalHeight <= head.state.height + knownAhead) return
     // Later sets may use an encoding that this release cannot read.
     if (sets.newerRules !== undefined) return
-    this.#asking.add(peer)
     this.#askedMs = nowMs
+    void this.followPeer(peer)
+  }
+
+  /** Follows a peer's links from the newest proven set, and resolves when the peer has no more or has failed. Callers
+   *  share an open request, because a peer refuses a second one. */
+  followPeer(peer: PeerId): Promise<void> {
     // Earlier releases do not support this request.
-    askPeer(this.#options, { peer, what: 'links to validator sets' }, () => this.#ask(peer))
-      .catch(onFatal)
-      .finally(() => this.#asking.delete(peer))
+    const open =
+      this.#asking.get(peer) ??
+      askPeer(this.#options, { peer, what: 'links to validator sets' }, () => this.#ask(peer))
+        .catch(this.#options.onFatal)
+        .finally(() => this.#asking.delete(peer))
+    this.#asking.set(peer, open)
+    return open
+  }
+
+  /** Keeps a verified finalization until its height begins. */
+  hold(finalization: Finalization, setHash: Hash): void {
+    this.#held = { finalization, setHash }
+    this.offerFinalization()
   }
 
   /** Passes a held finalization to the core if its height has begun. */
@@ -66,7 +81,7 @@ export class SetLinks {
     if (held?.finalization.height !== head.state.height + 1) return
     this.#held = undefined
     // The core accepts only certificates of the set that the node's own blocks name (R2).
-    if (held.last.setHash === head.state.set.hash)
+    if (held.setHash === head.state.set.hash)
       inputs.add({ kind: 'certificate', certificate: trusted(held.finalization) })
   }
 
@@ -98,9 +113,9 @@ export class SetLinks {
     const { trust, sets, log } = this.#options
     const judged = sets.newerRules === undefined ? trust.follow(link) : unrelated
     if (judged.kind !== 'accepted') return judged
-    const { from, set, last } = judged.value
+    const { from, set, last, finalization } = judged.value
     sets.prove(from, set, last.time)
-    this.#held = judged.value
+    this.#held = { finalization, setHash: last.setHash }
     mark('a node that was behind learned of later validators by their proofs')
     log.info({ from, number: set.number }, 'learned of a later validator set')
     return judged

@@ -43,6 +43,8 @@ export interface RecoverySituation {
   readonly firstReplyMs?: number | undefined
   /** Whether a block that this node lacks is final in every quorum, so that a connected quorum will bring it. */
   readonly isBehind?: boolean
+  /** Whether a connected peer claims a block that this node lacks, or has not reported its height yet. */
+  readonly hasOpenClaim?: boolean
   /** This node's current height. */
   readonly next: Height
   /** When this node started or detected the gap. */
@@ -70,8 +72,13 @@ export interface RecoveryEnd {
 export const quietMs = 60_000
 /** Time allowed for connecting to directly reachable validators. */
 export const connectMs = 5_000
-/** How long a sole validator looks for a peer with more blocks. */
-const quietAloneMs = 5_000
+/** How long a sole validator looks for a peer with more blocks. Its followers redial it every five seconds, and other
+ *  peers every ten. */
+const quietAloneMs = 15_000
+/** Blocks are still arriving if the last one came within this time. */
+const growingMs = 5_000
+/** How long after the quiet period a peer may take to prove its claim. No peer can move this deadline. */
+const proofMs = 30_000
 
 /** Whether enough validators have replied to form a quorum with this one (D6). Waiting for them normally costs nothing,
  *  because no block can be finalized without them.
@@ -101,12 +108,12 @@ export function hasAsked(situation: RecoverySituation): boolean {
 
 /** Returns the height from which this validator may sign again; undefined while the gap must stay open. */
 export function decideRecovery(situation: RecoverySituation): RecoveryEnd | undefined {
-  const { rules, self, reports, reached, next, sinceMs, nowMs, isDecided, above } = situation
+  const { rules, self, reports, reached, next, nowMs, isDecided, above } = situation
   const recovery = [...reports].filter(([, { isWitness, final }]) => isWitness && final < next)
   if (areQuorum(rules, namesOf(recovery))) return { from: next + above, isSure: true }
   const others = othersOf(rules, self)
-  const quietEndMs = sinceMs + (others.length === 0 ? quietAloneMs : quietMs)
-  if (nowMs < quietEndMs) return undefined
+  const quietEndMs = quietEndOf(situation)
+  if (nowMs < quietEndMs || awaitsProof(situation)) return undefined
   const hasAnswered = (validator: ValidatorIndex) => {
     const answer = reports.get(validator)
     return answer?.isComplete === true && answer.askedMs >= quietEndMs
@@ -118,13 +125,22 @@ export function decideRecovery(situation: RecoverySituation): RecoveryEnd | unde
   return (isNeeded && areWitnesses) || isEnough ? { from: next, isSure: false } : undefined
 }
 
+function quietEndOf({ rules, self, sinceMs }: RecoverySituation): number {
+  return sinceMs + (othersOf(rules, self).length === 0 ? quietAloneMs : quietMs)
+}
+
+/** Whether a peer's unproven claim still delays the end of the recovery (D9). */
+export function awaitsProof(situation: RecoverySituation): boolean {
+  return situation.hasOpenClaim === true && situation.nowMs < quietEndOf(situation) + proofMs
+}
+
 /** Whether only an operator can close the gap. That is so in three cases:
  *  - Too many validators have lost their records or are offline.
  *  - This validator is a quorum by itself.
  *  - The network tolerates faults (f > 0), but the others cannot form a quorum without this validator. */
 export function needsDecision(situation: RecoverySituation): boolean {
   const { rules, self, reports, sinceMs, nowMs, isDecided } = situation
-  if (isDecided || isUninformed(situation)) return false
+  if (isDecided || isUninformed(situation) || awaitsProof(situation)) return false
   const isLost = (validator: ValidatorIndex) =>
     nowMs - sinceMs > 2 * quietMs && reports.get(validator)?.isWitness !== true
   const others = othersOf(rules, self)
@@ -133,10 +149,12 @@ export function needsDecision(situation: RecoverySituation): boolean {
 }
 
 /** Whether peers may still have blocks that this node lacks, which makes an operator's decision premature. If this
- *  validator is a quorum by itself, every block that arrives is one that it signed earlier, so it waits until blocks
- *  stop arriving. Any other validator must first reach another validator or a relay. */
-function isUninformed({ rules, self, reached, hasRelay, grewMs, nowMs }: RecoverySituation): boolean {
-  const isGrowing = grewMs !== undefined && nowMs - grewMs < quietAloneMs
+ *  validator is a quorum by itself, every block that arrives is one that it signed earlier, so it waits until its
+ *  peers have had time to connect and blocks stop arriving. Any other validator must first reach another validator or a
+ *  relay. */
+function isUninformed(situation: RecoverySituation): boolean {
+  const { rules, self, reached, hasRelay, grewMs, sinceMs, nowMs } = situation
+  const isGrowing = nowMs - sinceMs < quietAloneMs || (grewMs !== undefined && nowMs - grewMs < growingMs)
   const isCutOff = hasRelay !== true && [...reached].every((each) => each === self)
   return rules.some((each) => (areQuorum([each], [self]) ? isGrowing : isCutOff))
 }

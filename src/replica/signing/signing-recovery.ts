@@ -14,6 +14,7 @@ import type { ValidatorSets } from '../validator-sets.ts'
 import {
   type RecoveryEnd,
   type RecoverySituation,
+  awaitsProof,
   connectMs,
   decideRecovery,
   hasAsked,
@@ -42,7 +43,7 @@ export interface SigningRecoveryOptions {
     ): Promise<void>
   }
   readonly store: Pick<ChainStore, 'loadFrames'>
-  readonly heights: Pick<PeerHeights, 'knownFinal' | 'claimed' | 'isFinalInEveryQuorum'>
+  readonly heights: Pick<PeerHeights, 'knownFinal' | 'claimed' | 'isFinalInEveryQuorum' | 'statusOf'>
   readonly head: { readonly state: Pick<ChainHead['state'], 'height' | 'time' | 'set' | 'nextSet'> }
   readonly transport: Pick<Transport<'status' | 'view'>, 'ask' | 'peers'>
   readonly answers: Pick<PeerAnswers, 'status'>
@@ -128,6 +129,25 @@ export class SigningRecovery {
   /** Whether only an operator can let this validator sign again (`diseq signing resume --now`). */
   get needsDecision(): boolean {
     return this.#gap !== undefined && !this.#isBehind && needsDecision(this.#situation)
+  }
+
+  /** Whether there is no other validator to ask. */
+  get isSole(): boolean {
+    const { rules, self } = this.#situation
+    return othersOf(rules, self).length === 0
+  }
+
+  /** The highest later block that a peer claims, while this validator waits for its proof. */
+  get unprovenHeight(): Height | undefined {
+    if (this.#gap === undefined || this.#isBehind || !awaitsProof(this.#situation)) return undefined
+    const highest = Math.max(...this.#claims.map((claim) => claim ?? 0))
+    return highest > this.#options.head.state.height ? highest : undefined
+  }
+
+  /** The final height of each connected peer; undefined if it has reported none. */
+  get #claims(): readonly (Height | undefined)[] {
+    const { transport, heights } = this.#options
+    return transport.peers().map(({ peerId }) => heights.statusOf(peerId)?.finalHeight)
   }
 
   /** The other validators, and during a gap other nodes too: a follower may hold a signature that reached no
@@ -256,6 +276,7 @@ export class SigningRecovery {
       reached: new Set(transport.peers().flatMap(({ validator }) => validator ?? [])),
       claimed: this.#options.heights.claimed,
       isBehind: this.#options.heights.isFinalInEveryQuorum(height + 1),
+      hasOpenClaim: this.#claims.some((claim) => claim === undefined || claim > height),
       firstReplyMs: this.#firstReplyMs,
       hasRelay: this.#hasRelay,
       next: height + 1,
@@ -270,8 +291,8 @@ export class SigningRecovery {
 
   #close({ name }: Gap): void {
     const { signing, store, onChange, onFatal } = this.#options
-    // A lagging node may have missed a validator set change, so the quorum that replied may consist of former
-    // validators that stopped following the chain long ago.
+    // No decision overrides a later block (D9). Besides, a lagging node may have missed a validator set change, so the
+    // quorum that replied may consist of former validators that stopped following the chain long ago.
     if (this.#isClosing || this.#isBehind) return
     const end = decideRecovery(this.#situation)
     if (end === undefined) return

@@ -13,6 +13,21 @@ const heedless = {
 
 export default [
   {
+    name: 'followers-prove-no-height',
+    patch: { file: 'replica/parts.ts', from: 'heightProofs?.onPeerHeight(peer, status.finalHeight)', to: '' },
+    killedBy: 'an archive validator signs nothing while its follower has pruned the blocks since the',
+  },
+  {
+    name: 'claim-counts-without-quorum',
+    patch: { file: 'replica/peers/height-proofs.ts', from: 'if (!verified.ok)', to: 'if (false)' },
+    killedBy: 'a finalization that lacks a quorum, or is of another block, proves nothing',
+  },
+  {
+    name: 'unproven-claim-holds-for-ever',
+    patch: { file: gapEnd, from: ' && situation.nowMs < quietEndOf(situation) + proofMs', to: '' },
+    killedBy: 'an unproven claim delays a decision, and the advice to decide, until a fixed deadline',
+  },
+  {
     name: 'vote-before-sync',
     patch: [
       {

@@ -137,3 +137,11 @@ test('a stuck validator does not count as online', () => {
     /^Halted: c has been offline for 4 minutes, and d is stuck at block 0;/,
   )
 })
+
+test('names a validator that is on another chain', () => {
+  const { state, sentence } = healthOf(
+    facts({ quorum: 1, validators: here('a', { a: { isForked: true, isSilent: true } }) }),
+  )
+  assert.equal(state, 'weak')
+  assert.match(sentence, /^Fork: this node's final blocks differ from those of a\. /)
+})

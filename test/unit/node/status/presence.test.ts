@@ -125,3 +125,16 @@ test('a validator that votes is not stuck, however rarely it reports its height'
   }
   assert.deepEqual([presence.stuckAt(1), presence.stuckAt(2)], [undefined, 0])
 })
+
+test('a validator lags if it advances far below this node, but not if its claims are only late', () => {
+  const { state, presence, pass } = aPresence()
+  state.connected.add(1).add(2)
+  for (state.height = 600; state.height < 1_200; state.height += 50) {
+    state.claimed.set(1, state.height / 50).set(2, state.height - 100)
+    pass(1_000)
+  }
+  assert.deepEqual(
+    [presence.stuckAt(1), presence.laggingAt(1), presence.laggingAt(2)],
+    [undefined, 23, undefined],
+  )
+})

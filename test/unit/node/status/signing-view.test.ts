@@ -16,6 +16,7 @@ const inContact = (contact: Contact) => ({
   offlineMs: () => undefined,
   contactOf: () => contact,
   stuckAt: () => undefined,
+  laggingAt: () => undefined,
 })
 
 function sources(
@@ -31,6 +32,7 @@ function sources(
     replica: {
       bestKnownHeight: height + behind,
       firstHeightOf: (validator: number) => (waiting.includes(validator) ? 12 : undefined),
+      forkHeightOf: () => undefined,
       head: { state: { height, convicted: new Set(convicted) } },
       sets: { newest: setOf([1, 1, 1, 1]), next: setOf([1, 1, 1, 1, 0]) },
     },
@@ -91,6 +93,12 @@ test('a node says whether its validator signs, else why not', () => {
       false,
       'awaits-others',
       /asking the other validators for its previous signatures/,
+    ],
+    [
+      sources({ signing: { ...inOrder, gap: { name: 'a', isDecided: false } }, behind: 1 }),
+      false,
+      'awaits-others',
+      /block 10 is final, but its database ends at block 9; it must catch up first/,
     ],
     [sources({ behind: 2 }), false, 'catching-up', /2 blocks behind/],
     [sources({ behind: 1 }), true, 'signing', /^signing$/],
@@ -306,4 +314,13 @@ test('validators that wait for their first heights do not count on each other to
     /too few other validators.*resume --now/,
   )
   assert.equal(signingOf(1, sources({ waiting: [1] })).reason, 'not signing: it starts signing at block 12')
+})
+
+test('a validator that has another block, or stays behind, does not count as signing', () => {
+  const given = sources()
+  const forked = signingOf(1, { ...given, replica: { ...given.replica, forkHeightOf: () => 2 } })
+  assert.deepEqual([forked.isSigning, forked.code], [false, 'forked'])
+  assert.match(forked.reason, /its block 2 differs from this node's/)
+  const behind = signingOf(1, { ...given, presence: { ...given.presence, laggingAt: () => 3 } })
+  assert.deepEqual([behind.isSigning, behind.code], [false, 'catching-up'])
 })

@@ -7,14 +7,18 @@ type Peer = { readonly finalHeight: number; readonly firstBlock?: number }
 const pruned: Peer = { finalHeight: 950, firstBlock: 12 }
 const archive: Peer = { finalHeight: 950, firstBlock: 11 }
 
-function aNode(peers: Peer[], { history = 'all', best = 950, height = 10, isRebuilding = false } = {}) {
+function aNode(
+  peers: Peer[],
+  { history = 'all', best = 950, height = 10, isRebuilding = false, powers = [] as number[] } = {},
+) {
   const state = { height }
   const warnings: string[] = []
   let nowMs = 0
   const stranding = new Stranding({
     replica: {
       head: { state },
-      sets: { newest: { set: { eraBlocks: 100, firstEra: 101 } } },
+      sets: { newest: { set: { eraBlocks: 100, firstEra: 101 }, powers, thresholds: { quorum: 3 } } },
+      validator: powers.length > 0 ? 0 : undefined,
       bestKnownHeight: best,
       statusOf: (at: number) => peers[at],
     },
@@ -81,5 +85,20 @@ describe('a node whose peers prune', () => {
     })
     assert.equal(await refusesAfter(), true)
     assert.match(stranding.readiness?.remedy ?? '', /wait for the next era/)
+  })
+
+  it('does not advise waiting for an era that cannot come without it', async () => {
+    for (const [powers, advice] of [
+      [[1, 1, 1, 1], /wait for/],
+      [[1, 1, 1], /another node's database/],
+    ] as const) {
+      const node = aNode([{ ...pruned, firstBlock: 837 }], {
+        history: 'eras',
+        height: 810,
+        powers: [...powers],
+      })
+      await node.refusesAfter()
+      assert.match(node.stranding.readiness?.remedy ?? '', advice)
+    }
   })
 })

@@ -75,7 +75,7 @@ async function aBeginner(bend: (links: SetLink[]) => SetLink[] = (links) => link
     head.state = { height: height - 1, set: { hash: validatorsHash } }
     links.offerFinalization()
   }
-  return { chain, sets, head, trust, hear, begin, inputs, asked, reports, clock }
+  return { chain, links, sets, head, trust, hear, begin, inputs, asked, reports, clock }
 }
 
 test('a node that is behind learns of the newest validators, from one set to the next', async () => {
@@ -209,4 +209,12 @@ test('no link below the last block is requested', async () => {
   head.state = chain.state
   await hear(20)
   assert.deepEqual(asked, [10])
+})
+
+test('callers share an open request for links, because the peer would refuse a second one', async () => {
+  const [alone, shared] = [await aBeginner(), await aBeginner()]
+  await alone.links.followPeer(peer)
+  shared.links.onPeerHeight(peer, 9)
+  await shared.links.followPeer(peer)
+  assert.deepEqual(shared.asked, alone.asked)
 })

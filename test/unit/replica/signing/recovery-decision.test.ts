@@ -208,10 +208,33 @@ test('an answer counts only if its sender was not too far ahead to report the si
 test("an operator's decision waits for the quiet period, and for no validator that is out of reach", () => {
   const endsAt = (nowMs: number) =>
     decideRecovery(aSituation([1], {}, { isDecided: true, nowMs })) !== undefined
-  assert.deepEqual([4_999, 5_000].map(endsAt), [false, true])
+  assert.deepEqual([14_999, 15_000].map(endsAt), [false, true])
   const behindRelay = aSituation([1, 1, 1, 1], {}, { isDecided: true, hasRelay: true })
   assert.deepEqual(decideRecovery(behindRelay), { from: 10, isSure: false })
   assert.equal(decideRecovery({ ...behindRelay, nowMs: quietMs - 1 }), undefined)
+})
+
+test('an unproven claim delays a decision, and the advice to decide, until a fixed deadline', () => {
+  for (const [powers, deadlineMs] of [
+    [[1], 45_000],
+    [[7, 1], quietMs + 30_000],
+  ] as const) {
+    const at = (nowMs: number) => aSituation([...powers], {}, { hasOpenClaim: true, nowMs })
+    const ends = (nowMs: number) => decideRecovery({ ...at(nowMs), isDecided: true }) !== undefined
+    assert.deepEqual([deadlineMs - 1, deadlineMs].map(ends), [false, true])
+    assert.equal(needsDecision(at(deadlineMs - 1)), false)
+    assert.equal(needsDecision(at(3 * quietMs)), true)
+  }
+})
+
+test('an unproven claim does not delay a recovery that a quorum of witnesses ends', () => {
+  const situation = aSituation([1, 1, 1, 1], { 1: witness, 2: witness, 3: witness }, { hasOpenClaim: true })
+  assert.deepEqual(decideRecovery(situation), { from: 13, isSure: true })
+})
+
+test('a sole validator advises no decision before its followers have had time to connect', () => {
+  const asksAt = (nowMs: number) => needsDecision(aSituation([1], {}, { nowMs }))
+  assert.deepEqual([14_999, 15_000].map(asksAt), [false, true])
 })
 
 test('no decision is asked for while the others may still answer, or if all of them have where f = 0', () => {

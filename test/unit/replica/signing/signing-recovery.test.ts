@@ -30,6 +30,7 @@ function aValidator(powers: number[], gap?: Gap) {
     claimed: new Map<number, number>(),
     infos: [] as string[],
     knownFinal: 0,
+    statusOf: (_peer: string) => status,
     isFinalInEveryQuorum: (_height: number) => false,
     /** A peer's reply with the frames that it holds. */
     reply: async (_peer: string): Promise<string[]> => [],
@@ -83,13 +84,24 @@ test('a height from which the key never signed is a decision once the chain is t
     isDecided: false,
     unsignedFrom: 11,
   })
-  await poll(10_000)
+  await poll(15_000)
   assert.deepEqual([recovery.needsDecision, closings.length], [true, 0])
   world.state.height = 10
   await poll()
   assert.deepEqual([recovery.needsDecision, closings.length], [false, 0])
   await poll(5_000)
   assert.equal(closings[0]?.from, 11)
+})
+
+test('peers that claim ever higher blocks under new ids cannot renew the wait for a proof', async () => {
+  const { recovery, status, closings, world, poll } = aValidator([1], { name: 'a', isDecided: true })
+  while (closings.length === 0 && world.nowMs < 100_000) {
+    status.finalHeight += 1
+    world.peers = [{ peerId: `peer at ${world.nowMs}`, validator: null }]
+    assert.equal(recovery.unprovenHeight, status.finalHeight)
+    await poll()
+  }
+  assert.equal(world.nowMs, 45_000)
 })
 
 test('a validator whose record is known to lack signatures is no witness, also before its gap is opened', () => {
