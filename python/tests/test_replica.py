@@ -4,6 +4,7 @@ import asyncio
 import hashlib
 import json
 import math
+import re
 import shutil
 import sqlite3
 import tempfile
@@ -502,7 +503,7 @@ class Replicas(unittest.TestCase):
                 self.start(Log(), db, strict=True).close()
                 continue
             self.assertRaisesRegex(
-                diseq.ReplicaError, f'^strict: {each["problem"]}$', self.start, Log(), db, strict=True
+                diseq.ReplicaError, f'^strict: {re.escape(each["problem"])}$', self.start, Log(), db, strict=True
             )
             with self.assertLogs('diseq') as logs:
                 self.start(Log(), db).close()

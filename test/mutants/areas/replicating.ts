@@ -3,6 +3,11 @@ import type { Mutant } from '../index.ts'
 
 export default [
   {
+    name: 'unlisted-functions-allowed',
+    patch: { file: 'replicate/determinism.ts', from: 'return isBuiltIn ?', to: 'return false ?' },
+    killedBy: 'a strict replica refuses the schemas of the vectors',
+  },
+  {
     name: 'request-found-by-number-only',
     patch: { file: 'replicate/store.ts', from: 'row?.id === request.id ?', to: 'false ?' },
     killedBy: 'a request from another database finds its outcome by id',
