@@ -15,13 +15,14 @@ from dataclasses import dataclass, replace
 from datetime import datetime
 from functools import partial
 from itertools import count
-from typing import TYPE_CHECKING, Any, Literal, NoReturn, TypeVar
+from typing import TYPE_CHECKING, Any, Literal, TypeVar
 
 from ._contact import Contact
 from ._errors import AbortedError, Error, WaitTimeoutError
 from ._items import Entry, Item, Progress
 from ._messages import Message, Position, require_message
 from ._reading import Closes
+from ._replica_settling import Facts, Sent, SettlingStep, next_step
 from ._replica_sql import ReplicaError, is_busy
 from ._replica_steps import Latest, Pause, Reread, Send, Sign, Step, Until
 from ._replica_store import SIGNED_LIFE_BLOCKS, Application, Applied, Digest, Request, Store
@@ -255,16 +256,6 @@ class ReplicaCore:
                 raise ReplicaError(f'the key {key!r} belongs to a different request', code='key-conflict')
         return request
 
-    def _over_or(
-        self, sender: Sender, key: str, message: Message, is_ready: Callable[[Request], bool]
-    ) -> Request | None:
-        if (request := self._find(sender, key, message)) is None:
-            raise _pruned(key)
-        if request.is_over or is_ready(request):
-            return request
-        self._require_running()
-        return None
-
     def _add(self, sender: Sender, key: str, signed: Message, signed_at: int) -> bool:
         with self._using():
             self._require_running()
@@ -273,68 +264,82 @@ class ReplicaCore:
     def _submission(self, message: Message, key: str) -> Generator[Step, Any, str]:
         """The rules of `submit`. Yields what takes time, is sent the result, and returns the outcome."""
         sender = self._signer_of(message, key)
-
-        def over_or(is_ready: Callable[[Request], bool]) -> Until:
-            return Until(partial(self._over_or, sender, key, message, is_ready))
-
-        while (yield Until(lambda: self._find(sender, key, message) is None)):
+        find, facts = partial(self._find, sender, key, message), Facts()
+        while (yield Until(lambda: find() is None)):
             yield Until(lambda: self._has_begun() or None)
             if message.expires_at is not None:
                 yield from self._require_near(message.expires_at)
             signed_at, _ = yield Until(self._store.position)
             signed = yield Sign(_with_nonce(message), sender)
             if (yield Until(partial(self._add, sender, key, signed, signed_at))):
-                return (yield from self._sending(key, signed, range(0), over_or)).outcome or _expire(key)
-        request: Request = yield over_or(lambda _: True)
-        if found := request.outcome or (yield from self._search(request, is_thorough=request.was_applied)):
-            return found
-        # Nodes recognize any other copy as a duplicate, because no era is shorter than a signed message's life.
-        request = yield over_or(lambda each: not each.is_long_lived or self._lag == 0)
-        if not request.is_over:
-            if request.is_long_lived:
-                yield from self._require_not_final(key, request)
-            missing = yield Until(lambda: self._store.missing_blocks(request))
-            request = yield from self._sending(key, request.message, missing, over_or)
-        if found := request.outcome or (yield from self._search(request, is_thorough=True)):
-            return found
-        yield from self._require_not_final(key, request)
-        return _expire(key)
+                # No earlier block has a message that this call has signed.
+                facts = Facts(searched='all', reread='absent')
+                break
+        return (yield from self._settling(key, find, facts))
 
-    def _search(self, request: Request, *, is_thorough: bool) -> Generator[Step, Any, str]:
-        """The outcome of a request from another database, or ''. A thorough search also reads the blocks before its
-        signature counts, because release 0.6.0 accepted such an `expires_at`."""
-        found: str | int = yield Until(lambda: self._store.search(request) or '')
-        if not found and is_thorough and request.first_block > 1:
-            found = 0
+    def _settling(self, key: str, find: Callable[[], Request | None], facts: Facts) -> Generator[Step, Any, str]:
+        """Takes the steps of _replica_settling.py, and returns the outcome."""
+        found, result = '', None
+        taken: set[SettlingStep] = set()
+        while True:
+            step, request = yield Until(partial(self._decide, find, facts, found))
+            assert step not in taken, 'a call takes each step once, and so sends once'
+            taken.add(step)
+            match step:
+                case 'return':
+                    return found or request.outcome
+                case 'pruned':
+                    why = 'may have been applied, but its outcome is pruned'
+                    raise ReplicaError(f'the request {key!r} {why}', code='pruned')
+                case 'expired':
+                    raise ReplicaError(f'the request {key!r} has expired; submit it with a new key', code='expired')
+                case 'fail':
+                    self._require_running()
+                    assert isinstance(result, Error)
+                    raise result
+                case 'search-recent':
+                    found = yield Until(partial(self._store.search, request))
+                    facts = facts._replace(searched='recent')
+                case 'search-all':
+                    found = yield from self._search_all(request)
+                    facts = facts._replace(searched='all')
+                case 'reread':
+                    missing = yield Until(partial(self._store.missing_blocks, request))
+                    may_be_final = missing and (yield Reread(request.id, missing))
+                    facts = facts._replace(reread='maybe' if may_be_final else 'absent')
+                case 'send':
+                    # Read first: later pruning takes the request with it.
+                    missing = yield Until(partial(self._store.missing_blocks, request))
+                    self._require_running()
+                    result = yield Send(request.message)
+                    facts = facts._replace(sent=_kind_of(result, missing))
+
+    def _decide(
+        self, find: Callable[[], Request | None], facts: Facts, found: str
+    ) -> tuple[SettlingStep, Request | None] | None:
+        """The next step, or None to wait. `found` is the outcome that a search has found."""
+        if request := find():
+            facts = facts._replace(
+                stored='outcome' if request.outcome else 'over' if request.blocks_left <= 0 else 'open',
+                was_applied=request.was_applied,
+                is_long_lived=request.is_long_lived,
+                is_caught_up=self._lag == 0,
+            )
+        if found or not request:
+            facts = facts._replace(stored='outcome' if found else 'gone')
+        if (step := next_step(facts)) != 'wait':
+            return step, request
+        self._require_running()
+        return None
+
+    def _search_all(self, request: Request) -> Generator[Step, Any, str]:
+        """The outcome in the blocks before its signature counts, or ''. Release 0.6.0 accepted such an `expires_at`."""
+        found: str | int = 0 if request.first_block > 1 else ''
         while isinstance(found, int):
             yield Pause(busy_pause(1))
             self._require_running()
             found = yield Until(partial(self._store.search_after, request.id, found))
         return found
-
-    def _sending(
-        self, key: str, signed: Message, missing: range, over_or: Callable[[Callable[[Request], bool]], Until]
-    ) -> Generator[Step, Any, Request]:
-        """Returns the request once it is over. `missing` are the blocks from which it can get no outcome."""
-        self._require_running()
-        sent = yield Send(signed)
-        if isinstance(sent, Position) and sent.height < missing.start:
-            early: Request = yield over_or(lambda _: True)
-            if found := (yield from self._search(early, is_thorough=True)):
-                return early._replace(outcome=found)
-        if isinstance(sent, Position) and sent.height < missing.stop:
-            sent = _pruned(key)
-        request: Request = yield over_or(lambda _: isinstance(sent, Error) and not _is_hearsay(sent))
-        if request.is_over:
-            return request
-        self._require_running()
-        raise sent
-
-    def _require_not_final(self, key: str, request: Request) -> Generator[Step, Any, None]:
-        """The database speaks only for the blocks whose outcomes it has, so the others are read again."""
-        missing = yield Until(lambda: self._store.missing_blocks(request))
-        if request.was_applied or (missing and (yield Reread(request.id, missing))):
-            raise _pruned(key)
 
     def _bisection(self) -> Generator[int, Any, Comparison]:
         """Yields message numbers, and is sent the other replica's digests. Replicas that differ once stay different."""
@@ -372,19 +377,14 @@ def busy_pause(attempt: int) -> float:
     return min(2.0 ** min(attempt - 1, 6), 50) / 1_000
 
 
-def _expire(key: str) -> NoReturn:
-    raise ReplicaError(f'the request {key!r} has expired; submit it with a new key', code='expired')
-
-
-def _pruned(key: str) -> ReplicaError:
-    return ReplicaError(f'the request {key!r} may have been applied, but its outcome is pruned', code='pruned')
-
-
 def _with_nonce(message: Message) -> Message:
     """Equal requests with different keys are different messages."""
     return replace(message, timestamp=secrets.randbits(32))
 
 
-def _is_hearsay(error: Error) -> bool:
-    """A node that reports `expired` may be faulty, and one that has pruned (410) cannot tell. The replica can."""
-    return error.code == 'expired' or error.status == 410
+def _kind_of(result: Position | Error, missing: range) -> Sent:
+    """`missing` are the blocks from which the request can get no outcome."""
+    if isinstance(result, Position):
+        return 'missing' if result.height < missing.stop else 'early' if result.height < missing.start else 'done'
+    # A node that reports `expired` may be faulty, and one that has pruned (410) cannot tell. The replica can.
+    return 'done' if result.code == 'expired' or result.status == 410 else 'failed'

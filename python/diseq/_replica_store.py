@@ -83,11 +83,6 @@ class Request(NamedTuple):
     """From the last applied block to `expires_at`."""
 
     @property
-    def is_over(self) -> bool:
-        """Whether no later block can give it an outcome."""
-        return self.outcome is not None or self.blocks_left <= 0
-
-    @property
     def is_long_lived(self) -> bool:
         """Whether a block could have it long before `expires_at`. Nodes may forget it while it is still valid."""
         return self.blocks_left > SIGNED_LIFE_BLOCKS
@@ -178,12 +173,12 @@ class Store:
         message = Message(data, text_of(namespace), timestamp, expires_at)
         return Request(message, outcome and text_of(outcome), text_of(id), expires_at, number is not None, blocks_left)
 
-    def search(self, request: Request) -> str | None:
+    def search(self, request: Request) -> str:
         """Finds an outcome by id, because a request may come from another database, with no number or a wrong one. It
         reads only the outcomes since the request's first block. An index of ids would slow down every page."""
         sql = 'SELECT id, outcome FROM diseq_outcomes WHERE id = ? OR height < ? ORDER BY number DESC LIMIT 1'
         row = self._row(sql, request.id, request.first_block)
-        return text_of(row[1]) if row and text_of(row[0]) == request.id else None
+        return text_of(row[1]) if row and text_of(row[0]) == request.id else ''
 
     def search_after(self, message_id: str, after: int) -> str | int:
         """One step of a search of all outcomes: the outcome, or the number after which to go on, or '' at the end."""
@@ -294,6 +289,9 @@ class Store:
             new = [each for each in entries if each.number > number]
             if not new and height <= stored_height:
                 return
+            assert all(each.number == at for at, each in enumerate(new, number + 1)), 'messages apply once, in order'
+            # A request counts as expired once its last block is applied.
+            assert not new or new[0].height > stored_height, 'a block that is applied in full has no further message'
             # If `apply` commits, this mark stays, and keeps its messages from being applied twice.
             self._row('UPDATE diseq_state SET is_applying = 1')
             with self._guarded():

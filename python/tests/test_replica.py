@@ -27,6 +27,7 @@ from fake_node import PATIENCE_SECONDS, FakeNode, wait_for
 import diseq
 from diseq import Comparison, Entry, Message, Progress
 from diseq._outcomes import FIRST_DIGEST, canonical_json, next_digest
+from diseq._replica_settling import Facts, next_step
 
 VECTORS = Path(__file__).parents[2] / 'test' / 'vectors'
 TRUST = diseq.Trust(json.loads((VECTORS / 'signed-messages.json').read_text())['genesis'])
@@ -41,6 +42,7 @@ class Log(diseq.Client):
         super().__init__('http://127.0.0.1:1')
         self.blocks = [[Message(word.encode(), 'app') for word in each.split()] for each in blocks]
         self.sent: list[Message] = []
+        self.life_blocks = 3
         self.error: diseq.Error | None = None
         self.is_closed, self.changes = False, threading.Condition()
 
@@ -55,7 +57,7 @@ class Log(diseq.Client):
             self.changes.notify_all()
 
     def sign(self, message: Message, sender: diseq.Sender, **_: float) -> Message:
-        return sender.sign(replace(message, expires_at=len(self.blocks) + 3), TRUST)
+        return sender.sign(replace(message, expires_at=len(self.blocks) + self.life_blocks), TRUST)
 
     def send(self, message: Message, **_: float) -> Message:
         with self.changes:
@@ -204,6 +206,8 @@ class Replicas(unittest.TestCase):
 
     def test_threads_and_connections_share_a_database_and_its_keys(self) -> None:
         log = Log('a b', 'c')
+        # The other requests' blocks may come between a signature and its send.
+        log.life_blocks = 100
         both = self.start(log), self.start(log)
         with ThreadPoolExecutor(16) as pool:
             outcomes = list(pool.map(lambda n: submit(both[n % 2], 'x', str(n // 4)), range(32)))
@@ -494,6 +498,13 @@ class Replicas(unittest.TestCase):
                 await asyncio.wait_for(call, PATIENCE_SECONDS)
 
         self.assert_fails('aborted', asyncio.run, main())
+
+    def test_every_combination_of_facts_gives_the_settling_step_of_the_vectors(self) -> None:
+        vectors = json.loads((VECTORS / 'replica-settling.json').read_bytes())
+        for values in product(*vectors['facts'].values()):
+            facts = dict(zip(vectors['facts'], values, strict=True))
+            rows = (row for row in vectors['rows'] if all(facts[name] in each for name, each in row['when'].items()))
+            self.assertEqual(next_step(Facts(*values)), next(rows)['step'], facts)
 
     def test_strict_refuses_the_schemas_of_the_vectors_and_the_default_warns_of_them(self) -> None:
         for each in TABLES['schemas']:

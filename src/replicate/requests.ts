@@ -4,9 +4,11 @@ import { sleep } from '../client/core/signals.ts'
 import { signedLifeBlocks } from '../client/index.ts'
 import { decodeEnvelope, isBytes, isReserved } from '../codec/index.ts'
 import { type CallLimits, type Connection, NotSequencedError } from '../connect/index.ts'
+import { assert } from '../util/assert.ts'
 import { equalBytes } from '../util/bytes.ts'
 import { type Call, type Calls, deadlineOf, defaultTimeoutMs } from './calls.ts'
 import { ReplicaError } from './errors.ts'
+import { nextStep, type SettlingFacts, type SettlingStep } from './settling.ts'
 import { firstBlockOf, isLongLived, type Store, type StoredRequest } from './store.ts'
 
 /** A message for `Replica.submit`. */
@@ -37,6 +39,9 @@ interface Host {
   /** Whether the program has closed the replica or its client, and so may have closed the database. */
   readonly isClosed: () => boolean
 }
+
+/** What one call has found out so far. */
+type Learned = { -readonly [Fact in 'searched' | 'reread' | 'sent']: SettlingFacts[Fact] }
 
 export class Requests {
   readonly #diseq: Connection
@@ -134,69 +139,78 @@ export class Requests {
       )
   }
 
-  /** Sends a stored request if need be, and resolves to its outcome. @param signedId set if this call has signed. */
+  /** Takes the steps of settling.ts, and resolves to the outcome. @param signedId set if this call has signed. */
   async #settle(
     call: Call,
     name: string,
     find: () => StoredRequest | undefined,
     signedId: string | undefined,
   ): Promise<string> {
-    const { signal, leftMs, until } = call
-    const pruned = () =>
-      new ReplicaError('pruned', `${name} may have been applied, but its outcome is pruned`)
-    const overOr = (isReady: (request: StoredRequest) => boolean) =>
-      until(() => {
-        const request = find()
-        if (request === undefined) throw pruned()
-        return isOver(request) || isReady(request) ? request : undefined
-      })
-    let request = await overOr(() => true)
-    const send = async (): Promise<number> => {
-      try {
-        return (await this.#diseq.send(request.message, { wait: 'final', signal, timeoutMs: leftMs() }))
-          ?.height
-      } catch (error) {
-        if (!isOver(await overOr(() => true)) && !isHearsay(error)) throw error
-        return Infinity
+    const learned: Learned = { searched: 'none', reread: 'not-yet', sent: 'not-yet' }
+    const taken = new Set<SettlingStep>()
+    let found: string | undefined
+    let failure: unknown
+    const decide = () => {
+      const request = find()
+      // No earlier block has a message that this call has signed.
+      const known =
+        request?.id === signedId ? ({ ...learned, searched: 'all', reread: 'absent' } as const) : learned
+      const outcome = request?.outcome ?? found
+      const step = nextStep({ ...factsOf(request, outcome), ...known, isCaughtUp: this.#host.isCaughtUp() })
+      return step === 'wait' ? undefined : { step, request, outcome }
+    }
+    for (;;) {
+      const { step, request, outcome } = await call.until(decide)
+      assert(!taken.has(step), 'a call takes each step once, and so sends once')
+      taken.add(step)
+      if (step === 'return' && outcome !== undefined) return outcome
+      if (step === 'pruned')
+        throw new ReplicaError('pruned', `${name} may have been applied, but its outcome is pruned`)
+      if (step === 'expired')
+        throw new ReplicaError('expired', `${name} has expired; submit it with a new key`)
+      if (step === 'fail') throw failure
+      assert(request !== undefined, 'only a stored request is searched for or sent')
+      if (step === 'reread') learned.reread = (await this.#mayBeMissing(call, request)) ? 'maybe' : 'absent'
+      else if (step === 'send') [learned.sent, failure] = await this.#send(call, request)
+      else {
+        learned.searched = step === 'search-all' ? 'all' : 'recent'
+        found = await this.#search(call, request, learned.searched)
       }
     }
-    const expire = (): never => {
-      throw new ReplicaError('expired', `${name} has expired; submit it with a new key`)
+  }
+
+  /** Resolves to the result, and the error if there is one. */
+  async #send(
+    { signal, leftMs, until }: Call,
+    request: StoredRequest,
+  ): Promise<[SettlingFacts['sent'], unknown?]> {
+    // Read first: later pruning takes the request with it.
+    const missingHeight = await until(() => this.#store.missingHeight())
+    try {
+      const { height } = await this.#diseq.send(request.message, {
+        wait: 'final',
+        signal,
+        timeoutMs: leftMs(),
+      })
+      return [height <= missingHeight ? 'missing' : height < firstBlockOf(request) ? 'early' : 'done']
+    } catch (error) {
+      return [isHearsay(error) ? 'done' : 'failed', error]
     }
-    if (request.id === signedId) {
-      if (!isOver(request)) await send()
-      return (await overOr(() => false)).outcome ?? expire()
-    }
-    const found = request.outcome ?? (await this.#search(call, request, request.wasApplied))
-    if (found !== null) return found
-    // Nodes recognize any other copy as a duplicate, because no era is shorter than a signed message's life.
-    request = await overOr((each) => !isLongLived(each) || this.#host.isCaughtUp())
-    if (!isOver(request)) {
-      if (isLongLived(request) && (await this.#mayBeMissing(call, request))) throw pruned()
-      const missingHeight = await until(() => this.#store.missingHeight())
-      const height = await send()
-      const early = height < firstBlockOf(request) ? await this.#search(call, request, true) : null
-      if (early !== null) return early
-      if (height <= missingHeight) throw pruned()
-      request = await overOr(() => false)
-    }
-    const outcome = request.outcome ?? (await this.#search(call, request, true))
-    if (outcome === null && (await this.#mayBeMissing(call, request))) throw pruned()
-    return outcome ?? expire()
   }
 
   /** Finds the outcome of a request from another database.
-   *  @param isThorough also reads the blocks before its signature counts. Release 0.6.0 accepted such an `expiresAt`. */
+   *  @param depth `all` follows `recent`, for the blocks before its signature counts. Release 0.6.0 accepted such an
+   *  `expiresAt`. */
   async #search(
     { leftMs, until }: Call,
     request: StoredRequest,
-    isThorough: boolean,
-  ): Promise<string | null> {
-    const recent = await until(() => this.#store.search(request) ?? null)
-    if (recent !== null || !isThorough || firstBlockOf(request) === 1) return recent
+    depth: 'recent' | 'all',
+  ): Promise<string | undefined> {
+    if (depth === 'recent') return (await until(() => this.#store.search(request) ?? null)) ?? undefined
+    if (firstBlockOf(request) === 1) return undefined
     for (let after = 0; ; leftMs()) {
       const found = await until(() => this.#store.searchAfter(request.id, after))
-      if (typeof found !== 'number') return found
+      if (typeof found !== 'number') return found ?? undefined
       after = found
       await sleep(0)
     }
@@ -206,7 +220,6 @@ export class Requests {
    *  so the others are read again. */
   async #mayBeMissing(call: Call, request: StoredRequest): Promise<boolean> {
     const { until } = call
-    if (request.wasApplied) return true
     const from = firstBlockOf(request)
     const last = Math.min(request.message.expiresAt, await until(() => this.#store.missingHeight()))
     if (last < from) return false
@@ -225,9 +238,16 @@ export class Requests {
   }
 }
 
-/** Whether no later block can give the request an outcome. */
-function isOver({ outcome, blocksLeft }: StoredRequest): boolean {
-  return outcome !== undefined || blocksLeft <= 0
+function factsOf(
+  request: StoredRequest | undefined,
+  outcome: string | undefined,
+): Pick<SettlingFacts, 'stored' | 'wasApplied' | 'isLongLived'> {
+  const pending = request === undefined ? 'gone' : request.blocksLeft <= 0 ? 'over' : 'open'
+  return {
+    stored: outcome === undefined ? pending : 'outcome',
+    wasApplied: request?.wasApplied === true,
+    isLongLived: request !== undefined && isLongLived(request),
+  }
 }
 
 /** A node that reports `expired` (422) may be faulty, and one that has pruned (410) does not know. Only the replica can

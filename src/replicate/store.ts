@@ -5,6 +5,7 @@ import type { Entry, SignedMessage } from '../connect/index.ts'
 import { toHex } from '../crypto/portable/hex.ts'
 import { type Subject, subjectOf } from '../light/cursor.ts'
 import type { Cursor } from '../light/index.ts'
+import { assert } from '../util/assert.ts'
 import type { Digest } from './compare.ts'
 import { ReplicaError } from './errors.ts'
 import { canonicalJson, firstDigest, nextDigest, type Outcome } from './outcomes.ts'
@@ -309,6 +310,15 @@ export class Store {
     // Another process may have applied some of them.
     const fresh = entries.filter((entry) => entry.number > number)
     if (fresh.length === 0 && height <= stored.height) return
+    assert(
+      fresh.every((entry, at) => entry.number === number + 1 + at),
+      'each message is applied once, in order',
+    )
+    // A request counts as expired once its last block is applied.
+    assert(
+      (fresh[0]?.height ?? height) > stored.height,
+      'a block that is applied in full has no further message',
+    )
     // If `apply` commits, this mark stays, and keeps its messages from being applied twice.
     this.#db.exec('UPDATE diseq_state SET is_applying = 1')
     const insert = this.#sql.prepared('INSERT INTO diseq_outcomes VALUES (?, ?, ?, ?, ?, ?)')

@@ -3,6 +3,11 @@ import type { Mutant } from '../index.ts'
 
 export default [
   {
+    name: 'applied-request-called-expired',
+    patch: { file: 'replicate/settling.ts', from: ' || (mustBeAbsent && wasApplied)', to: '' },
+    killedBy: 'no facts make a request expire or be resent while a block may have it',
+  },
+  {
     name: 'unlisted-functions-allowed',
     patch: { file: 'replicate/determinism.ts', from: 'return isBuiltIn ?', to: 'return false ?' },
     killedBy: 'a strict replica refuses the schemas of the vectors',
@@ -97,7 +102,7 @@ export default [
   },
   {
     name: 'far-expiry-called-expired',
-    patch: { file: 'replicate/requests.ts', from: '|| !isThorough', to: '|| true' },
+    patch: { file: 'replicate/settling.ts', from: "searched === 'recent' && mayBeEarly", to: 'false' },
     killedBy: 'an imported request with a far expiry',
   },
   {
