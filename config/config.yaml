@@ -37,7 +37,8 @@
 #persistentPeers: []
 
 # Peers that are always accepted, even by a permissioned or full node, and are exempt from the budgets for
-# untrusted peers. A running node reloads it from config.yaml. (DISEQ_ALLOWLIST)
+# untrusted peers. ID@OWNER admits a peer only while OWNER, the peer id of a validator, or its successor is in
+# the set. A running node reloads it from config.yaml. (DISEQ_ALLOWLIST)
 #allowlist: []
 
 # Peers that are always refused, even if they are validators, are listed or have an account. A running node

@@ -82,6 +82,18 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "Two processes use the id of a peer of {{ $labels.instance }}; its keys may be stolen"
+      - alert: DiseqValidatorDenied
+        expr: diseq_node_warning{code="validator-denied"} == 1
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} denies a validator that still has voting power"
+      - alert: DiseqAccessUnconfirmed
+        expr: diseq_node_warning{code="access-unconfirmed"} == 1
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "A validator has left, and {{ $labels.instance }} admits peers or accounts that may be its operator's"
       - alert: DiseqPeerOpen
         expr: diseq_node_warning{code="open-peer"} == 1
         for: 1m

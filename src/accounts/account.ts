@@ -1,11 +1,12 @@
 // One account's terms, quota and usage.
+import type { Owner } from './owners.ts'
 import { dayMs, Quota } from './quota.ts'
 import type { Terms } from './terms.ts'
 
 /** Why a request or batch is refused. */
 export interface Denial {
-  /** `unauthorized`: it has no valid token. */
-  readonly code: 'unauthorized' | 'forbidden' | 'over-quota'
+  /** `unauthorized`: it has no valid token. `not-ready`: the account's owner is not confirmed yet. */
+  readonly code: 'unauthorized' | 'forbidden' | 'over-quota' | 'not-ready'
   /** One sentence for the client. */
   readonly reason: string
 }
@@ -53,6 +54,7 @@ export class Account {
   /** Since the node started. `bytes` are as charged. */
   readonly usage = { bytes: 0, messages: 0, refusals: { unauthorized: 0, forbidden: 0, 'over-quota': 0 } }
   readonly quota: Quota
+  owner: Owner | undefined
   readonly #options: AccountOptions
   #terms: Terms = {}
   /** The last block that its clients' writes have paid for. */

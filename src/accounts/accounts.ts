@@ -2,6 +2,7 @@
 import type { PeerId } from '../types/index.ts'
 import { Account, type AccountOptions } from './account.ts'
 import { Caller, type TokenUse } from './caller.ts'
+import { admitsEntry, type Owner, type OwnerState } from './owners.ts'
 import type { AccountsFile } from './terms.ts'
 import { tokenHashOf, tokenIn } from './tokens.ts'
 
@@ -13,6 +14,8 @@ export class Accounts {
   homeTokenHash: string | undefined
   /** Sees every request with a token, and sees it again if it is refused. */
   observer: { onUse(use: TokenUse): void; onRefusal(use: TokenUse): void } | undefined
+  /** What the chain says of an owner. The network sets it, and calls `recheck` when an answer changes. */
+  stateOfOwner: (owner: Owner) => OwnerState = (owner) => (owner === 'self' ? 'self' : 'unknown')
   readonly anonymousClients: Account
   readonly anonymousPeers: Account
   readonly #options: AccountOptions
@@ -42,6 +45,7 @@ export class Accounts {
       : [this.anonymousClients, this.anonymousPeers, ...this.#byName.values()]
   }
 
+  /** Includes those that their owner's state keeps out. */
   get peers(): ReadonlyMap<PeerId, Account> {
     return this.#byPeer
   }
@@ -54,17 +58,23 @@ export class Accounts {
     this.#byPeer.clear()
     const entries = new Map(Object.entries(file.accounts ?? {}))
     for (const name of new Set([...this.#byName.keys(), ...entries.keys()])) {
-      const { tokens = [], peers = [], ...terms } = entries.get(name) ?? { bytesPerDay: 0 }
+      const { tokens = [], peers = [], owner, ...terms } = entries.get(name) ?? { bytesPerDay: 0 }
       const account = this.#byName.get(name) ?? new Account(name, false, this.#options)
       account.terms = terms
+      account.owner = owner
       this.#byName.set(name, account)
       for (const token of tokens) this.#byToken.set(token, account)
       for (const peer of peers) this.#byPeer.set(peer, account)
     }
+    this.recheck()
+  }
+
+  /** Ends whatever has lost its rights. */
+  recheck(): void {
     for (const listener of this.#listeners) listener()
   }
 
-  /** Calls `listener` after each `replace`. Returns the function that unsubscribes. */
+  /** Calls `listener` after each `replace` and `recheck`. Returns the function that unsubscribes. */
   onChange(listener: () => void): () => void {
     this.#listeners.add(listener)
     return () => void this.#listeners.delete(listener)
@@ -80,8 +90,27 @@ export class Accounts {
     return new Caller(this, tokenHash, () => this.observer?.onRefusal(use()))
   }
 
-  /** Undefined for an unknown token. A node without accounts ignores tokens. */
+  /** Undefined for an unknown token, or one that its owner's state keeps out. A node without accounts ignores tokens. */
   ofToken(hash: string | undefined): Account | undefined {
-    return hash === undefined || this.#file === undefined ? this.anonymousClients : this.#byToken.get(hash)
+    return hash === undefined || this.#file === undefined
+      ? this.anonymousClients
+      : this.#ifAdmitted(this.#byToken.get(hash))
+  }
+
+  ofPeer(peer: PeerId): Account | undefined {
+    return this.#ifAdmitted(this.#byPeer.get(peer))
+  }
+
+  /** Undefined unless the token belongs to an account with an owner. */
+  ownerStateOfToken(hash: string | undefined): OwnerState | undefined {
+    return this.#ownerStateOf(hash === undefined ? undefined : this.#byToken.get(hash))
+  }
+
+  #ifAdmitted(account: Account | undefined): Account | undefined {
+    return admitsEntry(this.#ownerStateOf(account)) ? account : undefined
+  }
+
+  #ownerStateOf(account: Account | undefined): OwnerState | undefined {
+    return account?.owner === undefined ? undefined : this.stateOfOwner(account.owner)
   }
 }

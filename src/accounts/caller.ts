@@ -1,6 +1,7 @@
 // The sender of a request. Its rights are looked up at every check, so that a change of the accounts also reaches
 // requests that are in progress.
 import type { Account, Denial } from './account.ts'
+import type { OwnerState } from './owners.ts'
 import { covers, grants, type Need } from './terms.ts'
 
 /** A request with a token. */
@@ -17,7 +18,13 @@ interface Directory {
   readonly anonymousClients: Account
   readonly homeTokenHash: string | undefined
   ofToken(hash: string | undefined): Account | undefined
+  ownerStateOfToken(hash: string | undefined): OwnerState | undefined
   onChange(listener: () => void): () => void
+}
+
+const invalidTokenReasons: Partial<Record<OwnerState, string>> = {
+  left: 'The token is not valid on this node, because its owner is no longer a validator.',
+  denied: 'The token is not valid on this node, which denies its owner.',
 }
 
 export class Caller {
@@ -63,10 +70,18 @@ export class Caller {
   /** Counts a refusal and explains it. @param action such as `read namespace "a"`. */
   deny(action: Need | 'message' | { readonly writeTo: string | undefined }): Denial {
     const { account } = this
+    const owner = this.#accounts.ownerStateOfToken(this.#tokenHash)
+    // Clients retry this, whereas they give up on an invalid token.
+    if (owner === 'unconfirmed' || owner === 'unknown')
+      return {
+        code: 'not-ready',
+        reason: "This node has yet to confirm that the token's owner is a validator.",
+      }
     const code = account?.isAnonymous === false ? 'forbidden' : 'unauthorized'
     ;(account ?? this.#accounts.anonymousClients).usage.refusals[code] += 1
     this.#onDenied?.()
-    if (account === undefined) return { code, reason: 'The token is not valid on this node.' }
+    if (account === undefined)
+      return { code, reason: (owner && invalidTokenReasons[owner]) ?? 'The token is not valid on this node.' }
     const who = account.isAnonymous ? 'A client without a token' : `Account ${account.name}`
     return { code, reason: `${who} may not ${textOf(action)}.` }
   }

@@ -1,5 +1,6 @@
 // The content of accounts.yaml, and what it allows.
 import type { PeerId } from '../types/index.ts'
+import type { Owner } from './owners.ts'
 
 export interface Terms {
   /** Refills evenly over the day. 0: no writes. Absent: unlimited. */
@@ -15,6 +16,8 @@ export interface Terms {
 }
 
 export interface AccountEntry extends Terms {
+  /** The account works only while this operator is a validator. */
+  readonly owner?: Owner
   /** SHA-256 of each token, in hex. */
   readonly tokens?: readonly string[]
   readonly peers?: readonly PeerId[]

@@ -1,4 +1,5 @@
 // Who can read or write through a node, as `/v1/operator/access` reports it.
+import type { OwnerState } from '../accounts/index.ts'
 import type { PeerId, TimeMs } from '../types/index.ts'
 
 export interface SightingView {
@@ -16,6 +17,7 @@ export const accessReasons = [
   'former-validator',
   'unconfirmed',
   'account',
+  'incoming',
 ] as const
 
 /** Namespaces, in which a final `*` matches any rest. */
@@ -24,21 +26,47 @@ export interface RightsView {
   readonly writes: readonly string[]
 }
 
+export interface OwnerView {
+  /** Null if the validator is unknown or has no name, or for `self` on a node without one. */
+  readonly name: string | null
+  /** The validator's latest. */
+  readonly peerId: PeerId | null
+  readonly state: OwnerState
+}
+
+/** A listed peer or an account that no owner's removal would end. */
+export interface UnownedView {
+  readonly kind: 'peer' | 'account'
+  /** The peer id, or the account's name. */
+  readonly id: string
+  /** False if a validator has left since the operator added or confirmed it. */
+  readonly isConfirmed: boolean
+}
+
 export interface AccessView {
+  /** The number of the newest known set, and its validators. */
+  readonly setNumber: number
+  readonly validators: readonly { readonly name: string; readonly peerId: PeerId }[]
+  readonly unowned: readonly UnownedView[]
   readonly peers: readonly (RightsView & {
     readonly peerId: PeerId
     /** Of its validator, or else of its account. */
     readonly name: string | null
     readonly reasons: readonly (typeof accessReasons)[number][]
-    /** The end of a former validator's grace period, while it lasts. */
+    /** Of its entry in the allowlist, or else of its account. */
+    readonly owner: OwnerView | null
+    /** The end of a former validator's grace period, or of an incoming validator's request, while it lasts. */
     readonly until: TimeMs | null
     readonly isConnected: boolean
     readonly seen: readonly SightingView[]
   })[]
   readonly accounts: readonly (RightsView & {
     readonly name: string
+    readonly owner: OwnerView | null
     readonly monitors: boolean
     readonly tokenCount: number
+    /** The start of each token's hash, as in the log. */
+    readonly tokens: readonly string[]
     readonly seen: readonly SightingView[]
   })[]
   readonly anonymousPeers: RightsView

@@ -225,6 +225,10 @@ export const warningCodes = [
   'open-peer',
   'former-validator-allowed',
   'validators-unconfirmed',
+  /** Only on a closed node: a validator has left, and entries without an owner may be its operator's. */
+  'access-unconfirmed',
+  /** This node denies a validator that has voting power. */
+  'validator-denied',
   /** Two processes use the peer id of a validator, a listed peer or an account. */
   'duplicate-peer',
   /** The accounts file or config.yaml has become invalid, is missing, or is a stale mount. */

@@ -294,5 +294,5 @@ function refusalOf(request: IncomingMessage, caller: Caller): { status: number; 
     return { status: 403, reason: 'A web page must send its token as a bearer token.' }
   if (caller.allows('chain')) return undefined
   const { code, reason } = caller.deny('chain')
-  return { status: code === 'unauthorized' ? 401 : 403, reason }
+  return { status: code === 'unauthorized' ? 401 : code === 'not-ready' ? 503 : 403, reason }
 }

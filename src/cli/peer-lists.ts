@@ -1,5 +1,6 @@
 // Edits the allowlist and denylist of config.yaml, and keeps its other lines.
 import { isDeepStrictEqual } from 'node:util'
+import { splitEntry } from '../accounts/index.ts'
 import { readConfigFile } from '../home/config.ts'
 import { homePaths } from '../home/home-paths.ts'
 import { isThere, readTextFile } from '../home/text.ts'
@@ -47,7 +48,7 @@ function withList(text: string, key: string, peers: readonly string[]): string {
   const commentOf = (line = '') => /\s#.*/.exec(line)?.[0] ?? ''
   // An operator notes beside or above an id whose it is.
   const items = peers.flatMap((peer) => {
-    const at = lines.findIndex((line) => line.split('#')[0]?.includes(peer))
+    const at = lines.findIndex((line) => line.split(/[#@]/)[0]?.includes(splitEntry(peer).peer))
     if (at <= 0) return `  - ${peer}`
     const previous = lines.findLastIndex((line, index) => index < at && !/^ *(#|$)/.test(line))
     return [...lines.slice(previous + 1, at), `  - ${peer}${commentOf(lines[at])}`]

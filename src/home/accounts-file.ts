@@ -22,7 +22,7 @@ const anonymousFields = {
   anonymousClients: [...quotaFields, 'namespaces', 'read'],
   anonymousPeers: quotaFields,
 }
-const accountFields = [...anonymousFields.anonymousClients, 'monitor', 'tokens', 'peers']
+const accountFields = [...anonymousFields.anonymousClients, 'monitor', 'owner', 'tokens', 'peers']
 
 type Fields = ReadonlyMap<string, { readonly key: unknown; readonly value: unknown }>
 
@@ -169,6 +169,10 @@ class Reader {
     }
     if (field === 'monitor')
       return check(node, 'on or off', (text) => /^(on|off)$/.exec(text.toLowerCase())?.[0])
+    if (field === 'owner')
+      return check(node, 'self, or a validator\'s peer id, as "diseq accounts set --of" writes it', (text) =>
+        text.toLowerCase() === 'self' ? 'self' : peerOf(text),
+      )
     if (field === 'read')
       return check(node, 'none, own or all', (text) => /^(none|own|all)$/.exec(text.toLowerCase())?.[0])
     if (quotaFields.includes(field)) return check(node, 'a size such as 20GB or 500 MiB', sizeOf)

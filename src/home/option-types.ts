@@ -117,14 +117,28 @@ export const bootstrapAddresses = textList({
   read: where((text) => hasPeerId(text) || parseDnsaddr(text) !== undefined),
 })
 
-/** Peer ids, which are always Ed25519. A full address is accepted in place of an id. */
-export const peerIds = textList({
+const peerIdRule = {
   form: 'PEER-ID',
   // Text from an email may have bullets and invisible characters.
-  split: (text) => text.split(/[,;*\s\p{Cf}]+/u),
+  split: (text: string) => text.split(/[,;*\s\p{Cf}]+/u),
   needed: 'expected a peer id as printed by "diseq init": 52 letters and digits that start with 12D3KooW',
-  read: (text) => /^12D3KooW[1-9A-HJ-NP-Za-km-z]{44}$/.exec(parseAddress(text)?.peer ?? text)?.[0],
+  read: (text: string) => /^12D3KooW[1-9A-HJ-NP-Za-km-z]{44}$/.exec(parseAddress(text)?.peer ?? text)?.[0],
   max: listedMax,
+}
+
+/** Peer ids, which are always Ed25519. A full address is accepted in place of an id. */
+export const peerIds = textList(peerIdRule)
+
+/** Like `peerIds`, but an id may be followed by `@` and its owner: `self`, or a validator's peer id. */
+export const ownedPeerIds = textList({
+  ...peerIdRule,
+  needed: `${peerIdRule.needed}; an owner follows as @self or @ and its validator's peer id`,
+  read: (text) => {
+    const parts = text
+      .split('@')
+      .map((part, at) => (at === 1 && part === 'self' ? part : peerIdRule.read(part)))
+    return parts.length > 2 || parts.includes(undefined) ? undefined : parts.join('@')
+  },
 })
 
 /** CORS origins that may use the API; `*` for all. */

@@ -13,6 +13,7 @@ import {
   origins,
   ownAddresses,
   peerAddresses,
+  ownedPeerIds,
   peerIds,
   proxies,
 } from './option-types.ts'
@@ -75,9 +76,9 @@ const options = {
       "Peers to stay connected to, such as a validator's sentries. They are treated as if on the allowlist.",
     isPerNode: true,
   }),
-  allowlist: option(peerIds, [], peers, {
+  allowlist: option(ownedPeerIds, [], peers, {
     description:
-      'Peers that are always accepted, even by a permissioned or full node, and are exempt from the budgets for untrusted peers. A running node reloads it from config.yaml.',
+      'Peers that are always accepted, even by a permissioned or full node, and are exempt from the budgets for untrusted peers. ID@OWNER admits a peer only while OWNER, the peer id of a validator, or its successor is in the set. A running node reloads it from config.yaml.',
   }),
   denylist: option(peerIds, [], peers, {
     description:

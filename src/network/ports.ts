@@ -2,6 +2,7 @@
 // (`NetworkHandler`). A frame is the unit that peers exchange: a batch, vote, proposal and so on.
 import type { ComponentLogger, Metrics } from '@libp2p/interface'
 import type { Accounts } from '../accounts/index.ts'
+import type { Succession } from '../codec/index.ts'
 import type { Answers, Frame, PeerStatus } from '../codec/index.ts'
 import type {
   Certificate,
@@ -103,6 +104,9 @@ export interface NetworkSets extends KnownSets {
   /** Current and incoming validators, with their indexes. */
   readonly members: ReadonlyMap<PeerId, ValidatorIndex>
   readonly validatorPeers: ValidatorPeers
+  readonly succession: Pick<Succession, 'fates' | 'version'>
+  /** Calls `listener` after each change of `members` or `succession`. */
+  onChange(listener: () => void): void
   /** First height of the newest known set. */
   readonly newestFrom: Height
   /** Whether a peer is always accepted: a current or recent validator. */
@@ -139,8 +143,10 @@ export interface PeerPolicy {
   readonly isPermissioned?: boolean
   /** Announced to peers: see `Guards`. A closed node exchanges no messages with unconfirmed validators (protocol C7). */
   readonly isClosed?: boolean
-  /** Peer ids. */
+  /** Peer ids, each of which may be followed by `@` and its owner. */
   readonly allowlist?: readonly string[]
+  /** The incoming validators of the open change requests that this node's validator has signed (protocol C10). */
+  readonly incoming?: () => readonly PeerId[]
   /** Ids of peers that are refused, whatever else would admit them. */
   readonly denylist?: readonly string[]
   /** Multiaddrs with `/p2p/<id>`. */
@@ -179,6 +185,8 @@ export interface Permissions {
   readonly unconfirmed?: readonly PeerId[]
   /** Whether this closed node may know only outdated validators. */
   readonly isSearching?: boolean
+  /** Whether nothing has confirmed this closed node's validators since its start. */
+  readonly isNeverConfirmed?: boolean
 }
 
 export interface NetworkOptions extends PeerPolicy {

@@ -2,7 +2,7 @@
 // power here. The chain determines the sets for two heights above its tip. Peers may prove sets beyond those heights
 // with links. A link is a set's last finalized header together with the next set. A node that is far behind thus learns
 // whose height claims to trust.
-import { protocolNumber, rulesOfSet, type SetRules, setOfGenesis } from '../codec/index.ts'
+import { protocolNumber, rulesOfSet, type SetRules, Succession, setOfGenesis } from '../codec/index.ts'
 import type { ChainStore, StoredSet } from '../storage/index.ts'
 import type {
   Checkpoint,
@@ -43,6 +43,9 @@ export interface NewerRules {
 }
 
 export class ValidatorSets {
+  /** What has become of each validator's operator, by all sets that this node has known. */
+  readonly succession: Succession
+  #announcedSuccession = 0
   readonly #genesis: Pick<Genesis, 'faultModel'>
   readonly #knownProtocol: number
   /** Sorted by height and derived from blocks only. The last one is in force two heights above the tip. */
@@ -97,6 +100,8 @@ export class ValidatorSets {
     const first = this.#periodOf(1, setOfGenesis(genesis))
     this.#periods = [first, ...stored.map(({ from, set }) => this.#periodOf(from, set))]
     this.#final = final
+    this.succession = new Succession(first.rules.set)
+    for (const { set } of served) this.succession.note(set)
     for (const { from, set } of [{ from: 1, set: first.rules.set }, ...served]) this.#noteOutgoing(from, set)
     this.#forgetOld()
     this.#notePeers()
@@ -261,6 +266,7 @@ export class ValidatorSets {
       const period = this.#periodOf(final + 2, nextSet)
       this.#periods = [...this.#periods, period]
       this.#noteOutgoing(period.from, nextSet)
+      this.succession.note(nextSet)
     }
     if (this.#proven !== undefined && this.#proven.from <= final + 2) this.#proven = undefined
     if (this.#periods.length === 1 && this.#proven === undefined) return
@@ -283,7 +289,7 @@ export class ValidatorSets {
     return true
   }
 
-  /** Calls `listener` after each change of `members`. */
+  /** Calls `listener` after each change of `members` or `succession`. */
   onChange(listener: () => void): void {
     this.#listeners.add(listener)
   }
@@ -292,6 +298,7 @@ export class ValidatorSets {
     if (from <= this.#final + 2 || from <= this.newestFrom) return
     this.#noteLastBlock(this.newest, time)
     this.#proven = this.#periodOf(from, set)
+    this.succession.note(set)
     this.#notePeers()
   }
 
@@ -342,7 +349,9 @@ export class ValidatorSets {
     const isSame =
       members.size === this.#members.size && [...members.keys()].every((peer) => this.#members.has(peer))
     this.#members = members
-    if (!isSame) for (const listener of this.#listeners) listener()
+    const hasNewSet = this.#announcedSuccession !== this.succession.version
+    this.#announcedSuccession = this.succession.version
+    if (!isSame || hasNewSet) for (const listener of this.#listeners) listener()
   }
 }
 

@@ -11,7 +11,7 @@ export {
 export { copyFile, shareFile } from './backup/file-copies.ts'
 export { eachName, removeTree } from './backup/large-folders.ts'
 export { Room } from './backup/room.ts'
-export { readLastBlock } from './backup/last-block.ts'
+export { readLastBlock, readStoredSets } from './backup/last-block.ts'
 export { prepareRestored } from './backup/restored-database.ts'
 export { messagesOf, type SequencedBlock, type StoredBlock } from './block-records.ts'
 export { Bookmark } from './bookmark.ts'

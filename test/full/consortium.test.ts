@@ -129,7 +129,7 @@ test('a consortium gets through its first year, and nobody else gets in', {
       await server.type('diseq start --home /var/lib/diseq --permissioned off')
       assert.equal((await consortium.dial('07'.repeat(32), [server]))[0]?.peer, 'admitted')
       const other = consortium.members.map((name) => consortium.server(name)).find((each) => each !== server)
-      await other?.type('diseq status --home /var/lib/diseq', 'warning … not closed: …')
+      await other?.type('diseq status --home /var/lib/diseq', 'DiseqValidatorOpen: … not closed: …')
     },
   )
 })

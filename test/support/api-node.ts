@@ -333,7 +333,19 @@ export class FakeNode implements ApiPorts {
   access() {
     const rights = { reads: ['*'], writes: ['*'] }
     const anonymous = { anonymousPeers: rights, anonymousClients: rights }
-    return { peers: [], accounts: [], ...anonymous, refusedPeers: [], refusedTokens: [] }
+    const lists = {
+      validators: [],
+      unowned: [],
+      peers: [],
+      accounts: [],
+      refusedPeers: [],
+      refusedTokens: [],
+    }
+    return { setNumber: 0, ...lists, ...anonymous }
+  }
+
+  async admitIncoming() {
+    return { admitted: [] }
   }
 
   operator() {

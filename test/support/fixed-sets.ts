@@ -1,5 +1,5 @@
 // Validator sets for tests that have no chain: those of genesis, at every height.
-import { rulesOfSet, setOfGenesis } from '../../src/codec/index.ts'
+import { rulesOfSet, Succession, setOfGenesis } from '../../src/codec/index.ts'
 import type { NetworkSets } from '../../src/network/index.ts'
 import type { Genesis } from '../../src/types/index.ts'
 
@@ -12,6 +12,8 @@ export function fixedSets(genesis: Genesis): NetworkSets {
     newest: rules,
     newestFrom: 1,
     members,
+    succession: new Succession(rules.set),
+    onChange: () => undefined,
     validatorPeers: { newest: peers, next: peers, provenFrom: undefined, lastBlockTimes: new Map() },
     isRecentMember: (peer) => members.has(peer),
     addDelegation: () => undefined,

@@ -37,7 +37,8 @@ const entries: Readonly<Record<string, RegExp>> = {
   trie: /^(verify|stored-trie)\.ts$/,
   sequencing: /^(eras|evidence|header|history|merkle|merkle-tree|order|roots|spans)\.ts$/,
   proofs: /^(anchor|attach-sets|make|refusal-messages|runs|selection)\.ts$/,
-  network: /^(inbound|frames\/verify|peers\/address|requests\/endpoints)\.ts$/,
+  network: /^(inbound|frames\/verify|peers\/(access|address|confirmation)|requests\/endpoints)\.ts$/,
+  replica: /^validator-sets\.ts$/,
   storage: /^(pages\/page-reader|errors|whole-file)\.ts$/,
 }
 /** Interfaces are declared by the module that needs them. */

@@ -7,7 +7,7 @@ import { ApiError } from '../errors.ts'
 import { logLevels } from '../ports.ts'
 import { accessSchema } from '../schemas/access.ts'
 import { bodyProblems, json, problems } from '../schemas/routes.ts'
-import { integer, listOf, nullable, objectOf, timeMs, u32 } from '../schemas/shared.ts'
+import { base64, hexSignature, integer, listOf, nullable, objectOf, timeMs, u32 } from '../schemas/shared.ts'
 import { sendJson } from './replies.ts'
 
 const tags = ['node']
@@ -65,6 +65,37 @@ export function registerOperatorRoutes(scope: FastifyInstance, context: ApiConte
   }
   scope.get('/v1/operator/access', { schema: access }, (_request, reply) =>
     sendJson(reply, JSON.stringify(ports.access())),
+  )
+
+  const incoming = {
+    operationId: 'admitIncoming',
+    summary:
+      "Admit the incoming validators of a change request that this node's validator has signed (local clients only)",
+    description:
+      '`diseq validators sign` calls it. They are admitted until the next change of validators, or until the request expires.',
+    tags,
+    body: {
+      content: { 'application/json': { schema: objectOf({ request: base64, signature: hexSignature }) } },
+    },
+    response: {
+      ...problems([...bodyProblems, 'forbidden', 'rejected']),
+      200: json(
+        'The peer ids of the incoming validators, except denied ones.',
+        objectOf({ admitted: listOf(text) }),
+      ),
+    },
+  }
+  scope.post<{ Body: { request: string; signature: string } }>(
+    '/v1/operator/incoming',
+    { schema: incoming },
+    async ({ body }, reply) => {
+      const result = await ports.admitIncoming(
+        Buffer.from(body.request, 'base64'),
+        Buffer.from(body.signature, 'hex'),
+      )
+      if ('refusal' in result) throw new ApiError('rejected', result.refusal)
+      return sendJson(reply, JSON.stringify(result))
+    },
   )
 
   const level = {

@@ -1,4 +1,5 @@
 // The schema of `AccessView`.
+import { ownerStates } from '../../accounts/index.ts'
 import { accessReasons } from '../access-view.ts'
 import { listOf, nullable, objectOf, timeMs, u32 } from './shared.ts'
 
@@ -7,20 +8,43 @@ const flag = { type: 'boolean' } as const
 const sighting = { host: text, time: timeMs }
 const seen = listOf(objectOf(sighting), { description: 'Its last four addresses, newest first.' })
 const rights = { reads: listOf(text), writes: listOf(text) }
+const owner = nullable({
+  ...objectOf({ name: nullable(text), peerId: nullable(text), state: { type: 'string', enum: ownerStates } }),
+  type: 'object',
+})
 
 export const accessSchema = objectOf({
+  setNumber: u32,
+  validators: listOf(objectOf({ name: text, peerId: text }), { description: 'Of the newest known set.' }),
+  unowned: listOf(
+    objectOf({ kind: { type: 'string', enum: ['peer', 'account'] }, id: text, isConfirmed: flag }),
+    {
+      description: 'Listed peers and accounts without an owner.',
+    },
+  ),
   peers: listOf(
     objectOf({
       peerId: text,
       name: nullable(text),
       ...rights,
       reasons: listOf({ type: 'string', enum: accessReasons }),
+      owner,
       until: nullable(timeMs),
       isConnected: flag,
       seen,
     }),
   ),
-  accounts: listOf(objectOf({ name: text, ...rights, monitors: flag, tokenCount: u32, seen })),
+  accounts: listOf(
+    objectOf({
+      name: text,
+      ...rights,
+      owner,
+      monitors: flag,
+      tokenCount: u32,
+      tokens: listOf(text, { description: "The start of each token's hash." }),
+      seen,
+    }),
+  ),
   anonymousPeers: objectOf(rights),
   anonymousClients: objectOf(rights),
   refusedPeers: listOf(objectOf({ peerId: text, ...sighting })),

@@ -23,6 +23,7 @@ import { rewrite, until, whileLocked } from '../file-edits.ts'
 import { formatText, plural, table } from '../format.ts'
 import { isHome, requireHome } from '../home-folder.ts'
 import { keepOwner } from '../home-owner.ts'
+import { ownerOption } from '../owners.ts'
 import {
   changeEntry,
   entriesOf,
@@ -30,6 +31,7 @@ import {
   isAnonymous,
   requireExactChange,
 } from './accounts/entry-edits.ts'
+import { confirmation, ownerNames, ownerOf } from './accounts/ownership.ts'
 
 interface Options extends CommonOptions {
   readonly home?: string
@@ -43,6 +45,8 @@ interface TermsOptions extends Options {
   readonly allNamespaces?: true
   readonly read?: string
   readonly monitor?: true
+  readonly readOnly?: true
+  readonly of?: string
 }
 
 interface AddOptions extends TermsOptions {
@@ -88,6 +92,11 @@ export function addAccountsCommand(program: Command, context: Context): void {
       'read',
       'peer',
     ])
+  const readOnly = () =>
+    new Option(
+      '--read-only',
+      'it may not write; a new account reads everything, or its --namespace',
+    ).conflicts(['bytesPerDay', 'burstBytes', 'monitor'])
   command('add', 'add an account, and print its token')
     .argument('<name>', "the account's name, which appears in metrics")
     .option('--bytes-per-day <size>', 'its quota; 0 for no writes', size, '1GB')
@@ -99,7 +108,9 @@ export function addAccountsCommand(program: Command, context: Context): void {
     )
     .option('--all-namespaces', 'it may write anywhere')
     .option('--read <what>', 'none, own or all (default: own; all with --peer or --all-namespaces)')
+    .addOption(readOnly())
     .addOption(monitor())
+    .addOption(ownerOption())
     .option('--peer <id>', "a follower's peer id, instead of a token (repeatable)", append)
     .option('--new-file', 'create the accounts file even if the node requires one and may have lost it')
     .action((name: string, options: AddOptions) => add(name, options, context))
@@ -111,7 +122,9 @@ export function addAccountsCommand(program: Command, context: Context): void {
     .option('--namespace <name>', 'where it may write, in place of its present list (repeatable)', append)
     .option('--all-namespaces', 'it may write anywhere')
     .option('--read <what>', 'none, own or all')
+    .addOption(readOnly())
     .addOption(monitor())
+    .addOption(ownerOption())
     .action((name: string, options: TermsOptions) => set(name, options, context))
   command('rotate', 'give an account a new token, and print it; the old ones stay valid until --finish')
     .argument('<name>', "the account's name")
@@ -135,30 +148,40 @@ export function addAccountsCommand(program: Command, context: Context): void {
 }
 
 async function add(name: string, options: AddOptions, { terminal }: Context): Promise<void> {
-  const { bytesPerDay, burstBytes, allNamespaces, peer: peers } = options
-  const namespaces = namespacesOf(options)
+  const { burstBytes, readOnly, peer: peers } = options
+  const bytesPerDay = readOnly ? '0' : options.bytesPerDay
+  const given = namespacesOf(options)
+  const namespaces = given === undefined && readOnly ? null : given
   const token = peers === undefined ? newToken() : undefined
   const target = targetOf(options, { terminal })
   const isNew = !isThere(target.path)
+  const home = target.kind === 'of-home' ? target.home : undefined
+  const owner = await ownerOf(options.of, home, terminal)
+  const confirm = owner ? undefined : await confirmation(home, name)
   const change: Change = (document, { accounts = {} }) => {
     if (Object.hasOwn(accounts, name)) throw new UsageError(`${target.path} already has an account ${name}`)
     const terms = {
       bytesPerDay,
       burstBytes,
       namespaces: namespaces === null ? undefined : (namespaces ?? [`${name}/*`]),
-      read: options.read ?? (peers || allNamespaces ? 'all' : 'own'),
+      read: options.read ?? (peers || namespaces === null ? 'all' : 'own'),
     }
     // The credentials come last, so that a truncated entry grants nothing.
     const entry = {
       ...(options.monitor ? monitorTerms : terms),
+      ...(owner ? { owner } : {}),
       ...(token === undefined ? { peers } : { tokens: [tokenHashOf(token)] }),
     }
     const known = document.get('accounts')
     if (!isMap(known) || known.items.length === 0) document.set('accounts', document.createNode({}))
     document.setIn(['accounts', name], document.createNode(entry))
+    return confirm
   }
   await edit(target, { terminal }, change, options)
   if (isNew) terminal.note(`Created ${target.path}. Clients and peers now need an account.`)
+  // `--read` alone looks like an auditor's account.
+  if (options.read !== undefined && namespaces === undefined && sizeOf(bytesPerDay ?? '') !== 0)
+    terminal.note(`${name} may also write to ${name}/*; --read-only forbids that.`)
   terminal.note(`Added ${name}.${token === undefined ? '' : ' Its token is shown only once:'}`)
   if (options.json) terminal.print(JSON.stringify({ name, token }))
   else if (token !== undefined) terminal.print(token)
@@ -171,18 +194,21 @@ function namespacesOf({ namespace, allNamespaces }: TermsOptions): readonly stri
 }
 
 async function set(name: string, options: TermsOptions, context: Context): Promise<void> {
-  const { bytesPerDay, burstBytes, read } = options
+  const { burstBytes, read, readOnly } = options
+  const bytesPerDay = readOnly ? '0' : options.bytesPerDay
+  const target = targetOf(options, context)
   const isUnlimited = bytesPerDay === 'unlimited'
   const changes: FieldChanges = {
     bytesPerDay: isUnlimited ? null : bytesPerDay,
     burstBytes: burstBytes === 'default' || (isUnlimited && burstBytes === undefined) ? null : burstBytes,
     namespaces: namespacesOf(options),
     read,
+    owner: await ownerOf(options.of, target.kind === 'of-home' ? target.home : undefined, context.terminal),
     ...(options.monitor ? monitorTerms : {}),
   }
   if (Object.values(changes).every((value) => value === undefined))
     throw new UsageError('nothing to change: pass an option such as --bytes-per-day')
-  await editEntry(name, options, context, () => changes)
+  await editEntry(name, target, context, () => changes)
   context.terminal.print(options.json ? JSON.stringify({ changed: name }) : `Changed ${name}.`)
 }
 
@@ -214,16 +240,17 @@ function editTokens(
   tokensAfter: (tokens: readonly string[]) => readonly string[],
 ): Promise<void> {
   if (isAnonymous(name)) throw new UsageError(`${name} has no tokens`)
-  return editEntry(name, options, context, ({ tokens = [] }) => ({ tokens: tokensAfter(tokens) }))
+  return editEntry(name, targetOf(options, context), context, ({ tokens = [] }) => ({
+    tokens: tokensAfter(tokens),
+  }))
 }
 
 function editEntry(
   name: string,
-  options: Options,
+  target: Target,
   context: Context,
   changesOf: (entry: AccountEntry) => FieldChanges,
 ): Promise<void> {
-  const target = targetOf(options, context)
   if (!isThere(target.path))
     throw new UsageError(`${target.path}: not found; "diseq accounts add" creates it`)
   return edit(target, context, (document, before) => {
@@ -308,7 +335,7 @@ function requireAccounts(home: string): void {
   rewrite(path, line === undefined ? `${text.trimEnd()}\n${setting}\n` : text.replace(line, setting))
 }
 
-function list(options: Options, { terminal }: Context): void {
+async function list(options: Options, { terminal }: Context): Promise<void> {
   const target = targetOf(options, { terminal })
   const file =
     target.kind === 'apart'
@@ -326,12 +353,14 @@ function list(options: Options, { terminal }: Context): void {
     terminal.print(JSON.stringify({ accounts: rows }))
     return
   }
-  const cells = rows.map(({ name, bytesPerDay, namespaces, read, monitor, tokenCount, peers }) => [
+  const owners = await ownerNames(rows, target.kind === 'of-home' ? target.home : undefined)
+  const cells = rows.map(({ name, bytesPerDay, namespaces, read, monitor, tokenCount, peers, owner }) => [
     name,
     bytesPerDay?.toLocaleString('en') ?? 'unlimited',
     formatText(namespaces?.join(' ') ?? 'all'),
     monitor === 'on' && read === 'none' ? 'metrics' : read,
-    [...(tokenCount === 0 ? [] : [plural(tokenCount, 'token')]), ...peers].join(' '),
+    [...(tokenCount === 0 ? [] : [plural(tokenCount, 'token')]), ...peers].join(' ') +
+      (owner ? `, of ${formatText(owners.get(owner) ?? owner)}` : ''),
   ])
   terminal.print(table([['account', 'bytes/day', 'namespaces', 'read', 'credentials'], ...cells]))
 }

@@ -5,6 +5,7 @@ import { peerIdOfHome } from '../../home/keys.ts'
 import { type CommonOptions, type Context, folder, homeOption, newCommand } from '../command.ts'
 import { formatTime } from '../format.ts'
 import { showCopyProgress } from '../progress-line.ts'
+import { revivedAccess } from './access/revived.ts'
 
 interface Options extends CommonOptions {
   readonly home: string
@@ -18,8 +19,11 @@ export function addRestoreCommand(program: Command, { terminal }: Context): void
       const restored = await restore({ directory, home, onProgress: showCopyProgress(terminal) })
       const { contents, isRecovering, hasNewKeys, kept } = restored
       const { time, database = null } = contents
+      const { revived, lines } = await revivedAccess(home)
       if (json) {
-        terminal.print(JSON.stringify({ home, directory, time, database, isRecovering, hasNewKeys, kept }))
+        terminal.print(
+          JSON.stringify({ home, directory, time, database, isRecovering, hasNewKeys, kept, revived }),
+        )
         return
       }
       const chain = database ? `with the chain up to block ${database.height}` : 'without a database'
@@ -29,6 +33,7 @@ export function addRestoreCommand(program: Command, { terminal }: Context): void
           ? `Updated the checkpoint and peers of ${home} ${from}.`
           : `Restored ${home} ${from}, ${chain}.`,
       )
+      for (const line of lines) terminal.print(line)
       for (const line of notesOn(home, restored)) terminal.note(line)
     })
 }

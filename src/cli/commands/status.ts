@@ -78,8 +78,14 @@ async function detailsAt(node: string, path: string): Promise<Details> {
 }
 
 /** The verdict, then each alarm with its remedy. Nodes of earlier releases report neither. */
-export function headlinesOf({ health, alarms = [] }: NodeStatus): readonly string[] {
-  const problems = alarms.map(({ name, problem, remedy }) => `${name}: ${problem}\n  Action: ${remedy}`)
+export function headlinesOf({ health, alarms = [], signing, validator }: NodeStatus): readonly string[] {
+  const causeOf = (problem: string) => {
+    if (validator !== null && problem === signing?.reason) return 'see "voting key" below'
+    return health?.state !== 'well' && health?.sentence.includes(problem) ? 'see above' : problem
+  }
+  const problems = alarms.map(
+    ({ name, problem, remedy }) => `${name}: ${causeOf(problem)}\n  Action: ${remedy}`,
+  )
   return health === undefined
     ? []
     : [verdictOf(health, alarms).sentence, ...problems, ''].map((line) =>
@@ -93,7 +99,10 @@ export function rowsOf(status: NodeStatus, details: Details = {}): Row[] {
   const { validator, signing, membership, warnings = [], finalHeight, synchrony } = status
   const { memory } = status
   const role = validator === null ? 'follower (non-voting)' : `validator ${validator}`
-  const ready = status.isReady ? 'ready' : `not ready: ${status.reason ?? 'starting'}`
+  // Each cause appears once, and an alarm comes with its action.
+  const isNew = (cause: string) => !status.alarms?.some(({ problem }) => problem === cause)
+  const { reason = 'starting' } = status
+  const ready = status.isReady ? 'ready' : `not ready${isNew(reason) ? `: ${reason}` : ''}`
   const blockTime = finalHeight === 0 ? 'no blocks yet' : formatTime(status.finalBlockTime)
   return [
     ['node', `${role}, version ${status.version}, ${ready}`],
@@ -105,7 +114,7 @@ export function rowsOf(status: NodeStatus, details: Details = {}): Row[] {
         formatText(`${summary}; awaits "diseq validators ${action} ${id}"`),
       ],
     ),
-    ...warnings.map(({ reason }): Row => ['warning', reason]),
+    ...warnings.filter(({ reason }) => isNew(reason)).map(({ reason }): Row => ['warning', reason]),
     ...(synchrony === undefined ? [] : [['delays', delaysText(synchrony)] as const]),
     ['final height', `${finalHeight} (${blockTime})`],
     ...growthRows(status),

@@ -24,7 +24,7 @@ export class BatchQuotas {
 
   /** Only a batch from its author's own connection belongs to the author's account, because anyone can replay one. */
   payerOf(from: PeerId, batchFrame: Uint8Array): Account {
-    const account = this.#accounts.peers.get(from)
+    const account = this.#accounts.ofPeer(from)
     return account !== undefined && isAuthor(from, batchFrame) ? account : this.#accounts.anonymousPeers
   }
 

@@ -27,6 +27,7 @@ export class Confirmation {
   actsFor: ValidatorIndex | undefined
   readonly #options: ConfirmationOptions
   readonly #startedAt: TimeMs
+  #wasConfirmed = false
   readonly #noLaterBlock: Reports = new Map()
   readonly #noLaterSet: Reports = new Map()
 
@@ -38,9 +39,21 @@ export class Confirmation {
   /** Whether the validators may have been replaced without this node's knowledge. A block from before its start does not
    *  rule that out. */
   get isInDoubt(): boolean {
-    if (this.#isRecent(this.#startedAt, meetingMs)) return false
+    return !this.#isRecent(this.#startedAt, meetingMs) && !this.confirmsSet
+  }
+
+  /** Whether a block or a quorum has shown, since this node's start and within the grace period, that the newest known
+   *  set is in force. */
+  get confirmsSet(): boolean {
     const time = this.#options.handler.lastBlockTime?.() ?? Number.NEGATIVE_INFINITY
-    return !(time >= this.#startedAt && this.#isRecent(time)) && !this.#hasQuorum(this.#noLaterSet)
+    const confirms = (time >= this.#startedAt && this.#isRecent(time)) || this.#hasQuorum(this.#noLaterSet)
+    this.#wasConfirmed ||= confirms
+    return confirms
+  }
+
+  /** Whether that has been so at any time since this node's start. */
+  get hasEverConfirmed(): boolean {
+    return this.confirmsSet || this.#wasConfirmed
   }
 
   /** Whether the peer is a node of a validator that had voting power within the grace period. */

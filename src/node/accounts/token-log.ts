@@ -19,7 +19,7 @@ interface Sources {
 const windowMs = 10 * 60_000
 /** For each kind: the lines in a window, and the refusals that are kept. */
 const linesMax = 10
-const shownHashLength = 8
+export const shownHashLength = 8
 
 export class TokenLog {
   readonly #sources: Sources

@@ -1,18 +1,33 @@
 // Who can read or write through this node, and why. The rights come from the functions that enforce them.
-import { type Accounts, grants, homeAccount, type Terms } from '../../accounts/index.ts'
-import type { AccessView, RightsView } from '../../api/index.ts'
-import { type Network, outgoingGraceMs } from '../../network/index.ts'
+import {
+  type Accounts,
+  admitsEntry,
+  grants,
+  homeAccount,
+  type Owner,
+  splitEntry,
+  type Terms,
+} from '../../accounts/index.ts'
+import type { AccessView, OwnerView, RightsView } from '../../api/index.ts'
+import type { Network } from '../../network/index.ts'
+import { outgoingGraceMs } from '../../network/peers/confirmation.ts'
 import type { ValidatorSets } from '../../replica/index.ts'
 import type { PeerId, TimeMs } from '../../types/index.ts'
-import type { AccessRecord } from '../accounts/access-record.ts'
+import type { ConfirmedEntries } from '../accounts/confirmed-entries.ts'
+import type { IncomingValidators } from '../accounts/incoming-validators.ts'
+import type { LastSeen } from '../accounts/last-seen.ts'
+import { shownHashLength, type TokenLog } from '../accounts/token-log.ts'
+import { unownedEntries } from './unowned.ts'
 
-export type { AccessView, RightsView, SightingView } from '../../api/index.ts'
+export type { AccessView, OwnerView, RightsView, SightingView, UnownedView } from '../../api/index.ts'
 
 interface Sources {
   readonly network: Pick<Network, 'peerId' | 'access' | 'guards' | 'connections' | 'refused'>
-  readonly sets: Pick<ValidatorSets, 'newest' | 'members' | 'validatorPeers'>
+  readonly sets: Pick<ValidatorSets, 'newest' | 'members' | 'validatorPeers' | 'succession'>
   readonly accounts: Accounts
-  readonly accessRecord: AccessRecord
+  readonly accessRecord: { readonly lastSeen: LastSeen; readonly tokens: Pick<TokenLog, 'refusals'> }
+  readonly incoming: Pick<IncomingValidators, 'open'>
+  readonly confirmed: Pick<ConfirmedEntries, 'setNumberOf'>
 }
 type PeerView = AccessView['peers'][number]
 
@@ -20,11 +35,15 @@ const everything = ['*']
 const nothing: RightsView = { reads: [], writes: [] }
 
 export function accessView(sources: Sources, nowMs: TimeMs): AccessView {
-  const { network, sets, accounts, accessRecord } = sources
+  const { network, sets, accounts, accessRecord, incoming } = sources
+  const { number, validators } = sets.newest.set
   const peers = new Set([
-    ...sets.newest.set.validators.map(({ peerId }) => peerId),
+    ...validators.map(({ peerId }) => peerId),
     ...sets.members.keys(),
-    ...(Object.values(network.access.lists).flat() as PeerId[]),
+    ...incoming.open.keys(),
+    ...Object.values(network.access.lists)
+      .flat()
+      .map((entry) => splitEntry(entry).peer),
     ...accounts.peers.keys(),
   ])
   peers.delete(network.peerId)
@@ -32,10 +51,14 @@ export function accessView(sources: Sources, nowMs: TimeMs): AccessView {
   for (const { peer, host } of connections) accessRecord.lastSeen.note(`peer ${peer}`, host, nowMs)
   const connected = new Set(connections.map(({ peer }) => peer))
   return {
+    setNumber: number,
+    validators: validators.flatMap(({ name, peerId, power }) => (power > 0 ? { name, peerId } : [])),
+    unowned: unownedEntries(sources),
     peers: [...peers].map((peer) => ({
       peerId: peer,
       ...standingOf(peer, sources, nowMs),
       ...rightsOfPeer(peer, sources),
+      owner: ownerView(network.access.ownerOf(peer) ?? accounts.peers.get(peer)?.owner, sources),
       isConnected: connected.has(peer),
       seen: accessRecord.lastSeen.of(`peer ${peer}`),
     })),
@@ -51,13 +74,13 @@ export function accessView(sources: Sources, nowMs: TimeMs): AccessView {
 
 function standingOf(
   peer: PeerId,
-  { network: { access }, sets, accounts }: Sources,
+  { network: { access }, sets, accounts, incoming }: Sources,
   nowMs: TimeMs,
 ): Pick<PeerView, 'name' | 'reasons' | 'until'> {
   const { validators } = sets.newest.set
   const { lists } = access
   const reasons: PeerView['reasons'][number][] = (Object.keys(lists) as (keyof typeof lists)[]).filter(
-    (list) => lists[list].includes(peer),
+    (list) => lists[list].some((entry) => splitEntry(entry).peer === peer),
   )
   const member = sets.members.get(peer)
   const validator =
@@ -67,35 +90,48 @@ function standingOf(
   const isDenied = access.isDenied(peer)
   if (member !== undefined && !isDenied && access.isUnconfirmed(peer)) reasons.push('unconfirmed')
   if (accounts.peers.has(peer)) reasons.push('account')
+  const request = incoming.open.get(peer)
+  if (request !== undefined) reasons.push('incoming')
   const graceEnd = (sets.validatorPeers.lastBlockTimes.get(peer) ?? 0) + outgoingGraceMs
   const isLeaving = reasons.join() === 'former-validator' && nowMs < graceEnd
   return {
-    name: validator?.name || accounts.peers.get(peer)?.name || null,
+    name: validator?.name || request?.name || accounts.peers.get(peer)?.name || null,
     reasons,
-    until: isLeaving ? graceEnd : null,
+    until: isLeaving ? graceEnd : (request?.until ?? null),
   }
 }
 
+function ownerView(owner: Owner | undefined, { network, sets }: Sources): OwnerView | null {
+  if (owner === undefined) return null
+  const { validator } = sets.succession.fates.get(owner === 'self' ? network.peerId : owner) ?? {}
+  const peerId = validator?.peerId ?? (owner === 'self' ? null : owner)
+  return { name: validator?.name || null, peerId, state: network.access.stateOfOwner(owner) }
+}
+
 function rightsOfPeer(peer: PeerId, { network: { access }, sets, accounts }: Sources): RightsView {
-  const account = accounts.peers.get(peer)
+  const account = accounts.ofPeer(peer)
   const isUnconfirmed = access.isUnconfirmed(peer)
-  if (!access.allows(peer) || (isUnconfirmed && account === undefined)) return nothing
+  if (!access.allows(peer) || access.withholdsFrom(peer)) return nothing
   const isExempt = access.isTrusted(peer) || sets.newest.set.validators.some(({ peerId }) => peerId === peer)
   const terms = isExempt && !isUnconfirmed ? {} : (account ?? accounts.anonymousPeers).terms
   return rightsOf({ ...terms, read: 'all' })
 }
 
-function accountsWithTokens({ accounts, accessRecord }: Sources): AccessView['accounts'] {
+function accountsWithTokens(sources: Sources): AccessView['accounts'] {
+  const { accounts, accessRecord } = sources
   const ofAnybody = rightsOf(accounts.anonymousClients.terms).reads
   return Object.entries(accounts.file?.accounts ?? {}).flatMap(([name, { tokens = [], ...terms }]) => {
     if (name === homeAccount || tokens.length === 0) return []
     const { reads, writes } = rightsOf(terms)
+    const owner = ownerView(terms.owner, sources)
+    const isAdmitted = admitsEntry(owner?.state)
     return {
       name,
-      reads: [...new Set([...reads, ...ofAnybody])],
-      writes,
-      monitors: grants(terms, 'monitoring'),
+      ...(isAdmitted ? { reads: [...new Set([...reads, ...ofAnybody])], writes } : nothing),
+      owner,
+      monitors: isAdmitted && grants(terms, 'monitoring'),
       tokenCount: tokens.length,
+      tokens: tokens.map((hash) => hash.slice(0, shownHashLength)),
       seen: accessRecord.lastSeen.of(`account ${name}`),
     }
   })

@@ -35,6 +35,10 @@ export const remedies = {
   DiseqValidatorSlow: 'ask its operator to check its disk, CPU and network',
   DiseqDuplicatePeer:
     "call the peer's operator. Unless both processes are theirs, its keys are stolen: run `diseq access deny` on every node, and replace the keys",
+  DiseqValidatorDenied:
+    'complete the change request that removes it or replaces its keys. If the denial was a mistake, undo it with `diseq access allow` and its peer id',
+  DiseqAccessUnconfirmed:
+    "`diseq access` marks these entries. Remove any that are the former validator's, and run `diseq access confirm` to keep the others",
   DiseqPeerOpen: "ask the peer's operator to set `permissioned: on`, or remove the peer from the allowlist",
   DiseqValidatorOpen: "ask the peer's operator to set `closed: on`, or to restore its accounts file",
   DiseqReloadFailed:
@@ -73,6 +77,8 @@ const alarmOfWarning: Record<WarningView['code'], keyof typeof remedies | undefi
   'delays-near-bound': 'DiseqDelaysNearBound',
   'delays-above-bound': 'DiseqDelaysAboveBound',
   'duplicate-peer': 'DiseqDuplicatePeer',
+  'validator-denied': 'DiseqValidatorDenied',
+  'access-unconfirmed': 'DiseqAccessUnconfirmed',
   'open-peer': 'DiseqPeerOpen',
   'reload-failed': 'DiseqReloadFailed',
   'restart-required': 'DiseqRestartRequired',

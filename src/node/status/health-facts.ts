@@ -43,10 +43,10 @@ export interface Findings {
 }
 
 export function healthAt(sources: HealthSources, findings: Findings): HealthView {
-  const { replica, presence, heights } = sources
+  const { replica, network, presence, heights } = sources
   const { height, time } = replica.head.state
   const { set, thresholds } = replica.sets.next
-  const validators = [...set.validators.entries()].flatMap(([index, { power }]) => {
+  const validators = [...set.validators.entries()].flatMap(([index, { power, peerId }]) => {
     if (power === 0) return []
     const { isSigning, code } = findings.signingOf(index)
     const isOwn = index === replica.validator
@@ -56,7 +56,18 @@ export function healthAt(sources: HealthSources, findings: Findings): HealthView
     const isSilent = !isSigning && code !== 'unknown'
     const isSlow = findings.slow.some(([slow]) => slow === index)
     const isForked = !isOwn && code === 'forked'
-    return { name: nameIn(replica, index), power, offlineMs, stuckAt, isSilent, isSlow, isForked, contact }
+    const isDenied = !isOwn && network.access.isDenied(peerId)
+    return {
+      name: nameIn(replica, index),
+      power,
+      offlineMs,
+      stuckAt,
+      isSilent,
+      isSlow,
+      isForked,
+      isDenied,
+      contact,
+    }
   })
   const now = Date.now()
   return healthOf({
@@ -65,6 +76,7 @@ export function healthAt(sources: HealthSources, findings: Findings): HealthView
     warnings: findings.warnings,
     validators,
     quorum: thresholds.quorum,
+    mayBeOutdated: network.permissions()?.isNeverConfirmed === true,
     timesToFinal: heights.timesToFinal(),
     lastBlockAgeMs: Math.max(0, now - time),
     waitingMs: waitingMsOf(replica, now),

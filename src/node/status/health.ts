@@ -22,10 +22,14 @@ export interface HealthFacts {
     readonly isSlow?: boolean
     /** Whether it reports another final block than this node has at that height. */
     readonly isForked?: boolean
+    /** Whether this node denies it, although others may relay its votes. */
+    readonly isDenied?: boolean
     /** How this node is linked to the validator; irrelevant if it is offline. Defaults to `connected`. */
     readonly contact?: Contact['kind']
   }[]
   readonly quorum: number
+  /** Whether they may all have been replaced without this node's knowledge, as after a restore. */
+  readonly mayBeOutdated?: boolean
   /** Time to finality of recent blocks: milliseconds from the first commitment until the block is on disk. */
   readonly timesToFinal: readonly number[]
   readonly lastBlockAgeMs: number
@@ -47,8 +51,12 @@ export function healthOf(facts: HealthFacts): HealthView {
       sentence: `Fork: this node's final blocks differ from those of ${namesOf(forked)}. ${sentence}`,
     }
   const slow = facts.validators.filter(({ isSlow }) => isSlow === true)
-  if (slow.length === 0) return { state, sentence }
-  return { state, sentence: `${sentence} ${namesOf(slow)} ${slow.length === 1 ? 'is' : 'are'} slow.` }
+  const denied = facts.validators.filter(({ isDenied }) => isDenied === true)
+  const notes = [
+    ...(slow.length === 0 ? [] : [`${namesOf(slow)} ${slow.length === 1 ? 'is' : 'are'} slow.`]),
+    ...(denied.length === 0 ? [] : [`This node denies ${namesOf(denied)}.`]),
+  ]
+  return { state, sentence: [sentence, ...notes].join(' ') }
 }
 
 function availabilityOf(facts: HealthFacts): HealthView {
@@ -62,6 +70,10 @@ function availabilityOf(facts: HealthFacts): HealthView {
   const present = powerOf(validators) - powerOf(offline)
   if (present < quorum) {
     const needs = `a quorum needs ${quorum} of ${powerOf(validators)} voting power`
+    if (facts.mayBeOutdated === true) {
+      const cause = `it does not reach ${namesOf(offline)}, and ${needs}`
+      return { state: 'behind', sentence: `This node cannot tell whether the chain is running: ${cause}.` }
+    }
     return {
       state: 'halted',
       sentence: `Halted: ${describeAbsent(offline)}; ${needs}.`,
@@ -93,6 +105,7 @@ function availabilityOf(facts: HealthFacts): HealthView {
   }
   if (missing.length === 0) {
     const spare = present === quorum && validators.length > 1 ? '; one failure halts the chain' : ''
+    if (validators.some(({ isDenied }) => isDenied === true)) return { state: 'weak', sentence: pace }
     return { state: 'well', sentence: `${pace} All validators online${spare}.` }
   }
   const spare = present - powerOf(silent) - quorum

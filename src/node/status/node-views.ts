@@ -29,17 +29,23 @@ import { BackupWatch } from './backup-watch.ts'
 import { ChainTimes } from './chain-times.ts'
 import { Disks } from './disk-forecast.ts'
 import { LagWatch } from './lag-watch.ts'
-import { leftoverWarnings } from './leftovers.ts'
 import { lostBlocksOf } from './lost-blocks.ts'
 import { membershipOf } from './membership-view.ts'
 import { namespacePorts } from './namespace-view.ts'
 import { watchForOperator } from './operator-watch.ts'
 import { PauseWatch, untilAccepted } from './pause-watch.ts'
 import { PendingKeys } from './pending-keys.ts'
-import { accountWarnings, closedWarnings, duplicateWarnings, permissionWarnings } from './permissions-view.ts'
+import {
+  accountWarnings,
+  closedWarnings,
+  denialWarnings,
+  duplicateWarnings,
+  permissionWarnings,
+} from './permissions-view.ts'
 import { ProofMaker } from './proof-maker.ts'
 import { releaseProblem } from './readiness.ts'
 import { Stranding } from './stranding.ts'
+import { unownedWarnings } from './unowned.ts'
 
 interface NodeViews {
   readonly ports: ApiPorts
@@ -108,7 +114,7 @@ export function createViews(home: OpenHome, chain: OpenChain, servers: readonly 
     usesStateSync: config.history !== 'all',
     signing: role.signing,
     signingProblem: role.problem,
-    access: () => accessView({ ...chain, sets: replica.sets }, Date.now()),
+    ...accessPorts(chain),
     warnings: () => [
       ...warningsOf(home, chain, { isReady: () => ports.readiness().isReady }),
       ...chain.watches.flatMap((watch) => watch.warnings()),
@@ -158,7 +164,8 @@ export function createViews(home: OpenHome, chain: OpenChain, servers: readonly 
   return { ports, budgets, watch: (httpAddress) => watchForOperator({ ...view, ports, log, httpAddress }) }
 }
 
-function followRequests(home: OpenHome, { replica }: OpenChain): ChangeRequests {
+function followRequests(home: OpenHome, chain: OpenChain): ChangeRequests {
+  const { replica } = chain
   const { genesis, store, role, parts, log } = home
   const tip = () => replica.head.state
   const requests = new ChangeRequests({
@@ -169,12 +176,32 @@ function followRequests(home: OpenHome, { replica }: OpenChain): ChangeRequests 
     tip,
     newestSet: () => replica.sets.newest.set,
     nowMs: Date.now,
-    onSigned: () => undefined,
+    onSigned: (file, signature) => {
+      if (signature.kind === 'approval')
+        accessPorts(chain)
+          .admitIncoming(file.bytes, signature.approval.signature)
+          .catch((error: unknown) =>
+            log.warn({ error }, 'cannot admit the incoming validators of a signed request'),
+          )
+    },
     log,
   })
   replica.onFinal((event) => requests.onFinal(event))
   parts.add(requests.start())
   return requests
+}
+
+function accessPorts(chain: OpenChain): Pick<ApiPorts, 'access' | 'admitIncoming'> {
+  const { replica, network, incoming } = chain
+  return {
+    access: () => accessView({ ...chain, sets: replica.sets }, Date.now()),
+    admitIncoming: async (request, signature) => {
+      const result = await incoming.admit(request, signature, replica.validator)
+      network.reviewAccess()
+      if ('refusal' in result) return result
+      return { admitted: result.peers.filter((peer) => network.access.allows(peer)) }
+    },
+  }
 }
 
 function createBudgets({ replica }: OpenChain): Budgets {
@@ -210,7 +237,7 @@ function watchGrowth(
 
 function warningsOf(
   { genesis }: OpenHome,
-  { replica, network, clocks, synchrony, accounts }: OpenChain,
+  { replica, network, clocks, synchrony, accounts, confirmed }: OpenChain,
   { isReady }: { readonly isReady: () => boolean },
 ): WarningView[] {
   const { height, time } = replica.head.state
@@ -219,7 +246,7 @@ function warningsOf(
   const ofGenesis = genesisTimeProblem(genesis, { nowMs: Date.now(), isUnused })
   // A genesis time in the future pushes all block times into the future too.
   const ofClock = clocks.problem(ofGenesis === undefined ? time : 0)
-  const sources = { network, accounts, sets: replica.sets }
+  const sources = { network, accounts, confirmed, sets: replica.sets }
   const isGuarded = accounts.file !== undefined && replica.validator !== undefined
   const ofAccounts = network.guards.isClosed
     ? closedWarnings(sources)
@@ -228,8 +255,9 @@ function warningsOf(
       : []
   const ofPeers = [
     ...duplicateWarnings(sources),
-    ...permissionWarnings(sources),
-    ...leftoverWarnings(sources, Date.now()),
+    ...permissionWarnings(sources, isReady),
+    ...denialWarnings(sources),
+    ...unownedWarnings(sources),
     ...ofAccounts,
   ]
   const ofDelays = synchrony?.warnings() ?? []

@@ -30,27 +30,19 @@ export function guardsView(guards: Guards | undefined): StatusView['guards'] {
   )
 }
 
-export function permissionWarnings({ network, sets }: Sources): WarningView[] {
+/** @param isReady a node that is not gets the same advice with its readiness. */
+export function permissionWarnings({ network, sets }: Sources, isReady = () => true): WarningView[] {
   const permissions = network.permissions()
   if (permissions === undefined) return []
-  const { validators } = sets.newest.set
-  const { newest, next } = sets.validatorPeers
-  const former = validators
-    .map(({ peerId }) => peerId)
-    .filter((peer) => permissions.listed.has(peer) && !newest.has(peer) && !next.has(peer))
-    .filter((peer) => peer !== network.peerId)
   const warnings: WarningView[] = []
   if (permissions.open.length > 0) {
     const reason = `anybody can join through peers that are not permissioned: ${namesOf(permissions.open, sets)}`
     warnings.push({ code: 'open-peer', reason })
   }
-  if (former.length > 0) {
-    const reason = `former validators are still on the allowlist: ${namesOf(former, sets)}`
-    warnings.push({ code: 'former-validator-allowed', reason })
-  }
   const { unconfirmed = [] } = permissions
   if (unconfirmed.length > 0) {
-    const reason = `exchanging no messages with ${namesOf(unconfirmed, sets)} until a quorum confirms that they are still validators; without a quorum, ${allowAdvice}`
+    const advice = permissions.isNeverConfirmed && !isReady() ? '' : `; without a quorum, ${allowAdvice}`
+    const reason = `exchanging no messages with ${namesOf(unconfirmed, sets)} until a quorum confirms who the validators are${advice}`
     warnings.push({ code: 'validators-unconfirmed', reason })
   }
   return warnings
@@ -86,6 +78,21 @@ export function closedWarnings({
   return open.length === 0 ? [] : [{ code: 'validator-without-accounts', reason }]
 }
 
+/** A denial stops a validator only at this node, and costs the network its vote, so it is never a final state. */
+export function denialWarnings({
+  network,
+  sets,
+}: {
+  readonly network: Pick<Network, 'access' | 'peerId'>
+  readonly sets: Pick<ValidatorSets, 'newest' | 'validatorPeers'>
+}): WarningView[] {
+  const denied = [...sets.validatorPeers.newest].filter(
+    (peer) => peer !== network.peerId && network.access.isDenied(peer),
+  )
+  const reason = `this node denies validators that still have voting power, and can read and write through any node that does not: ${namesOf(denied, sets)}`
+  return denied.length === 0 ? [] : [{ code: 'validator-denied', reason }]
+}
+
 export function duplicateWarnings({
   network,
   sets,
@@ -104,7 +111,7 @@ export function duplicateWarnings({
   return found.length === 0 ? [] : [{ code: 'duplicate-peer', reason }]
 }
 
-function namesOf(peers: readonly PeerId[], { newest }: Pick<ValidatorSets, 'newest'>): string {
+export function namesOf(peers: readonly PeerId[], { newest }: Pick<ValidatorSets, 'newest'>): string {
   const nameOf = (peer: PeerId) => newest.set.validators.find(({ peerId }) => peerId === peer)?.name || peer
   return shortList(peers.map(nameOf))
 }
@@ -122,6 +129,13 @@ export function withAllowlistHint(readiness: Readiness, { network, sets }: Sourc
   const permissions = network.permissions()
   if (permissions === undefined) return readiness
   const { newest } = sets.validatorPeers
+  if (permissions.isNeverConfirmed) {
+    const refusal = newest.has(network.peerId)
+      ? 'this node, its keys are outdated or denied'
+      : `this node, ask them to allow ${network.peerId}`
+    const remedy = `ask another operator whether the chain is running. If the validators have changed since this node's last block, ${allowAdvice}. If "diseq access" on another node shows that it refuses ${refusal}. Otherwise start the validators, or open their ports`
+    return { ...readiness, remedy }
+  }
   const reasons = [readiness.reason]
   if (readiness.code === 'no-quorum' && !newest.has(network.peerId))
     reasons.push(`the other validators must have ${network.peerId} on their allowlists`)

@@ -1,14 +1,14 @@
 // Makes a checkpoint of a database's last block from its files, so that a backup needs neither the node nor its lock.
 import { decodeHeader, setOfGenesis } from '../../codec/index.ts'
 import { sha256Hex } from '../../crypto/native/index.ts'
-import type { Checkpoint, Genesis, TimeMs } from '../../types/index.ts'
+import type { Checkpoint, Genesis, Height, TimeMs } from '../../types/index.ts'
 import { checked } from '../checked-store.ts'
 import { checkGenesis } from '../format.ts'
 import type { KeyValueEntry, KeyValueStore } from '../key-value.ts'
 import { allOf, heightKey, metaKeys } from '../keys.ts'
 import { readFirstHeight } from '../pruning.ts'
 import { decodeTip } from '../records.ts'
-import { readServedSets } from '../set-records.ts'
+import { readServedSets, type StoredSet } from '../set-records.ts'
 import { damaged } from './live-files.ts'
 import { readRecords } from './read-records.ts'
 
@@ -34,6 +34,15 @@ export async function readLastBlock(
   // Below its first block, a node may know only from its peers when the set took effect.
   const from = stored === undefined ? 1 : Math.max(stored.from, readFirstHeight(store))
   return { height, blockId, time: header.value.time, from, set }
+}
+
+/** The height and the validator sets of a database that a node may have open. @throws StorageError */
+export async function readStoredSets(
+  directory: string,
+): Promise<{ readonly final: Height; readonly stored: StoredSet[] }> {
+  const store = checked(readerOf(readRecords(directory, [allOf('meta'), allOf('validatorSet')])))
+  const tip = store.get(metaKeys.tip)
+  return { final: tip === undefined ? 0 : decodeTip(tip).height, stored: await readServedSets(store) }
 }
 
 /** Has only the methods that the reads above use. */

@@ -19,7 +19,39 @@ export default [
   },
   {
     name: 'undone-denial-joins-allowlist',
-    patch: { file: 'cli/commands/access.ts', from: 'isStopped ? before : undefined', to: 'undefined' },
+    patch: { file: 'cli/commands/access/edits.ts', from: 'isStopped ? before : undefined', to: 'undefined' },
     killedBy: 'undoing a denial adds nothing to the allowlist',
+  },
+  {
+    name: 'namesake-inherits-across-gap',
+    patch: {
+      file: 'codec/succession.ts',
+      from: 'this.#members.get(number - 1),',
+      to: 'this.#members.get(number - 1) ?? this.#members.get(0),',
+    },
+    killedBy: 'a gap between the known sets is not taken for a rotation',
+  },
+  {
+    name: 'restored-node-confirms-owner',
+    patch: {
+      file: 'network/peers/access.ts',
+      from: '(!this.#dependent.has(peer) || this.#isSetConfirmed)',
+      to: 'true',
+    },
+    killedBy: 'a block from before the start confirms no owner',
+  },
+  {
+    name: 'removal-announced-late',
+    patch: { file: 'replica/validator-sets.ts', from: '!isSame || hasNewSet', to: '!isSame' },
+    killedBy: 'owned entries end with the block that removes their owner',
+  },
+  {
+    name: 'admission-outlasts-rival-request',
+    patch: {
+      file: 'node/accounts/incoming-validators.ts',
+      from: 'number === sets.newest.set.number + 1 && ',
+      to: '',
+    },
+    killedBy: 'a rival request ends the admission',
   },
 ] satisfies readonly Mutant[]

@@ -19,11 +19,13 @@ import { createNode } from '../../../src/network/transport/libp2p.ts'
 import { Replica, Signing } from '../../../src/replica/index.ts'
 import type { BlockId } from '../../../src/types/index.ts'
 import { setAccounts } from '../accounts.ts'
+import { succeeds } from '../backups.ts'
 import { waitForReady } from '../cluster.ts'
 import { nodesIn, writeChain } from '../damage/homes.ts'
 import { aForkedNetwork } from '../forked-network.ts'
 import { aLocalNetwork } from '../local-network.ts'
 import { NodeHttp, type Reply } from '../node-http.ts'
+import { Operators } from '../operators.ts'
 import { powerChange } from '../power-change.ts'
 import { type NetworkShape, type NodeProcess, TestNetwork } from '../processes.ts'
 import { defer, tempDir } from '../scope.ts'
@@ -340,6 +342,38 @@ const synchronous: Scene<{ readonly node: NodeProcess; readonly other: NodeProce
   ],
 }
 
+const closed: Scene<{ readonly node: NodeHttp; readonly anna: NodeProcess }> = {
+  title: 'a closed network',
+  start: async (t) => {
+    const network = await TestNetwork.make(t, { powers: [3, 1], chainId: 'e2e--closed' })
+    const anna = network.node(0)
+    writeFileSync(homePaths(anna.home).accounts, 'anonymousClients: { read: all }\n')
+    await succeeds('accounts', 'add', 'guest', '--home', anna.home)
+    await anna.start()
+    await waitForReady(anna.url)
+    return { node: anna, anna }
+  },
+  rows: [
+    {
+      alert: 'DiseqValidatorDenied',
+      when: 'it denies a validator',
+      provoke: ({ anna }) => succeeds('access', 'deny', 'node1', '--home', anna.home),
+      says: /node1$/,
+    },
+    {
+      alert: 'DiseqAccessUnconfirmed',
+      when: 'that one is removed, and an account has no owner',
+      provoke: async ({ anna }, t) => {
+        const operators = new Operators(t)
+        const request = await operators.propose(anna, '--remove', 'node1')
+        const { code, err } = await operators.submit(request, await operators.sign(request, [anna]), anna)
+        assert.equal(code, 0, err)
+      },
+      says: /node1 has left, .* account guest$/,
+    },
+  ],
+}
+
 const attesters: Scene<{ readonly network: TestNetwork; readonly node: NodeProcess }> = {
   title: 'two validators, one of which attests',
   start: async (t) => {
@@ -418,6 +452,7 @@ export const scenes: readonly Scene<{ readonly node: NodeHttp }>[] = [
   fourValidators,
   oneValidator,
   synchronous,
+  closed,
   attesters,
   fork,
   smallHost,

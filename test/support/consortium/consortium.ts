@@ -140,14 +140,7 @@ export class Consortium {
     for (const [name, server] of this.servers) {
       await waitFor(`${name} is ready, and warns of nothing`, async () => {
         const { isReady, signing, warnings = [] } = await server.status()
-        // After an expulsion, a node asks for a day who owns a listed second node.
-        const isExpected = ({ code }: { code: string }) =>
-          code === 'former-validator-allowed' && this.servers.has('second')
-        if (
-          isReady &&
-          signing?.code === (name === 'second' ? 'follows' : 'signing') &&
-          warnings.every(isExpected)
-        )
+        if (isReady && signing?.code === (name === 'second' ? 'follows' : 'signing') && warnings.length === 0)
           return true
         throw new Error(JSON.stringify({ isReady, signing, warnings }))
       })

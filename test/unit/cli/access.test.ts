@@ -1,11 +1,14 @@
 import assert from 'node:assert/strict'
+import { appendFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { test } from 'node:test'
+import { type TestContext, test } from 'node:test'
+import { tokenHashOf } from '../../../src/accounts/index.ts'
 import { Client, ClientError } from '../../../src/client/index.ts'
 import { loadConfig } from '../../../src/home/config.ts'
-import { peerIdOfHome } from '../../../src/home/keys.ts'
+import { homePaths } from '../../../src/home/home-paths.ts'
+import { peerIdOfHome, publicKeysOf, randomKeys } from '../../../src/home/keys.ts'
 import { defaultTestnetOptions, makeTestnet } from '../../../src/home/testnet.ts'
-import { succeeds } from '../../support/backups.ts'
+import { refuses, succeeds } from '../../support/backups.ts'
 import { tempDir } from '../../support/scope.ts'
 
 test('at a stopped node, undoing a denial adds nothing to the allowlist', async (t) => {
@@ -23,4 +26,92 @@ test('at a stopped node, undoing a denial adds nothing to the allowlist', async 
   assert.deepEqual(await listsAfter('deny'), [[], [peer]])
   assert.deepEqual(await listsAfter('allow'), [[], []])
   assert.deepEqual(await listsAfter('allow'), [[peer], []])
+})
+
+/** A closed home whose node is stopped, and the id of a peer that is no validator. */
+function aStoppedHome(t: TestContext) {
+  t.mock.method(Client.prototype, 'status', () =>
+    Promise.reject(new ClientError('unreachable', 'stopped', { node: '' })),
+  )
+  const folder = join(tempDir(t), 'net')
+  makeTestnet(folder, defaultTestnetOptions, Date.now())
+  const home = join(folder, 'node0')
+  appendFileSync(homePaths(home).config, 'closed: on\n')
+  const argsOf = (line: string) => [...line.split(' '), '--home', home]
+  return {
+    folder,
+    peer: publicKeysOf(randomKeys()).peerId,
+    idOf: (name: string) => peerIdOfHome(join(folder, name)),
+    run: (line: string) => succeeds(...argsOf(line)),
+    fails: (line: string, reason: RegExp) => refuses(reason, ...argsOf(line)),
+    config: () => loadConfig({ home, env: {} }),
+  }
+}
+
+test('a stopped home shows its entries with their owners, and takes names', async (t) => {
+  const { peer, idOf, run, fails, config } = aStoppedHome(t)
+  await run(`access allow ${peer} --of node1`)
+  await run(`access allow ${peer}`)
+  assert.deepEqual(config().allowlist, [`${peer}@${idOf('node1')}`])
+  await run('accounts add theirs --of node1')
+  await run('accounts add ours --of node0')
+  await run('accounts add guest')
+  const shown = await run('access')
+  assert.match(shown, new RegExp(`^- +all +all +allowlist, of node1 +never +${peer}$`, 'm'))
+  assert.match(
+    shown,
+    /1 token, of node1 .*1 token, of node0 \(self\) .*^account guest +no owner$.*is not running/ms,
+  )
+  assert.match(await run('accounts list'), /1 token, of node1$.*1 token, of self$/ms)
+  assert.match(
+    await run('access deny node1'),
+    /refused with their owner: peer 12D3\w+, account theirs\.\n.*: account guest\./,
+  )
+  assert.match(await run('access'), /^theirs +none +none +1 token, of node1 \(denied\)/m)
+  await run(`access allow ${peer} --of none`)
+  await run('accounts set theirs --of none')
+  assert.match(await run('access'), new RegExp(`^peer ${peer} +no owner\naccount theirs +no owner`, 'm'))
+  await fails(`access allow ${peer} --of Node2`, /no validator of this name \(did you mean node2\?\)/)
+  await fails('access confirm ours', /no entry ours without an owner/)
+})
+
+test('a mistyped id is neither removed nor denied', async (t) => {
+  const { peer, idOf, run, fails, config } = aStoppedHome(t)
+  const mistyped = (id: string) => id.replace(/.$/, (last) => (last === 'a' ? 'b' : 'a'))
+  await run(`access allow ${peer}`)
+  await fails(`access remove ${mistyped(peer)}`, new RegExp(`nothing was changed.*did you mean ${peer}`))
+  await fails(`access deny ${peer} ${mistyped(idOf('node1'))}`, /did you mean node1/)
+  assert.deepEqual([config().allowlist, config().denylist], [[peer], []])
+  assert.match(await run(`access remove ${peer}`), /^Removed/)
+  assert.match(await run(`access remove ${peer}`), /^12D3\w+ is not on the allowlist/)
+  assert.match(await run(`access deny ${peer}`), /did not know/)
+})
+
+test('a restore prints the peers and tokens that it revives', async (t) => {
+  const { folder, peer, run } = aStoppedHome(t)
+  const [backup, home] = [join(folder, 'backup'), join(folder, 'restored')]
+  await run(`access allow ${peer} --of node1`)
+  const [token = ''] = (await run('accounts add app')).split('\n')
+  await run(`backup ${backup}`)
+  const shown = await succeeds('restore', backup, '--home', home)
+  assert.match(
+    shown,
+    new RegExp(
+      `peer ${peer} +listed +of node1\n +token ${tokenHashOf(token).slice(0, 8)} +account app +no owner`,
+    ),
+  )
+})
+
+test('an auditor reads everything and writes nothing, and --read alone says that it grants writes', async (t) => {
+  const { run, fails } = aStoppedHome(t)
+  assert.doesNotMatch(await run('accounts add auditor --read-only'), /may also write/)
+  assert.match(await run('accounts add reader --read all'), /may also write to reader\/\*/)
+  await run('accounts add narrow --read-only --namespace acme/*')
+  assert.match(
+    await run('access'),
+    /^auditor +all +none .*^reader +all +reader\/\* .*^narrow +acme\/\* +none/ms,
+  )
+  await run('accounts set reader --read-only')
+  assert.match(await run('access'), /^reader +all +none/m)
+  await fails('accounts add both --read-only --bytes-per-day 1GB', /cannot be used with/)
 })

@@ -1,6 +1,7 @@
 // The tables of `diseq access`.
-import type { AccessView, RightsView, SightingView } from '../../../node/status/access-view.ts'
+import type { AccessView, OwnerView, RightsView, SightingView } from '../../../node/status/access-view.ts'
 import { formatText, formatTime, plural, table } from '../../format.ts'
+import { ownerText } from '../../owners.ts'
 
 type Row = readonly string[]
 
@@ -8,13 +9,16 @@ export function accessReport(view: AccessView): string {
   const peers = view.peers.flatMap((peer) => {
     const why = peer.reasons.includes('denylist') ? 'denylist' : peer.reasons.join(', ').replace('-', ' ')
     const until = peer.until === null ? '' : ` until ${timeOf(peer.until)}`
-    const cells = [peer.name ?? '-', ...rightsOf(peer), why + until]
+    const cells = [peer.name ?? '-', ...rightsOf(peer), why + until + whose(peer.owner)]
     const [first = [], ...others] = withSightings(cells, peer.seen, peer.isConnected)
     return [[...first, peer.peerId], ...others]
   })
   const accounts = view.accounts.flatMap((account) => {
-    const { name, monitors, tokenCount, seen } = account
-    return withSightings([name, ...rightsOf(account, monitors), plural(tokenCount, 'token')], seen)
+    const { name, monitors, tokenCount, owner, seen } = account
+    return withSightings(
+      [name, ...rightsOf(account, monitors), plural(tokenCount, 'token') + whose(owner)],
+      seen,
+    )
   })
   const refused = [
     ...view.refusedPeers.map(({ peerId, host, time }) => {
@@ -27,13 +31,25 @@ export function accessReport(view: AccessView): string {
       host,
     ]),
   ]
+  // An open node admits anybody, so owners mean little there.
+  const unowned = (view.anonymousPeers.reads.length > 0 ? [] : view.unowned).map(
+    ({ kind, id, isConfirmed }) => [
+      `${kind} ${id}`,
+      isConfirmed ? 'no owner' : 'no owner, unconfirmed since a validator left',
+    ],
+  )
   const columns = ['reads', 'writes', 'why', 'last seen', 'from']
   const tables: Row[][] = [
     [['peer', ...columns, 'id'], ...peers, ['(any other)', ...rightsOf(view.anonymousPeers)]],
     [['account', ...columns], ...accounts, ['(no token)', ...rightsOf(view.anonymousClients)]],
+    ...(unowned.length === 0 ? [] : [[['outlasts any removal', 'why'], ...unowned]]),
     ...(refused.length === 0 ? [] : [[['refused', 'last seen', 'from'], ...refused]]),
   ]
   return tables.map((rows) => table(rows.map((row) => row.map(formatText))).replace(/ +$/gm, '')).join('\n\n')
+}
+
+function whose(owner: OwnerView | null): string {
+  return owner ? `, of ${ownerText(owner)}` : ''
 }
 
 /** One row for each address. */

@@ -4,6 +4,7 @@ import { approve } from '../../../membership/collect.ts'
 import type { RequestFile, SignatureFile } from '../../../membership/files.ts'
 import { Failure, UsageError } from '../../errors.ts'
 import type { Terminal } from '../../terminal.ts'
+import { admitIncoming } from '../access/admit-incoming.ts'
 import { type OwnNode, ownIndexOf } from './own-node.ts'
 import { confirmChange, reviewChange } from './review.ts'
 
@@ -27,5 +28,7 @@ export async function approveChange(
     )
   if (yes === true) await reviewChange(file, own, terminal)
   else if (!(await confirmChange(file, own, terminal))) throw new Failure('not signed')
-  return approve(file, index, votingSeed)
+  const signature = approve(file, index, votingSeed)
+  await admitIncoming({ node: own.address, file, signature }, terminal)
+  return signature
 }

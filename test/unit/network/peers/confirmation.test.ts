@@ -188,6 +188,7 @@ test("an unconfirmed validator's batch is refused on every channel, also through
     const accounts = {
       file: {},
       peers: new Map([[holder, readOnly]]),
+      ofPeer: (peer: string) => (peer === holder ? readOnly : undefined),
       anonymousPeers: readOnly,
       onChange() {},
     }

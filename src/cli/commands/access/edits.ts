@@ -1,0 +1,201 @@
+// `diseq access deny`, `allow` and `remove`.
+import { type Owner, splitEntry } from '../../../accounts/index.ts'
+import { ClientError } from '../../../client/index.ts'
+import { homePaths } from '../../../home/home-paths.ts'
+import { peerIdOfHome } from '../../../home/keys.ts'
+import { isThere } from '../../../home/text.ts'
+import type { AccessView } from '../../../node/status/access-view.ts'
+import type { CommonOptions, Context } from '../../command.ts'
+import { Failure, UsageError } from '../../errors.ts'
+import { until } from '../../file-edits.ts'
+import { formatText } from '../../format.ts'
+import { requireHome } from '../../home-folder.ts'
+import { recordConfirmed, resolveOwner } from '../../owners.ts'
+import { editLists, type PeerLists } from '../../peer-lists.ts'
+import { allowNotes, denialNotes, removalNotes } from './notes.ts'
+import { meantPeer, type Peer, peerOf, peersOf, peerText } from './peer-names.ts'
+import { type Place, requireOwners, runningView, storedView } from './view.ts'
+
+export interface EditOptions extends CommonOptions, Place {
+  readonly of?: string
+}
+
+interface Intent {
+  /** From `--of`; null for none. */
+  readonly owner?: Owner | null | undefined
+  /** The lists so far, if no node responds, so that nothing confirms the validators. */
+  readonly offline?: PeerLists | undefined
+}
+
+interface Edit {
+  readonly description: string
+  /** The key of the JSON output. */
+  readonly result: 'denied' | 'allowed' | 'removed'
+  readonly sentence: (who: string) => string
+  /** Whether the peer belongs on each list afterwards; unchanged if absent. */
+  readonly placesOf: (peer: Peer, intent: Intent) => Partial<Record<keyof PeerLists, boolean>>
+  /** @param before and `after` are the views around the change. */
+  readonly notesOf: (peers: readonly Peer[], before: AccessView, after: AccessView) => string[]
+}
+
+export const edits = {
+  deny: {
+    description:
+      'disconnect and refuse peers at once, even validators, with the nodes and accounts that they own',
+    result: 'denied',
+    sentence: (who) => `Denied ${who}.`,
+    placesOf: () => ({ denylist: true }),
+    notesOf: denialNotes,
+  },
+  allow: {
+    description: 'take peers off the denylist, or put them on the allowlist',
+    result: 'allowed',
+    sentence: (who) => `Allowed ${who}.`,
+    // The allowlist would outlast a validator's removal, and would lift an account's limits.
+    placesOf: ({ peerId, reasons }, { owner, offline }) =>
+      owner === undefined &&
+      (reasons.includes('account') ||
+        (reasons.includes('incoming') && reasons.includes('denylist')) ||
+        (offline
+          ? offline.denylist.includes(peerId)
+          : reasons.includes('validator') && !reasons.includes('unconfirmed')))
+        ? { denylist: false }
+        : { denylist: false, allowlist: true },
+    notesOf: allowNotes,
+  },
+  remove: {
+    description: 'take peers off the allowlist',
+    result: 'removed',
+    sentence: (who) => `Removed ${who} from the allowlist.`,
+    placesOf: () => ({ allowlist: false }),
+    notesOf: removalNotes,
+  },
+} satisfies Readonly<Record<string, Edit>>
+
+const lists = ['allowlist', 'denylist'] as const
+const offlineAllowNote =
+  'Without a running node, a denied peer only leaves the denylist, and any other joins the allowlist. It stays there until "diseq access remove", even if it is removed as a validator.'
+
+export async function change(
+  edit: Edit,
+  words: readonly string[],
+  options: EditOptions,
+  { terminal }: Context,
+): Promise<void> {
+  const { home, json, of } = options
+  requireHome(home)
+  const { processId, config } = homePaths(home)
+  const self = peerIdOfHome(home)
+  const running = await runningView(options).catch((error: unknown) => {
+    if (!(error instanceof ClientError)) throw error
+    return undefined
+  })
+  // Neither a stopped node nor a damaged file may keep the operator from denying a peer id.
+  const filesView = () => storedView(home).catch(() => undefined)
+  const view = running ?? (await filesView())
+  if (of !== undefined && running !== undefined) requireOwners(running, options)
+  const registryOf = async () => ({ ...(view ?? (await storedView(home))), self })
+  const owner = of === undefined ? undefined : await resolveOwner(of, registryOf, terminal)
+  // Only one key of a name can be allowed at a time, as another may be stolen.
+  const peers = words.flatMap((word) => peersOf(word, view, edit !== edits.allow))
+  for (const peer of peers) {
+    const fault = peer.peerId === self ? "is this node's own peer id" : faultOf(edit, peer, view, owner)
+    if (fault !== undefined)
+      throw new UsageError(formatText(`nothing was changed, because ${peer.peerId} ${fault}`))
+  }
+  if (edit === edits.allow && !owner && view !== undefined)
+    recordConfirmed(
+      home,
+      peers.map(({ peerId }) => ({ kind: 'peer', id: peerId })),
+      view.setNumber,
+    )
+  const wasListed = await writeLists(home, peers, edit, { owner, isStopped: running === undefined })
+  if (
+    running !== undefined &&
+    !(await until(async () => isApplied(await runningView(options), peers, edit, owner)))
+  )
+    throw new Failure(
+      `${config} is changed, but the node has not applied it; a variable or flag may set the list`,
+    )
+  const done = peers.filter(
+    ({ peerId, reasons }) => edit !== edits.remove || wasListed.has(peerId) || reasons.includes('allowlist'),
+  )
+  for (const line of json ? [jsonOf(edit, done)] : sentencesOf(edit, peers, done)) terminal.print(line)
+  const after = await (running === undefined ? filesView() : runningView(options))
+  for (const note of view && after ? edit.notesOf(peers, view, after) : []) terminal.note(formatText(note))
+  if (running !== undefined) return
+  if (edit === edits.allow && owner === undefined) terminal.note(offlineAllowNote)
+  if (isThere(processId)) terminal.note('The node does not respond; check the result with "diseq access".')
+}
+
+function jsonOf({ result }: Edit, done: readonly Peer[]): string {
+  return JSON.stringify({ [result]: done.map(({ peerId }) => peerId) })
+}
+
+function sentencesOf({ sentence }: Edit, peers: readonly Peer[], done: readonly Peer[]): string[] {
+  return peers.map((peer) =>
+    formatText(done.includes(peer) ? sentence(peerText(peer)) : `${peerText(peer)} is not on the allowlist.`),
+  )
+}
+
+/** Why the edit would not do what the operator expects. */
+function faultOf(
+  edit: Edit,
+  peer: Peer,
+  view: AccessView | undefined,
+  owner: Intent['owner'],
+): string | undefined {
+  if (edit !== edits.allow) {
+    const meant = meantPeer(peer.peerId, view)
+    return meant && `is not a known peer; did you mean ${peerText(meant)}?`
+  }
+  if (peer.reasons.includes('account') && !peer.reasons.includes('allowlist') && owner !== undefined)
+    return `has an account, whose limits the allowlist would lift; use "diseq accounts set --of"`
+  const isLapsed = peer.owner?.state === 'left' && !peer.reasons.includes('validator')
+  if (isLapsed && owner === undefined)
+    return `belongs to ${peer.owner.name ?? peer.owner.peerId}, who is no longer a validator; name another owner with --of, or pass --of none`
+  return undefined
+}
+
+/** Resolves with the peers that were on the allowlist. */
+async function writeLists(
+  home: string,
+  peers: readonly Peer[],
+  { placesOf }: Edit,
+  { owner, isStopped }: Pick<Intent, 'owner'> & { readonly isStopped: boolean },
+): Promise<ReadonlySet<string>> {
+  const changed = (before: PeerLists, list: keyof PeerLists) => {
+    let entries = before[list]
+    for (const peer of peers) {
+      const isListed = placesOf(peer, { owner, offline: isStopped ? before : undefined })[list]
+      const isOwn = (entry: string) => splitEntry(entry).peer === peer.peerId
+      if (isListed === false) entries = entries.filter((entry) => !isOwn(entry))
+      if (isListed !== true) continue
+      if (!entries.some(isOwn)) entries = [...entries, peer.peerId]
+      const entry = owner ? `${peer.peerId}@${owner}` : peer.peerId
+      if (owner !== undefined) entries = entries.map((each) => (isOwn(each) ? entry : each))
+    }
+    return [...new Set(entries)]
+  }
+  const wasListed = new Set<string>()
+  await editLists(home, (before) => {
+    for (const entry of before.allowlist) wasListed.add(splitEntry(entry).peer)
+    return { allowlist: changed(before, 'allowlist'), denylist: changed(before, 'denylist') }
+  })
+  return wasListed
+}
+
+function isApplied(
+  view: AccessView,
+  peers: readonly Peer[],
+  { placesOf }: Edit,
+  owner: Intent['owner'],
+): boolean {
+  return peers.every((peer) => {
+    const now = peerOf(peer.peerId, view)
+    const ownerNow = now.owner && (now.owner.state === 'self' ? 'self' : now.owner.peerId)
+    const hasOwner =
+      owner === undefined || owner === ownerNow || (owner === null && now.reasons.includes('account'))
+    return hasOwner && lists.every((list) => placesOf(peer, { owner })[list] !== !now.reasons.includes(list))
+  })
+}

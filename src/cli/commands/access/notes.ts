@@ -1,0 +1,76 @@
+// What an edit of the lists has left undone.
+import type { AccessView } from '../../../node/status/access-view.ts'
+import { ownerText } from '../../owners.ts'
+import { meantPeer, type Peer, peerOf, peerText } from './peer-names.ts'
+
+export function denialNotes(denied: readonly Peer[], before: AccessView, after: AccessView): string[] {
+  const validators = denied.filter(({ reasons }) => reasons.includes('validator'))
+  const isKnown = ({ peerId }: Peer) =>
+    [...before.peers, ...before.refusedPeers].some((peer) => peer.peerId === peerId)
+  const rotated = validators.filter(({ name }) =>
+    denied.some((other) => other.name === name && other.reasons.includes('former-validator')),
+  )
+  const ended = entriesOf(after).filter(({ owner }) => owner?.state === 'denied')
+  const remaining = entriesOf(after).filter(({ owner, hasAccess }) => !owner && hasAccess)
+  const listOf = (entries: readonly { readonly text: string }[]) => entries.map(({ text }) => text).join(', ')
+  return [
+    ...denied
+      .filter((peer) => !isKnown(peer))
+      .map(({ peerId }) => `This node did not know ${peerId}; check that the id is right.`),
+    ...validators.map(
+      ({ name, peerId }) =>
+        `${name ?? peerId} counts as a failed validator until a change request removes it.`,
+    ),
+    ...rotated.map(
+      ({ name, peerId }) =>
+        `This includes the present keys of ${name}. If you meant only the earlier ones, run "diseq access allow ${peerId}".`,
+    ),
+    after.anonymousPeers.reads.length > 0
+      ? 'This node is not permissioned, so a denied peer can return under a new peer id.'
+      : 'A denied peer can still read and write through any node that has not denied it.',
+    ...(ended.length === 0 ? [] : [`These are refused with their owner: ${listOf(ended)}.`]),
+    ...(remaining.length === 0
+      ? []
+      : [
+          `These still have access: ${listOf(remaining)}. Remove any that are stolen or belong to an expelled operator.`,
+        ]),
+  ]
+}
+
+export function allowNotes(allowed: readonly Peer[], before: AccessView, after: AccessView): string[] {
+  return allowed.flatMap(({ peerId }) => {
+    const { owner, reasons } = peerOf(peerId, after)
+    const meant = meantPeer(peerId, before)
+    const isKeptOut = (owner?.state === 'denied' || owner?.state === 'left') && !reasons.includes('validator')
+    return [
+      ...(meant === undefined
+        ? []
+        : [`${peerId} is almost the same as ${peerText(meant)}, so one of them is mistyped.`]),
+      ...(isKeptOut ? [`${peerId} is still refused, because its owner is ${ownerText(owner)}.`] : []),
+    ]
+  })
+}
+
+export function removalNotes(removed: readonly Peer[], _before: AccessView, after: AccessView): string[] {
+  return after.peers
+    .filter(({ peerId, reads }) => reads.length > 0 && removed.some((peer) => peer.peerId === peerId))
+    .filter(({ reasons }) => !reasons.includes('validator'))
+    .map(
+      (peer) =>
+        `${peerText(peer)} still has access (${peer.reasons.join(', ')}); "diseq access deny" ends it.`,
+    )
+}
+
+/** Every account, and every peer but the validators. */
+function entriesOf({ peers, accounts }: AccessView) {
+  return [
+    ...peers
+      .filter(({ reasons }) => !reasons.includes('validator'))
+      .map((peer) => ({
+        text: `peer ${peerText(peer)}`,
+        owner: peer.owner,
+        hasAccess: peer.reads.length > 0,
+      })),
+    ...accounts.map(({ name, owner }) => ({ text: `account ${name}`, owner, hasAccess: true })),
+  ]
+}

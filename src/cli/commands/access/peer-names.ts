@@ -1,0 +1,50 @@
+// Finds the peers that the arguments of `diseq access` mean.
+import { peerIds } from '../../../home/option-types.ts'
+import { editDistance } from '../../../home/spelling.ts'
+import type { AccessView } from '../../../node/status/access-view.ts'
+import { UsageError } from '../../errors.ts'
+
+export type Peer = Pick<AccessView['peers'][number], 'name' | 'reasons' | 'owner'> & {
+  readonly peerId: string
+}
+
+/** Real ids are random, and differ in about 40 characters. */
+const typosMax = 6
+
+/** @param view undefined if neither the node nor its files give one.
+ *  @param takesAllOfName whether a name stands for every key that it has had. */
+export function peersOf(word: string, view: AccessView | undefined, takesAllOfName: boolean): Peer[] {
+  const read = peerIds.fromText(word)
+  if ('value' in read && read.value.length > 0) return read.value.map((id) => peerOf(id, view))
+  if (word.includes('@12D3KooW') || word.endsWith('@self'))
+    throw new UsageError(`${word}: pass the peer id alone; --of names its owner`)
+  if (view === undefined) throw new UsageError(`${word}: not a peer id, and this home's names cannot be read`)
+  const namesakes = view.peers.filter(({ name }) => name === word)
+  // During a rotation, the name means the keys that are being replaced.
+  const present = namesakes.filter(({ reasons }) => !reasons.includes('incoming'))
+  const named = present.length > 0 ? present : namesakes
+  if (named.length === 0) throw new UsageError(`${word}: not a peer id, nor a peer's name in "diseq access"`)
+  if (named.length === 1 || takesAllOfName) return named
+  const choices = named.map(({ peerId, reasons }) => `${peerId} (${reasons.join(', ')})`)
+  throw new UsageError(`${word} has several peer ids; pass those that you mean: ${choices.join(', ')}`)
+}
+
+export function peerOf(id: string, view: AccessView | undefined): Peer {
+  return (
+    view?.peers.find(({ peerId }) => peerId === id) ?? { peerId: id, name: null, reasons: [], owner: null }
+  )
+}
+
+export function peerText({ name, peerId }: Pick<Peer, 'name' | 'peerId'>): string {
+  return name === null ? peerId : `${name} (${peerId})`
+}
+
+/** The known peer of which an unknown id must be a mistyped copy. */
+export function meantPeer(id: string, view: AccessView | undefined): Peer | undefined {
+  // The denylist may itself hold a mistyped id, which must not keep the real one from being denied.
+  const granted = view?.peers.filter(({ reasons }) => reasons.join() !== 'denylist') ?? []
+  const known = [...granted, ...(view?.refusedPeers ?? [])].map(({ peerId }): string => peerId)
+  if (known.includes(id)) return undefined
+  const meant = known.find((other) => editDistance(id, other) <= typosMax)
+  return meant === undefined ? undefined : peerOf(meant, view)
+}

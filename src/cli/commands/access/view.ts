@@ -1,0 +1,64 @@
+// Gets the view of `diseq access` from a home's running node, or else from its files.
+import { Client, ClientError } from '../../../client/index.ts'
+import { homePaths } from '../../../home/home-paths.ts'
+import { peerIdOfHome } from '../../../home/keys.ts'
+import { isThere } from '../../../home/text.ts'
+import type { AccessView } from '../../../node/status/access-view.ts'
+import { Failure } from '../../errors.ts'
+
+export interface Place {
+  readonly home: string
+  readonly node: string
+}
+
+const timeoutMs = 10_000
+
+/** A node of release 0.7.0 or older reports no validators here. @throws ClientError if the node does not respond. */
+export async function runningView({ home, node }: Place): Promise<AccessView> {
+  const { peerId } = await new Client({ nodes: [node], timeoutMs, busyTimeoutMs: 0 }).status()
+  if (peerId !== peerIdOfHome(home))
+    throw new Failure(`${node}: the node at this address does not belong to ${home}`)
+  const reply = await fetch(`${node.replace(/\/$/, '')}/v1/operator/access`, {
+    signal: AbortSignal.timeout(timeoutMs),
+  })
+  if (reply.ok) {
+    const view = (await reply.json()) as AccessView
+    const { setNumber = 0, validators = [], unowned = [] } = view
+    return { ...view, setNumber, validators, unowned }
+  }
+  await reply.body?.cancel()
+  throw new Failure(
+    reply.status === 404
+      ? `${node}: this release cannot list or deny peers; upgrade the node`
+      : `${node}: the node answered ${reply.status}; use the token in ${homePaths(home).token}`,
+  )
+}
+
+/** Loads the storage code only when it is needed. @throws HomeError, StorageError */
+export async function storedView(home: string): Promise<AccessView> {
+  const { storedAccess } = await import('../../../node/accounts/stored-access.ts')
+  return storedAccess(home)
+}
+
+/** A node that answers with an error is running, so its files may not be what it applies. */
+export async function currentView(
+  place: Place,
+): Promise<{ readonly view: AccessView; readonly isRunning: boolean }> {
+  try {
+    return { view: await runningView(place), isRunning: true }
+  } catch (error) {
+    if (!(error instanceof ClientError) || !['unreachable', 'timeout'].includes(error.code)) throw error
+    return { view: await storedView(place.home), isRunning: false }
+  }
+}
+
+export function storedNote(home: string): string {
+  const state = isThere(homePaths(home).processId) ? 'does not respond' : 'is not running'
+  return `The node ${state}, so this is from its files. It lacks later changes of validators, and the variables and flags of its service.`
+}
+
+/** @throws Failure for a running node that would refuse its files once they name an owner. */
+export function requireOwners({ validators }: AccessView, { node }: Place): void {
+  if (validators.length === 0)
+    throw new Failure(`${node}: this release knows no owners; upgrade and restart the node`)
+}

@@ -1,0 +1,72 @@
+// What `diseq access` and `diseq accounts` share: the option `--of`, and the record of confirmed entries.
+import { Option } from 'commander'
+import type { Owner } from '../accounts/index.ts'
+import { homePaths } from '../home/home-paths.ts'
+import { peerIds } from '../home/option-types.ts'
+import { suggestion } from '../home/spelling.ts'
+import { plainValue } from '../home/text.ts'
+import { ConfirmedEntries, type Entry } from '../node/accounts/confirmed-entries.ts'
+import type { AccessView, OwnerView } from '../node/status/access-view.ts'
+import type { PeerId } from '../types/index.ts'
+import { UsageError } from './errors.ts'
+import { rewrite } from './file-edits.ts'
+import type { Terminal } from './terminal.ts'
+
+/** What a home's node knows about validators. */
+interface Registry extends Pick<AccessView, 'validators' | 'peers'> {
+  readonly self: PeerId
+}
+
+export function ownerOption(): Option {
+  const text =
+    "its owner: a validator's name or peer id, with whose removal or denial it ends; or self, or none"
+  return new Option('--of <validator>', text).argParser((word) => plainValue(word).normalize('NFC'))
+}
+
+/** Binds a name to a key, so that a later validator of that name does not inherit the entry. Null stands for no owner.
+ *  @param registryOf gives undefined without a home. @throws UsageError */
+export async function resolveOwner(
+  word: string,
+  registryOf: () => Promise<Registry | undefined>,
+  terminal: Pick<Terminal, 'note'>,
+): Promise<Owner | null> {
+  if (word.toLowerCase() === 'self') return 'self'
+  if (word.toLowerCase() === 'none') return null
+  const read = peerIds.fromText(word)
+  const id = 'value' in read && read.value.length === 1 ? (read.value[0] as PeerId) : undefined
+  const registry = await registryOf()
+  if (registry === undefined) {
+    if (id !== undefined) return id
+    throw new UsageError(`--of ${word}: names need a node's home; pass self, or the validator's peer id`)
+  }
+  const { validators, peers, self } = registry
+  const isMeant = ({ name, peerId }: { readonly name: string | null; readonly peerId: PeerId }) =>
+    id === undefined ? word !== '' && name === word : peerId === id
+  const [owner, ...others] = validators.filter(isMeant).map(({ peerId }) => peerId)
+  if (others.length > 0)
+    throw new UsageError(
+      `--of ${word}: several validators have this name; pass one of ${[owner, ...others].join(', ')}`,
+    )
+  if ((owner ?? id) === self) return 'self'
+  if (owner !== undefined) return owner
+  if (peers.some((peer) => isMeant(peer) && peer.reasons.includes('former-validator')))
+    throw new UsageError(`--of ${word}: no longer a validator`)
+  const known = validators.map(({ name }) => name)
+  if (id === undefined)
+    throw new UsageError(`--of ${word}: this node knows no validator of this name${suggestion(word, known)}`)
+  terminal.note(`This node knows no validator ${id}, so the entry admits nobody until it does.`)
+  return id
+}
+
+/** Such as `dan`, `dan (left)` or `self`. */
+export function ownerText({ name, peerId, state }: OwnerView): string {
+  if (state === 'self') return name === null ? state : `${name} (self)`
+  return `${name ?? peerId}${state === 'validator' ? '' : ` (${state})`}`
+}
+
+/** Records that the operator wants these entries, knowing the changes of validators up to this set. */
+export function recordConfirmed(home: string, entries: readonly Entry[], setNumber: number): void {
+  if (setNumber === 0 || entries.length === 0) return
+  const path = homePaths(home).confirmed
+  rewrite(path, new ConfirmedEntries(path).textWith(entries, setNumber))
+}

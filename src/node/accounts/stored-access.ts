@@ -1,0 +1,71 @@
+// Who will be able to read or write through a home's node once it runs, from the home's files. It takes no lock, so a node
+// may start or run meanwhile.
+import { join } from 'node:path'
+import { Accounts } from '../../accounts/index.ts'
+import { newAccountsText, readAccountsFile } from '../../home/accounts-file.ts'
+import { checkpointIn } from '../../home/checkpoint.ts'
+import { closesAccounts, effectiveAccounts } from '../../home/closed.ts'
+import { accountsPathOf, loadSettings } from '../../home/config.ts'
+import { readGenesisFile } from '../../home/genesis.ts'
+import { homePaths } from '../../home/home-paths.ts'
+import { peerIdOfHome } from '../../home/keys.ts'
+import { isThere, readTextFile } from '../../home/text.ts'
+import { PeerAccess } from '../../network/peers/access.ts'
+import { ValidatorSets } from '../../replica/validator-sets.ts'
+import { readStoredSets } from '../../storage/index.ts'
+import type { Genesis } from '../../types/index.ts'
+import { type AccessView, accessView } from '../status/access-view.ts'
+import { ConfirmedEntries } from './confirmed-entries.ts'
+import { IncomingValidators } from './incoming-validators.ts'
+import { LastSeen } from './last-seen.ts'
+
+/** The validators that the home's database and checkpoint name. @throws HomeError, StorageError */
+export async function storedSets(
+  home: string,
+  genesis: Genesis = readGenesisFile(homePaths(home).genesis),
+): Promise<ValidatorSets> {
+  const paths = homePaths(home)
+  const chain = isThere(join(paths.database, 'CURRENT')) ? await readStoredSets(paths.database) : {}
+  return new ValidatorSets(genesis, { ...chain, checkpoint: checkpointIn(paths) })
+}
+
+/** It assumes that the validators have not changed since the home's last block. @throws HomeError, StorageError */
+export async function storedAccess(home: string): Promise<AccessView> {
+  const paths = homePaths(home)
+  const genesis = readGenesisFile(paths.genesis)
+  const sets = await storedSets(home, genesis)
+  // Not this shell's variables: a node runs with those of its service.
+  const settings = loadSettings({ home, env: {} })
+  const { config } = settings
+  const accounts = new Accounts()
+  const path = accountsPathOf(home, config)
+  // Without a required file, the node admits nobody: it creates an empty one, or does not start.
+  const text = isThere(path)
+    ? readTextFile(path)
+    : config.requireAccounts === 'on'
+      ? newAccountsText
+      : undefined
+  if (text !== undefined) accounts.replace(effectiveAccounts(readAccountsFile(text, path), config))
+  const incoming = new IncomingValidators(paths.incoming, { genesis, sets, nowMs: Date.now })
+  const { allowlist, denylist, persistentPeers, privatePeerIds } = config
+  const isPermissioned = config.permissioned === 'on'
+  const policy = {
+    ...{ allowlist, denylist, persistentPeers, privatePeerIds, accounts, isPermissioned },
+    isClosed: isPermissioned && closesAccounts(config),
+    incoming: () => [...incoming.open.keys()],
+  }
+  const access = new PeerAccess(policy, sets, Date.now)
+  accounts.stateOfOwner = (owner) => access.stateOfOwner(owner)
+  const lastSeen = new LastSeen(paths.lastSeen, { warn: () => undefined })
+  await lastSeen.load()
+  const network = {
+    peerId: peerIdOfHome(home),
+    access,
+    guards: access.guards,
+    connections: () => [],
+    refused: () => [],
+  }
+  const accessRecord = { lastSeen, tokens: { refusals: [] } }
+  const confirmed = new ConfirmedEntries(paths.confirmed)
+  return accessView({ network, sets, accounts, accessRecord, incoming, confirmed }, Date.now())
+}

@@ -1,0 +1,75 @@
+// Listed peers and accounts without an owner. Any of them may belong to a validator that has left, and only the operator
+// knows, so each needs a confirmation after a removal.
+import { type Accounts, homeAccount, splitEntry } from '../../accounts/index.ts'
+import type { UnownedView, WarningView } from '../../api/index.ts'
+import type { Network } from '../../network/index.ts'
+import type { ValidatorSets } from '../../replica/index.ts'
+import type { PeerId } from '../../types/index.ts'
+import type { ConfirmedEntries } from '../accounts/confirmed-entries.ts'
+import { namesOf, shortList } from './permissions-view.ts'
+
+interface Sources {
+  readonly network: Pick<Network, 'peerId' | 'access' | 'guards'>
+  readonly sets: Pick<ValidatorSets, 'succession' | 'validatorPeers' | 'newest'>
+  readonly accounts: Pick<Accounts, 'file'>
+  readonly confirmed: Pick<ConfirmedEntries, 'setNumberOf'>
+}
+
+export function unownedEntries({ network, sets, accounts, confirmed }: Sources): UnownedView[] {
+  const { access } = network
+  const { allowlist, persistentPeers, privatePeerIds } = access.lists
+  const { fates, lastRemoval } = sets.succession
+  const listed = new Set(
+    [...allowlist, ...persistentPeers, ...privatePeerIds].map((entry) => splitEntry(entry).peer),
+  )
+  const peers = [...listed]
+    .filter((peer) => access.ownerOf(peer) === undefined && !access.isDenied(peer))
+    // A validator needs no entry, so its own grants nothing yet.
+    .filter((peer) => peer !== network.peerId && !sets.validatorPeers.newest.has(peer))
+    .map(
+      (id) =>
+        ({
+          kind: 'peer',
+          id,
+          since: Math.max(lastRemoval?.leftIn ?? 0, fates.get(id)?.retiredIn ?? 0),
+        }) as const,
+    )
+  const named = Object.entries(accounts.file?.accounts ?? {})
+    .filter(([name, { owner }]) => name !== homeAccount && owner === undefined)
+    .filter(
+      ([, { tokens = [], peers = [] }]) => tokens.length > 0 || peers.some((peer) => !access.isDenied(peer)),
+    )
+    .map(([id]) => ({ kind: 'account', id, since: lastRemoval?.leftIn ?? 0 }) as const)
+  return [...peers, ...named].map(({ since, ...entry }) => ({
+    ...entry,
+    isConfirmed: confirmed.setNumberOf(entry) >= since,
+  }))
+}
+
+/** An alarm on a closed node. On one that is only permissioned, accounts may have nothing to do with the validators. */
+export function unownedWarnings(sources: Sources): WarningView[] {
+  const { network, sets } = sources
+  if (!network.guards.isPermissioned || sets.newest.set.number === 0) return []
+  const entries = unownedEntries(sources)
+  const open = entries.filter(({ isConfirmed }) => !isConfirmed)
+  if (open.length === 0) return formerWarnings(entries, sets)
+  const { validator, state } = sets.succession.lastRemoval ?? {}
+  const who = validator?.name || validator?.peerId
+  const cause =
+    who === undefined
+      ? 'a validator has replaced its keys'
+      : `${who} ${state === 'left' ? 'has' : 'may have'} left`
+  const reason = `${cause}, and these entries without an owner still give access: ${shortList(open.map(({ kind, id }) => `${kind} ${id}`))}`
+  return network.guards.isClosed
+    ? [{ code: 'access-unconfirmed', reason }]
+    : [{ code: 'former-validator-allowed', reason: `${reason}; remove them, or run "diseq access confirm"` }]
+}
+
+/** A former validator may remain as a follower on purpose, so this is no alarm. */
+function formerWarnings(entries: readonly UnownedView[], sets: Sources['sets']): WarningView[] {
+  const former = entries
+    .flatMap(({ kind, id }) => (kind === 'peer' ? (id as PeerId) : []))
+    .filter((peer) => sets.succession.fates.has(peer) && !sets.validatorPeers.next.has(peer))
+  const reason = `former validators are still on the allowlist: ${namesOf(former, sets)}`
+  return former.length === 0 ? [] : [{ code: 'former-validator-allowed', reason }]
+}

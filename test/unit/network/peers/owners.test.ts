@@ -1,0 +1,236 @@
+// Entries with and without an owner, and the incoming validators of a signed request (protocol C9 and C10).
+import assert from 'node:assert/strict'
+import { writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { type TestContext, test } from 'node:test'
+import { Accounts, tokenHashOf } from '../../../../src/accounts/index.ts'
+import { encodeSetRequest, makeSet, setOfGenesis } from '../../../../src/codec/index.ts'
+import { createSigner, sha256, signingInput } from '../../../../src/crypto/native/index.ts'
+import { makeGenesis } from '../../../../src/home/genesis.ts'
+import { randomKeys } from '../../../../src/home/keys.ts'
+import { checkValidatorRecord, validatorRecordOf } from '../../../../src/home/validator-record.ts'
+import { PeerAccess } from '../../../../src/network/peers/access.ts'
+import { Confirmation } from '../../../../src/network/peers/confirmation.ts'
+import { ConfirmedEntries } from '../../../../src/node/accounts/confirmed-entries.ts'
+import { IncomingValidators } from '../../../../src/node/accounts/incoming-validators.ts'
+import { denialWarnings } from '../../../../src/node/status/permissions-view.ts'
+import { unownedWarnings } from '../../../../src/node/status/unowned.ts'
+import { ValidatorSets } from '../../../../src/replica/index.ts'
+import { tempDir } from '../../../support/scope.ts'
+
+const companies = ['anna', 'ben', 'dan', 'dan', 'second', 'follower'].map((name) => {
+  const keys = randomKeys()
+  const text = JSON.stringify(validatorRecordOf(keys, { name, power: 1 }))
+  return { keys, source: name, text, validator: checkValidatorRecord(text, name) }
+})
+const [anna, ben, dan, newDan, second, follower] = companies.map(({ validator }) => validator.peerId)
+const genesis = makeGenesis({
+  chainId: 'test',
+  eraBlocks: 0,
+  records: companies.slice(0, 3),
+  faultModel: 'byzantine',
+  time: 0,
+})
+const setOf = (number: number, powers: readonly number[]) => {
+  const validators = powers.map((power, at) => ({ ...companies[at].validator, power }))
+  return makeSet({ ...setOfGenesis(genesis), number, validators }, sha256)
+}
+const [rotated, withoutDan, withNamesake] = [
+  setOf(1, [1, 1, 0, 1]),
+  setOf(1, [1, 1, 0]),
+  setOf(2, [1, 1, 0, 1]),
+]
+const tenMinutes = 600_000
+const token = `diseq_${'a'.repeat(43)}`
+
+/** Anna's closed node. Dan owns the listed peer `second`, and an account with a token and the peer `follower`. */
+function aNode(t: TestContext, { sets = new ValidatorSets(genesis), folder = tempDir(t), owner = dan } = {}) {
+  const state = { nowMs: 1_000 * tenMinutes, final: 0, blockTime: 1_000 * tenMinutes }
+  const nowMs = () => state.nowMs
+  const handler = {
+    heightWindow: () => state,
+    lastBlockTime: () => state.blockTime,
+    status: () => ({ holding: { height: 1 } }),
+  }
+  const confirmation = new Confirmation({ self: anna, sets, handler, wallClock: nowMs })
+  const accounts = new Accounts()
+  accounts.replace({
+    accounts: { app: { owner, read: 'all', tokens: [tokenHashOf(token)], peers: [follower] } },
+  })
+  const incoming = new IncomingValidators(join(folder, 'incoming.json'), { genesis, sets, nowMs })
+  const policy = {
+    ...{ isPermissioned: true, isClosed: true, accounts, allowlist: [`${second}@${owner}`] },
+    privatePeerIds: [second],
+    incoming: () => [...incoming.open.keys()],
+  }
+  const access = new PeerAccess(policy, sets, nowMs, confirmation)
+  accounts.stateOfOwner = (each) => access.stateOfOwner(each)
+  const rightOf = (peer: string) => {
+    access.update()
+    return !access.allows(peer) ? 'refused' : access.withholdsFrom(peer) ? 'connects' : 'reads'
+  }
+  const caller = accounts.callerOf(`Bearer ${token}`)
+  const rights = () => [
+    rightOf(second),
+    rightOf(follower),
+    caller.allows('all') ? 'reads' : caller.deny('all').code,
+  ]
+  const confirmedPath = join(folder, 'confirmed.json')
+  const warnings = () => {
+    const network = { peerId: anna, access, guards: access.guards }
+    const sources = { network, sets, accounts, confirmed: new ConfirmedEntries(confirmedPath) }
+    return [...denialWarnings(sources), ...unownedWarnings(sources)].map(
+      ({ code, reason }) => `${code}: ${reason}`,
+    )
+  }
+  return {
+    sets,
+    state,
+    confirmation,
+    accounts,
+    access,
+    incoming,
+    folder,
+    confirmedPath,
+    rightOf,
+    rights,
+    warnings,
+  }
+}
+
+const admitted = ['reads', 'reads', 'reads']
+const ended = ['refused', 'refused', 'unauthorized']
+
+test('owned entries end with the block that removes their owner, and a namesake does not revive them', (t) => {
+  const { sets, accounts, rights, warnings } = aNode(t)
+  assert.deepEqual(rights(), admitted)
+  let changes = 0
+  sets.onChange(() => changes++)
+  sets.advance(1, withoutDan)
+  assert.deepEqual([rights(), changes, accounts.ofPeer(follower)], [ended, 1, undefined])
+  sets.advance(2, withNamesake)
+  assert.deepEqual([rights(), warnings()], [ended, []])
+})
+
+test('owned entries follow a rotation from blocks, links and stored sets, and the denial of the latest keys', (t) => {
+  const [byBlocks, byLinks] = [new ValidatorSets(genesis), new ValidatorSets(genesis)]
+  byBlocks.advance(1, rotated)
+  byLinks.prove(50, rotated)
+  const pruned = new ValidatorSets(genesis, {
+    final: 900,
+    stored: [{ from: 800, set: rotated }],
+    served: [{ from: 3, set: rotated }],
+  })
+  for (const sets of [byBlocks, byLinks, pruned]) {
+    const { access, rights, warnings } = aNode(t, { sets })
+    access.update(undefined, [dan])
+    assert.deepEqual([rights(), warnings()], [admitted, []])
+    access.update(undefined, [newDan])
+    assert.deepEqual(rights(), ended)
+    assert.match(warnings().join(), /^validator-denied: .*: dan$/)
+  }
+})
+
+test('a node that lacks the deciding sets admits no owned entry', (t) => {
+  const checkpoint = { height: 90, from: 60, set: withNamesake }
+  const afterGap = aNode(t, { sets: new ValidatorSets(genesis, { checkpoint }) })
+  const beforeOwner = aNode(t, { owner: newDan })
+  for (const { rights } of [afterGap, beforeOwner])
+    assert.deepEqual(rights(), ['refused', 'refused', 'not-ready'])
+  beforeOwner.sets.prove(50, rotated)
+  assert.deepEqual(beforeOwner.rights(), admitted)
+})
+
+test('a block from before the start confirms no owner, and a confirmation lasts for ten minutes', (t) => {
+  const { state, confirmation, rights } = aNode(t)
+  const waiting = ['connects', 'connects', 'not-ready']
+  state.blockTime -= 1
+  assert.deepEqual(rights(), waiting)
+  confirmation.noteHeight(dan, 0)
+  assert.deepEqual(rights(), waiting)
+  confirmation.noteHeight(ben, 0)
+  assert.deepEqual(rights(), admitted)
+  state.nowMs += tenMinutes
+  assert.deepEqual(rights(), waiting)
+})
+
+test("the operator's own entries need no chain", (t) => {
+  const { sets, state, rights } = aNode(t, { owner: 'self' })
+  state.blockTime = 0
+  sets.prove(50, setOf(1, [0, 1, 1]))
+  assert.deepEqual(rights(), admitted)
+})
+
+test('each removal asks again about the entries without an owner, however they are named', (t) => {
+  const { sets, access, accounts, confirmedPath, warnings } = aNode(t)
+  access.update([second, ben], [])
+  accounts.replace({ accounts: { bank2: { tokens: ['00'] }, unused: {} } })
+  assert.deepEqual(warnings(), [])
+  sets.advance(1, withoutDan)
+  const start = 'access-unconfirmed: dan has left, and these entries without an owner still give access:'
+  assert.deepEqual(warnings(), [`${start} peer ${second}, account bank2`])
+  const entries = [{ kind: 'account', id: 'bank2' }] as const
+  writeFileSync(confirmedPath, new ConfirmedEntries(confirmedPath).textWith(entries, 1))
+  access.update(undefined, [second])
+  assert.deepEqual(warnings(), [])
+  sets.advance(2, setOf(2, [1, 0, 0]))
+  assert.deepEqual(warnings(), [`${start.replace('dan', 'ben')} peer ${ben}, account bank2`])
+  writeFileSync(confirmedPath, '{"account bank2": 2')
+  assert.match(warnings().join(), /bank2/)
+})
+
+test('after a rotation, only an entry for the replaced keys needs a confirmation', (t) => {
+  const { sets, access, confirmedPath, warnings } = aNode(t)
+  access.update([second, dan], [])
+  sets.advance(1, rotated)
+  assert.match(warnings().join(), new RegExp(`replaced its keys, .*: peer ${dan}$`))
+  sets.advance(2, rotated)
+  writeFileSync(confirmedPath, JSON.stringify({ [`peer ${dan}`]: 1 }))
+  assert.deepEqual(warnings(), [
+    'former-validator-allowed: former validators are still on the allowlist: dan',
+  ])
+})
+
+function aRequest(until: number, signer = 0, number = 1) {
+  const { protocol, eraBlocks, limits, validators } = setOf(number, [1, 1, 1, 1])
+  const bytes = encodeSetRequest({ number, until, protocol, eraBlocks, limits, validators })
+  const input = signingInput({ kind: 'set-approval', genesisHash: genesis.hash, bytes })
+  return [bytes, createSigner(companies[signer].keys.votingSeed).sign(input)] as const
+}
+
+test('a signed request admits its incoming validator until it expires, also after a restart', async (t) => {
+  const first = aNode(t)
+  const until = first.state.nowMs + 1_000
+  assert.equal(first.rightOf(newDan), 'refused')
+  assert.deepEqual(await first.incoming.admit(...aRequest(until), 0), { peers: [newDan] })
+  await first.incoming.admit(...aRequest(until - 500), 0)
+  const { state, access, rightOf } = aNode(t, { folder: first.folder })
+  state.nowMs = until
+  assert.equal(rightOf(newDan), 'reads')
+  access.update(undefined, [newDan])
+  assert.equal(rightOf(newDan), 'refused')
+  access.update(undefined, [])
+  state.nowMs += 1
+  assert.equal(rightOf(newDan), 'refused')
+})
+
+test('a rival request ends the admission, and a node that may have missed one withholds messages', async (t) => {
+  const { sets, state, incoming, rightOf } = aNode(t)
+  await incoming.admit(...aRequest(state.nowMs + 9 * tenMinutes), 0)
+  state.nowMs += tenMinutes
+  assert.equal(rightOf(newDan), 'connects')
+  sets.prove(50, withoutDan)
+  assert.equal(rightOf(newDan), 'refused')
+})
+
+test("only the own validator's signature of a possible request admits anybody", async (t) => {
+  const { state, incoming } = aNode(t)
+  const results = [
+    await incoming.admit(...aRequest(state.nowMs, 1), 0),
+    await incoming.admit(...aRequest(state.nowMs), undefined),
+    await incoming.admit(...aRequest(state.nowMs - 1), 0),
+    await incoming.admit(...aRequest(state.nowMs, 0, 2), 0),
+  ]
+  assert.deepEqual(results.flatMap(Object.keys), Array(4).fill('refusal'))
+  assert.equal(incoming.open.size, 0)
+})
