@@ -34,8 +34,12 @@ export function notePool(state: CoreState, hasWork: boolean): void {
   state.commitmentIsTentative = false
 }
 
-/** K1: records our own commitment for this height or the next, so that the core does not request it again. */
+/** K1: records our own commitment for this height or the next, so that the core does not request it again. One for the
+ *  next height does not replace this height's: a validator that waited for that height (D7) has signed only the later
+ *  one, and peers send it back. */
 export function noteOwnCommitment(state: CoreState, commitment: PoolCommitment): void {
+  const { height, voters } = state.context
+  if (commitment.height > height && voters.self !== undefined && state.commitmentAskedFor < height) return
   state.commitmentAskedFor = Math.max(state.commitmentAskedFor, commitment.height)
   state.commitmentIsTentative = false
 }

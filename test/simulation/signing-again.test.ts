@@ -5,7 +5,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { thresholdsOf } from '../../src/quorum/index.ts'
 import type { Fault } from '../../src/simulation/index.ts'
-import { crash, passes, type Script, sent } from './scripted.ts'
+import { crash, passes, type Script, sent, traffic } from './scripted.ts'
 
 const atMs = 3_000
 const networks = (process.env.DISEQ_TEST_POWERS ?? '1;1,1,1;1,1,1,1')
@@ -75,4 +75,23 @@ test('an operator ends the wait for a height that nobody reaches, because anothe
   const gone: Fault = { kind: 'gone', node: 1, atMs: 1 + Number.parseFloat(waits ?? assert.fail()) }
   const { trace } = await passes({ ...waiting, faults: [loses(0), gone] })
   assert.match(trace.join('\n'), /signing resumes at this height.*resume --now/s)
+})
+
+test('a validator that resumes one block earlier than it had planned commits to that height too', async () => {
+  // It is absent by then, so it commits to its first height while the chain is still one below (K3).
+  const lost = { ...loses(0, { atMs: 100 }), forMs: 20_000 }
+  for (const seed of [1, 2]) {
+    const waiting = {
+      seed,
+      distance: { kind: 'uniform', minMs: 20, maxMs: 22 },
+      operators: { mayDecide: true },
+      submissions: traffic(22, 700, [3]),
+      healMs: 30_000,
+    } as const
+    const text = (await passes({ ...waiting, faults: [lost] })).trace.join('\n')
+    const first = Number(/signing resumes at this height\D*(\d+)/.exec(text)?.[1])
+    const atMs = 1 + Number(new RegExp(`([\\d.]+) node 1 finalizes ${first - 2} `).exec(text)?.[1])
+    const { trace } = await passes({ ...waiting, faults: [lost, { kind: 'gone', node: 1, atMs }] })
+    assert.match(trace.join('\n'), new RegExp(`resume --now.*resumes at this height\\D*${first - 1}`, 's'))
+  }
 })

@@ -103,7 +103,9 @@ function asksForDecision({ replica, signing }: SimulatedNode): boolean {
 /** Whether a validator has finished recovery, but the chain has not reached the first height that it may sign. */
 function awaitsHeight({ replica, signing }: SimulatedNode): boolean {
   if (replica?.validator === undefined || signing === undefined || signing.gap !== undefined) return false
-  return signing.entries().length === 0 && signing.firstHeight > replica.head.state.height + 1
+  // An absent validator commits to that height one block early (K3).
+  const hasVoted = signing.entries().some(({ subject }) => subject.kind !== 'pool-commitment')
+  return !hasVoted && signing.firstHeight > replica.head.state.height + 1
 }
 
 /** Whether a node would sign at its next height, or is not a validator at that height. */

@@ -13,6 +13,11 @@ const heedless = {
 
 export default [
   {
+    name: 'next-commitment-replaces-this-one',
+    patch: { file: 'consensus/collecting.ts', from: 'commitment.height > height &&', to: 'false &&' },
+    killedBy: 'a validator that resumes one block earlier than it had planned',
+  },
+  {
     name: 'followers-prove-no-height',
     patch: { file: 'replica/parts.ts', from: 'heightProofs?.onPeerHeight(peer, status.finalHeight)', to: '' },
     killedBy: 'an archive validator signs nothing while its follower has pruned the blocks since the',
