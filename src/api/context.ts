@@ -155,9 +155,14 @@ export async function submitBody(
   { ports, writes }: ApiContext,
   { clientAddress: address, caller, write }: FastifyRequest,
   messages: readonly Message[],
-  isGroup = false,
+  how: { readonly isGroup?: boolean; readonly since?: number | undefined } = {},
 ): Promise<Accepted> {
-  const submission = await ports.submitMessages(messages, { address, caller, isGroup })
+  const submission = await ports.submitMessages(messages, {
+    address,
+    caller,
+    ...how,
+    isGroup: how.isGroup === true,
+  })
   writes.note(write?.costBytes ?? 0, address, submission)
   write?.turn.end()
   if (submission.kind === 'refused') throw errorOfRefusal(submission)

@@ -1,5 +1,7 @@
 // Tells clients which chain and node they have reached. Another network may have taken over the address since a client's
-// last request, and several nodes may share it behind a load balancer.
+// last request, and several nodes may share it behind a load balancer. A node that has restarted may have lost pending messages,
+// so each start is another instance (protocol CL4).
+import { randomBytes } from 'node:crypto'
 import type { FastifyInstance } from 'fastify'
 import { ApiError } from './errors.ts'
 
@@ -12,11 +14,14 @@ export function identify(
   { genesisHash, peerId }: { readonly genesisHash: string; readonly peerId: string },
 ): void {
   const nodeId = peerId.slice(-nodeIdLength)
+  const instance = randomBytes(6).toString('hex')
+  const names = new Set<unknown>([undefined, nodeId, `${nodeId}/${instance}`])
   scope.addHook('onRequest', (request, reply, done) => {
     reply
       .header('cache-control', 'no-store')
       .header('diseq-genesis-hash', genesisHash)
       .header('diseq-node', nodeId)
+      .header('diseq-instance', instance)
     if (String(request.headers['diseq-genesis-hash'] ?? genesisHash).toLowerCase() !== genesisHash)
       return done(
         new ApiError(
@@ -24,7 +29,7 @@ export function identify(
           'This node is not on the chain that the diseq-genesis-hash header names.',
         ),
       )
-    if ((request.headers['diseq-node'] ?? nodeId) === nodeId) return done()
+    if (names.has(request.headers['diseq-node'])) return done()
     done(new ApiError('other-node', 'This is not the node that the diseq-node header names.'))
   })
 }

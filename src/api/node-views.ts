@@ -269,6 +269,8 @@ export type Readiness =
       readonly reason: string
       readonly code: NotReadyCode
       readonly remedy?: string
+      /** Whether it knows of blocks that it lacks, whatever the reason. */
+      readonly isBehind?: boolean
     }
 
 export const logLevels = ['trace', 'debug', 'info', 'warn', 'error', 'fatal', 'silent'] as const

@@ -35,7 +35,7 @@ export function stalenessOf(
 ): { readonly code: NotReadyCode; readonly reason: string } | undefined {
   const readiness = ports.readiness()
   if (readiness.isReady) return undefined
-  return ports.bestKnownHeight() > ports.tipHeight() ? { ...readiness, code: 'catching-up' } : readiness
+  return readiness.isBehind ? { ...readiness, code: 'catching-up' } : readiness
 }
 
 /** Names the block from which consumers count their lag: the node's latest, or the one that it is catching up to. */

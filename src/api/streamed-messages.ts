@@ -40,9 +40,9 @@ const isMessageInput = compileSchema<MessageInput>({ $ref: 'MessageInput#' })
 export async function submitLines(
   context: ApiContext,
   request: FastifyRequest<{ Body: unknown; Querystring: { wait?: 'final' } }>,
-  { payload, response }: { payload: Readable; response: ServerResponse },
+  { payload, response, since }: { payload: Readable; response: ServerResponse; since: number | undefined },
 ): Promise<Accepted> {
-  const stream = new MessageStream(context, request as FastifyRequest, response)
+  const stream = new MessageStream(context, request as FastifyRequest, response, since)
   try {
     askForBody(request.raw)
     await stream.take(payload, createBodyReader(context, request as FastifyRequest))
@@ -69,9 +69,14 @@ class MessageStream {
   /** Remaining time that the request may wait for pool capacity or quota. */
   #waitLeftMs: number
 
-  constructor(context: ApiContext, request: FastifyRequest, response: ServerResponse) {
+  constructor(
+    context: ApiContext,
+    request: FastifyRequest,
+    response: ServerResponse,
+    since: number | undefined,
+  ) {
     this.#context = context
-    this.#client = { address: request.clientAddress, caller: request.caller }
+    this.#client = { address: request.clientAddress, caller: request.caller, since }
     this.#charge = createBodyCharge(context, request)
     this.#response = response
     this.#waitLeftMs = context.options.streamedWaitMaxMs

@@ -190,7 +190,7 @@ export class BlobSubmissions {
       }
       if (submission.code === 'too-large') throw new RpcError(overSizeLimit)
       const isFull = submission.code === 'pool-full'
-      if (!isFull && submission.reasonCode !== 'disk-stalled') throw new RpcError(submission.reason)
+      if (!isFull && submission.reasonCode === undefined) throw new RpcError(submission.reason)
       const waitMs = 1_000 * (isFull ? (submission.retryAfterSeconds ?? 1) : 1)
       await pause(waitMs, undefined, { signal: end }).catch(() => {
         throw new RpcError(isFull ? timedOut : `${timedOut} (${submission.reason})`)

@@ -184,7 +184,7 @@ export async function restorePool(options: {
   readonly batches: Pick<HeldBatches, 'restore' | 'get' | 'keep' | 'removeLogEntries' | 'collect'>
   readonly submissionLog: Pick<SubmissionLog, 'restore'>
   readonly admission: Pick<PoolAdmission, 'offer'>
-  readonly renewal: Pick<Renewal, 'restore' | 'renewIfDue'>
+  readonly renewal: Pick<Renewal, 'reportDropped' | 'renewIfDue'>
 }): Promise<void> {
   const { logged, commitments, frames = [], batches, submissionLog, admission, renewal } = options
   batches.restore(options.pooled)
@@ -193,7 +193,8 @@ export async function restorePool(options: {
     for (const batch of entries.flatMap(({ batchId }) => batches.get(batchId) ?? []))
       batches.keep(batch, height)
   const ofLog = submissionLog.restore(logged)
-  const pooled = await renewal.restore([...predecessorsFirst(options.pooled), ...ofLog])
+  const pooled = [...predecessorsFirst(options.pooled), ...ofLog]
+  await renewal.reportDropped(pooled)
   const from = { kind: 'restored' } as const
   await Promise.all(
     pooled.map(({ batch, receivedAt, pinned }) =>

@@ -30,10 +30,13 @@ export function isErasBehind(plan: EraPlan, height: Height, best: Height): boole
   return start !== undefined && height + 1 < start - plan.eraBlocks
 }
 
+/** The first block whose message ids a node has, if its whole blocks start at `firstHeight`. */
+export function firstWithIds(plan: EraPlan, firstHeight: Height): Height {
+  return firstHeight > 1 ? keptFrom(plan, firstHeight + eraLeadBlocks).ids : 1
+}
+
 /** Whether a node whose blocks start at `firstHeight` lacks the ids of a block that could have included a message with this
  *  `expiresAt`. */
 export function mayHaveForgotten(plan: EraPlan, firstHeight: Height, expiresAt: Height): boolean {
-  return (
-    firstHeight > 1 && oldestThatCounts(plan, expiresAt) < keptFrom(plan, firstHeight + eraLeadBlocks).ids
-  )
+  return oldestThatCounts(plan, expiresAt) < firstWithIds(plan, firstHeight)
 }

@@ -446,7 +446,9 @@ export class FakeNode implements ApiPorts {
   }
 
   readiness(): Readiness {
-    return this.ready
+    return this.ready.isReady
+      ? this.ready
+      : { ...this.ready, isBehind: this.bestKnownHeight() > this.tipHeight() }
   }
 
   status() {

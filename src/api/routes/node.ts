@@ -34,7 +34,9 @@ function addStatus(scope: FastifyInstance, { ports }: ApiContext): void {
     read: ({ caller }) => {
       const { messageCount, sizeBytes, maxBytes } = ports.pool({ limit: 0 })
       const readiness = ports.readiness()
-      const why = readiness.isReady ? {} : { reason: readiness.reason, reasonCode: readiness.code }
+      const why = readiness.isReady
+        ? {}
+        : { reason: readiness.reason, reasonCode: readiness.code, isBehind: readiness.isBehind }
       const { isReady } = readiness
       const hidden = caller.allows('monitoring')
         ? {}

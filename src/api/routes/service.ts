@@ -25,7 +25,7 @@ export function registerProbes(scope: FastifyInstance, { ports }: ApiContext): v
   const ready = {
     summary: 'Readiness check: whether the node is in sync with the chain',
     description:
-      'A node that is not ready still accepts messages, unless its disk has stalled or it cannot catch up.',
+      'A node that is not ready still accepts messages, unless its disk has stalled, it cannot catch up, or it prunes and may be behind.',
     tags,
     response: { ...problems(['not-ready']), 200: json('The node is ready.', { ...probe('ready') }) },
   }

@@ -239,13 +239,14 @@ const problem = objectOf(
       description: 'Messages of a streamed request that were accepted before the error.',
     }),
     firstHeight: { ...integer, description: "With code pruned: this node's first block." },
+    minSince: { ...integer, description: 'If a resend is too old: the lowest since that this node accepts.' },
     reasonCode: {
       type: 'string',
       enum: [...notReadyCodes, 'no-such-route'],
       description: 'Why the node is not ready, if that is the cause, or that a 404 concerns the route.',
     },
   },
-  { optional: ['index', 'ids', 'firstHeight', 'reasonCode'], description: 'RFC 9457.' },
+  { optional: ['index', 'ids', 'firstHeight', 'minSince', 'reasonCode'], description: 'RFC 9457.' },
 )
 
 const signing = objectOf(
@@ -442,6 +443,11 @@ const status = objectOf(
     isReady: { type: 'boolean' },
     reason: { ...text, description: 'Why the node is not ready.' },
     reasonCode: { type: 'string', enum: notReadyCodes, description: 'The reason as a code.' },
+    isBehind: {
+      type: 'boolean',
+      description:
+        'If it is not ready: whether it knows of blocks that it lacks. Its diseq-not-ready header is then catching-up.',
+    },
     signing: ref('Signing'),
     changeRequests: listOf(
       objectOf({ id: text, summary: text, action: { type: 'string', enum: ['sign', 'submit'] } }),
@@ -502,6 +508,7 @@ const status = objectOf(
     optional: [
       'reason',
       'reasonCode',
+      'isBehind',
       'membership',
       'changeRequests',
       'guards',

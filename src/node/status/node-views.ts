@@ -33,7 +33,6 @@ import { lostBlocksOf } from './lost-blocks.ts'
 import { membershipOf } from './membership-view.ts'
 import { namespacePorts } from './namespace-view.ts'
 import { watchForOperator } from './operator-watch.ts'
-import { PauseWatch, untilAccepted } from './pause-watch.ts'
 import { PendingKeys } from './pending-keys.ts'
 import {
   accountWarnings,
@@ -81,8 +80,6 @@ export function createViews(home: OpenHome, chain: OpenChain, servers: readonly 
     clock: systemClock,
   })
   parts.add(stranding.start())
-  const pauses = new PauseWatch(Date.now, untilAccepted)
-  parts.add(pauses.start())
   const view: ApiViewOptions = {
     genesis,
     genesisText,
@@ -101,7 +98,6 @@ export function createViews(home: OpenHome, chain: OpenChain, servers: readonly 
     namespaces: home.namespaces,
     lost,
     stranding,
-    pauses,
     stall: home.stall,
     unrepaired: () => [
       ...(lost.isRebuilding() ? ['the whole database'] : []),
@@ -111,7 +107,8 @@ export function createViews(home: OpenHome, chain: OpenChain, servers: readonly 
     elapsedMs: () => performance.now(),
     lag: new LagWatch(() => performance.now()),
     poolMaxBytes: config.poolMaxBytes,
-    usesStateSync: config.history !== 'all',
+    // The repair of a pruned database starts with a state sync.
+    usesStateSync: config.history !== 'all' || (home.old?.firstHeight ?? 1) > 1,
     signing: role.signing,
     signingProblem: role.problem,
     ...accessPorts(chain),

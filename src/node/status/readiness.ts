@@ -1,15 +1,13 @@
-// Readiness check: decides whether the node is keeping up with the chain, and if not, returns a human-readable reason
-// and a machine-readable code.
-import type { NotReadyCode, Readiness, WarningView } from '../../api/index.ts'
-import { durationOf } from '../../codec/index.ts'
+// Collects the facts from which standing.ts decides whether the node is keeping up with the chain.
+import type { WarningView } from '../../api/index.ts'
 import type { Network } from '../../network/index.ts'
-import { isQuorum, powerOf } from '../../quorum/index.ts'
-import { behindMax, type Replica } from '../../replica/index.ts'
+import { type AnySigning, behindMax, type Replica } from '../../replica/index.ts'
 import type { Height, ValidatorIndex } from '../../types/index.ts'
 import type { DiskStall } from './disk-stall.ts'
 import type { LagWatch } from './lag-watch.ts'
 import type { LostBlocks } from './lost-blocks.ts'
 import type { Presence } from './presence.ts'
+import { type Facts, type NotReady, notReady, tipOf } from './standing.ts'
 import type { Stranding } from './stranding.ts'
 
 interface ReadinessSources {
@@ -25,54 +23,40 @@ interface ReadinessSources {
   readonly stranding?: Pick<Stranding, 'readiness'>
   readonly lag: Pick<LagWatch, 'stuckMs'>
   readonly validator: ValidatorIndex | undefined
+  readonly signing?: Pick<AnySigning, 'gap'> | undefined
 }
 
-const stuckMaxMs = 30_000
+export function factsOf(sources: ReadinessSources): Facts {
+  const { replica, lag, validator, signing } = sources
+  const { powers, thresholds, set } = replica.sets.newest
+  const { claimedHeights, bestKnownHeight } = replica
+  const { height } = replica.head.state
+  const facts = {
+    height,
+    bestKnownHeight,
+    powers,
+    thresholds,
+    eraBlocks: set.eraBlocks,
+    // A greeting and a heartbeat both claim a height. A validator without either has voted for one of this node's blocks.
+    claims: new Map(heardValidators(sources).map((each) => [each, claimedHeights.get(each) ?? 0])),
+    validator,
+    isRecovering: signing?.gap !== undefined,
+    isCutOff: replica.synchrony?.away?.isCutOff === true,
+    fault: faultOf(sources),
+  }
+  const isFollowing = facts.fault === undefined && facts.claims.size > 0
+  return { ...facts, stuckMs: lag.stuckMs(height, isFollowing ? tipOf(facts) : undefined) }
+}
 
-export function readinessOf(sources: ReadinessSources): Readiness {
-  const { replica, lag, validator } = sources
+function faultOf({ replica, stall, stranding, lost }: ReadinessSources): NotReady | undefined {
   const fork = replica.synchrony?.fork
   if (fork !== undefined) return notReady('forked', forkedAt(fork.height))
   const outdated = releaseProblem(replica.sets)
   if (outdated !== undefined && replica.sets.isOutdated) return notReady('outdated', outdated.reason)
-  const stalled = sources.stall?.reason
+  const stalled = stall?.reason
   if (stalled !== undefined) return notReady('disk-stalled', stalled)
-  const stranded = sources.stranding?.readiness
-  if (stranded !== undefined) return stranded
-  const lacking = sources.lost?.reason() ?? anchorProblem(replica)
-  if (lacking !== undefined) return notReady('catching-up', lacking)
-  const heard = heardValidators(sources)
-  const { powers, thresholds } = replica.sets.newest
-  const power = powerOf(powers, new Set(validator === undefined ? heard : [...heard, validator]))
-  const hasQuorum = isQuorum(thresholds, power)
-  // A follower only tracks the chain, so hearing from one validator is enough. The validators that it hears may have
-  // too little voting power to raise `bestKnownHeight`, so it then uses the highest height that any of them claims.
-  const isFollowingFew = validator === undefined && !hasQuorum && power > 0
-  const claims = isFollowingFew ? replica.claimedHeights : undefined
-  const tip = Math.max(replica.bestKnownHeight, ...heard.map((each) => claims?.get(each) ?? 0))
-  const { height } = replica.head.state
-  const stuckMs = lag.stuckMs(height, heard.length > 0 ? tip : undefined)
-  const behind = blocksBehind({ head: replica.head, bestKnownHeight: tip })
-  if (stuckMs > stuckMaxMs)
-    return notReady(
-      'catching-up',
-      `behind: block ${height + 1} is final, but has not arrived for ${durationOf(stuckMs)}`,
-    )
-  if (behind > 0) return notReady('catching-up', `catching up: ${behind} blocks behind`)
-  if (hasQuorum && validator !== undefined && replica.synchrony?.away?.isCutOff === true)
-    return notReady(
-      'no-quorum',
-      'too few validators respond within the delay bound, so voting is paused; check their links, or create a chain with a larger --delta-ms',
-    )
-  if (hasQuorum || isFollowingFew) return { isReady: true }
-  const [others, included] = validator === undefined ? ['', ''] : ['other ', ' (including itself)']
-  if (heard.length === 0)
-    return notReady(
-      'no-validators',
-      `not connected to any ${others}validator, directly or through peers, so it cannot detect new blocks`,
-    )
-  const reached = `connected to ${power} of ${thresholds.powerTotal} voting power${included}`
-  return notReady('no-quorum', `${reached}; a quorum needs ${thresholds.quorum}`)
+  const lacking = lost?.reason() ?? anchorProblem(replica)
+  return stranding?.readiness ?? (lacking === undefined ? undefined : notReady('catching-up', lacking))
 }
 
 /** Defined while the node follows the hash links from its anchor, the block that it trusts (protocol R2). */
@@ -82,7 +66,7 @@ function anchorProblem({ anchor, head }: Pick<Replica, 'anchor' | 'head'>): stri
 }
 
 /** Online validators whose heights this node learns, directly or through its peers. */
-export function heardValidators({
+function heardValidators({
   network,
   presence,
 }: Pick<ReadinessSources, 'network' | 'presence'>): ValidatorIndex[] {
@@ -108,8 +92,4 @@ export function releaseProblem({ newerRules }: Pick<Replica['sets'], 'newerRules
 export function blocksBehind(replica: Pick<Replica, 'bestKnownHeight' | 'head'>): number {
   const behind = replica.bestKnownHeight - replica.head.state.height
   return behind > behindMax ? behind : 0
-}
-
-function notReady(code: NotReadyCode, reason: string): Readiness {
-  return { isReady: false, code, reason }
 }

@@ -1,97 +1,109 @@
-// What a node may tell writers, given how far behind it may be (protocol CL7). Readiness is not enough for that: a follower
-// that is cut off together with one validator is ready, however far the chain has moved on.
-import type { MessageState, Readiness, Submission, SubmitRefusal } from '../../api/index.ts'
+// Answers "is this node behind?" (protocol CL7). Routes, headers, refusals, the status and the alarms all read this one result.
+import type { NotReadyCode, Readiness } from '../../api/index.ts'
+import { durationOf } from '../../codec/index.ts'
 import { isQuorum, powerOf } from '../../quorum/index.ts'
 import { behindMax, type Replica } from '../../replica/index.ts'
-import type { Message, MessageId, ValidatorIndex } from '../../types/index.ts'
-import type { PauseWatch } from './pause-watch.ts'
+import type { Height, ValidatorIndex } from '../../types/index.ts'
 
-interface StandingSources {
-  readonly replica: Pick<
-    Replica,
-    'sets' | 'head' | 'bestKnownHeight' | 'claimedHeights' | 'validator' | 'mempool'
-  >
-  /** The other validators that are online. */
-  readonly heard: () => readonly ValidatorIndex[]
-  readonly pauses: Pick<PauseWatch, 'hasJustResumed'>
-  readonly readiness: () => Readiness
-  /** Whether the node skips blocks when it is far behind (protocol E8). */
-  readonly usesStateSync: boolean
+export type NotReady = Extract<Readiness, { isReady: false }>
+
+export interface Facts extends Pick<Replica['sets']['newest'], 'powers' | 'thresholds'> {
+  readonly height: Height
+  readonly bestKnownHeight: Height
+  /** 0 on a chain without eras. */
+  readonly eraBlocks: number
+  /** The other validators that are online, each with the final height that it claims. */
+  readonly claims: ReadonlyMap<ValidatorIndex, Height>
+  /** Undefined on a follower. */
+  readonly validator: ValidatorIndex | undefined
+  /** Whether its signing record may lack votes, as after a restore. */
+  readonly isRecovering: boolean
+  /** Whether too few validators respond within the delay bound of the synchronous model. */
+  readonly isCutOff: boolean
+  /** For how long the block after `height` has been final without arriving. */
+  readonly stuckMs: number
+  /** What keeps the node from following the chain, whatever its peers say. */
+  readonly fault: NotReady | undefined
 }
 
-const recentMs = 1_000
+export interface Standing {
+  readonly readiness: Readiness
+  /** Whether every quorum includes a validator that is online, and at most a quarter of an era ahead of this node. A ready
+   *  node need not be: a follower that is cut off together with one validator is ready, however far the chain has moved on. */
+  readonly isNearTip: boolean
+}
 
-export class Standing {
-  readonly #sources: StandingSources
-  #nearTipAtMs = Number.NEGATIVE_INFINITY
+const stuckMaxMs = 30_000
 
-  constructor(sources: StandingSources) {
-    this.#sources = sources
+export function standingOf(facts: Facts): Standing {
+  const problem = facts.fault ?? lagOf(facts) ?? isolationOf(facts)
+  const isBehind = problem?.code === 'catching-up' || facts.bestKnownHeight > facts.height
+  return {
+    readiness: problem === undefined ? { isReady: true } : { ...problem, isBehind },
+    isNearTip: facts.fault?.code !== 'catching-up' && isNearTip(facts),
   }
+}
 
-  /** Whether every quorum includes a validator that is online, and at most a quarter of an era ahead of this node. */
-  get isNearTip(): boolean {
-    const { replica, heard, pauses } = this.#sources
-    const { powers, thresholds, set } = replica.sets.newest
-    const nearMax = replica.head.state.height + Math.max(behindMax, set.eraBlocks / 4)
-    if (replica.bestKnownHeight > nearMax || pauses.hasJustResumed) return false
-    const { claimedHeights, validator } = replica
-    const near = heard().filter((each) => (claimedHeights.get(each) ?? 0) <= nearMax)
-    const power = powerOf(powers, new Set(validator === undefined ? near : [...near, validator]))
-    // A validator may have been restored from an old backup, so it needs a witness unless it decides alone.
-    return near.length === 0
-      ? isQuorum(thresholds, power)
-      : !isQuorum(thresholds, thresholds.powerTotal - power)
-  }
+export function notReady(code: NotReadyCode, reason: string): NotReady {
+  return { isReady: false, code, reason }
+}
 
-  /** Like `isNearTip`, within the last second. Listing the peers for every acknowledgement would cost 5% of a busy node's CPU
-   *  time, and a height that is too low only makes a client more careful. @param nowMs monotonic time. */
-  wasNearTip(nowMs: number): boolean {
-    if (nowMs - this.#nearTipAtMs >= recentMs && this.isNearTip) this.#nearTipAtMs = nowMs
-    return nowMs - this.#nearTipAtMs < recentMs
-  }
+type Heights = Omit<Facts, 'stuckMs'>
 
-  /** Whether these states may be reported. A client resends the messages that are not settled, and a node that then skips
-   *  their blocks would sequence them again. With eras, an archive node may too, if it turns out to be stranded. */
-  vouchesFor(ids: readonly MessageId[], states: readonly MessageState[]): boolean {
-    const { replica, readiness, usesStateSync } = this.#sources
-    if (!usesStateSync && replica.sets.newest.set.eraBlocks === 0) return true
-    const hasUnknown = states.some(({ state }) => state === 'unknown')
-    if (hasUnknown && isCatchingUp(readiness())) return false
-    if (!usesStateSync) return true
-    const isOfPeer = (id: MessageId, at: number) =>
-      states[at]?.state === 'pending' && !replica.mempool.pinnedHasMessage(id)
-    return !(hasUnknown || ids.some(isOfPeer)) || this.isNearTip
-  }
+/** The height that the node should have. A follower only tracks the chain, so one validator's claim is enough if those that it
+ *  hears have too little voting power to raise `bestKnownHeight`. */
+export function tipOf(facts: Heights): Height {
+  const isFollowingFew = facts.validator === undefined && !isQuorum(facts.thresholds, onlinePower(facts))
+  return Math.max(
+    facts.bestKnownHeight,
+    ...(isFollowingFew && onlinePower(facts) > 0 ? facts.claims.values() : []),
+  )
+}
 
-  /** A request that has waited out a pause of this process may long have become final through another node. State sync
-   *  would take its messages for new ones. A client that is still there retries. */
-  get refusal(): SubmitRefusal | undefined {
-    const { usesStateSync, pauses } = this.#sources
-    if (!usesStateSync || !pauses.hasJustResumed) return undefined
-    const reason = 'this node was suspended until a moment ago; send the messages again'
-    return { kind: 'refused', code: 'not-ready', reason }
-  }
+function onlinePower({ powers, claims, validator }: Heights): number {
+  return powerOf(powers, new Set([...claims.keys(), ...(validator === undefined ? [] : [validator])]))
+}
 
-  /** Replaces a refusal that later blocks may overturn with one after which clients of every release try another node. */
-  qualify(messages: readonly Message[], submission: Submission): Submission {
-    if (submission.kind !== 'refused' || !this.#mayBeOverturned(submission, messages)) return submission
-    const reason = `this node may be behind the chain, so try another; by its own blocks, ${submission.reason}`
-    return { ...submission, code: 'no-validator', reasonCode: 'catching-up', reason }
-  }
-
-  #mayBeOverturned({ code, index = 0 }: SubmitRefusal, messages: readonly Message[]): boolean {
-    const { replica, readiness } = this.#sources
-    if (code === 'too-large' || code === 'reserved-namespace-invalid') return isCatchingUp(readiness())
-    const { expiresAt = 0 } = messages[index] ?? {}
-    const { set, height } = replica.head.state
-    if (code !== 'expired' || expiresAt <= height) return false
-    return (
-      isCatchingUp(readiness()) || !this.isNearTip || expiresAt <= replica.bestKnownHeight + set.eraBlocks
+function lagOf(facts: Facts): NotReady | undefined {
+  const { height, stuckMs } = facts
+  if (stuckMs > stuckMaxMs)
+    return notReady(
+      'catching-up',
+      `behind: block ${height + 1} is final, but has not arrived for ${durationOf(stuckMs)}`,
     )
-  }
+  const behind = tipOf(facts) - height
+  return behind > behindMax ? notReady('catching-up', `catching up: ${behind} blocks behind`) : undefined
 }
 
-function isCatchingUp(readiness: Readiness): boolean {
-  return !readiness.isReady && readiness.code === 'catching-up'
+function isolationOf(facts: Facts): NotReady | undefined {
+  const { thresholds, validator, claims, isCutOff } = facts
+  const power = onlinePower(facts)
+  const hasQuorum = isQuorum(thresholds, power)
+  if (hasQuorum && validator !== undefined && isCutOff)
+    return notReady(
+      'no-quorum',
+      'too few validators respond within the delay bound, so voting is paused; check their links, or create a chain with a larger --delta-ms',
+    )
+  if (hasQuorum || (validator === undefined && power > 0)) return undefined
+  const [others, included] = validator === undefined ? ['', ''] : ['other ', ' (including itself)']
+  if (claims.size === 0)
+    return notReady(
+      'no-validators',
+      `not connected to any ${others}validator, directly or through peers, so it cannot detect new blocks`,
+    )
+  const reached = `connected to ${power} of ${thresholds.powerTotal} voting power${included}`
+  return notReady('no-quorum', `${reached}; a quorum needs ${thresholds.quorum}`)
+}
+
+function isNearTip(facts: Facts): boolean {
+  const { height, bestKnownHeight, eraBlocks, claims, validator, isRecovering, powers, thresholds } = facts
+  const nearMax = height + Math.max(behindMax, eraBlocks / 4)
+  if (bestKnownHeight > nearMax) return false
+  const witnesses = [...claims].flatMap(([each, claim]) => (claim <= nearMax ? each : []))
+  const own = validator === undefined || isRecovering ? [] : [validator]
+  const power = powerOf(powers, new Set([...witnesses, ...own]))
+  // A snapshot may have been restored without a recovery, so a validator needs another witness unless it decides alone.
+  return witnesses.length === 0
+    ? isQuorum(thresholds, power)
+    : !isQuorum(thresholds, thresholds.powerTotal - power)
 }

@@ -43,8 +43,6 @@ export interface OwnBatchesOptions {
 interface Addition {
   /** The receive time of messages that this node has already acknowledged. The pool's quotas then do not apply. */
   readonly acceptedAt?: TimeMs
-  /** An upper bound on the receive time. */
-  readonly receivedBy?: TimeMs
   /** The batch that had these messages until now. */
   readonly replaces?: BatchId
   /** How long the batch may wait to share a packet with the next outgoing frame. */
@@ -135,17 +133,14 @@ export class OwnBatches {
   /** Signs a batch that follows this node's pending batches in the same namespaces, adds it to the pool and publishes it.
    *  The next write saves it: a batch has to be on disk only before this node acknowledges or lists it. If a trailer does
    *  not fit, the pool withholds the batch until its predecessors are gone. */
-  add(
-    items: readonly Pending[],
-    { acceptedAt, receivedBy, replaces, withinMs = 0 }: Addition = {},
-  ): AddResult {
+  add(items: readonly Pending[], { acceptedAt, replaces, withinMs = 0 }: Addition = {}): AddResult {
     const { lease, mempool, admission } = this.#options
     const leased = lease.apply(items)
     const messages = leased.map(({ message }) => message)
     const after = mempool.tailsOf(messages)
     if (after.length > 0 && fitsBatch(leased, this.#limits, after.length)) messages.push(trailerOf(after))
     const batch = this.#sign(messages)
-    const result = admission.addOwn(batch, acceptedAt, receivedBy)
+    const result = admission.addOwn(batch, acceptedAt)
     if (result.kind === 'refused') return result
     if (replaces === undefined) this.shares.add(batch, leased)
     else this.shares.replace(replaces, batch.id)

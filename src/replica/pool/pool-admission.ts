@@ -110,13 +110,12 @@ export class PoolAdmission {
 
   /** Adds one of this node's batches synchronously, and pins it so that the pool keeps it. The next write saves it.
    *  None of the batch's messages may be in the chain.
-   *  @param acceptedAt the receive time of messages that this node has already acknowledged. Quotas then do not apply.
-   *  @param receivedBy an upper bound on the receive time. */
-  addOwn(batch: Batch, acceptedAt?: TimeMs, receivedBy = Infinity): AddResult {
+   *  @param acceptedAt the receive time of messages that this node has already acknowledged. Quotas then do not apply. */
+  addOwn(batch: Batch, acceptedAt?: TimeMs): AddResult {
     const { mempool, clock } = this.#options
     const result = mempool.add({
       batch,
-      receivedAt: Math.min(acceptedAt ?? clock.nowMs(), receivedBy),
+      receivedAt: acceptedAt ?? clock.nowMs(),
       from: { kind: acceptedAt === undefined ? 'local' : 'restored' },
       deadMessages: new Set(this.#invalidReserved([batch])),
       isPinned: true,

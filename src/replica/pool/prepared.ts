@@ -3,7 +3,15 @@
 import { batchOverheadBytes, encodeMessage, trailerBytes } from '../../codec/index.ts'
 import { sha256Hex } from '../../crypto/native/index.ts'
 import { checkReservedMessage, isInItsTime, isReserved } from '../../sequencing/index.ts'
-import type { Batch, Message, MessageId, ProtocolLimits, SequencedMessage } from '../../types/index.ts'
+import type {
+  Batch,
+  Height,
+  Message,
+  MessageId,
+  ProtocolLimits,
+  SequencedMessage,
+} from '../../types/index.ts'
+import type { Clock } from '../ports.ts'
 import { expiring } from './expiry.ts'
 import { type AdmissionContext, nextBlockOf } from './next-block.ts'
 
@@ -23,6 +31,8 @@ export type SubmitRefusal = {
   readonly retryAfterSeconds?: number
   /** For `pool-full`: indexes of new messages that were stored before the pool filled up. They will be sequenced. */
   readonly stored?: readonly number[]
+  /** For a resend that is too old: the lowest `since` that the node accepts. */
+  readonly minSince?: Height
 }
 export interface Accepted {
   readonly kind: 'accepted'
@@ -32,6 +42,13 @@ export interface Accepted {
   readonly duplicates?: readonly number[]
 }
 export type Submission = Accepted | SubmitRefusal
+
+export interface Sender {
+  /** As in `Pending`. */
+  readonly client?: string | undefined
+  /** No earlier block contains the messages (protocol CL8). */
+  readonly since?: Height | undefined
+}
 
 /** A validated message. */
 export interface Pending {
@@ -48,6 +65,7 @@ export interface Pending {
 
 /** Encoded size of a message's last height (protocol E3). */
 const lastHeightBytes = 8
+const yearMs = 365 * 24 * 3_600_000
 
 /** The messages of a signed batch, without reserved ones such as its trailer. */
 export function itemsOf({ messages, messageIds }: Batch): Pending[] {
@@ -77,6 +95,7 @@ export function leasedSizeOf({ message, sizeBytes }: Pending): number {
 
 export interface CheckOptions extends AdmissionContext {
   readonly verifySigned: Parameters<typeof checkReservedMessage>[0]['verify']
+  readonly clock: Pick<Clock, 'nowMs'>
 }
 
 /** Returns the messages with their ids and last heights, or the first validation error.
@@ -109,8 +128,14 @@ function refusalOf(message: Message, index: number, options: CheckOptions): Subm
     return refused('invalid-namespace', 'a namespace must be 1 to 64 bytes of UTF-8', index)
   }
   const { set, height } = head.state
+  const { expiresAt = 0 } = message
+  if (expiresAt - height > yearMs / 1_000 && isUnixTime(expiresAt, options.clock.nowMs()))
+    return refused(
+      'expired',
+      `expiresAt ${expiresAt} is a time, but must be a block height: the next height is ${height + 1}`,
+      index,
+    )
   if (!isInItsTime(set, message, height + 1)) {
-    const { expiresAt = 0 } = message
     const reason =
       expiresAt > height
         ? `expiresAt ${expiresAt} is too far ahead: the next height is ${height + 1}, and messages must expire in less than ${set.eraBlocks} blocks`
@@ -126,6 +151,11 @@ function refusalOf(message: Message, index: number, options: CheckOptions): Subm
     ...nextBlockOf(options),
   })
   return reason === undefined ? undefined : refused('reserved-namespace-invalid', reason, index)
+}
+
+/** Whether a number is within a year of now, in milliseconds or seconds. Without eras, such a height would never pass. */
+function isUnixTime(value: number, nowMs: number): boolean {
+  return [value, 1_000 * value].some((ms) => Math.abs(ms - nowMs) < yearMs)
 }
 
 /** Whether these messages fit in one batch, together with its trailer: a last message that names the batches that must

@@ -1,11 +1,11 @@
-// A message that the next block could not include may be a retry of one that is final or pending. Refusing it would make
-// its sender sign a second message, so a node first looks it up (protocol E4 and CL7).
+// Decides on a message that may have been sent before: a resend, which says how old it is, or one that the next block could not
+// include. Refusing the latter if it is final or pending would make its sender sign a second one (protocol E4, CL7 and CL8).
 import { messageIdOf } from '../../codec/index.ts'
 import { sha256 } from '../../crypto/native/index.ts'
 import type { Mempool } from '../../mempool/index.ts'
-import { mayHaveForgotten } from '../../sequencing/index.ts'
+import { firstWithIds, mayHaveForgotten } from '../../sequencing/index.ts'
 import type { ChainStore } from '../../storage/index.ts'
-import type { Message, MessageId } from '../../types/index.ts'
+import type { Height, Message, MessageId } from '../../types/index.ts'
 import {
   type CheckOptions,
   hasGoodNamespace,
@@ -17,13 +17,14 @@ import {
 
 interface RetryOptions extends CheckOptions {
   readonly store: ChainStore
-  readonly mempool: Pick<Mempool, 'pinnedHasMessage'>
+  readonly mempool: Pick<Mempool, 'hasMessage' | 'pinnedHasMessage'>
 }
 
-/** Like `prepare`, but passes every message that the node holds. Call it only after a refusal: it reads the disk. */
+/** Like `prepare`, but passes every message that the node holds. It reads the disk. @param since as in `Sender`. */
 export async function prepareRetry(
   messages: readonly Message[],
   options: RetryOptions,
+  since?: Height,
 ): Promise<Pending[] | SubmitRefusal> {
   const { store, head, mempool } = options
   const end = messages.findIndex((message) => !hasGoodNamespace(message))
@@ -38,6 +39,9 @@ export async function prepareRetry(
     const positions = await store.messagePositions(open)
     for (const [at, id] of open.entries()) if (positions[at] !== undefined) final.add(id)
     if (height !== head.state.height) continue
+    const isDuplicate = (id: MessageId) => mempool.hasMessage(id) || final.has(id)
+    const tooOld = ids.every(isDuplicate) ? undefined : ageRefusal(options, since)
+    if (tooOld !== undefined) return tooOld
     const areHeld = ids.map((id) => final.has(id) || mempool.pinnedHasMessage(id))
     const prepared = prepare(messages, options, areHeld)
     if (!('kind' in prepared) || prepared.code !== 'expired') return prepared
@@ -46,4 +50,16 @@ export async function prepareRetry(
     const reason = `expiresAt ${expiresAt} has passed, and this node has pruned blocks that may contain the message; ask an archive node before you replace it`
     return refused('pruned', reason, prepared.index)
   }
+}
+
+/** Refuses a resend that may be in a block whose ids this node lacks. Call it after the lookup: pruning first advances the
+ *  first height, and then deletes. */
+export function ageRefusal(
+  { store, head }: RetryOptions,
+  since: Height | undefined,
+): SubmitRefusal | undefined {
+  const minSince = firstWithIds(head.state.set, store.firstHeight)
+  if (since === undefined || since >= minSince) return undefined
+  const reason = `the messages may be in a block from ${since} on, and this node has pruned those before ${minSince}; look them up at an archive node`
+  return { ...refused('pruned', reason), minSince }
 }

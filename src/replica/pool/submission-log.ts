@@ -4,7 +4,7 @@
 // this node's newest messages.
 import type { Mempool } from '../../mempool/index.ts'
 import { type ChainStore, type LogEntry, nextLogNumber, type PoolBatch } from '../../storage/index.ts'
-import type { ProtocolLimits, TimeMs } from '../../types/index.ts'
+import type { ProtocolLimits } from '../../types/index.ts'
 import type { HeldBatches } from '../blocks/held-batches.ts'
 import type { Clock, Keys } from '../ports.ts'
 import type { Lease } from './lease.ts'
@@ -33,8 +33,6 @@ export class SubmissionLog {
   /** The numbers of the entries that are on disk, and that no batch replaces yet. */
   readonly #saved: number[] = []
   #lastNumber = 0
-  /** That of the oldest entry. */
-  #receivedBy = Infinity
 
   constructor(options: SubmissionLogOptions) {
     this.#options = options
@@ -60,11 +58,10 @@ export class SubmissionLog {
   }
 
   /** The messages are pending at once, and on disk when this resolves. Calls must not overlap. No vote waits for this
-   *  write, and it waits for none of theirs. @param receivedBy an upper bound on their receive time. */
-  async append(items: readonly Pending[], receivedBy: TimeMs): Promise<void> {
+   *  write, and it waits for none of theirs. */
+  async append(items: readonly Pending[]): Promise<void> {
     const { mempool, store, batches, lease, clock } = this.#options
-    if (this.isEmpty) this.#receivedBy = receivedBy
-    const receivedAt = Math.min(clock.nowMs(), receivedBy)
+    const receivedAt = clock.nowMs()
     const number = nextLogNumber(this.#lastNumber, receivedAt)
     this.#lastNumber = number
     this.#items.push(...items)
@@ -84,13 +81,11 @@ export class SubmissionLog {
     this.#items = []
     this.#sizeBytes = 0
     mempool.logged.clear()
-    for (const part of own.pack(items))
-      own.add(part, { acceptedAt: clock.nowMs(), receivedBy: this.#receivedBy, withinMs })
+    for (const part of own.pack(items)) own.add(part, { acceptedAt: clock.nowMs(), withinMs })
     batches.removeLogEntries(this.#saved.splice(0))
   }
 
-  /** Call at startup. Returns the batches that replace the log of the last run. They get the time of its newest entry, so
-   *  that `Renewal.restore` loses no message that is newer than the node's latest block. */
+  /** Call at startup. Returns the batches that replace the log of the last run. */
   restore(saved: readonly LogEntry[]): PoolBatch[] {
     const { own } = this.#options
     this.#lastNumber = saved.at(-1)?.number ?? 0

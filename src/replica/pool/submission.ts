@@ -2,8 +2,9 @@
 // are on this node's disk, which takes one write. Messages that arrive during a write share the next (group commit).
 // They are stored as a batch if one is due (batch-timer.ts), and otherwise in the log (submission-log.ts).
 import type { Mempool } from '../../mempool/index.ts'
+import { oldestThatCounts } from '../../sequencing/index.ts'
 import type { ChainStore } from '../../storage/index.ts'
-import type { Message, MessageId, ProtocolLimits, TimeMs } from '../../types/index.ts'
+import type { Message, MessageId, ProtocolLimits } from '../../types/index.ts'
 import type { HeldBatches } from '../blocks/held-batches.ts'
 import type { Clock, Keys } from '../ports.ts'
 import { BatchTimer, type BatchTimerOptions } from './batch-timer.ts'
@@ -16,11 +17,12 @@ import {
   poolFull,
   prepare,
   refused,
+  type Sender,
   type Submission,
   type SubmitRefusal,
   sizeOfAll,
 } from './prepared.ts'
-import { prepareRetry } from './retries.ts'
+import { ageRefusal, prepareRetry } from './retries.ts'
 import type { SubmissionLog } from './submission-log.ts'
 
 export interface SubmissionOptions extends CheckOptions, Omit<BatchTimerOptions, 'clock' | 'mempool'> {
@@ -47,17 +49,12 @@ interface Waiter {
 const collectedMaxBytes = 32 * 1024 * 1024
 /** How long a batch may wait to be sent with a vote. */
 const voteMaxMs = 20
-/** A batch's receive time is at most this long after its messages arrived, even if the process or the disk stalls in between.
- *  By that time, `Renewal.restore` decides whether they may be in a block that state sync has skipped. */
-const batchingMaxMs = 5_000
 
 export class Submissions {
   readonly #options: SubmissionOptions
   readonly #timer: BatchTimer
   #collected: Pending[] = []
   #collectedBytes = 0
-  /** When the oldest of them arrived. */
-  #collectedAt: TimeMs = 0
   /** The requests waiting for each message, until its write completes. */
   readonly #waiters = new Map<MessageId, Waiter[]>()
   /** Atomic groups that are being written, by the ids of their messages. */
@@ -73,17 +70,16 @@ export class Submissions {
 
   /** Submits all messages or none, unless the pool fills up midway (`stored`). Resolves when each message is on this
    *  node's disk or in the chain.
-   *  @param from 'node' for the few messages that the node generates itself, which are exempt from the backlog limit.
-   *  @param client the client's address, as in `Pending`. */
+   *  @param from 'node' for the few messages that the node generates itself, which are exempt from the backlog limit. */
   async submit(
     messages: readonly Message[],
     from: 'client' | 'node' = 'client',
-    client?: string,
+    sender: Sender = {},
   ): Promise<Submission> {
-    const checked = prepare(messages, this.#options)
+    const checked = this.#check(messages, sender)
     const prepared = ofClient(
-      'kind' in checked ? await prepareRetry(messages, this.#options) : checked,
-      client,
+      checked ?? (await prepareRetry(messages, this.#options, sender.since)),
+      sender.client,
     )
     if ('kind' in prepared) return prepared
     const ids = prepared.map(({ id }) => id)
@@ -110,11 +106,11 @@ export class Submissions {
 
   /** Like `submit`, for an atomic group: one block includes all the messages, contiguously and in order, or none of
    *  them. A group gets its own batch. Resubmitting it is idempotent. */
-  async submitGroup(messages: readonly Message[], client?: string): Promise<Submission> {
-    const checked = prepare(messages, this.#options)
+  async submitGroup(messages: readonly Message[], sender: Sender = {}): Promise<Submission> {
+    const checked = this.#check(messages, sender)
     const prepared = ofClient(
-      'kind' in checked ? await prepareRetry(messages, this.#options) : checked,
-      client,
+      checked ?? (await prepareRetry(messages, this.#options, sender.since)),
+      sender.client,
     )
     if ('kind' in prepared) return prepared
     const unfit = groupRefusal(prepared, this.#limits)
@@ -147,7 +143,10 @@ export class Submissions {
       const reason = 'this message was already sent outside this group; give it another timestamp'
       return refused('not-a-group', reason, elsewhere)
     }
-    const refusal = this.#roomRefusal(prepared, 'client')
+    // Pruning may have deleted the group's ids since `prepareRetry` found them.
+    const isNew = !mempool.hasMessage(ids[0] as MessageId)
+    const refusal =
+      (isNew ? ageRefusal(this.#options, sender.since) : undefined) ?? this.#roomRefusal(prepared, 'client')
     if (refusal !== undefined) return refusal
     const group = { size: prepared.length }
     const isCollected = this.#collect(
@@ -188,6 +187,13 @@ export class Submissions {
     return this.#options.head.state.set.limits
   }
 
+  /** Undefined if the messages must first be looked up: they were refused, or may be in a block that is about to be pruned. */
+  #check(messages: readonly Message[], { since = Infinity }: Sender): Pending[] | undefined {
+    const { set, height } = this.#options.head.state
+    const checked = since >= oldestThatCounts(set, height + 1) ? prepare(messages, this.#options) : undefined
+    return Array.isArray(checked) ? checked : undefined
+  }
+
   #roomRefusal(items: readonly Pending[], from: 'client' | 'node'): SubmitRefusal | undefined {
     const refusal = from === 'client' ? this.#options.own.backlogRefusal(items) : undefined
     if (refusal !== undefined) return refusal
@@ -209,7 +215,6 @@ export class Submissions {
     rejected = new Set<MessageId>(),
   ): Promise<boolean> {
     return new Promise((done) => {
-      if (this.#collected.length === 0) this.#collectedAt = this.#options.clock.nowMs()
       const waiter: Waiter = { known, remaining: items.length, rejected, done }
       for (const item of items) {
         const waiting = this.#waiters.get(item.id)
@@ -233,7 +238,7 @@ export class Submissions {
   }
 
   async #flush(): Promise<void> {
-    const [collected, receivedBy] = [this.#collected, this.#collectedAt + batchingMaxMs]
+    const collected = this.#collected
     this.#collected = []
     this.#collectedBytes = 0
     try {
@@ -246,7 +251,7 @@ export class Submissions {
       }
       if (this.#isStopped) return
       if (items.length === 0) return
-      for (const { id } of await this.#store(items, receivedBy)) this.#answer(id, true)
+      for (const { id } of await this.#store(items)) this.#answer(id, true)
     } catch (error) {
       if (!this.#isStopped) this.#options.onFatal(error)
     } finally {
@@ -256,7 +261,7 @@ export class Submissions {
   }
 
   /** Writes the messages to the log or as batches. Resolves to those that it has stored. */
-  async #store(items: readonly Pending[], receivedBy: TimeMs): Promise<readonly Pending[]> {
+  async #store(items: readonly Pending[]): Promise<readonly Pending[]> {
     const { submissionLog: log, own, batches } = this.#options
     // A refused request will be retried, and later messages must not overtake it in the meantime.
     const refusedIn = new Set<Message['namespace']>()
@@ -265,11 +270,11 @@ export class Submissions {
     // Messages that follow logged ones join them, even if a batch is due, because one batch is cheaper than two.
     if ((log.isEmpty && this.#timer.isDue) || refusedIn.size > 0 || !log.takes(items, this.#limits)) {
       this.#publishLog()
-      const added = this.#addBatches(items, refusedIn, receivedBy)
+      const added = this.#addBatches(items, refusedIn)
       await batches.save()
       return added
     }
-    const appended = log.append(items, receivedBy)
+    const appended = log.append(items)
     if (this.#timer.isDue || log.sizeBytes >= own.fullBytes) this.#publishLog()
     else this.#timer.plan()
     await appended
@@ -290,11 +295,7 @@ export class Submissions {
 
   /** Returns the messages that are in batches now, and answers the requests that wait for the others.
    *  @param refusedIn the namespaces in which no further message is accepted. */
-  #addBatches(
-    items: readonly Pending[],
-    refusedIn: Set<Message['namespace']>,
-    receivedBy: TimeMs,
-  ): Pending[] {
+  #addBatches(items: readonly Pending[], refusedIn: Set<Message['namespace']>): Pending[] {
     const { own } = this.#options
     const added: Pending[][] = []
     for (const part of own.pack(items)) {
@@ -302,7 +303,7 @@ export class Submissions {
       const isWhole = part.length >= (part[0]?.group?.size ?? 0)
       let isAccepted = isWhole && !part.some(({ message }) => refusedIn.has(message.namespace))
       if (isAccepted) {
-        const result = own.add(part, { receivedBy })
+        const result = own.add(part)
         if (result.kind !== 'refused') {
           added.push(part)
           continue

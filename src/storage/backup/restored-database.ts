@@ -7,7 +7,7 @@ import { allOf, metaKeys } from '../keys.ts'
 import { LevelStore } from '../level.ts'
 
 /** Deletes the pool, the submission log and the votes of the unfinished height. The pending messages have probably become
- *  final since, and a node that skips those blocks by state sync would renew them (replica/pool/renewal.ts).
+ *  final since, and their senders resend the others (protocol CL4).
  *  @param options.height of the copy's last block. @param options.isOwn false if another key will sign with it.
  *  @returns its signing number. @throws StorageError */
 export async function prepareRestored(

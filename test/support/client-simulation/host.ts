@@ -3,7 +3,6 @@ import { Duplex } from 'node:stream'
 import { Accounts, tokenHashOf } from '../../../src/accounts/index.ts'
 import { type ApiPorts, type ApiServer, createServer } from '../../../src/api/index.ts'
 import { chargeWrites } from '../../../src/node/accounts/client-writes.ts'
-import { PauseWatch } from '../../../src/node/status/pause-watch.ts'
 import type { SimulatedNode } from '../../../src/simulation/node.ts'
 import type { PeerId } from '../../../src/types/index.ts'
 import { assert } from '../../../src/util/assert.ts'
@@ -64,7 +63,7 @@ export class Host {
   /** Call when the node's process has started or died. */
   noteChange(): void {
     const { chain, node, peerId } = this.#options
-    this.#ports = this.isUp ? chain.watch(portsOf(chain, node, peerId, this.#watchPauses()), node) : undefined
+    this.#ports = this.isUp ? chain.watch(portsOf(chain, node, peerId), node) : undefined
     if (this.isUp) return
     this.#server = undefined
     this.#held = []
@@ -109,22 +108,6 @@ export class Host {
     })
     // The server reads a request that has arrived, even if its client has left since.
     return () => this.#unlessFrozen(() => setTimeout(reset, 1))
-  }
-
-  /** The replica of a frozen node is only cut off, but this watch must not run. */
-  #watchPauses(): Pick<PauseWatch, 'hasJustResumed'> {
-    const { replica } = this.node
-    const watch = new PauseWatch(() => Date.now())
-    const isRunning = () => this.#freezes === 0
-    const timer = setInterval(() => {
-      if (this.node.replica !== replica) clearInterval(timer)
-      else if (isRunning()) watch.tick()
-    }, 1_000)
-    return {
-      get hasJustResumed() {
-        return isRunning() && watch.hasJustResumed
-      },
-    }
   }
 
   #unlessFrozen(action: () => unknown): void {

@@ -19,12 +19,7 @@ import type { Chain } from './chain.ts'
 import { watchPeers } from './peers.ts'
 
 /** @param peerId the one that the node shows to clients. */
-export function portsOf(
-  chain: Chain,
-  node: SimulatedNode,
-  peerId: PeerId,
-  pauses: ApiViewOptions['pauses'],
-): ApiPorts {
+export function portsOf(chain: Chain, node: SimulatedNode, peerId: PeerId): ApiPorts {
   const { genesis } = chain
   const { replica, store, signing } = node
   assert(replica !== undefined && store !== undefined, 'the node has started')
@@ -66,7 +61,6 @@ export function portsOf(
     lost: lostBlocksOf({ replica, old: undefined, signing }),
     elapsedMs,
     lag: new LagWatch(elapsedMs),
-    pauses,
     heights: new HeightLog(),
     attendance: new Attendance(),
     delays: { figures: () => new Map() },

@@ -2,7 +2,8 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { rulesOfSet, setOfGenesis } from '../../../../src/codec/index.ts'
 import { LagWatch } from '../../../../src/node/status/lag-watch.ts'
-import { readinessOf } from '../../../../src/node/status/readiness.ts'
+import { factsOf } from '../../../../src/node/status/readiness.ts'
+import { standingOf } from '../../../../src/node/status/standing.ts'
 import { genesisOf } from '../../../support/set-changes.ts'
 
 const rules = rulesOfSet(setOfGenesis(genesisOf([1, 1, 1, 1])), 'byzantine')
@@ -52,7 +53,7 @@ function readiness(
     lag,
     validator,
   }
-  const found = readinessOf(sources as unknown as Parameters<typeof readinessOf>[0])
+  const found = standingOf(factsOf(sources as unknown as Parameters<typeof factsOf>[0])).readiness
   return found.isReady ? 'ready' : found.code
 }
 

@@ -267,7 +267,7 @@ describe('with eras', () => {
 
   test('a flood’s backlog still counts against its namespace and client after a renewal and a restart', async () => {
     const node = await aNodeWithEras()
-    await node.submissions.submit([inNamespace('flood', 'x'.repeat(10_000))], 'client', 'flooder')
+    await node.submissions.submit([inNamespace('flood', 'x'.repeat(10_000))], 'client', { client: 'flooder' })
     const hasRoom = ({ own }, namespace, client) =>
       own.shares.haveRoomFor([{ message: { namespace }, client }], 5_000)
     const [{ id }] = pendingOf(node)
@@ -296,22 +296,13 @@ describe('with eras', () => {
     assert.equal(node.mempool.stats().messages, 1)
   })
 
-  test('a renewal does not make a message look as if it was accepted after the blocks that the node skips', async () => {
-    const node = await aNodeWithEras()
-    const { id } = await send(node, aMessage('may be final in a skipped block'))
-    node.clock.nowMs = () => node.chain.state.time + 3_600_000
-    while (node.mempool.get(id) !== undefined) await node.finalize()
-    for (let count = 0; count < 2 * eraBlocks; count++) await node.chain.addBlock()
-    assert.deepEqual(pendingOf(await aPoolNode({ chain: node.chain })), [])
-  })
-
-  test('a node that skipped an era renews only messages that cannot be in the blocks it skipped', async () => {
+  test('a node that has skipped an era renews no message, whatever its clock says', async () => {
     const node = await aNodeWithEras()
     await send(node, inNamespace('a', 'old'))
     node.clock.nowMs = () => node.chain.state.time + 3_600_000
-    await send(node, inNamespace('b', 'accepted while behind'))
+    await send(node, inNamespace('b', 'accepted by a fast clock'))
     for (let count = 0; count < 2 * eraBlocks; count++) await node.chain.addBlock()
-    assert.deepEqual(textsOf(pendingOf(await aPoolNode({ chain: node.chain }))), ['accepted while behind'])
-    assert.equal((await node.store.loadPool()).length, 1)
+    assert.deepEqual(pendingOf(await aPoolNode({ chain: node.chain })), [])
+    assert.deepEqual(await node.store.loadPool(), [])
   })
 })

@@ -74,18 +74,34 @@ test('the ids that a pruned node keeps reach an era below its blocks', () => {
   assert.equal(mayHaveForgotten(plan, 1, 5), false)
 })
 
-test('a pause before a message gets into a batch does not make it look new', async () => {
-  const { submissions, mempool, clock } = await aPoolNode({ spacingMinMs: 100 })
-  const startMs = clock.nowMs()
-  const hourMs = 3_600_000
-  const collected = submissions.submit([aMessage('collected')])
-  clock.nowMs = () => startMs + hourMs
-  await collected
-  await submissions.submit([aMessage('logged')])
-  clock.nowMs = () => startMs + 2 * hourMs
-  submissions.onVote()
-  const times = [...mempool.inOrder()].map(({ receivedAt }) => receivedAt - startMs)
-  assert.deepEqual(times, [5_000, hourMs + 5_000])
+test('a node takes a resend only as a duplicate, or if it has every id since then', async () => {
+  const [pruned, kept, pending] = ['pruned', 'kept', 'pending'].map((text) => aMessage(text))
+  const { chain, store, submissions, mempool } = await aNodeAt(28, [pruned])
+  await chain.addBlock({ messages: [{ ...kept, lastHeight: 30 }] })
+  assert.deepEqual((await submissions.submit([pruned], 'client', { since: 1 })).duplicates, [0])
+  await submissions.submit([pending])
+  await Array.fromAsync(store.prune({ whole: 20, ids: 20 }))
+  for (const messages of [[pruned], [kept, pruned], [aMessage('expired', { expiresAt: 28 })]]) {
+    const { code, minSince } = await submissions.submit(messages, 'client', { since: 19 })
+    assert.deepEqual([code, minSince], ['pruned', 20])
+  }
+  assert.equal((await submissions.submitGroup([pruned, aMessage('b')], { since: 19 })).minSince, 20)
+  assert.deepEqual((await submissions.submit([kept, pending], 'client', { since: 1 })).duplicates, [0, 1])
+  assert.equal(mempool.stats().messages, 1)
+  assert.equal((await submissions.submit([aMessage('lost')], 'client', { since: 20 })).kind, 'accepted')
+  assert.equal(
+    (await submissions.submitGroup([aMessage('c'), aMessage('d')], { since: 20 })).kind,
+    'accepted',
+  )
+})
+
+test('an expiresAt that is a Unix time is refused without eras too, and a large height is not', async () => {
+  const { submissions, clock } = await aPoolNode()
+  clock.nowMs = () => 1_800_000_000_000
+  for (const expiresAt of [1_800_000_060_000, 1_800_000_060])
+    assert.match((await submissions.submit([aMessage('a', { expiresAt })])).reason, /must be a block height/)
+  for (const expiresAt of [1e9, 2 ** 32 - 1, 1e12, Number.MAX_SAFE_INTEGER])
+    assert.equal((await submissions.submit([aMessage('a', { expiresAt })])).kind, 'accepted')
 })
 
 test('a node that has skipped blocks logs the acknowledged messages that it drops', async () => {
