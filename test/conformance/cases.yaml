@@ -45,16 +45,12 @@ Ordering and failover:
       - send: m3
       - expect: { a: { queue: [m1, m2, m3] } }
 
-  - title: a failover resends no message that has expired, or that a pruned node may have sequenced
+  - title: a failover resends no message that has expired
     steps:
       - sendMany: [{ text: expired, expiresAt: 9 }, { text: timely, expiresAt: 10 }, heard]
-      - set: { a: { fault: down }, b: { minHeight: 9, status: { finalHeight: 9 } } }
+      - set: { a: { fault: down }, b: { heard: [heard], status: { finalHeight: 9 } } }
       - send: new
       - expect: { b: { queue: [timely, heard, new] } }
-      # An era of 5 ms. The height that b has named clears the newer messages, however long the failover takes.
-      - set: { b: { fault: frozen }, c: { heard: [heard], status: { finalHeight: 9, firstHeight: 2, eraBlocks: 1 } } }
-      - send: last
-      - expect: { c: { queue: [heard, new, last] } }
 
   - title: a group is resent as a group, once the next node no longer has it pending
     steps:
@@ -146,17 +142,6 @@ Ordering and failover:
       - send: m2
       - finalize: a
       - expect: { chain: [m1, m2] }
-
-  - title: another node behind a load balancer gets a message only when the earlier ones are final
-    client: { nodes: [balancer] }
-    steps:
-      - send: [m1, m2]
-      - balancer: [b]
-      - set: { b: { heard: [m1, m2] } }
-      - { on: b is asked, do: [finalize: a] }
-      - send: m3
-      - finalize: b
-      - expect: { chain: [m1, m2, m3], b: { requests: [m3] } }
 
   - title: a wait resends to another node when the first $name
     each: { drops messages: drops, is cut off: null }
@@ -279,9 +264,11 @@ One chain:
 
   - title: a $name node of another chain gets no message
     client: { hasGenesis: true }
-    each: &releases { current: false, '0.4.0': true }
+    each: &releases
+      current: { isForeign: true }
+      '0.4.0': { isForeign: true, isEarlier: true, ignoresChain: true }
     steps:
-      - set: { a: { isForeign: true, ignoresChain: $value } }
+      - set: { a: $value }
       - send: [m1, m2]
       - expect: { a: { stored: [] }, b: { stored: [m1, m2] } }
 
@@ -289,7 +276,7 @@ One chain:
     each: *releases
     steps:
       - send: m1
-      - set: { a: { fault: down }, b: { isForeign: true, ignoresChain: $value } }
+      - set: { a: { fault: down }, b: $value }
       - send: m2
       - expect: { b: { stored: [] }, c: { queue: [m1, m2] } }
 
@@ -297,7 +284,7 @@ One chain:
     client: { nodes: [a] }
     each:
       with the same key: { isForeign: true }
-      as release 0.4.0 with a new key: { isForeign: true, ignoresChain: true, id: new }
+      as release 0.4.0 with a new key: { isForeign: true, isEarlier: true, ignoresChain: true, id: new }
     steps:
       - send: m1
       - set: { a: $value }
@@ -310,7 +297,7 @@ One chain:
     steps:
       - send: m1
       - balancer: [a, b]
-      - set: { b: { isForeign: true, ignoresChain: $value } }
+      - set: { b: $value }
       - send: [m2, m3]
       - expect: { b: { stored: [] } }
 
@@ -418,7 +405,8 @@ Dead connections:
       - { send: m2, maxMs: 19000 }
       - send: m3
 
-Order behind a load balancer:
+# A node that `denies` a new message has not stored it, whereas one that is `down` may have.
+Behind a load balancer:
   - title: a message does not overtake one that was resent through a load balancer
     client: { nodes: [a, balancer] }
     steps:
@@ -426,32 +414,76 @@ Order behind a load balancer:
       - balancer: [b]
       - set: { a: { fault: down } }
       - { on: b accepts, do: [balancer: [c], set: { c: { heard: [m1] } }] }
-      - { on: c is asked, do: [{ finalize: b, count: 1 }] }
       - send: [m2, m3]
-      - finalize: c
-      - finalize: b
-      - expect: { chain: [m1, m2, m3] }
+      - expect: { b: { requests: [m1] }, c: { requests: [m1, m2, m3] } }
 
-  - title: a message does not overtake one whose node has left the load balancer
+  - title: a node that replaces another behind a load balancer first gets what is not final
+    client: { nodes: [balancer] }
+    steps:
+      - send: [m1, m2, m3]
+      - { finalize: a, count: 1 }
+      - balancer: [b]
+      - set: { b: { heard: [m2] } }
+      - send: m4
+      - expect: { b: { requests: [m2 m3, m4] } }
+
+  - title: messages stay with one node of a load balancer that takes $name
+    client: { nodes: [balancer] }
+    each: { its nodes in turn: [b, c, a], one node rarely: [b, c, b, c, b, c, b, a] }
+    steps:
+      - send: m1
+      - balancer: $value
+      - send: [m2, m3, m4]
+      - expect: { a: { requests: [m1, m2, m3, m4] }, b: { requests: [] }, c: { requests: [] } }
+
+  - title: a wait resends past a cut-off node that a load balancer takes $name
+    client: { nodes: [balancer] }
+    each: { first: [a, b], second: [b, a], most of the time: [b, a, a, a, a, a] }
+    steps:
+      - send: [m1, m2]
+      - balancer: $value
+      - set: { b: { isFinalizing: true } }
+      - { wait: m2, maxMs: 30000 }
+      - expect: { a: { requests: [m1, m2] }, b: { requests: [m1 m2] }, chain: [m1, m2] }
+
+  - title: a wait resends past two cut-off nodes behind a load balancer
     client: { nodes: [balancer] }
     steps:
       - send: m1
-      - balancer: [b]
-      - send: m2
-      - finalize: b
-      - finalize: a
-      - expect: { chain: [m1, m2] }
+      - { wait: m1, as: waiting }
+      - balancer: [b, a]
+      - until: { b: { requests: [m1] } }
+      - balancer: [c, a, b]
+      - set: { c: { isFinalizing: true } }
+      - { await: waiting, maxMs: 30000 }
 
-  - title: messages keep their order through a load balancer that takes its nodes in turn
-    client: { nodes: [balancer] }
+  - title: a resend finds the node behind a load balancer that takes it, past one that $name
+    client: { nodes: [a, balancer], busyTimeoutMs: 0 }
+    each:
+      has pruned its block: { minSince: 500 }
+      is behind: { isBehind: true }
+      prunes, and is of an earlier release: { isEarlier: true, status: &pruned { finalHeight: 40000, firstHeight: 20000, eraBlocks: 8192 } }
     steps:
-      - balancer: [a, b, c]
-      - set: { all: { isFinalizing: true } }
-      - send: [m1, m2, m3, m4]
-      - finalize: c
-      - finalize: b
+      - set: { a: { minHeight: 100 } }
+      - send: m1
+      - balancer: [b, c, b]
+      - set: { a: { fault: denies }, b: $value }
+      - send: m2
+      - expect: { b: { requests: [] }, c: { requests: [m1, m2] } }
+      - reports: []
+
+  - title: a message that no node behind a load balancer takes again is reported once, when it starts at $name
+    client: { nodes: [a, balancer] }
+    each: { a pruning node: [b, c], a node that is behind: [c, b] }
+    steps:
+      - set: { a: { minHeight: 100 } }
+      - send: old
       - finalize: a
-      - expect: { chain: [m1, m2, m3, m4] }
+      - balancer: $value
+      - set: { all: { lacks: [old] }, a: { fault: denies }, b: { minSince: 500 }, c: { isBehind: true } }
+      - send: m1
+      - expect: { b: { requests: [m1] }, c: { requests: [] } }
+      - reports: [old]
 
 Errors that cannot heal:
   - title: $name ends a send with its cause, and no consumer retries it in silence
@@ -575,79 +607,276 @@ Mistyped options:
       - set: { a: { height: 1 } }
       - { read: { namespace: orders/eu, since: 1900000000, to: latest }, gives: invalid, says: milliseconds }
 
-Exactly once:
-  - title: a failover skips a node that $name, and resends nothing that is final
-    each:
-      says that it is behind: { saysBehind: true }
-      is catching up: { status: &catchingUp { isReady: false, reasonCode: catching-up, finalHeight: 0, eraBlocks: 8192 } }
-      has heard neither of validators nor of eras: { status: { isReady: false, reasonCode: no-validators, finalHeight: 0 } }
-    client: { nodes: [a, b], busyTimeoutMs: 0 }
+Nodes that are behind, or restored:
+  - title: a first message goes to the next node if one is behind, and is no repeat there
+    client: { hasGenesis: true }
     steps:
-      - set: { a: { minHeight: 100 }, b: { lacks: [m1] } }
+      - set: { a: { isBehind: true }, b: { minSince: 500 } }
+      - send: m1
+      - expect: { a: { requests: [] }, b: { requests: [m1], sinces: [500] } }
+
+  - title: a first message waits for its only node to catch up$name
+    client: { nodes: [a] }
+    each: { '': false, ', behind a proxy that allows only writes': true }
+    steps:
+      - set: { a: { isBehind: true, isWriteOnly: $value } }
+      - { on: a refuses, time: 3, do: [set: { a: { isBehind: false, minSince: 500 } }] }
+      - send: m1
+      - expect: { a: { requests: [m1] } }
+
+  - title: a first message does not wait for its only node if that reaches no validator
+    client: { nodes: [a], busyTimeoutMs: 600000 }
+    steps:
+      - set: { a: { fault: { status: 503, code: no-validator } } }
+      - { send: m1, gives: [unavailable, busy], maxMs: 15000 }
+
+  - title: a message that only nodes that are behind have refused cannot become final
+    client: { busyTimeoutMs: 0 }
+    steps:
+      - set: { all: { isBehind: true } }
+      - { send: m1, gives: [unavailable, busy], mayBecomeFinal: false }
+
+  - title: an archive node that is catching up takes a client's first messages at once
+    client: { nodes: [a], busyTimeoutMs: 0 }
+    steps:
+      - set: { a: { saysBehind: true, status: &catchingUp { isReady: false, reasonCode: catching-up, finalHeight: 0, eraBlocks: 8192 } } }
+      - send: [m1, m2]
+
+  - title: a restored node gets what it has lost before a new message, $name
+    client: { nodes: [a] }
+    each:
+      although no request has failed: { a: { instance: restored, queue: [] }, requests: [m1, m2, m2, m3] }
+      behind a proxy that allows only writes: { a: { instance: restored, queue: [], isWriteOnly: true }, requests: [m1, m2, m1 m2, m3] }
+    steps:
       - send: [m1, m2]
       - { finalize: a, count: 1 }
-      - set: { a: { fault: down }, b: $value }
+      - set: { a: $value.a }
+      - send: m3
+      - expect: { a: { requests: $value.requests } }
+
+  - title: the only node, of $name, gets what it has lost in an outage
+    client: { nodes: [a] }
+    each: { this release: false, an earlier release: true }
+    steps:
+      - set: { a: { isEarlier: $value } }
+      - send: m1
+      - set: { a: { fault: down } }
+      - { on: a closes, time: 2, do: [set: { a: { fault: null, instance: restored, queue: [] } }] }
+      - send: m2
+      - expect: { a: { queue: [m1, m2] } }
+
+  - title: a wait resends to the only node, which $name
+    client: { hasGenesis: true, nodes: [a] }
+    each: { was restored: restored, has dropped the message: first }
+    steps:
+      - set: { a: { minHeight: 100, status: { finalHeight: 89 } } }
+      - send: [m1, m2]
+      - set: { a: { instance: $value, queue: [], isFinalizing: true } }
+      - { wait: m2, maxMs: 30000 }
+      - expect: { chain: [m1, m2], a: { sinces: [90, 100, 100] } }
+
+  - title: a restored node that has skipped blocks does not get their messages again
+    client: { nodes: [a] }
+    steps:
+      - set: { a: { minHeight: 2 } }
+      - sendMany: [m1, m2]
+      - finalize: a
+      - set: { a: { instance: restored, lacks: [m1, m2], isBehind: true } }
+      - { on: a is asked, do: [set: { a: { isBehind: false, minSince: 500 } }] }
+      - { on: a refuses, do: [set: { a: { isBehind: false, minSince: 500 } }] }
+      - send: m3
+      - expect: { a: { queue: [m3] } }
+      - reports: [m1, m2]
+
+  - title: a wait outlasts a node that $name
+    each: { is catching up: catching-up, reaches no validator: no-validators }
+    client: { nodes: [a] }
+    steps:
+      - send: m1
+      - finalize: a
+      - wait: m1
+      - set: { a: { lacks: [m1], saysBehind: true, status: { isReady: false, reasonCode: $value } } }
+      - { on: a is asked, time: 8, do: [set: { a: { lacks: [] } }] }
+      - wait: m1
+
+Exactly once:
+  - title: a first attempt names the last height that the client has seen, and a resend the lowest of its acknowledgements
+    client: { hasGenesis: true }
+    steps:
+      - set: { a: { minHeight: 200, status: { finalHeight: 189 } } }
+      - send: m1
+      - set: { a: { minHeight: 100 } }
+      - send: [m2, m3]
+      - set: { a: { fault: denies }, b: { minSince: 100, minHeight: 300, status: { finalHeight: 299 } } }
+      - send: m4
+      - expect: { a: { sinces: [190, 200, 100] }, b: { requests: [m1 m2 m3, m4], sinces: [100, 300] } }
+
+  - title: without an acknowledged height, a resend names that of the first attempt
+    client: { hasGenesis: true }
+    steps:
+      - set: { a: { status: { finalHeight: 99, eraBlocks: 8192 } }, b: { status: { finalHeight: 700, eraBlocks: 8192 } } }
+      - send: m1
+      - set: { a: { fault: denies } }
+      - send: m2
+      - expect: { a: { sinces: [100] }, b: { requests: [m1, m2], sinces: [100, 701] } }
+
+  - title: a node that is not ready does not lower the client's height
+    client: { hasGenesis: true }
+    steps:
+      - set: { a: { minHeight: 100 }, b: { status: *catchingUp } }
+      - send: m1
+      - finalize: a
+      - set: { a: { fault: denies } }
+      - send: m2
+      - expect: { b: { requests: [m2], sinces: [100] } }
+
+  - title: a first attempt whose height is too old for the node is repeated there with a later one
+    client: { hasGenesis: true, busyTimeoutMs: 0 }
+    steps:
+      - send: m1
+      - set: { a: { minSince: 500 } }
+      - send: m2
+      - expect: { a: { requests: [m1, m2], sinces: [1, 500] } }
+
+  - title: a request that $name is repeated with the height from before its first attempt
+    client: { hasGenesis: true, nodes: [a, b] }
+    each:
+      gets no response: loses-reply
+      fails internally: { status: 500, code: internal }
+      gets a proxy's 503: { status: 503, body: <html>, retryAfter: 3600 }
+      finds the pool full: { status: 503, code: pool-full, retryAfter: 3600 }
+      meets a stalled disk: { status: 503, code: no-validator, reasonCode: disk-stalled }
+    steps:
+      - set: { a: { minHeight: 100 }, b: { status: { finalHeight: 700 } } }
+      - send: m1
+      - finalize: a
+      - set: { a: { fault: $value } }
+      - send: m2
+      - expect: { b: { requests: [m2], sinces: [100] } }
+
+  - title: a request that is over the quota has stored nothing, and is no repeat
+    client: { hasGenesis: true, nodes: [a] }
+    steps:
+      - set: { a: { fault: { status: 429, code: over-quota, retryAfter: 0 } } }
+      - { on: a refuses, do: [set: { a: { fault: null, minSince: 500 } }] }
+      - send: m1
+      - expect: { a: { sinces: [500] } }
+
+  - title: a client that has been idle learns the height before it sends
+    client: { hasGenesis: true, nodes: [a, b] }
+    steps:
+      - set: { a: { minHeight: 100, status: { finalHeight: 99, eraBlocks: 8192 } } }
+      - send: m1
+      - finalize: a
+      - pauseMs: 10100
+      - set: { a: { fault: loses-reply, status: *pruned }, b: { minSince: 20000 } }
+      - send: m2
+      - expect: { b: { requests: [m2], sinces: [40001] } }
+
+  - title: a failover skips a node that is behind, and resends nothing that is final
+    client: { nodes: [a, b], busyTimeoutMs: 0 }
+    steps:
+      - send: [m1, m2]
+      - { finalize: a, count: 1 }
+      - set: { a: { fault: down }, b: { lacks: [m1], isBehind: true } }
       - { send: m3, gives: [unavailable, busy] }
-      - expect: { b: { requests: [] } }
-      - set: { b: { saysBehind: false, lacks: [], status: &archive { finalHeight: 40000, firstHeight: 1, eraBlocks: 8192 } } }
+      - set: { b: { isBehind: false, lacks: [] } }
       - send: m3
       - expect: { b: { requests: [m2, m3] } }
       - reports: []
 
-  - title: a node that is catching up takes a client's first messages at once
-    client: { nodes: [a], busyTimeoutMs: 0 }
-    steps:
-      - set: { a: { saysBehind: true, status: *catchingUp } }
-      - send: [m1, m2]
-
   - title: a failover reports once what may be in a pruned block, and resends what cannot be
     client: { nodes: [a, b] }
     steps:
-      - set: { a: { minHeight: 19999 }, all: { status: &pruned { finalHeight: 40000, firstHeight: 20000, eraBlocks: 8192 } } }
-      - send: [awaited, old]
+      - set: { a: { minHeight: 19999 }, b: { minSince: 20000 } }
+      - send: [awaited, old1, old2, old3]
       - finalize: a
       - wait: awaited
       - set: { a: { minHeight: 20000 } }
       - send: recent
-      - set: { a: { fault: down }, all: { lacks: [awaited, old] } }
+      - set: { a: { fault: denies }, all: { lacks: [awaited, old1, old2, old3], minHeight: 40000, status: *pruned } }
       - send: m1
-      - expect: { b: { requests: [recent, m1] } }
+      - expect: { b: { requests: [recent, m1], refusedCount: 1 } }
       - set: { a: { fault: null, queue: [] }, b: { fault: down } }
       - send: m2
       - expect: { a: { queue: [recent, m1, m2] } }
-      - reports: [old]
+      - reports: [old1, old2, old3]
 
-  - title: a failover to a pruned node asks an archive node that $name
-    each:
-      is up to date: { status: *archive, requests: [lost, m1], reported: [] }
-      ends before the pruned node starts: { status: { finalHeight: 19000, eraBlocks: 8192 }, requests: [m1], reported: [lost] }
+  - title: a pruning node gets an old message that it has pending, as a duplicate
+    steps:
+      - set: { a: { minHeight: 100 } }
+      - send: m1
+      - set: { a: { fault: denies }, b: { minSince: 500, heard: [m1] } }
+      - send: m2
+      - expect: { b: { requests: [m1, m2] } }
+      - reports: []
+
+  - title: a message that any node reports as final is not reported, although the next node has pruned it
     steps:
       - set: { a: { minHeight: 100 } }
       - send: [old, lost]
       - { finalize: a, count: 1 }
-      - set: { a: { fault: down }, b: { lacks: [old], status: *pruned }, c: { status: $value.status } }
+      - set: { a: { fault: denies }, b: { lacks: [old], minSince: 500 }, c: { fault: { status: 429, code: over-quota, retryAfter: 3600 } } }
       - send: m1
-      - expect: { b: { requests: $value.requests } }
-      - reports: $value.reported
+      - expect: { b: { requests: [m1] } }
+      - reports: [lost]
 
-  - title: a request whose response was lost an era ago is not repeated at a node that has pruned that era
-    client: { nodes: [a], busyTimeoutMs: 60000 }
+  - title: a new message does not overtake an old one that is pending at the node, but too old to resend
+    client: { nodes: [a, b] }
     steps:
-      - set: { a: { isFinalizing: true } }
+      - set: { a: { minHeight: 100 } }
+      - send: [old, slow]
+      - { finalize: a, count: 1 }
+      - set: { a: { fault: denies }, b: { lacks: [old], heard: [slow], minSince: 500 } }
+      - { on: b is asked, time: 4, do: [finalize: a] }
       - send: m1
-      - wait: m1
-      - set: { a: { fault: loses-reply } }
-      - { on: a accepts, do: [finalize: a, set: { a: { fault: down } }] }
-      - { send: m2, as: call }
-      - until: { chain: [m1, m2] }
-      - pauseMs: 5100
-      - set: { a: { fault: null, lacks: [m2], status: { finalHeight: 900, firstHeight: 500, eraBlocks: 100 } } }
-      - { await: call, gives: unavailable, says: archive node, mayBecomeFinal: true }
+      - finalize: b
+      - expect: { chain: [old, slow, m1] }
+      - reports: [old]
+
+  - title: a request whose response was lost an era ago fails its call at a node that has pruned that era
+    client: { hasGenesis: true, nodes: [a] }
+    steps:
+      - set: { a: { fault: loses-reply, minHeight: 100, status: { finalHeight: 99, eraBlocks: 100 } } }
+      - { on: a accepts, do: [finalize: a, set: { a: { fault: null, lacks: [m1], minSince: 500 } }] }
+      - { send: m1, gives: unavailable, says: archive node, mayBecomeFinal: true }
+      - send: m2
       - expect: { a: { requests: [m1, m2] } }
+
+  - title: a request that is too old for one node goes to the next
+    client: { hasGenesis: true }
+    steps:
+      - set: { a: { fault: loses-reply }, b: { minSince: 500 } }
+      - send: m1
+      - expect: { b: { requests: [] }, c: { requests: [m1], sinces: [1] } }
+
+  - title: a wait fails for a message that no node knows, and that is too old to resend
+    client: { nodes: [a] }
+    steps:
+      - set: { a: { minHeight: 100 } }
+      - send: m1
+      - set: { a: { instance: restored, queue: [], minSince: 500 } }
+      - { wait: m1, gives: unavailable, says: archive node, mayBecomeFinal: true, maxMs: 30000 }
+      - expect: { a: { requests: [m1] } }
+
+  - title: a wait goes on while a node has the message pending, although it is too old for another
+    client: { nodes: [a, b] }
+    steps:
+      - send: m1
+      - set: { b: { minSince: 500 } }
+      - { wait: m1, as: waiting }
+      - until: { b: { refusedCount: 1 } }
+      - pauseMs: 1000
+      - finalize: a
+      - await: waiting
+      - expect: { b: { requests: [] } }
 
   - title: a message goes to the next node if one that $name refuses its expiresAt
     each:
-      lags: &lagging { status: *catchingUp, fault: &tooFar { status: 422, code: expired, detail: expiresAt 30000 is too far ahead } }
+      lags: &lagging
+        isEarlier: true
+        status: *catchingUp
+        fault: &tooFar { status: 422, code: expired, detail: expiresAt 30000 is too far ahead }
       has pruned its blocks: { fault: { status: 410, code: pruned } }
     steps:
       - set: { a: $value }
@@ -677,41 +906,84 @@ Exactly once:
       - expect: { b: { requests: [m3] } }
       - reports: [{ text: m1, expiresAt: 9 }, m2]
 
-  - title: a wait outlasts a node that $name
-    each: { is catching up: catching-up, reaches no validator: no-validators }
-    client: { nodes: [a] }
-    steps:
-      - send: m1
-      - finalize: a
-      - wait: m1
-      - set: { a: { lacks: [m1], saysBehind: true, status: { isReady: false, reasonCode: $value } } }
-      - { on: a is asked, time: 8, do: [set: { a: { lacks: [] } }] }
-      - wait: m1
-
-  - title: without eras, a failover to an archive node that is cut off resends at once
-    client: { nodes: [a, b], busyTimeoutMs: 0 }
-    steps:
-      - set: { a: { minHeight: 100 }, b: { status: { isReady: false, reasonCode: no-validators, usesStateSync: false } } }
-      - send: m1
-      - set: { a: { fault: down } }
-      - send: m2
-      - expect: { b: { requests: [m1, m2] } }
-
-  - title: behind a load balancer that starts at $name, only the node that has looked a message up gets it again
-    each: { a stale archive node: [b, c], a pruned node: [c, b] }
-    client: { nodes: [a, balancer] }
-    steps:
-      - balancer: $value
-      - set: { a: { minHeight: 100 } }
-      - send: old
-      - finalize: a
-      - set: { all: { lacks: [old] }, a: { fault: down }, b: { status: { finalHeight: 99, eraBlocks: 8192 } }, c: { status: *pruned } }
-      - { on: b accepts, do: [set: { b: { lacks: [] } }] }
-      - { send: invalid, gives: refused }
-      - expect: { c: { requests: [] } }
-
   - title: that a node has pruned a message's blocks explains more than that another is down
     client: { nodes: [a, b], busyTimeoutMs: 0 }
     steps:
       - set: { a: { fault: { status: 410, code: pruned } }, b: { fault: down } }
       - { send: m1, gives: refused, says: pruned }
+
+Nodes of release 0.7.0 and earlier:
+  - title: an earlier node gets a resend, without a height, if it $name
+    client: { nodes: [a, b], busyTimeoutMs: 0 }
+    each:
+      has no eras: { status: { finalHeight: 40000, firstHeight: 20000, usesStateSync: true } }
+      keeps all blocks: { status: { finalHeight: 40000, firstHeight: 1, eraBlocks: 8192, usesStateSync: false } }
+      is cut off, but checks every block and has no eras: { status: { isReady: false, reasonCode: no-validators, usesStateSync: false } }
+      is behind a proxy that closes the status route: { isStatusClosed: true }
+    steps:
+      - set: { all: { isEarlier: true, minHeight: 100 }, b: $value }
+      - send: m1
+      - set: { a: { fault: down } }
+      - send: m2
+      - expect: { b: { requests: [m1, m2] } }
+
+  - title: an earlier node gets no resend on a chain with eras if it $name
+    client: { nodes: [a, b] }
+    each:
+      has pruned blocks: *pruned
+      may skip blocks: { finalHeight: 40000, firstHeight: 1, eraBlocks: 8192, usesStateSync: true }
+    steps:
+      - set: { a: { minHeight: 40001 }, b: { isEarlier: true, status: $value } }
+      - send: m1
+      - set: { a: { fault: down } }
+      - send: m2
+      - expect: { b: { requests: [m2] } }
+      - reports: [m1]
+
+  - title: a failover skips an earlier node that $name
+    each:
+      is catching up: *catchingUp
+      has heard neither of validators nor of eras: { isReady: false, reasonCode: no-validators, finalHeight: 0 }
+    steps:
+      - send: m1
+      - finalize: a
+      - set: { a: { fault: down }, b: { isEarlier: true, lacks: [m1], status: $value } }
+      - send: m2
+      - expect: { b: { requests: [] }, c: { requests: [m2] } }
+      - reports: []
+
+  - title: an earlier node that prunes gets a request again that $name
+    client: { hasGenesis: true, nodes: [a] }
+    each:
+      has just lost its response: { fault: loses-reply, event: a accepts }
+      has found its pool full for over 5 s: { fault: { status: 503, code: pool-full, retryAfter: 6 }, event: a refuses }
+    steps:
+      - set: { a: { isEarlier: true, status: *pruned, fault: $value.fault } }
+      - { on: $value.event, do: [set: { a: { fault: null } }] }
+      - send: m1
+
+  - title: an earlier node that prunes does not get a request again whose response was lost over 5 s ago
+    client: { nodes: [a], busyTimeoutMs: 60000 }
+    steps:
+      - set: { a: { isEarlier: true, isFinalizing: true } }
+      - send: m1
+      - wait: m1
+      - set: { a: { fault: loses-reply } }
+      - { on: a accepts, do: [finalize: a, set: { a: { fault: down } }] }
+      - { send: m2, as: call }
+      - until: { chain: [m1, m2] }
+      - pauseMs: 5100
+      - set: { a: { fault: null, lacks: [m2], status: *pruned } }
+      - { await: call, gives: unavailable, says: archive node, mayBecomeFinal: true }
+      - expect: { a: { requests: [m1, m2] } }
+
+  - title: behind a load balancer that starts at $name, only the earlier node whose status allows it gets a resend
+    each: { an archive node: [b, c], a pruning node: [c, b] }
+    client: { nodes: [a, balancer] }
+    steps:
+      - balancer: $value
+      - set: { all: { isEarlier: true }, b: { status: { finalHeight: 99, eraBlocks: 8192 } }, c: { status: *pruned } }
+      - send: m1
+      - set: { a: { fault: down } }
+      - send: m2
+      - expect: { b: { requests: [m1, m2] }, c: { requests: [] } }

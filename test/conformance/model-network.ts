@@ -19,6 +19,8 @@ interface Refusal {
   readonly status: number
   readonly code?: string
   readonly detail?: string
+  readonly reasonCode?: string
+  readonly minSince?: number
   readonly retryAfter?: number
   /** Instead of a node's problem document. */
   readonly body?: string
@@ -52,6 +54,10 @@ export type Fault =
 export class ModelNode {
   readonly name: string
   id: string
+  /** Changes when it restarts. */
+  instance = 'first'
+  /** Like releases up to 0.7.0, it names no instance, and refuses `since`. */
+  isEarlier = false
   fault: Fault | null = null
   /** How many blocks it proves to consumers, up to 9. They have nothing to do with `chain`. */
   height = 0
@@ -60,6 +66,8 @@ export class ModelNode {
   ignoresChain = false
   /** A proxy refuses `/v1/status`. */
   isStatusClosed = false
+  /** A proxy refuses all but writes. */
+  isWriteOnly = false
   /** It responds to `/v1/status` only once this is false. */
   holdsStatus = false
   /** A block takes its messages whenever any node is asked for states. */
@@ -71,12 +79,18 @@ export class ModelNode {
   status: object = {}
   /** Final messages whose blocks it has pruned, or not yet fetched. */
   lacks: readonly string[] = []
+  /** It holds the ids of all blocks from this one on. */
+  minSince = 1
   /** Its acknowledgements' `diseq-min-height`. Releases up to 0.6.0 send none. */
   minHeight: number | null = null
   /** It refuses to report a message as unknown. */
   saysBehind = false
+  /** It may skip blocks, and is not near the tip: it also refuses writes. */
+  isBehind = false
   /** Accepted requests, such as "m1 m2", or "[m1 m2]" for a group. */
   readonly requests: string[] = []
+  /** The `since` of each. */
+  readonly sinces: (number | null)[] = []
   /** Requests that it holds, and that their client has not given up. */
   openCount = 0
   refusedCount = 0
@@ -185,7 +199,7 @@ export class ModelNetwork extends EventEmitter {
     if (refusal) return refuse(response, refusal)
     const waitMs = Number(searchParams.get('waitMs'))
     if (route === 'status') return this.#report(node, response)
-    if (route === 'messages') return this.#submit(node, response, body as Input[], searchParams.has('group'))
+    if (route === 'messages') return this.#submit(node, response, body as Input[], searchParams)
     if (route.startsWith('messages/'))
       return this.#lookUp(node, response, body ?? route.split('/')[1], waitMs)
     if (node.height > 0 && (await prove(node.height, url, response))) return
@@ -202,12 +216,17 @@ export class ModelNetwork extends EventEmitter {
     this.emit(`${node.name} reports`)
   }
 
-  async #submit(node: ModelNode, response: ServerResponse, inputs: readonly Input[], isGroup: boolean) {
+  async #submit(node: ModelNode, response: ServerResponse, inputs: readonly Input[], query: URLSearchParams) {
     const { fault } = node
+    const [isGroup, since] = [query.has('group'), query.has('since') ? Number(query.get('since')) : null]
     const names = inputs.map(({ data }) => atob(data.slice(0, 16)).trim())
+    const ids = inputs.map(idOfInput)
+    for (const [at, id] of ids.entries()) this.#names.set(id, names[at] ?? '')
+    const duplicates = [...ids.keys()].filter((at) => this.#stateOf(node, ids[at] ?? '').state !== 'unknown')
     const isPendingElsewhere =
       isGroup && names.some((name) => node.heard.includes(name) && !this.chain.includes(name))
     const refusal =
+      deliveryRefusalOf(node, since, duplicates.length < ids.length) ||
       (typeof fault === 'object' && fault) ||
       (names.includes('invalid') && { status: 422, code: 'invalid-body' }) ||
       (isPendingElsewhere && { status: 409, code: 'not-a-group' })
@@ -218,9 +237,7 @@ export class ModelNetwork extends EventEmitter {
       node.refusedCount++
       return void this.emit(`${node.name} refuses`)
     }
-    const ids = inputs.map(idOfInput)
-    for (const [at, id] of ids.entries()) this.#names.set(id, names[at] ?? '')
-    const duplicates = [...ids.keys()].filter((at) => this.#stateOf(node, ids[at] ?? '').state !== 'unknown')
+    node.sinces.push(since)
     node.requests.push(isGroup ? `[${names.join(' ')}]` : names.join(' '))
     if (fault !== 'drops') node.queue.push(...names)
     this.emit(`${node.name} accepts`)
@@ -235,19 +252,20 @@ export class ModelNetwork extends EventEmitter {
   /** @param asked one id, or the body that lists several. */
   async #lookUp(node: ModelNode, response: ServerResponse, asked: unknown, waitMs: number): Promise<void> {
     const ids = typeof asked === 'string' ? [asked] : (asked as { ids: string[] }).ids
+    const saysBehind = node.saysBehind || node.isBehind
     const states = () => ids.map((id) => this.#stateOf(node, id))
     for (const each of Object.values(this.nodes)) if (each.isFinalizing) this.finalize(each)
     this.emit(`${node.name} is asked`)
     await this.#hold(
       node,
       response,
-      () => waitMs === 0 || node.saysBehind || states().every(({ state }) => state === 'final'),
+      () => waitMs === 0 || saysBehind || states().every(({ state }) => state === 'final'),
       waitMs,
     )
     const messages = states()
     if (typeof asked === 'string' && 'reasonCode' in node.status)
       response.setHeader('diseq-not-ready', `${node.status.reasonCode}`)
-    else if (node.saysBehind && messages.some(({ state }) => state === 'unknown'))
+    else if (saysBehind && messages.some(({ state }) => state === 'unknown'))
       return refuse(response, { status: 503, code: waitMs > 0 ? 'not-ready' : 'no-validator' })
     if (typeof asked !== 'string') return reply(response, 200, { messages })
     if (messages[0]?.state === 'unknown') return refuse(response, { status: 404, code: 'not-found' })
@@ -279,14 +297,27 @@ export class ModelNetwork extends EventEmitter {
 
 /** Adds the node's identity to the response, and returns its reason to refuse any request. */
 function admit(node: ModelNode, route: string, { headers }: IncomingMessage, response: ServerResponse) {
-  if (route === 'status' && node.isStatusClosed) return { status: 403, body: '<html>' }
+  const isClosed = node.isWriteOnly ? route !== 'messages' : route === 'status' && node.isStatusClosed
+  if (isClosed) return { status: 403, body: '<html>' }
   const chain = node.isForeign ? 'f'.repeat(64) : trust.genesis.hash
   response.setHeader('diseq-node', node.id).setHeader('diseq-genesis-hash', chain)
+  if (!node.isEarlier) response.setHeader('diseq-instance', node.instance)
   if (!node.ignoresChain && (headers['diseq-genesis-hash'] ?? chain) !== chain)
     return { status: 409, code: 'other-chain' }
-  if ((headers['diseq-node'] ?? node.id) !== node.id) return { status: 412, code: 'other-node' }
+  const identities = node.isEarlier ? [node.id] : [node.id, `${node.id}/${node.instance}`]
+  if (!identities.includes(String(headers['diseq-node'] ?? node.id)))
+    return { status: 412, code: 'other-node' }
   if (node.fault === 'denies') return { status: 403, code: 'forbidden' }
   return node.fault === 'overloaded' ? { status: 503, code: 'busy', retryAfter: 1 } : undefined
+}
+
+/** Why a node takes no write that is valid (protocol CL7 and CL8). @param isNew whether a message is no duplicate. */
+function deliveryRefusalOf(node: ModelNode, since: number | null, isNew: boolean): Refusal | undefined {
+  const { isEarlier, isBehind, minSince } = node
+  if (since !== null && (isEarlier || !(Number.isSafeInteger(since) && since >= 1)))
+    return { status: 400, code: 'invalid-parameter', detail: 'since' }
+  if (isBehind) return { status: 503, code: 'no-validator', reasonCode: 'catching-up' }
+  return since !== null && since < minSince && isNew ? { status: 410, code: 'pruned', minSince } : undefined
 }
 
 function reply(response: ServerResponse, status: number, body: unknown): void {
@@ -295,10 +326,10 @@ function reply(response: ServerResponse, status: number, body: unknown): void {
 
 function refuse(
   response: ServerResponse,
-  { status, code, detail = code, retryAfter, body, isJson }: Refusal,
+  { status, code, detail = code, retryAfter, body, isJson, ...fields }: Refusal,
 ): void {
   if (retryAfter !== undefined) response.setHeader('retry-after', retryAfter)
   if (body !== undefined)
     response.writeHead(status, isJson ? { 'content-type': 'application/json' } : {}).end(body)
-  else reply(response, status, { type: `urn:diseq:problem:${code}`, detail })
+  else reply(response, status, { type: `urn:diseq:problem:${code}`, detail, ...fields })
 }

@@ -7,13 +7,17 @@ const streakMax = 32
 const streakMin = 4
 /** How often a request is repeated. Other clients take turns too, so the next node is as good as random. A 404 is the
  *  usual response to a poll, and a later poll makes up for it. */
-const repeatsMax = { pruned: 16, foreign: 16, absent: 2 } as const
+const repeatsMax = { pruned: 16, behind: 16, foreign: 16, absent: 2, 'other-node': 16 } as const
+
+/** What another node at the same address may do better. */
+export type Lack = keyof typeof repeatsMax
 
 export class Balancers {
   readonly #addresses = new Map<string, { nodeId: string | undefined; streak: number; hasChanged: boolean }>()
 
   /** Records which node has responded at an address. Older nodes do not say. */
-  heard(address: string, nodeId: string | undefined): void {
+  heard(address: string, instance: string | undefined): void {
+    const nodeId = withoutInstance(instance)
     const known = this.#addresses.get(address)
     if (known !== undefined && known.nodeId === nodeId) known.streak += 1
     else this.#addresses.set(address, { nodeId, streak: 1, hasChanged: known !== undefined })
@@ -21,7 +25,7 @@ export class Balancers {
 
   /** Records that an address has served what it had just lacked. */
   contradicted(address: string, nodeId: string | undefined): void {
-    this.#addresses.set(address, { nodeId, streak: 1, hasChanged: true })
+    this.#addresses.set(address, { nodeId: withoutInstance(nodeId), streak: 1, hasChanged: true })
   }
 
   isBalanced(address: string): boolean {
@@ -30,11 +34,17 @@ export class Balancers {
   }
 
   /** Whether to send a request to the same address again, after it has been repeated so often. */
-  isWorthRepeating(address: string, outcome: keyof typeof repeatsMax, repeats: number): boolean {
+  isWorthRepeating(address: string, outcome: Lack, repeats: number): boolean {
     const { nodeId, streak = 0 } = this.#addresses.get(address) ?? {}
-    const isWorthFindingOut = outcome === 'pruned' || (outcome === 'foreign' && nodeId !== undefined)
+    const isWorthFindingOut =
+      outcome === 'pruned' || outcome === 'behind' || (outcome === 'foreign' && nodeId !== undefined)
     return (
       repeats < repeatsMax[outcome] && (this.isBalanced(address) || (isWorthFindingOut && streak < streakMin))
     )
   }
+}
+
+/** A restart does not make a node a load balancer. */
+export function withoutInstance(nodeId: string | undefined): string | undefined {
+  return nodeId?.split('/')[0]
 }

@@ -5,6 +5,7 @@ import type { LostTrials } from './downloads.ts'
 import { type Busy, cancelled, requireChain } from './errors.ts'
 import type { FailureReports } from './reports.ts'
 import { sleep, unlessAborted } from './signals.ts'
+import { Since } from './since.ts'
 
 /** A node that has not answered after this time is no longer the only one asked. */
 export const hedgeMs = 1_000
@@ -56,8 +57,7 @@ export class Endpoints {
   readonly balancers = new Balancers()
   readonly lostTrials: LostTrials = new Map()
   readonly reports: FailureReports
-  /** That of the last acknowledgement. No earlier block contains a message that is first sent now. */
-  minHeight = 1
+  readonly since = new Since()
   #genesisHash: string | undefined
   /** Whether a node has responded. One that is too old to name its chain leaves the client without one. */
   #hasMetNode = false

@@ -106,6 +106,23 @@ export class CredentialsDropped extends ClientError {}
 /** A node's refusal while its disk has stalled. Another node may accept the request, and so may this one later. */
 export class DiskStalled extends ClientError {}
 
+/** A node has stored nothing, because it reaches no validator or may be behind. Another node may accept the request. */
+export class NoValidator extends ClientError {}
+
+/** The same, and this node will accept it once it has caught up. */
+export class CatchingUp extends NoValidator {}
+
+/** A node cannot tell whether messages that were sent before this height are final. */
+export class TooOldToResend extends ClientError {
+  readonly minSince: number
+
+  constructor(node: string, minSince: number) {
+    const sentence = `${node} cannot tell whether the messages are final in a pruned block; look them up at an archive node`
+    super('failed', sentence, { node, status: 410 })
+    this.minSince = minSince
+  }
+}
+
 /** A node's release lacks the route. Another node may have it. */
 export class TooOld extends ClientError {}
 

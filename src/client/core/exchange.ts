@@ -1,9 +1,9 @@
 // Sends one JSON request to one node and classifies the response. A proxy may be in front of the node, or another
 // service may be at its address, so only responses from the node itself are authoritative.
 import { ByteCollector } from '../../util/byte-collector.ts'
-import { ClientError, DiskStalled } from './errors.ts'
+import { CatchingUp, ClientError, DiskStalled, NoValidator, TooOldToResend } from './errors.ts'
 import type { OneNode } from './options.ts'
-import { chainHeader, nodeIdHeader, RoundTrip } from './round-trip.ts'
+import { chainHeader, nodeIdHeader, nodeIdOf, RoundTrip } from './round-trip.ts'
 import { isCrossOrigin, pageOrigin } from './unreachable.ts'
 
 export interface Exchange {
@@ -24,7 +24,7 @@ export interface Reply {
   readonly node: string
   /** The node's genesis hash; undefined if the node is too old to send it. */
   readonly genesisHash: string | undefined
-  /** Tells the nodes behind a load balancer apart; undefined if the node is too old to send it. */
+  /** As `nodeIdOf` gives it. */
   readonly nodeId?: string | undefined
   /** Of an acknowledgement: the lowest block that may contain one of its messages, if the node says. */
   readonly minHeight?: number | undefined
@@ -111,7 +111,7 @@ export async function replyOf(
     node,
     body: parseBody(await textOf(node, roundTrip, response), response, node),
     genesisHash: headers.get(chainHeader) ?? undefined,
-    nodeId: headers.get(nodeIdHeader) ?? undefined,
+    nodeId: nodeIdOf(headers),
     minHeight: Number(headers.get('diseq-min-height')) || undefined,
     notReady: headers.get('diseq-not-ready') ?? undefined,
     retryAfter: headers.get('retry-after'),
@@ -150,6 +150,14 @@ export function isDiskStalled({ body }: Pick<Reply, 'body'>): boolean {
   return (body as { reasonCode?: unknown } | null | undefined)?.reasonCode === 'disk-stalled'
 }
 
+export function isCatchingUp({ body }: Pick<Reply, 'body'>): boolean {
+  return (body as { reasonCode?: unknown } | null | undefined)?.reasonCode === 'catching-up'
+}
+
+export function isNoValidator({ body }: Pick<Reply, 'body'>): boolean {
+  return (body as { type?: unknown } | null | undefined)?.type === `${problemPrefix}no-validator`
+}
+
 export function isOverQuota({ body }: Pick<Reply, 'body'>): boolean {
   return (body as { type?: unknown } | null | undefined)?.type === `${problemPrefix}over-quota`
 }
@@ -173,9 +181,16 @@ export function errorOfReply({
   }
   if (isDiskStalled({ body }))
     return new DiskStalled('failed', `${node} responded: ${sentence}`, { node, status })
-  const { type } = (body ?? {}) as { type?: unknown }
+  const { type, minSince } = (body ?? {}) as Record<string, unknown>
+  if (status === 410 && typeof minSince === 'number') return new TooOldToResend(node, minSince)
   // Fail over instead of retrying a node that reaches no validator.
-  if ((status === 503 && type !== `${problemPrefix}no-validator`) || status === 429)
+  if (isNoValidator({ body }))
+    return new (isCatchingUp({ body }) ? CatchingUp : NoValidator)(
+      'failed',
+      `${node} responded: ${sentence}`,
+      { node, status },
+    )
+  if (status === 503 || status === 429)
     return new ClientError('busy', `${node} is busy: ${sentence}`, { node, status })
   const code = type === `${problemPrefix}other-chain` ? 'other-chain' : status >= 500 ? 'failed' : 'refused'
   return new ClientError(code, `${node} responded: ${sentence}`, { node, status })

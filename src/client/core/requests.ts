@@ -1,5 +1,6 @@
 // HTTP requests with failover and retries: asks the next node if one does not respond, and backs off while one is
 // busy. Requests are idempotent, because identical messages have the same id.
+import { type Lack, withoutInstance } from './balancers.ts'
 import {
   Busy,
   ClientError,
@@ -15,9 +16,11 @@ import {
   errorOfReply,
   exchange,
   isBusyForAll,
+  isCatchingUp,
   isNodesNotFound,
   isNodesProblem,
   isNotThere,
+  isNoValidator,
   isOverQuota,
   type ReceivedReply,
   type Reply,
@@ -26,6 +29,7 @@ import { firstAnswer } from './failover.ts'
 import { forNode, type CallContext, type OneNode } from './options.ts'
 import { untilFrozen } from './probes.ts'
 import { pollMs, retry } from './retries.ts'
+import { checksSince } from './round-trip.ts'
 
 interface Request extends Exchange {
   /** Fallback path for older nodes that do not support `path`. */
@@ -104,7 +108,7 @@ export async function requestOnce(context: OneNode, { olderPath, ...request }: R
   const reply = await fromAnyNode(
     context,
     () => exchange(context, request),
-    request.isElsewhereAsked ? isInconclusive : undefined,
+    (each) => lackOf(each, request),
   )
   const { status } = reply
   if ((status >= 200 && status < 300) || isNotThere(reply)) return reply
@@ -113,6 +117,23 @@ export async function requestOnce(context: OneNode, { olderPath, ...request }: R
     throw new TooOld('refused', `${context.node} is too old to prove ${request.feature}; upgrade it`, reply)
   const error = errorOfReply({ ...reply, path: request.path })
   throw error.code === 'busy' ? noteBusy(context, reply, error) : error
+}
+
+/** A request that names a node wants only that node's response. Any other wants a node that can serve it. */
+function lackOf(reply: Reply, { path, nodeId, isElsewhereAsked }: Request): Lack | undefined {
+  const { status } = reply
+  if (nodeId !== undefined)
+    return status === 412 && withoutInstance(reply.nodeId) !== withoutInstance(nodeId)
+      ? 'other-node'
+      : undefined
+  const isTooOld = status === 400 && /^\/v1\/messages\?.*since=/.test(path) && !checksSince(reply.nodeId)
+  if (isTooOld) return 'other-node'
+  if (isNoValidator(reply)) return isCatchingUp(reply) ? 'behind' : 'other-node'
+  return prunedOf(reply) ?? (isElsewhereAsked && isInconclusive(reply) ? 'absent' : undefined)
+}
+
+function prunedOf(reply: Pick<Reply, 'status'>): Lack | undefined {
+  return isPruned(reply) ? 'pruned' : undefined
 }
 
 function noteBusy(
@@ -128,12 +149,12 @@ function noteBusy(
   return error
 }
 
-/** Repeats a request if another node behind the same address may have what this one lacks: the chain, a pruned block, or
- *  whatever `isAbsent` finds missing. */
+/** Repeats a request if another node behind the same address may have what this one lacks: the chain, or whatever
+ *  `findLack` finds missing. */
 export async function fromAnyNode<R extends Pick<Reply, 'status' | 'nodeId'>>(
   { node, endpoints: { balancers, reports } }: OneNode,
   send: () => Promise<R>,
-  isAbsent?: (reply: R) => boolean,
+  findLack: (reply: R) => Lack | undefined = prunedOf,
 ): Promise<R> {
   let skipped: ClientError[] = []
   for (let repeats = 0; ; repeats++) {
@@ -141,7 +162,7 @@ export async function fromAnyNode<R extends Pick<Reply, 'status' | 'nodeId'>>(
       const reply = await send()
       reports.noteRetried(skipped)
       if (repeats > 0 && reply.status === 200) balancers.contradicted(node, reply.nodeId)
-      const lack = isPruned(reply) ? 'pruned' : isAbsent?.(reply) && 'absent'
+      const lack = findLack(reply)
       if (!lack || !balancers.isWorthRepeating(node, lack, repeats)) return reply
     } catch (error) {
       // An older node ignores the chain that a request names, and may have stored its messages.

@@ -1,7 +1,15 @@
 // A call's deadline, and every pause between its attempts (protocol CL2). Loops nest: a wait polls, and each poll retries a
 // busy node. A loop has a limit of its own, but all loops of a call share its deadline and its signal.
 import { timerMaxMs } from './durations.ts'
-import { Cancelled, ClientError, cancelled, DiskStalled, deadlinePassed, decisiveOf } from './errors.ts'
+import {
+  Cancelled,
+  ClientError,
+  cancelled,
+  DiskStalled,
+  deadlinePassed,
+  decisiveOf,
+  CatchingUp,
+} from './errors.ts'
 import type { CallContext } from './options.ts'
 import { childOf } from './signals.ts'
 
@@ -138,7 +146,9 @@ export function isTransient({ code, status }: ClientError, hasAnswered: boolean)
 export function retryDuringRestart<T>(context: CallContext, attempt: () => Promise<T>): Promise<T> {
   const { hasAnswered } = context.endpoints
   return retry(context, attempt, (error) =>
-    isDown(error) && (hasAnswered || error instanceof DiskStalled) ? pollMs : undefined,
+    isDown(error) && (hasAnswered || error instanceof DiskStalled || error instanceof CatchingUp)
+      ? pollMs
+      : undefined,
   )
 }
 

@@ -11,6 +11,17 @@ import { isHttp2Only, isReset, unreachable } from './unreachable.ts'
 export const chainHeader = 'diseq-genesis-hash'
 export const nodeIdHeader = 'diseq-node'
 
+/** Names the node that has responded, until it restarts. Nodes of release 0.7.0 and earlier keep their id, or have none. */
+export function nodeIdOf(headers: Headers): string | undefined {
+  const [node, instance] = [headers.get(nodeIdHeader), headers.get('diseq-instance')]
+  return node === null || instance === null ? (node ?? undefined) : `${node}/${instance}`
+}
+
+/** Whether the node with this id checks the parameter `since`. */
+export function checksSince(nodeId: string | undefined): boolean {
+  return nodeId?.includes('/') === true
+}
+
 /** A node that has left requests unanswered for this long may be frozen. */
 export const suspicionMs = 600
 
@@ -61,7 +72,7 @@ export class RoundTrip {
     })
     this.#silence.heard(0)
     const genesisHash = response.headers.get(chainHeader) ?? undefined
-    const nodeId = response.headers.get(nodeIdHeader) ?? undefined
+    const nodeId = nodeIdOf(response.headers)
     // A proxy's own errors name no node.
     if (genesisHash !== undefined || response.status === 410) endpoints.balancers.heard(node, nodeId)
     try {

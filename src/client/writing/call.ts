@@ -5,7 +5,6 @@ import type { Message, MessageId } from '../../types/index.ts'
 import { type ClientError, withOutcome } from '../core/errors.ts'
 import type { MessageState, OutgoingMessage } from '../json/replies.ts'
 import { checkMessage, messageToJson } from '../json/replies.ts'
-import type { Age } from './lookup.ts'
 
 /** The calls of one `sendMany`. They keep their order across namespaces, and none follows one that failed. */
 export class Stream {
@@ -53,8 +52,8 @@ export class Call {
   readonly accepted: Promise<Acceptance>
   /** How many requests a node may have stored its messages for. */
   copyCount = 0
-  /** As of the first of those requests. */
-  age: Required<Age> | undefined
+  /** The client's `since` and its clock at the first of those requests. */
+  first = { since: 0, atMs: 0 }
   /** The ids that a node must acknowledge, once the messages are encoded. */
   ids: readonly (MessageId | undefined)[] = []
   #settle: { resolve(acceptance: Acceptance): void; reject(error: unknown): void } | undefined
@@ -100,8 +99,8 @@ export class Call {
     return this.encode()
   }
 
-  noteAttempt(age: Required<Age>): void {
-    if (this.copyCount === 0) this.age = age
+  noteAttempt(now: Call['first']): void {
+    if (this.copyCount === 0) this.first = now
     this.copyCount += 1
   }
 

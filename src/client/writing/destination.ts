@@ -2,18 +2,23 @@
 // destination, whether it is new or resent.
 //
 // What a destination knows holds for a node, not for its address, which a load balancer may give to several. So once a node has
-// acknowledged something, each request names it, and any other refuses. That ends the destination.
+// acknowledged something, each request names it. Any other refuses, and so does that node after a restart, in which it may
+// have lost messages. That ends the destination.
 import { ClientError, cancelled, isInvalid } from '../core/errors.ts'
-import { exchange, type Reply } from '../core/exchange.ts'
+import type { Reply } from '../core/exchange.ts'
 import type { OneNode } from '../core/options.ts'
-import { fromAnyNode, whileBusy } from '../core/requests.ts'
+import { checksSince } from '../core/round-trip.ts'
 import { SharedWork } from '../core/shared-work.ts'
 import { resend } from './resend.ts'
 import type { Entry, SentLog } from './sent-log.ts'
+import { readStatus } from './status.ts'
 import { type Acknowledgement, type Submission, submitTo } from './submission.ts'
 
-/** Why a destination starts. After a `handover`, the same address leads to another node than before. */
-export type DestinationStart = 'first' | 'failure' | 'handover'
+export interface DestinationStart {
+  readonly failedAtMs?: number
+  /** The only node that it may post to. By default the first that acknowledges. */
+  readonly nodeId?: string | undefined
+}
 
 /** A response shows the node's chain for this long. */
 const identifiedMs = 1_000
@@ -23,10 +28,9 @@ export class Destination {
   readonly failedAtMs: number
   readonly #log: SentLog
   readonly #isOrdered: boolean
-  readonly #isHandover: boolean
   #isIdentified = false
   /** Whether several nodes of the client's chain have responded at the address. */
-  #isShared: boolean
+  #isShared = false
   /** Undefined until a node has acknowledged something, and for one that is too old to say. */
   #nodeId: string | undefined
   /** The node has all log entries before this position, plus those at the positions in `#ahead`. */
@@ -36,17 +40,16 @@ export class Destination {
 
   constructor(
     log: SentLog,
-    {
-      isOrdered,
-      start,
-      nowMs,
-    }: { readonly isOrdered: boolean; readonly start: DestinationStart; readonly nowMs: number },
+    { isOrdered, failedAtMs = -Infinity, nodeId }: DestinationStart & { readonly isOrdered: boolean },
   ) {
     this.#log = log
     this.#isOrdered = isOrdered
-    this.#isHandover = start === 'handover'
-    this.#isShared = this.#isHandover
-    this.failedAtMs = start === 'failure' ? nowMs : -Infinity
+    this.#nodeId = nodeId
+    this.failedAtMs = failedAtMs
+  }
+
+  get nodeId(): string | undefined {
+    return this.#nodeId
   }
 
   /** Posts a submission after the log's entries before `end`. @throws ClientError; status 412 ends the destination. */
@@ -75,12 +78,8 @@ export class Destination {
       )
   }
 
-  /** Resends entries, whatever the node has. @returns those that it was given. @throws as `deliver` */
-  async resend(
-    context: OneNode,
-    sent: readonly Entry[],
-    before = this.#log.evicted,
-  ): Promise<ReadonlySet<Entry>> {
+  /** Resends entries, whatever the node has. @throws as `deliver` */
+  async resend(context: OneNode, sent: readonly Entry[], before = this.#log.evicted): Promise<void> {
     const post = async (submission: Submission) => {
       const { reply } = await this.#post(context, submission)
       if (this.#isOrdered && reply.nodeId !== this.#nodeId)
@@ -90,7 +89,7 @@ export class Destination {
         })
     }
     try {
-      return await resend(context, { log: this.#log, sent, before, post, isHandover: this.#isHandover })
+      await resend(context, { log: this.#log, sent, before, post })
     } catch (error) {
       if (!(error instanceof ClientError) || !isInvalid(error) || error.status === 412) throw error
       // The refusal concerns earlier messages, so another node may still accept the new ones.
@@ -100,12 +99,8 @@ export class Destination {
 
   async #resendMissing(context: OneNode): Promise<void> {
     const missing = this.#log.from(this.#next).filter((entry) => !this.has(entry))
-    const resent = await this.resend(context, missing)
-    for (const entry of missing) {
-      if (entry.at >= this.#next) this.#ahead.add(entry.at)
-      // Behind a load balancer any request may be a handover, so none looks up the same messages again.
-      if (this.#isHandover && !resent.has(entry)) this.#log.delete(entry)
-    }
+    await this.resend(context, missing)
+    for (const { at } of missing) if (at >= this.#next) this.#ahead.add(at)
   }
 
   /** Whether the node may be missing an entry before `end`. */
@@ -118,7 +113,9 @@ export class Destination {
   }
 
   async #post(context: OneNode, submission: Submission): Promise<Acknowledgement> {
-    if (!this.#isIdentified) await identify(context)
+    const { endpoints, node } = context
+    const needsHeight = endpoints.since.isStale && checksSince(endpoints.of(node).nodeId)
+    if (needsHeight || (!this.#isIdentified && isUnseen(context))) await readStatus(context)
     const acknowledgement = await this.#submit(context, submission)
     this.#isIdentified = true
     if (this.#isOrdered) this.#nodeId ??= acknowledgement.reply.nodeId
@@ -128,6 +125,7 @@ export class Destination {
   /** A node of release 0.4.0 and of another chain may take over the address at any time. So even where any of the chain's
    *  nodes would do, a request names the one that was there last, until that shows a load balancer (protocol CL1). */
   async #submit(context: OneNode, submission: Submission): Promise<Acknowledgement> {
+    this.#isShared ||= context.endpoints.balancers.isBalanced(context.node)
     if (this.#nodeId !== undefined || this.#isShared) return submitTo(context, submission, this.#nodeId)
     try {
       return await submitTo(context, submission, context.endpoints.of(context.node).nodeId)
@@ -139,11 +137,9 @@ export class Destination {
   }
 }
 
-/** A node of release 0.4.0 ignores the chain that a request names, so it must show its own first (protocol CL1). Any
- *  status will do: a proxy may allow only writes. @throws ClientError */
-async function identify(context: OneNode): Promise<void> {
-  const { endpoints, node } = context
-  if (endpoints.genesisHash === undefined || performance.now() - endpoints.of(node).heardAtMs < identifiedMs)
-    return
-  await whileBusy(context, () => fromAnyNode(context, () => exchange(context, { path: '/v1/status' })))
+/** A node of release 0.4.0 ignores the chain that a request names, so it must show its own first (protocol CL1). */
+function isUnseen({ endpoints, node }: OneNode): boolean {
+  return (
+    endpoints.genesisHash !== undefined && performance.now() - endpoints.of(node).heardAtMs >= identifiedMs
+  )
 }

@@ -3,7 +3,7 @@ import { ClientError } from '../core/errors.ts'
 import type { CallContext, OneNode } from '../core/options.ts'
 import { retry } from '../core/retries.ts'
 import { Destination, type DestinationStart } from './destination.ts'
-import type { SentLog } from './sent-log.ts'
+import type { Entry, SentLog } from './sent-log.ts'
 
 export class Destinations {
   readonly #context: CallContext
@@ -18,15 +18,19 @@ export class Destinations {
   }
 
   of(node: string): Destination {
-    return this.#byAddress.get(node) ?? this.renew(node, 'first')
+    return this.#byAddress.get(node) ?? this.renew(node)
   }
 
-  renew(node: string, start: DestinationStart): Destination {
-    const destination = new Destination(this.#log, {
-      isOrdered: !this.#isSpread,
-      start,
-      nowMs: this.#context.now(),
-    })
+  /** The destination of one node at an address. @param lacked an entry that the node has said it does not know. */
+  at(node: string, nodeId: string | undefined, lacked: Entry | undefined): Destination {
+    if (this.#isSpread) return new Destination(this.#log, { isOrdered: false, nodeId })
+    const current = this.of(node)
+    const isRight = current.nodeId === nodeId && (lacked === undefined || !current.has(lacked))
+    return isRight ? current : this.renew(node, { nodeId })
+  }
+
+  renew(node: string, start: DestinationStart = {}): Destination {
+    const destination = new Destination(this.#log, { isOrdered: !this.#isSpread, ...start })
     this.#byAddress.set(node, destination)
     return destination
   }
@@ -40,7 +44,7 @@ export class Destinations {
         return await use(destination)
       } catch (error) {
         if (!(error instanceof ClientError) || error.code !== 'refused' || error.status !== 412) throw error
-        if (this.of(node) === destination) this.renew(node, 'handover')
+        if (this.of(node) === destination) this.renew(node)
         throw new ClientError('busy', `${node} leads to another node at each request`, { node, status: 412 })
       }
     }
@@ -51,8 +55,8 @@ export class Destinations {
    *  messages, and it misses those that now go to another node, so its destination starts anew. */
   demote(node: string, destination: Destination | undefined): void {
     const { endpoints } = this.#context
-    if (endpoints.writeOrder.length === 1 || destination !== this.of(node)) return
-    this.renew(node, this.#isSpread ? 'first' : 'failure')
+    if (destination !== this.of(node)) return
+    this.renew(node, this.#isSpread ? {} : { failedAtMs: this.#context.now() })
     if (!this.#isSpread) endpoints.moveWrites(node, 'last')
   }
 }

@@ -4,15 +4,15 @@
 // submission, it gets every earlier acknowledged one that may still be pending. Each node then holds a prefix of the
 // same sequence, so it does not matter whose batches reach a block first.
 import type { MessageId } from '../../types/index.ts'
-import { Cancelled, ClientError, isInvalid, isPruned, OverQuota } from '../core/errors.ts'
+import { Cancelled, ClientError, isInvalid, isPruned, OverQuota, TooOldToResend } from '../core/errors.ts'
 import { forNode, type ClientOptions, type CallContext, type OneNode } from '../core/options.ts'
 import { unlessFrozen } from '../core/probes.ts'
 import { retry, retryDuringRestart, isDown } from '../core/retries.ts'
 import { overdueMs, type ResendHook, statesOf } from './finality.ts'
 import { Destinations } from './destinations.ts'
-import { type Age, statusOf } from './lookup.ts'
 import { type Entry, SentLog } from './sent-log.ts'
-import type { Acknowledgement, Submission } from './submission.ts'
+import { readStatus } from './status.ts'
+import type { Submission } from './submission.ts'
 import { type Accepted, type Reader, WriteRound } from './write-round.ts'
 
 interface Sent<T> extends Accepted<T> {
@@ -21,9 +21,14 @@ interface Sent<T> extends Accepted<T> {
   readonly onSettled: () => void
 }
 
+interface Overdue {
+  readonly entry: Entry
+  readonly ids: readonly MessageId[]
+  readonly onStates: Parameters<ResendHook>[2]
+}
+
 export class Outbox {
   readonly isSpread: boolean
-  readonly #context: CallContext
   readonly #fanout: number
   readonly #log = new SentLog()
   readonly #destinations: Destinations
@@ -33,7 +38,6 @@ export class Outbox {
     if (!(fanout >= 1 && (Number.isInteger(fanout) || fanout === Infinity)))
       throw new RangeError(`fanout: expected a positive number of nodes, got ${fanout}`)
     this.isSpread = isSpread === true
-    this.#context = context
     this.#destinations = new Destinations(context, this.#log, { isSpread: this.isSpread })
     this.#fanout = Math.min(fanout, context.endpoints.writeOrder.length)
   }
@@ -87,45 +91,60 @@ export class Outbox {
 
   #record<T>(all: readonly [Accepted<T>, ...Accepted<T>[]], { isGroup }: Submission): Sent<T> {
     const [first] = all
-    this.#context.endpoints.minHeight = first.reply.minHeight ?? this.#context.endpoints.minHeight
     const entry = this.#log.add({
       json: first.json,
       isGroup,
       ids: first.answer.ids,
       namespaces: first.calls.flatMap((call) => call.namespaces),
       holders: all.map(({ reply: { node, nodeId } }) => ({ node, nodeId })),
-      age: ageOf(first),
+      since: first.since,
     })
     for (const { destination, reply } of all) destination.add(entry, reply)
     return { ...first, resendHook: this.#createResendHook(entry), onSettled: () => this.#log.delete(entry) }
   }
 
-  /** Each call asks the next node whether it has seen the messages, and resends them there if not. */
+  /** Each call asks the next node whether it has seen the messages, and resends them there if not. The address that has
+   *  acknowledged them comes last: it may lead to another node, or to one that has been restored. */
   #createResendHook(entry: Entry): ResendHook {
     let round = 0
     return async (call, ids, onStates) => {
       const { endpoints } = call
       const context = { ...call, timeoutMs: Math.min(call.timeoutMs, overdueMs) }
-      const holder = entry.holders[0]?.node
-      const others = endpoints.writeOrder.filter(
-        (node) => node !== holder || endpoints.balancers.isBalanced(node),
-      )
-      for (const node of endpoints.readOrder(others, round++)) {
+      const holder = entry.holders[0]?.node ?? ''
+      const others = endpoints.writeOrder.filter((node) => node !== holder)
+      let hasFailed = false
+      for (const node of [...endpoints.readOrder(others, round++), holder]) {
         try {
-          const { states, nodeId } = await unlessFrozen(context, node, (own) =>
-            statesOf(own, ids, { waitMs: 0 }),
-          )
-          onStates?.(states)
-          if (states.every(({ state }) => state !== 'unknown')) return true
-          if (entry.holders.some((each) => each.node === node && each.nodeId === nodeId)) continue
-          await this.#moveTo(forNode(context, node), entry, nodeId)
-          return true
+          if (await this.#spreadTo(context, node, { entry, ids, onStates })) return true
         } catch (error) {
           if (!(error instanceof ClientError) || error instanceof Cancelled) throw error
           endpoints.reports.noteRetried([error])
+          hasFailed = true
         }
       }
-      return false
+      if (hasFailed || ids.every((id) => !this.#log.isTooOld(id))) return false
+      throw new TooOldToResend(holder, Infinity)
+    }
+  }
+
+  /** Resends the entry to a node at this address that does not know it. Behind a load balancer, it looks past its holders.
+   *  @returns whether a node there has the messages now. */
+  async #spreadTo(context: CallContext, node: string, { entry, ids, onStates }: Overdue): Promise<boolean> {
+    let isHeld = false
+    for (let repeats = 0; ; repeats++) {
+      const { states, nodeId } = await unlessFrozen(context, node, (own) => statesOf(own, ids, { waitMs: 0 }))
+      onStates?.(states)
+      const unknown = states.filter(({ state }) => state === 'unknown')
+      isHeld ||= unknown.length === 0
+      if (unknown.length > 0) {
+        await this.#moveTo(forNode(context, node), entry, nodeId)
+        return isHeld || unknown.every(({ id }) => this.#log.isOpen(id))
+      }
+      if (
+        !holds(entry, node, nodeId) ||
+        !context.endpoints.balancers.isWorthRepeating(node, 'other-node', repeats)
+      )
+        return isHeld
     }
   }
 
@@ -134,20 +153,18 @@ export class Outbox {
   async #moveTo(context: OneNode, entry: Entry, nodeId: string | undefined): Promise<void> {
     const { node, endpoints } = context
     const isLogged = !this.isSpread && this.#log.get(entry.at) !== undefined
-    if (isLogged && this.#destinations.of(node).has(entry)) this.#destinations.renew(node, 'first')
-    await this.#destinations.use(context, async (destination) => {
-      if (!isLogged) await destination.resend(context, [entry], [])
-      await destination.catchUp(context, this.#log.end)
-    })
+    const destination = this.#destinations.at(node, nodeId, isLogged ? entry : undefined)
+    if (!isLogged) await destination.resend(context, [entry], [])
+    await destination.catchUp(context, this.#log.end)
     const suspects = entry.holders.flatMap((other) => (other.node === node ? [] : other.node))
-    entry.holders.push({ node, nodeId })
-    if (this.isSpread || (await statusOf(context)).isReady === false) return
+    if (!holds(entry, node, nodeId)) entry.holders.push({ node, nodeId })
+    if (this.isSpread || !entry.ids.some((id) => this.#log.isOpen(id))) return
+    if ((await readStatus(context, (status) => status.nodeId === nodeId)).isReady === false) return
     for (const suspect of suspects) this.#destinations.demote(suspect, this.#destinations.of(suspect))
     endpoints.moveWrites(node, 'first')
   }
 }
 
-/** If the node names no height, that of the oldest call. */
-function ageOf({ reply: { minHeight }, calls }: Acknowledgement): Age {
-  return minHeight === undefined ? (calls[0]?.age ?? { minHeight: 1 }) : { minHeight }
+function holds({ holders }: Entry, node: string, nodeId: string | undefined): boolean {
+  return holders.some((each) => each.node === node && each.nodeId === nodeId)
 }

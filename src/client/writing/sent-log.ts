@@ -1,7 +1,6 @@
 // A bounded log of the submissions that nodes have acknowledged, in that order, for resending after a failover.
 import type { MessageId } from '../../types/index.ts'
 import type { Reply } from '../core/exchange.ts'
-import type { Age } from './lookup.ts'
 
 /** The log's memory limit. The oldest entries are evicted first. */
 const logBytesMax = 32 * 1024 * 1024
@@ -19,7 +18,8 @@ export interface Entry {
   readonly ids: readonly MessageId[]
   /** Of each message. */
   readonly namespaces: readonly (string | undefined)[]
-  readonly age: Age
+  /** No earlier block contains one of them. At least 1. */
+  readonly since: number
   /** The nodes that acknowledged it, initially or when it was resent as overdue. */
   readonly holders: Pick<Reply, 'node' | 'nodeId'>[]
 }
@@ -27,7 +27,8 @@ export interface Entry {
 export class SentLog {
   readonly #entries = new Map<number, Entry>()
   readonly #evicted = new Map<string | undefined, MessageId>()
-  readonly #closed = new Set<MessageId>()
+  /** With whether the message was too old to resend. */
+  readonly #closed = new Map<MessageId, boolean>()
   #start = 0
   #end = 0
   #sizeBytes = 0
@@ -83,11 +84,15 @@ export class SentLog {
     return !this.#closed.has(id)
   }
 
+  isTooOld(id: MessageId): boolean {
+    return this.#closed.get(id) === true
+  }
+
   /** Call when a message is settled, or has been reported to the application. */
-  close(id: MessageId): void {
-    if (this.#closed.add(id).size <= (2 * this.#sizeBytes) / bytesPerId) return
+  close(id: MessageId, isTooOld = false): void {
+    if (this.#closed.set(id, isTooOld).size <= (2 * this.#sizeBytes) / bytesPerId) return
     const logged = new Set(this.from(0).flatMap(({ ids }) => ids))
-    for (const each of this.#closed) if (!logged.has(each)) this.#closed.delete(each)
+    for (const each of this.#closed.keys()) if (!logged.has(each)) this.#closed.delete(each)
   }
 
   #evict(entry: Entry): void {

@@ -1,6 +1,6 @@
 // Sends several calls in one request, and gives each its own part of the result.
 import type { MessageId } from '../../types/index.ts'
-import { ClientError, cancelled, withOutcome } from '../core/errors.ts'
+import { ClientError, cancelled, isPruned, withOutcome } from '../core/errors.ts'
 import { bodyOf } from '../core/exchange.ts'
 import type { CallContext } from '../core/options.ts'
 import { within } from '../core/retries.ts'
@@ -117,7 +117,8 @@ function statesOf(
     // Only another call's messages may be late or lost.
     const alone = (error: unknown) => {
       if (ids.every((id) => settled.has(id))) return undefined
-      if (!(error instanceof ClientError) || error.code !== 'refused' || parts.length === 1) throw error
+      const isOfOne = error instanceof ClientError && (error.code === 'refused' || isPruned(error))
+      if (!isOfOne || parts.length === 1) throw error
       return wait([part], { timeoutMs: Math.max(0, deadline - context.now()) })
     }
     const states = unlessAborted(all.catch(alone), call.options.signal, (signal) =>

@@ -1,19 +1,19 @@
 // Posts a submission: the messages of one `POST /v1/messages`, serialized once and sent to one node at a time.
 import { isHexOf } from '../../codec/index.ts'
 import type { MessageId } from '../../types/index.ts'
-import { ClientError } from '../core/errors.ts'
-import { bodyOf, type Exchange, type Reply } from '../core/exchange.ts'
+import { ClientError, NoValidator, TooOldToResend } from '../core/errors.ts'
+import { bodyOf, type Reply } from '../core/exchange.ts'
 import type { OneNode } from '../core/options.ts'
 import { requestOnce, whileBusy } from '../core/requests.ts'
 import { pollMs, retry } from '../core/retries.ts'
+import { checksSince } from '../core/round-trip.ts'
 import { isUnsent } from '../core/unreachable.ts'
 import type { Call } from './call.ts'
+import { requireAllBlocks, requireFinalRefusal } from './earlier-nodes.ts'
 import { overdueMs } from './finality.ts'
-import { type Age, requireCurrent, requireRepeatable, statusIfShown } from './lookup.ts'
 
 /** Maximum size of a merged request. nginx rejects more than 1 MiB by default. */
 export const mergedBytesMax = 1_000_000
-const balancedNodesMax = 16
 
 /** What one attempt carries. */
 interface Content {
@@ -34,14 +34,16 @@ export interface Submission {
   readonly onOverQuota?: ((error: ClientError) => void) | undefined
   /** The content of the next attempt. */
   readonly content: () => Content
-  /** For a resend: the only node that may get it. */
-  readonly clearedBy?: string | undefined
+  /** For a resend: no earlier block contains its messages. */
+  readonly since?: number
   /** How many attempts a node may have accepted. */
   copyCount: number
 }
 
 export interface Acknowledgement extends Content {
   readonly reply: Reply
+  /** No earlier block contains the messages. */
+  readonly since: number
 }
 
 /** The content of a request for these calls. A retry leaves out those that have ended meanwhile.
@@ -71,27 +73,17 @@ export function submitTo(
   submission: Submission,
   nodeId: string | undefined,
 ): Promise<Acknowledgement> {
-  const { isGroup, withReceipt, onThrottled } = submission
-  const query = [...(isGroup ? ['group=true'] : []), ...(withReceipt ? ['receipt=true'] : [])].join('&')
-  const path = `/v1/messages${query === '' ? '' : '?'}${query}`
+  const { isGroup, onThrottled } = submission
   const attempt = async (): Promise<Acknowledgement> => {
-    const overdue = overdueOf(submission, context.now())
-    const clearedBy = overdue.size > 0 ? await requireRepeatable(context, overdue) : submission.clearedBy
-    const { json, ids, calls } = submission.content()
-    submission.copyCount += 1
-    const age = { minHeight: context.endpoints.minHeight, sentAtMs: context.now() }
-    for (const call of calls) call.noteAttempt(age)
     try {
-      const reply = await post(context, { path, json, nodeId }, clearedBy)
-      // A receipt names its messages under a signature.
-      if (!withReceipt) requireIds(reply, ids)
-      return { json, ids, calls, reply }
+      return await post(context, submission, nodeId)
     } catch (error) {
-      const isRefused = error instanceof ClientError && isCertainlyRefused(error)
-      if (isRefused) for (const call of calls) call.copyCount -= 1
-      if (isRefused || (error as ClientError).code === 'busy') submission.copyCount -= 1
-      if (isRefused && isTooFarAhead(error)) requireCurrent(context.node, await statusIfShown(context))
-      throw error
+      // Only the client's height was stale.
+      const { since } = context.endpoints
+      if (!(error instanceof TooOldToResend) || error.minSince <= since.height || mayBeStored(submission))
+        throw error
+      since.note(error.minSince)
+      return post(context, submission, nodeId)
     }
   }
   // A node may refuse a group (409) while the group is pending in another node's batch, but accepts it once that batch
@@ -104,29 +96,56 @@ export function submitTo(
   )
 }
 
-/** Repeats a request until a load balancer gives it to the node that has cleared it, if there is one. @throws ClientError */
-async function post(context: OneNode, request: Exchange, clearedBy: string | undefined): Promise<Reply> {
-  if (clearedBy === undefined) return requestOnce(context, request)
-  const { node } = context
-  for (let count = 0; count < balancedNodesMax && clearedBy === (request.nodeId ?? clearedBy); count++) {
-    try {
-      return await requestOnce(context, { ...request, nodeId: clearedBy })
-    } catch (error) {
-      if (!(error instanceof ClientError) || error.status !== 412) throw error
-    }
+/** One attempt. Even a first one says how old it is, because it may be delayed for any time. @throws ClientError */
+async function post(
+  context: OneNode,
+  submission: Submission,
+  named: string | undefined,
+): Promise<Acknowledgement> {
+  const { endpoints, node } = context
+  const isEarlier = !checksSince(named ?? endpoints.of(node).nodeId)
+  const isLate = isOverdue(submission, context.now())
+  const nodeId = isEarlier && isLate ? await requireAllBlocks(context, named) : named
+  const { json, ids, calls } = submission.content()
+  const now = { since: endpoints.since.height, atMs: context.now() }
+  submission.copyCount += 1
+  for (const call of calls) call.noteAttempt(now)
+  const firsts = [...calls.map(({ first }) => first.since), submission.since ?? Infinity]
+  const lowest = firsts.reduce((a, b) => Math.min(a, b))
+  const since = Math.max(1, lowest)
+  // A client that has heard no node yet knows no height.
+  const hasSince = checksSince(nodeId ?? endpoints.of(node).nodeId) && (lowest > 0 || isLate)
+  const path = pathOf(submission, hasSince ? since : undefined)
+  try {
+    const reply = await requestOnce(context, { path, json, nodeId: nodeId ?? named })
+    // A receipt names its messages under a signature.
+    if (!submission.withReceipt) requireIds(reply, ids)
+    endpoints.since.note(reply.minHeight)
+    return { json, ids, calls, reply, since: reply.minHeight ?? since }
+  } catch (error) {
+    const isRefused = error instanceof ClientError && isCertainlyRefused(error)
+    if (isRefused) for (const call of calls) call.copyCount -= 1
+    if (isRefused || (error as ClientError).code === 'busy') submission.copyCount -= 1
+    if (isRefused && isEarlier) await requireFinalRefusal(context, error)
+    throw error
   }
-  throw new ClientError('refused', `${node} leads to several nodes`, { node, status: 412 })
 }
 
-/** The messages that a node may have stored a while ago. A full node may store some and refuse the rest. That counts only if
- *  a height is known, because by time alone a long wait for room would fail. */
-function overdueOf({ content, copyCount: unanswered }: Submission, nowMs: number): Map<MessageId, Age> {
-  const overdue = new Map<MessageId, Age>()
-  for (const { ids, age, copyCount } of content().calls) {
-    if (age === undefined || copyCount === 0 || nowMs - age.sentAtMs <= overdueMs) continue
-    if (unanswered > 0 || age.minHeight > 1) for (const id of ids) if (id !== undefined) overdue.set(id, age)
-  }
-  return overdue
+function pathOf({ isGroup, withReceipt }: Submission, since: number | undefined): string {
+  const query = [isGroup && 'group=true', withReceipt && 'receipt=true', since && `since=${since}`].filter(
+    Boolean,
+  )
+  return `/v1/messages${query.length === 0 ? '' : '?'}${query.join('&')}`
+}
+
+function mayBeStored({ since, content }: Submission): boolean {
+  return since !== undefined || content().calls.some(({ copyCount }) => copyCount > 0)
+}
+
+/** Whether it is a resend, or an attempt was left unanswered a while ago. */
+function isOverdue({ since, content, copyCount: unanswered }: Submission, nowMs: number): boolean {
+  const isOld = ({ copyCount, first }: Call) => copyCount > 0 && nowMs - first.atMs > overdueMs
+  return since !== undefined || (unanswered > 0 && content().calls.some(isOld))
 }
 
 /** A cache or a proxy may repeat an earlier response, and store nothing. @throws ClientError */
@@ -141,13 +160,8 @@ function requireIds(reply: Reply, wanted: Content['ids']): void {
   throw new ClientError('bad-reply', `${node} acknowledged other messages than those sent`, { node, status })
 }
 
-/** Whether the node has stored none of the messages. After a 503, it may have stored some. */
+/** Whether the node has stored none of the messages. After any other 503, it may have stored some. */
 function isCertainlyRefused(error: ClientError): boolean {
   const { status = 0 } = error
-  return (status >= 400 && status < 500 && status !== 408) || isUnsent(error)
-}
-
-/** Nodes of release 0.6.0 and earlier refuse such an `expiresAt` even while they are behind, and say so only in words. */
-function isTooFarAhead({ status, message }: ClientError): boolean {
-  return status === 422 && message.includes('is too far ahead')
+  return (status >= 400 && status < 500 && status !== 408) || isUnsent(error) || error instanceof NoValidator
 }

@@ -6,8 +6,8 @@ export default [
     name: 'first-post-goes-to-an-unknown-chain',
     patch: {
       file: 'client/writing/destination.ts',
-      from: 'if (!this.#isIdentified) await identify(context)',
-      to: '',
+      from: '!this.#isIdentified && isUnseen(context)',
+      to: 'false',
     },
     killedBy: 'a simulated client does not fail over to another chain',
   },
@@ -91,10 +91,5 @@ export default [
       to: 'results.length && !context',
     },
     killedBy: 'a simulated stream that is cancelled while it asks all nodes',
-  },
-  {
-    name: 'resend-gives-up-on-the-status-of-its-node',
-    patch: { file: 'client/writing/lookup.ts', from: 'statusRepeatsMax = 8', to: 'statusRepeatsMax = 0' },
-    killedBy: 'a simulated client resends in order to archives behind a load balancer',
   },
 ] satisfies Mutant[]

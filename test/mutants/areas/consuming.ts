@@ -168,7 +168,7 @@ export default [
       from: 'submitTo(context, submission, this.#nodeId)',
       to: 'submitTo(context, submission, undefined)',
     },
-    killedBy: 'a writer sends to another node of a balancer only when',
+    killedBy: 'a writer stays with the node of a balancer',
   },
   {
     name: 'any-block-ends-hold',
@@ -199,7 +199,7 @@ export default [
     name: 'acknowledgement-unchecked',
     patch: {
       file: 'client/writing/submission.ts',
-      from: 'if (!withReceipt) requireIds',
+      from: 'if (!submission.withReceipt) requireIds',
       to: 'if (false) requireIds',
     },
     killedBy: 'an acknowledgement counts only with the ids of the messages',

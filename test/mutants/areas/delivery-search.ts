@@ -1,25 +1,11 @@
-// A node that lags or has pruned speaks for the chain. Where node and client both guard against that, a mutant removes both
-// guards.
+// A node that lags or has pruned speaks for the chain.
 import type { Mutant } from '../index.ts'
-import type { Patch } from '../patch.ts'
-
-const refusalOfLaggingNode: readonly Patch[] = [
-  { file: 'node/status/standing.ts', from: '!this.#mayBeOverturned(submission, messages)', to: 'true' },
-  { file: 'client/writing/submission.ts', from: 'isRefused && isTooFarAhead(error)', to: 'false' },
-]
 
 export default [
   {
-    name: 'failover-trusts-a-new-pruning-node',
-    patch: [
-      { file: 'node/status/api-view.ts', from: 'standing.vouchesFor(ids, states)', to: 'true' },
-      {
-        file: 'client/writing/lookup.ts',
-        from: 'if (isLagging(status)) return eraBlocks === 0 && status.usesStateSync === false',
-        to: '',
-      },
-    ],
-    killedBy: 'a simulated failover to a new pruning node does not double',
+    name: 'old-resend-accepted',
+    patch: { file: 'replica/pool/retries.ts', from: 'since >= minSince', to: 'true' },
+    killedBy: 'a node takes a resend only as a duplicate',
   },
   {
     name: 'final-message-refused-as-expired',
@@ -32,25 +18,25 @@ export default [
   },
   {
     name: 'lagging-node-refuses-a-valid-message',
-    patch: refusalOfLaggingNode,
-    killedBy: 'a simulated node that lags by an era does not end the send',
+    patch: {
+      file: 'node/status/write-ports.ts',
+      from: '!mayBeOverturned(submission, messages, replica, standing)',
+      to: 'true',
+    },
+    killedBy: 'a refusal that later blocks may overturn',
   },
   {
     name: 'refused-resend-is-dropped-in-silence',
-    patch: [
-      ...refusalOfLaggingNode,
-      {
-        file: 'client/writing/lookup.ts',
-        from: 'if (isLagging(status)) return eraBlocks === 0 && status.usesStateSync === false',
-        to: '',
-      },
-      { file: 'client/writing/resend.ts', from: ' to.abandon(content.ids, error.message)', to: '' },
-    ],
-    killedBy: 'a simulated resend to a node that lags by an era does not drop',
+    patch: {
+      file: 'client/writing/resend.ts',
+      from: ' giveUp(context, log, content.ids, error.message)',
+      to: '',
+    },
+    killedBy: 'a failover reports messages that have expired, or that the next node refuses',
   },
   {
-    name: 'queued-request-outlasts-a-freeze',
-    patch: { file: 'node/status/api-view.ts', from: 'standing.refusal ??', to: '' },
-    killedBy: 'a simulated request that has waited for eras at a frozen pruning node',
+    name: 'lagging-pruning-node-acknowledges',
+    patch: { file: 'node/status/write-ports.ts', from: 'usesStateSync && !isNearTip()', to: 'false' },
+    killedBy: 'a node that may skip blocks acknowledges only near the tip',
   },
 ] satisfies Mutant[]

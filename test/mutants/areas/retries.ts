@@ -4,7 +4,7 @@ import type { Mutant } from '../index.ts'
 export default [
   {
     name: 'refused-retry-not-looked-up',
-    patch: { file: 'replica/pool/retries.ts', from: 'final.has(id) || ', to: '' },
+    patch: { file: 'replica/pool/retries.ts', from: 'final.has(id) || mempool.pinned', to: 'mempool.pinned' },
     killedBy: 'a retry of a final message or group',
   },
   {
@@ -28,18 +28,18 @@ export default [
   },
   {
     name: 'forgotten-message-called-expired',
-    patch: { file: 'sequencing/history.ts', from: 'firstHeight > 1 &&', to: 'false &&' },
+    patch: { file: 'sequencing/history.ts', from: 'firstHeight > 1 ?', to: 'false ?' },
     killedBy: 'a node calls a message expired only if',
   },
   {
     name: 'cut-off-pruning-node-says-unknown',
-    patch: { file: 'node/status/standing.ts', from: 'if (!usesStateSync) return true', to: 'return true' },
+    patch: { file: 'node/status/write-ports.ts', from: 'if (!usesStateSync) return true', to: 'return true' },
     killedBy: 'a node that may be behind reports no state',
   },
   {
-    name: 'lagging-node-trusted-for-resend',
-    patch: { file: 'client/writing/lookup.ts', from: ' && status.usesStateSync === false', to: '' },
-    killedBy: 'and resends nothing that is final',
+    name: 'recovering-validator-is-its-own-witness',
+    patch: { file: 'node/status/standing.ts', from: ' || isRecovering ?', to: ' ?' },
+    killedBy: 'the standing follows from the facts',
   },
   {
     name: 'python-trusts-lagging-node',
@@ -48,7 +48,7 @@ export default [
   },
   {
     name: 'lost-response-repeated-eras-later',
-    patch: { file: 'client/writing/lookup.ts', from: 'if (unsafe.size === 0) return', to: 'return' },
+    patch: { file: 'client/writing/submission.ts', from: 'hasSince ? since', to: 'false ? since' },
     killedBy: 'a request whose response was lost an era ago',
   },
 ] satisfies Mutant[]

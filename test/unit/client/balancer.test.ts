@@ -34,25 +34,14 @@ function reporting(state: string): FakeNode {
   })
 }
 
-test('a writer sends to another node of a balancer only when its earlier messages are final', async () => {
-  const other = reporting('final')
-  const { log, options } = balancerOf([new FakeNode(), other], (count) => Number(count > 1))
-  let polls = 0
-  const fetch = async (url, init) => {
-    if (!url.includes('/states') || ++polls > 1) return options.fetch(url, init)
-    return Response.json({ messages: [{ state: 'pending' }] })
-  }
-  const client = new Client({ ...options, fetch })
-  for (const text of ['one', 'two', 'three', 'four']) await client.send(aMessage(text))
-  assert.equal(polls, 2)
-  assert.deepEqual(log, [
-    '0 /v1/messages 202',
-    '0 /v1/messages 202',
-    '1 /v1/messages 412',
-    '1 /v1/messages/states 200',
-    '1 /v1/messages 202',
-    '1 /v1/messages 202',
-  ])
+test('a writer stays with the node of a balancer that has acknowledged its first message', async () => {
+  const { log, options } = balancerOf([new FakeNode(), new FakeNode()])
+  const client = new Client(options)
+  for (const text of ['one', 'two', 'three']) await client.send(aMessage(text))
+  assert.deepEqual(
+    log.map((line) => line.replace(' /v1/messages', '')),
+    ['0 202', '1 412', '0 202', '1 412', '0 202'],
+  )
 })
 
 test('a writer that spreads its messages takes any node of a balancer, after one refusal', async () => {

@@ -156,16 +156,13 @@ test('a node that failed gets everything again, because it may have lost its dat
   assert.deepEqual(nodes[0].queue, ['1', '2', '3'])
 })
 
-test('a failover leaves out expired messages, and old ones that a pruned node cannot recognize', async () => {
-  const { client, nodes, clock } = networkOf()
-  await client.send([message('old'), message('old, heard')])
-  clock.nowMs += 8_192 * 5 + 1
+test('a failover leaves out expired messages', async () => {
+  const { client, nodes } = networkOf({ onFailure: () => undefined })
   await client.send([message('expired', { expiresAt: 9 }), message('in time', { expiresAt: 10 })])
-  nodes[1].heard.add('old, heard')
-  nodes[1].status = { finalHeight: 9, firstHeight: 2, eraBlocks: 8_192 }
+  nodes[1].status = { finalHeight: 9 }
   nodes[0].fault = 'down'
   await client.send(message('new'))
-  assert.deepEqual(nodes[1].queue, ['old, heard', 'in time', 'new'])
+  assert.deepEqual(nodes[1].queue, ['in time', 'new'])
 })
 
 test('a group is resent whole, also to a node that refuses it while it is pending there', async () => {
