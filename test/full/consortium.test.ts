@@ -27,6 +27,7 @@ const shortYear: Partial<Record<EventName, string[]>> = {
   'a company is added': ['anna', 'ben', 'dan'],
   'a company is expelled, and keeps its node running': ['anna', 'ben', 'dan'],
   'a token leaks': ['anna', 'ben', 'cleo'],
+  'an auditor reads': ['ben', 'anna', 'cleo'],
   'a disk fills up': ['anna', 'ben', 'cleo'],
   'a key is rotated': ['dora', 'cleo', 'ben'],
   'a server is lost': ['anna', 'ben', 'cleo'],
@@ -47,7 +48,8 @@ test('the launch page has at most 1,200 words, and takes each company at most si
 })
 
 test('an event takes each company at most five diseq commands, and ends with a check', () => {
-  for (const heading of textOf(eventsPage).match(/(?<=^## ).*/gm) ?? []) {
+  const [, ...headings] = textOf(eventsPage).match(/(?<=^## ).*/gm) ?? []
+  for (const heading of headings) {
     const before = heading === 'Two lost servers' ? stepsOf(eventsPage, 'A lost server').slice(0, -1) : []
     const steps = [...before, ...stepsOf(eventsPage, heading)]
     for (const name of [...founders, 'dora'])
@@ -57,29 +59,48 @@ test('an event takes each company at most five diseq commands, and ends with a c
   }
 })
 
+test('a change of members takes one command at each other company, and no file but a record and the chain', () => {
+  const limits = [
+    { heading: 'Add a company', main: ['anna', 'dora'], mainMax: 6, files: ['dora.json'] },
+    { heading: 'Expel a company', main: ['anna'], mainMax: 2, files: [] },
+    { heading: 'Rotate keys', main: ['dan'], mainMax: 7, files: [] },
+    { heading: 'A second node for an application', main: ['anna', 'second'], mainMax: 4, files: [] },
+  ]
+  for (const { heading, main, mainMax, files } of limits) {
+    // Without a new server's set-up, the check, and the denial of one who cannot wait.
+    const steps = stepsOf(eventsPage, heading)
+      .filter(({ place }) => place.startsWith(eventsPage))
+      .slice(0, -1)
+    const linesOf = (name: string) =>
+      steps
+        .flatMap((step) =>
+          step.kind === 'commands' && step.who.includes(name) ? step.text.trim().split('\n') : [],
+        )
+        .filter((line) => !line.includes('access deny'))
+    assert(main.flatMap(linesOf).length <= mainMax, heading)
+    for (const name of ['anna', 'ben', 'cleo'].filter((each) => !main.includes(each)))
+      assert.equal(linesOf(name).length, 1, `${heading}: ${name}`)
+    const received = [...founders, 'dora'].flatMap((name) => {
+      const text = linesOf(name).join('\n')
+      return (text.match(/[\w.]+\.json/g) ?? []).filter((file) => !text.includes(`> ${file}`))
+    })
+    assert.deepEqual(received, files, heading)
+  }
+})
+
 test('a consortium gets through its first year, and nobody else gets in', {
   skip: lacksHosts() || lacksRestic() || lacksPythonClient(),
 }, async (t) => {
   const consortium = await Consortium.open(t)
-  const skipBackups = (name: string) => consortium.manual.machine(name).write('.no-backups', '')
-  /** Ends the story at the first failure, because each chapter builds on those before. */
-  const chapter = async (title: string, act: () => Promise<void>) => {
-    let isWell = false
-    await t.test(title, async () => {
-      await act()
-      await consortium.assertWell()
-      isWell = true
-    })
-    assert(isWell, title)
-  }
+  const chapter = (title: string, act: () => Promise<void>) => consortium.chapter(t, title, act)
 
-  // Each call of restic derives a key for half a second. The gate makes one backup, which is outdated when Cleo needs it.
-  if (!isLong) ['anna', 'ben', 'dan', 'dora'].forEach(skipBackups)
+  // The gate makes one backup, which is outdated when Cleo needs it.
+  if (!isLong) consortium.skipBackups('anna', 'ben', 'dan', 'dora')
   await chapter('four companies launch a network', async () => {
     await consortium.launch()
     assert.equal((await consortium.server('ben').send('forged', { namespace: 'anna/orders' })).status, 403)
   })
-  if (!isLong) skipBackups('cleo')
+  if (!isLong) consortium.skipBackups('cleo')
 
   const random = new Random(testSeed)
   for (const name of (isLong ? random.shuffle(Object.keys(events)) : Object.keys(shortYear)) as EventName[]) {

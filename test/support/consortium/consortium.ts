@@ -1,12 +1,15 @@
 // Companies that follow the two pages for a consortium on hosts of their own, and what must hold after each event.
 import assert from 'node:assert/strict'
 import { spawnSync } from 'node:child_process'
+import { appendFileSync, readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import type { TestContext } from 'node:test'
 import { fileURLToPath } from 'node:url'
 import { parse } from 'yaml'
 import { SerialQueue } from '../../../src/util/serial-queue.ts'
 import { Hosts } from '../manual/hosts.ts'
 import { Manual, retold } from '../manual/manual.ts'
-import { type Step, stepsOf } from '../manual/steps.ts'
+import { root, type Step, stepsIn, stepsOf } from '../manual/steps.ts'
 import type { TestScope } from '../scope.ts'
 import { type Child, spawn } from '../spawn.ts'
 import { waitFor } from '../wait.ts'
@@ -33,16 +36,20 @@ export class Consortium {
     tokens: [''],
     nodes: [] as Server[],
   }
+  /** The text of the page whose events they follow. */
+  page = readFileSync(join(root, eventsPage), 'utf8')
+  /** The company whose second node runs. */
+  secondOwner: string | undefined
   readonly #test: TestScope
   readonly #hosts: Hosts
   readonly #outsider: Child
   readonly #dials = new SerialQueue()
   readonly #spares = [...spares]
 
-  static async open(test: TestScope): Promise<Consortium> {
+  static async open(test: TestScope, patches = preload): Promise<Consortium> {
     const people = [...founders, 'dora', 'second', 'thief', ...spares]
     const hosts = await Hosts.open(test, [...people, 'outsider'])
-    return new Consortium(test, hosts, await Manual.open(test, { people, hosts, preload }))
+    return new Consortium(test, hosts, await Manual.open(test, { people, hosts, preload: patches }))
   }
 
   private constructor(test: TestScope, hosts: Hosts, manual: Manual) {
@@ -76,7 +83,12 @@ export class Consortium {
   }
 
   reach(name: string): Promise<Server> {
-    return Server.open(this.#test, this.#hosts, this.manual.machine(name))
+    const machine = this.manual.machine(name)
+    appendFileSync(
+      join(machine.folder, '.variables'),
+      `export DISEQ_HOME='${machine.folder}/var/lib/diseq'\n`,
+    )
+    return Server.open(this.#test, this.#hosts, machine)
   }
 
   async addServer(name: string): Promise<void> {
@@ -100,7 +112,7 @@ export class Consortium {
     const rest = this.members.filter((name) => !Object.values(cast).includes(name))
     const capital = (name: string) => name.replace(/./, (first) => first.toUpperCase())
     const words = { cleo: 'REST', '12D3KooWDan': `12D3KooW${capital(cast.dan ?? '')}`, ...cast }
-    return stepsOf(eventsPage, heading).map((written) => {
+    return stepsIn(this.page, eventsPage, heading).map((written) => {
       const step = retold(written, { words })
       assert(step.kind === 'commands')
       const who = step.who
@@ -109,6 +121,22 @@ export class Consortium {
       const text = step.text.replace('REST.signed.json', rest.map((name) => `${name}.signed.json`).join(' '))
       return { ...step, who, text }
     })
+  }
+
+  /** Runs one chapter of a story, which ends at the first failure, because each builds on those before. */
+  async chapter(t: TestContext, title: string, act: () => Promise<void>): Promise<void> {
+    let isWell = false
+    await t.test(title, async () => {
+      await act()
+      await this.assertWell()
+      isWell = true
+    })
+    assert(isWell, title)
+  }
+
+  /** Each call of restic derives a key for half a second. */
+  skipBackups(...names: string[]): void {
+    for (const name of names) this.manual.machine(name).write('.no-backups', '')
   }
 
   /** A node must be closed from its start on. */

@@ -13,24 +13,17 @@ type Event = (consortium: Consortium, cast: Cast) => Promise<void>
 export const events = {
   async 'a company is added'(consortium, { anna, ben }) {
     await consortium.addServer('dora')
-    const steps = consortium.stepsOf('Add a company', { anna, ben, dora: 'dora' })
-    await consortium.take(steps.splice(0, indexOf(steps, 'validators submit')))
-    await waitFor('her node has caught up', async () => (await consortium.server('dora').status()).isReady)
-    await consortium.take(steps)
+    await consortium.take(consortium.stepsOf('Add a company', { anna, ben, dora: 'dora' }))
     await untilAllAttest(consortium)
   },
 
   async 'a company is expelled, and keeps its node running'(consortium, cast) {
-    const expelled = consortium.server(cast.dan)
-    consortium.servers.delete(cast.dan)
-    await consortium.load.forgive(expelled)
-    await noteFormerKey(consortium, expelled)
+    const expelled = await dismiss(consortium, cast.dan)
     const steps = consortium.stepsOf('Expel a company', cast)
     await consortium.take(steps.slice(0, 1))
-    await consortium.load.trespass(expelled)
+    for (const server of expelled) await consortium.load.trespass(server)
     await consortium.take(steps.slice(1))
-    consortium.outside.tokens.push(expelled.token)
-    consortium.outside.nodes.push(expelled)
+    for (const server of expelled) await shutOut(consortium, server)
     await untilAllAttest(consortium)
   },
 
@@ -40,17 +33,18 @@ export const events = {
   },
 
   async 'a key is rotated'(consortium, cast) {
-    const steps = await rotationSteps(consortium, cast)
-    const switching = indexOf(steps, '--finish')
-    await consortium.take(steps.slice(0, switching))
-    // Only its own disk has this message, in a batch that the denied key has signed.
+    const steps = await rotationSteps(consortium, 'Rotate keys', cast)
+    await consortium.take(steps.splice(0, indexOf(steps, '--finish')))
+    // Until the switch, nothing has cost the network its fault tolerance.
+    await consortium.server(cast.anna).type('diseq status', '…All validators online…')
     assert(await consortium.load.send(consortium.server(cast.dan)))
-    await consortium.take(steps.slice(switching))
+    await consortium.take(steps)
     await untilAllAttest(consortium)
   },
 
   async 'a backup is stolen, and the thief runs it'(consortium, cast) {
-    const steps = await rotationSteps(consortium, cast)
+    await noteFormerKey(consortium, consortium.server(cast.dan))
+    const steps = await rotationSteps(consortium, 'A stolen key', cast)
     const thief = await consortium.reach('thief')
     thief.machine.write('backup.password', consortium.server(cast.dan).read('etc/diseq/backup.password'))
     const restoring = consortium.stepsOf('A lost server', cast)
@@ -62,6 +56,8 @@ export const events = {
     })
     await consortium.take(steps.splice(indexOf(steps, 'access deny'), 1))
     await consortium.load.trespass(thief)
+    // Only its own disk has this message, in a batch that the denied key has signed.
+    assert(await consortium.load.send(consortium.server(cast.dan)))
     consortium.outside.nodes.push(thief)
     await events['a token leaks'](consortium, { ...cast, anna: cast.dan })
     await consortium.take(steps)
@@ -92,6 +88,19 @@ export const events = {
   async 'an application gets a second node'(consortium, cast) {
     await consortium.addServer('second')
     await consortium.take(consortium.stepsOf('A second node for an application', cast))
+    consortium.secondOwner = cast.anna
+  },
+
+  async 'an auditor reads'(consortium, cast) {
+    const server = consortium.server(cast.anna)
+    await consortium.take(consortium.stepsOf('An auditor', cast))
+    assert.equal((await server.call('/v1/blocks/latest', server.read('auditor.token'))).status, 200)
+    await server.type('diseq accounts remove auditor')
+    consortium.outside.tokens.push(server.read('auditor.token'))
+  },
+
+  async 'a company upgrades'(consortium, cast) {
+    await consortium.take(consortium.stepsOf('An upgrade', cast))
   },
 
   async 'a disk fills up'(consortium, cast) {
@@ -107,21 +116,39 @@ export const events = {
   },
 } satisfies Record<string, Event>
 
-function indexOf(steps: readonly Step[], words: string): number {
+export function indexOf(steps: readonly Step[], words: string): number {
   const index = steps.findIndex((step) => step.kind === 'commands' && step.text.includes(words))
   assert(index >= 0, `no step has "${words}"`)
   return index
 }
 
-async function noteFormerKey({ outside }: Consortium, server: Server): Promise<void> {
+/** Takes a company's servers, with its second node, out of the consortium. They keep running. */
+export async function dismiss(consortium: Consortium, company: string): Promise<Server[]> {
+  const names = company === consortium.secondOwner ? [company, 'second'] : [company]
+  const servers = names.map((name) => consortium.server(name))
+  for (const name of names) consortium.servers.delete(name)
+  for (const server of servers) await consortium.load.forgive(server)
+  return servers
+}
+
+/** From now on, every check demands that this server gets in nowhere. */
+export async function shutOut(consortium: Consortium, server: Server): Promise<void> {
+  const { outside } = consortium
+  // Nobody has to deny a second node, even after a restore.
+  if (server.machine.name === 'second') outside.nodeSeeds.push(server.nodeSeed)
+  else await noteFormerKey(consortium, server)
+  outside.tokens.push(server.token)
+  outside.nodes.push(server)
+}
+
+export async function noteFormerKey({ outside }: Consortium, server: Server): Promise<void> {
   outside.nodeSeeds.push(server.nodeSeed)
   outside.peerIds.push((await server.status()).peerId)
 }
 
 /** Three validators first make two of them a quorum. */
-async function rotationSteps(consortium: Consortium, cast: Cast): Promise<Step[]> {
-  await noteFormerKey(consortium, consortium.server(cast.dan))
-  const steps = consortium.stepsOf('A stolen or rotated key', cast)
+async function rotationSteps(consortium: Consortium, heading: string, cast: Cast): Promise<Step[]> {
+  const steps = consortium.stepsOf(heading, cast)
   if (consortium.members.length > 3) return steps
   await consortium.take(consortium.stepsOf('With three validators', cast))
   const propose = `propose --power ${cast.anna}=1 ${cast.ben}=1`

@@ -24,11 +24,11 @@ export type Step = {
 
 /** `page`: its path from the project's root. `part`: a heading. */
 export function stepsOf(page: string, part?: string): Step[] {
-  const whole = readFileSync(`${root}/${page}`, 'utf8')
-  return stepsIn(part === undefined ? whole : partOf(whole, part), page)
+  return stepsIn(readFileSync(`${root}/${page}`, 'utf8'), page, part)
 }
 
-export function stepsIn(markdown: string, page: string): Step[] {
+export function stepsIn(whole: string, page: string, heading?: string): Step[] {
+  const markdown = heading === undefined ? whole : partOf(whole, heading)
   const steps: Step[] = []
   const parts = markdown.matchAll(
     /^( *)```(\w*) ?(.*)\n([\s\S]*?)^\1```$|<!-- stop((?: [\w-]+)*) -->|<!-- launch ([\w ]+) -->/gm,
