@@ -4,6 +4,7 @@ import type { FaultModel, SetPlan, Validator, ValidatorIndex } from '../types/in
 import { atCurrentRate } from '../util/rate-text.ts'
 import { type ChangedParameter, changedParameters } from './parameters.ts'
 
+export { rotationsOf } from '../codec/index.ts'
 export { indispensable } from '../quorum/index.ts'
 
 interface ChangedValidator {

@@ -1,6 +1,7 @@
 // Change requests that travel on the chain of a closed network, by the commands that operators use.
 import assert from 'node:assert/strict'
 import { copyFileSync, existsSync, mkdirSync, readFileSync, renameSync } from 'node:fs'
+import { join } from 'node:path'
 import { test } from 'node:test'
 import { Client } from '../../src/client/index.ts'
 import { homePaths } from '../../src/home/home-paths.ts'
@@ -8,9 +9,11 @@ import { encodeSignature, requestsNamespace } from '../../src/membership/board.t
 import { approve } from '../../src/membership/collect.ts'
 import { readRequestFile } from '../../src/membership/files.ts'
 import { diseq, Operators } from '../support/operators.ts'
+import { testWithReleases } from '../support/programs/earlier-release.ts'
 import { type NodeProcess, TestNetwork } from '../support/processes.ts'
 import { votingSeedOf } from '../support/set-changes.ts'
 import { SignerProcess } from '../support/signer-process.ts'
+import { runProgram } from '../support/spawn.ts'
 import { waitFor } from '../support/wait.ts'
 
 const run = ({ home }: { readonly home: string }, ...args: string[]) =>
@@ -121,8 +124,7 @@ test('on a closed network of four validators', async (t) => {
         /still needs "diseq validators submit \w+" at the incoming node3/,
       )
       await must(cleo, 'validators', 'sign', id)
-      for (const at of [anna, ben, cleo])
-        await must(at, 'access', 'allow', JSON.parse(readFileSync(record, 'utf8')).peerId)
+      assert.match(await must(cleo, 'validators', 'requests'), /this rotates the keys of node3/)
       await dan.stop()
       await must(dan, 'keys', '--rotate', '--finish')
       const [out] = await Promise.all([must(dan, 'validators', 'submit', id), dan.start()])
@@ -180,3 +182,23 @@ test('on a closed network of four validators', async (t) => {
     },
   )
 })
+
+testWithReleases(
+  'a company on an earlier release signs a published request as a file',
+  async (t, release) => {
+    const network = await TestNetwork.make(t, { chainId: 'harbour--closed', powers: [1, 1] })
+    const operators = new Operators(t)
+    const [anna, ben] = network.nodes as [NodeProcess, NodeProcess]
+    ben.program = join(release, 'src/cli/main.ts')
+    await Promise.all([anna.start(), ben.start()])
+    for (const node of [anna, ben]) await shows(node, /voting key +signing/, 'status')
+    const id = await must(anna, 'validators', 'propose', '--publish', '--set', 'maxMessageBytes=310000')
+    assert.match((await run(ben, 'validators', 'sign', id)).err, /upgrade it, or use files$/)
+    const file = operators.file('change.json', await must(anna, 'validators', 'requests', id, '--export'))
+    const args = [ben.program, 'validators', 'sign', file, '--yes', '--home', ben.home]
+    const { code, out, err } = await runProgram(t, process.execPath, args)
+    assert.equal(code, 0, err)
+    assert.match(await must(anna, 'validators', 'publish', id, operators.file('ben.json', out)), /in effect/)
+  },
+  { from: '0.7.0', to: '0.7.0' },
+)

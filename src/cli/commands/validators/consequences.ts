@@ -1,7 +1,7 @@
 // What a change of voting powers breaks: the tolerance of single failures, guards, contracts on Ethereum, and sealed
 // messages.
 import { type AttestersReply, ClientError } from '../../../client/index.ts'
-import { indispensable, strengthOf } from '../../../membership/difference.ts'
+import { indispensable, rotationsOf, strengthOf } from '../../../membership/difference.ts'
 import type { RequestFile } from '../../../membership/files.ts'
 import { committeeOf } from '../../../sealed/scheme.ts'
 import type { FaultModel, SetPlan, Validator, ValidatorIndex, ValidatorSet } from '../../../types/index.ts'
@@ -33,6 +33,7 @@ export async function consequencesOf(file: RequestFile, own: OwnNode): Promise<s
   const mayHaveLists = status.attests === true || peers.some(({ validator }) => validator !== null)
   const kept = mayHaveLists ? await client.attesters().catch(ignoreRefusal) : undefined
   return [
+    ...rotationNotes(set.validators, file.request.validators),
     ...haltWarnings(change),
     ...incomingGuardWarnings(file, own, nodes),
     ...attesterWarnings(change, { kept, nodes }),
@@ -43,6 +44,14 @@ export async function consequencesOf(file: RequestFile, own: OwnNode): Promise<s
 /** The caller's account may lack the right to ask. */
 function ignoreRefusal(error: unknown): undefined {
   if (!(error instanceof ClientError)) throw error
+}
+
+/** The name alone tells a rotation from a change of company. */
+function rotationNotes(before: readonly Validator[], after: readonly Validator[]): string[] {
+  return [...rotationsOf(before, after).values()].map(
+    (index) =>
+      `Note: this rotates the keys of ${formatText(after[index]?.name ?? '')}, so the nodes and accounts that it owns stay admitted. If the new keys are another company's, they need another name.`,
+  )
 }
 
 /** The tolerated power can grow while one validator's outgrows it. */
