@@ -202,3 +202,17 @@ testWithReleases(
   },
   { from: '0.7.0', to: '0.7.0' },
 )
+
+test('two incoming validators that do not admit each other both submit, and one of them completes the request', async (t) => {
+  const network = await TestNetwork.make(t, { chainId: 'harbour--closed', powers: [9] })
+  const operators = new Operators(t)
+  const anna = network.node(0)
+  const incoming = [await network.addFollower(anna), await network.addFollower(anna)]
+  const records = await Promise.all(incoming.map((node) => operators.recordOf(node)))
+  await anna.start()
+  const id = await must(anna, 'validators', 'propose', '--publish', '--add', ...records)
+  await Promise.all(incoming.map((node) => node.start()))
+  for (const out of await Promise.all(incoming.map((node) => must(node, 'validators', 'submit', id))))
+    assert.match(out, /^The change is in effect/)
+  assert.match(await must(anna, 'validators', 'list'), /Quorum: 8 of 11/)
+})

@@ -62,27 +62,37 @@ test("an operator's explorer", { skip: noBrowser }, async (t) => {
     await page.unrouteAll({ behavior: 'wait' })
   })
 
-  await t.test('a validator is not absent from the blocks before it joined', async (t) => {
-    const [dora, files] = [join(network.folder, 'dora'), new Operators(t)]
-    const run = async (name: string, ...args: string[]) => {
-      const { code, out, err } = await diseq(args)
-      assert.equal(code, 0, err)
-      return files.file(name, out)
-    }
-    makeHome({ home: dora, genesis, config: {} })
-    const bootstrap = network.running(0).p2pAddresses[0] ?? ''
-    const flags = { bootstrap, p2p: '/ip4/127.0.0.1/tcp/0', http: '127.0.0.1:0' }
-    const { httpAddress } = await startLocalNode(t, dora, flags)
-    const record = await run('dora.json', 'keys', '--home', dora, '--name', 'dora')
-    const change = await run('change.json', 'validators', 'propose', '--add', record, '--node', node)
-    const signed = await run('signed.json', 'validators', 'sign', change, '--yes', '--home', home)
-    await run('out', 'validators', 'submit', change, signed, '--home', dora, '--node', httpAddress)
-    await network.finalize('with dora')
-    await page.goto(`${node}/#/validators`)
-    await page.reload()
-    const row = page.getByRole('row', { name: /dora/ })
-    await row.getByText(/^([12]) of \1 blocks$/).waitFor()
-    assert.equal(await row.locator('.absent').count(), 0)
-    assert((await row.locator('.outside').count()) >= 3)
-  })
+  await t.test(
+    'a validator sees the request that awaits it, and is not absent from the blocks before it joined',
+    async (t) => {
+      const [dora, files] = [join(network.folder, 'dora'), new Operators(t)]
+      const run = async (name: string, ...args: string[]) => {
+        const { code, out, err } = await diseq(args)
+        assert.equal(code, 0, err)
+        return files.file(name, out)
+      }
+      makeHome({ home: dora, genesis, config: {} })
+      const bootstrap = network.running(0).p2pAddresses[0] ?? ''
+      const flags = { bootstrap, p2p: '/ip4/127.0.0.1/tcp/0', http: '127.0.0.1:0' }
+      const { httpAddress } = await startLocalNode(t, dora, flags)
+      const record = await run('dora.json', 'keys', '--home', dora, '--name', 'dora')
+      const change = await run('change.json', 'validators', 'propose', '--add', record, '--node', node)
+      const signed = await run('signed.json', 'validators', 'sign', change, '--yes', '--home', home)
+      await run('out', 'validators', 'publish', change, signed, '--home', home)
+      await page.goto(httpAddress)
+      await page.getByText(/add dora.*diseq validators submit [0-9a-f]{20}/).waitFor()
+      assert(
+        await page.evaluate('document.documentElement.scrollWidth <= innerWidth'),
+        'the command fits a phone',
+      )
+      await run('out', 'validators', 'submit', change, signed, '--home', dora, '--node', httpAddress)
+      await network.finalize('with dora')
+      await page.goto(`${node}/#/validators`)
+      await page.reload()
+      const row = page.getByRole('row', { name: /dora/ })
+      await row.getByText(/^([12]) of \1 blocks$/).waitFor()
+      assert.equal(await row.locator('.absent').count(), 0)
+      assert((await row.locator('.outside').count()) >= 3)
+    },
+  )
 })
