@@ -20,8 +20,10 @@ class Error(Exception):
     """Whether a node may have stored some of `unsent`; after a wait, whether its messages may still become final."""
     # A retry at the same node cannot help.
     _is_permanent = False
-    # No byte of the request has left this machine.
+    # The request has certainly stored nothing.
     _is_undelivered = False
+    # If a repeat is too old for the node: the lowest `since` that it accepts.
+    _min_since: float = 0
     # The node's reason code, if it is not ready and later blocks may have what it did not find.
     _not_ready: str | None = None
 
@@ -86,6 +88,20 @@ def timed_out(timeout: float, node: str) -> Error:
 
 def aborted() -> Error:
     return AbortedError('the client was closed', code='aborted')
+
+
+def too_old(node: str, min_since: float) -> Error:
+    why = 'may have pruned blocks in which the messages are final; look them up at an archive node'
+    error = UnavailableError(f'{node} {why}', code='pruned', node=node, status=410)
+    error._is_undelivered, error._min_since = True, min_since
+    return error
+
+
+def busy(node: str, why: str, code: str) -> Error:
+    """The client has found that the node cannot take a request yet."""
+    error = BusyError(f'{node} {why}', code=code, node=node)
+    error._is_undelivered, error.retry_after = True, 0
+    return error
 
 
 def copy_of(error: Error) -> Error:

@@ -1,4 +1,7 @@
-"""Chooses among a client's nodes: stays with one until it fails, and retries while any may recover."""
+"""Chooses among a client's nodes: stays with one until it fails, and retries while any may recover.
+
+It also reports the failures that no call raises (docs/protocol.md, rule CL5).
+"""
 
 import asyncio
 import logging
@@ -30,6 +33,7 @@ _SHORT_PAUSE_SECONDS = 2
 _MAX_PAUSE_SECONDS = 30
 # How long a call retries in silence, and the time between such warnings.
 _QUIET_SECONDS, _WARNING_INTERVAL_SECONDS = 10, 60
+_IDS_PER_WARNING = 1_000
 
 
 class _Health(IntEnum):
@@ -155,6 +159,8 @@ class Failover:
             if time.monotonic() - started > request.hold_seconds + POLL_SECONDS:
                 self._demote(node)
             raise
+        # Reading the height for its first write does not make a client of one unknown node wait for that node.
+        is_probe = is_alone and self.genesis_hash is None and request.path == 'status' and request.is_urgent
         genesis_hash = response.headers.get('diseq-genesis-hash')
         self.genesis_hash = self.genesis_hash or genesis_hash
         if genesis_hash not in (None, self.genesis_hash):
@@ -162,7 +168,7 @@ class Failover:
             error = VerificationError(f'{node.url} {why}', code='other-chain', node=node.url)
             error._is_permanent = True
             raise error
-        self._has_answered = self._has_answered or response.status < 300
+        self._has_answered = self._has_answered or (response.status < 300 and not is_probe)
         return response
 
     async def _respond_watched(self, node: Node, request: Request) -> Response:
@@ -229,6 +235,11 @@ class Failover:
         node.failures += 1
         self.nodes = sorted(self.nodes, key=lambda each: each is node)
 
+    def report_abandoned(self, node: Node, ids: Sequence[str], why: str) -> None:
+        for at in range(0, len(ids), _IDS_PER_WARNING):
+            listed = ' '.join(ids[at : at + _IDS_PER_WARNING])
+            log(logging.WARNING, f'acknowledged messages were not resent to {node.url} ({why}): {listed}')
+
     def _report(self, errors: Sequence[Error]) -> None:
         """Warns once of each error that cannot heal, and that the call does not raise."""
         for error in errors:
@@ -250,7 +261,7 @@ class Failover:
         for error in errors:
             if isinstance(error, BusyError) and error.code != 'no-validator':
                 yield error.retry_after
-            elif may_restart and _is_down(error):
+            elif (may_restart and _is_down(error)) or (error._is_undelivered and error._not_ready == 'catching-up'):
                 yield POLL_SECONDS
 
 

@@ -21,13 +21,16 @@ from aiohttp.http import HttpProcessingError
 from yarl import URL
 
 from ._connections import Connections
-from ._errors import BusyError, DeniedError, Error, RefusedError, UnavailableError
+from ._errors import BusyError, DeniedError, Error, RefusedError, UnavailableError, busy, too_old
 from ._verifier.node import Node as VerifierNode
 from ._verifier.refusals import Refused, printable
 from ._verifier.responses import Body, Misconfigured, Response, is_not_there, is_permanent, unreachable
 from ._verifier.tasks import in_thread
 
 T = TypeVar('T')
+
+# How often a request goes to a load balancer, to reach a certain node or one that accepts it.
+BALANCER_TRIES = 17
 
 _UPLOAD_BYTES_PER_SECOND = 12_500
 _UPLOAD_PART_BYTES = 2**20
@@ -45,7 +48,7 @@ class Request:
     body: object = None
     """The JSON of a POST."""
     node_id: str | None = None
-    """Any other node behind the address refuses the request with 412."""
+    """As from `identity_of`. Any other node behind the address refuses the request with 412."""
     genesis_hash: str | None = None
     """A node of another chain refuses the request with 409. Release 0.4.0 does not."""
     timeout: float = math.inf
@@ -85,9 +88,14 @@ class Node(VerifierNode):
         return work(*arguments) if size <= _MAX_INLINE_BYTES else await in_thread(in_turn)
 
     async def respond(self, request: Request, genesis_hash: str | None) -> Response:
-        """Any HTTP response; behind a load balancer, one of this chain if possible. Raises UnavailableError."""
+        """Any HTTP response; at a load balancer, of this chain and the named node if possible. Raises Error."""
         try:
-            return await self.repeated(partial(self._exchange, request), genesis_hash)
+            for _ in range(BALANCER_TRIES):
+                response = await self.repeated(partial(self._exchange, request), genesis_hash, not request.node_id)
+                # If the peer id is the same, the node has restarted.
+                if response.status != 412 or not request.node_id or self.id == request.node_id.partition('/')[0]:
+                    break
+            return response
         except Refused as refusal:
             reason, detail = refusal.args
             error = UnavailableError(f'{self.url} is unavailable: {detail}', code=reason, node=self.url)
@@ -156,6 +164,10 @@ class Node(VerifierNode):
         if status == 404 and not is_not_there(response.body):
             causes = 'it is not a DISEQ node, runs another version, or is behind a misconfigured proxy'
             return self.bad_reply(f'has no route /v1/{request.path}: {causes}')
+        if status == 412 and request.node_id:
+            return busy(self.url, 'leads to another node now', 'other-node')
+        if status == 410 and 'since' in request.query and isinstance(problem.get('minSince'), int):
+            return too_old(self.url, problem['minSince'])
         kind: type[Error] = UnavailableError if status >= 500 or status == 408 else RefusedError
         kind = {401: DeniedError, 403: DeniedError, 429: BusyError, 503: BusyError}.get(status, kind)
         code = str(problem.get('type', '')).removeprefix('urn:diseq:problem:')
@@ -163,9 +175,22 @@ class Node(VerifierNode):
         error = kind(f'{self.url} responded: {detail}', code=code, node=self.url, status=status)
         error._is_permanent = isinstance(error, DeniedError)
         error._not_ready = response.headers.get('diseq-not-ready')
+        if request.body is not None and code == 'no-validator':
+            error._not_ready = problem.get('reasonCode')
+            error._is_undelivered = error._not_ready != 'disk-stalled'
         if isinstance(error, BusyError):
             error.retry_after = _seconds_of(response.headers.get('retry-after', ''))
         return error
+
+
+def identity_of(response: Response) -> str | None:
+    """PEER_ID/INSTANCE, which changes with each start of a node; only PEER_ID up to release 0.7.0.
+
+    It is empty for a node that is too old to say, and None if only a proxy may have responded.
+    """
+    if peer_id := response.headers.get('diseq-node'):
+        return '/'.join(filter(None, [peer_id, response.headers.get('diseq-instance')]))
+    return '' if response.status < 300 else None
 
 
 async def _read(reply: aiohttp.ClientResponse, attempt: Any) -> Response:

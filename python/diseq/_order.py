@@ -2,38 +2,47 @@
 
 A node preserves the order of the messages that it acknowledges. The client adds one rule: before a node gets a new
 request, it gets every earlier acknowledged message that may still be pending. Each node then holds a prefix of the same
-sequence, so it does not matter whose batches reach a block first. A load balancer may have several nodes at one
-address, so every request names the node that it is meant for.
+sequence, so it does not matter whose batches reach a block first.
 """
 
-import logging
 import math
 import time
 from collections import OrderedDict
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Sequence
 from contextlib import suppress
+from dataclasses import dataclass
 from itertools import groupby
 from typing import Any, NamedTuple
 
-from ._background import log
-from ._balancers import OtherNodeError, respond_named
-from ._coverage import Age, Coverage, coverage_of, look_up, require_repeatable
-from ._errors import BusyError, Error, RefusedError, UnavailableError
-from ._failover import POLL_SECONDS, Failover, is_invalid
-from ._messages import MAX_REQUEST_MESSAGES, Message, in_requests, size_of, to_json
-from ._node import Node, Request
-from ._states import OPEN_STATES, OVERDUE_SECONDS, States, states_of
+from ._destination import STILL_PENDING, Destination
+from ._errors import Error, RefusedError, UnavailableError, busy
+from ._failover import Failover, is_invalid
+from ._messages import Message, in_requests, size_of
+from ._node import Node
+from ._states import OPEN_STATES, States, states_of, survey
 
 _MAX_LOG_BYTES, _BYTES_PER_RECORD = 32 * 2**20, 400
-_MAX_EVICTED_NAMESPACES = 10_000
-_IDS_PER_REPORT = 1_000
+_MAX_EVICTED_NAMESPACES, _MAX_GIVEN_UP = 10_000, 100_000
+# An old height is safe, but a pruning node may refuse a repeat that has it.
+_HEIGHT_SECONDS = 10
+
+
+@dataclass
+class FirstAttempt:
+    """Of a request that a node may have stored without acknowledging it."""
+
+    since: int
+    at: float
+    was_only_busy: bool = True
+    """Then it does not age, or a long wait for room at a node of an earlier release would fail by time alone."""
 
 
 class _Record(NamedTuple):
     message: Message
     group: tuple[str, ...] | None
     """The ids of its atomic group."""
-    age: Age
+    since: int
+    """No lower block contains it."""
     size: int
 
 
@@ -46,11 +55,11 @@ class _Log:
         """The last evicted message of each namespace. Once it is final, so are those before it."""
         self._size = 0
 
-    def add(self, messages: Sequence[Message], ids: Sequence[str], age: Age, *, is_group: bool) -> None:
-        group = tuple(ids) if is_group else None
-        for message, message_id in zip(messages, ids, strict=True):
-            if message_id not in self.records:
-                record = self.records[message_id] = _Record(message, group, age, size_of(message) + _BYTES_PER_RECORD)
+    def add(self, messages: Sequence[Message], since: int, *, is_group: bool) -> None:
+        group = tuple(each.id for each in messages) if is_group else None
+        for message in messages:
+            if message.id not in self.records:
+                record = self.records[message.id] = _Record(message, group, since, size_of(message) + _BYTES_PER_RECORD)
                 self._size += record.size
         while self._size > _MAX_LOG_BYTES:
             message_id, oldest = self.records.popitem(last=False)
@@ -65,166 +74,150 @@ class _Log:
             self._size -= record.size
 
 
-class _Holder(NamedTuple):
-    """The node that has the whole log."""
-
-    node: Node
-    failures: int
-    """Those of its address, when it got the log."""
-    id: str | None
-
-
 class Order:
     """Its methods that post must not run concurrently."""
 
     def __init__(self, failover: Failover) -> None:
         self._failover, self._log = failover, _Log()
-        self._holder: _Holder | None = None
-        self._caught_up_at: dict[Node, float] = {}
-        # That of the last acknowledgement. It holds for later messages too.
-        self._min_height = 1
+        self.height = 1
+        """No lower block can contain a message that is first sent now."""
+        self.given_up: OrderedDict[str, None] = OrderedDict()
+        """The last messages that were too old to resend."""
+        self.caught_up_at: dict[tuple[Node, str | None], float] = {}
+        """The nodes that have been given messages of the log, by address and identity."""
+        self._learned_at, self._may_have_eras = -math.inf, True
+        # The node that has the whole log.
+        self._holder: Destination | None = None
 
-    def age_of_new(self) -> Age:
-        """That of a message whose first attempt starts now."""
-        return Age(self._min_height, time.time())
+    async def prepare(self, node: Node) -> None:
+        """Makes a node at this address the holder. One that has failed may have lost its messages."""
+        if self._holder is None or (self._holder.node, self._holder.failures) != (node, node.failures):
+            destination = Destination(self._failover, node)
+            await self._catch_up(destination)
+            self._holder = destination
+        elif self._may_have_eras and time.monotonic() >= self._learned_at + _HEIGHT_SECONDS:
+            await self._identify(self._holder)
 
-    async def prepare(self, node: Node, move: OtherNodeError | None = None) -> None:
-        """Makes the node at this address the holder. `move` is what `post` has just raised."""
-        if move:
-            self._holder = None
-            # The former node is probably alive, and waiting for its messages costs no quota.
-            await self._await_pending(node, list(self._log.records)[-MAX_REQUEST_MESSAGES:], OVERDUE_SECONDS)
-        if self._holder is None or self._holder[:2] != (node, node.failures):
-            self._holder, _ = await self._catch_up(node, move.node_id if move else None)
+    async def post(self, messages: Sequence[Message], earlier: Sequence[FirstAttempt], *, is_group: bool) -> set[str]:
+        """Sends one request to the holder. Returns the indexes of the duplicates, as text. Raises Error."""
+        holder, repeated_since = self._holder, min((each.since for each in earlier), default=0)
+        assert holder is not None, 'a node gets new messages only after the earlier ones'
+        age = max((0 if each.was_only_busy else time.monotonic() - each.at for each in earlier), default=None)
 
-    async def post(
-        self, messages: Sequence[Message], earlier: Mapping[str, Age], *, is_group: bool, is_repeated: bool
-    ) -> set[str]:
-        """Sends one request to the holder. Returns the indexes of the duplicates, as text. Raises Error.
+        async def attempt() -> tuple[set[str], int]:
+            try:
+                return await holder.post(messages, repeated_since or self.height, is_group, age)
+            except Error as error:
+                # Only messages that no node can have stored may claim to be younger.
+                if earlier or not error._min_since:
+                    raise
+                self.height = int(error._min_since)
+            return await holder.post(messages, self.height, is_group, None)
 
-        `earlier` has the messages that an earlier attempt may have stored.
-        """
-        holder, ids = self._holder, [message.id for message in messages]
-        assert holder is not None
-        age = min([self.age_of_new(), *earlier.values()], key=lambda each: each.sent_at)
-        if time.time() - age.sent_at > OVERDUE_SECONDS:
-            await require_repeatable(self._failover, holder.node, holder.id, earlier)
-        body, headers = await self._post(holder, messages, ids, is_group=is_group, is_repeated=is_repeated)
-        self._holder = holder._replace(id=headers.get('diseq-node'))
-        with suppress(ValueError):
-            age = Age(int(headers.get('diseq-min-height', '')))
-            self._min_height = age.min_height
-        self._log.add(messages, ids, age, is_group=is_group)
-        listed = body.get('duplicates')
-        return set(map(str, listed)) if isinstance(listed, list) else set()
+        duplicates, min_height = await holder.at_any_node(attempt)
+        self._log.add(messages, min_height or repeated_since or self.height, is_group=is_group)
+        self.caught_up_at.setdefault((holder.node, holder.identity), 0)
+        if min_height:
+            self.height, self._learned_at = min_height, time.monotonic()
+        return duplicates
 
     def note(self, states: States) -> None:
-        """Settled messages need no resend."""
+        """Settled messages need no resend, whichever node says so. No other state counts."""
         for message_id, state in states.items():
             if state['state'] not in OPEN_STATES:
                 self._log.discard(message_id)
 
-    async def resend_lost(self, node: Node, ids: Iterable[str], asked_at: float) -> None:
-        """Catches up a node that did not know these messages. If it is ready, it also gets the next ones."""
-        if self._caught_up_at.get(node, 0) < asked_at and any(each in self._log.records for each in ids):
-            try:
-                holder, status = await self._catch_up(node)
-            except OtherNodeError as move:
-                holder, status = await self._catch_up(node, move.node_id)
-            if status.get('isReady') is not False:
-                self._holder = holder
+    def may_resend(self, message_id: str) -> bool:
+        return message_id in self._log.records
+
+    async def resend_lost(self, node: Node, identity: str | None, asked_at: float) -> None:
+        """Catches up the very node that did not know a message. If it is ready, it also gets the next ones."""
+        if self.caught_up_at.get((node, identity), 0) < asked_at:
+            destination = Destination(self._failover, node, identity)
+            if (await self._catch_up(destination)).get('isReady') is not False:
+                self._holder = destination
                 self._failover.prefer(node)
 
-    async def _catch_up(self, node: Node, node_id: str | None = None) -> tuple[_Holder, dict[str, Any]]:
-        """Gives the node every message of the log that can still become final. Also returns its status."""
-        failover, failures, has_log = self._failover, node.failures, bool(self._log.records or self._log.evicted)
-        if not has_log and failover.genesis_hash is None and len(failover.nodes) == 1:
-            return _Holder(node, failures, node_id), {}
-        # Any response shows the chain and the node's id, and so keeps messages away from a node of another network.
-        response = await failover.respond(node, Request('status', is_urgent=True))
-        holder = _Holder(node, failures, node_id or response.headers.get('diseq-node'))
-        if not has_log:
-            return holder, {}
-        status = node.body_of(Request('status'), response)
+    async def _identify(self, destination: Destination) -> dict[str, Any]:
+        status = await destination.identify()
+        self.height = max(_final_height_of(status) + 1, 1 if status.get('isReady') else self.height)
+        self._learned_at, self._may_have_eras = time.monotonic(), bool(status.get('eraBlocks') or not status)
+        return status
+
+    async def _catch_up(self, to: Destination) -> dict[str, Any]:
+        """Gives the node every message of the log that can still become final. Returns its status."""
+        status, records = await self._identify(to), self._log.records
+        await self._await_pending(to, list(self._log.evicted.values()))
+        await self._look_up(to, list(records))
+        if not records:
+            self.caught_up_at.clear()
+        final_height = _final_height_of(status)
+        expired = [each for each, record in records.items() if (record.message.expires_at or math.inf) <= final_height]
+        self._abandon(to, expired, 'their expires_at has passed; look them up before you replace them')
         try:
-            await self._await_pending(node, list(self._log.evicted.values()), 0)
-            for group, records in groupby(await self._due_at(node, holder.id, status), lambda each: each.group):
-                messages = [each.message for each in records]
+            for group, run in groupby(list(records.values()), lambda each: each.group):
+                messages = [each.message for each in run]
                 is_whole = group is not None and len(group) == len(messages)
                 for request in [messages] if is_whole else in_requests(messages):
-                    await self._resend(holder, request, is_group=is_whole)
+                    await self._resend(to, request, is_group=is_whole)
         except RefusedError as error:
             # The refusal concerns earlier messages, so another node may still accept the new ones.
             if is_invalid(error):
-                raise UnavailableError(str(error), code=error.code, node=node.url, status=error.status) from error
+                raise UnavailableError(str(error), code=error.code, node=to.node.url, status=error.status) from error
             raise
-        self._caught_up_at[node] = time.monotonic()
-        return holder, status
+        self.caught_up_at[to.node, to.identity] = time.monotonic()
+        return status
 
-    async def _due_at(self, node: Node, node_id: str | None, status: dict[str, Any]) -> list[_Record]:
-        final_height, records = Coverage.of(node, status).final_height, self._log.records
-        ages = {each: record.age for each, record in records.items()}
-        states, unsafe = await look_up(self._failover, node, node_id, ages)
-        self.note(states)
-        uncertain = [each for each, state in unsafe.items() if state == 'uncertain']
-        self._abandon(
-            node, uncertain, 'they may be final in blocks that it has pruned; look them up at an archive node'
-        )
-        for message_id in unsafe:
-            self._log.discard(message_id)
-        expired = [each for each, record in records.items() if (record.message.expires_at or math.inf) <= final_height]
-        self._abandon(node, expired, 'their expires_at has passed; look them up before you replace them')
-        return list(records.values())
-
-    def _abandon(self, node: Node, ids: Sequence[str], why: str) -> None:
-        """Stops resending these messages, and reports every id."""
-        for message_id in ids:
-            self._log.discard(message_id)
-        for at in range(0, len(ids), _IDS_PER_REPORT):
-            listed = ' '.join(ids[at : at + _IDS_PER_REPORT])
-            log(logging.WARNING, f'acknowledged messages were not resent to {node.url} ({why}): {listed}')
-
-    async def _resend(self, holder: _Holder, messages: Sequence[Message], *, is_group: bool) -> None:
+    async def _resend(self, to: Destination, messages: Sequence[Message], *, is_group: bool) -> None:
         """One message that is no longer valid fails its whole request, so bisection finds and reports it."""
+        due = [each for each in messages if self.may_resend(each.id)]
+        if not due:
+            return
+        since, is_group = min(self._log.records[each.id].since for each in due), is_group and due == messages
         try:
-            await self._post(holder, messages, [each.id for each in messages], is_group=is_group, is_repeated=True)
-        except RefusedError as error:
-            if error.status in (410, 413, 422) and len(messages) > 1 and not is_group:
-                half = len(messages) // 2
-                await self._resend(holder, messages[:half], is_group=False)
-                await self._resend(holder, messages[half:], is_group=False)
+            await to.at_any_node(lambda: to.post(due, since, is_group, math.inf))
+        except Error as error:
+            if error._min_since > since:
+                await self._give_up(to, error)
+                await self._resend(to, due, is_group=is_group)
+            elif error.status in (410, 413, 422) and len(due) > 1 and not is_group:
+                await self._resend(to, due[: len(due) // 2], is_group=False)
+                await self._resend(to, due[len(due) // 2 :], is_group=False)
             elif error.status in (410, 422):
-                self._abandon(holder.node, [each.id for each in messages], str(error))
+                self._abandon(to, [each.id for each in due], str(error))
             else:
                 raise
 
-    async def _post(
-        self, holder: _Holder, messages: Sequence[Message], ids: list[str], *, is_group: bool, is_repeated: bool
-    ) -> tuple[dict[str, Any], Mapping[str, str]]:
-        node, query = holder.node, {'group': 'true'} if is_group else {}
-        listed = list(map(to_json, messages))
-        request = Request('messages', query, listed, holder.id, self._failover.genesis_hash, is_urgent=True)
-        response = await respond_named(self._failover, node, request)
-        # A node refuses a group that is pending in another node's batch, but accepts it once that is final.
-        if response.status == 409 and is_group and is_repeated:
-            raise _still_pending(node)
-        # Nodes of release 0.6.0 and earlier refuse this even while they are behind, and say so only in words.
-        if response.status == 422 and b'is too far ahead' in response.body:
-            (await coverage_of(self._failover, node, holder.id)).require_current(node)
-        body = node.body_of(request, response)
-        if body.get('ids') != ids:
-            raise node.bad_reply('acknowledged other messages than it was sent')
-        return body, response.headers
+    async def _give_up(self, to: Destination, refusal: Error) -> None:
+        """Reports the messages that are too old for the node, unless any node knows that they are settled."""
+        old = [each for each, record in self._log.records.items() if record.since < refusal._min_since]
+        await self._await_pending(to, old)
+        self.note(await survey(self._failover, list(filter(self.may_resend, old))))
+        old = list(filter(self.may_resend, old))
+        self._abandon(to, old, str(refusal))
+        self.given_up.update(dict.fromkeys(old))
+        while len(self.given_up) > _MAX_GIVEN_UP:
+            self.given_up.popitem(last=False)
 
-    async def _await_pending(self, node: Node, ids: Sequence[str], seconds: float) -> None:
-        """Raises BusyError if one is still pending after this time."""
-        states = await states_of(self._failover, node, ids, time.monotonic() + seconds)
-        self.note(states)
-        if any(each['state'] == 'pending' for each in states.values()):
-            raise _still_pending(node)
+    def _abandon(self, to: Destination, ids: Sequence[str], why: str) -> None:
+        for message_id in ids:
+            self._log.discard(message_id)
+        self._failover.report_abandoned(to.node, ids, why)
+
+    async def _await_pending(self, to: Destination, ids: Sequence[str]) -> None:
+        """Later messages must not overtake those that the node has heard of. Raises BusyError while one is pending."""
+        if any(each['state'] == 'pending' for each in (await self._look_up(to, ids)).values()):
+            raise busy(to.node.url, STILL_PENDING, 'busy')
+
+    async def _look_up(self, to: Destination, ids: Sequence[str]) -> States:
+        """A proxy may allow only writes."""
+        with suppress(RefusedError):
+            states = await to.at_any_node(lambda: states_of(self._failover, to.node, ids, node_id=to.identity))
+            self.note(states)
+            return states
+        return {}
 
 
-def _still_pending(node: Node) -> Error:
-    error = BusyError(f'{node.url} has earlier messages of this client pending', code='busy', node=node.url)
-    error.retry_after = POLL_SECONDS
-    return error
+def _final_height_of(status: dict[str, Any]) -> int:
+    height = status.get('finalHeight')
+    return height if isinstance(height, int) else 0

@@ -3,16 +3,14 @@
 import asyncio
 import math
 import time
-from collections.abc import Iterable
 from dataclasses import dataclass
 from itertools import takewhile
 
-from ._balancers import OtherNodeError
 from ._errors import BusyError, Error, RefusedError, UnavailableError, aborted, copy_of, timed_out
 from ._failover import POLL_SECONDS, Failover, RoundError
 from ._messages import Message, Room, Sent, size_of
 from ._node import Node
-from ._order import Order
+from ._order import FirstAttempt, Order
 from ._submission import Stream, Submission
 from ._verifier.tasks import stop
 
@@ -20,9 +18,6 @@ from ._verifier.tasks import stop
 LINGER_SECONDS = 0.1
 # How long `close` and Ctrl-C wait for messages that a healthy node is about to acknowledge.
 GRACE_SECONDS = 0.5
-
-# How often one attempt follows a load balancer to another node.
-_MAX_MOVES = 8
 
 _Parts = list[tuple[Submission, list[Message]]]
 
@@ -131,9 +126,9 @@ class Outbox:
             self.end(submission, aborted())
         await stop([pump] if pump and pump is not self._pump else [])
 
-    async def resend_lost(self, node: Node, ids: Iterable[str], asked_at: float) -> None:
+    async def resend_lost(self, node: Node, identity: str | None, asked_at: float) -> None:
         async with self._turn:
-            await self._order.resend_lost(node, ids, asked_at)
+            await self._order.resend_lost(node, identity, asked_at)
 
     async def _await_sent(self, submission: Submission, count: float) -> None:
         while len(submission.sent) < count and not submission.has_ended:
@@ -186,40 +181,33 @@ class Outbox:
                 self._fail_all(aborted())
 
     async def _deliver(self, node: Node) -> None:
-        move = None
-        for _ in range(_MAX_MOVES):
-            try:
-                await self._order.prepare(node, move)
-                return await self._post()
-            except OtherNodeError as error:
-                move = error
-        assert move is not None
-        raise move
-
-    async def _post(self) -> None:
-        parts = self._last_request = self._next_request()
-        messages = [message for _, part in parts for message in part]
-        first, age = parts[0][0], self._order.age_of_new()
-        earlier = {
-            message.id: submission.delivered_age
-            for submission, part in parts
-            if submission.delivered_age
-            for message in part[: submission.delivered_count]
-        }
-        for submission, part in parts:
-            submission.posted_count = len(part)
+        """If the node has restarted or left its load balancer, the client fails over to the one that is there now."""
         try:
-            duplicates = await self._order.post(
-                messages, earlier, is_group=first.is_group, is_repeated=first.delivered_count > 0
-            )
+            await self._post(node)
+        except BusyError as error:
+            if error.code != 'other-node':
+                raise
+            node.failures += 1
+            await self._post(node)
+
+    async def _post(self, node: Node) -> None:
+        await self._order.prepare(node)
+        parts = self._last_request = self._next_request()
+        messages, started_at = [message for _, part in parts for message in part], time.monotonic()
+        for submission, part in parts:
+            assert bool(submission.delivered_count) == bool(submission.first_attempt), 'a repeat must say its age'
+            submission.posted_count = len(part)
+        earlier = [submission.first_attempt for submission, _ in parts if submission.first_attempt]
+        try:
+            duplicates = await self._order.post(messages, earlier, is_group=parts[0][0].is_group)
         except Error as error:
             may_be_stored = isinstance(error, UnavailableError) and error.status != 429 and not error._is_undelivered
             for submission, part in parts:
-                submission.delivered_count = max(submission.delivered_count, len(part) * may_be_stored)
                 submission.posted_count = 0
-                # A full node may store some. Without a height, a long wait for room would fail by time alone.
-                if may_be_stored and (age.min_height > 1 or not isinstance(error, BusyError)):
-                    submission.delivered_age = submission.delivered_age or age
+                if may_be_stored:
+                    submission.delivered_count = max(submission.delivered_count, len(part))
+                    submission.first_attempt = submission.first_attempt or FirstAttempt(self._order.height, started_at)
+                    submission.first_attempt.was_only_busy &= isinstance(error, BusyError)
             raise
         start = 0
         for submission, part in parts:
@@ -258,8 +246,8 @@ class Outbox:
             largest = max(imports, key=imports.__getitem__)
             if retry_at := self._failover.retry_time(failure, largest.patience):
                 return self._park(largest, failure, retry_at)
-        # That a request is too old to repeat says nothing about messages that no node has stored.
-        repeated = {each for each, _ in parts if each.delivered_age and error.status == 410}
+        # That a request is too old to repeat says nothing about its younger messages.
+        repeated = {each for each, _ in parts if each.first_attempt and each.first_attempt.since < error._min_since}
         while True:
             affected = [each for each in self._queue if each in repeated or not repeated]
             times = {each: self._failover.retry_time(failure, each.patience) for each in affected}

@@ -2,16 +2,17 @@
 
 import asyncio
 import itertools
+import math
 import time
 from typing import Any
 
-from ._errors import NotSequencedError, WaitTimeoutError
+from ._errors import NotSequencedError, WaitTimeoutError, too_old
 from ._failover import POLL_SECONDS, Failover
 from ._messages import Position
-from ._node import Node
+from ._node import BALANCER_TRIES, Node
 from ._order import Order
 from ._outbox import Outbox
-from ._states import OPEN_STATES, OVERDUE_SECONDS, Lookups, States
+from ._states import OPEN_STATES, OVERDUE_SECONDS, Lookups, States, survey
 from ._tasks import Calls
 from ._verifier.refusals import printable
 
@@ -36,12 +37,7 @@ class Session:
         asked: list[Node] = []
 
         async def poll(node: Node) -> States:
-            states: States = {}
-            if next(turns):
-                asked_at = time.monotonic()
-                states = await self._lookups.states_of(node, pending)
-                if lost := [each for each, state in states.items() if state['state'] == 'unknown']:
-                    await self.outbox.resend_lost(node, lost, asked_at)
+            states = await self._check(node, pending) if next(turns) else {}
             asked[:] = [*(each for each in asked if each is not node), node]
             # Behind a load balancer, the long-polls may never reach the node that has just answered.
             if unsettled := [each for each in pending if each not in states or states[each]['state'] in OPEN_STATES]:
@@ -62,8 +58,27 @@ class Session:
                 await asyncio.sleep(min(polled_at + POLL_SECONDS, deadline) - time.monotonic())
         return [positions[each] for each in ids]
 
+    async def _check(self, node: Node, ids: list[str]) -> States:
+        """Resends to a node that lacks messages. Behind a load balancer, it looks past the nodes that have them."""
+        for _ in range(BALANCER_TRIES):
+            asked_at = time.monotonic()
+            states = await self._lookups.states_of(node, ids)
+            lost = [each for each in ids if states[each]['state'] == 'unknown']
+            waiting = [each['node'] for each in states.values() if each['state'] == 'pending']
+            if lost or not (waiting and node.is_balanced() and (node, waiting[0]) in self.order.caught_up_at):
+                break
+        if due := next(filter(self.order.may_resend, lost), None):
+            await self.outbox.resend_lost(node, states[due]['node'], asked_at)
+        # A message that some node still has pending may yet become final.
+        if given_up := [each for each in lost if each in self.order.given_up and not self.order.may_resend(each)]:
+            states |= {each: {'id': each, 'state': 'given-up'} for each in given_up}
+            states |= await survey(self._failover, given_up)
+        return states
+
 
 def _position_of(state: dict[str, Any], node: Node) -> Position:
+    if state['state'] == 'given-up':
+        raise too_old(node.url, math.inf)
     if state['state'] != 'final':
         reason = f': {state["reason"]}' if 'reason' in state else ''
         why = printable(f'message {state["id"]} is {state["state"]}{reason}')

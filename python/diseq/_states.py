@@ -6,19 +6,20 @@ from collections.abc import Sequence
 from dataclasses import dataclass, field
 from typing import Any
 
-from ._balancers import call_named
 from ._failover import POLL_SECONDS, Failover
 from ._messages import MAX_REQUEST_MESSAGES
-from ._node import Node, Request
+from ._node import Node, Request, identity_of
 from ._tasks import Sharing
 
 States = dict[str, dict[str, Any]]
-"""By message id."""
+"""By message id. The field `node` has the identity of the node that gave the state."""
 
 # A message that is not final after this time is looked up on another node.
 OVERDUE_SECONDS = 5
 OPEN_STATES = ('pending', 'unknown')
 
+# How long the nodes have to respond when all are asked.
+_SURVEY_SECONDS = 3
 # While one lookup is open, the next waits this long for company.
 _GATHER_SECONDS = 0.005
 # With this many open, further lookups are held only briefly, so that waits leave connections to other calls.
@@ -34,11 +35,20 @@ async def states_of(
         part = list(ids[at : at + MAX_REQUEST_MESSAGES])
         query = {'waitMs': max(0, round(1_000 * (until - time.monotonic())))}
         request = Request('messages/states', query, {'ids': part}, node_id)
-        states = (await call_named(failover, node, request)).get('messages')
+        response = await failover.respond(node, request)
+        states, identity = node.body_of(request, response).get('messages'), identity_of(response)
         if not isinstance(states, list) or [_id_of_state(each) for each in states] != part:
             raise node.bad_reply()
-        found.update(zip(part, states, strict=True))
+        found.update((each['id'], {**each, 'node': identity}) for each in states)
     return found
+
+
+async def survey(failover: Failover, ids: Sequence[str]) -> States:
+    """The states of the messages that any node knows. A settled state counts before a pending one."""
+    asks = [asyncio.wait_for(states_of(failover, node, ids), _SURVEY_SECONDS) for node in failover.nodes]
+    answers = [each for each in await asyncio.gather(*asks, return_exceptions=True) if isinstance(each, dict)]
+    known = [state for answer in answers for state in answer.values() if state['state'] != 'unknown']
+    return {each['id']: each for each in sorted(known, key=lambda each: each['state'] != 'pending')}
 
 
 @dataclass(eq=False)

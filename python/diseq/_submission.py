@@ -7,10 +7,10 @@ from collections.abc import Callable
 from contextlib import suppress
 from typing import TypeVar
 
-from ._coverage import Age
 from ._errors import Error
 from ._failover import Patience
 from ._messages import MAX_REQUEST_MESSAGES, Message, Room, Sent, require_message
+from ._order import FirstAttempt
 from ._tasks import require_timeout
 
 S = TypeVar('S', bound='Submission')
@@ -28,8 +28,8 @@ class Submission:
     has_ended = False
     delivered_count = 0
     """How many of `unsent` a node may have stored without acknowledging them."""
-    delivered_age: Age | None = None
-    """That of the first attempt that may have stored them."""
+    first_attempt: FirstAttempt | None = None
+    """The first that may have stored them."""
     posted_count = 0
     """How many of `unsent` are in the request that is under way."""
     max_messages = MAX_REQUEST_MESSAGES
@@ -60,7 +60,7 @@ class Submission:
         del self.unsent[:count]
         self.delivered_count, self.posted_count = max(0, self.delivered_count - count), 0
         if not self.delivered_count:
-            self.delivered_age = None
+            self.first_attempt = None
         self.max_submissions = MAX_REQUEST_MESSAGES
 
     def wake(self) -> None:

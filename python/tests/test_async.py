@@ -3,7 +3,6 @@
 import asyncio
 import gc
 import itertools
-import time
 import unittest
 import warnings
 from collections.abc import AsyncIterator, Callable, Iterator
@@ -50,7 +49,6 @@ class Async(unittest.IsolatedAsyncioTestCase):
         def fail_much_later(handler: Any) -> None:
             handler.rfile.read(int(handler.headers['content-length']))
             handler.hold(self.node.is_open)
-            clock.return_value += 3_600
             failing.stop()
             handler.respond(502, {})
 
@@ -60,7 +58,7 @@ class Async(unittest.IsolatedAsyncioTestCase):
         self.addCleanup(failing.stop)
         self.node.is_open.clear()
         with (
-            mock.patch('time.time', return_value=time.time()) as clock,
+            mock.patch('diseq._destination._RECENT_SECONDS', 0),
             mock.patch('fake_node._Handler.do_GET', lambda handler: handler.respond(200, status)),
         ):
             old = asyncio.create_task(self.client.send(A))

@@ -130,7 +130,7 @@ class Node:
     async def request(self, path: str, query: dict, attempt=None, genesis_hash=None) -> Response:
         return await self.repeated(partial(self.exchange, path, query, attempt), genesis_hash)
 
-    async def repeated(self, exchange, genesis_hash) -> Response:
+    async def repeated(self, exchange, genesis_hash, is_for_any_node=True) -> Response:
         """Repeats `exchange()` while another node behind the address may have a pruned block, or be on this chain."""
         for repeats in range(17):
             response = await self.admitted(exchange)
@@ -142,7 +142,7 @@ class Node:
                 is_other = self.streak > 0 and node_id != self.id
                 self.id, self.streak, self.has_changed = node_id, 1 if is_other else self.streak + 1, self.has_changed or is_other
             may_be_balanced = self.is_balanced() or (self.streak < 4 and not (is_foreign and node_id is None))
-            if not ((is_foreign or response.status == 410) and may_be_balanced):
+            if not ((is_foreign or (response.status == 410 and is_for_any_node)) and may_be_balanced):
                 break
         return response
 

@@ -12,4 +12,24 @@ export interface Correction {
   readonly isEndless?: true
 }
 
-export const corrections: readonly Correction[] = []
+/** Their model nodes are those of 0.7.0, prune, and have eras. */
+const resendsToPruningNodes = [
+  'a failover resends no message that has expired, or that a pruned node may have sequenced',
+  'a failover reports once what may be in a pruned block, and resends what cannot be',
+  'a failover to a pruned node asks an archive node that is up to date',
+]
+
+export const corrections: readonly Correction[] = [
+  ...['TypeScript', 'Python Client', 'Python AsyncClient'].flatMap((client) =>
+    resendsToPruningNodes.map((title) => ({
+      file: 'test/full/cpu/conformance.test.ts',
+      title: `${client}: ${title}`,
+      because: 'a pruning node of 0.7.0 cannot judge a resend, and could sequence its messages twice',
+    })),
+  ),
+  {
+    file: 'python/tests',
+    title: 'test_a_request_that_is_too_old_to_repeat_fails_no_other_call',
+    because: "a step of the wall clock changed a request's age",
+  },
+]

@@ -2,6 +2,7 @@
 import type { Mutant } from '../index.ts'
 
 const order = '../python/diseq/_order.py'
+const destination = '../python/diseq/_destination.py'
 const consumer = '../python/diseq/_verifier/consumer.py'
 
 export default [
@@ -9,15 +10,25 @@ export default [
     name: 'python-failover-resends-nothing',
     patch: {
       file: order,
-      from: 'if self._holder is None or self._holder[:2] != (node, node.failures):',
+      from: 'if self._holder is None or (self._holder.node, self._holder.failures) != (node, node.failures):',
       to: 'if self._holder is None:',
     },
     killedBy: 'a node that failed gets everything again when the client returns to it',
   },
   {
     name: 'python-ignores-load-balancer',
-    patch: { file: order, from: "holder._replace(id=headers.get('diseq-node'))", to: 'holder' },
-    killedBy: 'another node behind a load balancer gets a message only when the earlier ones are final',
+    patch: { file: destination, from: 'query, listed, self.identity,', to: 'query, listed, None,' },
+    killedBy: 'a node that replaces another behind a load balancer first gets what is not final',
+  },
+  {
+    name: 'python-resend-hides-its-age',
+    patch: { file: destination, from: "query['since'] = str(since)", to: 'pass' },
+    killedBy: 'a request whose response was lost an era ago fails its call',
+  },
+  {
+    name: 'python-trusts-lagging-node',
+    patch: { file: destination, from: 'self._require_current(status)', to: 'pass' },
+    killedBy: 'a failover skips an earlier node that',
   },
   {
     name: 'python-empty-range-gives-no-cursor',

@@ -42,11 +42,6 @@ export default [
     killedBy: 'the standing follows from the facts',
   },
   {
-    name: 'python-trusts-lagging-node',
-    patch: { file: '../python/diseq/_coverage.py', from: 'not (self.lag and self.may_skip) and ', to: '' },
-    killedBy: 'and resends nothing that is final',
-  },
-  {
     name: 'lost-response-repeated-eras-later',
     patch: { file: 'client/writing/submission.ts', from: 'hasSince ? since', to: 'false ? since' },
     killedBy: 'a request whose response was lost an era ago',
