@@ -266,7 +266,11 @@ export class ModelNetwork extends EventEmitter {
     if (typeof asked === 'string' && 'reasonCode' in node.status)
       response.setHeader('diseq-not-ready', `${node.status.reasonCode}`)
     else if (saysBehind && messages.some(({ state }) => state === 'unknown'))
-      return refuse(response, { status: 503, code: waitMs > 0 ? 'not-ready' : 'no-validator' })
+      return refuse(response, {
+        status: 503,
+        code: waitMs > 0 ? 'not-ready' : 'no-validator',
+        reasonCode: 'catching-up',
+      })
     if (typeof asked !== 'string') return reply(response, 200, { messages })
     if (messages[0]?.state === 'unknown') return refuse(response, { status: 404, code: 'not-found' })
     reply(response, 200, messages[0])
