@@ -59,6 +59,8 @@ export async function finishRotation(
       // Until the record is replaced, the node may have run and signed again.
       if (!isRecordOf(votingKey, paths.signingRecord)) copyFiles(home, retired, ['signingRecord', ...seeds])
       await onRetired(peerIdOfHome(retired))
+      // A thief of the old key may have signed a request, which would go on admitting its nodes here.
+      rmSync(paths.incoming, { force: true })
       // From here until the voting key is replaced, a node refuses to start with another key's record.
       const owner = { genesisHash: genesis.hash, faultModel: genesis.faultModel, votingKey }
       replaceFileSync(paths.signingRecord, newRecordOf(owner, number), { mode: 0o600 })

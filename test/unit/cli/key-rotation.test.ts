@@ -43,13 +43,15 @@ async function aHome(t: TestContext, validators = 4) {
 }
 
 test('rotated keys wait until --finish, and may then sign beside the old database', async (t) => {
-  const { home, rotate, old } = await aHome(t)
+  const { home, paths, rotate, old } = await aHome(t)
   assert.match((await rotate('--finish')).err, /no new keys are waiting/)
   const { votingKey, vrfKey, nodeKey, peerId } = await rotate('--name', 'dan', '--own-vrf-key')
   assert.equal((await rotate('--name', 'dan')).votingKey, votingKey)
   assert.deepEqual(keysOf(home), old)
 
+  writeFileSync(paths.incoming, '[]')
   const { retired } = await rotate('--finish')
+  assert.equal(existsSync(paths.incoming), false, 'the old key admits nobody')
   assert.deepEqual(keysOf(home), { votingKey, vrfKey, nodeKey, peerId })
   assert.deepEqual(keysOf(retired), old)
   assert.deepEqual(loadConfig({ home, env: {} }).denylist, [old.peerId])
