@@ -105,8 +105,8 @@ export interface NetworkSets extends KnownSets {
   readonly members: ReadonlyMap<PeerId, ValidatorIndex>
   readonly validatorPeers: ValidatorPeers
   readonly succession: Pick<Succession, 'fates' | 'version'>
-  /** Calls `listener` after each change of `members` or `succession`. */
-  onChange(listener: () => void): void
+  /** Calls `listener` after each change of `succession`. */
+  onSuccession(listener: () => void): void
   /** First height of the newest known set. */
   readonly newestFrom: Height
   /** Whether a peer is always accepted: a current or recent validator. */

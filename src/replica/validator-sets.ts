@@ -46,6 +46,7 @@ export class ValidatorSets {
   /** What has become of each validator's operator, by all sets that this node has known. */
   readonly succession: Succession
   #announcedSuccession = 0
+  readonly #successionListeners = new Set<() => void>()
   readonly #genesis: Pick<Genesis, 'faultModel'>
   readonly #knownProtocol: number
   /** Sorted by height and derived from blocks only. The last one is in force two heights above the tip. */
@@ -289,9 +290,14 @@ export class ValidatorSets {
     return true
   }
 
-  /** Calls `listener` after each change of `members` or `succession`. */
+  /** Calls `listener` after each change of `members`. */
   onChange(listener: () => void): void {
     this.#listeners.add(listener)
+  }
+
+  /** Calls `listener` once a new set is known, two heights before an outgoing validator leaves `members`. */
+  onSuccession(listener: () => void): void {
+    this.#successionListeners.add(listener)
   }
 
   #learn({ from, set }: StoredSet, time?: TimeMs): void {
@@ -351,7 +357,8 @@ export class ValidatorSets {
     this.#members = members
     const hasNewSet = this.#announcedSuccession !== this.succession.version
     this.#announcedSuccession = this.succession.version
-    if (!isSame || hasNewSet) for (const listener of this.#listeners) listener()
+    if (!isSame) for (const listener of this.#listeners) listener()
+    if (hasNewSet) for (const listener of this.#successionListeners) listener()
   }
 }
 

@@ -13,7 +13,7 @@ export function fixedSets(genesis: Genesis): NetworkSets {
     newestFrom: 1,
     members,
     succession: new Succession(rules.set),
-    onChange: () => undefined,
+    onSuccession: () => undefined,
     validatorPeers: { newest: peers, next: peers, provenFrom: undefined, lastBlockTimes: new Map() },
     isRecentMember: (peer) => members.has(peer),
     addDelegation: () => undefined,

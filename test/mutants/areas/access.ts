@@ -42,7 +42,7 @@ export default [
   },
   {
     name: 'removal-announced-late',
-    patch: { file: 'replica/validator-sets.ts', from: '!isSame || hasNewSet', to: '!isSame' },
+    patch: { file: 'replica/validator-sets.ts', from: 'if (hasNewSet)', to: 'if (!isSame)' },
     killedBy: 'owned entries end with the block that removes their owner',
   },
   {

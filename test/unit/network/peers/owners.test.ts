@@ -105,7 +105,7 @@ test('owned entries end with the block that removes their owner, and a namesake 
   const { sets, accounts, rights, warnings } = aNode(t)
   assert.deepEqual(rights(), admitted)
   let changes = 0
-  sets.onChange(() => changes++)
+  sets.onSuccession(() => changes++)
   sets.advance(1, withoutDan)
   assert.deepEqual([rights(), changes, accounts.ofPeer(follower)], [ended, 1, undefined])
   sets.advance(2, withNamesake)
