@@ -23,7 +23,7 @@ function growth(blocks: number): Traffic[] {
 }
 
 test('random faults neither double a message, nor lose it, nor make a verdict contradict the chain', async () => {
-  for (let seed = testSeed; seed < testSeed + (isLong ? 100 : 4); seed++) {
+  for (let seed = testSeed; seed < testSeed + (isLong ? 400 : 10); seed++) {
     const { violation } = await runDelivery(generateDelivery(seed))
     assert.equal(
       violation,
@@ -117,4 +117,89 @@ test('a simulated send ends although only one node behind a load balancer knows 
         ],
       },
     })
+})
+
+/** The only validator is backed up at second 2.5, and restored at second 16, when every node has pruned the blocks since. */
+const restoredAlone = {
+  chain: { followers: 1, pruningNodes: [0, 1] },
+  balancer: { nodes: [0, 1], balancing: 'round-robin' },
+  traffic: growth(110),
+  losses: [{ node: 0, backupAtMs: 2_500, atMs: 14_000, forMs: 2_000 }],
+} as const
+
+test('a simulated sole validator that is restored beside a pruning follower does not fork the chain', async () => {
+  for (const temper of ['literal', 'hasty'] as const) {
+    const application = { addresses: ['node0'], steps: [send(2_000, 'first')] } as const
+    const counts = await delivers({ ...restoredAlone, temper, application })
+    assert.deepEqual([counts.restores, counts['state syncs']], [1, 1])
+  }
+})
+
+test('a simulated resend to a restored sole validator does not double what was final eras ago', async () => {
+  const counts = await delivers({
+    ...restoredAlone,
+    temper: 'careful',
+    faults: [fault('crash', 1, 14_000, 24_000)],
+    application: {
+      addresses: ['node0', 'node1'],
+      steps: [send(2_000, 'first'), send(2_800, 'payment', { count: 3 }), send(15_000, 'next')],
+    },
+  })
+  assert.deepEqual([counts.restores, counts['state syncs']], [1, 1])
+})
+
+test('a simulated pruning node that is restored, and knows that it is behind, acknowledges nothing', async () => {
+  const counts = await delivers({
+    chain: { followers: 1, pruningNodes: [0, 1], retention: [{ node: 1, ms: 3_600_000 }] },
+    // The node looks for its next block for six seconds, in which eras pass.
+    traffic: [...growth(110), { atMs: 17_000, blocks: 40, everyMs: 100 }],
+    losses: [{ node: 1, backupAtMs: 2_500, atMs: 3_000, forMs: 12_000 }],
+    application: { addresses: ['node1', 'node0'], steps: [send(2_000, 'first'), send(16_500, 'payment')] },
+  })
+  assert.deepEqual([counts.restores, counts['state syncs'], counts['reported ids']], [1, 1, 0])
+})
+
+test('a simulated pruning node whose clock is fast does not renew what is final elsewhere', async () => {
+  const counts = await delivers({
+    traffic: growth(110),
+    clocks: [{ node: 2, atMs: 0, forMs: Infinity, offsetMs: 600_000 }],
+    faults: [fault('silent-partition', 2, 2_000, 15_000)],
+    application: { addresses: ['node2', 'node0'], fanout: 2, steps: [send(2_500, 'payment')] },
+  })
+  assert.equal(counts['state syncs'], 1)
+})
+
+test('a simulated wait ends behind a round-robin balancer with a node that is cut off', async () => {
+  // The lookups shift the balancer's turns.
+  for (const lookups of [0, 1])
+    await delivers({
+      chain: { followers: 1, pruningNodes: [] },
+      balancer: { nodes: [1, 0], balancing: 'round-robin' },
+      lastCut: { node: 1, kind: 'partition' },
+      application: {
+        addresses: ['balancer'],
+        steps: Array.from({ length: lookups }, () => ({ atMs: 2_000, kind: 'message', name: 'none' })),
+      },
+    })
+})
+
+test('a simulated client with one address resends what a restore has lost, before its next message', async () => {
+  const counts = await delivers({
+    chain: { pruningNodes: [] },
+    faults: [fault('partition', 1, 3_000, 6_000)],
+    losses: [{ node: 1, backupAtMs: 2_500, atMs: 4_000, forMs: 2_000 }],
+    application: {
+      addresses: ['node1'],
+      steps: [send(2_000, 'first'), send(3_500, 'lost'), send(5_000, 'next')],
+    },
+  })
+  assert.deepEqual([counts.restores, counts['reported ids']], [1, 0])
+})
+
+test('a simulated request that a proxy holds for eras is not sequenced again', async () => {
+  await delivers({
+    traffic: [{ atMs: 6_000, blocks: 110, everyMs: 100 }],
+    faults: [{ kind: 'held-requests', address: 'node2', atMs: 3_000, forMs: 16_000 }],
+    application: { addresses: ['node2', 'node1'], steps: [send(2_000, 'first'), send(3_100, 'held')] },
+  })
 })

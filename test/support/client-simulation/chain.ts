@@ -4,7 +4,7 @@ import { defaultLimits, setOfGenesis } from '../../../src/codec/index.ts'
 import { sha256 } from '../../../src/crypto/native/index.ts'
 import { goodSignatures } from '../../../src/network/frames/verify.ts'
 import { type Trust, trustedSet, withSets } from '../../../src/proofs/trust.ts'
-import type { FinalEvent } from '../../../src/replica/index.ts'
+import type { FinalEvent, ValidatorSets } from '../../../src/replica/index.ts'
 import { genesisOf, peerIdOfNode } from '../../../src/simulation/genesis.ts'
 import { SimulatedNode } from '../../../src/simulation/node.ts'
 import type { Common } from '../../../src/simulation/process.ts'
@@ -29,7 +29,7 @@ export interface Entry {
 /** A node has replaced its database, and may have dropped pending messages. */
 interface Reset {
   readonly node: number
-  readonly cause: 'state sync' | 'lost disk'
+  readonly cause: 'state sync' | 'lost disk' | 'restore'
   readonly atMs: number
 }
 
@@ -64,14 +64,22 @@ export class Chain {
   /** Called when a node's process has started or died. */
   onChange: (node: number) => void = () => undefined
   readonly #context: Context
+  readonly #blockIds = new Map<number, string>()
+  /** Nodes on whose home an operator is working. */
+  readonly #held = new Set<SimulatedNode>()
+  readonly #setChanges: SetChanges
   #height = 0
+  /** By node, the last block on its disk. */
+  readonly #tips = new Map<number, number>()
+  /** As known to the first node that had the last block. */
+  #sets: ValidatorSets | undefined
 
   constructor(plan: ChainPlan, context: Context) {
-    const { seed, validators, rules, batchMaxDelayMs, latencyMs } = plan
+    const { seed, validators, faultModel = 'crash', rules, batchMaxDelayMs, latencyMs } = plan
     const powers = Array<number>(validators).fill(1)
     const limits = defaultLimits
     this.#context = context
-    this.genesis = genesisOf({ seed, powers, faultModel: 'crash', limits, genesisRules: rules })
+    this.genesis = genesisOf({ seed, powers, faultModel, limits, genesisRules: rules })
     // No genesis file may have eras this short, so there is none to parse.
     const verifier = { genesis: this.genesis, sha256, verifySignature: fakeSchemes.verifySignature }
     this.trust = withSets(verifier, [trustedSet(this.genesis, 1, setOfGenesis(this.genesis))])
@@ -99,18 +107,20 @@ export class Chain {
     for (let number = 0; number < validators + plan.followers; number++) {
       const node = this.#createNode(number, common, seed)
       node.history.keepsEras = plan.pruningNodes.includes(number)
+      node.history.retentionMs = plan.retention?.find((each) => each.node === number)?.ms
       this.nodes.push(node)
     }
-    const { requestedEraBlocks: eraBlocks } = plan
+    const { requestedEraBlocks: eraBlocks, setChanges = [] } = plan
     this.eraBlocks = eraBlocks ?? rules?.eraBlocks ?? 0
-    new SetChanges({
+    this.#setChanges = new SetChanges({
       common,
-      plans: eraBlocks === undefined ? [] : [{ atMs: 500, powers, eraBlocks }],
-      nodes: this.nodes.slice(0, validators),
+      plans: [...(eraBlocks === undefined ? [] : [{ atMs: 500, powers, eraBlocks }]), ...setChanges],
+      nodes: this.nodes,
       isGone: () => false,
-      isLeftBroken: () => false,
+      isLeftBroken: cannotJoin,
       trace: (text) => context.trace(this.genesis.chainId, text),
-    }).start()
+    })
+    this.#setChanges.start()
   }
 
   /** The last block that is final at any node. */
@@ -118,7 +128,48 @@ export class Chain {
     return this.#height
   }
 
+  get isChangingSet(): boolean {
+    return !this.#setChanges.isDone
+  }
+
+  /** The running node with the most blocks. */
+  get best(): SimulatedNode | undefined {
+    const heightOf = ({ replica }: SimulatedNode) => replica?.head.state.height ?? -1
+    return this.nodes.toSorted((a, b) => heightOf(b) - heightOf(a)).find(({ replica }) => replica)
+  }
+
+  /** Whether a node is a validator at one of the next heights. */
+  isMember({ peerId }: SimulatedNode): boolean {
+    return this.#sets?.members.has(peerId) ?? this.genesis.validators.some((each) => each.peerId === peerId)
+  }
+
+  /** Whether another node, running or not, has the last block. */
+  canSpare({ number }: SimulatedNode): boolean {
+    return [...this.#tips].some(([other, tip]) => other !== number && tip === this.#height)
+  }
+
+  /** Another user sends a message, which causes a block. */
+  grow(): void {
+    void this.best?.submit([{ data: Buffer.from('-'), timestamp: Math.round(this.#context.clock.nowMs) }])
+  }
+
+  /** Starts a node, unless an operator is working on its home and will start it afterwards. */
+  start(node: SimulatedNode): void {
+    if (!this.#held.has(node)) node.start()
+  }
+
+  /** Stops a node, changes its home, and starts it. Does nothing while another change is under way. */
+  async restart(node: SimulatedNode, change: () => unknown): Promise<void> {
+    if (this.#held.has(node)) return
+    this.#held.add(node)
+    node.crash({ losesPower: false })
+    await change()
+    this.#held.delete(node)
+    node.start()
+  }
+
   noteReset(node: number, cause: Reset['cause']): void {
+    this.#tips.delete(node)
     this.resets.push({ node, cause, atMs: this.#context.clock.nowMs })
     this.#context.trace(`node${node}`, `has a new database: ${cause}`)
   }
@@ -139,7 +190,7 @@ export class Chain {
         peers: () => this.links.peersOf(node),
         carry: (request) => this.links.carry(node, request),
         reportedHeight: () => this.#height,
-        onFinal: (event) => this.#onFinal(event),
+        onFinal: (event) => this.#onFinal(number, event),
         onStarted: () => this.onChange(number),
         onCrashed: () => this.onChange(number),
         onFatal: (error) => this.#context.violate('node', errorStack(error)),
@@ -148,14 +199,19 @@ export class Chain {
         onStep: ignore,
         onBlamed: ignore,
         onDiscarded: ignore,
-        onLog: ignore,
+        onLog: (level, text) => this.#context.trace(`node${number}`, `logs ${level}: ${text}`),
       },
     })
     return node
   }
 
-  #onFinal({ height, messages }: FinalEvent): void {
+  #onFinal(node: number, { height, final, messages }: FinalEvent): void {
+    if ((this.#blockIds.get(height) ?? final.block.id) !== final.block.id)
+      this.#context.violate('fork', `node${node} has finalized a second block ${height}`)
+    this.#blockIds.set(height, final.block.id)
+    this.#tips.set(node, height)
     if (height <= this.#height) return
+    this.#sets = this.nodes[node]?.replica?.sets ?? this.#sets
     this.#height = height
     const entries = messages.map(({ message: { data, namespace } }, index) => ({
       text: namespace?.startsWith('diseq/') ? namespace : Buffer.from(data).toString(),
@@ -166,4 +222,10 @@ export class Chain {
     this.log.push(...entries)
     this.#context.trace(this.genesis.chainId, `block ${height}: ${entries.map(({ text }) => text).join(' ')}`)
   }
+}
+
+/** Whether a follower's signing record keeps it from confirming a change request (protocol S11), which is then abandoned. */
+function cannotJoin({ replica, signing }: SimulatedNode): boolean {
+  if (replica === undefined || signing === undefined || replica.validator !== undefined) return false
+  return signing.gap !== undefined || signing.firstHeight > replica.head.state.height + 3
 }

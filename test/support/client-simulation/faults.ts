@@ -2,7 +2,7 @@
 import { emptyImage } from '../../../src/simulation/world/disk.ts'
 import { Random } from '../../../src/simulation/world/random.ts'
 import type { Address, Interference } from './address.ts'
-import { type Receiver, respond } from './exchange.ts'
+import { type HangUp, type Receiver, respond } from './exchange.ts'
 import type { Context } from './history.ts'
 import type { Host } from './host.ts'
 import type { AddressFault, Fault, NodeFault, WorldPlan } from './scenario.ts'
@@ -36,7 +36,7 @@ export function scheduleFaults(scenario: WorldPlan, world: World, { clock, trace
   }
 }
 
-function inject(fault: Fault, tools: Tools): Heal {
+export function inject(fault: Fault, tools: Tools): Heal {
   const { world, random } = tools
   if ('address' in fault) return addressFaults[fault.kind](world.address(fault.address), tools)
   if ('node' in fault) return nodeFaults[fault.kind](world.hosts[fault.node] as Host, tools)
@@ -48,16 +48,16 @@ function inject(fault: Fault, tools: Tools): Heal {
 }
 
 const nodeFaults: Record<NodeFault, (host: Host, tools: Tools) => Heal> = {
-  crash: ({ node }, { random }) => {
+  crash: ({ node }, { world, random }) => {
     node.crash({ losesPower: random.chance(0.5) })
-    return () => node.start()
+    return () => world.chain.start(node)
   },
   'lost-disk': ({ node }, { world }) => {
     node.crash({ losesPower: true })
     node.history.reset()
     node.disk.restore(emptyImage)
     world.chain.noteReset(node.number, 'lost disk')
-    return () => node.start()
+    return () => world.chain.start(node)
   },
   freeze: (host, tools) => {
     const heals = [host.freeze(), nodeFaults.partition(host, tools)]
@@ -106,6 +106,25 @@ const addressFaults: Record<AddressFault, (address: Address, tools: Tools) => He
     pass(deaf)()
     return respond(receiver, 504)
   }),
+  // As in a proxy's queue, or while TCP retransmits: the requests arrive in the end, although their clients have left.
+  'held-requests': (address) => {
+    const held: (() => void)[] = []
+    const heal = interfere(address, (_, receiver, pass) => {
+      let [hangUp, hasLeft] = [nothing as HangUp, false]
+      held.push(() => {
+        hangUp = pass(receiver)
+        if (hasLeft) hangUp()
+      })
+      return () => {
+        hasLeft = true
+        hangUp()
+      }
+    })
+    return () => {
+      heal()
+      for (const release of held) release()
+    }
+  },
   'rate-limited': (address, tools) => refuse(429, 'rate-limited', tools.random)(address, tools),
   'not-ready': (address, tools) => refuse(503, 'not-ready', tools.random)(address, tools),
   'proxy-502': (address) => interfere(address, (_, receiver) => respond(receiver, 502)),

@@ -134,5 +134,7 @@ export class SimulatedFetch {
 /** For the trace: the node that a request names, and the texts of its messages. */
 function detailsOf({ headers, body = '' }: HttpRequest): string {
   const texts = [...body.matchAll(/"data":"(.*?)"/g)].map(([, data = '']) => ` ${atob(data)}`)
-  return `${headers['diseq-node'] === undefined ? '' : ` for ${headers['diseq-node']}`}${texts.join('')}`
+  // The instance is random, and a seed must repeat its trace.
+  const node = headers['diseq-node']?.split('/')[0]
+  return `${node === undefined ? '' : ` for ${node}`}${texts.join('')}`
 }

@@ -43,6 +43,11 @@ export class Host {
     return this.node.replica !== undefined
   }
 
+  /** What `diseq status` would show; undefined while the node is down or frozen. */
+  status(): ReturnType<ApiPorts['status']> | undefined {
+    return this.#freezes === 0 ? this.#ports?.status() : undefined
+  }
+
   /** From now on, the node serves only clients with this token. */
   requireToken(token: string): void {
     this.#accounts.replace({

@@ -7,8 +7,11 @@ import { LagWatch } from '../../../src/node/status/lag-watch.ts'
 import { ProofMaker } from '../../../src/node/status/proof-maker.ts'
 import { Attendance } from '../../../src/node/status/attendance.ts'
 import { HeightLog } from '../../../src/node/status/height-log.ts'
-import { lostBlocksOf } from '../../../src/node/status/lost-blocks.ts'
+import { type LostBlocks, lostBlocksOf } from '../../../src/node/status/lost-blocks.ts'
 import { Presence } from '../../../src/node/status/presence.ts'
+import { Stranding } from '../../../src/node/status/stranding.ts'
+import type { Replica } from '../../../src/replica/index.ts'
+import type { Transport } from '../../../src/replica/ports.ts'
 import type { SimulatedNode } from '../../../src/simulation/node.ts'
 import { identityOf } from '../../../src/simulation/schemes.ts'
 import { NamespaceIndex } from '../../../src/storage/index.ts'
@@ -38,6 +41,8 @@ export function portsOf(chain: Chain, node: SimulatedNode, peerId: PeerId): ApiP
   })
   const peers = watchPeers(chain, node, replica)
   const elapsedMs = () => performance.now()
+  const lost = lostBlocksOf({ replica, old: undefined, signing })
+  const stranding = watchStranding(chain, node, replica, lost)
   const sources = {
     genesis,
     genesisText: genesisToJson(genesis),
@@ -47,7 +52,7 @@ export function portsOf(chain: Chain, node: SimulatedNode, peerId: PeerId): ApiP
     namespaces,
     proofs,
     poolMaxBytes: 64 * 1024 * 1024,
-    network: { peerId, peers, permissions: () => undefined },
+    network: { peerId, peers, permissions: () => undefined, access: { isDenied: () => false } },
     statusOf: (peer: PeerId) => replica.statusOf(peer),
     presence: new Presence({
       connected: () =>
@@ -58,7 +63,8 @@ export function portsOf(chain: Chain, node: SimulatedNode, peerId: PeerId): ApiP
       memberCount: () => replica.sets.members.size,
       elapsedMs,
     }),
-    lost: lostBlocksOf({ replica, old: undefined, signing }),
+    lost,
+    stranding,
     elapsedMs,
     lag: new LagWatch(elapsedMs),
     heights: new HeightLog(),
@@ -80,10 +86,33 @@ export function portsOf(chain: Chain, node: SimulatedNode, peerId: PeerId): ApiP
       const fresh = texts.filter((text) => !chain.stored.has(text))
       // The node may crash after its write, and never return.
       for (const text of fresh) chain.stored.add(text)
-      const submission = await view.submitMessages(messages, context)
+      const submission = stranding.refusal ?? (await view.submitMessages(messages, context))
       if (submission.kind === 'refused' && !submission.stored?.length)
         for (const text of fresh) chain.stored.delete(text)
       return submission
     },
   }
+}
+
+/** Runs until the replica's process dies. Peers respond at once, unless their link is cut. */
+function watchStranding(chain: Chain, node: SimulatedNode, replica: Replica, lost: LostBlocks): Stranding {
+  const ask = async (peer: PeerId, _: 'sets', after: number) => {
+    const other = chain.nodes.find(({ peerId }) => peerId === peer)
+    if (other?.replica === undefined || chain.conditions.isCut(other.number, node.number))
+      throw new Error('no response')
+    return other.replica.answers.sets(after)
+  }
+  const stranding = new Stranding({
+    replica,
+    lost,
+    transport: { peers: () => chain.links.peersOf(node), ask } as Pick<Transport<'sets'>, 'peers' | 'ask'>,
+    history: node.history.keepsEras ? 'eras' : 'all',
+    clock: { elapsedMs: () => performance.now() },
+    log: { warn: () => undefined },
+  })
+  const timer = setInterval(
+    () => (node.replica === replica ? stranding.check() : clearInterval(timer)),
+    3_000,
+  )
+  return stranding
 }

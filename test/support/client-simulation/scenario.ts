@@ -1,16 +1,21 @@
 // A run as plain data.
-import type { Genesis } from '../../../src/types/index.ts'
+import type { PlannedChange } from '../../../src/simulation/scenario.ts'
+import type { FaultModel, Genesis } from '../../../src/types/index.ts'
 
 export interface ChainPlan {
   readonly seed: number
-  /** In the crash model, so that three tolerate one failure. */
   readonly validators: number
+  /** By default `crash`, so that three validators tolerate one failure. */
+  readonly faultModel?: FaultModel
   /** Their numbers come after the validators'. */
   readonly followers: number
   readonly rules: Pick<Genesis, 'protocol' | 'eraBlocks'> | undefined
   /** Eras that a change request enables in the first blocks. A new node does not know of them. */
   readonly requestedEraBlocks?: number | undefined
+  readonly setChanges?: readonly PlannedChange[]
   readonly pruningNodes: readonly number[]
+  /** Those of the pruning nodes that have a retention period. */
+  readonly retention?: readonly { readonly node: number; readonly ms: number }[]
   readonly batchMaxDelayMs: number
   readonly latencyMs: number
 }
@@ -35,6 +40,7 @@ export type AddressFault =
   | 'lost-replies'
   | 'cut-replies'
   | 'gateway-timeouts'
+  | 'held-requests'
   | 'rate-limited'
   | 'not-ready'
   | 'proxy-502'

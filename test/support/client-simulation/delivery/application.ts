@@ -17,9 +17,11 @@ export interface Moment {
 /** A call that has ended. */
 export interface Outcome {
   readonly kind: Step['kind']
+  /** The message that a lookup concerns. */
+  readonly index: number
   readonly start: Moment
   readonly end: Moment
-  /** By message. A lookup concerns only the first. */
+  /** By message. */
   readonly states: readonly (MessageState | undefined)[]
   readonly error: ClientError | undefined
 }
@@ -66,7 +68,7 @@ export class Application {
   }
 
   async take(step: Omit<Step, 'atMs'>): Promise<Outcome> {
-    const { kind, name } = step
+    const { kind, name, index = 0 } = step
     const parcel = this.parcels.get(name) ?? this.#create(step)
     const start = this.#now()
     let states: Outcome['states'] = []
@@ -77,6 +79,7 @@ export class Application {
     })
     const outcome = {
       kind,
+      index,
       start,
       end: this.#now(),
       states,
@@ -87,13 +90,14 @@ export class Application {
   }
 
   async #call(
-    { kind, timeoutMs, isFinalAwaited = false }: Omit<Step, 'atMs'>,
+    { kind, timeoutMs, index = 0, isFinalAwaited = false }: Omit<Step, 'atMs'>,
     parcel: Parcel,
   ): Promise<Outcome['states']> {
     const { messages, isGroup } = parcel
-    const id = messages[0]?.id ?? ''
-    if (kind === 'message') return [await this.#client.message(id)]
-    if (kind === 'wait') return [await this.#client.wait(id, { timeoutMs })]
+    const id = messages[index]?.id ?? ''
+    const others = Array<undefined>(index).fill(undefined)
+    if (kind === 'message') return [...others, await this.#client.message(id)]
+    if (kind === 'wait') return [...others, await this.#client.wait(id, { timeoutMs })]
     const onAccepted = () => {
       parcel.acknowledgedAtMs ??= this.#context.clock.nowMs
     }

@@ -34,6 +34,7 @@ const checks: Record<string, Check> = {
   refusal,
   absence,
   delivery,
+  acknowledgement,
   resend,
   order,
   group,
@@ -113,10 +114,12 @@ function refusal({ parcel, at, posts }: Fate, { chain }: Evidence): string | und
 
 /** A node that knows it is behind cannot say that the chain lacks a message. Nor can one without validators end a wait. */
 function absence({ id, parcel, at, copies: [first] }: Fate, { witness }: Evidence): string | undefined {
-  if (at > 0 || first === undefined) return undefined
+  if (first === undefined) return undefined
   const wrong = parcel.outcomes
-    .filter(({ kind, start }) => kind !== 'send' && start.height >= first.height)
-    .filter(({ states, error }) => (error === undefined ? states[0] === undefined : error.code === 'refused'))
+    .filter(({ kind, index, start }) => kind !== 'send' && index === at && start.height >= first.height)
+    .filter(({ states, error }) =>
+      error === undefined ? states[at] === undefined : error.code === 'refused',
+    )
     .find((outcome) => {
       const lagging = outcome.kind === 'wait' ? ['catching-up', 'no-validators'] : ['catching-up']
       return during(outcome, witness.misses).every(
@@ -139,14 +142,38 @@ function delivery({ parcel, posts, copies }: Fate, { chain }: Evidence): string 
   return kept && `but node${kept.node} has acknowledged it`
 }
 
-/** Before a client gives a node a later message, it resends or reports each that may still become final (protocol O5). */
-function resend(fate: Fate, { application, fates }: Evidence): string | undefined {
+/** A node that knows that it may have to skip blocks, and so drop a message, does not acknowledge it. */
+function acknowledgement({ posts, copies }: Fate, { chain }: Evidence): string | undefined {
+  if (copies.length > 0) return undefined
+  const isDropped = ({ node, atMs }: Post) =>
+    chain.resets.find((reset) => reset.node === node && reset.atMs >= atMs)?.cause === 'state sync'
+  const wrong = posts.find(
+    (post) =>
+      isAccepted(post) && post.prunes && post.bestKnownHeight - post.tip > chain.eraBlocks && isDropped(post),
+  )
+  return (
+    wrong && `but node${wrong.node} acknowledged it at block ${wrong.tip} of a known ${wrong.bestKnownHeight}`
+  )
+}
+
+/** Before a client gives a node a later message, it resends or reports each that may still become final (protocol O5).
+ *  That includes the node that has acknowledged it, once that has replaced its database. */
+function resend(fate: Fate, { application, chain, fates }: Evidence): string | undefined {
   const { acknowledgedAtMs = Infinity, expiresAt } = fate.parcel
-  if (application.plan.isSpread || fate.copies.length > 0 || isReported(fate, application)) return undefined
-  const holders = fate.posts.filter(isAccepted).map(({ node }) => node)
+  if (application.plan.isSpread || isReported(fate, application)) return undefined
+  const isHeldBy = ({ node, atMs }: Post) =>
+    fate.posts.some(
+      (post) =>
+        isAccepted(post) && post.node === node && post.atMs <= atMs && !isResetAfter(post, chain, atMs),
+    )
+  const isOpenAt = ({ height }: Post) => height < Math.min(expiresAt, fate.copies[0]?.height ?? Infinity)
+  // Otherwise a node may have had it from a peer, and `order` judges the result.
+  const isLostAt = ({ atMs }: Post) =>
+    fate.copies.length === 0 ||
+    fate.posts.every((post) => post.atMs > atMs || !isAccepted(post) || isResetAfter(post, chain, atMs))
   const later = fates
     .flatMap(({ parcel, posts }) => (parcel.sentAtMs > acknowledgedAtMs ? posts : []))
-    .find((post) => isAccepted(post) && !holders.includes(post.node) && post.height < expiresAt)
+    .find((post) => isAccepted(post) && isOpenAt(post) && !isHeldBy(post) && isLostAt(post))
   return later && `and was neither resent nor reported before node${later.node} got ${later.text}`
 }
 
@@ -189,8 +216,8 @@ function isAccepted({ result }: Post): boolean {
   return result === 'accepted'
 }
 
-function isResetAfter(post: Post, { resets }: Chain): boolean {
-  return resets.some(({ node, atMs }) => node === post.node && atMs >= post.atMs)
+function isResetAfter(post: Post, { resets }: Chain, untilMs = Infinity): boolean {
+  return resets.some(({ node, atMs }) => node === post.node && atMs >= post.atMs && atMs <= untilMs)
 }
 
 function isReported({ id }: Fate, { reported }: Application): boolean {

@@ -7,19 +7,21 @@ import { type RunOptions, Simulation, type Violation } from '../simulation.ts'
 import { World } from '../world.ts'
 import { Application } from './application.ts'
 import { checkApplication } from './checks.ts'
-import type { DeliveryScenario, Traffic } from './scenario.ts'
+import { playEnding } from './ending.ts'
+import { Operator } from './operator.ts'
+import type { DeliveryScenario, Traffic, WrongClock } from './scenario.ts'
 import { Witness } from './witness.ts'
 
 export interface DeliveryReport {
   readonly violation: Violation | undefined
   /** What the run has reached. */
   readonly counts: Readonly<
-    Record<'blocks' | 'state syncs' | 'acknowledged messages' | 'reported ids', number>
+    Record<
+      'blocks' | 'state syncs' | 'restores' | 'overrides' | 'acknowledged messages' | 'reported ids',
+      number
+    >
   >
 }
-
-/** After the faults, calls that wait for each other may each use up their timeouts. */
-const settleMaxMs = 180_000
 
 export async function runDelivery(
   scenario: DeliveryScenario,
@@ -30,17 +32,18 @@ export async function runDelivery(
   const world = new World(scenario, context)
   const { chain } = world
   const witness = new Witness(chain, context)
+  const operator = new Operator(scenario, world, context)
   const applications = scenario.applications.map((plan) => new Application(plan, scenario, world, context))
   const programs = applications.map(({ program }) => program)
   const violation = await simulation.run(programs, async () => {
-    world.start()
+    for (const node of chain.nodes) node.start()
+    operator.start()
+    for (const wrong of scenario.clocks) scheduleClock(wrong, chain, context)
     scheduleFaults(scenario, world, context)
     for (const traffic of scenario.traffic) scheduleTraffic(traffic, chain, context)
     for (const each of applications) runAs(each.plan.name, () => each.start())
     await context.clock.sleep(endOf(scenario))
-    await settle(applications, chain, context)
-    for (const each of applications) void runAs(each.plan.name, () => sendLast(each))
-    await settle(applications, chain, context)
+    await playEnding({ scenario, world, applications, context })
     for (const each of applications) checkApplication(each, chain, witness)
   })
   const parcels = applications.flatMap((each) => [...each.parcels.values()])
@@ -48,51 +51,35 @@ export async function runDelivery(
   const counts = {
     blocks: chain.height,
     'state syncs': chain.resets.filter(({ cause }) => cause === 'state sync').length,
+    ...operator.counts,
     'acknowledged messages': acknowledged.flatMap(({ messages }) => messages).length,
     'reported ids': applications.flatMap(({ reported }) => [...reported]).length,
   }
   return { violation, counts }
 }
 
-function scheduleTraffic({ atMs, blocks, everyMs }: Traffic, { nodes }: Chain, { clock }: Context): void {
-  for (let at = 0; at < blocks; at++)
-    clock.at(atMs + at * everyMs, () => {
-      const node = nodes.find(({ replica }) => replica !== undefined)
-      void node?.submit([{ data: Buffer.from('-'), timestamp: Math.round(clock.nowMs) }])
-    })
+function scheduleTraffic({ atMs, blocks, everyMs }: Traffic, chain: Chain, { clock }: Context): void {
+  for (let at = 0; at < blocks; at++) clock.at(atMs + at * everyMs, () => chain.grow())
 }
 
-function endOf({ faults, traffic, applications }: DeliveryScenario): number {
+function scheduleClock(
+  { node, atMs, forMs, offsetMs }: WrongClock,
+  chain: Chain,
+  { clock, trace }: Context,
+): void {
+  const set = (clockOffsetMs: number) => {
+    trace('FAULT', `the clock of node${node} is off by ${clockOffsetMs} ms`)
+    Object.assign(chain.nodes[node] ?? {}, { clockOffsetMs })
+  }
+  clock.at(atMs, () => set(offsetMs))
+  clock.at(atMs + forMs, () => set(0))
+}
+
+/** A clock may stay wrong. */
+function endOf({ faults, losses, traffic, applications }: DeliveryScenario): number {
   return Math.max(
-    ...faults.map(({ atMs, forMs }) => atMs + forMs),
+    ...[...faults, ...losses].map(({ atMs, forMs }) => atMs + forMs),
     ...traffic.map(({ atMs, blocks, everyMs }) => atMs + blocks * everyMs),
     ...applications.flatMap(({ steps }) => steps.map(({ atMs }) => atMs)),
   )
-}
-
-/** Waits until all calls have ended, and every node has every block and nothing to add. */
-async function settle(
-  applications: readonly Application[],
-  chain: Chain,
-  { clock, violate }: Context,
-): Promise<void> {
-  const awaited = () => [
-    ...applications.flatMap(({ program }) => program.openCalls),
-    ...chain.nodes.flatMap(({ number, replica }) => {
-      if (replica?.head.state.height !== chain.height) return `the blocks of node${number}`
-      return replica.mempool.stats().messages > 0 ? `the pool of node${number}` : []
-    }),
-  ]
-  const endMs = clock.nowMs + settleMaxMs
-  do await clock.sleep(500)
-  while (awaited().length > 0 && clock.nowMs < endMs)
-  if (awaited().length > 0) violate('progress', `still waiting for ${awaited().join(', ')}`)
-}
-
-/** Nothing that a client has been through may keep it from sending. Each attempt may meet a dead connection. */
-async function sendLast(application: Application): Promise<void> {
-  const step = { kind: 'send', name: `${application.plan.name}-last`, isFinalAwaited: true } as const
-  for (let attempt = 0; attempt < 3; attempt++)
-    if ((await application.take(step)).states[0]?.state === 'final') return
-  application.program.violate('progress', 'cannot send after the faults')
 }

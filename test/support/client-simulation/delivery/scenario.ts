@@ -1,10 +1,6 @@
 // A run of the delivery search as plain data.
 import type { ProgramPlan, WorldPlan } from '../scenario.ts'
 
-/** The client assumes that a node remembers a message for at least 41 s, the shortest real era. Here a node has at least the
- *  64 blocks before an era (protocol E7), which at this pace last as long. */
-export const blockMs = 650
-
 /** A call of the application. `name` identifies its messages, so a second `send` with that name is a retry. */
 export interface Step {
   readonly atMs: number
@@ -12,6 +8,8 @@ export interface Step {
   readonly name: string
   readonly isFinalAwaited?: boolean
   readonly timeoutMs?: number
+  /** The message that a lookup concerns, by default the first. */
+  readonly index?: number
   /** These describe the messages, so they count only in the first `send`. */
   readonly count?: number
   readonly isGroup?: boolean
@@ -32,8 +30,33 @@ export interface Traffic {
   readonly everyMs: number
 }
 
+/** A node is down for `forMs`. It returns with the backup of `backupAtMs`, or else with its home but no database. */
+export interface Loss {
+  readonly node: number
+  readonly atMs: number
+  readonly forMs: number
+  readonly backupAtMs?: number
+}
+
+/** A node's wall clock is wrong for `forMs`. */
+export interface WrongClock {
+  readonly node: number
+  readonly atMs: number
+  readonly forMs: number
+  readonly offsetMs: number
+}
+
+/** Every operator does what `diseq status` advises. A `careful` one also gives a restored validator that stays behind a
+ *  member's checkpoint, and a `hasty` one runs `signing resume --now` without waiting for the advice. */
+export type Temper = 'literal' | 'careful' | 'hasty'
+
 export interface DeliveryScenario extends WorldPlan {
   readonly traffic: readonly Traffic[]
+  readonly losses: readonly Loss[]
+  readonly clocks: readonly WrongClock[]
+  readonly temper: Temper
+  /** After all other faults, this node stays cut off until each application has had one more message finalized. */
+  readonly lastCut?: { readonly node: number; readonly kind: 'partition' | 'silent-partition' } | undefined
   /** Each has its own client and messages. They share a run because blocks cost far more than calls. */
   readonly applications: readonly ApplicationPlan[]
 }

@@ -9,8 +9,11 @@ import type { Moment } from './application.ts'
 export interface Post extends Moment {
   readonly node: number
   readonly text: string
+  readonly prunes: boolean
   readonly isReady: boolean
   readonly bestKnownHeight: number
+  /** The node's own last block. */
+  readonly tip: number
   /** Whether the node had a block with the message. */
   isHeld: boolean
   /** Whether it had pruned or skipped one. */
@@ -61,9 +64,13 @@ export class Witness {
       }
       const texts = messages.map(({ data }) => Buffer.from(data).toString())
       const atMs = this.#context.clock.nowMs
-      const view = { isReady: ports.readiness().isReady, bestKnownHeight: ports.bestKnownHeight() }
+      const view = {
+        prunes: node.history.keepsEras,
+        isReady: ports.readiness().isReady,
+        bestKnownHeight: ports.bestKnownHeight(),
+      }
       const posts = texts.map(
-        (text): Post => ({ node: node.number, text, atMs, height, ...view, ...knowledgeOf(text) }),
+        (text): Post => ({ node: node.number, text, atMs, height, tip, ...view, ...knowledgeOf(text) }),
       )
       this.posts.push(...posts)
       const submission = await ports.submitMessages(messages, how)
