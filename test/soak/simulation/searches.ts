@@ -156,7 +156,7 @@ export const searches: Readonly<Record<string, Search>> = {
 
   ...each(
     { seedsMax: 300, run: async (seed) => (await runDelivery(generateDelivery(seed))).violation?.text },
-    'failover-trusts-a-new-pruning-node final-message-refused-as-expired lagging-node-refuses-a-valid-message',
+    'old-resend-accepted lagging-pruning-node-acknowledges final-message-refused-as-expired lagging-node-refuses-a-valid-message',
   ),
 }
 
