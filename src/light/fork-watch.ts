@@ -1,5 +1,6 @@
 // Cross-checks a reader's blocks with other nodes (protocol N6). A fork (two final blocks at one height) violates the fault
 // model, so reading stops with the evidence.
+import { workAround } from '../client/core/attempts.ts'
 import { Cancelled, ClientError } from '../client/core/errors.ts'
 import { firstAnswer } from '../client/core/failover.ts'
 import { forNode, type CallContext, type OneNode } from '../client/core/options.ts'
@@ -157,7 +158,7 @@ export class ForkWatch {
 
   #skip(error: ClientError): void {
     this.#context.endpoints.failed(error.node)
-    this.#context.endpoints.reports.noteRetried([error])
+    workAround(this.#context, error)
     this.#onFailure(error)
   }
 }

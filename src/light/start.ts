@@ -1,4 +1,5 @@
 // Where a consumer without a cursor starts: at a height, after the latest block, or at a time.
+import { workAround } from '../client/core/attempts.ts'
 import { ClientError, isPermanent } from '../client/core/errors.ts'
 import { type CallContext, callContextOf } from '../client/core/options.ts'
 import { type Cancellable, withSignal, retry } from '../client/core/retries.ts'
@@ -55,7 +56,7 @@ function isHopeless(error: ClientError): boolean {
 async function mildest(context: CallContext, error: unknown): Promise<unknown> {
   if (!(error instanceof ClientError) || !isHopeless(error)) return error
   const down = (await survey(context)).errors.find((each) => !isHopeless(each))
-  if (down !== undefined) context.endpoints.reports.noteRetried([error])
+  if (down !== undefined) workAround(context, error)
   return down ?? error
 }
 

@@ -1,4 +1,5 @@
 // Reads auctions from proofs, so it trusts no node, and asks the validators to open their bids when the deadline has passed.
+import { workAround } from '../client/core/attempts.ts'
 import { requireDuration } from '../client/core/durations.ts'
 import { decisiveOf } from '../client/core/errors.ts'
 import { type OptionNames, only, warnOfUnknown } from '../client/core/option-names.ts'
@@ -328,7 +329,8 @@ async function* read(
       continue
     }
     const waitMs = dueAtMs === undefined ? opensAt - Date.now() : Math.max(pollMinMs, (now() - dueAtMs) / 10)
-    await pause(http, Math.max(1, Math.min(waitMs, Math.max(idleMs, pollMinMs))), errors.splice(0))
+    for (const error of errors.splice(0)) workAround(http, error)
+    await pause(http, Math.max(1, Math.min(waitMs, Math.max(idleMs, pollMinMs))))
   }
 }
 

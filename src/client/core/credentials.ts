@@ -77,7 +77,7 @@ function checkRedirect(url: string, response: Response, reports: FailureReports)
   const [node, { status }] = [url.replace(/\/+$/, ''), response]
   const sentence = `${node} redirects to ${target}, which does not get the credentials: use that address`
   if (status !== 401 && status !== 403) {
-    reports.noteRetried([new CredentialsDropped('bad-reply', sentence, { node })])
+    reports.noteFailure(new CredentialsDropped('bad-reply', sentence, { node }))
     return response
   }
   response.body?.cancel().catch(() => undefined)

@@ -1,8 +1,9 @@
 // Reads from several nodes without waiting for a timeout. A read is hedged: it also goes to the next node, and the first
 // answer wins.
+import { Attempts } from './attempts.ts'
 import { Downloads } from './downloads.ts'
 import { hedgeMs } from './endpoints.ts'
-import { ClientError, cancelled, isWithheld } from './errors.ts'
+import { ClientError, cancelled, isWithheld, worstOf } from './errors.ts'
 import { forNode, type CallContext, type OneNode } from './options.ts'
 import { untilFrozen } from './probes.ts'
 import { childOf, sleep } from './signals.ts'
@@ -28,7 +29,7 @@ interface Round extends Outcome<never> {
 
 export interface Outcome<T> {
   readonly answer?: T
-  /** The errors of the nodes whose latest attempt failed. */
+  /** The errors of the nodes whose latest attempt failed. If all have, the caller throws the worst; the others are reported. */
   readonly errors: readonly ClientError[]
   /** Whether a node responded that it has no answer. */
   readonly hasNothing: boolean
@@ -48,8 +49,8 @@ export async function firstAnswer<T>(
   const running = new Map<string, AbortController>()
   const downloads = new Downloads(endpoints.lostTrials)
   const results = new Map<string, ClientError | 'nothing'>()
-  const unreported: ClientError[] = []
-  const reportFailures = (): void => endpoints.reports.noteRetried(unreported.splice(0))
+  const attempts = new Attempts(context)
+  const reportFailures = (): void => attempts.report()
   let end: { readonly answer: T } | { readonly thrown: unknown } | undefined
   const outcome = (): Outcome<never> => ({
     errors: [...results.values()].filter((result) => result !== 'nothing'),
@@ -67,8 +68,7 @@ export async function firstAnswer<T>(
       if (race.signal.aborted) return
       if (!(error instanceof ClientError)) throw error
       if (!isWithheld(error)) endpoints.failed(node)
-      results.set(node, error)
-      unreported.push(error)
+      results.set(node, attempts.add(error))
       onFailure?.(error)
     }
   }
@@ -110,7 +110,7 @@ export async function firstAnswer<T>(
   if (end !== undefined && 'thrown' in end) throw end.thrown
   const result = { ...outcome(), ...end }
   const isCancelled = end === undefined && context.signal?.aborted === true
-  if (end !== undefined || result.hasNothing || isCancelled) reportFailures()
+  attempts.report(end !== undefined || result.hasNothing || isCancelled ? undefined : worstOf(result.errors))
   if (isCancelled) throw cancelled(context.nodes[0] ?? '', context.signal)
   return result
 }

@@ -1,8 +1,9 @@
 // Finds out whether a silent node is frozen. A frozen node accepts connections but responds to nothing, so without a probe
 // it looks like one that is slow, or has nothing to send. A node whose disk has stalled counts as frozen too: it responds
 // to the probe, but will have no new block.
+import { tolerate } from './attempts.ts'
 import type { Endpoint } from './endpoints.ts'
-import { Cancelled, ClientError } from './errors.ts'
+import { ClientError } from './errors.ts'
 import { exchange, isDiskStalled } from './exchange.ts'
 import { forNode, type CallContext, type OneNode } from './options.ts'
 import { SharedWork } from './shared-work.ts'
@@ -65,13 +66,13 @@ async function probe(context: CallContext, node: string, wanted: AbortSignal): P
   const ping = async (each: string): Promise<boolean> => {
     if (each !== node) await sleep(isSuspect ? headStartMs.suspect : headStartMs.usual, stalled.signal)
     const own = { ...forNode(context, each, done.signal), onBytes: undefined }
-    const { status, body } = await exchange(own, { path: '/v1/status', timeoutMs: probeTimeoutMs }).catch(
-      (error: unknown) => {
-        const failure = error instanceof ClientError && !(error instanceof Cancelled) ? error : undefined
-        if (failure !== undefined) context.endpoints.reports.noteRetried([failure])
-        return { status: failure?.code === 'bad-reply' ? failure.status : undefined, body: undefined }
-      },
+    const reply = await tolerate(context, () =>
+      exchange(own, { path: '/v1/status', timeoutMs: probeTimeoutMs }),
     )
+    const { status, body } =
+      reply instanceof ClientError
+        ? { status: reply.code === 'bad-reply' ? reply.status : undefined, body: undefined }
+        : reply
     if (isDiskStalled({ body })) {
       if (each === node) stalled.abort()
       throw new Error('no verdict')

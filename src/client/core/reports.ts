@@ -18,9 +18,9 @@ export class FailureReports {
     this.#onFailure = onFailure
   }
 
-  /** The client goes on despite these errors. Reports each lasting cause once, and any other once for each outage. */
-  noteRetried(errors: readonly ClientError[]): void {
-    for (const error of errors) if (this.#isDue(error)) (this.#onFailure ?? warn)(error)
+  /** Reports each lasting cause once, and any other once for each outage. `Attempts` decides which failures get here. */
+  noteFailure(error: ClientError): void {
+    if (this.#isDue(error)) (this.#onFailure ?? warn)(error)
   }
 
   /** The client stops resending these acknowledged messages. Every id is reported. */

@@ -1,5 +1,6 @@
 // HTTP requests with failover and retries: asks the next node if one does not respond, and backs off while one is
 // busy. Requests are idempotent, because identical messages have the same id.
+import { attempting } from './attempts.ts'
 import { type Lack, withoutInstance } from './balancers.ts'
 import {
   Busy,
@@ -151,27 +152,27 @@ function noteBusy(
 
 /** Repeats a request if another node behind the same address may have what this one lacks: the chain, or whatever
  *  `findLack` finds missing. */
-export async function fromAnyNode<R extends Pick<Reply, 'status' | 'nodeId'>>(
-  { node, endpoints: { balancers, reports } }: OneNode,
+export function fromAnyNode<R extends Pick<Reply, 'status' | 'nodeId'>>(
+  context: OneNode,
   send: () => Promise<R>,
   findLack: (reply: R) => Lack | undefined = prunedOf,
 ): Promise<R> {
-  let skipped: ClientError[] = []
-  for (let repeats = 0; ; repeats++) {
-    try {
-      const reply = await send()
-      reports.noteRetried(skipped)
+  const { node } = context
+  const { balancers } = context.endpoints
+  return attempting(context, async (attempts) => {
+    for (let repeats = 0; ; repeats++) {
+      const reply = await attempts.run(send)
+      if (reply instanceof ClientError) {
+        // An older node ignores the chain that a request names, and may have stored its messages.
+        const isForeign = reply.code === 'other-chain' && reply.status !== 202
+        if (isForeign && balancers.isWorthRepeating(node, 'foreign', repeats)) continue
+        throw reply
+      }
       if (repeats > 0 && reply.status === 200) balancers.contradicted(node, reply.nodeId)
       const lack = findLack(reply)
       if (!lack || !balancers.isWorthRepeating(node, lack, repeats)) return reply
-    } catch (error) {
-      // An older node ignores the chain that a request names, and may have stored its messages.
-      const isForeign = error instanceof ClientError && error.code === 'other-chain' && error.status !== 202
-      if (!isForeign) reports.noteRetried(skipped)
-      if (!isForeign || !balancers.isWorthRepeating(node, 'foreign', repeats)) throw error
-      skipped = [error]
     }
-  }
+  })
 }
 
 /** Parses Retry-After: seconds or an HTTP date. Zero, or a date that this clock has passed, still means a pause. */

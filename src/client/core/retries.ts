@@ -1,5 +1,6 @@
 // A call's deadline, and every pause between its attempts (protocol CL2). Loops nest: a wait polls, and each poll retries a
 // busy node. A loop has a limit of its own, but all loops of a call share its deadline and its signal.
+import { attempting } from './attempts.ts'
 import { timerMaxMs } from './durations.ts'
 import {
   Cancelled,
@@ -61,14 +62,9 @@ export function timeLeftMs({ now, signal, deadline = Infinity }: CallContext): n
   return signal?.aborted ? 0 : Math.max(0, deadline - now())
 }
 
-/** Pauses for `ms`, or until the call is over. @param errors the failures that the pause follows. */
-export async function pause(
-  context: CallContext,
-  ms: number,
-  errors: readonly ClientError[] = [],
-): Promise<void> {
+/** Pauses for `ms`, or until the call is over. */
+export async function pause(context: CallContext, ms: number): Promise<void> {
   if (timeLeftMs(context) === 0) return
-  context.endpoints.reports.noteRetried(errors)
   await context.sleep(Math.min(ms, timeLeftMs(context)), context.signal)
 }
 
@@ -78,28 +74,29 @@ type Policy = (error: ClientError, leftMs: number) => number | undefined
 
 /** Repeats an attempt for up to `limitMs` after its first failure.
  *  @throws the last attempt's error, also at the call's deadline; ClientError `aborted`. */
-export async function retry<T>(
+export function retry<T>(
   context: CallContext,
   attempt: () => Promise<T>,
   pauseAfter: Policy,
   limitMs = context.busyTimeoutMs,
 ): Promise<T> {
-  let firstAtMs: number | undefined
-  for (;;) {
-    try {
-      return await attempt()
-    } catch (error) {
-      if (!(error instanceof ClientError) || error instanceof Cancelled) throw error
+  return attempting(context, async (attempts) => {
+    let firstAtMs: number | undefined
+    for (;;) {
+      const result = await attempts.run(attempt)
+      if (!(result instanceof ClientError)) return result
+      if (result instanceof Cancelled) throw result
       const nowMs = context.now()
       firstAtMs ??= nowMs
       const leftMs = limitMs - (nowMs - firstAtMs)
-      const pauseMs = pauseAfter(decisiveOf(error), leftMs)
-      if (pauseMs === undefined || pauseMs > leftMs) throw error
-      await pause(context, pauseMs, pauseMs > 0 ? [error, decisiveOf(error)] : [])
+      const pauseMs = pauseAfter(decisiveOf(result), leftMs)
+      if (pauseMs === undefined || pauseMs > leftMs) throw result
+      if (timeLeftMs(context) > 0) attempts.report()
+      await pause(context, pauseMs)
       requireNotAborted(context)
-      if (timeLeftMs(context) === 0) throw error
+      if (timeLeftMs(context) === 0) throw result
     }
-  }
+  })
 }
 
 /** Asks until there is an answer; undefined at the call's deadline. Transient failures are retried.

@@ -1,13 +1,14 @@
 // Asks all of a client's nodes at once, without waiting long for one that hangs.
+import { Attempts } from './attempts.ts'
 import { hedgeMs } from './endpoints.ts'
-import { Cancelled, ClientError, cancelled } from './errors.ts'
+import { ClientError, cancelled, worstOf } from './errors.ts'
 import { forNode, type CallContext, type OneNode } from './options.ts'
 import { childOf, sleep } from './signals.ts'
 
 export interface Survey<T> {
   /** In the order of the nodes. */
   readonly answers: readonly T[]
-  /** One for each node that failed or was too slow. */
+  /** One for each node that failed or was too slow. If all have, the caller throws the worst; the others are reported. */
   readonly errors: readonly ClientError[]
 }
 
@@ -34,7 +35,7 @@ export async function askAll<T>(
     if (!signal.aborted) endpoints.stalled(node)
     throw new ClientError('timeout', `${node} did not respond in time`, { node })
   }
-  const attempt = async (node: string): Promise<{ readonly answer: T } | ClientError> => {
+  const attempt = async (node: string): Promise<{ readonly answer: T }> => {
     const own = childOf(context.signal)
     try {
       const asking = endpoints.inTurn(node, own.signal, () => ask(forNode(context, node, own.signal)))
@@ -42,17 +43,16 @@ export async function askAll<T>(
       hasReliable ||= isReliable(answer)
       firstAnswer.resolve()
       return { answer }
-    } catch (error) {
-      if (error instanceof ClientError) return error
-      throw error
     } finally {
       own.abort()
     }
   }
-  const results = await Promise.all([...new Set(context.nodes)].map(attempt))
+  const attempts = new Attempts(context)
+  const results = await Promise.all(
+    [...new Set(context.nodes)].map((node) => attempts.run(() => attempt(node))),
+  )
   const errors = results.filter((result) => result instanceof ClientError)
-  if (errors.length < results.length || context.signal?.aborted)
-    endpoints.reports.noteRetried(errors.filter((error) => !(error instanceof Cancelled)))
+  attempts.report(errors.length < results.length || context.signal?.aborted ? undefined : worstOf(errors))
   if (context.signal?.aborted) throw cancelled(context.nodes[0] ?? '', context.signal)
   return {
     answers: results.flatMap((result) => (result instanceof ClientError ? [] : [result.answer])),

@@ -1,5 +1,6 @@
 // The one definition of "the latest block" (protocol N7): the highest that any of a client's nodes has. A node cannot
 // always tell that it is behind, so no single one is asked.
+import { tolerate } from '../core/attempts.ts'
 import { hedgeMs } from '../core/endpoints.ts'
 import { ClientError, worstOf } from '../core/errors.ts'
 import { bodyOf, problemDetail, type Reply } from '../core/exchange.ts'
@@ -138,9 +139,8 @@ export async function isLagging(context: CallContext, node: string): Promise<boo
   let wanted = 0
   for (const isSecondLook of [false, true]) {
     await sleep(hedgeMs, context.signal)
-    const { answers = [], errors = [] } = await survey(context).catch(() => ({}) as Partial<Survey<Report>>)
-    // A survey leaves the errors to its caller if every node has failed.
-    if (answers.length === 0) context.endpoints.reports.noteRetried(errors)
+    const latest = await tolerate(context, async () => highestOf(await survey(context)))
+    const answers = latest instanceof ClientError ? [] : latest.reports
     const own = answers.find((report) => report.node === node)
     if (own === undefined) return false
     if (!isSecondLook) wanted = Math.max(...answers.map(({ height }) => height))

@@ -1,16 +1,9 @@
 // Streams a network's final blocks, with failover between nodes. Every block is delivered exactly once and in order, even if
 // individual nodes or their proxies fail.
 import type { Hash } from '../../types/index.ts'
+import { tolerate, workAround } from '../core/attempts.ts'
 import { Endpoints } from '../core/endpoints.ts'
-import {
-  Cancelled,
-  ClientError,
-  decisiveOf,
-  isInvalid,
-  isPermanent,
-  requireChain,
-  worstOf,
-} from '../core/errors.ts'
+import { ClientError, decisiveOf, isInvalid, isPermanent, requireChain, worstOf } from '../core/errors.ts'
 import type { CallContext } from '../core/options.ts'
 import { unlessFrozen } from '../core/probes.ts'
 import { requestJson } from '../core/requests.ts'
@@ -48,7 +41,7 @@ export async function* followBlocks(
     const fatal = isInvalid(error) ? error : follower.verdict({ isPatient })
     if (fatal?.node === node) throw fatal
     endpoints.failed(node)
-    if (options.onFailure === undefined) endpoints.reports.noteRetried([error])
+    if (options.onFailure === undefined) workAround(context, error)
     else options.onFailure(error)
     if (fatal !== undefined) throw fatal
   }
@@ -176,15 +169,8 @@ function wantedOf(
 
 async function hasBlock(context: CallContext, node: string, height: number | undefined): Promise<boolean> {
   if (height === undefined) return false
-  try {
-    const reply = await unlessFrozen(context, node, (own) =>
-      requestJson(own, { path: '/v1/status', timeoutMs: askTimeoutMs }),
-    )
-    return (reply.body as NodeStatus).finalHeight >= height
-  } catch (error) {
-    if (error instanceof ClientError && !(error instanceof Cancelled))
-      context.endpoints.reports.noteRetried([error])
-    // Treat an unresponsive node as not ahead.
-    return false
-  }
+  const reply = await tolerate(context, () =>
+    unlessFrozen(context, node, (own) => requestJson(own, { path: '/v1/status', timeoutMs: askTimeoutMs })),
+  )
+  return !(reply instanceof ClientError) && (reply.body as NodeStatus).finalHeight >= height
 }

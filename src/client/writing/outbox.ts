@@ -4,11 +4,19 @@
 // submission, it gets every earlier acknowledged one that may still be pending. Each node then holds a prefix of the
 // same sequence, so it does not matter whose batches reach a block first.
 import type { MessageId } from '../../types/index.ts'
-import { Cancelled, ClientError, isInvalid, isPruned, OverQuota, TooOldToResend } from '../core/errors.ts'
+import { attempting, tolerate, workAround } from '../core/attempts.ts'
+import {
+  Cancelled,
+  type ClientError,
+  isInvalid,
+  isPruned,
+  OverQuota,
+  TooOldToResend,
+} from '../core/errors.ts'
 import { forNode, type ClientOptions, type CallContext, type OneNode } from '../core/options.ts'
 import { unlessFrozen } from '../core/probes.ts'
 import { retry, retryDuringRestart, isDown } from '../core/retries.ts'
-import { overdueMs, type ResendHook, statesOf } from './finality.ts'
+import { isSettled, overdueMs, type ResendHook, statesOf } from './finality.ts'
 import { Destinations } from './destinations.ts'
 import { type Entry, SentLog } from './sent-log.ts'
 import { readStatus } from './status.ts'
@@ -26,6 +34,9 @@ interface Overdue {
   readonly ids: readonly MessageId[]
   readonly onStates: Parameters<ResendHook>[2]
 }
+
+/** `done`: the messages are settled, or another node has been given them. */
+type Spread = 'done' | 'pending' | 'unknown'
 
 export class Outbox {
   readonly isSpread: boolean
@@ -46,12 +57,13 @@ export class Outbox {
   async send<T>(context: CallContext, submission: Submission, read: Reader<T>): Promise<Sent<T>> {
     /** Those of the last round. */
     let errors: readonly ClientError[] = []
-    const round = () => {
-      const plan = { submission, read, fanout: this.#fanout, isSpread: this.isSpread, end: this.#log.end }
-      const next = new WriteRound(this.#destinations, plan)
-      errors = next.errors
-      return next.run(context)
-    }
+    const round = () =>
+      attempting(context, (attempts) => {
+        const plan = { submission, read, fanout: this.#fanout, isSpread: this.isSpread, end: this.#log.end }
+        const next = new WriteRound(this.#destinations, { ...plan, attempts })
+        errors = next.errors
+        return next.run(context)
+      })
     // With `onOverQuota`, a submission that no node accepts waits for any node that only lacks quota.
     const untilQuota = (error: ClientError) => {
       const [first] = errors.filter((each) => each instanceof OverQuota).sort((a, b) => a.waitMs - b.waitMs)
@@ -69,7 +81,7 @@ export class Outbox {
       const cause = isDown(error)
         ? errors.find((each) => each.code === 'other-chain' || isPruned(each))
         : undefined
-      if (cause !== undefined) context.endpoints.reports.noteRetried([error as ClientError])
+      if (cause !== undefined) workAround(context, error as ClientError)
       throw cause ?? error
     }
   }
@@ -103,8 +115,8 @@ export class Outbox {
     return { ...first, resendHook: this.#createResendHook(entry), onSettled: () => this.#log.delete(entry) }
   }
 
-  /** Each call asks the next node whether it has seen the messages, and resends them there if not. The address that has
-   *  acknowledged them comes last: it may lead to another node, or to one that has been restored. */
+  /** Each call asks the nodes in turn, and resends the messages to the first that does not know them. One that has them pending
+   *  may be cut off. The address that has acknowledged them comes last: it may lead to another node, or to a restored one. */
   #createResendHook(entry: Entry): ResendHook {
     let round = 0
     return async (call, ids, onStates) => {
@@ -112,40 +124,40 @@ export class Outbox {
       const context = { ...call, timeoutMs: Math.min(call.timeoutMs, overdueMs) }
       const holder = entry.holders[0]?.node ?? ''
       const others = endpoints.writeOrder.filter((node) => node !== holder)
-      let hasFailed = false
+      const results: (Spread | ClientError)[] = []
       for (const node of [...endpoints.readOrder(others, round++), holder]) {
-        try {
-          if (await this.#spreadTo(context, node, { entry, ids, onStates })) return true
-        } catch (error) {
-          if (!(error instanceof ClientError) || error instanceof Cancelled) throw error
-          endpoints.reports.noteRetried([error])
-          hasFailed = true
-        }
+        const result = await tolerate(context, () => this.#spreadTo(context, node, { entry, ids, onStates }))
+        if (result === 'done') return true
+        if (result instanceof Cancelled) throw result
+        results.push(result)
       }
-      if (hasFailed || ids.every((id) => !this.#log.isTooOld(id))) return false
-      throw new TooOldToResend(holder, Infinity)
+      if (results.every((result) => result === 'unknown') && ids.some((id) => this.#log.isTooOld(id)))
+        throw new TooOldToResend(holder, Infinity)
+      return results.includes('pending')
     }
   }
 
-  /** Resends the entry to a node at this address that does not know it. Behind a load balancer, it looks past its holders.
-   *  @returns whether a node there has the messages now. */
-  async #spreadTo(context: CallContext, node: string, { entry, ids, onStates }: Overdue): Promise<boolean> {
-    let isHeld = false
-    for (let repeats = 0; ; repeats++) {
+  /** Resends the entry to a node at this address that does not know it. */
+  async #spreadTo(context: CallContext, node: string, { entry, ids, onStates }: Overdue): Promise<Spread> {
+    const { balancers, writeOrder } = context.endpoints
+    let found: Spread = 'unknown'
+    for (
+      let repeats = 0;
+      repeats === 0 || balancers.isWorthRepeating(node, 'other-node', repeats);
+      repeats++
+    ) {
       const { states, nodeId } = await unlessFrozen(context, node, (own) => statesOf(own, ids, { waitMs: 0 }))
       onStates?.(states)
+      if (states.every(isSettled)) return 'done'
       const unknown = states.filter(({ state }) => state === 'unknown')
-      isHeld ||= unknown.length === 0
-      if (unknown.length > 0) {
-        await this.#moveTo(forNode(context, node), entry, nodeId)
-        return isHeld || unknown.every(({ id }) => this.#log.isOpen(id))
-      }
-      if (
-        !holds(entry, node, nodeId) ||
-        !context.endpoints.balancers.isWorthRepeating(node, 'other-node', repeats)
-      )
-        return isHeld
+      if (unknown.length === 0) found = 'pending'
+      // A node that has dropped the messages gets a second chance only if there is no other.
+      const drops = entry.holders.filter((each) => each.node === node && each.nodeId === nodeId).length
+      if (unknown.length === 0 || drops > Number(writeOrder.length === 1)) continue
+      await this.#moveTo(forNode(context, node), entry, nodeId)
+      return unknown.every(({ id }) => this.#log.isOpen(id)) ? 'done' : found
     }
+    return found
   }
 
   /** Resends an entry to a node, preserving order. If that node is ready, it also becomes the first choice for new
@@ -157,14 +169,10 @@ export class Outbox {
     if (!isLogged) await destination.resend(context, [entry], [])
     await destination.catchUp(context, this.#log.end)
     const suspects = entry.holders.flatMap((other) => (other.node === node ? [] : other.node))
-    if (!holds(entry, node, nodeId)) entry.holders.push({ node, nodeId })
+    entry.holders.push({ node, nodeId })
     if (this.isSpread || !entry.ids.some((id) => this.#log.isOpen(id))) return
     if ((await readStatus(context, (status) => status.nodeId === nodeId)).isReady === false) return
     for (const suspect of suspects) this.#destinations.demote(suspect, this.#destinations.of(suspect))
     endpoints.moveWrites(node, 'first')
   }
-}
-
-function holds({ holders }: Entry, node: string, nodeId: string | undefined): boolean {
-  return holders.some((each) => each.node === node && each.nodeId === nodeId)
 }

@@ -1,6 +1,7 @@
 // One pass over the nodes with a submission: it goes to `fanout` nodes at once, and each failure is replaced by the next
 // node, until one has acknowledged it. No node is asked twice; the outbox decides whether another round follows.
 import type { MessageId } from '../../types/index.ts'
+import type { Attempts } from '../core/attempts.ts'
 import { Cancelled, ClientError, isInvalid } from '../core/errors.ts'
 import type { CallContext, OneNode } from '../core/options.ts'
 import { unlessFrozen } from '../core/probes.ts'
@@ -34,6 +35,7 @@ interface Plan<T> {
   readonly isSpread: boolean
   /** A node first gets the entries of the log before this position. */
   readonly end: number
+  readonly attempts: Attempts
 }
 
 export class WriteRound<T> {
@@ -72,11 +74,8 @@ export class WriteRound<T> {
     copies?.abort()
     const { errors } = this
     const [first, ...others] = this.#accepted
-    const worst = first
-      ? undefined
-      : (this.#fatal ?? errors.findLast(({ code }) => code !== 'other-chain') ?? errors[0])
-    endpoints.reports.noteRetried(errors.filter((error) => error !== worst))
-    if (first === undefined) throw worst
+    if (first === undefined)
+      throw this.#fatal ?? errors.findLast(({ code }) => code !== 'other-chain') ?? errors[0]
     return [first, ...others]
   }
 
@@ -95,7 +94,7 @@ export class WriteRound<T> {
         this.#accepted.push(await endpoints.inTurn(node, context.signal, deliver))
       } catch (error) {
         const isOfNode = error instanceof ClientError && !(error instanceof Cancelled) && !isInvalid(error)
-        if (isOfNode) this.errors.push(error)
+        if (isOfNode) this.errors.push(this.#plan.attempts.add(error))
         else this.#fatal ??= error
         if (isOfNode || (error instanceof Cancelled && endpoints.of(node).isSuspect))
           this.#destinations.demote(node, this.#running.get(node))

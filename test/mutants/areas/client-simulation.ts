@@ -78,8 +78,8 @@ export default [
     name: 'other-chain-hides-a-failure',
     patch: {
       file: 'client/writing/outbox.ts',
-      from: 'if (cause !== undefined) context',
-      to: 'if (false) context',
+      from: 'if (cause !== undefined) workAround',
+      to: 'if (false) workAround',
     },
     killedBy: 'a simulated send that throws other-chain reports the failure',
   },

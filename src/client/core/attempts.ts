@@ -1,0 +1,71 @@
+// The one place that decides whether a node's failure is reported (protocol CL5). An attempt returns its failure, and every
+// failure is reported unless the operation ends by throwing it.
+import { Cancelled, ClientError, decisiveOf } from './errors.ts'
+import type { FailureReports } from './reports.ts'
+
+interface Reporting {
+  readonly endpoints: { readonly reports: FailureReports }
+}
+
+export class Attempts {
+  readonly #reports: FailureReports
+  #unreported: ClientError[] = []
+
+  constructor({ endpoints }: Reporting) {
+    this.#reports = endpoints.reports
+  }
+
+  /** @throws any error that is no ClientError. */
+  async run<T>(attempt: () => Promise<T>): Promise<T | ClientError> {
+    try {
+      return await attempt()
+    } catch (error) {
+      if (!(error instanceof ClientError)) throw error
+      return this.add(error)
+    }
+  }
+
+  /** Records a failure that no attempt has thrown. */
+  add(error: ClientError): ClientError {
+    // Neither the end of a call nor a request for another node says anything about this one.
+    const isOfNode = !(error instanceof Cancelled) && error.status !== 412
+    if (isOfNode) this.#unreported.push(...new Set([error, decisiveOf(error)]))
+    return error
+  }
+
+  /** Reports the failures so far. Call it before a pause. @param thrown the error that the caller gets instead. */
+  report(thrown?: unknown): void {
+    const told = thrown instanceof ClientError ? [thrown, decisiveOf(thrown)] : []
+    const isTold = ({ node, code }: ClientError) =>
+      told.some((each) => each.node === node && each.code === code)
+    for (const error of this.#unreported.splice(0)) if (!isTold(error)) this.#reports.noteFailure(error)
+  }
+}
+
+/** Runs an operation, and reports the failures of its attempts when it ends. */
+export async function attempting<T>(
+  context: Reporting,
+  operation: (attempts: Attempts) => Promise<T>,
+): Promise<T> {
+  const attempts = new Attempts(context)
+  try {
+    return await operation(attempts)
+  } catch (error) {
+    attempts.report(error)
+    throw error
+  } finally {
+    attempts.report()
+  }
+}
+
+/** One attempt whose failure the client works around. */
+export function tolerate<T>(context: Reporting, attempt: () => Promise<T>): Promise<T | ClientError> {
+  return attempting(context, (attempts) => attempts.run(attempt))
+}
+
+/** Like `tolerate`, for a failure that is known already. */
+export function workAround(context: Reporting, error: ClientError): void {
+  const attempts = new Attempts(context)
+  attempts.add(error)
+  attempts.report()
+}
