@@ -43,6 +43,7 @@ const commands: Record<string, Record<string, () => Promise<AddCommand>>> = {
   },
   'Run a node:': {
     start: async () => (await import('./commands/start.ts')).addStartCommand,
+    service: async () => (await import('./commands/service.ts')).addServiceCommand,
     status: async () => (await import('./commands/status.ts')).addStatusCommand,
     access: async () => (await import('./commands/access.ts')).addAccessCommand,
     signer: async () => (await import('./commands/signer.ts')).addSignerCommand,
@@ -125,8 +126,8 @@ export async function makeProgram(context: Context, called?: string): Promise<Co
       terminal.note(`Note: ${flag} is given more than once; the last value is used.`)
     const home: unknown = command.getOptionValue('home')
     if (typeof home === 'string' && command.name() !== 'restore') refuseBackup(home)
-    // A backup creates no file of the home, and a restore chooses the owner itself.
-    if (typeof home === 'string' && !['backup', 'restore'].includes(command.name()))
+    // A backup creates no file of the home, and a restore and an installation choose the owner themselves.
+    if (typeof home === 'string' && !['backup', 'restore', 'install'].includes(command.name()))
       terminal.onExit?.(keepOwner(home))
     const addTokenOfHome =
       home === undefined && terminal.env.DISEQ_HOME && hasDefaultNode(command)

@@ -193,7 +193,10 @@ test('every command and every deployment has a row', async () => {
   const program = await makeProgram({ terminal: { env: {} }, exitCode: 0 } as never)
   const lines = [...whileRunning, ...withFollower, ...whileStopped].map(([line]) => `${line} `)
   assert.deepEqual(
-    namesOf(program).filter((name) => !lines.some((line) => line.startsWith(`${name} `))),
+    // Those of `service` need a server of their own, and test/soak/systemd.test.ts runs them on closed nodes.
+    namesOf(program).filter(
+      (name) => !name.startsWith('service ') && !lines.some((line) => line.startsWith(`${name} `)),
+    ),
     [],
   )
   const shipped = globSync(

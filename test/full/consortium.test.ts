@@ -35,16 +35,26 @@ const shortYear: Partial<Record<EventName, string[]>> = {
 
 const textOf = (page: string) => readFileSync(join(root, page), 'utf8')
 
+/** Without `diseq service`, which sets up the server. */
 function commandCount(steps: readonly Step[], ...names: string[]): number {
   const typed = names.flatMap((name) =>
     steps.map((step) => (step.kind === 'commands' && step.who.includes(name) ? step.text : '')),
   )
-  return typed.join('').match(/^diseq /gm)?.length ?? 0
+  return typed.join('').match(/^diseq (?!service)/gm)?.length ?? 0
 }
 
 test('the launch page has at most 1,200 words, and takes each company at most six diseq commands', () => {
   assert(textOf(launchPage).split(/\s+/).length <= 1_200)
   for (const name of founders) assert(commandCount(stepsOf(launchPage), name) <= 6, name)
+})
+
+test('a launch takes each company at most 15 commands of any kind, and a lost server at most 8', () => {
+  const count = (steps: readonly Step[], name: string) =>
+    steps.flatMap((step) =>
+      step.kind === 'commands' && step.who.includes(name) ? step.text.trim().split(/(?<!\\)\n|&&|;/) : [],
+    ).length
+  for (const name of founders) assert(count(stepsOf(launchPage), name) <= 15, name)
+  assert(count(stepsOf(eventsPage, 'A lost server'), 'dan') <= 8)
 })
 
 test('an event takes each company at most five diseq commands, and ends with a check', () => {

@@ -36,12 +36,12 @@ testWithReleases(
       })
       await server.type(`npm install -g ./diseq.tgz\ndiseq accounts set prometheus --monitor ${home}`)
       await server.type("echo 'blockIntervalMs: 200' >> /var/lib/diseq/config.yaml")
-      await server.type('systemctl start diseq')
+      await server.type('diseq service install')
       await server.type(`diseq status ${home}`, 'voting key signing')
     }
     await consortium.assertWell()
 
-    await consortium.take(launchSteps('dan', [8]))
+    await consortium.take(launchSteps('dan', [7, 8]))
     await events['a server is lost'](consortium, { anna: 'anna', ben: 'ben', dan: 'dan' })
     await consortium.assertWell()
     t.diagnostic(consortium.load.summary)

@@ -38,7 +38,7 @@ export function addRestoreCommand(program: Command, { terminal }: Context): void
     })
 }
 
-function* notesOn(
+export function* notesOn(
   home: string,
   { contents, owner, isRecovering, hasNewKeys, kept }: Restored,
 ): Generator<string> {

@@ -1,7 +1,8 @@
 // The record of a home's scheduled backups. `diseq service` writes it, and the node reports it: only the job knows
 // whether a backup has reached its repository, and only the node notices that the job no longer runs.
+import { closeSync, fchmodSync, fsyncSync, openSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { readIfThere, replaceFileSync } from '../../storage/whole-file.ts'
+import { readIfThere } from '../../storage/whole-file.ts'
 import { isJson } from '../../util/json.ts'
 
 export interface LastBackup {
@@ -32,11 +33,22 @@ export async function readLastBackup(home: string): Promise<LastBackup | undefin
   return { time, hasSucceeded, ...(typeof failure === 'string' && { failure }) }
 }
 
-export function lastBackupText({ failure, ...rest }: LastBackup): string {
-  return `${JSON.stringify({ ...rest, failure: failure?.slice(0, failureCharactersMax) })}\n`
-}
-
-/** @throws the system error. */
-export function writeLastBackup(home: string, record: LastBackup): void {
-  replaceFileSync(lastBackupPath(home), lastBackupText(record), { mode: 0o644 })
+/** Root writes it into a directory of the node's user, so unlike `replaceFileSync` this follows no symlink.
+ *  @throws the system error. */
+export function writeLastBackup(home: string, { failure, ...rest }: LastBackup): void {
+  const path = lastBackupPath(home)
+  const draft = `${path}.new`
+  const text = `${JSON.stringify({ ...rest, failure: failure?.slice(0, failureCharactersMax) })}\n`
+  rmSync(draft, { force: true })
+  const descriptor = openSync(draft, 'wx')
+  try {
+    // Whatever the umask, the node must be able to read it.
+    fchmodSync(descriptor, 0o644)
+    writeFileSync(descriptor, text)
+    fsyncSync(descriptor)
+    renameSync(draft, path)
+  } finally {
+    closeSync(descriptor)
+    rmSync(draft, { force: true })
+  }
 }

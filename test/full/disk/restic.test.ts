@@ -1,4 +1,4 @@
-// The commands of the systemd unit for backups, with the real restic.
+// The command of the systemd unit for backups, with the real restic.
 import assert from 'node:assert/strict'
 import { spawnSync } from 'node:child_process'
 import { existsSync, readFileSync, writeFileSync } from 'node:fs'

@@ -69,4 +69,14 @@ export default [
     patch: { file: 'home/backup/backup.ts', from: 'await finishExchange(directory)', to: '' },
     killedBy: 'stays restorable and guarded after a crash at any rename',
   },
+  {
+    name: 'backup-leaves-no-reserve',
+    patch: { file: 'storage/backup/room.ts', from: 'sizeBytes + this.#reserveBytes <=', to: 'sizeBytes <=' },
+    killedBy: 'stops, and frees what it took, if the disk fills up meanwhile',
+  },
+  {
+    name: 'failed-backup-keeps-its-draft',
+    patch: { file: 'home/backup/destination.ts', from: '[old, draft, released]', to: '[old, released]' },
+    killedBy: 'stops, and frees what it took, if the disk fills up meanwhile',
+  },
 ] satisfies Mutant[]

@@ -143,7 +143,10 @@ export class Consortium {
   async take(steps: readonly Step[]): Promise<void> {
     for (const step of steps) {
       await this.manual.take(step)
-      if (step.kind === 'commands' && /^systemctl .* diseq$/m.test(step.text))
+      if (
+        step.kind === 'commands' &&
+        /^(systemctl .* diseq$|diseq service install(?! --restic))/m.test(step.text)
+      )
         await this.#assertClosed(step.who.map((name) => this.server(name)))
     }
   }

@@ -48,8 +48,9 @@ export const events = {
     const thief = await consortium.reach('thief')
     thief.machine.write('backup.password', consortium.server(cast.dan).read('etc/diseq/backup.password'))
     const restoring = consortium.stepsOf('A lost server', cast)
-    for (const step of restoring.slice(0, indexOf(restoring, 'chown') + 1))
+    for (const step of restoring.slice(0, indexOf(restoring, 'service install')))
       await consortium.manual.take({ ...step, who: ['thief'] })
+    await thief.type('diseq start')
     await waitFor('another company has an alarm', async () => {
       const { alarms = [] } = await consortium.server(cast.anna).status()
       return alarms.some(({ name }) => name === 'DiseqDuplicatePeer')
@@ -161,7 +162,7 @@ async function rotationSteps(consortium: Consortium, heading: string, cast: Cast
 async function restore(consortium: Consortium, dan: string): Promise<void> {
   const server = consortium.server(dan)
   const steps = consortium.stepsOf('A lost server', { dan }).slice(0, -1)
-  await consortium.take(steps.splice(0, indexOf(steps, 'chown')))
+  await consortium.take(steps.splice(0, indexOf(steps, 'service install')))
   const { denylist = [] } = parse(server.read('var/lib/diseq/config.yaml'))
   const missing = consortium.outside.peerIds.filter((id) => !denylist.includes(id))
   if (missing.length > 0) await server.type(`diseq access deny ${missing.join(' ')} --home /var/lib/diseq`)

@@ -1,7 +1,15 @@
 // A machine of somebody who follows the manual: a folder, a shell, and programs that run until Ctrl-C. The ports that the
 // manual names stand for ports of its own, so that many machines fit on one.
 import assert from 'node:assert/strict'
-import { existsSync, mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs'
+import {
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  statSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs'
 import { join } from 'node:path'
 import type { TestScope } from '../scope.ts'
 import { type Child, childEnvironment, spawn } from '../spawn.ts'
@@ -116,18 +124,36 @@ export class Machine {
   /** Types the commands, and fails with their output if one of them fails or prints other lines. */
   async type(text: string, { shown, place }: { shown: readonly string[]; place: string }): Promise<string> {
     // The service is one of this machine's programs, so its commands are typed apart.
-    const parts = text.split(/^(systemctl .* diseq)$/m).filter((part) => part.trim() !== '')
+    const isStopped = !this.isRunning || /^systemctl stop diseq$/m.test(text)
+    const typed = isStopped ? text.replace(/^diseq service install.*/m, '$&\nsystemctl start diseq') : text
+    const parts = typed.split(/^(systemctl .* diseq)$/m).filter((part) => part.trim() !== '')
+    const watched = this.#watchedFiles()
     let printed = ''
     for (const [index, part] of parts.entries()) {
-      if (/^systemctl (stop|restart) diseq$/.test(part)) await this.interrupt('SIGTERM')
+      if (/^systemctl (stop|restart) diseq$/.test(part) && this.#programs.length > 0)
+        await this.interrupt('SIGTERM')
       printed += await this.#run(part, index === parts.length - 1 ? shown : [], place)
     }
+    if (watched !== undefined && watched !== this.#watchedFiles())
+      await this.#run('systemctl start diseq-backup', [], place)
     return printed
+  }
+
+  /** The versions of the files whose change starts a backup; undefined without that unit. */
+  #watchedFiles(): string | undefined {
+    const unit = join(this.folder, 'etc/systemd/system/diseq-backup.path')
+    if (!existsSync(unit)) return undefined
+    return (readFileSync(unit, 'utf8').match(/(?<=^PathChanged=).*/gm) ?? [])
+      .map((path) => statSync(path, { throwIfNoEntry: false })?.mtimeMs)
+      .join()
   }
 
   async #run(text: string, shown: readonly string[], place: string): Promise<string> {
     // Folders of the system are below that of the machine.
-    const commands = this.onOwnPorts(text).replace(/(?<= )\/(?=(var|etc|mnt)\/)/g, `${this.folder}/`)
+    const commands = this.onOwnPorts(text).replace(
+      /(?<= |DISEQ_HOME=)\/(?=(var|etc|mnt)\/)/g,
+      `${this.folder}/`,
+    )
     const ready = lasting.find(([command]) => command.test(text.trim()))?.[1]
     let program = this.#spawn(ready === undefined ? commands : `exec ${commands.trim()}`)
     const printed = () => this.#printedBy(program)
@@ -188,7 +214,9 @@ export class Machine {
   #spawn(commands: string): Child {
     // Each block has a shell of its own. Variables of one are there in the next.
     const variables = join(this.folder, '.variables')
-    const names = [...commands.matchAll(/^(\w+)=/gm)].map(([, name]) => name).join(' ')
+    const names = [...commands.matchAll(/^(?:export (?=DISEQ_HOME))?(\w+)=/gm)]
+      .map(([, name]) => name)
+      .join(' ')
     const script = [
       'set -e -o pipefail',
       existsSync(variables) ? `. ${variables}` : '',

@@ -1,7 +1,7 @@
 // The life of one network: it begins with the last release, and its operators go through every procedure of the manual in
 // turn, with the commands of the pages. After each the network has to be well (clients.ts).
 import assert from 'node:assert/strict'
-import { existsSync, rmSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { TestContext } from 'node:test'
 import { isLong } from '../extent.ts'
@@ -53,10 +53,10 @@ const procedures: Record<string, (life: Life) => Promise<void>> = {
 
   'a disk is lost, and the validator comes back from its backup': async (life) => {
     const { manual, unlucky } = life
-    await manual.follow(backup, '', { words: { dan: unlucky } })
+    await manual.follow(backup, 'A backup by hand', { words: { dan: unlucky } })
     await breakDisk(life)
     rmSync(join(manual.machine(unlucky).folder, 'home'), { recursive: true })
-    await manual.follow(backup, 'Restore a validator', { words: { dan: unlucky } })
+    await manual.follow(backup, 'From a directory', { words: { dan: unlucky } })
     await signAgain(life, unlucky)
   },
 
@@ -187,6 +187,12 @@ async function begin(test: TestContext, setting: Setting): Promise<Life> {
     people: [...founders, 'dora', 'spare', 'second-spare', 'new-machine', 'second-machine', 'third-machine'],
     preload: new URL('short-eras.mjs', import.meta.url),
   })
+  // Pages for a launched server find the home that these operators made in a terminal.
+  for (const machine of manual.machines) {
+    mkdirSync(join(machine.folder, 'var/lib'), { recursive: true })
+    symlinkSync('../../home', join(machine.folder, 'var/lib/diseq'))
+    machine.write('.variables', 'export DISEQ_HOME=home\n')
+  }
   if (release === undefined) test.diagnostic('the history lacks the last release: begins with this one')
   else for (const name of founders) manual.machine(name).installRelease(release)
   await manual.follow('docs/run/join.md', 'Launch an open network', {

@@ -5,6 +5,7 @@
 // ```ts name.ts       a file that the reader writes
 // <!-- stop anna -->  Ctrl-C for the program that Anna started last. Without names: the reader.
 // <!-- launch dora 5 6 -->  Dora follows these steps of the launch page.
+// <!-- restore dan -->  Dan restores his server, as the backup page says.
 //
 // The prose between them is never read, so it can say the same in any words.
 import { readFileSync } from 'node:fs'
@@ -31,12 +32,12 @@ export function stepsIn(whole: string, page: string, heading?: string): Step[] {
   const markdown = heading === undefined ? whole : partOf(whole, heading)
   const steps: Step[] = []
   const parts = markdown.matchAll(
-    /^( *)```(\w*) ?(.*)\n([\s\S]*?)^\1```$|<!-- stop((?: [\w-]+)*) -->|<!-- launch ([\w ]+) -->/gm,
+    /^( *)```(\w*) ?(.*)\n([\s\S]*?)^\1```$|<!-- stop((?: [\w-]+)*) -->|<!-- launch ([\w ]+) -->|<!-- (restore) dan -->/gm,
   )
   let line = 1
   let from = 0
   for (const part of parts) {
-    const [, indent = '', language = '', words = '', text = '', stopping, launch] = part
+    const [, indent = '', language = '', words = '', text = '', stopping, launch, restore] = part
     line += countLines(part.input.slice(from, part.index))
     from = part.index
     const place = `${page}:${line}`
@@ -48,6 +49,8 @@ export function stepsIn(whole: string, page: string, heading?: string): Step[] {
     } else if (launch !== undefined) {
       const [name = '', ...numbers] = launch.split(' ')
       steps.push(...launchSteps(name, numbers.map(Number)))
+    } else if (restore !== undefined) {
+      steps.push(...stepsOf('docs/run/backup.md', 'From the repository'))
     } else if (language === 'sh') {
       steps.push({ kind: 'commands', place, who, text: own, output: [] })
     } else if (language === 'text' && last?.kind === 'commands') {

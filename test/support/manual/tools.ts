@@ -2,8 +2,11 @@
 // the other machines by their names.
 import { chmodSync, existsSync, mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { fileURLToPath } from 'node:url'
 import { commandFile, quickImports } from '../command.ts'
 import { cachedPython, pythonVerifier } from '../python.ts'
+
+const serviceFile = fileURLToPath(new URL('service.ts', import.meta.url))
 
 /** `folder`: holds a folder for each machine. `preload`: a module that `diseq` imports first. Returns the folder of the
  *  programs. */
@@ -19,6 +22,7 @@ export function installTools(folder: string, preload?: URL): string {
 fi
 export NODE_OPTIONS="$NODE_OPTIONS "'${quickImports}'
 main='${commandFile}'
+[ "$1 $2" = 'service backup' ] || [ "$1" != service ] || main='${serviceFile}'
 [ ! -e .release ] || main=.release/src/cli/main.ts
 exec node ${preload === undefined ? '' : `--import '${preload.href}'`} "$main" "$@"`,
     'diseq-verify': `exec '${pythonVerifier}' "$@"`,
@@ -38,10 +42,11 @@ esac`,
 PATH=\${PATH#*:} exec install "$@"`,
     // Runs a unit's commands with its variables. Relative paths give a backup the layout that it has on a server.
     systemctl: `case "$*" in
-  'start diseq-backup') unit=diseq-backup prefix=; [ ! -e .no-backups ] || exit 0 ;;
+  'start diseq-backup' | 'restart diseq-backup.service') unit=diseq-backup prefix=; [ ! -e .no-backups ] || exit 0 ;;
   'enable --now diseq' | *'start diseq') unit=diseq prefix=exec ;;
   *) exit 0 ;;
 esac
+[ $unit != diseq ] || [ -e etc/systemd/system/diseq.service ] || exec diseq start
 set -ae
 script=$(sed -nE -e 's#([= -])/(var|etc)/#\\1\\2/#g' -e 's/^Environment=(.*)/export "\\1"/p' \\
   -e 's#^EnvironmentFile=([^-].*)#. ./\\1#p' -e "s/^ExecStart=/$prefix /p" etc/systemd/system/$unit.service)

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
-import { rmSync, writeFileSync } from 'node:fs'
+import { readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
 import { test } from 'node:test'
 import { lastBackupPath, writeLastBackup } from '../../../../src/home/backup/last-backup.ts'
 import { BackupWatch, backupViewOf } from '../../../../src/node/status/backup-watch.ts'
@@ -45,4 +46,13 @@ test('a node follows the record in its home, and reports a damaged one', async (
   await waitFor('the damage is reported', () => /damaged/.test(watch.view?.problem ?? ''))
   rmSync(lastBackupPath(home))
   await waitFor('the record is gone', () => watch.view === undefined)
+})
+
+test('writing the record follows no symlink that the node has left in its home', (t) => {
+  const home = tempDir(t)
+  const other = join(home, 'other')
+  writeFileSync(other, 'intact')
+  for (const suffix of ['', '.new']) symlinkSync(other, lastBackupPath(home) + suffix)
+  writeLastBackup(home, { time, hasSucceeded: true })
+  assert.equal(readFileSync(other, 'utf8'), 'intact')
 })

@@ -1,0 +1,241 @@
+// `diseq service`: runs a node under systemd, with backups and monitoring, and restores a lost server.
+import { existsSync, readFileSync, realpathSync } from 'node:fs'
+import { resolve } from 'node:path'
+import { type Command, InvalidArgumentError, Option } from 'commander'
+import { parseTokenFile } from '../../client/core/token-file.ts'
+import { isThere, plainValue, readTextFile } from '../../home/text.ts'
+import {
+  describeStep,
+  type Installed,
+  layoutOf,
+  type Plan,
+  planInstall,
+  planUninstall,
+  restoreServer,
+  runScheduledBackup,
+  type System,
+  serviceUser,
+  survey,
+  surveyInstalled,
+  systemOf,
+  takeStep,
+} from '../../service/index.ts'
+import { type CommonOptions, type Context, folder, homeOption, newCommand } from '../command.ts'
+import { Failure, lineOf, UsageError } from '../errors.ts'
+import { formatTime, shellWord } from '../format.ts'
+import { isHome, refuseBackup, requireHome } from '../home-folder.ts'
+import { showCopyProgress } from '../progress-line.ts'
+import { revivedAccess } from './access/revived.ts'
+import { notesOn } from './restore.ts'
+
+interface Options extends CommonOptions {
+  readonly home?: string
+  readonly dryRun?: true
+}
+
+interface InstallOptions extends Options {
+  readonly node: boolean
+  readonly resticRepository?: string
+  readonly resticPasswordFile?: string
+  readonly prometheusToken?: string
+}
+
+interface RestoreOptions extends Options {
+  readonly resticRepository: string
+  readonly resticPasswordFile: string
+  readonly snapshot?: string
+  readonly databaseDir?: string
+}
+
+/** Tests give a system with a root of its own, which needs neither systemd nor the user root. */
+export function addServiceCommand(program: Command, context: Context, given?: System): void {
+  const { terminal } = context
+  const system = given ?? systemOf(terminal.env)
+  const service = program.command('service').description('run a node under systemd, with encrypted backups')
+  const dryRun = ['--dry-run', 'print the steps and the files, and change nothing'] as const
+  newCommand(
+    service,
+    'install',
+    'set up and start the service; repeat it after an upgrade, or to add backups',
+  )
+    .addOption(serviceHomeOption())
+    .addOption(
+      repositoryOption(
+        'back up daily and after each change to this restic repository, such as sftp:host:diseq',
+      ),
+    )
+    .option('--restic-password-file <file>', 'the password of an existing repository (default: generate one)')
+    .option(
+      '--prometheus-token <file>',
+      "let this server's Prometheus scrape the node with this monitoring token",
+    )
+    .option('--no-node', 'set up only backups and monitoring, for a node that runs in a container')
+    .option(...dryRun)
+    .action((options: InstallOptions) => install(options, context, system))
+  newCommand(service, 'uninstall', 'stop the service and remove its units; keeps all data')
+    .option(...dryRun)
+    .action((options: Options) => {
+      requireSystem(system, options, context)
+      return carryOut(planUninstall(surveyInstalled(system)), options, context, system)
+    })
+  newCommand(service, 'restore', "restore a lost server's home and settings from its restic repository")
+    .addOption(serviceHomeOption())
+    .addOption(repositoryOption('the repository of the backups').makeOptionMandatory())
+    .requiredOption('--restic-password-file <file>', 'your copy of /etc/diseq/backup.password')
+    .option(
+      '--snapshot <id>',
+      'the snapshot to restore (default: the latest, if all are of one node)',
+      plainValue,
+    )
+    .option('--database-dir <dir>', 'put the database into this directory on another disk', folder)
+    .action((options: RestoreOptions) => restoreFrom(options, context, system))
+  newCommand(service, 'backup', 'the job of diseq-backup.service; run it with "systemctl start diseq-backup"')
+    .argument('<dir>', 'the local copy', folder)
+    .argument('[others...]', 'more paths for the snapshot')
+    .addOption(homeOption())
+    .action((directory: string, others: string[], { home }: { readonly home: string }) => {
+      requireHome(home)
+      const { env, print } = terminal
+      if (!env.RESTIC_REPOSITORY && !env.RESTIC_REPOSITORY_FILE)
+        throw new UsageError('RESTIC_REPOSITORY is not set; run "systemctl start diseq-backup" instead')
+      return runScheduledBackup({ system, env, home, directory, others, print, explain: lineOf })
+    })
+}
+
+function serviceHomeOption(): Option {
+  const option = homeOption().makeOptionMandatory(false)
+  option.description += "; by default the installed service's, or /var/lib/diseq"
+  return option
+}
+
+/** A service has another working directory, so a local repository needs an absolute path. */
+function repositoryOption(description: string): Option {
+  return new Option('--restic-repository <repository>', description).argParser((text) => {
+    const repository = plainValue(text)
+    if (/^(sftp|rest|s3|b2|azure|gs|swift|rclone):./.test(repository)) return repository
+    const path = repository.replace(/^local:/, '')
+    if (path === '' || /^[^/]*:/.test(path))
+      throw new InvalidArgumentError(
+        'Expected a directory, or an address such as sftp:user@host:diseq or s3:host/bucket.',
+      )
+    return resolve(folder(path))
+  })
+}
+
+/** A dry run goes ahead, and says what a real one would lack. @throws Failure */
+function requireSystem(
+  system: System,
+  { dryRun }: Options,
+  { terminal }: Context,
+  { needsSystemd = true } = {},
+): void {
+  if (system.root !== '/') return
+  const lacks = [
+    ...(needsSystemd && !existsSync('/run/systemd/system')
+      ? [
+          'systemd is not running on this machine; run "diseq start" under another supervisor (docs/run/install.md)',
+        ]
+      : []),
+    ...(process.geteuid?.() === 0 ? [] : ['this command needs root; run it with sudo']),
+  ]
+  if (dryRun)
+    for (const lack of lacks) terminal.note(`Note: without --dry-run it would stop, because ${lack}.`)
+  else if (lacks.length > 0) throw new Failure(lacks.join('; and '))
+}
+
+async function install(options: InstallOptions, context: Context, system: System): Promise<void> {
+  const { resticRepository, resticPasswordFile, prometheusToken } = options
+  requireSystem(system, options, context)
+  const installed = surveyInstalled(system)
+  const home = homeOf(options, installed)
+  refuseBackup(home)
+  requireHome(home, '; run "diseq init" or "diseq service restore" first')
+  const server = await survey(system, home, installed.userName ?? serviceUser)
+  const plan = planInstall(server, {
+    hasNode: options.node,
+    repository: resticRepository,
+    password: resticPasswordFile === undefined ? undefined : passwordIn(resticPasswordFile),
+    monitorToken: prometheusToken === undefined ? undefined : tokenIn(prometheusToken),
+  })
+  await carryOut(plan, options, context, system)
+  if (!options.dryRun && !options.json)
+    context.terminal.print(`Installed. Check the node with: diseq status --home ${shellWord(home)}`)
+}
+
+/** A server has one service, which must not move to another home by accident. @throws UsageError */
+function homeOf({ home }: Options, { layout, variables }: Installed): string {
+  const installed = variables.DISEQ_HOME
+  if (home === undefined) return resolve(installed ?? layout.home)
+  if (installed === undefined || !isHome(installed) || !isHome(home)) return resolve(home)
+  if (realpathSync(installed) === realpathSync(home)) return resolve(installed)
+  throw new UsageError(
+    `the service already runs ${installed}, not ${home}; to replace it, run "diseq service uninstall" first`,
+  )
+}
+
+/** @throws UsageError */
+function passwordIn(file: string): { readonly path: string; readonly text: string } {
+  if (!isThere(file)) throw new UsageError(`${file}: password file not found`)
+  const text = readFileSync(file, 'utf8')
+  if (text.trim() === '') throw new UsageError(`${file}: the password file is empty`)
+  return { path: resolve(file), text }
+}
+
+/** @throws UsageError */
+function tokenIn(file: string): string {
+  const tokens = parseTokenFile(readTextFile(file))
+  const [token, other] = tokens.ok ? tokens.value.values() : []
+  if (token === undefined || other !== undefined)
+    throw new UsageError(
+      `${file}: expected one token, as "diseq accounts add prometheus --monitor" prints it`,
+    )
+  return token
+}
+
+async function carryOut(
+  { steps, notes }: Plan,
+  { dryRun, json }: Options,
+  { terminal }: Context,
+  system: System,
+): Promise<void> {
+  const shown = steps.map((step) => ({
+    step: describeStep(step, shellWord),
+    ...(step.kind === 'write' && !step.isSecret && { text: step.text }),
+  }))
+  for (const [at, step] of steps.entries()) {
+    const { step: line = '', text = '' } = shown[at] ?? {}
+    if (!json) terminal.print(line)
+    if (!dryRun) await takeStep(step, system)
+    else if (!json && text !== '') terminal.print(text.trimEnd().replace(/^/gm, '    '))
+  }
+  if (json) terminal.print(JSON.stringify({ isDryRun: dryRun === true, steps: shown, notes }))
+  for (const note of notes) terminal.note(note)
+}
+
+async function restoreFrom(options: RestoreOptions, context: Context, system: System): Promise<void> {
+  const { terminal } = context
+  requireSystem(system, options, context, { needsSystemd: false })
+  const home = resolve(
+    options.home ?? surveyInstalled(system).variables.DISEQ_HOME ?? layoutOf(system.root).home,
+  )
+  const { resticRepository: repository, snapshot, databaseDir, json } = options
+  const restored = await restoreServer({
+    ...{ system, home, repository, snapshot, databaseDir },
+    env: terminal.env,
+    passwordFile: passwordIn(options.resticPasswordFile).path,
+    note: terminal.note,
+    onProgress: showCopyProgress(terminal),
+  })
+  const { time, database = null } = restored.contents
+  const { revived, lines } = await revivedAccess(home)
+  if (json)
+    return terminal.print(
+      JSON.stringify({ home, time, database, isRecovering: restored.isRecovering, revived }),
+    )
+  terminal.print(
+    `Restored ${home} from the backup of ${formatTime(time)}, up to block ${database?.height ?? 0}.`,
+  )
+  for (const line of lines) terminal.print(line)
+  for (const line of notesOn(home, restored)) terminal.note(line)
+  terminal.note('Then start the node and its backups with: diseq service install')
+}

@@ -1,0 +1,80 @@
+// Collects the steps of a plan, and leaves out the writes that would change nothing.
+import type { Plan, Step } from './steps.ts'
+import type { Server } from './survey.ts'
+import { ServiceError } from './system.ts'
+import { type Directive, directivesOf, textOfDirectives } from './unit-syntax.ts'
+
+/** Lines that earlier releases shipped, and this one does not. */
+const retiredLines = [
+  // biome-ignore-start lint/suspicious/noTemplateCurlyInString: systemd expands them
+  'ExecStart=/usr/bin/env diseq backup ${BACKUP_DIR} --database',
+  'ExecStart=/usr/bin/env restic backup --ignore-ctime --tag diseq ${BACKUP_DIR} /etc/diseq',
+  // biome-ignore-end lint/suspicious/noTemplateCurlyInString: systemd expands them
+  'ExecStart=/usr/bin/env restic unlock',
+  'ExecStart=/usr/bin/env restic forget --tag diseq --keep-last 3 --keep-daily 7 --keep-weekly 4 --prune',
+]
+/** A second line adds to these, so an edited one must first reset the shipped one. */
+const additiveKeys = ['ExecStart', 'OnCalendar', 'RestrictAddressFamilies', 'StateDirectory']
+
+export const generatedNotice =
+  '# Written by "diseq service install". To override a setting, use "systemctl edit".\n'
+
+export class Draft implements Plan {
+  readonly steps: Step[] = []
+  readonly notes: string[] = []
+  readonly server: Server
+
+  constructor(server: Server) {
+    this.server = server
+  }
+
+  run(...command: string[]): void {
+    this.steps.push({ kind: 'run', command })
+  }
+
+  /** @param options.isKept the old file may hold the operator's work. @returns whether the file changes. */
+  write(
+    path: string,
+    text: string,
+    options: { readonly isSecret?: true; readonly isKept?: true } = {},
+  ): boolean {
+    const old = this.server.files.get(path)
+    if (old === text) return false
+    if (options.isKept && old !== undefined) this.steps.push({ kind: 'keep', path })
+    this.steps.push({ kind: 'write', path, text, ...(options.isSecret && { isSecret: true }) })
+    return true
+  }
+
+  /** Installs one of the package's units. Lines that an operator has put into the old one move to a drop-in: one of them
+   *  may be all that keeps the node closed. @returns whether the unit changes. @throws ServiceError */
+  writeUnit(name: string): boolean {
+    const { layout, files, shipped } = this.server
+    const text = shipped[`systemd/${name}`] ?? ''
+    const lineOf = ({ key, value }: Directive) => `${key}=${value}`
+    const known = [...directivesOf(text).map(lineOf), ...retiredLines]
+    const old = directivesOf(files.get(layout.unit(name)))
+    const edits = old.filter((directive) => !known.includes(lineOf(directive)))
+    if (
+      edits.some(({ key }) => key === 'ExecStart') &&
+      old.filter(({ key }) => key === 'ExecStart').length > 1
+    )
+      throw new ServiceError(
+        `${layout.unit(name)}: its commands were edited, and cannot be carried over; move the file away, and add your changes again with "systemctl edit"`,
+      )
+    if (edits.length > 0) {
+      const moved = [...Map.groupBy(edits, ({ section, key }) => `${section} ${key}`).values()].flatMap(
+        (own) => {
+          const [first] = own
+          if (first === undefined || !additiveKeys.includes(first.key)) return own
+          return [{ ...first, value: '' }, ...old.filter(({ key }) => key === first.key)]
+        },
+      )
+      const earlier =
+        files.get(layout.adopted(name)) ??
+        `# Your own lines of ${name}, which "diseq service install" has replaced.\n`
+      this.write(layout.adopted(name), `${earlier}${textOfDirectives(moved)}`)
+      this.notes.push(`Your changes to ${name} still apply, from ${layout.adopted(name)}.`)
+    }
+    return this.write(layout.unit(name), text)
+  }
+}

@@ -1,0 +1,130 @@
+// The part of a plan that sets up encrypted backups: daily, and after each change of keys, accounts or lists.
+import { dirname } from 'node:path'
+import { type Draft, generatedNotice } from './draft.ts'
+import { units } from './layout.ts'
+import { execLines, isHidden } from './plan-node.ts'
+import { watchedPaths } from './scheduled-backup.ts'
+import type { Server } from './survey.ts'
+import { ServiceError, systemdPath } from './system.ts'
+import { unitPath, unitWord, variablesIn, withVariable } from './unit-syntax.ts'
+
+export interface BackupWish {
+  /** By default, the one that is set up. */
+  readonly repository?: string | undefined
+  /** Of an existing repository. */
+  readonly password?: { readonly path: string; readonly text: string } | undefined
+}
+
+/** @returns `unchanged` if a backup has reached this repository before. @throws ServiceError */
+export function planBackup(draft: Draft, wish: BackupWish): 'none' | 'unchanged' | 'untested' {
+  const { server } = draft
+  const { layout, files, home, lastBackup } = server
+  const before = files.get(layout.backupVariables) ?? ''
+  const old = variablesIn(before)
+  if (wish.repository === undefined && !old.RESTIC_REPOSITORY && !old.RESTIC_REPOSITORY_FILE) {
+    if (wish.password !== undefined)
+      throw new ServiceError('--restic-password-file requires --restic-repository')
+    draft.notes.push(
+      'This node has no backups. Set them up with: diseq service install --restic-repository REPOSITORY',
+    )
+    return 'none'
+  }
+  if (server.restic === undefined)
+    throw new ServiceError(
+      'restic is not installed, and backups need it; on Debian or Ubuntu, run "apt-get install restic"',
+    )
+  const identified = withVariable(before, 'BACKUP_ID', old.BACKUP_ID || server.newId)
+  const text =
+    wish.repository === undefined
+      ? identified
+      : withVariable(identified, 'RESTIC_REPOSITORY', wish.repository)
+  const variables = variablesIn(text)
+  const isChanged = [
+    planRepository(draft, variables, wish),
+    draft.write(layout.backupVariables, text, { isSecret: true }),
+  ]
+
+  const copy = copyDirectoryOf(server)
+  if (server.hasUsualCopy && (variables.BACKUP_DIR ?? copy) !== layout.backupCopy)
+    draft.notes.push(
+      `The backup's copy is now in ${variables.BACKUP_DIR ?? copy}. Delete the old one, ${layout.backupCopy}.`,
+    )
+  draft.writeUnit(units.backup)
+  isChanged.push(
+    draft.write(layout.generated(units.backup), dropInOf(server, variables.RESTIC_REPOSITORY ?? '')),
+  )
+  draft.writeUnit(units.timer)
+  draft.write(layout.unit(units.changes), changesUnitOf(server))
+  // From now on the node raises its alarm if the job never runs.
+  if (lastBackup === undefined) draft.steps.push({ kind: 'expect-backups', home })
+  const isProven = lastBackup?.hasSucceeded === true && lastBackup.failure === undefined
+  return isProven && !isChanged.includes(true) ? 'unchanged' : 'untested'
+}
+
+/** The repository is tried before a working one is replaced. @returns whether the password changes. */
+function planRepository(
+  draft: Draft,
+  variables: Record<string, string>,
+  { repository, password }: BackupWish,
+): boolean {
+  const { layout, files } = draft.server
+  if (repository === undefined && password === undefined) return false
+  const hasOwn = ['RESTIC_PASSWORD_FILE', 'RESTIC_PASSWORD_COMMAND'].find((name) => name in variables)
+  if (hasOwn !== undefined && password !== undefined)
+    throw new ServiceError(
+      `${layout.backupVariables} sets ${hasOwn}; remove that line, or omit --restic-password-file`,
+    )
+  const isNew = password === undefined && hasOwn === undefined && !files.has(layout.password)
+  if (isNew) draft.steps.push({ kind: 'password', path: layout.password })
+  draft.steps.push({
+    kind: 'repository',
+    variables: { RESTIC_PASSWORD_FILE: password?.path ?? layout.password, ...variables },
+  })
+  if (hasOwn === undefined)
+    draft.notes.push(
+      `Keep a copy of ${layout.password} on another machine: no backup can be restored without it.`,
+    )
+  return (
+    isNew ||
+    (password !== undefined && draft.write(layout.password, password.text, { isSecret: true, isKept: true }))
+  )
+}
+
+/** On the database's disk, the copy consists of hard links. */
+function copyDirectoryOf({ layout, database, isCopyBesideDatabase }: Server): string {
+  return isCopyBesideDatabase ? layout.backupCopy : `${database}.backup`
+}
+
+function dropInOf(server: Server, repository: string): string {
+  const { layout, home, database, program, restic = '', variables } = server
+  const used = [home, database, program.node, program.folder, restic, repository, server.accountsFile]
+  const assignments = [
+    `DISEQ_HOME=${home}`,
+    `BACKUP_DIR=${copyDirectoryOf(server)}`,
+    // The node's unit may set it, whose variables this one does not share.
+    ...(variables.DISEQ_ACCOUNTS_FILE ? [`DISEQ_ACCOUNTS_FILE=${variables.DISEQ_ACCOUNTS_FILE}`] : []),
+  ]
+  const lines = [
+    '[Service]',
+    ...assignments.map((assignment) => `Environment=${unitWord(assignment)}`),
+    ...(systemdPath.includes(dirname(restic))
+      ? []
+      : [`Environment="PATH=${[...systemdPath, unitPath(dirname(restic))].join(':')}"`]),
+    ...(used.some(isHidden) ? ['PrivateTmp=no'] : []),
+    ...execLines(server, `service backup \${BACKUP_DIR} ${unitWord(layout.settings)}`),
+  ]
+  return `${generatedNotice}${lines.join('\n')}\n`
+}
+
+function changesUnitOf({ layout, home, accountsFile }: Server): string {
+  const paths = [...watchedPaths(home, accountsFile), layout.settings]
+  return `${generatedNotice}[Unit]
+Description=DISEQ backup after a change of keys, accounts or lists
+
+[Path]
+${paths.map((path) => `PathChanged=${unitPath(path)}`).join('\n')}
+
+[Install]
+WantedBy=multi-user.target
+`
+}

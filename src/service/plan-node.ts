@@ -1,0 +1,151 @@
+// The part of a plan that runs the node: its user, the owners and modes of its files, and its units.
+import { dirname, join } from 'node:path'
+import { ServiceError } from './system.ts'
+import { type Draft, generatedNotice } from './draft.ts'
+import { units } from './layout.ts'
+import type { Step } from './steps.ts'
+import type { Access, Account, Server } from './survey.ts'
+import { unitWord } from './unit-syntax.ts'
+
+export const serviceUser = 'diseq'
+
+/** time-sync.target waits only if the operator has enabled a service for it, and systemd's own may wait for ever. */
+const clockUnit = `${generatedNotice}[Unit]
+Description=Wait up to a minute for a synchronized clock before DISEQ starts
+Before=${units.node}
+ConditionVirtualization=!container
+
+[Service]
+Type=oneshot
+RemainAfterExit=yes
+ExecStart=-/usr/bin/env timeout 60 /lib/systemd/systemd-time-wait-sync
+
+[Install]
+WantedBy=multi-user.target
+`
+
+export function userSteps({ name, ids, hasGroup }: Account, home: string): Step[] {
+  if (ids !== undefined) return []
+  const group = hasGroup ? ['--gid', name] : ['--user-group']
+  const command = ['useradd', '--system', ...group, '--home-dir', home, '--shell', '/usr/sbin/nologin', name]
+  return [{ kind: 'run', command }]
+}
+
+/** The unit's sandbox replaces these directories. */
+export function isHidden(path: string): boolean {
+  return /^\/(home|root|run\/user|tmp|var\/tmp)(\/|$)/.test(path)
+}
+
+/** Replaces the shipped `ExecStart=`, if that would not run this program. */
+export function execLines({ program }: Server, args: string): string[] {
+  const { node, main, isOnPath } = program
+  if (isOnPath && ![node, main].some(isHidden)) return []
+  return ['ExecStart=', `ExecStart=${unitWord(node)} ${unitWord(main)} ${args}`]
+}
+
+/** @returns whether the node's units change. @throws ServiceError */
+export function planNode(draft: Draft): boolean {
+  const { server } = draft
+  const { layout, user, home } = server
+  draft.steps.push(...userSteps(user, home))
+  planOwners(draft)
+  const isChanged = [draft.writeUnit(units.node), draft.write(layout.generated(units.node), dropInOf(server))]
+  draft.write(layout.unit(units.clock), clockUnit)
+  return isChanged.includes(true)
+}
+
+function planOwners(draft: Draft): void {
+  const { home, user, stores, database, isDatabaseMountPoint } = draft.server
+  for (const { path, isMounted } of stores)
+    if (!isMounted && path === database)
+      throw new ServiceError(
+        `${join(home, 'database')}: the symlink target ${path} does not exist; mount its disk`,
+      )
+  const outside = stores.flatMap(({ path, own, isAlone }) => (isAlone ? [dirname(path)] : own))
+  // Only what differs, because a change of a file's attributes starts a backup. The backup's copy stays root's.
+  const notOwned = ['-path', `${database}.backup`, '-prune', '-o', '!', '-user', user.name]
+  draft.run(
+    'find',
+    '-H',
+    home,
+    ...outside,
+    ...notOwned,
+    '-execdir',
+    'chown',
+    '-h',
+    `${user.name}:`,
+    '{}',
+    '+',
+  )
+  const tooOpen = ['-maxdepth', '0', '-perm', '/077', '-execdir', 'chmod', 'go=', '{}', '+']
+  draft.run('find', '-H', home, ...tooOpen)
+  draft.run('find', '-H', join(home, 'keys'), '!', '-type', 'l', ...tooOpen.slice(2))
+  if (isDatabaseMountPoint)
+    draft.notes.push(
+      `Warning: ${database} is a mount point, so it cannot be repaired or restored; see docs/run/backup.md.`,
+    )
+  else
+    for (const { path } of stores.filter(({ isAlone }) => !isAlone))
+      draft.notes.push(
+        `Warning: ${dirname(path)} holds other files too, so it keeps its owner. The user ${user.name} must be able to write there; or give ${path} a directory of its own.`,
+      )
+}
+
+/** The files outside the home that the node reads. */
+function inputsOf({ home, accountsFile, variables }: Server): string[] {
+  return [accountsFile, variables.DISEQ_PASSPHRASE_FILE ?? ''].filter(
+    (path) => path.startsWith('/') && !path.startsWith(`${home}/`),
+  )
+}
+
+/** Lets the node read its own files, and keeps the other secrets in the settings directory from it. */
+export function planSettings(draft: Draft, { hasNode }: { readonly hasNode: boolean }): void {
+  const { layout, user, access } = draft.server
+  const { uid, gid } = user.ids ?? {}
+  const allows = (file: Access, bit: number) =>
+    ((file.mode >> (file.uid === uid ? 6 : file.gid === gid ? 3 : 0)) & bit) !== 0
+  const folder = access.find(({ path }) => path === layout.settings)
+  const isOpening = hasNode && (folder === undefined || !allows(folder, 1))
+  const inputs = hasNode ? inputsOf(draft.server) : []
+  for (const file of access.filter((each) => each !== folder)) {
+    const { path, mode } = file
+    if (inputs.includes(path)) {
+      if (allows(file, 4)) continue
+      draft.run('chown', `root:${gid ?? user.name}`, path)
+      draft.run('chmod', '640', path)
+    } else if (dirname(path) === layout.settings && (mode & 0o077) !== 0) {
+      // The mode of the directory was all that protected these.
+      if (isOpening || [layout.password, layout.backupVariables].includes(path))
+        draft.run('chmod', 'go=', path)
+    }
+  }
+  if (folder === undefined || isOpening)
+    draft.steps.push({ kind: 'directory', path: layout.settings, mode: 0o750 })
+  if (isOpening) draft.run('chown', `root:${gid ?? user.name}`, layout.settings)
+}
+
+function dropInOf(server: Server): string {
+  const { layout, home, stores, program } = server
+  const written = [...new Set([home, ...stores.map(({ path }) => dirname(path))])]
+  const read = [program.node, program.folder, ...inputsOf(server).map(dirname)].filter(isHidden)
+  const list = (key: string, paths: readonly string[]) =>
+    paths.length === 0 ? [] : [`${key}=${paths.map(unitWord).join(' ')}`]
+  const lines = [
+    '[Unit]',
+    ...list('RequiresMountsFor', [home, ...stores.map(({ path }) => path)]),
+    '',
+    '[Service]',
+    `Environment=${unitWord(`DISEQ_HOME=${home}`)}`,
+    ...(home === layout.home ? [] : ['StateDirectory=']),
+    ...list(
+      'ReadWritePaths',
+      written.filter((path) => !isHidden(path)),
+    ),
+    // Unlike `yes`, this allows exceptions.
+    ...(read.length > 0 || written.some(isHidden) ? ['ProtectHome=tmpfs'] : []),
+    ...list('BindPaths', written.filter(isHidden)),
+    ...list('BindReadOnlyPaths', read),
+    ...execLines(server, 'start'),
+  ]
+  return `${generatedNotice}${lines.join('\n')}\n`
+}

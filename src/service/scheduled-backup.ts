@@ -1,0 +1,88 @@
+// The job of the backup unit: a backup on the local disk, a snapshot of it in the repository, and the record of both.
+import { readdirSync, statSync } from 'node:fs'
+import { join } from 'node:path'
+import { backUp } from '../home/backup/backup.ts'
+import { settingNames } from '../home/backup/contents.ts'
+import { readLastBackup, writeLastBackup } from '../home/backup/last-backup.ts'
+import { accountsPathOf, loadSettings } from '../home/config.ts'
+import { homePaths } from '../home/home-paths.ts'
+import { peerIdOfHome } from '../home/keys.ts'
+import { toError } from '../util/errors.ts'
+import { forgetSnapshots, storeSnapshot } from './restic.ts'
+import type { System, Variables } from './system.ts'
+
+interface Job {
+  readonly system: System
+  /** The unit's variables. */
+  readonly env: Variables
+  readonly home: string
+  readonly directory: string
+  /** Stored in the snapshot beside the backup. */
+  readonly others: readonly string[]
+  readonly print: (text: string) => void
+  /** Words an error for the record. */
+  readonly explain: (error: Error) => string
+}
+
+const roundsMax = 10
+
+/** The paths whose change starts a backup: keys, lists and accounts. */
+export function watchedPaths(home: string, accountsFile: string): string[] {
+  return [homePaths(home).keys, ...settingNames.map((name) => join(home, name)), accountsFile]
+}
+
+/** systemd ignores changes while the job runs, so the job repeats itself after one. @throws its last round's error */
+export async function runScheduledBackup(job: Job): Promise<void> {
+  for (let round = 1; ; round += 1) {
+    const before = versionsOf(job)
+    const error = await backUpOnce(job).catch(toError)
+    if (round < roundsMax && versionsOf(job) !== before) continue
+    if (error !== undefined) throw error
+    return
+  }
+}
+
+async function backUpOnce({ system, env, home, directory, others, print, explain }: Job): Promise<undefined> {
+  try {
+    const { time } = await backUp({
+      home,
+      directory,
+      settings: loadSettings({ home, env }),
+      hasKeys: true,
+      hasDatabase: true,
+      onProgress: () => undefined,
+      onWarning: print,
+    })
+    const summary = await storeSnapshot(system, env, {
+      paths: [directory, ...others],
+      peerId: peerIdOfHome(directory),
+    })
+    writeLastBackup(home, { time, hasSucceeded: true })
+    print(summary.trim())
+  } catch (error) {
+    const { time = Date.now(), hasSucceeded = false } = (await readLastBackup(home)) ?? {}
+    try {
+      writeLastBackup(home, { time, hasSucceeded, failure: explain(toError(error)) })
+    } catch {
+      // The node raises its alarm once the backup is overdue.
+    }
+    throw error
+  }
+  // Its failure raises no alarm, because the backup is safe. An append-only repository always refuses.
+  await forgetSnapshots(system, env)
+}
+
+/** Changes whenever a watched file does. A file that cannot be read fails the backup itself. */
+function versionsOf({ home, env, others }: Job): string {
+  const versionOf = (path: string, depth = 0): unknown => {
+    const stats = statSync(path, { throwIfNoEntry: false })
+    if (stats?.isDirectory() !== true) return [path, stats?.ino, stats?.size, stats?.mtimeMs]
+    return depth > 0 ? path : readdirSync(path).map((name) => versionOf(join(path, name), 1))
+  }
+  try {
+    const accountsFile = accountsPathOf(home, loadSettings({ home, env }).config)
+    return JSON.stringify([...watchedPaths(home, accountsFile), ...others].map((path) => versionOf(path)))
+  } catch {
+    return ''
+  }
+}

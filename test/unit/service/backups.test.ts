@@ -1,0 +1,98 @@
+import assert from 'node:assert/strict'
+import { appendFileSync, mkdirSync } from 'node:fs'
+import { join } from 'node:path'
+import { describe, it, type TestContext } from 'node:test'
+import { genesisToJson } from '../../../src/codec/index.ts'
+import { readLastBackup } from '../../../src/home/backup/last-backup.ts'
+import { homePaths } from '../../../src/home/home-paths.ts'
+import { chooseSnapshot } from '../../../src/service/restic.ts'
+import { runScheduledBackup } from '../../../src/service/scheduled-backup.ts'
+import type { System } from '../../../src/service/system.ts'
+import { replaceFileSync } from '../../../src/storage/whole-file.ts'
+import { makeEraHome } from '../../support/era-home.ts'
+import { tempDir } from '../../support/scope.ts'
+
+describe('the snapshot to restore', () => {
+  const of = (id: string, day: number, hostname: string, node?: string) => ({
+    id,
+    time: `2030-01-0${day}T01:00:00.123456789+01:00`,
+    hostname,
+    tags: node === undefined ? ['diseq'] : ['diseq', `node=${node}`],
+  })
+
+  it("is the latest of one node, also after a change of its host's name or an adoption", () => {
+    assert.equal(
+      chooseSnapshot([of('c', 3, 'new', 'dan'), of('a', 1, 'old'), of('b', 2, 'old', 'dan')]).id,
+      'c',
+    )
+  })
+
+  it('is never guessed among several nodes, even if their hosts have one name', () => {
+    const cloned = [of('a1', 1, 'debian', 'dan'), of('b1', 2, 'debian', 'ben')]
+    for (const snapshots of [cloned, [of('a1', 1, 'dan'), of('b1', 2, 'ben')]]) {
+      assert.throws(
+        () => chooseSnapshot(snapshots),
+        /backups of 2 nodes; choose with --snapshot: a1 .*, or b1 /,
+      )
+      assert.equal(chooseSnapshot(snapshots, 'A').id, 'a1')
+      assert.throws(() => chooseSnapshot(snapshots, 'c'), /not the id of one backup/)
+    }
+    assert.throws(() => chooseSnapshot([]), /holds no backup/)
+  })
+})
+
+describe('the backup job', () => {
+  async function aJob(t: TestContext) {
+    const folder = tempDir(t)
+    const home = join(folder, 'home')
+    mkdirSync(home)
+    const { chain } = await makeEraHome(home, { eraBlocks: 100_000, height: 2 })
+    replaceFileSync(homePaths(home).genesis, genesisToJson(chain.genesis))
+    const calls: string[] = []
+    const run = (restic: (subcommand: string) => string | undefined = () => undefined) => {
+      const system: System = {
+        root: folder,
+        find: () => undefined,
+        async run(command) {
+          calls.push(command.join(' '))
+          const err = restic(command[1] ?? '')
+          return { code: err === undefined ? 0 : 1, out: '', err: err ?? '' }
+        },
+      }
+      const job = { system, home, directory: join(folder, 'copy'), others: [], env: { BACKUP_ID: 'abc' } }
+      return runScheduledBackup({ ...job, print: () => undefined, explain: ({ message }) => message })
+    }
+    return { home, calls, run }
+  }
+
+  it('records a success only once the snapshot is stored, and keeps its time through a failure', async (t) => {
+    const { home, calls, run } = await aJob(t)
+    const failing = (wanted: string) => (subcommand: string) =>
+      subcommand === wanted ? 'Fatal: no\n' : undefined
+    await assert.rejects(run(failing('backup')), /restic backup failed: Fatal: no/)
+    assert.equal((await readLastBackup(home))?.hasSucceeded, false)
+    await assert.rejects(run(failing('forget')), /restic forget failed/)
+    const good = await readLastBackup(home)
+    assert.deepEqual([good?.hasSucceeded, good?.failure], [true, undefined])
+    assert.match(calls.at(-1) ?? '', /^restic forget --tag diseq,node=abc /)
+    await assert.rejects(run(failing('backup')))
+    assert.deepEqual(await readLastBackup(home), { ...good, failure: 'restic backup failed: Fatal: no' })
+  })
+
+  it('runs again if a list changes meanwhile, but not for ever', async (t) => {
+    const { home, calls, run } = await aJob(t)
+    for (const [changes, rounds] of [
+      [0, 1],
+      [1, 2],
+      [99, 10],
+    ] as const) {
+      let left: number = changes
+      calls.length = 0
+      await run((subcommand) => {
+        if (subcommand === 'forget' && left-- > 0) appendFileSync(homePaths(home).config, '# changed\n')
+        return undefined
+      })
+      assert.equal(calls.filter((call) => call.startsWith('restic backup')).length, rounds)
+    }
+  })
+})

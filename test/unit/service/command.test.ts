@@ -1,0 +1,118 @@
+// `diseq service` on a root of its own, with programs that only note their arguments.
+import assert from 'node:assert/strict'
+import {
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  statSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs'
+import { join } from 'node:path'
+import { type TestContext, test } from 'node:test'
+import { addServiceCommand } from '../../../src/cli/commands/service.ts'
+import { TerminalCommand } from '../../../src/cli/terminal-command.ts'
+import { defaultTestnetOptions, makeTestnet } from '../../../src/home/testnet.ts'
+import { layoutOf, type System } from '../../../src/service/index.ts'
+import { hashesIn } from '../../support/backups.ts'
+import { tempDir } from '../../support/scope.ts'
+
+function aServer(t: TestContext) {
+  const root = tempDir(t)
+  makeTestnet(join(root, 'net'), { ...defaultTestnetOptions, validators: 2 }, Date.now())
+  const home = join(root, 'net/node0')
+  const state = { commands: [] as string[], canStart: true }
+  const system: System = {
+    root,
+    find: (program) => `/usr/bin/${program}`,
+    async run(command) {
+      const line = command.join(' ')
+      state.commands.push(line)
+      const processId = join(home, 'node.pid')
+      if (line === 'systemctl restart diseq.service' && state.canStart) writeFileSync(processId, '7\n')
+      const out = line.includes('MainPID') && existsSync(processId) ? '7\n' : ''
+      return { code: 0, out: command[0] === 'journalctl' ? 'diseq: a bad option\nFailed.\n' : out, err: '' }
+    },
+  }
+  async function service(...args: string[]): Promise<string> {
+    const lines: string[] = []
+    const print = (line: string) => void lines.push(line)
+    const terminal = {
+      env: {},
+      print,
+      note: print,
+      progress: print,
+      async *input() {},
+      untilStopped: () => assert.fail(),
+    }
+    const program = new TerminalCommand('diseq', {})
+      .exitOverride()
+      .configureOutput({ writeErr: () => undefined })
+    addServiceCommand(program, { terminal, exitCode: 0 }, system)
+    await program.parseAsync(['service', ...args], { from: 'user' })
+    return lines.join('\n')
+  }
+  return { root, home, state, service, layout: layoutOf(root) }
+}
+
+const withBackups = ['--restic-repository', 'sftp:backup.example:diseq']
+
+test('a dry run prints the steps of the real one with their files, and changes nothing', async (t) => {
+  const { root, home, state, service } = aServer(t)
+  const before = hashesIn(root)
+  const planned = await service('install', '--home', home, ...withBackups, '--dry-run')
+  assert.deepEqual([hashesIn(root), readdirSync(root)], [before, ['net']])
+  assert.deepEqual(
+    state.commands.filter((line) => !/^(getent|systemctl show)/.test(line)),
+    [],
+  )
+  assert.match(planned, /^ {4}ProtectSystem=strict$/m)
+  const done = await service('install', '--home', home, ...withBackups)
+  assert.equal(done.replace(/\nInstalled\..*/, ''), planned.replace(/\n {4}.*/g, ''))
+})
+
+test('an installation keeps its secrets private, remembers its home, and is undone without touching it', async (t) => {
+  const { root, home, service, layout } = aServer(t)
+  await service('install', '--home', home, ...withBackups)
+  for (const path of [layout.password, layout.backupVariables])
+    assert.equal(statSync(path).mode & 0o777, 0o600)
+  const password = readFileSync(layout.password)
+  assert.doesNotMatch(await service('install', ...withBackups), /^(write|generate)/m)
+  await assert.rejects(service('install', '--home', join(root, 'net/node1')), /the service already runs/)
+  const before = hashesIn(home)
+  await service('uninstall')
+  assert.deepEqual(
+    [readdirSync(join(root, 'etc/systemd/system')), hashesIn(home), readFileSync(layout.password)],
+    [[], before, password],
+  )
+})
+
+test("it finds a database behind a symlink, and the node's own error if it does not start", async (t) => {
+  const { root, home, state, service, layout } = aServer(t)
+  symlinkSync(join(root, 'large/database'), join(home, 'database'))
+  await assert.rejects(service('install', '--home', home), /mount its disk/)
+  mkdirSync(join(root, 'large/database'), { recursive: true })
+  state.canStart = false
+  await assert.rejects(service('install', '--home', home), /the node did not start: a bad option/)
+  assert.match(
+    readFileSync(layout.generated('diseq.service'), 'utf8'),
+    /^(ReadWrite|Bind)Paths=.*\/large"?$/m,
+  )
+})
+
+test('wrong input is refused before anything changes', async (t) => {
+  const { root, home, service } = aServer(t)
+  const empty = join(home, 'empty')
+  writeFileSync(empty, '\n')
+  const cases = [
+    [['--restic-repository', 'root@backup.example:diseq'], /an address such as sftp:/],
+    [[...withBackups, '--restic-password-file', empty], /password file is empty/],
+    [[...withBackups, '--restic-password-file', `${empty}.not`], /password file not found/],
+    [['--prometheus-token', empty], /expected one token/],
+  ] as const
+  for (const [flags, reason] of cases)
+    await assert.rejects(service('install', '--home', home, ...flags), reason)
+  await assert.rejects(service('install'), /var\/lib\/diseq: not a node's home; run "diseq init"/)
+  assert.deepEqual(readdirSync(root), ['net'])
+})

@@ -1,0 +1,243 @@
+import assert from 'node:assert/strict'
+import { readFileSync } from 'node:fs'
+import { describe, it } from 'node:test'
+import { layoutOf } from '../../../src/service/layout.ts'
+import { planInstall, planUninstall, type Wish } from '../../../src/service/plan.ts'
+import { describeStep, type Plan } from '../../../src/service/steps.ts'
+import type { Server } from '../../../src/service/survey.ts'
+
+const layout = layoutOf('/')
+const names = ['diseq.service', 'diseq-backup.service', 'diseq-backup.timer']
+const shipped = Object.fromEntries(
+  [...names.map((name) => `systemd/${name}`), 'prometheus/alerts.yml', 'prometheus/local.yml'].map((name) => [
+    name,
+    readFileSync(new URL(`../../../config/${name}`, import.meta.url), 'utf8'),
+  ]),
+)
+const [nodeUnit, backupUnit] = [layout.unit('diseq.service'), layout.unit('diseq-backup.service')]
+const user = { name: 'diseq', ids: { uid: 900, gid: 901 }, hasGroup: true }
+const repository = 'sftp:backup.example:diseq'
+
+const fresh: Server = {
+  ...{ layout, shipped, files: new Map(), variables: {}, userName: undefined, newId: 'abc' },
+  user: { name: 'diseq', ids: undefined, hasGroup: false },
+  program: {
+    node: '/usr/bin/node',
+    main: '/usr/lib/diseq/main.js',
+    folder: '/usr/lib/diseq',
+    isOnPath: true,
+  },
+  restic: '/usr/bin/restic',
+  hasPrometheus: true,
+  home: '/var/lib/diseq',
+  database: '/var/lib/diseq/database',
+  accountsFile: '/var/lib/diseq/accounts.yaml',
+  ...{ stores: [], access: [], isDatabaseMountPoint: false, isCopyBesideDatabase: true, hasUsualCopy: false },
+  node: 'stopped',
+  lastBackup: undefined,
+}
+
+const plan = (server: Partial<Server> = {}, wish: Partial<Wish> = {}) =>
+  planInstall({ ...fresh, ...server }, { hasNode: true, ...wish })
+const linesOf = ({ steps }: Plan) => steps.map((step) => describeStep(step, String)).join('\n')
+const filesOf = ({ steps }: Plan) =>
+  new Map(steps.flatMap((step) => (step.kind === 'write' ? [[step.path, step.text] as const] : [])))
+const withFiles = (files: Record<string, string>) => ({ files: new Map(Object.entries(files)) })
+
+/** The server after a plan was carried out. */
+function after(done: Plan): Partial<Server> {
+  return {
+    user,
+    files: new Map([...filesOf(done), [layout.password, 'secret\n']]),
+    access: [{ path: layout.settings, uid: 0, gid: 901, mode: 0o750 }],
+    node: 'running',
+    lastBackup: { time: 1, hasSucceeded: true },
+  }
+}
+
+describe('the plan of an installation', () => {
+  it('creates the user before it gives it the home, and starts the node after it has written the units', () => {
+    assert.match(
+      linesOf(plan()),
+      /useradd --system.*chown -h diseq:.*write \S+diseq.service\n.*daemon-reload.*restart diseq.service\nwait until/s,
+    )
+    assert.doesNotMatch(linesOf(plan({ user })), /useradd|backup\./)
+    assert.match(plan().notes.join(), /no backups/)
+    assert.match(filesOf(plan()).get(nodeUnit) ?? '', /^After=time-sync.target$/m)
+  })
+
+  it('is repeated without a write, a restart or a backup, unless the program has changed', () => {
+    const server = after(plan({}, { repository, monitorToken: 'token' }))
+    assert.doesNotMatch(linesOf(plan(server)), /write|restart (diseq|prometheus).service|back up|password/)
+    assert.match(linesOf(plan({ ...server, node: 'outdated' })), /restart diseq.service/)
+    assert.match(
+      linesOf(plan({ ...server, lastBackup: { time: 1, hasSucceeded: true, failure: 'full' } })),
+      /back up now/,
+    )
+  })
+
+  it('tries a repository before it replaces the working one, and never loses a password or shows a secret', () => {
+    const server = after(plan({}, { repository }))
+    const next = plan(server, {
+      repository: 'rest:https://anna:hush@host/',
+      password: { path: '/root/new', text: 'hush\n' },
+    })
+    assert.match(
+      linesOf(next),
+      /open or create.*keep a copy of \S+password.*write \S+password.*write \S+backup.env.*back up now/s,
+    )
+    assert.doesNotMatch(linesOf(next), /hush/)
+    for (const step of next.steps) if (step.kind === 'write') assert.equal(step.isSecret, true, step.path)
+    assert.equal(
+      filesOf(next).get(layout.backupVariables),
+      'BACKUP_ID=abc\nRESTIC_REPOSITORY=rest:https://anna:hush@host/\n',
+    )
+  })
+
+  it('backs up after a change of the keys, the lists or the accounts, wherever those are', () => {
+    const unit = filesOf(plan({ accountsFile: '/srv/100% accounts.yaml' }, { repository })).get(
+      layout.unit('diseq-backup.path'),
+    )
+    for (const path of [
+      '/var/lib/diseq/keys',
+      '/var/lib/diseq/config.yaml',
+      '/srv/100%% accounts.yaml',
+      '/etc/diseq',
+    ])
+      assert(unit?.includes(`\nPathChanged=${path}\n`), path)
+  })
+
+  it("opens the directory of a database on another disk, and puts the backup's copy there", () => {
+    const database = '/mnt/large disk/database'
+    const store = { path: database, own: [database], isAlone: true, isMounted: true }
+    const server = { database, stores: [store], isCopyBesideDatabase: false, hasUsualCopy: true }
+    const moved = plan(server, { repository })
+    const files = filesOf(moved)
+    assert.match(
+      files.get(layout.generated('diseq.service')) ?? '',
+      /^RequiresMountsFor=\S+ "\/mnt\/large disk\/database"$.*^ReadWritePaths=\S+ "\/mnt\/large disk"$/ms,
+    )
+    assert.match(
+      files.get(layout.generated('diseq-backup.service')) ?? '',
+      /"BACKUP_DIR=\/mnt\/large disk\/database.backup"/,
+    )
+    assert.match(
+      linesOf(moved),
+      /find -H \/var\/lib\/diseq \/mnt\/large disk -path \S+ disk\/database.backup -prune/,
+    )
+    assert.match(moved.notes.join(), /Delete the old one, \/var\/backups\/diseq/)
+
+    const shared = plan({ ...server, stores: [{ ...store, isAlone: false }] })
+    assert.match(linesOf(shared), /find -H \/var\/lib\/diseq \/mnt\/large disk\/database -path/)
+    assert.match(shared.notes.join(), /holds other files too/)
+    assert.throws(() => plan({ ...server, stores: [{ ...store, isMounted: false }] }), /mount its disk/)
+  })
+
+  it("lets the node read its accounts in a closed /etc/diseq, but not the backup's secrets", () => {
+    const accountsFile = '/etc/diseq/accounts.yaml'
+    const ofRoot = (path: string, mode: number) => ({ path, uid: 0, gid: 0, mode })
+    const access = [
+      ofRoot(layout.settings, 0o700),
+      ofRoot(accountsFile, 0o600),
+      ofRoot(layout.password, 0o644),
+      ofRoot('/etc/diseq/app.token', 0o644),
+    ]
+    assert.match(
+      linesOf(plan({ user, accountsFile, access })),
+      /chown root:901 \S+accounts.yaml\nrun chmod 640 \S+accounts.yaml\nrun chmod go= \S+password\nrun chmod go= \S+app.token\n.*\/etc\/diseq with mode 750\nrun chown root:901 \/etc\/diseq$/m,
+    )
+  })
+
+  it('runs a program or a home that the sandbox would hide', () => {
+    const program = {
+      node: '/root/.nvm/node',
+      main: '/root/.nvm/lib/main.js',
+      folder: '/root/.nvm/lib',
+      isOnPath: false,
+    }
+    const files = filesOf(plan({ program, home: '/home/anna/node' }, { repository }))
+    assert.match(
+      files.get(layout.generated('diseq.service')) ?? '',
+      /StateDirectory=\nProtectHome=tmpfs\nBindPaths=\/home\/anna\/node\nBindReadOnlyPaths=\/root\/.nvm\/node \/root\/.nvm\/lib\nExecStart=\nExecStart=\/root\/.nvm\/node \S+main.js start\n$/,
+    )
+    assert.match(
+      files.get(layout.generated('diseq-backup.service')) ?? '',
+      /^ExecStart=\/root\/.nvm\/node \S+ service backup /m,
+    )
+    assert.throws(() => plan({ home: '/srv/a\nExecStart=b' }), /cannot use a path/)
+  })
+
+  it("adopts the units of 0.7.0, and carries an operator's lines over", () => {
+    const oldBackup = shipped['systemd/diseq-backup.service']?.replace(
+      /^ExecStart=.*/m,
+      `ExecStart=/usr/bin/env diseq backup \${BACKUP_DIR} --database\nExecStart=/usr/bin/env restic unlock`,
+    )
+    const files = {
+      [nodeUnit]: shipped['systemd/diseq.service']?.replace(/^.*time-sync.*\n/gm, '') ?? '',
+      [backupUnit]: oldBackup ?? '',
+      [layout.backupVariables]: `RESTIC_REPOSITORY=${repository}\n`,
+      [layout.password]: 'secret\n',
+    }
+    const adopted = plan({ user, node: 'running', ...withFiles(files) })
+    assert.doesNotMatch(linesOf(adopted), /adopted|password|repository/)
+    assert.match(linesOf(adopted), /write \S+diseq-backup.path.*restart diseq.service.*back up now/s)
+
+    const edited =
+      files[nodeUnit]?.replace('diseq start', 'diseq start --pex off\nEnvironment=DISEQ_CLOSED=on') ?? ''
+    assert.match(
+      filesOf(plan(withFiles({ ...files, [nodeUnit]: edited }))).get(layout.adopted('diseq.service')) ?? '',
+      /\n\[Service]\nExecStart=\nExecStart=\/usr\/bin\/env diseq start --pex off\nEnvironment=DISEQ_CLOSED=on\n$/,
+    )
+    assert.throws(
+      () => plan(withFiles({ ...files, [backupUnit]: oldBackup?.replace('unlock', 'check') ?? '' })),
+      /commands were edited/,
+    )
+  })
+
+  it('leaves a node alone that a container runs, also when it is repeated without the flag', () => {
+    assert.throws(() => plan({ node: 'elsewhere' }), /running outside systemd/)
+    const first = plan({ node: 'elsewhere' }, { hasNode: false, repository })
+    for (const each of [first, plan({ ...after(first), node: 'stopped' })])
+      assert.doesNotMatch(linesOf(each), /useradd|chown|diseq\.service/)
+  })
+
+  it("replaces only Prometheus's default configuration, and moves it to loopback", () => {
+    const { config, flags } = layout.prometheus
+    const monitored = (text: string) =>
+      plan(withFiles({ [config]: text, [flags]: '# Flags\nARGS=""\n' }), { monitorToken: 'token' })
+    const files = filesOf(monitored("  - job_name: 'prometheus'\n  - job_name: node\n"))
+    assert.deepEqual(
+      [files.has(config), files.get(flags)],
+      [true, '# Flags\nARGS=--web.listen-address=127.0.0.1:9090\n'],
+    )
+    assert.equal(filesOf(monitored('  - job_name: diseq\n  - job_name: shop\n')).has(config), false)
+    assert.throws(() => monitored('  - job_name: shop\n'), /has jobs of its own/)
+  })
+
+  it('names a missing program before it changes anything', () => {
+    assert.throws(() => plan({ restic: undefined }, { repository }), /restic is not installed/)
+    assert.throws(
+      () => plan({ hasPrometheus: false }, { monitorToken: 'token' }),
+      /Prometheus is not installed/,
+    )
+  })
+})
+
+describe('the plan of an uninstallation', () => {
+  it('stops every unit, and removes only the units and the profile', () => {
+    const installed = plan({}, { repository, monitorToken: 'token' })
+    const lines = linesOf(planUninstall({ ...fresh, ...after(installed) })).split('\n')
+    assert.match(
+      lines[0] ?? '',
+      /disable --now diseq-backup.path diseq-backup.timer diseq-backup.service diseq.service diseq-clock.service$/,
+    )
+    assert.deepEqual(
+      lines.slice(1, -1).sort(),
+      [...filesOf(installed).keys()]
+        .filter((path) => /systemd|profile/.test(path))
+        .map((path) => `remove ${path}`)
+        .sort(),
+    )
+    assert.deepEqual(planUninstall(fresh).steps, [])
+  })
+})
