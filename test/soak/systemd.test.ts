@@ -1,0 +1,331 @@
+// Two companies follow the launch, upgrade and backup pages under load: with the packed tarball, a real systemd, Debian's
+// Prometheus, and restic over SFTP. Anna starts with the last release, by its own launch page.
+import assert from 'node:assert/strict'
+import { execFileSync } from 'node:child_process'
+import { copyFileSync, mkdirSync, readdirSync, readFileSync, renameSync } from 'node:fs'
+import { join } from 'node:path'
+import { type TestContext, test } from 'node:test'
+import { setTimeout as pause } from 'node:timers/promises'
+import type { NodeStatus } from '../../src/client/index.ts'
+import { SerialQueue } from '../../src/util/serial-queue.ts'
+import { blocksOf, sequenceOf } from '../support/chains.ts'
+import { root, type Step, stepsIn, stepsOf } from '../support/manual/steps.ts'
+import { isCommitMissing, lastRelease, unpackRelease } from '../support/programs/earlier-release.ts'
+import { defer, tempDir } from '../support/scope.ts'
+import { lacksServers, Site, type SystemdServer } from '../support/systemd/servers.ts'
+import { waitFor } from '../support/wait.ts'
+
+const [launchPage, backupPage] = ['docs/run/launch.md', 'docs/run/backup.md']
+const founders = ['anna', 'dan']
+const skip = lacksServers() || (isCommitMissing(lastRelease) && 'the history lacks the last release')
+const mainPid = 'systemctl show --property=MainPID --value diseq'
+const isIdle = '[ "$(systemctl show --property=ActiveState --value diseq-backup)" = inactive ]'
+
+class Story {
+  readonly servers = new Map<string, SystemdServer>()
+  /** The ids of acknowledged messages. */
+  readonly owed = new Set<string>()
+  readonly site: Site
+  readonly #rounds = new SerialQueue()
+  #count = 0
+
+  constructor(site: Site) {
+    this.site = site
+  }
+
+  server(name: string): SystemdServer {
+    return this.servers.get(name) ?? assert.fail(`${name} has no server`)
+  }
+
+  /** One person takes a step that the page gives to its first name, and sends the others the JSON files. */
+  async take(name: string, step: Step): Promise<void> {
+    assert(step.kind === 'commands')
+    const server = this.server(name)
+    const own = (text: string) => text.replaceAll(new RegExp(`(?<!=)\\b${step.who[0]}\\b(?!=)`, 'g'), name)
+    const type = step.text.startsWith('diseq status') ? server.until : server.type
+    await type.call(server, own(step.text), ...step.output.map(own))
+    const [, letter] = /> (\w+\.json)$/m.exec(own(step.text)) ?? []
+    for (const other of letter === undefined ? [] : this.servers.values())
+      if (other !== server) copyFileSync(server.pathOf(`/root/${letter}`), other.pathOf(`/root/${letter}`))
+  }
+
+  async follow(name: string, page: string, heading: string): Promise<void> {
+    for (const step of stepsOf(page, heading)) await this.take(name, step)
+  }
+
+  async send(server: SystemdServer, data = `$(echo ${this.#count++} | base64)`): Promise<boolean> {
+    const { code, output } = await server.run(`printf '{"namespace":"shared/load","data":"%s"}' "${data}" |
+      curl -sSf --max-time 20 http://127.0.0.1:8080/v1/messages -H "Authorization: Bearer $(cat app.token)" -H 'Content-Type: application/json' -d @-`)
+    if (code === 0) this.owed.add(JSON.parse(output).ids[0])
+    return code === 0
+  }
+
+  /** One round of the load. */
+  sendToAll(): Promise<unknown> {
+    return this.#rounds.run(() =>
+      Promise.allSettled([...this.servers.values()].map((server) => this.send(server))),
+    )
+  }
+
+  /** For the loss of a disk, which takes the messages that only it has. */
+  whenSettled(action: () => Promise<void>): Promise<void> {
+    return this.#rounds.run(() => this.assertFinal().then(action))
+  }
+
+  /** Every validator signs and takes a message, and each acknowledged message is final exactly once. */
+  async assertWell(): Promise<void> {
+    for (const server of this.servers.values()) {
+      await waitFor(`${server.name} signs`, async () => (await statusOf(server)).signing?.code === 'signing')
+      await waitFor(`${server.name} takes a message`, () => this.send(server))
+    }
+    await this.assertFinal()
+  }
+
+  async assertFinal(): Promise<void> {
+    const owed = [...this.owed]
+    await waitFor('every acknowledged message is final', async () => {
+      const ids = sequenceOf(await blocksOf(this.server('anna')))
+      assert.equal(new Set(ids).size, ids.length, 'a message is final twice')
+      return owed.every((id) => ids.includes(id))
+    })
+  }
+}
+
+const statusOf = (server: SystemdServer) => server.json<NodeStatus>('/v1/status')
+const hasBackupAlarm = async (server: SystemdServer) =>
+  (await statusOf(server)).alarms?.find(({ name }) => name === 'DiseqBackupFailed')?.problem
+
+/** Resolves once a backup that began after the action has reached the repository. */
+async function backsUpAfter(server: SystemdServer, action: () => Promise<unknown>): Promise<void> {
+  const sinceMs = Date.now()
+  await action()
+  await waitFor(
+    'a new backup is reported',
+    async () => ((await statusOf(server)).backup?.time ?? 0) > sinceMs,
+  )
+  await server.until(isIdle)
+}
+
+/** Anna has the voting power of three, so that Dan is one of four as on the page. */
+function forTwo(name: string, step: Step): Step {
+  assert(step.kind === 'commands')
+  const text = step.text
+    .replace(/ (ben|cleo)(\.json|=\S+)/g, '')
+    .replace('--name anna', name === 'anna' ? '$& --power 3' : '$&')
+  return { ...step, text, output: step.output.map((line) => line.replace('4 validators', '2 validators')) }
+}
+
+async function launch(t: TestContext, story: Story, tarball: string): Promise<void> {
+  const { site, servers } = story
+  const release = join(tempDir(t), 'release')
+  execFileSync('cp', ['-a', unpackRelease(lastRelease), release])
+  const oldTarball = await site.pack(release, 'old')
+  const oldPage = execFileSync('git', ['show', `${lastRelease}:${launchPage}`], {
+    cwd: root,
+    encoding: 'utf8',
+  })
+  for (const name of founders) {
+    mkdirSync(join(site.shared, `backup.${name}.example`))
+    servers.set(name, await site.boot(name))
+    await story.server(name).type(`cp ${name === 'anna' ? oldTarball : tarball} .`)
+  }
+  const numbered = (page: string, number: number) =>
+    stepsIn(page.split(/^(?=## \d)/m)[number] ?? '', launchPage)
+  const page = readFileSync(join(root, launchPage), 'utf8')
+  for (let number = 1; number <= 9; number += 1)
+    await Promise.all(
+      founders.map(async (name) => {
+        for (const step of numbered(name === 'anna' ? oldPage : page, number))
+          if (step.who.includes(name)) await story.take(name, forTwo(name, step))
+      }),
+    )
+}
+
+const chapters: Record<string, (story: Story, tarball: string) => Promise<void>> = {
+  async 'the node has its own user, Prometheus scrapes it, and the backup is reported'(story) {
+    const dan = story.server('dan')
+    await dan.type(`stat -c %U /proc/$(${mainPid}); stat -c '%U %a' /var/lib/diseq`, 'diseq', 'diseq 700')
+    await dan.type('! setpriv --reuid diseq --regid diseq --clear-groups cat /etc/diseq/backup.password')
+    await dan.type(
+      'systemctl is-enabled diseq diseq-clock diseq-backup.{timer,path}',
+      ...Array(4).fill('enabled'),
+    )
+    assert.equal(
+      await dan.type('systemd-analyze verify --man=no /etc/systemd/system/diseq*.{service,timer,path}'),
+      '',
+    )
+    await dan.until("env -u DISEQ_HOME sh -c '. /etc/profile.d/diseq.sh; diseq status'", 'backup … ago …')
+    await dan.until(
+      'curl -sS 127.0.0.1:9090/api/v1/query?query=diseq_storage_backup_age_seconds',
+      '…"value":…',
+    )
+  },
+
+  async 'without root or systemd, an installation says so'(story) {
+    const dan = story.server('dan')
+    await dan.type(
+      '! setpriv --reuid nobody --regid nogroup --clear-groups diseq service install',
+      'diseq: …needs root…',
+    )
+    await dan.type(
+      "! unshare -m sh -c 'mount -t tmpfs none /run; diseq service install'",
+      'diseq: systemd is not running…',
+    )
+  },
+
+  async 'a repeated installation changes no file, and leaves the node running'(story) {
+    const dan = story.server('dan')
+    const look = () => dan.type(`${mainPid}; find /etc/{diseq,systemd/system,prometheus} -printf '%p %C@\\n'`)
+    const before = await look()
+    await dan.type('diseq service install --dry-run --restic-repository /srv/shared/other')
+    assert.doesNotMatch(await dan.type('diseq service install'), /^write|restart diseq.service|back up/m)
+    assert.equal(await look(), before)
+  },
+
+  async 'a server of the last release is adopted, with its edited unit and its accounts in /etc/diseq'(
+    story,
+    tarball,
+  ) {
+    const anna = story.server('anna')
+    await anna.type(`cp ${tarball} .
+      sed -i 's/^Restart=.*/&\\nEnvironment=DISEQ_MAX_PEERS=17/' /etc/systemd/system/diseq.service
+      mv /var/lib/diseq/accounts.yaml /etc/diseq/ && chown root: /etc/diseq/accounts.yaml
+      echo DISEQ_ACCOUNTS_FILE=/etc/diseq/accounts.yaml > /etc/diseq/diseq.env`)
+    await backsUpAfter(anna, () => story.follow('anna', 'docs/run/upgrade.md', ''))
+    await anna.type(
+      `grep -qz DISEQ_MAX_PEERS=17 /proc/$(${mainPid})/environ; grep -q DiseqBackupFailed /etc/prometheus/alerts.yml`,
+    )
+    await anna.type('! setpriv --reuid diseq --regid diseq --clear-groups cat /etc/diseq/backup.password')
+    await backsUpAfter(anna, () =>
+      anna.type('diseq accounts add late --monitor --home /var/lib/diseq > late.token'),
+    )
+    await anna.type('curl -sSf 127.0.0.1:8080/metrics -H "Authorization: Bearer $(cat late.token)"')
+  },
+
+  async 'an unreachable repository raises the alarm, until a backup reaches it'(story) {
+    const [anna, host] = [story.server('anna'), join(story.site.shared, 'backup.anna.example')]
+    renameSync(host, `${host}.away`)
+    await anna.type('diseq accounts add later --monitor --home /var/lib/diseq')
+    assert.match(await waitFor('the alarm is raised', () => hasBackupAlarm(anna)), /No route to host/)
+    renameSync(`${host}.away`, host)
+    await backsUpAfter(anna, () => anna.type('systemctl start diseq-backup'))
+    assert.equal(await hasBackupAlarm(anna), undefined)
+  },
+
+  async 'the database moves to a second disk, and the copy follows as hard links'(story) {
+    const dan = story.server('dan')
+    await dan.type('mkdir -p /mnt/large && mount -t tmpfs -o size=200m large /mnt/large')
+    await story.follow('dan', backupPage, 'The database on another disk')
+    await dan.type('find /mnt/large/diseq/database.backup -name "*.ldb" -links 2 | grep -q .')
+    await dan.type('stat -c %U /mnt/large/diseq/database.backup/keys/voting.seed', 'root')
+  },
+
+  async 'a backup that does not fit raises the alarm, and the validator goes on'(story) {
+    const dan = story.server('dan')
+    for (let count = 0; count < 30; count += 1)
+      await waitFor('a large message is taken', () =>
+        story.send(dan, '$(head -c 200000 /dev/urandom | base64 -w0)'),
+      )
+    await story.assertWell()
+    const pid = await dan.type(mainPid)
+    await dan.type('fallocate -l $(($(df --output=avail /mnt/large | tail -1) - 6000))K /mnt/large/filler')
+    await dan.type('! systemctl start diseq-backup')
+    assert.match(await waitFor('the alarm is raised', () => hasBackupAlarm(dan)), /not enough space/)
+    await dan.type('[ ! -e /mnt/large/diseq/database.backup/.unfinished ]')
+    await story.assertWell()
+    assert.equal(await dan.type(mainPid), pid)
+    await backsUpAfter(dan, () => dan.type('rm /mnt/large/filler; systemctl start diseq-backup'))
+  },
+
+  async 'a backup to a network file system succeeds, and the next one reuses its files'(story) {
+    const anna = story.server('anna')
+    await anna.type(
+      'apt-get install -y --no-install-recommends sshfs; mkdir -p /mnt/share; sshfs backup.anna.example: /mnt/share',
+    )
+    const copy = join(story.site.shared, 'backup.anna.example/copy')
+    const backUp = async () => {
+      await anna.type('diseq backup /mnt/share/copy --database --home /var/lib/diseq')
+      assert(!readdirSync(copy).includes('.unfinished'))
+      return execFileSync('find', [copy, '-name', '*.ldb', '-printf', '%f %i\\n'], { encoding: 'utf8' })
+    }
+    const first = await backUp()
+    assert.match(first, /ldb/)
+    assert.deepEqual((await backUp()).split('\n').sort(), first.split('\n').sort())
+    await anna.type(
+      'diseq restore /mnt/share/copy --home /root/trial; diseq check --home /root/trial; rm -r trial',
+    )
+  },
+
+  async 'a lost database is replaced on its second disk'(story) {
+    const dan = story.server('dan')
+    await story.whenSettled(() => story.follow('dan', backupPage, 'A lost database'))
+    await dan.until('[ -L /var/lib/diseq/database ] && [ -e /mnt/large/diseq/database/CURRENT ]')
+  },
+
+  async 'a lost server comes back from its repository'(story, tarball) {
+    const [lost, spare] = [story.server('dan'), await story.site.boot('spare')]
+    copyFileSync(lost.pathOf('/etc/diseq/backup.password'), spare.pathOf('/root/backup.password'))
+    await story.whenSettled(() => lost.destroy())
+    story.servers.set('dan', spare)
+    story.site.hosts.point('dan', 'spare')
+    await spare.type(`cp ${tarball} .`)
+    await backsUpAfter(spare, () => story.follow('dan', backupPage, 'From the repository'))
+    await story.follow('dan', backupPage, 'Wait until it signs')
+    await spare.until('curl -sS 127.0.0.1:9090/api/v1/query?query=diseq_node_signing', '…"value":…')
+  },
+
+  async 'a restore from a shared repository does not guess whose snapshot is wanted'(story) {
+    const anna = story.server('anna')
+    copyFileSync(
+      story.server('dan').pathOf('/etc/diseq/backup.password'),
+      anna.pathOf('/root/shared.password'),
+    )
+    const flags = '--restic-repository sftp:backup.dan.example:diseq --restic-password-file shared.password'
+    await backsUpAfter(anna, () => anna.type(`diseq service install ${flags}`))
+    const { output } = await anna.run(`diseq service restore --home /var/lib/trial ${flags}`)
+    assert.match(output, /holds backups of 2 nodes/)
+    const { peerId } = await statusOf(story.server('dan'))
+    const id = new RegExp(`(\\w{8}) \\(host \\S+, peer ${peerId}`).exec(output)?.[1]
+    await anna.type(
+      `diseq service restore --home /var/lib/trial ${flags} --snapshot ${id} --database-dir /mnt/trial`,
+    )
+    await anna.type('[ -e /mnt/trial/database/CURRENT ]; diseq keys --home /var/lib/trial', `…${peerId}…`)
+  },
+
+  async 'uninstalling touches no data, and the service then runs a home below /root'(story) {
+    const anna = story.server('anna')
+    const hashes = 'find /var/lib/diseq /etc/diseq /var/backups/diseq -type f -exec sha256sum {} + | sort'
+    const before = await anna.type(`systemctl stop diseq; ${hashes}`)
+    await anna.type('diseq service uninstall')
+    assert.equal(await anna.type('find /etc/systemd/system /etc/profile.d -name "diseq*"'), '')
+    assert.equal(await anna.type(hashes), before)
+    await anna.type('mv /var/lib/diseq "/root/my home"; rm -r /var/backups/diseq')
+    await backsUpAfter(anna, () => anna.type('diseq service install --home "my home"'))
+  },
+}
+
+test('a consortium runs under systemd, as the manual says', { skip, timeout: 3_600_000 }, async (t) => {
+  const story = new Story(await Site.open(t, [...founders, 'spare']))
+  const tarball = await story.site.pack(root, 'new')
+  await launch(t, story, tarball)
+  let isOver = false
+  const load = (async () => {
+    for (; !isOver; await pause(1_000)) await story.sendToAll()
+  })()
+  defer(t, () => {
+    isOver = true
+    return load
+  })
+  for (const [title, chapter] of Object.entries(chapters)) {
+    let isWell = false
+    await t.test(title, async () => {
+      await chapter(story, tarball)
+      await story.assertWell()
+      isWell = true
+    })
+    for (const server of isWell ? [] : story.servers.values())
+      t.diagnostic(`${server.name}:\n${(await server.run("journalctl -u 'diseq*' -n 25 -o cat")).output}`)
+    assert(isWell, title)
+  }
+  t.diagnostic(`${story.owed.size} acknowledged messages, each final once`)
+})
