@@ -1,7 +1,7 @@
 // Companies that follow the two pages for a consortium on hosts of their own, and what must hold after each event.
 import assert from 'node:assert/strict'
 import { spawnSync } from 'node:child_process'
-import { appendFileSync, readFileSync } from 'node:fs'
+import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { TestContext } from 'node:test'
 import { fileURLToPath } from 'node:url'
@@ -83,12 +83,7 @@ export class Consortium {
   }
 
   reach(name: string): Promise<Server> {
-    const machine = this.manual.machine(name)
-    appendFileSync(
-      join(machine.folder, '.variables'),
-      `export DISEQ_HOME='${machine.folder}/var/lib/diseq'\n`,
-    )
-    return Server.open(this.#test, this.#hosts, machine)
+    return Server.open(this.#test, this.#hosts, this.manual.machine(name))
   }
 
   async addServer(name: string): Promise<void> {
