@@ -22,3 +22,22 @@ test('a node stores no message that names another chain, and says which chain it
   )
   for (const hash of [own, own.toUpperCase()]) assert.equal((await post(hash)).statusCode, 202)
 })
+
+test('a node refuses a request that names its instance from before a restart', async () => {
+  const node = new ChainNode(await chainOf([]))
+  const [before, after] = [serverOf(node).app, serverOf(node).app]
+  const { headers } = await before.inject('/v1/status')
+  const [id, instance] = [headers['diseq-node'], headers['diseq-instance']]
+  const statusAt = async (app, name) =>
+    (
+      await app.inject({
+        method: 'POST',
+        url: '/v1/messages',
+        headers: { 'diseq-node': name },
+        payload: { data: 'AA==' },
+      })
+    ).statusCode
+  assert.equal(await statusAt(before, `${id}/${instance}`), 202)
+  assert.equal(await statusAt(after, `${id}/${instance}`), 412)
+  assert.equal(await statusAt(after, id), 202)
+})

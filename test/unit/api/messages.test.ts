@@ -355,3 +355,21 @@ test('a node that may be behind says so instead of reporting states', async (t) 
     assert.deepEqual([reply.statusCode, code, reasonCode], [503, wanted, 'catching-up'])
   }
 })
+
+test('a list, a group and lines all pass their age on, and a refusal names the oldest that the node takes', async (t) => {
+  const { node, post } = callsTo(t)
+  const ages = []
+  node.submitMessages = async (_, { since }) => {
+    ages.push(since)
+    return { kind: 'refused', code: 'pruned', reason: 'too old', minSince: 20 }
+  }
+  for (const reply of [
+    await post('/v1/messages?since=7', [{ data: '' }]),
+    await post('/v1/messages?since=7&group=true', [{ data: '' }]),
+    await post('/v1/messages?since=7', '{"data":""}\n', { 'content-type': 'application/x-ndjson' }),
+  ])
+    assert.deepEqual([reply.statusCode, reply.json().minSince], [410, 20])
+  for (const since of ['0', '-1', 'now'])
+    assert.equal((await post(`/v1/messages?since=${since}`, { data: '' })).statusCode, 400)
+  assert.deepEqual(ages, [7, 7, 7])
+})
