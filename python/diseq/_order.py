@@ -69,6 +69,12 @@ class _Log:
             if len(self.evicted) > _MAX_EVICTED_NAMESPACES:
                 self.evicted.popitem(last=False)
 
+    def rewind(self, height: int) -> None:
+        """After a restore, the chain may continue below a message's `since`, and a resend may be final there."""
+        self.records.update(
+            {each: old._replace(since=height) for each, old in self.records.items() if old.since > height}
+        )
+
     def discard(self, message_id: str) -> None:
         if record := self.records.pop(message_id, None):
             self._size -= record.size
@@ -83,8 +89,7 @@ class Order:
         """No lower block can contain a message that is first sent now."""
         self.given_up: OrderedDict[str, None] = OrderedDict()
         """The last messages that were too old to resend."""
-        self.caught_up_at: dict[tuple[Node, str | None], float] = {}
-        """The nodes that have been given messages of the log, by address and identity."""
+        self._caught_up_at: dict[Node, float] = {}
         self._learned_at, self._may_have_eras = -math.inf, True
         # The node that has the whole log.
         self._holder: Destination | None = None
@@ -116,7 +121,6 @@ class Order:
 
         duplicates, min_height = await holder.at_any_node(attempt)
         self._log.add(messages, min_height or repeated_since or self.height, is_group=is_group)
-        self.caught_up_at.setdefault((holder.node, holder.identity), 0)
         if min_height:
             self.height, self._learned_at = min_height, time.monotonic()
         return duplicates
@@ -132,7 +136,7 @@ class Order:
 
     async def resend_lost(self, node: Node, identity: str | None, asked_at: float) -> None:
         """Catches up the very node that did not know a message. If it is ready, it also gets the next ones."""
-        if self.caught_up_at.get((node, identity), 0) < asked_at:
+        if self._caught_up_at.get(node, 0) < asked_at:
             destination = Destination(self._failover, node, identity)
             if (await self._catch_up(destination)).get('isReady') is not False:
                 self._holder = destination
@@ -149,11 +153,12 @@ class Order:
         status, records = await self._identify(to), self._log.records
         await self._await_pending(to, list(self._log.evicted.values()))
         await self._look_up(to, list(records))
-        if not records:
-            self.caught_up_at.clear()
         final_height = _final_height_of(status)
         expired = [each for each, record in records.items() if (record.message.expires_at or math.inf) <= final_height]
         self._abandon(to, expired, 'their expires_at has passed; look them up before you replace them')
+        # A node that is only behind proves nothing, until it has taken the messages.
+        if status.get('isReady'):
+            self._log.rewind(final_height + 1)
         try:
             for group, run in groupby(list(records.values()), lambda each: each.group):
                 messages = [each.message for each in run]
@@ -165,7 +170,9 @@ class Order:
             if is_invalid(error):
                 raise UnavailableError(str(error), code=error.code, node=to.node.url, status=error.status) from error
             raise
-        self.caught_up_at[to.node, to.identity] = time.monotonic()
+        if status:
+            self._log.rewind(final_height + 1)
+        self._caught_up_at[to.node] = time.monotonic()
         return status
 
     async def _resend(self, to: Destination, messages: Sequence[Message], *, is_group: bool) -> None:

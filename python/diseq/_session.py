@@ -59,13 +59,12 @@ class Session:
         return [positions[each] for each in ids]
 
     async def _check(self, node: Node, ids: list[str]) -> States:
-        """Resends to a node that lacks messages. Behind a load balancer, it looks past the nodes that have them."""
+        """Resends to a node that lacks messages. Behind a load balancer, those that have them may be cut off."""
         for _ in range(BALANCER_TRIES):
             asked_at = time.monotonic()
             states = await self._lookups.states_of(node, ids)
             lost = [each for each in ids if states[each]['state'] == 'unknown']
-            waiting = [each['node'] for each in states.values() if each['state'] == 'pending']
-            if lost or not (waiting and node.is_balanced() and (node, waiting[0]) in self.order.caught_up_at):
+            if lost or not node.is_balanced() or all(each['state'] != 'pending' for each in states.values()):
                 break
         if due := next(filter(self.order.may_resend, lost), None):
             await self.outbox.resend_lost(node, states[due]['node'], asked_at)

@@ -457,6 +457,14 @@ Behind a load balancer:
       - set: { c: { isFinalizing: true } }
       - { await: waiting, maxMs: 30000 }
 
+  - title: a wait resends past a cut-off node behind a load balancer that has only heard of the message
+    client: { nodes: [balancer] }
+    steps:
+      - send: m1
+      - balancer: [c, a, b]
+      - set: { b: { heard: [m1] }, c: { isFinalizing: true } }
+      - wait: m1
+
   - title: a resend finds the node behind a load balancer that takes it, past one that $name
     client: { nodes: [a, balancer], busyTimeoutMs: 0 }
     each:
@@ -671,7 +679,7 @@ Nodes that are behind, or restored:
     steps:
       - set: { a: { minHeight: 100, status: { finalHeight: 89 } } }
       - send: [m1, m2]
-      - set: { a: { instance: $value, queue: [], isFinalizing: true } }
+      - set: { a: { instance: $value, queue: [], isFinalizing: true, status: { finalHeight: 99 } } }
       - { wait: m2, maxMs: 30000 }
       - expect: { chain: [m1, m2], a: { sinces: [90, 100, 100] } }
 
