@@ -21,6 +21,7 @@ export class SimulatedHistory {
   checkpoint: Checkpoint | undefined
   /** Forks that the node has seen. They survive the loss of its database. */
   forks: readonly Fork[] = []
+  #ages: readonly number[] = []
   readonly #disk: SimulatedDisk
   readonly #options: DiskOptions
   /** A database completed by state sync, which takes over at the next start. */
@@ -108,7 +109,13 @@ export class SimulatedHistory {
       roundsMax: 3,
       pollIntervalMs,
     }).start()
-    if (this.keepsEras) new Pruning({ ...options, retentionMs, delay: 2 }).start()
+    const ageRecord = {
+      read: async () => this.#ages,
+      save: async (numbers: readonly number[]) => {
+        if (isAlive()) this.#ages = numbers
+      },
+    }
+    if (this.keepsEras) new Pruning({ ...options, retentionMs, ageRecord, delay: 2 }).start()
     if (old === undefined) return
     const endRepair = () => {
       if (replica.head.state.height >= old.tip.height) void old.remove()

@@ -4,7 +4,7 @@ import { type History, retentionMsOf } from '../../home/history-option.ts'
 import { homePaths } from '../../home/home-paths.ts'
 import type { Network } from '../../network/index.ts'
 import { LastResort, StateSync, type StateSyncOptions, Pruning, type Replica } from '../../replica/index.ts'
-import { type ChainStore, LevelStore } from '../../storage/index.ts'
+import { Bookmark, type ChainStore, LevelStore } from '../../storage/index.ts'
 import type { Height } from '../../types/index.ts'
 import { systemClock } from '../clock.ts'
 import { createTransport } from '../network-ports.ts'
@@ -36,6 +36,9 @@ export function keepHistory(options: HistoryOptions): () => Promise<void> {
   const directory = homePaths(home).joiningDatabase
   const prunes = history !== 'all'
   const retentionMs = retentionMsOf(history)
+  const ageRecord = new Bookmark(homePaths(home).blockAges)
+  // It would not cover the blocks from now on, if a period is set again.
+  if (retentionMs === undefined) ageRecord.clear().catch(() => undefined)
   const common = {
     ...options,
     transport: createTransport(network),
@@ -55,7 +58,7 @@ export function keepHistory(options: HistoryOptions): () => Promise<void> {
   })
   const parts = [
     ...(prunes || old !== undefined ? [stateSync] : []),
-    ...(prunes ? [new Pruning({ ...common, retentionMs })] : []),
+    ...(prunes ? [new Pruning({ ...common, retentionMs, ageRecord })] : []),
   ]
   for (const part of parts) part.start()
   return async () => {

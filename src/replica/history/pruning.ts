@@ -5,6 +5,7 @@ import type { KeptFrom } from '../../types/index.ts'
 import { Progress } from '../../util/progress.ts'
 import type { Clock, Log } from '../ports.ts'
 import type { Replica } from '../replica.ts'
+import type { AgeRecord } from './block-ages.ts'
 import { Pauses } from './pauses.ts'
 import { Retention } from './retention.ts'
 
@@ -14,6 +15,8 @@ interface PruningOptions {
   readonly clock: Clock
   /** Blocks of this period are kept in addition to the last two eras. */
   readonly retentionMs?: number | undefined
+  /** Without it, the period's running time starts over with each start. */
+  readonly ageRecord?: AgeRecord
   readonly log: Log
   readonly onFatal: (error: unknown) => void
   /** Number of blocks into a new era after which pruning starts; passed to `keptAt`. */
@@ -36,9 +39,8 @@ export class Pruning {
   constructor(options: PruningOptions) {
     this.#options = options
     this.#pauses = new Pauses(options.clock)
-    const { retentionMs, replica } = options
-    if (retentionMs !== undefined)
-      this.#retention = new Retention({ ...options, retentionMs }, replica.head.state.time)
+    const { retentionMs } = options
+    if (retentionMs !== undefined) this.#retention = new Retention({ ...options, retentionMs })
   }
 
   start(): void {
@@ -51,14 +53,16 @@ export class Pruning {
     this.#pauses.stop()
     this.#end()
     await this.#running
+    await this.#retention?.stop()
   }
 
   #poll({ mayBeUnfinished = this.#isPostponed } = {}): void {
     const { replica, store, delay, log, onFatal } = this.#options
     const { set, height } = replica.head.state
     const limit = keptAt(set, height, delay)
-    if (this.#running !== undefined || limit === undefined) return
-    if (limit.whole <= store.firstHeight && !mayBeUnfinished) return
+    if (this.#running !== undefined) return
+    const isDue = limit !== undefined && (limit.whole > store.firstHeight || mayBeUnfinished)
+    if (!isDue && this.#retention === undefined) return
     this.#running = this.#run(limit, mayBeUnfinished)
       .catch((error: unknown) => {
         if (this.#pauses.isStopped) return
@@ -72,7 +76,7 @@ export class Pruning {
   }
 
   /** @param limit the last two eras. */
-  async #run(limit: KeptFrom, mayBeUnfinished: boolean): Promise<void> {
+  async #run(limit: KeptFrom | undefined, mayBeUnfinished: boolean): Promise<void> {
     const { replica, store, log } = this.#options
     const { set, time } = replica.head.state
     const kept = this.#retention === undefined ? limit : await this.#retention.kept(set, time, limit)
@@ -80,7 +84,7 @@ export class Pruning {
       if (!this.#isPostponed) log.info({ before: kept.whole }, 'pruning blocks of old eras')
       await this.#prune(kept)
       if (!this.#pauses.isStopped) log.info({ firstHeight: kept.whole }, 'pruned old eras')
-    } else if (mayBeUnfinished && store.firstHeight > 1) {
+    } else if (limit !== undefined && mayBeUnfinished && store.firstHeight > 1) {
       // The period may have been raised since, but blocks below the first height never return.
       const start = eraStart(set, store.firstHeight + eraLeadBlocks)
       if (start !== undefined) await this.#prune(keptFrom(set, start))

@@ -3,31 +3,36 @@ import { type EraPlan, eraLeadBlocks, eraStart, keptFrom } from '../../sequencin
 import type { ChainStore } from '../../storage/index.ts'
 import type { Height, KeptFrom, TimeMs } from '../../types/index.ts'
 import type { Clock } from '../ports.ts'
+import { type AgeRecord, BlockAges } from './block-ages.ts'
 
 interface RetentionOptions {
   readonly retentionMs: number
   readonly store: Pick<ChainStore, 'firstHeight' | 'readHeader'>
   readonly clock: Pick<Clock, 'nowMs' | 'elapsedMs'>
+  readonly ageRecord?: AgeRecord | undefined
 }
 
 export class Retention {
   readonly #options: RetentionOptions
-  /** The latest time that the clock has plausibly shown, and when that was checked. */
-  #plausible: { readonly time: TimeMs; readonly atMs: number }
+  #ages: BlockAges | undefined
   /** When the oldest retained era ended, if known. It saves a search for every block. */
   #oldestEnd: TimeMs = 0
 
-  constructor(options: RetentionOptions, tipTime: TimeMs) {
-    const { clock } = options
+  constructor(options: RetentionOptions) {
     this.#options = options
-    this.#plausible = { time: Math.max(clock.nowMs(), tipTime), atMs: clock.elapsedMs() }
   }
 
-  /** Lowers `limit` to whole eras that cover the period; undefined if no stored era has expired.
-   *  @param limit what the node would keep without a period. */
-  async kept(plan: EraPlan, tipTime: TimeMs, limit: KeptFrom): Promise<KeptFrom | undefined> {
-    const { store, retentionMs } = this.#options
-    const cutoff = Math.min(tipTime, this.#now()) - retentionMs
+  /** Lowers `limit` to whole eras that cover the period; undefined if no stored era has expired. Call it with each new
+   *  tip, one call at a time.
+   *  @param limit what the node would keep without a period; undefined for everything. */
+  async kept(plan: EraPlan, tipTime: TimeMs, limit: KeptFrom | undefined): Promise<KeptFrom | undefined> {
+    const { store, clock, retentionMs } = this.#options
+    // Not the tip's time, which a recent start with a wrong clock may have written.
+    const inherited = async () => (limit && (await store.readHeader(limit.whole))?.header.time) ?? 0
+    this.#ages ??= await BlockAges.open(this.#options, inherited)
+    await this.#ages.note(tipTime)
+    if (limit === undefined) return undefined
+    const cutoff = Math.min(this.#ages.cutoff, Math.min(tipTime, clock.nowMs()) - retentionMs)
     if (cutoff <= this.#oldestEnd) return undefined
     const { eraBlocks, firstEra } = plan
     let low = (eraStart(plan, store.firstHeight + eraLeadBlocks) ?? firstEra - eraBlocks) + eraBlocks
@@ -46,13 +51,8 @@ export class Retention {
     return undefined
   }
 
-  /** The wall clock, but it catches up with a forward jump at only twice the speed of real time. The tip's time is no
-   *  safeguard where it comes from the same clock, as at a sole validator. */
-  #now(): TimeMs {
-    const { clock } = this.#options
-    const [{ time, atMs }, elapsedMs] = [this.#plausible, clock.elapsedMs()]
-    const now = Math.min(clock.nowMs(), time + 2 * (elapsedMs - atMs))
-    this.#plausible = { time: Math.max(time, now), atMs: elapsedMs }
-    return now
+  /** Saves the running time. */
+  async stop(): Promise<void> {
+    await this.#ages?.save()
   }
 }

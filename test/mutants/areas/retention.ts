@@ -3,18 +3,23 @@ import type { Mutant } from '../index.ts'
 
 export default [
   {
-    name: 'retention-by-clock-alone',
+    name: 'retention-ignores-clock',
     patch: {
       file: 'replica/history/retention.ts',
-      from: 'Math.min(tipTime, this.#now())',
-      to: 'this.#now()',
+      from: 'Math.min(tipTime, clock.nowMs())',
+      to: 'tipTime',
     },
     killedBy: 'deletes nothing early if either the clock',
   },
   {
     name: 'retention-follows-clock-jump',
-    patch: { file: 'replica/history/retention.ts', from: 'time + 2 * (elapsedMs - atMs)', to: 'Infinity' },
+    patch: { file: 'replica/history/retention.ts', from: 'this.#ages.cutoff', to: 'Infinity' },
     killedBy: 'deletes nothing early if the clock jumps',
+  },
+  {
+    name: 'running-time-starts-over',
+    patch: { file: 'replica/history/block-ages.ts', from: 'numbers.length > 0', to: 'false' },
+    killedBy: 'deletes nothing at several starts with a wrong clock',
   },
   {
     name: 'retained-blocks-skipped-beside-archive',

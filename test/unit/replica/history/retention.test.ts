@@ -19,13 +19,17 @@ async function aNode({
 } = {}) {
   const state = { set: { eraBlocks, firstEra: 100_001 }, height: 36_550_000, time: 365.5 * dayMs }
   const times = { nowMs: clockDay * dayMs, elapsedMs: 0 }
+  /** The times of the blocks that a test adds, as the last height and time of each call. */
+  const added: { height: number; time: number }[] = []
+  const timeOf = (height: number) =>
+    height <= 36_550_000 ? height * 864 : added.find((each) => each.height >= height)?.time
   const store = {
     firstHeight,
     readCount: 0,
     pruned: [] as number[],
     async readHeader(height: number) {
       this.readCount += 1
-      return isReadable ? { header: { time: height * 864 } } : undefined
+      return isReadable ? { header: { time: timeOf(height) } } : undefined
     },
     prune({ whole }: KeptFrom) {
       this.firstHeight = whole
@@ -33,41 +37,63 @@ async function aNode({
       return []
     },
   }
-  const listeners: (() => void)[] = []
-  new Pruning({
-    replica: { head: { state }, onFinal: (listener: () => void) => listeners.push(listener) },
-    store,
-    retentionMs: days * dayMs,
-    clock: { nowMs: () => times.nowMs, elapsedMs: () => times.elapsedMs },
-    log: { info: quiet },
-    onFatal: assert.fail,
-  } as never).start()
-  await nextTurn()
-  const addBlock = async (afterMs: number, elapsedMs = afterMs) => {
-    state.height += 1
-    state.time += afterMs
+  const ageRecord = {
+    numbers: [] as readonly number[],
+    read: async () => ageRecord.numbers,
+    save: async (numbers: readonly number[]) => {
+      ageRecord.numbers = numbers
+    },
+  }
+  let onFinal = quiet
+  const start = async () => {
+    const pruning = new Pruning({
+      replica: { head: { state }, onFinal: (listener: typeof quiet) => (onFinal = listener) && quiet },
+      store,
+      ageRecord,
+      retentionMs: days * dayMs,
+      clock: { nowMs: () => times.nowMs, elapsedMs: () => times.elapsedMs },
+      log: { info: quiet },
+      onFatal: assert.fail,
+    } as never)
+    pruning.start()
+    await nextTurn()
+    return pruning
+  }
+  let running = await start()
+  /** As a sole validator, whose clock decides the block time. */
+  const addBlock = async (afterMs: number, elapsedMs = afterMs, count = 1) => {
     times.nowMs += afterMs
     times.elapsedMs += elapsedMs
-    listeners[0]?.()
+    state.height += count
+    state.time = Math.max(state.time + count, times.nowMs)
+    added.push({ height: state.height, time: state.time })
+    onFinal()
     await nextTurn()
     return store.firstHeight
   }
-  return { store, addBlock }
+  const run = async (dayCount: number) => {
+    for (let count = 0; count < dayCount * 4; count += 1) await addBlock(dayMs / 4, dayMs / 4, 25_000)
+    return store.firstHeight
+  }
+  const restart = async ({ clockDays = 0, isKilled = false } = {}) => {
+    if (!isKilled) await running.stop()
+    times.nowMs += clockDays * dayMs
+    times.elapsedMs = 0
+    running = await start()
+  }
+  return { store, ageRecord, addBlock, run, restart }
 }
 
 describe('a retention period', () => {
-  it('keeps an era until its last block is older than the period', async () => {
-    const { store, addBlock } = await aNode()
-    assert.deepEqual(
-      [store.firstHeight, await addBlock(dayMs / 2), await addBlock(1)],
-      [335, 335, 336].map(fromDay),
-    )
+  it('counts back from the last two eras at first, and then keeps the period', async () => {
+    const { store, run } = await aNode()
+    assert.deepEqual([store.firstHeight, await run(1), await run(30)], [333, 334, 366].map(fromDay))
   })
 
   it('costs a few reads for each era, and none for each block', async () => {
     const { store, addBlock } = await aNode()
     for (let count = 0; count < 100; count += 1) await addBlock(864)
-    assert.ok(store.readCount < 20, `${store.readCount} reads`)
+    assert.ok(store.readCount < 30, `${store.readCount} reads`)
   })
 
   it('keeps the last two eras of a quiet chain, however old they are', async () => {
@@ -75,12 +101,48 @@ describe('a retention period', () => {
   })
 
   it('deletes nothing early if either the clock or the block time is ahead', async () => {
-    assert.equal((await aNode({ clockDay: 9_999 })).store.firstHeight, fromDay(335))
+    assert.equal((await aNode({ clockDay: 9_999 })).store.firstHeight, fromDay(333))
     assert.equal((await aNode({ clockDay: 100.5 })).store.firstHeight, fromDay(70))
   })
 
   it('deletes nothing early if the clock jumps and takes the block time with it', async () => {
-    assert.equal(await (await aNode()).addBlock(1_000 * dayMs, 1_000), fromDay(335))
+    assert.equal(await (await aNode()).addBlock(1_000 * dayMs, 1_000), fromDay(333))
+  })
+
+  it('deletes nothing at several starts with a wrong clock, however many blocks they make', async () => {
+    for (const isKilled of [false, true]) {
+      const { addBlock, restart } = await aNode()
+      for (const clockDays of [60, 0, 60, -120, 3_650]) {
+        await restart({ clockDays, isKilled })
+        assert.equal(await addBlock(1_000, 1_000, 300_000), fromDay(333))
+      }
+    }
+  })
+
+  it('deletes nothing at a second such start that has lost its record', async () => {
+    const { ageRecord, addBlock, restart } = await aNode()
+    await addBlock(60 * dayMs, 1_000)
+    ageRecord.numbers = []
+    await restart({ isKilled: true })
+    assert.equal(await addBlock(1_000), fromDay(333))
+  })
+
+  it('keeps the blocks that a slow clock has backdated for a whole period', async () => {
+    const { run, restart } = await aNode()
+    await restart({ clockDays: -1_000 })
+    await run(20)
+    await restart({ clockDays: 1_000 })
+    assert.equal(await run(15), fromDay(370))
+  })
+
+  it('adds up the running time across restarts, in a bounded record, and outgrows downtime', async () => {
+    const { store, ageRecord, run, restart } = await aNode()
+    for (let count = 0; count < 40; count += 1) {
+      await restart({ clockDays: count === 0 ? 100 : 0, isKilled: count % 2 === 0 })
+      await run(1)
+    }
+    assert.equal(store.firstHeight, fromDay(375))
+    assert.ok(ageRecord.numbers.length <= 2 + 2 * 102, `${ageRecord.numbers.length} numbers`)
   })
 
   it('deletes nothing without eras, without readable times, or on a younger chain', async () => {
