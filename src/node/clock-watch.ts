@@ -81,24 +81,29 @@ export class ClockWatch {
         return Math.min(recent, Math.max(0, Math.ceil(atMost)))
       })
       .sort((a, b) => a - b)
-    return ahead[Math.floor((ahead.length - 1) / 2)]
+    const [low, high] = [ahead[(ahead.length - 1) >> 1], ahead[ahead.length >> 1]]
+    // Between two medians, the local clock has the deciding vote. Otherwise one wrong clock of three would blame the others.
+    return low === undefined || high === undefined ? undefined : Math.min(Math.max(0, low), high)
   }
 
   /** A warning if the local clock is off; undefined if it is not.
    *  @param blockTime time of the last final block. */
   problem(blockTime: TimeMs): WarningView | undefined {
     const { aheadMs } = this
-    if (aheadMs !== undefined && Math.abs(aheadMs) > clockMaxMs) {
-      const code = aheadMs > 0 ? 'clock-ahead' : 'clock-behind'
-      const off = `${durationText(Math.abs(aheadMs))} ${aheadMs > 0 ? 'ahead of' : 'behind'}`
-      const reason = `the local clock is ${off} the other validators' clocks; synchronize it with NTP`
-      return { code, reason }
-    }
+    const skew = skewWarning(aheadMs ?? 0, "the other validators' clocks; synchronize it with NTP")
+    if (skew !== undefined) return skew
     const behindMs = blockTime - this.#clocks.nowMs()
     if (behindMs <= clockMaxMs) return undefined
     const reason = `the local clock is ${durationText(behindMs)} behind the latest block time; synchronize it with NTP, or, if it is correct, notify the validators that their clocks are or were ahead`
     return { code: 'clock-behind', reason }
   }
+}
+
+/** A warning if the local clock is too far from another. @param other names that clock, and the remedy. */
+export function skewWarning(aheadMs: number, other: string): WarningView | undefined {
+  if (Math.abs(aheadMs) <= clockMaxMs) return undefined
+  const off = `${durationText(Math.abs(aheadMs))} ${aheadMs > 0 ? 'ahead of' : 'behind'}`
+  return { code: aheadMs > 0 ? 'clock-ahead' : 'clock-behind', reason: `the local clock is ${off} ${other}` }
 }
 
 function durationText(ms: number): string {

@@ -1,5 +1,6 @@
 // Local keys: the node key signs batches and receipts, and the validator keys sign votes and VRF proofs. The seeds
 // stay in this file's closures; the rest of the node only gets functions.
+import type { WarningView } from '../../api/index.ts'
 import { createSigner, createVrfProver, publicKeyOf, signingInput } from '../../crypto/native/index.ts'
 import { HomeError, type NodeIdentity, readIdentity } from '../../home/home.ts'
 import type { NodeKeys } from '../../home/keys.ts'
@@ -36,6 +37,8 @@ export interface Role {
   /** Presents a delegation to peers: this node acts for a validator that is registered with a different node key.
    *  Returns a function that stops renewing the delegation. */
   readonly present?: (network: Pick<Network, 'present' | 'peerId'>) => () => void
+  /** A warning if the remote signer's clock differs from this node's. */
+  readonly clockWarning?: () => WarningView | undefined
 }
 
 /** Wraps the node key as functions. */

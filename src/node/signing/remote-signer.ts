@@ -9,12 +9,8 @@ import type { Log } from '../../replica/ports.ts'
 import { connectTls, createTlsIdentity, SignerClient } from '../../signer/index.ts'
 import type { ChainStore } from '../../storage/index.ts'
 import { attestingKeyAt } from './attesting-key.ts'
+import { DelegationRenewal } from './delegation-renewal.ts'
 import { createNodeKeys, type LocalIdentity, type Role } from './own-keys.ts'
-
-/** Renewal interval. Far shorter than a delegation's lifetime, so the signer can be offline for hours. */
-const delegationEveryMs = 3_600_000
-/** Polling interval until a node with a fresh database has synced the block in which its validator joined. */
-const membershipPollMs = 1_000
 
 /** Resolves once connected to the signer. @throws HomeError in the synchronous fault model. */
 export async function reachSigner(options: {
@@ -50,6 +46,7 @@ export async function reachSigner(options: {
   if (sets.indexOf(votingKey) === undefined)
     log.warn({ votingKey }, "the signer's key is not in the known validator set; running as a follower")
   const { entriesMax } = decodingLimits(genesis)
+  const renewal = new DelegationRenewal({ signer, votingKey, sets, log })
   return {
     keys: {
       ...createNodeKeys(localIdentity),
@@ -66,23 +63,7 @@ export async function reachSigner(options: {
       }),
     open: (requests) => signer.ask('open', { requests }),
     signing: new SharedSigning({ signer, votingKey, sets, entriesMax, entries, log }),
-    present: (network) => {
-      const present = async () => {
-        const validator = sets.indexOf(votingKey)
-        if (validator === undefined || sets.newest.set.validators[validator]?.peerId === network.peerId)
-          return
-        network.present({ validator, ...(await signer.ask('vouch', { peer: network.peerId })) })
-      }
-      let timer: NodeJS.Timeout | undefined
-      const renew = () => {
-        timer = setTimeout(
-          renew,
-          sets.indexOf(votingKey) === undefined ? membershipPollMs : delegationEveryMs,
-        )
-        present().catch((error: unknown) => log.debug({ error }, 'could not obtain a delegation'))
-      }
-      renew()
-      return () => clearTimeout(timer)
-    },
+    present: (network) => renewal.start(network),
+    clockWarning: () => renewal.clockWarning,
   }
 }

@@ -34,9 +34,8 @@ import { toError } from '../../util/errors.ts'
 import { deriveAttestingKey } from './attesting-key.ts'
 import { deriveOpeningKey } from './opening-key.ts'
 import { exportedElsewhere } from './own-keys.ts'
+import { delegationMs } from './delegation-renewal.ts'
 
-/** Lifetime of a delegation. Nodes renew it well before expiry (remote-signer.ts). */
-const delegationMs = 86_400_000
 /** Maximum number of refused nodes to log. Each is logged once, because they retry four times per second. */
 const untrustedMax = 100
 

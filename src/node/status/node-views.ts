@@ -233,7 +233,7 @@ function watchGrowth(
 }
 
 function warningsOf(
-  { genesis }: OpenHome,
+  { genesis, role }: OpenHome,
   { replica, network, clocks, synchrony, accounts, confirmed }: OpenChain,
   { isReady }: { readonly isReady: () => boolean },
 ): WarningView[] {
@@ -242,7 +242,7 @@ function warningsOf(
   const isUnused = height === 0 && isReady()
   const ofGenesis = genesisTimeProblem(genesis, { nowMs: Date.now(), isUnused })
   // A genesis time in the future pushes all block times into the future too.
-  const ofClock = clocks.problem(ofGenesis === undefined ? time : 0)
+  const ofClock = clocks.problem(ofGenesis === undefined ? time : 0) ?? role.clockWarning?.()
   const sources = { network, accounts, confirmed, sets: replica.sets }
   const isGuarded = accounts.file !== undefined && replica.validator !== undefined
   const ofAccounts = network.guards.isClosed

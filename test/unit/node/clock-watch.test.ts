@@ -55,6 +55,19 @@ test('one validator with a wrong clock does not make three others wrong', () => 
   assert.equal(watch.problem(0), undefined)
 })
 
+test('of three validators, only the one with the wrong clock is warned', () => {
+  for (const offMs of [3_600_000, -3_600_000]) {
+    const [correct, wrong] = [aMachine(0), aMachine(offMs)]
+    for (const height of [1, 2, 3])
+      for (const validator of [1, 2]) {
+        correct.hear(height, { validator, theirAheadMs: validator === 2 ? offMs : 0 })
+        wrong.hear(height, { validator })
+      }
+    assert.equal(correct.watch.problem(0), undefined)
+    assert.equal(wrong.watch.problem(0)?.code, offMs > 0 ? 'clock-ahead' : 'clock-behind')
+  }
+})
+
 test('own commitments that come back say nothing about the clock', () => {
   const { watch, hear } = aMachine(60_000)
   for (const height of [1, 2, 3]) hear(height, { validator: 0, theirAheadMs: 60_000 })
