@@ -11,7 +11,14 @@ import { loadConfig } from './config.ts'
 import { readGenesisFile } from './genesis.ts'
 import { HomeError } from './home-error.ts'
 import { homePaths } from './home-paths.ts'
-import { hasNodeKeyAlone, peerIdOfHome, publicKeysOf, readKeys, readVotingKeys } from './keys.ts'
+import {
+  hasNodeKeyAlone,
+  isSignerHome,
+  peerIdOfHome,
+  publicKeysOf,
+  readKeys,
+  readVotingKeys,
+} from './keys.ts'
 import { readFile } from './text.ts'
 
 interface Rotation {
@@ -29,8 +36,11 @@ export function nextKeysHome(home: string): string {
   const { genesis, keys } = homePaths(home)
   if (readGenesisFile(genesis).faultModel === 'synchronous')
     throw new HomeError('contradiction', 'the synchronous fault model does not allow changes of keys')
-  if (hasNodeKeyAlone(home) || loadConfig({ home, env: {} }).signer !== undefined)
-    throw new HomeError('contradiction', `${home}: it uses a remote signer; generate new keys in a new home`)
+  if (hasNodeKeyAlone(home) || isSignerHome(home) || loadConfig({ home, env: {} }).signer !== undefined)
+    throw new HomeError(
+      'contradiction',
+      `${home}: its validator uses a remote signer; generate new keys in a new home, as in "Rotate the keys" in docs/run/signer.md`,
+    )
   return join(keys, 'next')
 }
 

@@ -52,6 +52,11 @@ export function publicKeysOf({ votingSeed, vrfSeed, nodeSeed }: NodeKeys): Publi
   }
 }
 
+export function publicVotingKeysOf(home: string): Pick<PublicKeys, 'votingKey' | 'vrfKey'> {
+  const { votingSeed, vrfSeed } = readVotingKeys(home)
+  return { votingKey: publicKeyOf(votingSeed), vrfKey: vrfPublicKeyOf(vrfSeed) }
+}
+
 export function hasKeys(home: string): boolean {
   const paths = homePaths(home)
   return hasContent(paths.votingSeed) || hasContent(paths.nodeSeed)
@@ -61,6 +66,12 @@ export function hasKeys(home: string): boolean {
 export function hasNodeKeyAlone(home: string): boolean {
   const { nodeSeed, votingSeed } = homePaths(home)
   return hasContent(nodeSeed) && !hasContent(votingSeed)
+}
+
+/** Whether this is a dedicated signer's home: it has a voting key, but no node key, and no node has run in it. */
+export function isSignerHome(home: string): boolean {
+  const { nodeSeed, votingSeed, database } = homePaths(home)
+  return hasContent(votingSeed) && !isThere(nodeSeed) && !exists(database)
 }
 
 /** Writes new keys and fsyncs them before returning, because a lost key is a lost validator.
@@ -155,6 +166,10 @@ const restore =
 function remedyFor(home: string): string {
   const paths = homePaths(home)
   requireDisk(paths.votingSeed)
+  if (isSignerHome(home))
+    return "if this is a remote signer's home, use its node's home instead; otherwise restore it from your backup"
+  if (hasNodeKeyAlone(home) && !isThere(paths.votingSeed))
+    return 'if a remote signer holds it, set the option "signer", and run commands that need the key on the signer\'s home; otherwise restore it from your backup'
   if (hasKeys(home)) return restore
   if (!exists(paths.signingRecord) && !exists(paths.database))
     return 'generate keys with "diseq keys --home DIR"'

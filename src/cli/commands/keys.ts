@@ -6,7 +6,9 @@ import { finishRotation, nextKeysHome } from '../../home/key-rotation.ts'
 import {
   hasKeys,
   hasNodeKeyAlone,
+  isSignerHome,
   publicNodeKeyOf,
+  publicVotingKeysOf,
   randomKeys,
   readKeys,
   sealKeys,
@@ -113,7 +115,10 @@ function makeOrShowKeys(options: Options, { terminal }: Context): void {
     printNodeKey(home, terminal)
     return
   }
-  const record = validatorRecordOf(readKeys(home), { name, power })
+  const isSigner = isSignerHome(home)
+  if (isSigner)
+    terminal.note("This is a remote signer's home. Without a node key, it has no validator record.")
+  const record = isSigner ? publicVotingKeysOf(home) : validatorRecordOf(readKeys(home), { name, power })
   if (encrypt || decrypt) {
     sealKeys(home, encrypt ? (early ?? readNewPassphrase(folder)) : undefined)
     terminal.note(
