@@ -39,8 +39,10 @@ const { values } = parseArgs({
 const { namespace } = values
 const [firstHeight, maxLag, maxFeeGwei, replaceAfterSeconds] = ['from', 'max-lag', 'max-fee', 'replace-after'].map(numberOf)
 const feeCap = BigInt(Math.round(maxFeeGwei * 1e9))
-if (!process.env.PRIVATE_KEY) fail('Set PRIVATE_KEY to the key of the account that pays for gas.')
-const account = privateKeyToAccount(process.env.PRIVATE_KEY)
+// Wallets export keys with or without 0x.
+const privateKey = /^\s*(?:0x)?([0-9a-f]{64})\s*$/i.exec(process.env.PRIVATE_KEY ?? '')?.[1]
+if (!privateKey) fail('Set PRIVATE_KEY to the key of the account that pays for gas: 64 hex digits.')
+const account = privateKeyToAccount(`0x${privateKey}`)
 const ethereum = createWalletClient({ account, transport: http(values.rpc) }).extend(publicActions)
 const nodes = withTokens(values.node)
 const statuses = await statusesOfNodes()

@@ -181,7 +181,9 @@ test('the package runs a network by npx in an empty folder, and a copy of its ex
   const [, key] = await ethereum.waitForOutput(/\(0\) (0x\w{64})[\s\S]*Listening on/)
   const relay = (...args: string[]) => {
     const options = [...node, '--rpc', `http://127.0.0.1:${base + 8}`, '--namespace', 'counter', ...args]
-    return run(process.execPath, ['relayer.mjs', ...options], examples, { PRIVATE_KEY: key }).stdout
+    // With and without its prefix.
+    const env = { PRIVATE_KEY: args.includes('--inbox') ? key.slice(2) : key }
+    return run(process.execPath, ['relayer.mjs', ...options], examples, env).stdout
   }
   const deployed = relay(...genesis)
   assert.match(deployed, /^messages in the inbox: 1$/m)
