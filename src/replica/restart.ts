@@ -32,6 +32,7 @@ import type {
   Verified,
   Vote,
 } from '../types/index.ts'
+import { type Pace, unpaced } from '../util/steps.ts'
 import type { HeldBatches } from './blocks/held-batches.ts'
 import { StoredSummaries } from './blocks/stored-summaries.ts'
 import type { PoolAdmission } from './pool/pool-admission.ts'
@@ -49,10 +50,12 @@ export async function loadChain(options: {
   store: ChainStore
   trie: StateTrie
   schemes?: Schemes
+  /** Lets probes be answered during a long replay. */
+  newPace?: (() => Pace) | undefined
 }): Promise<ChainState> {
   const { genesis, store, trie, schemes = nativeSchemes } = options
   const { height } = store.tip
-  await catchUpTrie(genesis, store, trie)
+  await catchUpTrie(genesis, store, trie, options.newPace?.() ?? unpaced)
   if (height === 0) return genesisState(genesis, sha256)
   const blocks = []
   for (let at = Math.max(1, height - restoreWindowBlocks + 1); at <= height; at++) {
@@ -85,12 +88,13 @@ export async function loadChain(options: {
 
 /** Replays the blocks since the trie's checkpoint and compares each root with its header. A mismatch means that the
  *  database is damaged: LevelDB silently drops damaged records, even from the middle of its write-ahead log. */
-async function catchUpTrie(genesis: Genesis, store: ChainStore, trie: StateTrie): Promise<void> {
+async function catchUpTrie(genesis: Genesis, store: ChainStore, trie: StateTrie, pace: Pace): Promise<void> {
   const { tip } = store
   if (trie.height > tip.height)
     throw corrupted('trie', `it is for block ${trie.height}, but the latest block is ${tip.height}`)
   const rulesAt = await storedRules(genesis, store)
   for (let height = trie.height + 1; height <= tip.height; height++) {
+    if (pace.isDue()) await pace.pause()
     const [messages, block] = [await store.readMessages(height), await store.readHeader(height)]
     if (messages === undefined || block === undefined)
       throw corrupted(`block ${height}`, `it is missing, although the latest block is ${tip.height}`)

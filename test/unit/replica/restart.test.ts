@@ -23,6 +23,18 @@ test('a chain with a hole among its last blocks is damage, not a bug of the prog
   await assert.rejects(loadChain({ genesis, store, trie: await openStateTrie({ store }) }), damage)
 })
 
+test('the replay of the trie pauses between blocks', async () => {
+  const backing = new MemoryStore()
+  const { genesis } = await aChain(backing)
+  await backing.pages.cut({ first: 1, next: 1 })
+  const store = await ChainStore.open({ store: backing, genesis })
+  const trie = await openStateTrie({ store }, () => undefined)
+  const heights: number[] = []
+  const pause = async () => void heights.push(trie.height)
+  await loadChain({ genesis, store, trie, newPace: () => ({ pageShare: 1, isDue: () => true, pause }) })
+  assert.deepEqual(heights, [0, 1, 2, 3, 4])
+})
+
 test('a substituted header is not trusted: the block has its own', async () => {
   const backing = new MemoryStore()
   const { genesis, store } = await aChain(backing)
