@@ -1,6 +1,6 @@
 // `history` with a period on real nodes. An era of their chain lasts an hour, and the chain is years older than their clock.
 import assert from 'node:assert/strict'
-import { rmSync } from 'node:fs'
+import { existsSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import type { NodeStatus } from '../../../src/client/index.ts'
@@ -54,4 +54,27 @@ test('nodes with a period prune by block time, and give up blocks only if no pee
     )
     await node.stop()
   }
+})
+
+test('a sole validator deletes nothing at several starts with its clock years ahead of its chain', async (t) => {
+  const home = join(tempDir(t), 'validator')
+  const { chain } = await makeEraHome(home, { eraBlocks, height: 540, onBlock })
+  const node = await aNodeProcess(
+    t,
+    { home, genesis: chain.genesis, config: {} },
+    { NODE_OPTIONS: importShortEras },
+  )
+  for (const signal of ['SIGKILL', 'SIGTERM', 'SIGTERM'] as const) {
+    await node.start('--history', '30d')
+    for (const turn of [1, 2, 3])
+      await waitFor('a block', async () => {
+        const { text } = await node.post('/v1/messages?wait=final', {
+          data: btoa(`${performance.now()} ${turn}`),
+        })
+        return text.includes('"state":"final"')
+      })
+    assert.equal((await statusOf(node)).firstHeight, 1)
+    await (signal === 'SIGKILL' ? node.kill() : node.stop())
+  }
+  assert.ok(existsSync(join(home, 'block-ages')))
 })

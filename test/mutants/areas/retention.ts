@@ -6,8 +6,8 @@ export default [
     name: 'retention-ignores-clock',
     patch: {
       file: 'replica/history/retention.ts',
-      from: 'Math.min(tipTime, clock.nowMs())',
-      to: 'tipTime',
+      from: 'Math.min(tip.time, clock.nowMs())',
+      to: 'tip.time',
     },
     killedBy: 'deletes nothing early if either the clock',
   },

@@ -45,9 +45,13 @@ async function aNode({
     },
   }
   let onFinal = quiet
+  const listen = (listener: typeof quiet) => {
+    onFinal = listener
+    return quiet
+  }
   const start = async () => {
     const pruning = new Pruning({
-      replica: { head: { state }, onFinal: (listener: typeof quiet) => (onFinal = listener) && quiet },
+      replica: { head: { state }, onFinal: listen },
       store,
       ageRecord,
       retentionMs: days * dayMs,
@@ -85,9 +89,9 @@ async function aNode({
 }
 
 describe('a retention period', () => {
-  it('counts back from the last two eras at first, and then keeps the period', async () => {
+  it('keeps an era until its last block is older than the period', async () => {
     const { store, run } = await aNode()
-    assert.deepEqual([store.firstHeight, await run(1), await run(30)], [333, 334, 366].map(fromDay))
+    assert.deepEqual([store.firstHeight, await run(1), await run(30)], [335, 336, 366].map(fromDay))
   })
 
   it('costs a few reads for each era, and none for each block', async () => {
@@ -101,12 +105,12 @@ describe('a retention period', () => {
   })
 
   it('deletes nothing early if either the clock or the block time is ahead', async () => {
-    assert.equal((await aNode({ clockDay: 9_999 })).store.firstHeight, fromDay(333))
+    assert.equal((await aNode({ clockDay: 9_999 })).store.firstHeight, fromDay(335))
     assert.equal((await aNode({ clockDay: 100.5 })).store.firstHeight, fromDay(70))
   })
 
   it('deletes nothing early if the clock jumps and takes the block time with it', async () => {
-    assert.equal(await (await aNode()).addBlock(1_000 * dayMs, 1_000), fromDay(333))
+    assert.equal(await (await aNode()).addBlock(1_000 * dayMs, 1_000), fromDay(335))
   })
 
   it('deletes nothing at several starts with a wrong clock, however many blocks they make', async () => {
@@ -114,7 +118,7 @@ describe('a retention period', () => {
       const { addBlock, restart } = await aNode()
       for (const clockDays of [60, 0, 60, -120, 3_650]) {
         await restart({ clockDays, isKilled })
-        assert.equal(await addBlock(1_000, 1_000, 300_000), fromDay(333))
+        assert.equal(await addBlock(1_000, 1_000, 300_000), fromDay(335))
       }
     }
   })
@@ -124,7 +128,7 @@ describe('a retention period', () => {
     await addBlock(60 * dayMs, 1_000)
     ageRecord.numbers = []
     await restart({ isKilled: true })
-    assert.equal(await addBlock(1_000), fromDay(333))
+    assert.equal(await addBlock(1_000), fromDay(335))
   })
 
   it('keeps the blocks that a slow clock has backdated for a whole period', async () => {
