@@ -6,13 +6,12 @@ import { type Restored, requireVacant, restore } from '../home/backup/restore.ts
 import { homePaths } from '../home/home-paths.ts'
 import { type CopyProgress, removeTree } from '../storage/index.ts'
 import { exists, makeFolderSync, replaceFileSync } from '../storage/whole-file.ts'
-import { layoutOf } from './layout.ts'
 import { serviceUser, userSteps } from './plan-node.ts'
 import { chooseSnapshot, describeSnapshot, fetchSnapshot, listSnapshots } from './restic.ts'
 import { takeStep } from './steps.ts'
-import { accountOf } from './survey.ts'
+import { accountOf, surveyInstalled } from './survey.ts'
 import { ServiceError, type System, type Variables } from './system.ts'
-import { withVariable } from './unit-syntax.ts'
+import { variablesIn, withVariable } from './unit-syntax.ts'
 
 interface Options {
   readonly system: System
@@ -84,8 +83,17 @@ function* foldersIn(directory: string): Generator<string, void> {
 }
 
 /** The server's own files stay. Only root may read the others, until `diseq service install` shares the node's. */
-function restoreSettings(from: string | undefined, { system, repository, passwordFile }: Options): void {
-  const { settings, backupVariables, password } = layoutOf(system.root)
+function restoreSettings(
+  from: string | undefined,
+  { system, home, repository, passwordFile, note }: Options,
+): void {
+  const { layout, variables, files } = surveyInstalled(system)
+  const { settings, backupVariables, password } = layout
+  const served = variables.DISEQ_HOME
+  if (served !== undefined && resolve(served) !== home && exists(homePaths(served).genesis)) {
+    note(`${settings} stays as it is, because this server's service runs ${served}.`)
+    return
+  }
   const add = (path: string, source: string) => {
     makeFolderSync(dirname(path), 0o700)
     if (!exists(path)) replaceFileSync(path, readFileSync(source), { mode: 0o600 })
@@ -97,6 +105,12 @@ function restoreSettings(from: string | undefined, { system, repository, passwor
     const source = join(entry.parentPath, entry.name)
     if (entry.isFile()) add(join(settings, relative(from ?? '', source)), source)
   }
-  const text = exists(backupVariables) ? readFileSync(backupVariables, 'utf8') : ''
-  replaceFileSync(backupVariables, withVariable(text, 'RESTIC_REPOSITORY', repository), { mode: 0o600 })
+  if (variablesIn(files.get(backupVariables)).RESTIC_REPOSITORY) return
+  // The server's own file may hold only the repository's credentials.
+  const textOf = (path: string) => (exists(path) ? readFileSync(path, 'utf8') : '')
+  const { BACKUP_ID } = variablesIn(from && textOf(join(from, basename(backupVariables))))
+  const text = withVariable(textOf(backupVariables), 'RESTIC_REPOSITORY', repository)
+  replaceFileSync(backupVariables, BACKUP_ID ? withVariable(text, 'BACKUP_ID', BACKUP_ID) : text, {
+    mode: 0o600,
+  })
 }

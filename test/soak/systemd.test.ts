@@ -282,6 +282,8 @@ const chapters: Record<string, (story: Story, tarball: string) => Promise<void>>
     )
     const flags = '--restic-repository sftp:backup.dan.example:diseq --restic-password-file shared.password'
     await backsUpAfter(anna, () => anna.type(`diseq service install ${flags}`))
+    const settings = () => anna.type("find /etc/diseq -printf '%p %C@\\n'")
+    const before = await settings()
     const { output } = await anna.run(`diseq service restore --home /var/lib/trial ${flags}`)
     assert.match(output, /holds backups of 2 nodes/)
     const { peerId } = await statusOf(story.server('dan'))
@@ -290,6 +292,7 @@ const chapters: Record<string, (story: Story, tarball: string) => Promise<void>>
       `diseq service restore --home /var/lib/trial ${flags} --snapshot ${id} --database-dir /mnt/trial`,
     )
     await anna.type('[ -e /mnt/trial/database/CURRENT ]; diseq keys --home /var/lib/trial', `…${peerId}…`)
+    assert.equal(await settings(), before)
   },
 
   async 'uninstalling touches no data, and the service then runs a home below /root'(story) {
@@ -297,7 +300,10 @@ const chapters: Record<string, (story: Story, tarball: string) => Promise<void>>
     const hashes = 'find /var/lib/diseq /etc/diseq /var/backups/diseq -type f -exec sha256sum {} + | sort'
     const before = await anna.type(`systemctl stop diseq; ${hashes}`)
     await anna.type('diseq service uninstall')
-    assert.equal(await anna.type('find /etc/systemd/system /etc/profile.d -name "diseq*"'), '')
+    assert.equal(
+      await anna.type('find /etc/systemd/system /etc/profile.d -path "*/diseq*" ! -type d'),
+      '/etc/systemd/system/diseq.service.d/20-adopted.conf\n',
+    )
     assert.equal(await anna.type(hashes), before)
     await anna.type('mv /var/lib/diseq "/root/my home"; rm -r /var/backups/diseq')
     await backsUpAfter(anna, () => anna.type('diseq service install --home "my home"'))
