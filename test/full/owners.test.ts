@@ -5,6 +5,7 @@ import { rmSync } from 'node:fs'
 import { test } from 'node:test'
 import type { NodeStatus } from '../../src/client/index.ts'
 import { peerIdOfHome } from '../../src/home/keys.ts'
+import { freePorts } from '../support/free-ports.ts'
 import { diseq, Operators } from '../support/operators.ts'
 import { type NodeProcess, TestNetwork } from '../support/processes.ts'
 import { waitFor } from '../support/wait.ts'
@@ -115,6 +116,27 @@ test("a company's entries follow its keys and end with it", async (t) => {
     await shows(ben, 'access', /^- +none +none +allowlist, of node2 \(left\)/m)
     assert.equal(await tokenStatus(), 401)
   })
+
+  await t.test(
+    'a home with only a checkpoint knows the validators, but not whom they have succeeded',
+    async () => {
+      const home = operators.path('from-keys')
+      await run(ben, `backup ${operators.path('keys')}`)
+      assert.equal((await diseq(['restore', operators.path('keys'), '--home', home])).code, 0)
+      const { out } = await diseq([
+        'access',
+        '--home',
+        home,
+        '--node',
+        `http://127.0.0.1:${await freePorts(1)}`,
+      ])
+      assert.deepEqual(
+        out.match(/^node2 +\w+/gm)?.map((row) => row.split(/ +/)[1]),
+        ['none', 'none', 'all'],
+      )
+      assert.match(out, /^- +none +none +allowlist, of node2 \(unknown\)/m)
+    },
+  )
 
   await t.test('a restored node admits none of them, and says what it does not know', async () => {
     await Promise.all([anna.stop(), ben.stop(), dan.stop()])

@@ -25,8 +25,13 @@ export async function storedSets(
   genesis: Genesis = readGenesisFile(homePaths(home).genesis),
 ): Promise<ValidatorSets> {
   const paths = homePaths(home)
-  const chain = isThere(join(paths.database, 'CURRENT')) ? await readStoredSets(paths.database) : {}
-  return new ValidatorSets(genesis, { ...chain, checkpoint: checkpointIn(paths) })
+  const hasDatabase = isThere(join(paths.database, 'CURRENT'))
+  const { final, stored } = hasDatabase ? await readStoredSets(paths.database) : { final: 0, stored: [] }
+  const checkpoint = checkpointIn(paths)
+  if (checkpoint === undefined || checkpoint.height <= final + 1)
+    return new ValidatorSets(genesis, { final, stored })
+  // As if the node had caught up with it. Until then it lets earlier validators connect, but only to fetch their blocks.
+  return new ValidatorSets(genesis, { final: checkpoint.height, stored: [...stored, checkpoint] })
 }
 
 /** It assumes that the validators have not changed since the home's last block. @throws HomeError, StorageError */
