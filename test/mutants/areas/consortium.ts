@@ -31,4 +31,19 @@ export default [
     patch: { file: 'node/status/signing-view.ts', from: '!recovering.includes(each)', to: 'true' },
     killedBy: 'a validator names those whom it waits for',
   },
+  {
+    name: 'former-validator-opens-request',
+    patch: { file: 'membership/board.ts', from: 'signer.power === 0 || ', to: '' },
+    killedBy: 'only what a current validator has signed for the next set of this chain counts',
+  },
+  {
+    name: 'replay-displaces-approval',
+    patch: { file: 'membership/board.ts', from: 'own.sort(byLatestExpiry)', to: 'own.reverse()' },
+    killedBy: "a validator's rivals displace only its own approvals",
+  },
+  {
+    name: 'request-expires-by-the-clock-alone',
+    patch: { file: 'membership/progress.ts', from: 'Math.max(finalBlockTime + 1, clock)', to: 'clock' },
+    killedBy: "a request expires by the chain's time or the clock",
+  },
 ] satisfies Mutant[]
