@@ -2,7 +2,7 @@
 import { readyWindowMs, readyWindowOf } from '../sequencing/index.ts'
 import type { FaultModel, Height, SetRequest, TimeMs, ValidatorIndex, ValidatorSet } from '../types/index.ts'
 import { type Collected, tallySignatures } from './collect.ts'
-import { differenceOf } from './difference.ts'
+import { differenceOf, rotationsOf } from './difference.ts'
 import type { RequestFile, SignatureFile } from './files.ts'
 
 /** The chain, as the next block would find it. */
@@ -51,10 +51,15 @@ export function summaryOf(
   { set, faultModel }: Pick<ChainNow, 'set' | 'faultModel'>,
 ): string {
   const { changed, parameters } = differenceOf(set, request, faultModel)
-  const parts = changed.map(({ index, validator: { name, power }, powerBefore }) => {
-    const who = name || `validator ${index}`
-    if (powerBefore === 0) return `add ${who}`
-    return power === 0 ? `remove ${who}` : `set the power of ${who} to ${power}`
-  })
+  const rotations = rotationsOf(set.validators, request.validators)
+  const successors = new Set(rotations.values())
+  const parts = changed
+    .filter(({ index }) => !rotations.has(index))
+    .map(({ index, validator: { name, power }, powerBefore }) => {
+      const who = name || `validator ${index}`
+      if (successors.has(index)) return `rotate the keys of ${who}`
+      if (powerBefore === 0) return `add ${who}`
+      return power === 0 ? `remove ${who}` : `set the power of ${who} to ${power}`
+    })
   return [...parts, ...parameters.map(({ name, after }) => `set ${name} to ${after}`)].join(', ')
 }

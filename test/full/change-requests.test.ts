@@ -55,7 +55,8 @@ test('on a closed network of four validators', async (t) => {
       await client.send(junk, { isFinalAwaited: true })
       const id = await propose(anna, '--set', 'maxMessageBytes=310000')
       assert.match(id, /^[0-9a-f]{20}$/)
-      const rival = await propose(dan, '--remove', 'node0')
+      const { id: rival, signers } = JSON.parse(await propose(dan, '--remove', 'node0', '--json'))
+      assert.deepEqual(signers, [3])
 
       await ben.stop()
       await ben.start()
@@ -83,7 +84,8 @@ test('on a closed network of four validators', async (t) => {
         /signed by node0, node1\. It still needs 1 more/,
       )
       assert.match(await must(cleo, 'validators', 'sign', id), /^The change is in effect from height \d+\.$/)
-      assert.match(await must(dan, 'validators', 'sign', id), /^The change is in effect/)
+      const late = JSON.parse(await must(dan, 'validators', 'sign', id, '--json'))
+      assert.deepEqual([late.id, late.state, late.from > 2], [id, 'applied', true])
       assert.match((await run(cleo, 'validators', 'sign', rival)).err, /superseded by change 1/)
       assert.doesNotMatch(await must(cleo, 'status'), /awaits/)
     },
@@ -124,7 +126,10 @@ test('on a closed network of four validators', async (t) => {
         /still needs "diseq validators submit \w+" at the incoming node3/,
       )
       await must(cleo, 'validators', 'sign', id)
-      assert.match(await must(cleo, 'validators', 'requests'), /this rotates the keys of node3/)
+      assert.match(
+        await must(cleo, 'validators', 'requests'),
+        / rotate the keys of node3$[\s\S]*this rotates the keys of node3/m,
+      )
       await dan.stop()
       await must(dan, 'keys', '--rotate', '--finish')
       const [out] = await Promise.all([must(dan, 'validators', 'submit', id), dan.start()])

@@ -42,7 +42,7 @@ test('a company forgets a step', { skip: lacksHosts() }, async (t) => {
     assert(switching?.kind === 'commands')
     const [before = '', after = ''] = switching.text.split(/(?=^diseq validators submit)/m)
     await consortium.take(steps.slice(0, -1))
-    await shows('cleo', 'request …remove dan…; awaits "diseq validators sign …"')
+    await shows('cleo', 'request rotate the keys of dan; awaits "diseq validators sign …"')
     await consortium.take([{ ...switching, text: before }])
     await shows('dan', 'DiseqValidatorDenied: …')
     await shows('dan', 'request …; awaits "diseq validators submit …"')

@@ -221,7 +221,7 @@ async function propose(options: ProposeOptions, { terminal }: Context) {
   const file = requestFileOf(own.genesis.hash, request)
   if (home !== undefined) {
     requirePossible('the request', file, own)
-    return await publishProposal(file, own, { node, home, yes }, terminal)
+    return await publishProposal(file, own, { node, home, yes, json: options.json }, terminal)
   }
   await reviewChange(file, own, terminal)
   terminal.print(requestToJson(file))

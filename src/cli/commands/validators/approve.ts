@@ -12,6 +12,7 @@ export interface SignOptions {
   readonly node: string
   readonly home: string
   readonly yes?: true | undefined
+  readonly json?: boolean | undefined
 }
 
 export async function approveChange(
@@ -22,6 +23,8 @@ export async function approveChange(
 ): Promise<SignatureFile> {
   const { votingSeed } = readVotingKeys(home)
   const index = ownIndexOf(file, votingSeed, home)
+  if (own.set.validators[index]?.power === 0 && file.request.validators[index]?.power === 0)
+    throw new UsageError(`${home}: this key no longer belongs to a validator`)
   if ((own.set.validators[index]?.power ?? 0) === 0)
     throw new UsageError(
       `${home}: this key does not belong to a validator yet; incoming validators run "diseq validators ready", or "submit" once the others have signed`,

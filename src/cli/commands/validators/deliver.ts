@@ -39,8 +39,8 @@ const incomingMaxMs = 60_000
 /** After this timeout, the operator should resubmit the request once the chain is producing blocks. */
 export const takenMaxMs = 10 * 60_000
 
-/** @throws Failure if a signature is missing. */
-export async function deliver(delivery: Delivery): Promise<void> {
+/** Returns the first height of the new set. @throws Failure if a signature is missing. */
+export async function deliver(delivery: Delivery): Promise<number> {
   const { source: path, file, found, own, home, without = [], terminal } = delivery
   const { set, genesis } = own
   const collected = collectSignatures({ request: file, found, set, faultModel: genesis.faultModel })
@@ -63,6 +63,7 @@ export async function deliver(delivery: Delivery): Promise<void> {
     const height = await untilTaken({ path, file, change: collected.change, own, terminal })
     terminal.note(`Block ${height} includes the request, which takes effect at height ${height + 2}.`)
     await reportEffect(own, { from: height + 2, home }, terminal)
+    return height + 2
   } finally {
     endNotes()
   }

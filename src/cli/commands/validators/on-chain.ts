@@ -35,7 +35,18 @@ interface Options {
   readonly node: string
   readonly home?: string
   readonly without?: readonly string[]
+  readonly json?: boolean | undefined
 }
+
+/** What `--json` prints. */
+type Outcome =
+  | {
+      readonly id: string
+      readonly state: 'open'
+      readonly signers: readonly number[]
+      readonly needs: string
+    }
+  | { readonly id: string; readonly state: 'applied'; readonly from: number }
 
 const pollMs = 500
 
@@ -49,27 +60,28 @@ export async function publishProposal(
   await retryWhileLagging(options.node, terminal, () => readBoard(options.node))
   const signature = await approveChange(file, own, options, terminal)
   await publishSignatures(file, [signature], own)
-  terminal.print(idOf(file))
-  const notes = { ...terminal, print: (line: string) => terminal.note(line) }
-  await unlessApplied(options, notes, () => continueAfter(file, [signature], options, notes))
+  if (!options.json) terminal.print(idOf(file))
+  await report(options, options.json ? terminal : withoutOutput(terminal), (terminal) =>
+    continueAfter(file, [signature], options, terminal),
+  )
 }
 
 export function signPublished(id: string, options: SignOptions, terminal: Terminal): Promise<void> {
-  return unlessApplied(options, terminal, async () => {
+  return report(options, terminal, async (terminal) => {
     requireVotingKey(options.home)
     const { file, own } = await findRequest(id, options, terminal)
     const signature = await approveChange(file, own, options, terminal)
     await publishSignatures(file, [signature], own)
-    await continueAfter(file, [signature], options, terminal)
+    return await continueAfter(file, [signature], options, terminal)
   })
 }
 
 export function publishReadiness(id: string, options: SignOptions, terminal: Terminal): Promise<void> {
-  return unlessApplied(options, terminal, async () => {
+  return report(options, terminal, async (terminal) => {
     const { file, own } = await findRequest(id, options, terminal)
     const signature = await readinessFor(file, options, terminal)
     await publishSignatures(file, [signature], own)
-    await continueAfter(file, [signature], options, terminal)
+    return await continueAfter(file, [signature], options, terminal)
   })
 }
 
@@ -80,7 +92,7 @@ export function publishFiles(
   options: Options,
   terminal: Terminal,
 ): Promise<void> {
-  return unlessApplied(options, terminal, async () => {
+  return report(options, terminal, async (terminal) => {
     const id = idIn(request)
     const found = readSignatures(paths, terminal)
     if (found.length === 0)
@@ -95,7 +107,7 @@ export function publishFiles(
     // A readiness confirmation counts only after an approval.
     const signatures = found.map(({ file }) => file).sort((a, b) => a.kind.localeCompare(b.kind))
     await publishSignatures(file, signatures, own)
-    await continueAfter(file, signatures, options, terminal)
+    return await continueAfter(file, signatures, options, terminal)
   })
 }
 
@@ -108,7 +120,7 @@ export function submitPublished(
 ): Promise<void> {
   const mailed = readSignatures(paths, terminal)
   const deadline = performance.now() + takenMaxMs
-  return unlessApplied(options, terminal, async () => {
+  return report(options, terminal, async (terminal) => {
     for (let reported = ''; ; await sleep(pollMs)) {
       const request = await findRequest(id, { ...options, waitMaxMs: takenMaxMs }, terminal)
       const { file, own } = request
@@ -154,7 +166,7 @@ async function continueAfter(
   published: readonly SignatureFile[],
   options: Options,
   terminal: Terminal,
-): Promise<void> {
+): Promise<Outcome> {
   const id = idOf(file)
   const request = await retryWhileLagging(options.node, terminal, async () => {
     const { own, requests } = await readBoard(options.node)
@@ -176,6 +188,12 @@ async function continueAfter(
   )
   terminal.print(`Request ${id} is signed by ${signers}. It still needs ${needsText(file, progress)}.`)
   if (progress.silent.length > 0) terminal.note(`Each other operator runs "diseq validators sign ${id}".`)
+  return {
+    id,
+    state: 'open',
+    signers: progress.change.approvals.map(({ validator }) => validator),
+    needs: needsText(file, progress),
+  }
 }
 
 async function submit(
@@ -184,12 +202,22 @@ async function submit(
   options: Options,
   terminal: Terminal,
   { isReviewed = false } = {},
-): Promise<void> {
+): Promise<Outcome> {
   const found = [...signatures.map((signature) => ({ source: id, file: signature })), ...mailed]
   await retryWhileLagging(options.node, terminal, async () =>
     requireConfirmedBlocks(file, found, await askOwnNode(options.node)),
   )
-  await deliver({ ...options, source: id, file, found, own, terminal, isReviewed, isPublished: true })
+  const from = await deliver({
+    ...options,
+    source: id,
+    file,
+    found,
+    own,
+    terminal,
+    isReviewed,
+    isPublished: true,
+  })
+  return { id, state: 'applied', from }
 }
 
 function readinessFor(
@@ -205,13 +233,23 @@ function readinessFor(
   )
 }
 
-/** Another operator may complete the request at any moment, which is no failure. */
-async function unlessApplied({ home }: Options, terminal: Terminal, act: () => Promise<void>): Promise<void> {
-  try {
-    await act()
-  } catch (error) {
+async function report(
+  options: Options,
+  terminal: Terminal,
+  act: (terminal: Terminal) => Promise<Outcome>,
+): Promise<void> {
+  const forPeople = options.json ? withoutOutput(terminal) : terminal
+  const outcome = await act(forPeople).catch(async (error: unknown): Promise<Outcome> => {
+    // Another operator may complete the request at any moment, which is no failure.
     if (!(error instanceof AlreadyApplied)) throw error
+    const { own, file } = error
     terminal.note('The request has already been applied.')
-    await reportEffect(error.own, { from: error.own.setFrom, home }, terminal)
-  }
+    await reportEffect(own, { from: own.setFrom, home: options.home }, forPeople)
+    return { id: idOf(file), state: 'applied', from: own.setFrom }
+  })
+  if (options.json) terminal.print(JSON.stringify(outcome))
+}
+
+function withoutOutput(terminal: Terminal): Terminal {
+  return { ...terminal, print: (line) => terminal.note(line) }
 }

@@ -24,10 +24,12 @@ export interface OwnNode {
 }
 
 export class AlreadyApplied extends Failure {
+  readonly file: RequestFile
   readonly own: OwnNode
 
-  constructor(message: string, own: OwnNode) {
+  constructor(message: string, file: RequestFile, own: OwnNode) {
     super(message)
+    this.file = file
     this.own = own
   }
 }
@@ -81,7 +83,7 @@ export function requirePossible(path: string, file: RequestFile, own: OwnNode): 
   const { set, genesis, status, address } = own
   const reason = refusalOf(file, { set, genesis, time: 0 }) ?? expiryOf(file, own)
   if (file.genesisHash === genesis.hash && isApplied(file.request, set))
-    throw new AlreadyApplied(`${path}: ${reason}`, own)
+    throw new AlreadyApplied(`${path}: ${reason}`, file, own)
   // The node may not have the block with the previous change yet.
   const isAhead = file.genesisHash === genesis.hash && file.request.number > set.number + 1
   if (reason !== undefined) throw new (isAhead ? MaybeLagging : Failure)(`${path}: ${reason}`)

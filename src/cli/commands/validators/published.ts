@@ -151,5 +151,5 @@ export function needsText(file: RequestFile, progress: RequestProgress): string 
     needs.push(`the signatures of ${namesOf(file, doubtful)}, because it upgrades the protocol`)
   else if (power < needed) needs.push(`${needed - power} more voting power, from ${namesOf(file, silent)}`)
   if (unready.length > 0) needs.push(`${submit} at the incoming ${namesOf(file, unready)}`)
-  return needs.join(', and ') || `${submit} at any node`
+  return needs.join('; and then ') || `${submit} at any node`
 }
