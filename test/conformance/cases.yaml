@@ -804,7 +804,7 @@ Exactly once:
       - send: recent
       - set: { a: { fault: denies }, all: { lacks: [awaited, old1, old2, old3], minHeight: 40000, status: *pruned } }
       - send: m1
-      - expect: { b: { requests: [recent, m1], refusedCount: 1 } }
+      - expect: { b: { requests: [recent, m1] } }
       - set: { a: { fault: null, queue: [] }, b: { fault: down } }
       - send: m2
       - expect: { a: { queue: [recent, m1, m2] } }

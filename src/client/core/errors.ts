@@ -84,11 +84,17 @@ export class Busy extends ClientError {
   readonly askedMs: number
   /** Whether the node lacks room or quota for this request's content, and may accept other requests. */
   readonly isThrottled: boolean
+  /** Whether it is a proxy's response, which may have passed the request on. */
+  readonly isOfProxy: boolean
 
-  constructor(error: ClientError, { askedMs, isThrottled }: Pick<Busy, 'askedMs' | 'isThrottled'>) {
+  constructor(
+    error: ClientError,
+    { askedMs, isThrottled, isOfProxy }: Pick<Busy, 'askedMs' | 'isThrottled' | 'isOfProxy'>,
+  ) {
     super('busy', error.message, error)
     this.askedMs = askedMs
     this.isThrottled = isThrottled
+    this.isOfProxy = isOfProxy
   }
 
   /** When to try again. */

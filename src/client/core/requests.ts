@@ -142,8 +142,9 @@ function noteBusy(
   reply: ReceivedReply,
   cause: ClientError,
 ): Busy {
-  if (isNodesProblem(reply)) endpoints.noteNode()
-  const asked = { askedMs: retryAfterMs(reply.retryAfter), isThrottled: !isBusyForAll(reply) }
+  const isOfProxy = !isNodesProblem(reply)
+  if (!isOfProxy) endpoints.noteNode()
+  const asked = { askedMs: retryAfterMs(reply.retryAfter), isThrottled: !isBusyForAll(reply), isOfProxy }
   const isSpent = asked.isThrottled && reply.status === 429 && asked.askedMs > busyTimeoutMs
   const error = new (isSpent || isOverQuota(reply) ? OverQuota : Busy)(cause, asked)
   if (reply.retryAfter !== null) endpoints.of(node).pause = { untilMs: now() + error.waitMs, error }

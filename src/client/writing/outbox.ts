@@ -18,6 +18,7 @@ import { unlessFrozen } from '../core/probes.ts'
 import { retry, retryDuringRestart, isDown } from '../core/retries.ts'
 import { isSettled, overdueMs, type ResendHook, statesOf } from './finality.ts'
 import { Destinations } from './destinations.ts'
+import { FirstRefusal } from './resend.ts'
 import { type Entry, SentLog } from './sent-log.ts'
 import { readStatus } from './status.ts'
 import type { Submission } from './submission.ts'
@@ -65,7 +66,8 @@ export class Outbox {
         return next.run(context)
       })
     // With `onOverQuota`, a submission that no node accepts waits for any node that only lacks quota.
-    const untilQuota = (error: ClientError) => {
+    const pauseAfter = (error: ClientError) => {
+      if (!isInvalid(error) && errors.some((each) => each instanceof FirstRefusal)) return 0
       const [first] = errors.filter((each) => each instanceof OverQuota).sort((a, b) => a.waitMs - b.waitMs)
       if (isInvalid(error) || first === undefined || submission.onOverQuota === undefined) return undefined
       submission.onOverQuota(first)
@@ -73,7 +75,7 @@ export class Outbox {
     }
     try {
       return this.#record(
-        await retry(context, () => retryDuringRestart(context, round), untilQuota, Infinity),
+        await retry(context, () => retryDuringRestart(context, round), pauseAfter, Infinity),
         submission,
       )
     } catch (error) {
@@ -110,6 +112,7 @@ export class Outbox {
       namespaces: first.calls.flatMap((call) => call.namespaces),
       holders: all.map(({ reply: { node, nodeId } }) => ({ node, nodeId })),
       since: first.since,
+      refusers: new Set(),
     })
     for (const { destination, reply } of all) destination.add(entry, reply)
     return { ...first, resendHook: this.#createResendHook(entry), onSettled: () => this.#log.delete(entry) }
@@ -131,9 +134,12 @@ export class Outbox {
         if (result instanceof Cancelled) throw result
         results.push(result)
       }
-      if (results.every((result) => result === 'unknown') && ids.some((id) => this.#log.isTooOld(id)))
+      if (
+        results.every((result) => result === 'unknown') &&
+        ids.some((id) => this.#log.fateOf(id) === 'too-old')
+      )
         throw new TooOldToResend(holder, Infinity)
-      return results.includes('pending')
+      return results.some((result) => result === 'pending' || result instanceof FirstRefusal)
     }
   }
 
@@ -155,7 +161,7 @@ export class Outbox {
       const drops = entry.holders.filter((each) => each.node === node && each.nodeId === nodeId).length
       if (unknown.length === 0 || drops > Number(writeOrder.length === 1)) continue
       await this.#moveTo(forNode(context, node), entry, nodeId)
-      return unknown.every(({ id }) => this.#log.isOpen(id)) ? 'done' : found
+      return unknown.every(({ id }) => (this.#log.fateOf(id) ?? 'settled') === 'settled') ? 'done' : found
     }
     return found
   }

@@ -23,7 +23,7 @@ interface Resending {
 interface Resent {
   readonly id: MessageId
   readonly json: string
-  readonly since: number
+  readonly entry: Entry
 }
 
 interface Part {
@@ -32,7 +32,8 @@ interface Part {
   sizeBytes: number
 }
 
-const tooOld = 'they may be final in blocks that it has pruned; look them up at an archive node'
+/** A node finds messages too old that another may still take. It counts as failed once, and then they are reported. */
+export class FirstRefusal extends TooOldToResend {}
 
 /** Resolves once the node has acknowledged all messages in `sent` that are not settled, or they have been reported (CL8).
  *  @throws ClientError */
@@ -44,15 +45,18 @@ export async function resend(context: OneNode, resending: Resending): Promise<vo
   for (const id of all) if (!open.has(id)) log.close(id)
   const unsettled = sent.filter(({ ids }) => ids.some((id) => open.has(id)))
   if (unsettled.length === 0) return
-  const { finalHeight = 0 } = await readStatus(context)
+  const { finalHeight = 0, isReady } = await readStatus(context)
   const parts: Part[] = []
   const expired: MessageId[] = []
-  for (const { json, ids, isGroup, since } of unsettled) {
+  for (const entry of unsettled) {
+    const { json, ids, isGroup } = entry
+    // A restore without any peer that has later blocks takes the chain back.
+    if (isReady) entry.since = Math.min(entry.since, finalHeight + 1)
     const messages = (JSON.parse(json) as { expiresAt?: number | null }[]).flatMap((message, at) => {
       const id = ids[at] as MessageId
       // If the application has sent a message twice, the first time counts.
       if (!open.delete(id)) return []
-      if ((message.expiresAt ?? Infinity) > finalHeight) return { id, json: JSON.stringify(message), since }
+      if ((message.expiresAt ?? Infinity) > finalHeight) return { id, json: JSON.stringify(message), entry }
       expired.push(id)
       return []
     })
@@ -86,15 +90,18 @@ async function submitPart(
   if (messages.length === 0) return
   const json = `[${messages.map((each) => each.json).join()}]`
   const content = { json, ids: messages.map(({ id }) => id), calls: [] }
-  const since = Math.min(...messages.map((each) => each.since))
+  const since = Math.min(...messages.map(({ entry }) => entry.since))
   assert(since >= 1, 'a resend says how old it is')
   try {
     await post({ content: () => content, isGroup, copyCount: 1, since })
   } catch (error) {
     if (error instanceof TooOldToResend && error.minSince > since) {
       const later = rest.slice(rest.indexOf(messages[0] as Resent))
-      const old = later.flatMap((each) => (each.since < error.minSince ? each.id : []))
-      await giveUp(context, log, old, tooOld)
+      await onTooOld(
+        context,
+        log,
+        later.filter(({ entry }) => entry.since < error.minSince),
+      )
       return submitPart(context, resending, { messages, isGroup })
     }
     if (!(error instanceof ClientError)) throw error
@@ -107,15 +114,42 @@ async function submitPart(
   }
 }
 
-/** Stops resending messages, and reports those that no node knows as settled. Later ones must not overtake any that this node
- *  has heard of. @throws ClientError */
+/** @throws FirstRefusal if another node should get its turn; ClientError */
+async function onTooOld(context: OneNode, log: Resending['log'], old: readonly Resent[]): Promise<void> {
+  const { node, endpoints } = context
+  const ids = await unsettledAmong(
+    context,
+    log,
+    old.map(({ id }) => id),
+  )
+  const isFirst = old.some(({ id, entry }) => log.isOpen(id) && !entry.refusers.has(node))
+  for (const { entry } of old) entry.refusers.add(node)
+  if (isFirst && endpoints.writeOrder.length > 1) throw new FirstRefusal(node, Infinity)
+  for (const id of ids) log.close(id, 'too-old')
+  const why = 'they may be final in blocks that it has pruned; look them up at an archive node'
+  endpoints.reports.noteAbandoned(node, ids, why)
+}
+
+/** Stops resending messages that every node would refuse, and reports them. @throws ClientError */
 async function giveUp(
   context: OneNode,
   log: Resending['log'],
-  ids: readonly MessageId[],
+  all: readonly MessageId[],
   why: string,
 ): Promise<void> {
-  if (ids.length === 0) return
+  const ids = await unsettledAmong(context, log, all)
+  for (const id of ids) log.close(id, 'refused')
+  context.endpoints.reports.noteAbandoned(context.node, ids, why)
+}
+
+/** The messages that no node knows as settled. First waits for any that this node has heard of, which later ones must not
+ *  overtake. @throws ClientError */
+async function unsettledAmong(
+  context: OneNode,
+  log: Resending['log'],
+  ids: readonly MessageId[],
+): Promise<MessageId[]> {
+  if (ids.length === 0) return []
   await untilNonePending(context, ids)
   const everywhere = { ...context, nodes: context.endpoints.writeOrder, busyTimeoutMs: 0 }
   const { answers } = await askAll(
@@ -123,9 +157,8 @@ async function giveUp(
     (own) => lookUp(own, ids),
     (open) => open.size === 0,
   )
-  const unsettled = ids.filter((id) => log.isOpen(id) && answers.every((open) => open.has(id)))
-  for (const id of ids) log.close(id, why === tooOld)
-  context.endpoints.reports.noteAbandoned(context.node, unsettled, why)
+  for (const id of ids) if (answers.some((open) => !open.has(id))) log.close(id)
+  return ids.filter((id) => log.isOpen(id))
 }
 
 /** @throws ClientError `busy` after `busyTimeoutMs`. */

@@ -19,16 +19,20 @@ export interface Entry {
   /** Of each message. */
   readonly namespaces: readonly (string | undefined)[]
   /** No earlier block contains one of them. At least 1. */
-  readonly since: number
+  since: number
+  /** The addresses that have refused it as too old. */
+  readonly refusers: Set<string>
   /** The nodes that acknowledged it, initially or when it was resent as overdue. */
   readonly holders: Pick<Reply, 'node' | 'nodeId'>[]
 }
 
+/** Why a message needs no more resends. The application has been told of one that is not settled. */
+type Fate = 'settled' | 'refused' | 'too-old'
+
 export class SentLog {
   readonly #entries = new Map<number, Entry>()
   readonly #evicted = new Map<string | undefined, MessageId>()
-  /** With whether the message was too old to resend. */
-  readonly #closed = new Map<MessageId, boolean>()
+  readonly #closed = new Map<MessageId, Fate>()
   #start = 0
   #end = 0
   #sizeBytes = 0
@@ -84,13 +88,13 @@ export class SentLog {
     return !this.#closed.has(id)
   }
 
-  isTooOld(id: MessageId): boolean {
-    return this.#closed.get(id) === true
+  fateOf(id: MessageId): Fate | undefined {
+    return this.#closed.get(id)
   }
 
   /** Call when a message is settled, or has been reported to the application. */
-  close(id: MessageId, isTooOld = false): void {
-    if (this.#closed.set(id, isTooOld).size <= (2 * this.#sizeBytes) / bytesPerId) return
+  close(id: MessageId, fate: Fate = 'settled'): void {
+    if (this.#closed.set(id, fate).size <= (2 * this.#sizeBytes) / bytesPerId) return
     const logged = new Set(this.from(0).flatMap(({ ids }) => ids))
     for (const each of this.#closed.keys()) if (!logged.has(each)) this.#closed.delete(each)
   }

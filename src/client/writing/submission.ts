@@ -1,7 +1,7 @@
 // Posts a submission: the messages of one `POST /v1/messages`, serialized once and sent to one node at a time.
 import { isHexOf } from '../../codec/index.ts'
 import type { MessageId } from '../../types/index.ts'
-import { ClientError, NoValidator, TooOldToResend } from '../core/errors.ts'
+import { Busy, ClientError, NoValidator, TooOldToResend } from '../core/errors.ts'
 import { bodyOf, type Reply } from '../core/exchange.ts'
 import type { OneNode } from '../core/options.ts'
 import { requestOnce, whileBusy } from '../core/requests.ts'
@@ -75,14 +75,15 @@ export function submitTo(
 ): Promise<Acknowledgement> {
   const { isGroup, onThrottled } = submission
   const attempt = async (): Promise<Acknowledgement> => {
+    const { since } = context.endpoints
+    const { height } = since
     try {
       return await post(context, submission, nodeId)
     } catch (error) {
-      // Only the client's height was stale.
-      const { since } = context.endpoints
-      if (!(error instanceof TooOldToResend) || error.minSince <= since.height || mayBeStored(submission))
+      if (!(error instanceof TooOldToResend) || error.minSince <= height || mayBeStored(submission))
         throw error
-      since.note(error.minSince)
+      // Only the client's height was stale.
+      since.note(Math.max(since.height, error.minSince))
       return post(context, submission, nodeId)
     }
   }
@@ -125,7 +126,7 @@ async function post(
   } catch (error) {
     const isRefused = error instanceof ClientError && isCertainlyRefused(error)
     if (isRefused) for (const call of calls) call.copyCount -= 1
-    if (isRefused || (error as ClientError).code === 'busy') submission.copyCount -= 1
+    if (isRefused || isNodeBusy(error)) submission.copyCount -= 1
     if (isRefused && isEarlier) await requireFinalRefusal(context, error)
     throw error
   }
@@ -136,6 +137,10 @@ function pathOf({ isGroup, withReceipt }: Submission, since: number | undefined)
     Boolean,
   )
   return `/v1/messages${query.length === 0 ? '' : '?'}${query.join('&')}`
+}
+
+function isNodeBusy(error: unknown): boolean {
+  return error instanceof Busy && !error.isOfProxy
 }
 
 function mayBeStored({ since, content }: Submission): boolean {

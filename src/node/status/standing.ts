@@ -95,9 +95,14 @@ function isolationOf(facts: Facts): NotReady | undefined {
   return notReady('no-quorum', `${reached}; a quorum needs ${thresholds.quorum}`)
 }
 
+/** The highest height of the chain at which a node is still near the tip. */
+export function nearMaxOf(height: Height, eraBlocks: number): Height {
+  return height + Math.max(behindMax, eraBlocks / 4)
+}
+
 function isNearTip(facts: Facts): boolean {
   const { height, bestKnownHeight, eraBlocks, claims, validator, isRecovering, powers, thresholds } = facts
-  const nearMax = height + Math.max(behindMax, eraBlocks / 4)
+  const nearMax = nearMaxOf(height, eraBlocks)
   if (bestKnownHeight > nearMax) return false
   const witnesses = [...claims].flatMap(([each, claim]) => (claim <= nearMax ? each : []))
   const own = validator === undefined || isRecovering ? [] : [validator]

@@ -3,7 +3,7 @@ import { type ApiPorts, isLoopback, type Submission, type SubmitRefusal } from '
 import type { Replica } from '../../replica/index.ts'
 import type { Message } from '../../types/index.ts'
 import { atCurrentRate } from '../../util/rate-text.ts'
-import type { Standing } from './standing.ts'
+import { nearMaxOf, type Standing } from './standing.ts'
 
 interface WriteSources {
   readonly replica: Pick<Replica, 'sets' | 'head' | 'bestKnownHeight' | 'mempool' | 'submit'>
@@ -14,7 +14,7 @@ interface WriteSources {
   readonly elapsedMs: () => number
 }
 
-/** Listing the peers for every acknowledgement would cost 5% of a busy node's CPU time, so "near the tip" holds this long. */
+/** Listing the peers for every acknowledgement would cost 5% of a busy node's CPU time, so they count as online for this long. */
 const nearTipMs = 1_000
 
 export function writePorts(
@@ -24,6 +24,8 @@ export function writePorts(
   const { replica, usesStateSync, elapsedMs } = sources
   let nearTipAtMs = Number.NEGATIVE_INFINITY
   const isNearTip = (): boolean => {
+    if (replica.bestKnownHeight > nearMaxOf(replica.head.state.height, replica.sets.newest.set.eraBlocks))
+      return false
     const nowMs = elapsedMs()
     if (nowMs - nearTipAtMs >= nearTipMs && standing().isNearTip) nearTipAtMs = nowMs
     return nowMs - nearTipAtMs < nearTipMs

@@ -123,7 +123,8 @@ test('a restart keeps the batches of every own commitment and saved block until 
     frames: [blockOf(listing(5, 'd'), listing(5, 'e')), { kind: 'certificate' }, blockOf(listing(5, 'f'))],
     batches,
     // None of them returns to the mempool.
-    renewal: { restore: async () => [], renewIfDue: () => {} },
+    admission: { offer: async () => {} },
+    renewal: { reportDropped: async () => {}, renewIfDue: () => {} },
   })
   assert.deepEqual(removed.splice(0), ['g'])
   for (const [height, ids] of [

@@ -19,12 +19,14 @@ function factsOf({ claims = [], best = 1_000, count = 4, eraBlocks = 400, fault,
 }
 
 function portsOf(node, { answer = { kind: 'accepted' }, elapsedMs = () => 0 } = {}) {
-  const { eraBlocks, bestKnownHeight } = factsOf(node)
+  const { eraBlocks } = factsOf(node)
   const set = { eraBlocks }
   const replica = {
     sets: { newest: { set } },
     head: { state: { set, height: 1_000 } },
-    bestKnownHeight,
+    get bestKnownHeight() {
+      return factsOf(node).bestKnownHeight
+    },
     mempool: { pinnedHasMessage: (id) => id === 'own' },
     submit: async () => answer,
   }
@@ -128,4 +130,12 @@ test('for acknowledgements, a node stays near the tip for a second after it lose
   assert.equal(isNearTip(), true)
   claims.length = 0
   assert.deepEqual([isNearTip(), isNearTip()], [true, false])
+})
+
+test('a node stops acknowledging as soon as it knows that it is far behind', () => {
+  const node = { ...current }
+  const { isNearTip } = portsOf(node)
+  assert.equal(isNearTip(), true)
+  node.best = 1_101
+  assert.equal(isNearTip(), false)
 })

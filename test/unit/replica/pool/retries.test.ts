@@ -81,11 +81,11 @@ test('a node takes a resend only as a duplicate, or if it has every id since the
   assert.deepEqual((await submissions.submit([pruned], 'client', { since: 1 })).duplicates, [0])
   await submissions.submit([pending])
   await Array.fromAsync(store.prune({ whole: 20, ids: 20 }))
-  for (const messages of [[pruned], [kept, pruned], [aMessage('expired', { expiresAt: 28 })]]) {
+  for (const messages of [[aMessage('a')], [kept, aMessage('a')], [aMessage('expired', { expiresAt: 28 })]]) {
     const { code, minSince } = await submissions.submit(messages, 'client', { since: 19 })
     assert.deepEqual([code, minSince], ['pruned', 20])
   }
-  assert.equal((await submissions.submitGroup([pruned, aMessage('b')], { since: 19 })).minSince, 20)
+  assert.equal((await submissions.submitGroup([aMessage('a'), aMessage('b')], { since: 19 })).minSince, 20)
   assert.deepEqual((await submissions.submit([kept, pending], 'client', { since: 1 })).duplicates, [0, 1])
   assert.equal(mempool.stats().messages, 1)
   assert.equal((await submissions.submit([aMessage('lost')], 'client', { since: 20 })).kind, 'accepted')
