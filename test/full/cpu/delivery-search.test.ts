@@ -183,6 +183,35 @@ test('a simulated wait ends behind a round-robin balancer with a node that is cu
     })
 })
 
+test('a simulated wait looks past a cut-off node that it reaches both directly and through a balancer', async () => {
+  const counts = await delivers({
+    chain: { followers: 1, pruningNodes: [] },
+    balancer: { nodes: [1, 0], balancing: 'round-robin' },
+    faults: [fault('silent-partition', 1, 1_500, 30_000)],
+    application: {
+      addresses: ['balancer', 'node1'],
+      steps: [send(2_000, 'payment', { isFinalAwaited: true, timeoutMs: 20_000 })],
+    },
+  })
+  assert.equal(counts['failed calls'], 0)
+})
+
+test('a simulated send does not fail when a cut-off node behind a random balancer lacks its final message', async () => {
+  for (let seed = testSeed; seed < testSeed + 8; seed++) {
+    const counts = await delivers({
+      seed,
+      chain: { followers: 1, pruningNodes: [] },
+      balancer: { nodes: [0, 1], balancing: 'random' },
+      faults: [fault('silent-partition', 1, 1_500, 14_000)],
+      application: {
+        addresses: ['balancer'],
+        steps: [2_000, 2_100, 2_200].map((atMs) => send(atMs, `at ${atMs}`, { isFinalAwaited: true })),
+      },
+    })
+    assert.equal(counts['failed calls'], 0, `seed ${seed}`)
+  }
+})
+
 test('a simulated client with one address resends what a restore has lost, before its next message', async () => {
   const counts = await delivers({
     chain: { pruningNodes: [] },

@@ -181,10 +181,8 @@ function order(fate: Fate, { application, chain, fates }: Evidence): string | un
   const {
     parcel: { acknowledgedAtMs = Infinity },
     copies: [first],
-    posts,
   } = fate
   if (application.plan.isSpread || first === undefined || isReported(fate, application)) return undefined
-  if (posts.some((post) => isResetAfter(post, chain))) return undefined
   const ahead = fates.find(
     ({ parcel, copies: [other] }) =>
       parcel.sentAtMs > acknowledgedAtMs &&

@@ -6,7 +6,13 @@ import { runDelivery } from './run.ts'
 
 const { seeds, options } = readArguments()
 const totals = new Map<string, number>()
+// An interrupted search finishes its seed, and prints its totals.
+let isInterrupted = false
+process.once('SIGINT', () => {
+  isInterrupted = true
+})
 for (const seed of seeds) {
+  if (isInterrupted) break
   const scenario = generateDelivery(seed)
   options.onTrace?.(inspect(scenario, { depth: null, breakLength: 200, compact: 2 }))
   const { violation, counts } = await runDelivery(scenario, options)

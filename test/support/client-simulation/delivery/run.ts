@@ -17,7 +17,13 @@ export interface DeliveryReport {
   /** What the run has reached. */
   readonly counts: Readonly<
     Record<
-      'blocks' | 'state syncs' | 'restores' | 'overrides' | 'acknowledged messages' | 'reported ids',
+      | 'blocks'
+      | 'state syncs'
+      | 'restores'
+      | 'overrides'
+      | 'acknowledged messages'
+      | 'reported ids'
+      | 'failed calls',
       number
     >
   >
@@ -53,6 +59,7 @@ export async function runDelivery(
     'state syncs': chain.resets.filter(({ cause }) => cause === 'state sync').length,
     ...operator.counts,
     'acknowledged messages': acknowledged.flatMap(({ messages }) => messages).length,
+    'failed calls': parcels.flatMap(({ outcomes }) => outcomes.filter(({ error }) => error)).length,
     'reported ids': applications.flatMap(({ reported }) => [...reported]).length,
   }
   return { violation, counts }
