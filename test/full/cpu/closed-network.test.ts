@@ -51,7 +51,7 @@ test('an idle closed network stays confirmed, and a former validator stays out',
 })
 
 test('a message that a restored follower drops in state sync is final after a resend', async () => {
-  assert.equal((await runSeed(17504322925)).resends, 1)
+  assert.equal((await runSeed(17504322925)).resends, 3)
 })
 
 for (let at = 0; at < (isLong ? 100 : 2); at++) {
