@@ -129,37 +129,19 @@ export function isNotThere(reply: Pick<Reply, 'status' | 'body'>): boolean {
 
 /** Whether a response is a node's own 404, for a resource or for a route. */
 export function isNodesNotFound({ status, body }: Pick<Reply, 'status' | 'body'>): boolean {
-  return (
-    status === 404 && (body as { type?: unknown } | null | undefined)?.type === `${problemPrefix}not-found`
-  )
+  return status === 404 && problemOf(body).code === 'not-found'
 }
 
-/** Whether an error response is a node's own, and not a proxy's. */
-export function isNodesProblem({ body }: Pick<Reply, 'body'>): boolean {
-  return String((body as { type?: unknown } | null | undefined)?.type).startsWith(problemPrefix)
-}
-
-/** Whether a busy node would refuse any other request of this client too. */
-export function isBusyForAll({ body }: Pick<Reply, 'body'>): boolean {
-  const { type } = (body ?? {}) as { type?: unknown }
-  return type === `${problemPrefix}rate-limited` || type === `${problemPrefix}not-ready`
+/** The code of a node's own error, which a proxy's lacks, and why the node is not ready. */
+export function problemOf(body: unknown): { code?: string; reasonCode?: unknown; minSince?: unknown } {
+  const { type, reasonCode, minSince } = (body ?? {}) as Record<string, unknown>
+  const isOwn = typeof type === 'string' && type.startsWith(problemPrefix)
+  return { reasonCode, minSince, ...(isOwn && { code: type.slice(problemPrefix.length) }) }
 }
 
 /** Whether a node's status or error says that its disk has stalled. */
 export function isDiskStalled({ body }: Pick<Reply, 'body'>): boolean {
-  return (body as { reasonCode?: unknown } | null | undefined)?.reasonCode === 'disk-stalled'
-}
-
-export function isCatchingUp({ body }: Pick<Reply, 'body'>): boolean {
-  return (body as { reasonCode?: unknown } | null | undefined)?.reasonCode === 'catching-up'
-}
-
-export function isNoValidator({ body }: Pick<Reply, 'body'>): boolean {
-  return (body as { type?: unknown } | null | undefined)?.type === `${problemPrefix}no-validator`
-}
-
-export function isOverQuota({ body }: Pick<Reply, 'body'>): boolean {
-  return (body as { type?: unknown } | null | undefined)?.type === `${problemPrefix}over-quota`
+  return problemOf(body).reasonCode === 'disk-stalled'
 }
 
 /** Maps an unsuccessful response to an error. */
@@ -179,21 +161,20 @@ export function errorOfReply({
       { node, status },
     )
   }
-  if (isDiskStalled({ body }))
-    return new DiskStalled('failed', `${node} responded: ${sentence}`, { node, status })
-  const { type, minSince } = (body ?? {}) as Record<string, unknown>
+  const { code, reasonCode, minSince } = problemOf(body)
+  const [response, details] = [`${node} responded: ${sentence}`, { node, status }]
+  if (reasonCode === 'disk-stalled') return new DiskStalled('failed', response, details)
   if (status === 410 && typeof minSince === 'number') return new TooOldToResend(node, minSince)
   // Fail over instead of retrying a node that reaches no validator.
-  if (isNoValidator({ body }))
-    return new (isCatchingUp({ body }) ? CatchingUp : NoValidator)(
-      'failed',
-      `${node} responded: ${sentence}`,
-      { node, status },
-    )
+  if (code === 'no-validator')
+    return new (reasonCode === 'catching-up' ? CatchingUp : NoValidator)('failed', response, details)
   if (status === 503 || status === 429)
-    return new ClientError('busy', `${node} is busy: ${sentence}`, { node, status })
-  const code = type === `${problemPrefix}other-chain` ? 'other-chain' : status >= 500 ? 'failed' : 'refused'
-  return new ClientError(code, `${node} responded: ${sentence}`, { node, status })
+    return new ClientError('busy', `${node} is busy: ${sentence}`, details)
+  return new ClientError(
+    code === 'other-chain' ? code : status >= 500 ? 'failed' : 'refused',
+    response,
+    details,
+  )
 }
 
 /** The error for an oversized response. */

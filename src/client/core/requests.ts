@@ -16,13 +16,9 @@ import {
   type Exchange,
   errorOfReply,
   exchange,
-  isBusyForAll,
-  isCatchingUp,
   isNodesNotFound,
-  isNodesProblem,
   isNotThere,
-  isNoValidator,
-  isOverQuota,
+  problemOf,
   type ReceivedReply,
   type Reply,
 } from './exchange.ts'
@@ -122,19 +118,13 @@ export async function requestOnce(context: OneNode, { olderPath, ...request }: R
 
 /** A request that names a node wants only that node's response. Any other wants a node that can serve it. */
 function lackOf(reply: Reply, { path, nodeId, isElsewhereAsked }: Request): Lack | undefined {
-  const { status } = reply
-  if (nodeId !== undefined)
-    return status === 412 && withoutInstance(reply.nodeId) !== withoutInstance(nodeId)
-      ? 'other-node'
-      : undefined
-  const isTooOld = status === 400 && /^\/v1\/messages\?.*since=/.test(path) && !checksSince(reply.nodeId)
-  if (isTooOld) return 'other-node'
-  if (isNoValidator(reply)) return isCatchingUp(reply) ? 'behind' : 'other-node'
-  return prunedOf(reply) ?? (isElsewhereAsked && isInconclusive(reply) ? 'absent' : undefined)
-}
-
-function prunedOf(reply: Pick<Reply, 'status'>): Lack | undefined {
-  return isPruned(reply) ? 'pruned' : undefined
+  const { code, reasonCode } = problemOf(reply.body)
+  const isOfOther = reply.status === 412 && withoutInstance(reply.nodeId) !== withoutInstance(nodeId)
+  if (nodeId !== undefined) return isOfOther ? 'other-node' : undefined
+  if (code === 'no-validator') return reasonCode === 'catching-up' ? 'behind' : 'other-node'
+  if (reply.status === 400 && /^\/v1\/messages\?.*since=/.test(path) && !checksSince(reply.nodeId))
+    return 'other-node'
+  return isPruned(reply) ? 'pruned' : isElsewhereAsked && isInconclusive(reply) ? 'absent' : undefined
 }
 
 function noteBusy(
@@ -142,11 +132,13 @@ function noteBusy(
   reply: ReceivedReply,
   cause: ClientError,
 ): Busy {
-  const isOfProxy = !isNodesProblem(reply)
-  if (!isOfProxy) endpoints.noteNode()
-  const asked = { askedMs: retryAfterMs(reply.retryAfter), isThrottled: !isBusyForAll(reply), isOfProxy }
-  const isSpent = asked.isThrottled && reply.status === 429 && asked.askedMs > busyTimeoutMs
-  const error = new (isSpent || isOverQuota(reply) ? OverQuota : Busy)(cause, asked)
+  const { code } = problemOf(reply.body)
+  if (code !== undefined) endpoints.noteNode()
+  // After these two, the node would refuse any other request of this client too.
+  const isThrottled = code !== 'rate-limited' && code !== 'not-ready'
+  const asked = { askedMs: retryAfterMs(reply.retryAfter), isThrottled, isOfProxy: code === undefined }
+  const isSpent = isThrottled && reply.status === 429 && asked.askedMs > busyTimeoutMs
+  const error = new (isSpent || code === 'over-quota' ? OverQuota : Busy)(cause, asked)
   if (reply.retryAfter !== null) endpoints.of(node).pause = { untilMs: now() + error.waitMs, error }
   return error
 }
@@ -156,7 +148,7 @@ function noteBusy(
 export function fromAnyNode<R extends Pick<Reply, 'status' | 'nodeId'>>(
   context: OneNode,
   send: () => Promise<R>,
-  findLack: (reply: R) => Lack | undefined = prunedOf,
+  findLack: (reply: R) => Lack | undefined = (reply) => (isPruned(reply) ? 'pruned' : undefined),
 ): Promise<R> {
   const { node } = context
   const { balancers } = context.endpoints

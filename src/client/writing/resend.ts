@@ -10,14 +10,12 @@ import type { Entry, SentLog } from './sent-log.ts'
 import { readStatus } from './status.ts'
 import { mergedBytesMax, type Submission } from './submission.ts'
 
-type Post = (submission: Submission) => Promise<void>
-
 interface Resending {
   readonly log: Pick<SentLog, 'isOpen' | 'close'>
   readonly sent: readonly Entry[]
   /** Older messages that cannot be resent. Any that are pending at the node are awaited first. */
   readonly before: readonly MessageId[]
-  readonly post: Post
+  readonly post: (submission: Submission) => Promise<void>
 }
 
 interface Resent {
@@ -31,6 +29,8 @@ interface Part {
   readonly isGroup: boolean
   sizeBytes: number
 }
+
+const tooOld = 'they may be final in blocks that it has pruned; look them up at an archive node'
 
 /** A node finds messages too old that another may still take. It counts as failed once, and then they are reported. */
 export class FirstRefusal extends TooOldToResend {}
@@ -47,7 +47,7 @@ export async function resend(context: OneNode, resending: Resending): Promise<vo
   if (unsettled.length === 0) return
   const { finalHeight = 0, isReady } = await readStatus(context)
   const parts: Part[] = []
-  const expired: MessageId[] = []
+  const expired: Resent[] = []
   for (const entry of unsettled) {
     const { json, ids, isGroup } = entry
     // A restore without any peer that has later blocks takes the chain back.
@@ -56,14 +56,20 @@ export async function resend(context: OneNode, resending: Resending): Promise<vo
       const id = ids[at] as MessageId
       // If the application has sent a message twice, the first time counts.
       if (!open.delete(id)) return []
-      if ((message.expiresAt ?? Infinity) > finalHeight) return { id, json: JSON.stringify(message), entry }
-      expired.push(id)
+      const resent = { id, json: JSON.stringify(message), entry }
+      if ((message.expiresAt ?? Infinity) > finalHeight) return resent
+      expired.push(resent)
       return []
     })
     if (isGroup && messages.length === ids.length) parts.push({ messages, isGroup, sizeBytes: 0 })
     else for (const message of messages) append(parts, message)
   }
-  await giveUp(context, log, expired, 'their expiresAt has passed; look them up before you replace them')
+  await giveUp(
+    context,
+    resending,
+    expired,
+    'their expiresAt has passed; look them up before you replace them',
+  )
   const rest = parts.flatMap(({ messages }) => messages)
   for (const part of parts) await submitPart(context, { ...resending, rest }, part)
 }
@@ -97,68 +103,44 @@ async function submitPart(
   } catch (error) {
     if (error instanceof TooOldToResend && error.minSince > since) {
       const later = rest.slice(rest.indexOf(messages[0] as Resent))
-      await onTooOld(
-        context,
-        log,
-        later.filter(({ entry }) => entry.since < error.minSince),
-      )
+      const old = later.filter(({ entry }) => entry.since < error.minSince)
+      await giveUp(context, resending, old, tooOld)
       return submitPart(context, resending, { messages, isGroup })
     }
     if (!(error instanceof ClientError)) throw error
     const canSplit = !isGroup && messages.length > 1
     if (error.status !== 422 && !isPruned(error) && !(error.status === 413 && canSplit)) throw error
-    if (!canSplit) return giveUp(context, log, content.ids, error.message)
+    if (!canSplit) return giveUp(context, resending, messages, error.message)
     const half = messages.length >> 1
     await submitPart(context, resending, { messages: messages.slice(0, half), isGroup })
     await submitPart(context, resending, { messages: messages.slice(half), isGroup })
   }
 }
 
-/** @throws FirstRefusal if another node should get its turn; ClientError */
-async function onTooOld(context: OneNode, log: Resending['log'], old: readonly Resent[]): Promise<void> {
-  const { node, endpoints } = context
-  const ids = await unsettledAmong(
-    context,
-    log,
-    old.map(({ id }) => id),
-  )
-  const isFirst = old.some(({ id, entry }) => log.isOpen(id) && !entry.refusers.has(node))
-  for (const { entry } of old) entry.refusers.add(node)
-  if (isFirst && endpoints.writeOrder.length > 1) throw new FirstRefusal(node, Infinity)
-  for (const id of ids) log.close(id, 'too-old')
-  const why = 'they may be final in blocks that it has pruned; look them up at an archive node'
-  endpoints.reports.noteAbandoned(node, ids, why)
-}
-
-/** Stops resending messages that every node would refuse, and reports them. @throws ClientError */
+/** Stops resending messages, and reports those that no node knows as settled. First waits for any that this node has heard of,
+ *  which later ones must not overtake. @throws FirstRefusal if another node should get its turn; ClientError */
 async function giveUp(
   context: OneNode,
-  log: Resending['log'],
-  all: readonly MessageId[],
+  { log }: Resending,
+  messages: readonly Resent[],
   why: string,
 ): Promise<void> {
-  const ids = await unsettledAmong(context, log, all)
-  for (const id of ids) log.close(id, 'refused')
-  context.endpoints.reports.noteAbandoned(context.node, ids, why)
-}
-
-/** The messages that no node knows as settled. First waits for any that this node has heard of, which later ones must not
- *  overtake. @throws ClientError */
-async function unsettledAmong(
-  context: OneNode,
-  log: Resending['log'],
-  ids: readonly MessageId[],
-): Promise<MessageId[]> {
-  if (ids.length === 0) return []
+  const { node, endpoints } = context
+  const ids = messages.map(({ id }) => id)
+  if (ids.length === 0) return
   await untilNonePending(context, ids)
-  const everywhere = { ...context, nodes: context.endpoints.writeOrder, busyTimeoutMs: 0 }
-  const { answers } = await askAll(
-    everywhere,
-    (own) => lookUp(own, ids),
-    (open) => open.size === 0,
-  )
+  const everywhere = { ...context, nodes: endpoints.writeOrder, busyTimeoutMs: 0 }
+  const ask = (own: OneNode) => lookUp(own, ids)
+  const { answers } = await askAll(everywhere, ask, (open) => open.size === 0)
   for (const id of ids) if (answers.some((open) => !open.has(id))) log.close(id)
-  return ids.filter((id) => log.isOpen(id))
+  if (why === tooOld && endpoints.writeOrder.length > 1) {
+    const isFirst = messages.some(({ id, entry }) => log.isOpen(id) && !entry.refusers.has(node))
+    for (const { entry } of messages) entry.refusers.add(node)
+    if (isFirst) throw new FirstRefusal(node, Infinity)
+  }
+  const unsettled = ids.filter((id) => log.isOpen(id))
+  for (const id of unsettled) log.close(id, why === tooOld ? 'too-old' : 'refused')
+  endpoints.reports.noteAbandoned(node, unsettled, why)
 }
 
 /** @throws ClientError `busy` after `busyTimeoutMs`. */

@@ -133,10 +133,9 @@ async function post(
 }
 
 function pathOf({ isGroup, withReceipt }: Submission, since: number | undefined): string {
-  const query = [isGroup && 'group=true', withReceipt && 'receipt=true', since && `since=${since}`].filter(
-    Boolean,
-  )
-  return `/v1/messages${query.length === 0 ? '' : '?'}${query.join('&')}`
+  const parts = [isGroup && 'group=true', withReceipt && 'receipt=true', since && `since=${since}`]
+  const query = parts.filter(Boolean).join('&')
+  return `/v1/messages${query && '?'}${query}`
 }
 
 function isNodeBusy(error: unknown): boolean {

@@ -29,7 +29,7 @@ export default [
     name: 'refused-resend-is-dropped-in-silence',
     patch: {
       file: 'client/writing/resend.ts',
-      from: ' giveUp(context, log, content.ids, error.message)',
+      from: ' giveUp(context, resending, messages, error.message)',
       to: '',
     },
     killedBy: 'a failover reports messages that have expired, or that the next node refuses',
