@@ -166,6 +166,10 @@
 # a TLS address. off: use the keys in this home. (DISEQ_SIGNER)
 #signer: off
 
+# While the chain has a validator of this name, /health/ready fails unless this node signs for it. A
+# disruption budget then counts only validators that vote. (DISEQ_VALIDATOR_NAME)
+#validatorName: ""
+
 # Whether this validator signs attestations for Ethereum contracts: final blocks on request, and every
 # validator set change. It cannot attest pruned blocks (docs/guides/ethereum.md). (DISEQ_ATTEST)
 #attest: off

@@ -1,6 +1,6 @@
 # A validator or follower in a container; see docs/run/install.md. NODE_HOME is its home, created by "diseq init".
 # It must be owned by user 1000.
-#   NODE_HOME=./home docker compose -f config/docker/compose.yaml up -d
+#   NODE_HOME="$PWD/home" docker compose -f config/docker/compose.yaml up -d
 name: diseq-node
 
 services:

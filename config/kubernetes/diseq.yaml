@@ -1,12 +1,12 @@
-# A network of four validators; docs/run/install.md explains the settings. Replace the image with your build of the Dockerfile.
-# Each pod creates its keys on its own volume, and then waits for the genesis file:
+# A closed network of four validators, which needs four free cores; docs/run/kubernetes.md is its manual. Replace the image with your
+# build of the Dockerfile. Each pod creates its keys on its own volume, and then waits for the genesis file:
 #   kubectl apply -f diseq.yaml
-#   for n in 0 1 2 3; do kubectl exec diseq-$n -c init -- diseq keys --name diseq-$n > diseq-$n.json; done
-#   diseq genesis --chain harbour --validator diseq-?.json > genesis.json
+#   diseq accounts add pods --bytes-per-day 0 --accounts-file accounts.yaml > token
+#   kubectl create secret generic diseq-accounts --from-file accounts.yaml --from-file token
+#   for n in 0 1 2 3; do until kubectl exec diseq-$n -c init -- cat /data/record.json > diseq-$n.json; do sleep 2; done; done
+#   diseq genesis --closed --chain harbour --validator diseq-?.json > genesis.json
 #   kubectl create configmap diseq-genesis --from-file genesis.json
-# A closed network keeps its guards outside the volumes (docs/run/permissioned.md):
-#   kubectl create secret generic diseq-accounts --from-file accounts.yaml
-#   kubectl create configmap diseq-settings --from-literal DISEQ_PERMISSIONED=on --from-literal DISEQ_ACCOUNTS_FILE=/accounts/accounts.yaml
+# For an open network, leave out --closed and the accounts.
 apiVersion: v1
 kind: Service
 metadata:
@@ -54,6 +54,9 @@ spec:
   replicas: 4
   # The default would wait until the first pod is ready, which it cannot be alone.
   podManagementPolicy: Parallel
+  # A rolling update ignores the disruption budget, and would stop a validator while another is down. After a change of the
+  # template or the settings, run "diseq kubernetes restart".
+  updateStrategy: { type: OnDelete, rollingUpdate: null }
   selector:
     matchLabels:
       app.kubernetes.io/name: diseq
@@ -84,40 +87,12 @@ spec:
           image: diseq
           imagePullPolicy: IfNotPresent
           command:
-            - sh
-            - -ec
-            - |
-              lost="$DISEQ_HOME.lost"
-              # Turns keepGuards on. Unlike its variable, the file does not stop an older image during a rollback.
-              keep_guards() { touch "$DISEQ_HOME/guards.yaml"; }
-              [ ! -e "$DISEQ_HOME/genesis.json" ] || [ -e "$lost" ] || { keep_guards; exit 0; }
-              [ -e /genesis/genesis.json ] || diseq keys --name "$(POD_NAME)"
-              until [ -e /genesis/genesis.json ]; do sleep 2; done
-              # The voting key of the validator with this pod's name. Only the network knows those that joined after genesis.
-              lookup="const own = ({ validators }) => validators.find(({ name }) => name === '$(POD_NAME)')?.votingKey
-                const [key, host] = [own(require('/genesis/genesis.json')), process.env.DISEQ_API_SERVICE_HOST]
-                const headers = fs.existsSync('/accounts/token') ? { authorization: 'Bearer ' + fs.readFileSync('/accounts/token', 'utf8').trim() } : {}
-                if (key || !host) console.log(key ?? '')
-                else fetch('http://' + (host.includes(':') ? '[' + host + ']' : host) + ':' + process.env.DISEQ_API_SERVICE_PORT + '/v1/validators', { headers })
-                  .then(async (reply) => [401, 403].includes(reply.status)
-                    ? console.error('without a valid token in the Secret diseq-accounts, this pod cannot ask whether it is a validator; it continues as a follower')
-                    : console.log(own(await reply.json()) ?? ''))
-                  .catch(() => { console.error('waiting for a ready node, to ask whether this pod is a validator'); process.exit(1) })"
-              until key=$(node -e "$lookup"); do sleep 2; done
-              has_key() { [ -s "$DISEQ_HOME/keys/voting.seed" ] && diseq keys 2>/dev/null | grep -qi "$key"; }
-              if [ -n "$key" ] && ! has_key; then
-                touch "$lost"
-                echo "$(POD_NAME) is a validator, but its keys are not on this volume. Restore $DISEQ_HOME/keys from a backup, or delete $lost to continue without them." >&2
-                while [ -e "$lost" ] && ! has_key; do sleep 2; done
-              fi
-              peers=$(node -p "require('/genesis/genesis.json').validators
-                .map(({ name, peerId }) => '/dns4/' + name + '.diseq/tcp/9080/p2p/' + peerId).join(' ')")
-              checkpoint=/genesis/checkpoint.json
-              if [ -e "$checkpoint" ]; then set -- --checkpoint "$checkpoint"; fi
-              [ -e "$DISEQ_HOME/genesis.json" ] || diseq init --genesis /genesis/genesis.json "$@" --bootstrap $peers
-              keep_guards
-              # The signing record was lost with the volume.
-              [ ! -e "$lost" ] || { diseq signing resume; rm "$lost"; }
+            - diseq
+            - kubernetes
+            - init
+            - --name=$(POD_NAME)
+            - --genesis=/genesis/genesis.json
+            - --accounts-file=/accounts/accounts.yaml
           env:
             - { name: POD_NAME, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
             # The volume's root belongs to root, and has lost+found.
@@ -141,6 +116,8 @@ spec:
           env:
             - { name: POD_NAME, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
             - { name: DISEQ_HOME, value: /data/home }
+            # A validator's pod is ready only while it signs, so that the disruption budget counts votes.
+            - { name: DISEQ_VALIDATOR_NAME, value: $(POD_NAME) }
             # A pod's IP address changes at every restart.
             - { name: DISEQ_ANNOUNCE, value: /dns4/$(POD_NAME).diseq/tcp/9080 }
           ports:
@@ -160,8 +137,7 @@ spec:
             httpGet: { path: /health/ready, port: http }
             periodSeconds: 5
             timeoutSeconds: 5
-            # Lets a validator resume signing before an update or an eviction stops the next one. minReadySeconds is no
-            # substitute, because some Kubernetes versions ignore it with Parallel.
+            # Lets a validator connect to all others before an eviction stops the next one.
             successThreshold: 3
           resources:
             requests: { cpu: '1', memory: 1Gi }

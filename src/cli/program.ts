@@ -47,6 +47,7 @@ const commands: Record<string, Record<string, () => Promise<AddCommand>>> = {
     status: async () => (await import('./commands/status.ts')).addStatusCommand,
     access: async () => (await import('./commands/access.ts')).addAccessCommand,
     signer: async () => (await import('./commands/signer.ts')).addSignerCommand,
+    kubernetes: async () => (await import('./commands/kubernetes.ts')).addKubernetesCommand,
     'blob-proxy': async () => (await import('./commands/blob-proxy.ts')).addBlobProxyCommand,
   },
   'Accounts and billing:': {

@@ -19,3 +19,14 @@ export function recordGuards(home: string, config: Pick<NodeConfig, (typeof keys
   const text = [introduction, ...lines].join('')
   if (!existsSync(path) || readFileSync(path, 'utf8') !== text) replaceFileSync(path, text)
 }
+
+/** Turns `keepGuards` on for a stopped node. Unlike its variable, the file does not stop an older release during a rollback.
+ *  @param accountsFile is recorded, unless a path already is. @throws the system error */
+export function keepGuards(home: string, accountsFile: string | undefined): void {
+  const path = homePaths(home).guards
+  const before = existsSync(path) ? readFileSync(path, 'utf8') : undefined
+  const isDue = accountsFile !== undefined && !/^accountsFile:/m.test(before ?? '')
+  if (before !== undefined && !isDue) return
+  const line = isDue ? stringify({ accountsFile }, { lineWidth: 0 }) : ''
+  replaceFileSync(path, `${(before || introduction).trimEnd()}\n${line}`)
+}

@@ -155,6 +155,14 @@ export const proxies = textList({
   read: where(isAddressOrRange),
 })
 
+/** A validator's name; empty for none. */
+export const validatorName: OptionType<string> = {
+  form: 'NAME',
+  fromYaml: (value) => (typeof value === 'string' ? { value } : { needed: "expected a validator's name" }),
+  fromText: (value) => ({ value }),
+  toYaml: (value) => value,
+}
+
 /** Formats HOST:PORT, with brackets around an IPv6 address. */
 export function formatHostPort({ host, port }: HostPort): string {
   return host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`

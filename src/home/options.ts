@@ -16,6 +16,7 @@ import {
   ownedPeerIds,
   peerIds,
   proxies,
+  validatorName,
 } from './option-types.ts'
 import { signerAddressOrOff } from './signer-address.ts'
 
@@ -195,6 +196,11 @@ const options = {
   signer: option(signerAddressOrOff, undefined, signing, {
     description:
       'Remote signer that holds this validator\'s keys ("diseq signer", docs/run/signer.md): a local socket path or a TLS address. off: use the keys in this home.',
+    isPerNode: true,
+  }),
+  validatorName: option(validatorName, '', signing, {
+    description:
+      'While the chain has a validator of this name, /health/ready fails unless this node signs for it. A disruption budget then counts only validators that vote.',
     isPerNode: true,
   }),
   attest: option(oneOf(['off', 'on']), 'off', signing, {

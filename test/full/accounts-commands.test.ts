@@ -120,6 +120,8 @@ const whileStopped: readonly Row[] = [
     /^Final blocks/m,
   ],
   ['start --home @net/node0 --accounts-file @moved/accounts.yaml &', /Running/],
+  ['kubernetes init --home @new --name node1 --genesis @other', /^\s*$/],
+  ['kubernetes restart --help', /disruption budget/],
   ['simulate --validators 1 --faults none', /./],
   ['completion bash', /rotate/],
 ]

@@ -1,5 +1,5 @@
 // Emulates the kubelet for config/kubernetes/diseq.yaml: gives pods the manifest's variables, and runs its init
-// container's script.
+// container's command.
 import assert from 'node:assert/strict'
 import { readFileSync, renameSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -11,35 +11,46 @@ import { type Child, childEnvironment, spawn } from '../support/spawn.ts'
 import { run } from './command.ts'
 
 interface Container {
-  readonly command: readonly [string, string, string]
+  readonly command: readonly string[]
   readonly env: readonly { readonly name: string; readonly value?: string }[]
 }
 
-const manifest = readFileSync(new URL('../../config/kubernetes/diseq.yaml', import.meta.url), 'utf8')
-const statefulSet = parseAllDocuments(manifest).find((each) => each.get('kind') === 'StatefulSet')
-const spec: Record<'initContainers' | 'containers', [Container]> = statefulSet?.toJS().spec.template.spec
+const shipped = readFileSync(new URL('../../config/kubernetes/diseq.yaml', import.meta.url), 'utf8')
+
+function podSpecOf(manifest: string): Record<'initContainers' | 'containers', [Container]> {
+  const statefulSet = parseAllDocuments(manifest).find((each) => each.get('kind') === 'StatefulSet')
+  return statefulSet?.toJS().spec.template.spec
+}
 
 /** The image's commands, as shell functions. */
 export const shellCommands = `node() { "${process.execPath}" "$@"; }\ndiseq() { node "${commandFile}" "$@"; }`
 
 /** The node container's variables, except for its home. */
 export function podEnvironment(pod: string): NodeJS.ProcessEnv {
-  const given = spec.containers[0].env.filter(({ name }) => name !== 'DISEQ_HOME')
+  const given = podSpecOf(shipped).containers[0].env.filter(({ name }) => name !== 'DISEQ_HOME')
   return Object.fromEntries(
     given.map(({ name, value = pod }) => [name, value.replaceAll('$(POD_NAME)', pod)]),
   )
 }
 
-/** Starts a pod's init container. @param folder stands for the mounts of the genesis file and the accounts. */
-export function startInit(
-  scope: TestScope,
-  { name, home, folder, env }: { name: string; home: string; folder: string; env?: NodeJS.ProcessEnv },
-): Child {
-  const [shell, flags, script] = spec.initContainers[0].command
-  const own = script.replaceAll('$(POD_NAME)', name).replace(/\/(genesis|accounts)\//g, () => `${folder}/`)
-  return spawn(scope, shell, [flags, `${shellCommands}\n${own}`], {
-    env: { ...childEnvironment, ...env, DISEQ_HOME: home },
-  })
+interface Pod {
+  readonly name: string
+  readonly home: string
+  /** Stands for the mounts of the genesis file and the accounts. */
+  readonly folder: string
+  readonly env?: NodeJS.ProcessEnv
+}
+
+/** Starts a pod's init container. */
+export function startInit(scope: TestScope, { name, home, folder, env }: Pod, manifest = shipped): Child {
+  const [program, ...args] = podSpecOf(manifest).initContainers[0].command.map((word) =>
+    word.replaceAll('$(POD_NAME)', name).replace(/\/(genesis|accounts)\//g, () => `${folder}/`),
+  )
+  const options = { env: { ...childEnvironment, ...env, DISEQ_HOME: home } }
+  // Earlier releases had a script.
+  if (program === 'sh') return spawn(scope, program, ['-ec', `${shellCommands}\n${args[1]}`], options)
+  assert.equal(program, 'diseq')
+  return spawn(scope, process.execPath, [commandFile, ...args], options)
 }
 
 /** Runs the init containers, while an operator makes the genesis file as the manifest's header says. */

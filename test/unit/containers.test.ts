@@ -67,6 +67,21 @@ test('one service builds the image for all the others, and no file pulls it', ()
   }
 })
 
+test('the examples of the Compose files name absolute paths, which Compose does not resolve from its file', () => {
+  for (const path of ['config/docker/compose.yaml', 'config/docker/closed.yaml', 'bootstrap/compose.yaml']) {
+    const values = textOf(path).match(/(?<=^# {3}.*[A-Z]=)\S+/gm) ?? []
+    assert.ok(values.length > 0 && values.every((value) => value.startsWith('"$PWD/')), `${path}: ${values}`)
+  }
+})
+
+test("the Kubernetes manifest's header is the manual's launch, and only an eviction stops a pod", () => {
+  const manifest = textOf('config/kubernetes/diseq.yaml')
+  const header = manifest.match(/(?<=^# {3}).*\n/gm)?.join('')
+  assert.equal(header, /```sh\n([^`]*)/.exec(textOf('docs/run/kubernetes.md'))?.[1])
+  assert.match(header ?? '', /diseq genesis --closed/)
+  assert.match(manifest, /^ {2}updateStrategy: \{ type: OnDelete/m)
+})
+
 test('no port is open to the world', () => {
   const ports = Object.values(services).flatMap((service) => service.ports ?? [])
   assert.ok(ports.every((port) => port.startsWith('127.0.0.1:')))

@@ -145,7 +145,9 @@ test('a test follows every page that has commands', () => {
   const files = ['manual', 'consortium', 'examples', 'bootstrap', 'python-package'].map(
     (name) => `full/${name}.test.ts`,
   )
-  const tests = [...files, 'soak/manual.test.ts', 'support/manual/procedures.ts'].map(read).join('\n')
+  const tests = [...files, 'soak/manual.test.ts', 'soak/kubernetes.test.ts', 'support/manual/procedures.ts']
+    .map(read)
+    .join('\n')
   const followed = (path) =>
     tests.includes(`'${path}'`) || tests.includes(`'${path.split('/').join("', '")}'`)
   const withCommands = pages.filter(({ text }) => /^ *```sh/m.test(text)).map(({ path }) => path)

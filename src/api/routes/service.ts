@@ -32,6 +32,8 @@ export function registerProbes(scope: FastifyInstance, { ports }: ApiContext): v
   scope.get('/health/ready', { schema: ready, config }, (_request, reply) => {
     const readiness = ports.readiness()
     if (!readiness.isReady) throw new ApiError('not-ready', readiness.reason)
+    const missed = ports.missedDuty?.()
+    if (missed !== undefined) throw new ApiError('not-ready', missed)
     return sendJson(reply, '{"status":"ready"}')
   })
 }

@@ -107,6 +107,7 @@ export function createViews(home: OpenHome, chain: OpenChain, servers: readonly 
     elapsedMs: () => performance.now(),
     lag: new LagWatch(() => performance.now()),
     poolMaxBytes: config.poolMaxBytes,
+    validatorName: config.validatorName,
     // The repair of a pruned database starts with a state sync.
     usesStateSync: config.history !== 'all' || (home.old?.firstHeight ?? 1) > 1,
     signing: role.signing,

@@ -1,4 +1,4 @@
-// A lost volume is never taken for a first start. Runs the scripts of the Kubernetes manifest and of compose.yaml.
+// A lost volume is never taken for a first start. Runs the Kubernetes manifest's init container, and the script of compose.yaml.
 import assert from 'node:assert/strict'
 import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:http'

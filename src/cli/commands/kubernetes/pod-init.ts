@@ -1,0 +1,176 @@
+// A pod's init container. It must tell a first start from a lost volume, because a validator that signs without its
+// signing record can double-sign, and one that takes new keys silently leaves the network a validator short.
+import { chmodSync, rmSync } from 'node:fs'
+import { dirname, join, resolve } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { isClosedChain } from '../../../home/closed.ts'
+import { loadConfig } from '../../../home/config.ts'
+import { readGenesisFile } from '../../../home/genesis.ts'
+import { keepGuards } from '../../../home/guards.ts'
+import { HomeError, homePaths, makeHome } from '../../../home/home.ts'
+import {
+  exposedKeyFiles,
+  hasKeys,
+  publicKeysOf,
+  randomKeys,
+  readKeys,
+  writeKeys,
+} from '../../../home/keys.ts'
+import { readSentFile } from '../../../home/sent-json.ts'
+import { withSigningRecord } from '../../../home/signing-file.ts'
+import { isThere } from '../../../home/text.ts'
+import { validatorRecordOf } from '../../../home/validator-record.ts'
+import { replaceFileSync } from '../../../storage/whole-file.ts'
+import type { Genesis } from '../../../types/index.ts'
+import { errorCode } from '../../../util/errors.ts'
+import type { Terminal } from '../../terminal.ts'
+import { knownValidators, type Member, mountedCheckpoint, type Pod } from './pod.ts'
+
+const pollMs = 1_000
+
+/** Resolves when the home is safe to start. An interrupted call is completed by the next. @throws HomeError */
+export async function initPod(pod: Pod, terminal: Terminal): Promise<void> {
+  const { home, accountsFile } = pod
+  if (!isThere(homePaths(home).genesis) || isThere(markerOf(pod))) await new PodSetUp(pod, terminal).run()
+  keepGuards(home, accountsFile !== undefined && isThere(accountsFile) ? resolve(accountsFile) : undefined)
+}
+
+/** Exists from when the loss of a validator's keys is noticed until its home is whole. An operator deletes it to give up. */
+function markerOf({ home }: Pod): string {
+  return `${resolve(home)}.lost`
+}
+
+class PodSetUp {
+  readonly #pod: Pod
+  readonly #terminal: Terminal
+  #isLost: boolean
+  #validators: readonly Member[] = []
+
+  constructor(pod: Pod, terminal: Terminal) {
+    this.#pod = pod
+    this.#terminal = terminal
+    this.#isLost = isThere(markerOf(pod))
+  }
+
+  async run(): Promise<void> {
+    const { home, name, genesis: file } = this.#pod
+    if (!isThere(file)) this.#offerRecord()
+    await this.#waitFor(() => (isThere(file) ? undefined : `Waiting for the genesis file, ${file}.`))
+    const genesis = readGenesisFile(file)
+    await this.#waitFor(() => this.#accountsObstacle(genesis))
+    const isFirstStart =
+      !this.#isLost && genesis.validators.some((each) => each.name === name && this.#has(each))
+    if (!isFirstStart) await this.#waitFor(() => this.#keysObstacle(genesis))
+    const isRestored = this.#isLost && hasKeys(home)
+    // Even if the operator has deleted it: after a crash, these keys must not pass for new ones.
+    if (isRestored) replaceFileSync(markerOf(this.#pod), '')
+    // "kubectl cp" and "tar" may have loosened them.
+    for (const path of exposedKeyFiles(home)) chmodSync(path, 0o600)
+    if (!isThere(homePaths(home).genesis)) this.#makeHome(genesis)
+    if (isRestored) {
+      await this.#waitFor(() => this.#startRecovery())
+      // The end of this process kills a "diseq restore" that has released its lock, but not yet reported success.
+      await sleep(pollMs)
+    }
+    rmSync(markerOf(this.#pod), { force: true })
+    this.#terminal.note(`${home} is ready for "${genesis.chainId}".`)
+  }
+
+  /** @param obstacle says what is missing, if anything. Files that an operator is copying may be incomplete meanwhile. */
+  async #waitFor(obstacle: () => Promise<string | undefined> | string | undefined): Promise<void> {
+    for (let last = ''; ; await sleep(pollMs)) {
+      const text = await (async () => obstacle())().catch((error: unknown) => {
+        if (!(error instanceof HomeError)) throw error
+        return error.message
+      })
+      if (text === undefined) return
+      if (text !== last) this.#terminal.note(text)
+      last = text
+    }
+  }
+
+  /** A file, so that the operator need not race this process for the keys. */
+  #offerRecord(): void {
+    const { home, name } = this.#pod
+    if (!hasKeys(home)) writeKeys(home, randomKeys())
+    const record = JSON.stringify(validatorRecordOf(readKeys(home), { name, power: 1 }), null, 2)
+    replaceFileSync(join(dirname(resolve(home)), 'record.json'), `${record}\n`)
+    this.#terminal.note(record)
+  }
+
+  /** The node would start closed anyway, but would admit nobody until its next restart. */
+  #accountsObstacle({ chainId }: Genesis): string | undefined {
+    const { home, accountsFile } = this.#pod
+    if (!isClosedChain(chainId) || accountsFile === undefined) return undefined
+    if (isThere(accountsFile) || isThere(homePaths(home).accounts)) return undefined
+    return `The network is closed. Waiting for its accounts file, ${accountsFile}: create the Secret.`
+  }
+
+  async #keysObstacle(genesis: Genesis): Promise<string | undefined> {
+    const { home, name } = this.#pod
+    const marker = markerOf(this.#pod)
+    const { validators, source } = await knownValidators(this.#pod, genesis, this.#terminal.env)
+    this.#validators = validators
+    const ownGenesis = homePaths(home).genesis
+    if (isThere(ownGenesis) && readGenesisFile(ownGenesis).hash !== genesis.hash)
+      return `${home} belongs to another chain. Delete this pod's volume, and restore its own backup.`
+    const named = validators.find((each) => each.name === name)
+    const held = validators.find((each) => this.#has(each))
+    if (named !== undefined && held === named) return undefined
+    if (named !== undefined && held !== undefined)
+      return `This volume has the keys of ${held.name}, which would double-sign. Delete it, and restore the backup of ${name}.`
+    if (this.#isLost && !isThere(marker)) return undefined
+    if (named === undefined && !this.#isLost) return this.#followerObstacle(source)
+    if (!this.#isLost) replaceFileSync(marker, '')
+    this.#isLost = true
+    return hasKeys(home)
+      ? `${name} is a validator, but its keys are not on this volume, which has others. Restore a later backup on an empty volume, or delete ${marker} to continue with these.`
+      : `${name} is a validator, but its keys are not on this volume. Restore its backup to ${home}, or delete ${marker} to continue with new keys, as a follower.`
+  }
+
+  /** Only the network knows the validators that joined after genesis and the checkpoint. */
+  #followerObstacle(source: string): string | undefined {
+    if (source === 'silent') return 'Waiting for a ready node, to ask whether this pod is a validator.'
+    if (source === 'refused')
+      this.#terminal.note(
+        'This pod cannot ask whether it is a validator without a valid token in the Secret; it continues as a follower.',
+      )
+    return undefined
+  }
+
+  #has({ votingKey, peerId }: Member): boolean {
+    if (!hasKeys(this.#pod.home)) return false
+    const own = publicKeysOf(readKeys(this.#pod.home))
+    return own.votingKey === votingKey && own.peerId === peerId
+  }
+
+  #makeHome(genesis: Genesis): void {
+    const { home, name, service } = this.#pod
+    const peers = [...genesis.validators, ...this.#validators]
+      .filter((each) => each.name !== name && /^[a-z0-9-]+$/.test(each.name))
+      .map((each) => [each.name, `/dns4/${each.name}.${service}/tcp/9080/p2p/${each.peerId}`] as const)
+    // The latest keys of each pod.
+    const flags = { bootstrap: [...new Map(peers).values()].join() }
+    const { bootstrap } = loadConfig({ home, flags, env: {} })
+    const path = mountedCheckpoint(this.#pod)
+    const checkpoint = isThere(path) ? readSentFile(path, 'checkpoint') : undefined
+    makeHome({ home, genesis, config: isThere(homePaths(home).config) ? {} : { bootstrap }, checkpoint })
+  }
+
+  /** As `diseq signing resume`: the signing record was lost with the volume. */
+  async #startRecovery(): Promise<string | undefined> {
+    try {
+      await withSigningRecord(
+        this.#pod.home,
+        ({ record, databaseNumber }) => record.startRecovery(databaseNumber),
+        {
+          replacesDamaged: true,
+        },
+      )
+      return undefined
+    } catch (error) {
+      if (errorCode(error) !== 'home-locked') throw error
+      return 'Waiting for the restore to finish.'
+    }
+  }
+}
