@@ -4,6 +4,10 @@
 export const allowedSkips = [
   { reason: /^this machine has no IPv6$/, because: 'many containers have none, and it cannot be installed' },
   { reason: /^one core$/, because: 'the test needs two threads that run at the same time' },
+  {
+    reason: /^needs cgroup v1 or hybrid$/,
+    because: '.ci/cluster cannot run on a machine that has only cgroup v2, and that is set at boot',
+  },
 ]
 
 if (process.platform !== 'linux')
