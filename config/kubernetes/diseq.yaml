@@ -1,7 +1,7 @@
 # A closed network of four validators, which needs four free cores; docs/run/kubernetes.md is its manual. Replace the image with your
 # build of the Dockerfile. Each pod creates its keys on its own volume, and then waits for the genesis file:
 #   kubectl apply -f diseq.yaml
-#   diseq accounts add pods --bytes-per-day 0 --accounts-file accounts.yaml > token
+#   diseq accounts add pods --of self --bytes-per-day 0 --accounts-file accounts.yaml > token
 #   kubectl create secret generic diseq-accounts --from-file accounts.yaml --from-file token
 #   for n in 0 1 2 3; do until kubectl exec diseq-$n -c init -- cat /data/record.json > diseq-$n.json; do sleep 2; done; done
 #   diseq genesis --closed --chain harbour --validator diseq-?.json > genesis.json
