@@ -24,7 +24,7 @@ export interface Member {
   readonly power: number
 }
 
-export interface KnownValidators {
+interface KnownValidators {
   /** Only those with voting power. */
   readonly validators: readonly Member[]
   /** `refused`: the network wants a token. `silent`: no node is ready. In both cases, the files gave the validators. */
