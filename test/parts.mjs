@@ -55,6 +55,7 @@ export const parts = {
     'full/disk/eras',
     'full/disk/lost-volume',
     'full/disk/only-validator',
+    'full/disk/pod-init',
     'full/disk/restored-validator',
     'full/disk/retention',
     'full/procedures/three',

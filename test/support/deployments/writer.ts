@@ -44,5 +44,5 @@ async function send(): Promise<string | undefined> {
     signal: AbortSignal.timeout(5_000),
   })
   const text = await reply.text()
-  return reply.ok ? /"id":"(\w{64})"/.exec(text)?.[1] : undefined
+  return reply.status === 202 ? JSON.parse(text).ids[0] : undefined
 }
