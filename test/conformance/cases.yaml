@@ -696,6 +696,19 @@ Nodes that are behind, or restored:
       - expect: { a: { queue: [m3] } }
       - reports: [m1, m2]
 
+  - title: a message that was resent below its first height is not resent once that block is pruned
+    client: { nodes: [a] }
+    steps:
+      - set: { a: { minHeight: 400, status: { finalHeight: 399 } } }
+      - send: m1
+      - set: { a: { instance: restored, queue: [], minHeight: 3, status: { finalHeight: 2 } } }
+      - send: m2
+      - finalize: a
+      - set: { a: { instance: restarted, lacks: [m1], minSince: 100, minHeight: 500, status: { finalHeight: 499 } } }
+      - send: m3
+      - expect: { a: { requests: [m1, m1, m2, m3] } }
+      - reports: [m1]
+
   - title: a wait outlasts a node that $name
     each: { is catching up: catching-up, reaches no validator: no-validators }
     client: { nodes: [a] }
