@@ -24,6 +24,8 @@ class Error(Exception):
     _is_undelivered = False
     # If a repeat is too old for the node: the lowest `since` that it accepts.
     _min_since: float = 0
+    # The node will be used after all, unless another one succeeds first.
+    _is_provisional = False
     # The node's reason code, if it is not ready and later blocks may have what it did not find.
     _not_ready: str | None = None
 

@@ -117,6 +117,8 @@ class Failover:
                 return result
             finally:
                 del self._asked[task]
+        if any(error._is_provisional for error in errors):
+            return await self.round(action, patience, last)
         raise RoundError(errors)
 
     def url_awaited_by(self, task: asyncio.Task[Any] | None) -> str:

@@ -90,6 +90,8 @@ class Order:
         self.given_up: OrderedDict[str, None] = OrderedDict()
         """The last messages that were too old to resend."""
         self._caught_up_at: dict[Node, float] = {}
+        # The oldest message that each address has refused as too old.
+        self._refused: dict[Node, str] = {}
         self._learned_at, self._may_have_eras = -math.inf, True
         # The node that has the whole log.
         self._holder: Destination | None = None
@@ -156,7 +158,6 @@ class Order:
         final_height = _final_height_of(status)
         expired = [each for each, record in records.items() if (record.message.expires_at or math.inf) <= final_height]
         self._abandon(to, expired, 'their expires_at has passed; look them up before you replace them')
-        # A node that is only behind proves nothing, until it has taken the messages.
         if status.get('isReady'):
             self._log.rewind(final_height + 1)
         try:
@@ -170,8 +171,6 @@ class Order:
             if is_invalid(error):
                 raise UnavailableError(str(error), code=error.code, node=to.node.url, status=error.status) from error
             raise
-        if status:
-            self._log.rewind(final_height + 1)
         self._caught_up_at[to.node] = time.monotonic()
         return status
 
@@ -196,11 +195,14 @@ class Order:
                 raise
 
     async def _give_up(self, to: Destination, refusal: Error) -> None:
-        """Reports the messages that are too old for the node, unless any node knows that they are settled."""
+        """Reports the messages that are too old for the node, unless they are settled. Other nodes get a turn first."""
         old = [each for each, record in self._log.records.items() if record.since < refusal._min_since]
         await self._await_pending(to, old)
         self.note(await survey(self._failover, list(filter(self.may_resend, old))))
         old = list(filter(self.may_resend, old))
+        if old and len(self._failover.nodes) > 1 and self._refused.get(to.node) != old[0]:
+            self._refused[to.node], refusal._is_provisional = old[0], True
+            raise refusal
         self._abandon(to, old, str(refusal))
         self.given_up.update(dict.fromkeys(old))
         while len(self.given_up) > _MAX_GIVEN_UP:

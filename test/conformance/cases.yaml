@@ -817,11 +817,30 @@ Exactly once:
       - send: recent
       - set: { a: { fault: denies }, all: { lacks: [awaited, old1, old2, old3], minHeight: 40000, status: *pruned } }
       - send: m1
-      - expect: { b: { requests: [recent, m1] } }
+      - expect: { b: { requests: [recent, m1], refusedCount: 2 } }
       - set: { a: { fault: null, queue: [] }, b: { fault: down } }
       - send: m2
       - expect: { a: { queue: [recent, m1, m2] } }
       - reports: [old1, old2, old3]
+
+  - title: a message that is too old for one node goes to an archive node, for a $name
+    each: { send: { fault: denies, call: { send: m2 } }, wait: { fault: null, call: { wait: m1 } } }
+    steps:
+      - send: m1
+      - set: { a: { fault: $value.fault }, b: { minSince: 500 }, c: { isFinalizing: true } }
+      - $value.call
+      - finalize: c
+      - expect: { b: { requests: [] } }
+      - wait: m1
+      - reports: []
+
+  - title: a message that is too old for every node is reported, and costs the call no patience
+    client: { busyTimeoutMs: 0 }
+    steps:
+      - send: m1
+      - set: { all: { minSince: 500 }, a: { fault: denies } }
+      - send: m2
+      - reports: [m1]
 
   - title: a pruning node gets an old message that it has pending, as a duplicate
     steps:
