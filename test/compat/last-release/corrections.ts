@@ -16,7 +16,7 @@ export interface Correction {
 const resendsToPruningNodes = [
   'a failover resends no message that has expired, or that a pruned node may have sequenced',
   'a failover reports once what may be in a pruned block, and resends what cannot be',
-  'a failover to a pruned node asks an archive node that is up to date',
+  'a failover to a pruned node asks an archive node',
 ]
 
 export const corrections: readonly Correction[] = [
