@@ -7,10 +7,12 @@ import type { Mempool } from '../../mempool/index.ts'
 import {
   evidenceNamespace,
   evidenceOfMessage,
+  readyWindowMs,
+  readyWindowOf,
   signedRequestOfMessage,
   validatorsNamespace,
 } from '../../sequencing/index.ts'
-import type { Message, MessageId, TimeMs, ValidatorIndex, ValidatorSet } from '../../types/index.ts'
+import type { Message, MessageId, ValidatorIndex, ValidatorSet } from '../../types/index.ts'
 import type { Executed } from './execution.ts'
 
 interface Refused {
@@ -44,7 +46,7 @@ export function refusedWith(
   })
   if (invalid.length === 0 && !searchesPool) return []
   const uselessReason = (message: Message) =>
-    evidenceAgainst(message, convicted) ?? outdatedRequest(message, set, header.time)
+    evidenceAgainst(message, convicted) ?? outdatedRequest(message, set, header)
   const taken = new Set(messages.map(({ id }) => id))
   const refused: Refused[] = invalid
     .filter(({ id }) => !taken.has(id))
@@ -74,12 +76,23 @@ function evidenceAgainst(message: Message, convicted: readonly ValidatorIndex[])
 
 /** The reason for refusal if the message is a change request that no future block can include; undefined for any other
  *  message. */
-function outdatedRequest(message: Message, { number }: ValidatorSet, time: TimeMs): string | undefined {
+function outdatedRequest(
+  message: Message,
+  set: ValidatorSet,
+  { height, time }: Executed['header'],
+): string | undefined {
   if (message.namespace !== validatorsNamespace) return undefined
+  const { number } = set
   const change = signedRequestOfMessage(message)
   const head = change.ok ? decodeRequestHead(change.value.requestBytes) : change
-  if (!head.ok) return undefined
-  if (head.value.number > number) return time > head.value.until ? 'the request has expired' : undefined
+  if (!change.ok || !head.ok) return undefined
+  if (head.value.number > number) {
+    if (time > head.value.until) return 'the request has expired'
+    const isStale = change.value.ready.some(
+      (ready) => ready.height <= height - readyWindowOf(set) || ready.time < time - readyWindowMs,
+    )
+    return isStale ? 'a ready confirmation is too old; submit the request again' : undefined
+  }
   return `the chain has moved on to validator set ${number}; propose and sign a new request`
 }
 

@@ -35,3 +35,24 @@ test('an empty block removes a request once its time is over', async () => {
   assert.equal((await chain.addBlock({ timeMs: until + 1 })).refused[0]?.reason, 'the request has expired')
   assert.equal(chain.mempool.held().size, 0)
 })
+
+test('an empty block removes a request once its ready confirmations are too old', async () => {
+  const { chain, pool } = await aChain()
+  const lastMs = chain.state.time + 3_600_000
+  pool(powerChange(chain, [2, 1, 1, 1], { until: lastMs + 60_000 }))
+  assert.deepEqual((await chain.addBlock({ timeMs: lastMs })).refused, [])
+  assert.match(
+    (await chain.addBlock({ timeMs: lastMs + 1 })).refused[0]?.reason ?? '',
+    /confirmation is too old/,
+  )
+  assert.equal(chain.mempool.held().size, 0)
+})
+
+test('an empty block removes a request whose ready confirmations name a block of an era ago', async () => {
+  const { chain, pool } = await aChain()
+  await chain.addBlock({ messages: [powerChange(chain, [1, 1, 1, 1], { protocol: 2, eraBlocks: 8 })] })
+  await chain.addBlocksUpTo(20)
+  pool(powerChange(chain, [2, 1, 1, 1]))
+  while (chain.state.height < 26) assert.deepEqual((await chain.addBlock()).refused, [])
+  assert.equal((await chain.addBlock()).refused.length, 1)
+})
