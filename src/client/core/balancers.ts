@@ -33,6 +33,12 @@ export class Balancers {
     return known?.hasChanged === true && known.streak < streakMax
   }
 
+  /** Also true while a node has responded too rarely to tell. */
+  mayBeBalanced(address: string): boolean {
+    const { nodeId, streak = 0 } = this.#addresses.get(address) ?? {}
+    return this.isBalanced(address) || (nodeId !== undefined && streak < streakMin)
+  }
+
   /** Whether to send a request to the same address again, after it has been repeated so often. */
   isWorthRepeating(address: string, outcome: Lack, repeats: number): boolean {
     const { nodeId, streak = 0 } = this.#addresses.get(address) ?? {}

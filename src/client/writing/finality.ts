@@ -21,11 +21,13 @@ export const overdueMs = 5_000
 type OnStates = (states: readonly KnownState[]) => void
 
 /** Resends messages to another node if it has not seen them. Resolves to whether another node now has them.
- *  @param onStates gets each node's answer. Behind a load balancer, the caller's own polls may never reach that node. */
+ *  @param onStates gets each node's answer. Behind a load balancer, the caller's own polls may never reach that node.
+ *  @param isLost whether the address that has acknowledged them no longer knows them. */
 export type ResendHook = (
   context: CallContext,
   ids: readonly MessageId[],
   onStates?: OnStates,
+  isLost?: boolean,
 ) => Promise<boolean>
 
 /** The address that has acknowledged messages, and the way to another. */
@@ -43,7 +45,12 @@ function watchdog(
   let checkedAt = context.now()
   return async (ids, isLost, onStates) => {
     if (!isLost && (context.now() - checkedAt < overdueMs || timeLeftMs(context) === 0)) return true
-    const isResent = await resendHook(isLost ? context : { ...context, busyTimeoutMs: 0 }, ids, onStates)
+    const isResent = await resendHook(
+      isLost ? context : { ...context, busyTimeoutMs: 0 },
+      ids,
+      onStates,
+      isLost,
+    )
     checkedAt = context.now()
     return !isLost || isResent
   }
@@ -111,7 +118,7 @@ export async function untilFinal(
 ): Promise<void> {
   const open = new Set(ids.filter((id) => !settled.has(id)))
   const isAlone = context.nodes.length === 1
-  let longestMs = isAlone && !context.endpoints.balancers.isBalanced(node) ? waitRequestMs : overdueMs
+  let longestMs = isAlone && !context.endpoints.balancers.mayBeBalanced(node) ? waitRequestMs : overdueMs
   // The poll retries, so a busy node does not keep it from asking the next.
   const impatient = { ...context, busyTimeoutMs: 0 }
   const watch = watchdog(context, resendHook)

@@ -96,10 +96,10 @@ export class Outbox {
   /** The resend hook for `wait(id)`. It does nothing if this client did not send the message or no longer has it. */
   resendHookOf(id: string): ResendHook {
     let resendHook: ResendHook | undefined
-    return async (context, ids, onStates) => {
+    return async (context, ...rest) => {
       const entry = resendHook === undefined ? this.#log.find(id) : undefined
       if (entry !== undefined) resendHook = this.#createResendHook(entry)
-      return (await resendHook?.(context, ids, onStates)) ?? false
+      return (await resendHook?.(context, ...rest)) ?? false
     }
   }
 
@@ -122,13 +122,14 @@ export class Outbox {
    *  may be cut off. The address that has acknowledged them comes last: it may lead to another node, or to a restored one. */
   #createResendHook(entry: Entry): ResendHook {
     let round = 0
-    return async (call, ids, onStates) => {
+    return async (call, ids, onStates, isLost) => {
       const { endpoints } = call
       const context = { ...call, timeoutMs: Math.min(call.timeoutMs, overdueMs) }
       const holder = entry.holders[0]?.node ?? ''
       const others = endpoints.writeOrder.filter((node) => node !== holder)
+      const last = isLost || endpoints.balancers.mayBeBalanced(holder) ? [holder] : []
       const results: (Spread | ClientError)[] = []
-      for (const node of [...endpoints.readOrder(others, round++), holder]) {
+      for (const node of [...endpoints.readOrder(others, round++), ...last]) {
         const result = await tolerate(context, () => this.#spreadTo(context, node, { entry, ids, onStates }))
         if (result === 'done') return true
         if (result instanceof Cancelled) throw result
