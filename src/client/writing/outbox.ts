@@ -135,10 +135,8 @@ export class Outbox {
         if (result instanceof Cancelled) throw result
         results.push(result)
       }
-      if (
-        results.every((result) => result === 'unknown') &&
-        ids.some((id) => this.#log.fateOf(id) === 'too-old')
-      )
+      const isGone = isLost && results.every((result) => result === 'unknown')
+      if (isGone && ids.some((id) => this.#log.fateOf(id) === 'too-old'))
         throw new TooOldToResend(holder, Infinity)
       return results.some((result) => result === 'pending' || result instanceof FirstRefusal)
     }
