@@ -89,6 +89,8 @@ const whileRunning: readonly Row[] = [
   ['keys --home $follower --name node1 > record', /votingKey/],
   ['validators propose --home $host --add @record > request', /node1/],
   ['validators sign @request --home $host --yes > signature', /signature/],
+  ['validators publish @request @signature --home $host', /is signed by node0/],
+  ['validators requests --home $host', /add node1/],
 ]
 
 /** The follower is a customer's peer, and has no accounts of its own. */
