@@ -32,7 +32,7 @@ export async function playEnding(run: Run): Promise<void> {
   await sendBesideCut(run)
 }
 
-/** Waits until all calls have ended, and every node has every block and nothing to add. */
+/** Waits until all calls have ended, every node has every block and nothing to add, and every validator may sign. */
 async function settle({ applications, world, context: { clock, violate } }: Run): Promise<void> {
   const { chain } = world
   const awaited = () => [
@@ -40,8 +40,8 @@ async function settle({ applications, world, context: { clock, violate } }: Run)
     ...(chain.isChangingSet ? ['a change request'] : []),
     ...chain.nodes.flatMap(({ number, replica, signing }) => {
       if (replica?.head.state.height !== chain.height) return `the blocks of node${number}`
-      if (replica.validator !== undefined && signing?.gap !== undefined)
-        return `the recovery of node${number}`
+      const maySign = signing?.gap === undefined && (signing?.firstHeight ?? 0) <= chain.height + 1
+      if (replica.validator !== undefined && !maySign) return `the recovery of node${number}`
       return replica.mempool.stats().messages > 0 ? `the pool of node${number}` : []
     }),
   ]
