@@ -63,7 +63,8 @@ function planOwners(draft: Draft): void {
       )
   const outside = stores.flatMap(({ path, own, isAlone }) => (isAlone ? [dirname(path)] : own))
   // Only what differs, because a change of a file's attributes starts a backup. The backup's copy stays root's.
-  const notOwned = ['-path', `${database}.backup`, '-prune', '-o', '!', '-user', user.name]
+  const copy = `${database}.backup`.replace(/[*?[]/g, '\\$&')
+  const notOwned = ['-path', copy, '-prune', '-o', '!', '-user', user.name]
   draft.run(
     'find',
     '-H',
@@ -79,7 +80,8 @@ function planOwners(draft: Draft): void {
   )
   const tooOpen = ['-maxdepth', '0', '-perm', '/077', '-execdir', 'chmod', 'go=', '{}', '+']
   draft.run('find', '-H', home, ...tooOpen)
-  draft.run('find', '-H', join(home, 'keys'), '!', '-type', 'l', ...tooOpen.slice(2))
+  // A symlink may lead to files of other users.
+  draft.run('find', '-H', join(home, 'keys'), '-user', user.name, '!', '-type', 'l', ...tooOpen.slice(2))
   if (isDatabaseMountPoint)
     draft.notes.push(
       `Warning: ${database} is a mount point, so it cannot be repaired or restored; see docs/run/backup.md.`,

@@ -1,15 +1,17 @@
 // Collects what a plan needs to know of the server and the home. It changes nothing.
 import { randomBytes } from 'node:crypto'
-import { readdirSync, readFileSync, realpathSync, type Stats, statSync } from 'node:fs'
+import { lstatSync, readdirSync, readFileSync, realpathSync, type Stats, statSync } from 'node:fs'
 import { basename, dirname, extname, join, resolve } from 'node:path'
 import { fileURLToPath } from 'node:url'
+import { readAccountsFile } from '../home/accounts-file.ts'
 import { type LastBackup, readLastBackup } from '../home/backup/last-backup.ts'
 import { accountsPathOf, loadConfig } from '../home/config.ts'
 import { homePaths } from '../home/home-paths.ts'
+import { readTextFile } from '../home/text.ts'
 import { isMountPoint } from '../storage/whole-file.ts'
 import { errorCode } from '../util/errors.ts'
 import { type Layout, layoutOf, units } from './layout.ts'
-import { findIn, type System, systemdPath } from './system.ts'
+import { findIn, ServiceError, type System, systemdPath } from './system.ts'
 import { type Directive, directivesOf, variablesIn, variablesOfUnit } from './unit-syntax.ts'
 
 export interface Account {
@@ -29,7 +31,7 @@ export interface Access {
 /** The database or the signing record, where a symlink takes it out of the home. */
 interface Store {
   readonly path: string
-  /** What its directory holds under its name, such as `database` and `database.damaged`. */
+  /** What its directory holds under its name, such as `database` and `database.damaged`, except symlinks. */
   readonly own: readonly string[]
   /** Whether that directory holds nothing else. */
   readonly isAlone: boolean
@@ -119,7 +121,7 @@ function directivesWithDropIns(unit: string): Directive[] {
   )
 }
 
-/** @param home an absolute path. @throws HomeError if the node's settings are invalid. */
+/** @param home an absolute path. @throws HomeError if the node's settings are invalid, or ServiceError. */
 export async function survey(system: System, home: string, userName: string): Promise<Server> {
   const installed = surveyInstalled(system)
   const { layout, variables } = installed
@@ -127,13 +129,19 @@ export async function survey(system: System, home: string, userName: string): Pr
   const accountsFile = accountsPathOf(home, loadConfig({ home, env: variables }))
   const inSettings = namesIn(layout.settings).map((name) => join(layout.settings, name))
   const program = programHere()
+  const user = await accountOf(system, userName)
+  requireOwnTarget(join(home, 'database'), database, user)
+  requireOwnTarget(join(home, 'signing-record'), signingRecord, user)
+  // The node's user can name any file in config.yaml, and the installation would let it read that one.
+  if (ifThere(() => readFileSync(accountsFile)) !== undefined)
+    readAccountsFile(readTextFile(accountsFile), accountsFile)
   return {
     ...installed,
     newId: randomBytes(8).toString('hex'),
     shipped: Object.fromEntries(
       shippedNames.map((name) => [name, readFileSync(join(packageFolder, 'config', name), 'utf8')]),
     ),
-    user: await accountOf(system, userName),
+    user,
     program,
     restic: system.find('restic'),
     hasPrometheus: (await accountOf(system, 'prometheus')).ids !== undefined,
@@ -181,12 +189,25 @@ function programHere(): Server['program'] {
   return { node, main, folder, isOnPath: isFound('diseq', main) && isFound('node', node) }
 }
 
+/** The installation gives a symlink's target to the node's user, so that user must not choose it. @throws ServiceError */
+function requireOwnTarget(link: string, target: string, { name, ids }: Account): void {
+  if (ids === undefined || link === target || ifThere(() => lstatSync(link))?.uid !== ids.uid) return
+  // A missing database gets advice of its own.
+  const stats = statsOf(target) ?? (basename(link) === 'database' ? undefined : statsOf(dirname(target)))
+  if (stats === undefined || stats.uid === ids.uid) return
+  throw new ServiceError(
+    `${link}: the user ${name} owns this symlink, but not its target, ${target}; if that target is right, run "chown -h root" on the symlink, and repeat this command`,
+  )
+}
+
 function storeAt(path: string): Store {
   const names = namesIn(dirname(path)).filter((name) => name !== 'lost+found')
   const own = names.filter((name) => `${name}.`.replace(/^\./, '').startsWith(`${basename(path)}.`))
   return {
     path,
-    own: own.map((name) => join(dirname(path), name)),
+    own: own
+      .map((name) => join(dirname(path), name))
+      .filter((each) => ifThere(() => lstatSync(each))?.isSymbolicLink() === false),
     isAlone: own.length === names.length && !isMountPoint(path),
     isMounted: statsOf(path) !== undefined,
   }

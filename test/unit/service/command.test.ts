@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict'
 import {
   existsSync,
+  lchownSync,
   mkdirSync,
   readdirSync,
   readFileSync,
@@ -29,6 +30,7 @@ function aServer(t: TestContext) {
     async run(command) {
       const line = command.join(' ')
       state.commands.push(line)
+      if (line === 'getent passwd diseq') return { code: 0, out: 'diseq:x:900:900', err: '' }
       const processId = join(home, 'node.pid')
       if (line === 'systemctl restart diseq.service' && state.canStart) writeFileSync(processId, '7\n')
       const out = line.includes('MainPID') && existsSync(processId) ? '7\n' : ''
@@ -99,6 +101,37 @@ test("it finds a database behind a symlink, and the node's own error if it does 
     readFileSync(layout.generated('diseq.service'), 'utf8'),
     /^(ReadWrite|Bind)Paths=.*\/large"?$/m,
   )
+})
+
+test("it gives the node's user nothing that the user's own symlink names", {
+  skip: process.geteuid?.() !== 0 && 'needs root',
+}, async (t) => {
+  const { root, home, service } = aServer(t)
+  const install = () => service('install', '--home', home, '--dry-run')
+  const [database, link] = [join(root, 'large/database'), join(home, 'database')]
+  mkdirSync(database, { recursive: true })
+  symlinkSync(database, link)
+  assert.match(await install(), /find -H \S+ \S+\/large -path/)
+  lchownSync(link, 900, 900)
+  await assert.rejects(install(), /owns this symlink, but not its target/)
+  lchownSync(database, 900, 900)
+  writeFileSync(join(root, 'large/other'), '')
+  symlinkSync(root, `${database}.damaged`)
+  assert.match(await install(), /find -H \S+ \S+\/large\/database -path/)
+
+  const record = join(home, 'signing-record')
+  symlinkSync(join(root, 'net/missing'), record)
+  lchownSync(record, 900, 900)
+  await assert.rejects(install(), /signing-record: the user diseq owns this symlink/)
+})
+
+test('it shares no other file as the accounts file, and tightens only keys of the node', async (t) => {
+  const { home, service, layout } = aServer(t)
+  assert.match(await service('install', '--home', home, ...withBackups), /keys -user diseq /)
+  for (const path of [layout.password, layout.backupVariables]) {
+    writeFileSync(join(home, 'config.yaml'), `accountsFile: ${path}\n`)
+    await assert.rejects(service('install'), ({ message }: Error) => message.startsWith(`${path}, line 1`))
+  }
 })
 
 test('wrong input is refused before anything changes', async (t) => {

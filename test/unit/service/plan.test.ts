@@ -127,6 +127,8 @@ describe('the plan of an installation', () => {
     )
     assert.match(moved.notes.join(), /Delete the old one, \/var\/backups\/diseq/)
 
+    assert.match(linesOf(plan({ database: '/mnt/[a]/database' })), /-path \/mnt\/\\\[a]\/database.backup/)
+
     const shared = plan({ ...server, stores: [{ ...store, isAlone: false }] })
     assert.match(linesOf(shared), /find -H \/var\/lib\/diseq \/mnt\/large disk\/database -path/)
     assert.match(shared.notes.join(), /holds other files too/)
