@@ -1,15 +1,17 @@
 // The job of the backup unit: a backup on the local disk, a snapshot of it in the repository, and the record of both.
-import { readdirSync, statSync } from 'node:fs'
-import { join } from 'node:path'
+import { lstatSync, readdirSync, statSync } from 'node:fs'
+import { dirname, isAbsolute, join } from 'node:path'
 import { backUp } from '../home/backup/backup.ts'
 import { settingNames } from '../home/backup/contents.ts'
 import { readLastBackup, writeLastBackup } from '../home/backup/last-backup.ts'
 import { accountsPathOf, loadSettings } from '../home/config.ts'
 import { homePaths } from '../home/home-paths.ts'
 import { peerIdOfHome } from '../home/keys.ts'
+import { filesOfCopy, Room } from '../storage/index.ts'
+import { exists } from '../storage/whole-file.ts'
 import { toError } from '../util/errors.ts'
 import { forgetSnapshots, storeSnapshot } from './restic.ts'
-import type { System, Variables } from './system.ts'
+import { ServiceError, type System, type Variables } from './system.ts'
 
 interface Job {
   readonly system: System
@@ -44,6 +46,7 @@ export async function runScheduledBackup(job: Job): Promise<void> {
 
 async function backUpOnce({ system, env, home, directory, others, print, explain }: Job): Promise<undefined> {
   try {
+    requireOwnCopy(directory)
     const { time } = await backUp({
       home,
       directory,
@@ -53,6 +56,7 @@ async function backUpOnce({ system, env, home, directory, others, print, explain
       onProgress: () => undefined,
       onWarning: print,
     })
+    requireRoom(env.RESTIC_REPOSITORY ?? '', home, directory)
     const summary = await storeSnapshot(system, env, {
       paths: [directory, ...others],
       peerId: peerIdOfHome(directory),
@@ -70,6 +74,36 @@ async function backUpOnce({ system, env, home, directory, others, print, explain
   }
   // Its failure raises no alarm, because the backup is safe. An append-only repository always refuses.
   await forgetSnapshots(system, env)
+}
+
+/** Beside the database, the node's user can put a directory in the copy's place, whose symlinks would choose what root
+ *  deletes. @throws ServiceError */
+function requireOwnCopy(directory: string): void {
+  const uid = lstatSync(directory, { throwIfNoEntry: false })?.uid ?? 0
+  if (uid !== 0 && uid !== process.geteuid?.() && uid === statSync(dirname(directory)).uid)
+    throw new ServiceError(`${directory}: the backup's copy must belong to root; move it away`)
+}
+
+/** restic checks for no space, and a local repository may be on a disk of the node. The estimate is the size of the
+ *  files that are newer than the repository's last snapshot. @throws StorageError */
+function requireRoom(repository: string, home: string, directory: string): void {
+  const path = repository.replace(/^local:/, '')
+  const snapshots = join(path, 'snapshots')
+  if (!isAbsolute(path) || !exists(snapshots)) return
+  const { database, signingRecord } = homePaths(home)
+  const room = new Room(path, [home, database, dirname(signingRecord)])
+  if (!room.isShared) return
+  const sinceMs = Math.max(
+    0,
+    ...readdirSync(snapshots).map((name) => statSync(join(snapshots, name)).mtimeMs),
+  )
+  const copy = join(directory, 'database')
+  let sizeBytes = 0
+  for (const name of filesOfCopy(copy)) {
+    const { size, mtimeMs } = statSync(join(copy, name))
+    if (mtimeMs > sinceMs) sizeBytes += size
+  }
+  room.require(sizeBytes, 'a repository on another machine')
 }
 
 /** Changes whenever a watched file does. A file that cannot be read fails the backup itself. */

@@ -1,5 +1,15 @@
 import assert from 'node:assert/strict'
-import { appendFileSync, mkdirSync } from 'node:fs'
+import {
+  appendFileSync,
+  chownSync,
+  existsSync,
+  mkdirSync,
+  statfsSync,
+  symlinkSync,
+  truncateSync,
+  utimesSync,
+  writeFileSync,
+} from 'node:fs'
 import { join } from 'node:path'
 import { describe, it, type TestContext } from 'node:test'
 import { genesisToJson } from '../../../src/codec/index.ts'
@@ -49,7 +59,7 @@ describe('the backup job', () => {
     const { chain } = await makeEraHome(home, { eraBlocks: 100_000, height: 2 })
     replaceFileSync(homePaths(home).genesis, genesisToJson(chain.genesis))
     const calls: string[] = []
-    const run = (restic: (subcommand: string) => string | undefined = () => undefined) => {
+    const run = (restic: (subcommand: string) => string | undefined = () => undefined, variables = {}) => {
       const system: System = {
         root: folder,
         find: () => undefined,
@@ -59,10 +69,16 @@ describe('the backup job', () => {
           return { code: err === undefined ? 0 : 1, out: '', err: err ?? '' }
         },
       }
-      const job = { system, home, directory: join(folder, 'copy'), others: [], env: { BACKUP_ID: 'abc' } }
+      const job = {
+        system,
+        home,
+        directory: join(folder, 'copy'),
+        others: [],
+        env: { BACKUP_ID: 'abc', ...variables },
+      }
       return runScheduledBackup({ ...job, print: () => undefined, explain: ({ message }) => message })
     }
-    return { home, calls, run }
+    return { folder, home, calls, run }
   }
 
   it('records a success only once the snapshot is stored, and keeps its time through a failure', async (t) => {
@@ -77,6 +93,40 @@ describe('the backup job', () => {
     assert.match(calls.at(-1) ?? '', /^restic forget --tag diseq,node=abc /)
     await assert.rejects(run(failing('backup')))
     assert.deepEqual(await readLastBackup(home), { ...good, failure: 'restic backup failed: Fatal: no' })
+  })
+
+  it("stores nothing in a repository that would fill the node's disk", async (t) => {
+    const { folder, home, calls, run } = await aJob(t)
+    const local = { RESTIC_REPOSITORY: join(folder, 'repository') }
+    const snapshots = join(local.RESTIC_REPOSITORY, 'snapshots')
+    mkdirSync(snapshots, { recursive: true })
+    // A sparse file, which the copy takes as a hard link.
+    const large = join(homePaths(home).database, 'pages', `${'0'.repeat(16)}.pages`)
+    const { blocks, bsize } = statfsSync(home)
+    mkdirSync(join(large, '..'), { recursive: true })
+    for (const path of [large, large.replace('0.pages', '1.pages'), large.replace('0.pages', '2.pages')])
+      writeFileSync(path, '')
+    truncateSync(large, blocks * bsize)
+    utimesSync(large, 1, 1)
+    await assert.rejects(run(undefined, local), /repository: not enough space.*on another machine/)
+    assert.deepEqual(calls, [])
+    assert.match((await readLastBackup(home))?.failure ?? '', /not enough space/)
+    writeFileSync(join(snapshots, 'earlier'), '')
+    await run(undefined, local)
+  })
+
+  it("refuses a copy that the node's user has put in place", {
+    skip: process.geteuid?.() !== 0 && 'needs root',
+  }, async (t) => {
+    const { folder, home, run } = await aJob(t)
+    const [copy, other] = [join(folder, 'copy'), join(folder, 'other')]
+    for (const path of [join(copy, '.unfinished'), other]) mkdirSync(path, { recursive: true })
+    writeFileSync(join(other, 'file'), '')
+    symlinkSync(other, join(copy, '.unfinished/new'))
+    for (const path of [folder, copy]) chownSync(path, 900, 900)
+    await assert.rejects(run(), /must belong to root/)
+    assert(existsSync(join(other, 'file')))
+    assert.match((await readLastBackup(home))?.failure ?? '', /must belong to root/)
   })
 
   it('runs again if a list changes meanwhile, but not for ever', async (t) => {
