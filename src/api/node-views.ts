@@ -236,6 +236,8 @@ export const warningCodes = [
   'restart-required',
   'setting-ignored',
   'accounts-bypassed',
+  /** Only on a closed node: an account has several tokens, as it does until `accounts rotate --finish`. */
+  'old-tokens-valid',
   /** Only on a validator with accounts. */
   'validator-without-accounts',
   /** Only on a follower. */

@@ -29,6 +29,7 @@ interface Rotation {
 
 /** The voting key is last, so a rotation is complete once it is in place. */
 const seeds = ['nodeSeed', 'vrfSeed', 'votingSeed'] as const
+const nextFolder = 'next'
 
 /** Where new keys wait, in the layout of a home. It is within `keys/`, which may be on a protected disk.
  *  @throws HomeError if this home's keys cannot be rotated. */
@@ -41,7 +42,13 @@ export function nextKeysHome(home: string): string {
       'contradiction',
       `${home}: its validator uses a remote signer; generate new keys in a new home, as in "Rotate the keys" in docs/run/signer.md`,
     )
-  return join(keys, 'next')
+  return join(keys, nextFolder)
+}
+
+/** The peer id of the new keys, while they wait for `finishRotation`. */
+export function waitingPeerId(home: string): PeerId | undefined {
+  const next = join(homePaths(home).keys, nextFolder)
+  return exists(homePaths(next).nodeSeed) ? peerIdOfHome(next) : undefined
 }
 
 /** Puts the waiting keys in place. After an interruption, the next call completes the work.

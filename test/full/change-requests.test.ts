@@ -130,6 +130,8 @@ test('on a closed network of four validators', async (t) => {
         await must(cleo, 'validators', 'requests'),
         / rotate the keys of node3$[\s\S]*this rotates the keys of node3/m,
       )
+      assert.match((await run(dan, 'validators', 'submit', id)).err, /old keys; .*keys --rotate --finish/)
+      assert.match((await run(ben, 'validators', 'submit', id)).err, /still needs .* at the incoming node3/)
       await dan.stop()
       await must(dan, 'keys', '--rotate', '--finish')
       const [out] = await Promise.all([must(dan, 'validators', 'submit', id), dan.start()])

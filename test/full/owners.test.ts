@@ -86,6 +86,16 @@ test("a company's entries follow its keys and end with it", async (t) => {
     assert.deepEqual([await tokenStatus(), await accessAlarms(ben)], [200, []])
   })
 
+  await t.test('status names an unfinished rotation of a token', async () => {
+    const isWarned = async () =>
+      (await statusOf(ben)).warnings?.some(({ code }) => code === 'old-tokens-valid') ?? false
+    assert.equal(await isWarned(), false)
+    await run(ben, 'accounts rotate guest')
+    await shows(ben, 'status', /^warning +old tokens of guest .*"diseq accounts rotate guest --finish"/m)
+    await run(ben, 'accounts rotate guest --finish')
+    await waitFor('the warning has ended', async () => !(await isWarned()))
+  })
+
   await t.test('they outlast a rotation, for which nobody edits a list', async () => {
     await joinWithNewKeys(' --remove node2')
     await finalize('after the rotation', ben, second)

@@ -24,6 +24,7 @@ import type { Network } from '../../network/index.ts'
 import { replaceFile, replaceFileSync } from '../../storage/whole-file.ts'
 import type { OpenHome } from '../open-home.ts'
 import { FileWatch } from '../settings/file-watch.ts'
+import { shortList } from '../status/permissions-view.ts'
 
 export class AccountsWatch {
   /** Resolves when the latest write of the token has ended. */
@@ -84,6 +85,7 @@ export class AccountsWatch {
       ...this.#watch.warnings(),
       ...(this.#isOverruled ? [{ code: 'setting-ignored', reason: overruled } as const] : []),
       ...(loopholes.length === 0 ? [] : [{ code: 'accounts-bypassed', reason } as const]),
+      ...(this.#home.config.closed === 'on' ? oldTokenWarnings(accounts) : []),
     ]
   }
 
@@ -121,4 +123,12 @@ export class AccountsWatch {
       log.warn({ error }, 'cannot write guards.yaml')
     }
   }
+}
+
+/** An unfinished rotation leaves a leaked token valid, and the application works either way. */
+function oldTokenWarnings(accounts: NonNullable<AccountsFile['accounts']>): WarningView[] {
+  const names = Object.entries(accounts).flatMap(([name, { tokens = [] }]) => (tokens.length > 1 ? name : []))
+  const name = names.length === 1 ? names[0] : 'NAME'
+  const reason = `old tokens of ${shortList(names)} are still valid; "diseq accounts rotate ${name} --finish" revokes all but the newest`
+  return names.length === 0 ? [] : [{ code: 'old-tokens-valid', reason }]
 }

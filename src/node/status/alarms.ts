@@ -88,6 +88,8 @@ const alarmOfWarning: Record<WarningView['code'], keyof typeof remedies | undefi
   'writes-not-accepted': 'DiseqWritesNotAccepted',
   // It may be intended, as on a public network.
   'accounts-bypassed': undefined,
+  // A customer may take days to switch to its new token.
+  'old-tokens-valid': undefined,
   // A former validator may legitimately remain as a follower.
   'former-validator-allowed': undefined,
   'validators-unconfirmed': undefined,

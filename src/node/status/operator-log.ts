@@ -50,6 +50,7 @@ const listingCodes = [
   'reload-failed',
   'restart-required',
   'setting-ignored',
+  'old-tokens-valid',
   'validator-without-accounts',
   'duplicate-peer',
   'former-validator-allowed',

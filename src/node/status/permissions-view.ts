@@ -89,7 +89,7 @@ export function denialWarnings({
   const denied = [...sets.validatorPeers.newest].filter(
     (peer) => peer !== network.peerId && network.access.isDenied(peer),
   )
-  const reason = `this node denies validators that still have voting power, and can read and write through any node that does not: ${namesOf(denied, sets)}`
+  const reason = `this node denies validators that still have voting power; they can read and write through any node that has not denied them: ${namesOf(denied, sets)}`
   return denied.length === 0 ? [] : [{ code: 'validator-denied', reason }]
 }
 

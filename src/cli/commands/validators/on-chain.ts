@@ -1,10 +1,11 @@
 // The `diseq validators` commands for a request that travels on the chain. The last signature submits it.
 import { setTimeout as sleep } from 'node:timers/promises'
+import { waitingPeerId } from '../../../home/key-rotation.ts'
 import { readVotingKeys } from '../../../home/keys.ts'
 import { approvalsPerValidator, idOf } from '../../../membership/board.ts'
 import { type FoundSignature, requireSigned, signerOf } from '../../../membership/collect.ts'
 import type { RequestFile, SignatureFile } from '../../../membership/files.ts'
-import { progressOf } from '../../../membership/progress.ts'
+import { progressOf, type RequestProgress } from '../../../membership/progress.ts'
 import { Failure, UsageError } from '../../errors.ts'
 import { retryWhileLagging } from '../../lagging-node.ts'
 import type { Terminal } from '../../terminal.ts'
@@ -148,6 +149,7 @@ export function submitPublished(
         )
       }
       const needs = needsText(file, { ...progress, unready: others })
+      requireSwitchedKeys(file, progress, home)
       if (!isIncoming || performance.now() > deadline) throw new Failure(`${id}: it still needs ${needs}`)
       // The other incoming validators wait for this one in turn.
       if (isSigned && progress.unready.includes(index))
@@ -157,6 +159,20 @@ export function submitPublished(
       reported = needs
     }
   })
+}
+
+/** @throws Failure if a signed request waits for keys that this home has generated, but does not use yet. */
+function requireSwitchedKeys(
+  file: RequestFile,
+  { power, needed, unready }: RequestProgress,
+  home?: string,
+): void {
+  if (home === undefined || power < needed) return
+  const waiting = waitingPeerId(home)
+  if (waiting !== undefined && unready.some((index) => file.request.validators[index]?.peerId === waiting))
+    throw new Failure(
+      `${idOf(file)}: this node still uses its old keys; stop it, run "diseq keys --rotate --finish", start it, and submit again`,
+    )
 }
 
 /** Submits the request if these signatures, which are final, have completed it. Of several signers at once, the last in the
