@@ -22,7 +22,9 @@ const statusOf = async (node: NodeProcess): Promise<NodeStatus> =>
   JSON.parse((await run(node, 'status --json')).out)
 const shows = (node: NodeProcess, line: string, pattern: RegExp) =>
   waitFor(`${line} at ${node.name} matches ${pattern}`, async () => {
-    assert.match((await run(node, line)).out, pattern)
+    const { out } = await run(node, line)
+    // A failed assertion would end the wait.
+    if (!pattern.test(out)) throw new Error(out)
     return true
   })
 const accessAlarms = async (node: NodeProcess) =>
@@ -149,7 +151,8 @@ test("a company's entries follow its keys and end with it", async (t) => {
   )
 
   await t.test('a restored node admits none of them, and says what it does not know', async () => {
-    await Promise.all([anna.stop(), ben.stop(), dan.stop()])
+    // The second node would report later blocks, and so change the cause that status gives.
+    await Promise.all([anna, ben, dan, second].map((node) => node.stop()))
     rmSync(ben.home, { recursive: true })
     assert.match(
       (await run(ben, `restore ${operators.path('nightly')}`)).out,
@@ -161,8 +164,10 @@ test("a company's entries follow its keys and end with it", async (t) => {
     assert.equal(await tokenStatus(), 503)
     await shows(ben, 'status', /^This node cannot tell whether the chain is running/)
     const { out } = await run(ben, 'status')
-    assert.equal(out.match(/not connected to any other validator/g)?.length, 1)
+    assert.equal(out.match(/not connected to any other validator/g)?.length, 1, out)
     assert.doesNotMatch(out, /Halted|machine's network/)
+    await second.start()
+    await shows(ben, 'status', /^peers +1$/m)
     await anna.start()
     await finalize('after the restore', ben)
     await shows(ben, 'access', /^- +none +none +allowlist, of node2 \(left\)/m)
