@@ -335,7 +335,7 @@ class Run {
               wasRolledBack: this.#faults.wasRolledBack(node),
             })
         },
-        onJoined: (height) => this.#checks.onJoined(number, height),
+        onJoined: () => this.#checks.onJoined(number),
         onDiscarded: (height) => this.#checks.onDiscarded(standby?.validator ?? validator, height),
         onFatal: (error) => {
           if (!node.isByzantine && !this.#faults.isTainted(node))
@@ -417,7 +417,6 @@ class Run {
     if (node?.replica === undefined) return
     const onAccepted = this.#checks.onRequest({
       node: number,
-      clockMs: node.nowMs(),
       messages: sentMessagesOf(messages),
       withinBlocks,
     })

@@ -7,8 +7,8 @@ import { type ClientRequest, isExpired } from './requests.ts'
 
 interface Accepted {
   readonly message: Message
-  /** When each node accepted it, in run time and on the node's clock. */
-  readonly nodes: Map<number, { readonly atMs: number; readonly clockMs: number }>
+  /** When each node accepted it, in run time. */
+  readonly nodes: Map<number, number>
 }
 
 export class DeliveryCheck {
@@ -34,13 +34,13 @@ export class DeliveryCheck {
     }
   }
 
-  onAccepted({ node, clockMs, messages }: ClientRequest): void {
+  onAccepted({ node, messages }: ClientRequest): void {
     for (const { id, message } of messages) {
       this.#acceptedCount += 1
       if (this.#counts.get(id)?.final !== 0) continue
       const accepted = this.#pending.get(id) ?? { message, nodes: new Map() }
       this.#pending.set(id, accepted)
-      if (!accepted.nodes.has(node)) accepted.nodes.set(node, { atMs: this.#context.nowMs(), clockMs })
+      if (!accepted.nodes.has(node)) accepted.nodes.set(node, this.#context.nowMs())
     }
   }
 
@@ -61,12 +61,11 @@ export class DeliveryCheck {
     for (const [id, { message }] of this.#pending) if (isExpired(message, height)) this.#pending.delete(id)
   }
 
-  /** Call when a node loses its disk or goes down permanently. Messages that only this node accepted are no longer
-   *  required to become final.
-   *  @param untilClockMs applies only to messages that it accepted up to this time on its clock. */
-  waiveMessagesOf(node: number, untilClockMs = Number.POSITIVE_INFINITY): void {
+  /** Call when a node loses its disk, skips blocks or goes down permanently. Messages that only this node accepted are no
+   *  longer required to become final. */
+  waiveMessagesOf(node: number): void {
     for (const [id, { nodes }] of this.#pending) {
-      if ((nodes.get(node)?.clockMs ?? untilClockMs) <= untilClockMs) nodes.delete(node)
+      nodes.delete(node)
       if (nodes.size === 0) this.#pending.delete(id)
     }
   }
@@ -76,7 +75,7 @@ export class DeliveryCheck {
     for (const [id, { message, nodes }] of this.#pending) {
       const [first] = nodes
       if (first !== undefined && !isExpired(message, this.#height))
-        yield { id, node: first[0], atMs: first[1].atMs }
+        yield { id, node: first[0], atMs: first[1] }
     }
   }
 

@@ -198,11 +198,9 @@ export class Checks {
     this.#order.onDiskLost(node)
   }
 
-  /** Call when state sync has skipped a node's blocks up to a height. The node cannot know whether they include a
-   *  message that it accepted before the last of them, so it lets such messages expire (protocol E6). */
-  onJoined(node: number, height: Height): void {
-    const time = this.agreement.blocks[height - 1]?.block.header.time
-    if (time !== undefined) this.promises.waiveMessagesOf(node, time)
+  /** Call when state sync has skipped blocks. They may include the node's pending messages, so it drops those (protocol E6). */
+  onJoined(node: number): void {
+    this.promises.waiveMessagesOf(node)
     this.#order.onJoined(node)
   }
 

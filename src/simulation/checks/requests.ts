@@ -12,8 +12,6 @@ export interface SentMessage {
 
 export interface ClientRequest {
   readonly node: number
-  /** The node's wall-clock time. */
-  readonly clockMs: number
   /** Excludes duplicates and messages in reserved namespaces, which a block may skip. */
   readonly messages: readonly SentMessage[]
   /** The maximum number of blocks until the messages are final, if the scenario guarantees one. */
