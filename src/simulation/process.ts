@@ -73,8 +73,8 @@ export interface ProcessEvents {
   readonly reportedHeight: () => number
   readonly onFinal: (event: FinalEvent) => void
   readonly onStarted: () => void
-  /** The node has started on a state-synced database whose tip is at this height. */
-  readonly onJoined: (height: number) => void
+  /** The node has started on a state-synced database. */
+  readonly onJoined: () => void
   /** The validator has discarded its pool commitment for this height. */
   readonly onDiscarded: (height: number) => void
   readonly onLog: (level: string, text: string, fields: object) => void
@@ -193,7 +193,7 @@ export class SimulatedProcess {
     const log = this.#log()
     const hasJoined = await machine.history.takeJoined(genesis)
     const store = await ChainStore.open({ store: machine.disk.open(), genesis, partMessages })
-    if (hasJoined) events.onJoined(store.tip.height)
+    if (hasJoined) events.onJoined()
     const { checkpoint, forks } = machine.history
     const sets = await ValidatorSets.of(genesis, store, checkpoint, machine.knownProtocol)
     for (const { peer, validator } of common.delegations)

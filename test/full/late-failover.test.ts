@@ -55,12 +55,12 @@ test('a payment is final once, although its client meets a new pruning node eras
     body: JSON.stringify({ ids }),
   })
   assert.equal((await lookup.json()).reasonCode, 'catching-up')
-  await atFollower.send(payment('early'))
+  await assert.rejects(atFollower.send(payment('early')), { status: 503, mayBecomeFinal: false })
   isValidatorHidden = true
   await Promise.all([client.send(payment('last'), { wait: true }), validator.start()])
 
   assert.deepEqual(reported, ids)
   await assert.rejects(atFollower.send(old[1]), { status: 410 })
   const final = await Array.fromAsync(atValidator.read('payments'), ({ data }) => `${Buffer.from(data)}`)
-  assert.deepEqual(final, ['early', 'last'])
+  assert.deepEqual(final, ['last'])
 })
