@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { setImmediate as turn } from 'node:timers/promises'
 import { callsTo } from '../../support/api-calls.ts'
 import { idOf } from '../../support/api-samples.ts'
@@ -372,4 +373,12 @@ test('a list, a group and lines all pass their age on, and a refusal names the o
   for (const since of ['0', '-1', 'now'])
     assert.equal((await post(`/v1/messages?since=${since}`, { data: '' })).statusCode, 400)
   assert.deepEqual(ages, [7, 7, 7])
+})
+
+test('a node that may be behind refuses a wait without holding it', async (t) => {
+  const { node, post } = callsTo(t)
+  Object.assign(node, { isNearTip: () => false, vouchesFor: () => false })
+  const waiting = post('/v1/messages/states?waitMs=60000', { ids: ['a'.repeat(64)] })
+  const late = sleep(10_000, undefined, { signal: t.signal }).catch(() => undefined)
+  assert.equal((await Promise.race([waiting, late]))?.json().code, 'not-ready')
 })
