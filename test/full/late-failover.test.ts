@@ -59,7 +59,7 @@ test('a payment is final once, although its client meets a new pruning node eras
   isValidatorHidden = true
   await Promise.all([client.send(payment('last'), { wait: true }), validator.start()])
 
-  assert.deepEqual(reported, ids)
+  assert.deepEqual(reported.toSorted(), ids.toSorted())
   await assert.rejects(atFollower.send(old[1]), { status: 410 })
   const final = await Array.fromAsync(atValidator.read('payments'), ({ data }) => `${Buffer.from(data)}`)
   assert.deepEqual(final, ['last'])

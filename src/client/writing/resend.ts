@@ -64,14 +64,14 @@ export async function resend(context: OneNode, resending: Resending): Promise<vo
     if (isGroup && messages.length === ids.length) parts.push({ messages, isGroup, sizeBytes: 0 })
     else for (const message of messages) append(parts, message)
   }
-  const rest = parts.flatMap(({ messages }) => messages)
-  for (const part of parts) await submitPart(context, { ...resending, rest }, part)
   await giveUp(
     context,
     resending,
     expired,
     'their expiresAt has passed; look them up before you replace them',
   )
+  const rest = parts.flatMap(({ messages }) => messages)
+  for (const part of parts) await submitPart(context, { ...resending, rest }, part)
 }
 
 function append(parts: Part[], message: Resent): void {
