@@ -3,7 +3,7 @@
 import { decodeHeader, genesisToJson } from '../../src/codec/index.ts'
 import { sha256, verifySignature } from '../../src/crypto/native/index.ts'
 import { goodSignatures } from '../../src/network/frames/verify.ts'
-import { TrieProofs } from '../../src/node/status/trie-proofs.ts'
+import { TrieProofs } from '../../src/node/proofs/trie-proofs.ts'
 import { type CheckpointJson, checkpointType, proofTypes, trustGenesis } from '../../src/proofs/index.ts'
 import * as make from '../../src/proofs/make.ts'
 import { selectionOfName } from '../../src/proofs/selection.ts'

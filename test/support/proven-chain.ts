@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { encodeHeader, genesisToJson } from '../../src/codec/index.ts'
 import { createSigner, sha256, signingInput, verifySignature } from '../../src/crypto/native/index.ts'
-import { ProofMaker } from '../../src/node/status/proof-maker.ts'
+import { ProofMaker } from '../../src/node/proofs/proof-maker.ts'
 import { type Trust, trustGenesis, type Verdict } from '../../src/proofs/index.ts'
 import { NamespaceIndex } from '../../src/storage/index.ts'
 import type { BlockId, Finalization, Hash, Header, Message, MessageId } from '../../src/types/index.ts'

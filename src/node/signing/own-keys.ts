@@ -16,7 +16,7 @@ import {
   SigningRecord,
 } from '../../storage/index.ts'
 import type { Genesis, SignedKind } from '../../types/index.ts'
-import type { ReceiptSigner } from '../status/proof-maker.ts'
+import type { ReceiptSigner } from '../proofs/proof-maker.ts'
 import { deriveAttestingKey } from './attesting-key.ts'
 import { type OpeningKey, deriveOpeningKey } from './opening-key.ts'
 

@@ -8,7 +8,7 @@ import { type Pace, unpaced } from '../../util/steps.ts'
 import type { HeightLog } from './height-log.ts'
 import type { LostBlocks } from './lost-blocks.ts'
 import { namespacePorts } from './namespace-view.ts'
-import type { ProofMaker } from './proof-maker.ts'
+import type { ProofMaker } from '../proofs/proof-maker.ts'
 import { usagePorts } from './usage-view.ts'
 
 interface BlockOptions {

@@ -41,7 +41,7 @@ import {
   duplicateWarnings,
   permissionWarnings,
 } from './permissions-view.ts'
-import { ProofMaker } from './proof-maker.ts'
+import { ProofMaker } from '../proofs/proof-maker.ts'
 import { releaseProblem } from './readiness.ts'
 import { Stranding } from './stranding.ts'
 import { unownedWarnings } from './unowned.ts'

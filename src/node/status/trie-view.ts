@@ -5,7 +5,7 @@ import type { Replica } from '../../replica/index.ts'
 import type { ChainStore } from '../../storage/index.ts'
 import { inclusionOf, proofToJsonText, type StateTrie, type TriePath } from '../../trie/index.ts'
 import type { PendingKeys } from './pending-keys.ts'
-import { leafData } from './proof-data.ts'
+import { leafData } from '../proofs/proof-data.ts'
 
 interface TrieOptions {
   readonly replica: Pick<Replica, 'head' | 'onFinal'>

@@ -10,7 +10,7 @@ export default [
   {
     name: 'span-jumps-ignore-max-bytes',
     patch: {
-      file: 'node/status/span-jumps.ts',
+      file: 'node/proofs/span-jumps.ts',
       from: 'let { roomBytes } = limit',
       to: 'let roomBytes = Infinity',
     },

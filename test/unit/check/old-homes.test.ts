@@ -12,7 +12,7 @@ import { type HomeView, inspectHome } from '../../../src/check/inspect.ts'
 import { sha256 } from '../../../src/crypto/native/index.ts'
 import { homePaths, readIdentity } from '../../../src/home/home.ts'
 import { createReceiptSigner } from '../../../src/node/signing/own-keys.ts'
-import { ProofMaker } from '../../../src/node/status/proof-maker.ts'
+import { ProofMaker } from '../../../src/node/proofs/proof-maker.ts'
 import { loadChain, openStateTrie } from '../../../src/replica/index.ts'
 import {
   ChainStore,
