@@ -1,7 +1,8 @@
-// A node names its guards, whether it attests, its process and its release in its libp2p user agent (protocol §4, C3). The library
-// fixes the agent when it is created, but a node may gain accounts while it runs.
+// A node names its guards, the validators that it denies, whether it attests, its process and its release in its libp2p
+// user agent (protocol §4, C3). The library fixes the agent when it is created, but the first two change while a node runs.
 import { randomBytes } from 'node:crypto'
 import type { Identify } from '@libp2p/identify'
+import type { ValidatorIndex } from '../../types/index.ts'
 import type { Guards } from '../ports.ts'
 
 /** @throws if this version of the library keeps the agent elsewhere. */
@@ -10,6 +11,7 @@ export function announceGuards(
   guards: () => Guards,
   version?: string,
   attests?: boolean,
+  denied: () => readonly ValidatorIndex[] = () => [],
 ): void {
   const { host } = identify as { host?: { agentVersion?: string } }
   if (host?.agentVersion === undefined)
@@ -18,13 +20,22 @@ export function announceGuards(
   const instance = ` process/${randomBytes(8).toString('hex')}`
   const release = version === undefined ? '' : ` release/${version}`
   Object.defineProperty(host, 'agentVersion', {
-    get: () => `${agentOf(guards())}${attesting}${instance}${release}`,
+    get: () => `${agentOf(guards())}${denialsOf(denied())}${attesting}${instance}${release}`,
   })
 }
 
 function agentOf({ isPermissioned, hasAccounts, isClosed }: Guards): string {
   const stated = `${hasAccounts ? 'accounts' : 'no-accounts'} ${isClosed ? 'closed' : 'not-closed'}`
   return `diseq/1${isPermissioned ? ' permissioned' : ''} ${stated}`
+}
+
+function denialsOf(denied: readonly ValidatorIndex[]): string {
+  return denied.length === 0 ? '' : ` denies/${denied.join()}`
+}
+
+/** The validators that a peer claims to deny; none in releases up to 0.7.0. */
+export function denialsIn(agent = ''): ValidatorIndex[] {
+  return / denies\/(\d[\d,]{0,511})(?: |$)/.exec(agent)?.[1]?.match(/\d+/g)?.map(Number) ?? []
 }
 
 /** The release that a peer claims to run; null if it names none, as releases up to 0.4.0 do. */

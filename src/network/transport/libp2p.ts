@@ -8,20 +8,20 @@ import { peerIdFromPrivateKey } from '@libp2p/peer-id'
 import { type Ping, ping } from '@libp2p/ping'
 import { createLibp2p } from 'libp2p'
 import { boundPings } from '../patches/bounded-ping.ts'
-import { forwardAlwaysTo } from '../patches/listed-peers.ts'
-import { openSideBySide } from '../patches/outbound-streams.ts'
-import { dialsMax } from '../peers/address-book.ts'
-import { pendingHandshakesMax } from '../peers/handshakes.ts'
-import type { Guards, Libp2pMetrics } from '../ports.ts'
 import { compactGossipLists, compactListsLike, withBoundedFrames } from '../patches/compact-lists.ts'
 import { withStreams } from '../patches/encrypter.ts'
-import { Listening } from './listening.ts'
+import { forwardAlwaysTo } from '../patches/listed-peers.ts'
 import { quietYamux } from '../patches/muxer.ts'
 import { decryptingJoined, noiseCrypto } from '../patches/noise-crypto.ts'
+import { openSideBySide } from '../patches/outbound-streams.ts'
 import { readingQuietly } from '../patches/packet-lengths.ts'
 import { withoutTinyPieces } from '../patches/tiny-pieces.ts'
 import { announceGuards } from '../patches/user-agent.ts'
 import { sendWholePackets } from '../patches/whole-packets.ts'
+import { dialsMax } from '../peers/address-book.ts'
+import { pendingHandshakesMax } from '../peers/handshakes.ts'
+import type { Guards, Libp2pMetrics } from '../ports.ts'
+import { Listening } from './listening.ts'
 
 export interface NodeServices extends Record<string, unknown> {
   identify: Identify
@@ -41,6 +41,7 @@ export interface NodeOptions {
   readonly isHidden?: boolean
   /** Advertised in the node's user agent. */
   readonly guards?: () => Guards
+  readonly denied?: () => readonly number[]
   readonly version?: string | undefined
   readonly attests?: boolean | undefined
   /** Peers that are forwarded all gossip. */
@@ -186,6 +187,6 @@ export async function createNode(options: NodeOptions): Promise<Libp2pNode> {
     },
   })
   if (options.guards !== undefined)
-    announceGuards(node.services.identify, options.guards, options.version, options.attests)
+    announceGuards(node.services.identify, options.guards, options.version, options.attests, options.denied)
   return node
 }

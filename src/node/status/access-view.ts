@@ -10,7 +10,6 @@ import {
 } from '../../accounts/index.ts'
 import type { AccessView, OwnerView, RightsView } from '../../api/index.ts'
 import type { Network } from '../../network/index.ts'
-import { outgoingGraceMs } from '../../network/peers/confirmation.ts'
 import type { ValidatorSets } from '../../replica/index.ts'
 import type { PeerId, TimeMs } from '../../types/index.ts'
 import type { ConfirmedEntries } from '../accounts/confirmed-entries.ts'
@@ -56,7 +55,7 @@ export function accessView(sources: Sources, nowMs: TimeMs): AccessView {
     unowned: unownedEntries(sources),
     peers: [...peers].map((peer) => ({
       peerId: peer,
-      ...standingOf(peer, sources, nowMs),
+      ...standingOf(peer, sources),
       ...rightsOfPeer(peer, sources),
       owner: ownerView(network.access.ownerOf(peer) ?? accounts.peers.get(peer)?.owner, sources),
       isConnected: connected.has(peer),
@@ -75,7 +74,6 @@ export function accessView(sources: Sources, nowMs: TimeMs): AccessView {
 function standingOf(
   peer: PeerId,
   { network: { access }, sets, accounts, incoming }: Sources,
-  nowMs: TimeMs,
 ): Pick<PeerView, 'name' | 'reasons' | 'until'> {
   const { validators } = sets.newest.set
   const { lists } = access
@@ -92,12 +90,11 @@ function standingOf(
   if (accounts.peers.has(peer)) reasons.push('account')
   const request = incoming.open.get(peer)
   if (request !== undefined) reasons.push('incoming')
-  const graceEnd = (sets.validatorPeers.lastBlockTimes.get(peer) ?? 0) + outgoingGraceMs
-  const isLeaving = reasons.join() === 'former-validator' && nowMs < graceEnd
+  const graceEnd = reasons.join() === 'former-validator' ? access.graceEndOf(peer) : undefined
   return {
     name: validator?.name || request?.name || accounts.peers.get(peer)?.name || null,
     reasons,
-    until: isLeaving ? graceEnd : (request?.until ?? null),
+    until: graceEnd ?? request?.until ?? null,
   }
 }
 

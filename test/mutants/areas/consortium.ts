@@ -46,4 +46,13 @@ export default [
     patch: { file: 'membership/progress.ts', from: 'Math.max(finalBlockTime + 1, clock)', to: 'clock' },
     killedBy: "a request expires by the chain's time or the clock",
   },
+  {
+    name: 'one-validator-ends-grace-period',
+    patch: {
+      file: 'network/peers/access.ts',
+      from: 'exceedsFaulty(thresholds, powerOf(powers, deniers))',
+      to: 'deniers.length > 0',
+    },
+    killedBy: "the denials of f + 1 voting power end a former validator's ten minutes",
+  },
 ] satisfies Mutant[]

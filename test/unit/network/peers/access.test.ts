@@ -3,6 +3,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { makeSet, setOfGenesis } from '../../../../src/codec/index.ts'
 import { sha256 } from '../../../../src/crypto/native/index.ts'
+import { announceGuards, denialsIn, versionIn } from '../../../../src/network/patches/user-agent.ts'
 import { PeerAccess } from '../../../../src/network/peers/access.ts'
 import { Refusals } from '../../../../src/network/peers/refusals.ts'
 import { ValidatorSets } from '../../../../src/replica/index.ts'
@@ -75,6 +76,51 @@ test('an incoming validator is allowed at once, an outgoing one until ten minute
     clock.ms += 1
     assert.deepEqual(allowed(), [a, c])
   }
+})
+
+test("the denials of f + 1 voting power end a former validator's ten minutes, and nothing else", () => {
+  const { sets, clock, access, allowed } = aNode()
+  const [four, withoutB] = [setOf(1, [1, 1, 1, 1]), setOf(2, [2, 0, 1, 1])]
+  for (const height of [1, 2]) sets.advance(height, four, clock.ms)
+  for (const peer of [a, c, d]) access.noteDenials(peer, [1])
+  assert.deepEqual([allowed(), access.needsDenials], [[a, b, c, d], false], 'it still has power')
+  for (const height of [3, 4]) sets.advance(height, withoutB, clock.ms)
+  assert.deepEqual([allowed(), access.needsDenials], [[a, c, d], true])
+
+  for (const peer of [a, d]) access.noteDenials(peer, [2])
+  for (const peer of [b, outsider]) access.noteDenials(peer, [1])
+  assert.deepEqual(
+    [allowed(), access.graceEndOf(b)],
+    [[a, b, c, d], clock.ms + tenMinutes],
+    'power 1 may be faulty',
+  )
+  access.noteDenials(d, [1])
+  access.forget(d)
+  assert.deepEqual([allowed(), access.graceEndOf(b)], [[a, c, d], undefined])
+  access.update([b])
+  assert.deepEqual(allowed(), [a, b, c, d], "the operator's own list decides")
+  clock.ms += tenMinutes
+  assert.equal(access.needsDenials, false)
+})
+
+test('only a permissioned node announces the validators that it denies', () => {
+  for (const isPermissioned of [true, false]) {
+    const { access } = aNode({ isPermissioned, denylist: [outsider, b, a] })
+    const host = { agentVersion: '' }
+    announceGuards(
+      { host },
+      () => access.guards,
+      '1.0.0',
+      true,
+      () => access.deniedValidators,
+    )
+    assert.deepEqual(
+      [denialsIn(host.agentVersion), versionIn(host.agentVersion)],
+      [isPermissioned ? [0, 1] : [], '1.0.0'],
+    )
+  }
+  for (const word of ['denies/', 'denies/x', `denies/${'1,'.repeat(300)}`])
+    assert.deepEqual(denialsIn(`diseq/1 ${word}`), [])
 })
 
 test('a node that replays the chain drops old validators only while a current peer has their blocks', () => {
