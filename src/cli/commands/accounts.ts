@@ -49,6 +49,10 @@ interface TermsOptions extends Options {
   readonly of?: string
 }
 
+interface RotateOptions extends Options {
+  readonly finish?: true
+  readonly revoke?: true
+}
 interface AddOptions extends TermsOptions {
   readonly peer?: readonly string[]
   readonly newFile?: true
@@ -129,7 +133,10 @@ export function addAccountsCommand(program: Command, context: Context): void {
   command('rotate', 'give an account a new token, and print it; the old ones stay valid until --finish')
     .argument('<name>', "the account's name")
     .option('--finish', 'revoke all its tokens but the newest')
-    .action((name: string, options: Options & { readonly finish?: true }) =>
+    .addOption(
+      new Option('--revoke', 'revoke the old tokens at once, as when one has leaked').conflicts('finish'),
+    )
+    .action((name: string, options: RotateOptions) =>
       (options.finish ? finishRotation : rotate)(name, options, context),
     )
   command('remove', 'remove an account, which revokes its tokens and disconnects its peers')
@@ -212,11 +219,16 @@ async function set(name: string, options: TermsOptions, context: Context): Promi
   context.terminal.print(options.json ? JSON.stringify({ changed: name }) : `Changed ${name}.`)
 }
 
-async function rotate(name: string, options: Options, context: Context): Promise<void> {
+async function rotate(name: string, options: RotateOptions, context: Context): Promise<void> {
   const token = newToken()
-  await editTokens(name, options, context, (tokens) => [...tokens, tokenHashOf(token)])
+  await editTokens(name, options, context, (tokens) => [
+    ...(options.revoke ? [] : tokens),
+    tokenHashOf(token),
+  ])
   context.terminal.note(
-    `Once the clients of ${name} have the new token, repeat this command with --finish. It is shown only once:`,
+    options.revoke
+      ? `Revoked the old tokens of ${name}. The new one is shown only once:`
+      : `The old tokens of ${name} stay valid. Once its clients have the new one, or at once if a token has leaked, repeat this command with --finish. The new token is shown only once:`,
   )
   context.terminal.print(options.json ? JSON.stringify({ name, token }) : token)
 }
