@@ -53,7 +53,10 @@ groups:
     rules:
       - alert: DiseqNotSigning
         # A validator is not voting: its signing record is missing or stale, or it is waiting after an import.
-        expr: diseq_node_info{validator!="none"} * on (instance) group_left () diseq_node_signing == 0
+        # The last clause leaves out a validator that only lacks a quorum.
+        expr: >-
+          diseq_node_info{validator!="none"} * on (instance) group_left () diseq_node_signing == 0
+          unless on (instance) (diseq_node_alarm{alarm="DiseqNoQuorum"} == 1 unless on (instance) diseq_node_alarm{alarm="DiseqNotSigning"} == 1)
         for: 1m
         labels: { severity: critical }
         annotations:

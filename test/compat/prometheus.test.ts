@@ -83,6 +83,8 @@ test('the rules fire at their thresholds and for older nodes, but not below them
     diseq_node_ready: '0x10',
     diseq_sync_blocks_behind: '0x10',
   }
+  const silent = { 'diseq_node_info{job="diseq",validator="0"}': '1x10', diseq_node_signing: '0x10' }
+  const alarm = (name: string) => `diseq_node_alarm{job="diseq",alarm="${name}"}`
   /** An alert, whether it fires after ten minutes, and series with one value a minute. */
   const cases: readonly (readonly [string, boolean, Record<string, string>])[] = [
     ['DiseqPoolNearlyFull', true, { 'diseq_node_alarm{job="diseq",alarm="DiseqPoolNearlyFull"}': '1x10' }],
@@ -96,6 +98,13 @@ test('the rules fire at their thresholds and for older nodes, but not below them
     ['DiseqNoQuorum', false, { ...cutOff, 'diseq_node_alarm{job="diseq",alarm="DiseqNoQuorum"}': '0x10' }],
     ['DiseqNodeBehind', true, { ...cutOff, diseq_sync_blocks_behind: '2x10' }],
     ['DiseqNodeBehind', false, cutOff],
+    ['DiseqNotSigning', true, silent],
+    ['DiseqNotSigning', false, { ...silent, [alarm('DiseqNoQuorum')]: '1x10' }],
+    [
+      'DiseqNotSigning',
+      true,
+      { ...silent, [alarm('DiseqNoQuorum')]: '1x10', [alarm('DiseqNotSigning')]: '1x10' },
+    ],
     ['DiseqServerErrors', true, { [`${errors}{status="500"}`]: '_x8 1x2' }],
     ['DiseqServerErrors', true, { [`${errors}{status="500"}`]: '1x8 2x1' }],
     ['DiseqServerErrors', false, { [`${errors}{status="500"}`]: '1x10' }],

@@ -98,6 +98,16 @@ test("a company's entries follow its keys and end with it", async (t) => {
     await waitFor('the warning has ended', async () => !(await isWarned()))
   })
 
+  await t.test('a leaked token is replaced in one step', async () => {
+    const leaked = bearer((await run(ben, 'accounts rotate guest')).out)
+    const fresh = bearer((await run(ben, 'accounts rotate guest --revoke')).out)
+    const replies = await Promise.all([leaked, fresh].map((token) => ben.get('/v1/blocks/1', token)))
+    assert.deepEqual(
+      [replies[0]?.status, replies[1]?.status, (await statusOf(ben)).warnings ?? []],
+      [401, 200, []],
+    )
+  })
+
   await t.test('they outlast a rotation, for which nobody edits a list', async () => {
     await joinWithNewKeys(' --remove node2')
     await finalize('after the rotation', ben, second)
@@ -165,7 +175,7 @@ test("a company's entries follow its keys and end with it", async (t) => {
     await shows(ben, 'status', /^This node cannot tell whether the chain is running/)
     const { out } = await run(ben, 'status')
     assert.equal(out.match(/not connected to any other validator/g)?.length, 1, out)
-    assert.doesNotMatch(out, /Halted|machine's network/)
+    assert.doesNotMatch(out, /Halted|machine's network|DiseqNotSigning/)
     await second.start()
     await shows(ben, 'status', /^peers +1$/m)
     await anna.start()

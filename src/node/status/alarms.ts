@@ -36,7 +36,7 @@ export const remedies = {
   DiseqDuplicatePeer:
     "call the peer's operator. Unless both processes are theirs, its keys are stolen: run `diseq access deny` on every node, and replace the keys",
   DiseqValidatorDenied:
-    'complete the change request that removes it or replaces its keys. If the denial was a mistake, undo it with `diseq access allow` and its peer id',
+    'check that every node denies it, and complete the change request that removes it or replaces its keys. If the denial was a mistake, undo it with `diseq access allow` and its peer id',
   DiseqAccessUnconfirmed:
     "`diseq access` marks these entries. Remove any that are the former validator's, and run `diseq access confirm` to keep the others",
   DiseqPeerOpen: "ask the peer's operator to set `permissioned: on`, or remove the peer from the allowlist",
@@ -88,7 +88,7 @@ const alarmOfWarning: Record<WarningView['code'], keyof typeof remedies | undefi
   'writes-not-accepted': 'DiseqWritesNotAccepted',
   // It may be intended, as on a public network.
   'accounts-bypassed': undefined,
-  // A customer may take days to switch to its new token.
+  // A customer may take days to switch to its new token. A leaked one is revoked at once, by `rotate --revoke`.
   'old-tokens-valid': undefined,
   // A former validator may legitimately remain as a follower.
   'former-validator-allowed': undefined,
@@ -148,8 +148,7 @@ export function alarmsOf(facts: AlarmFacts): readonly Alarm[] {
   if (!readiness.isReady)
     raise(alarmOfReadiness[readiness.code ?? ''] ?? 'DiseqNoQuorum', readiness.reason ?? '', readiness.remedy)
   if (signing.code === 'used-elsewhere') raise('DiseqKeyUsedElsewhere', signing.reason)
-  else if (!signing.isSigning && !reportedElsewhere.includes(signing.code))
-    raise('DiseqNotSigning', signing.reason)
+  else if (!signing.isSigning && !isReportedElsewhere(facts)) raise('DiseqNotSigning', signing.reason)
   for (const { code, reason } of warnings) {
     const name = alarmOfWarning[code]
     if (name !== undefined) raise(name, reason)
@@ -176,6 +175,11 @@ export function alarmsOf(facts: AlarmFacts): readonly Alarm[] {
   const diskProblem = diskProblemOf(facts)
   if (diskProblem !== undefined) raise('DiseqDiskNearlyFull', diskProblem)
   return alarms
+}
+
+/** A validator that waits for its peers lacks the same quorum or blocks as a node that is not ready. */
+function isReportedElsewhere({ readiness, signing }: AlarmFacts): boolean {
+  return reportedElsewhere.includes(signing.code) || (signing.code === 'awaits-others' && !readiness.isReady)
 }
 
 function diskProblemOf({ disk, uptimeMs }: AlarmFacts): string | undefined {

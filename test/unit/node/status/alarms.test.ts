@@ -57,6 +57,14 @@ test('a node that is well has no alarm, and each fault raises its own', () => {
   assert.deepEqual(silent('record-missing'), ['DiseqNotSigning'])
   assert.deepEqual(silent('used-elsewhere'), ['DiseqKeyUsedElsewhere'])
   assert.deepEqual(silent('follows'), [])
+  assert.deepEqual(silent('awaits-others'), ['DiseqNotSigning'])
+  const alone = (code) =>
+    namesOf({
+      readiness: { isReady: false, code: 'no-quorum' },
+      signing: { isSigning: false, code, reason: '' },
+    })
+  assert.deepEqual(alone('awaits-others'), ['DiseqNoQuorum'])
+  assert.deepEqual(alone('record-missing'), ['DiseqNoQuorum', 'DiseqNotSigning'])
   assert.deepEqual(namesOf({ warnings: [{ code: 'clock-ahead', reason: '' }] }), ['DiseqClockOff'])
   assert.deepEqual(namesOf({ memory: { usedBytes: 91, limitBytes: 100 } }), ['DiseqMemoryNearlyFull'])
   assert.deepEqual(namesOf({ caught: ['anna'] }), ['DiseqValidatorCaught'])
