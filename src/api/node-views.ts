@@ -85,7 +85,8 @@ export interface AlarmView {
 export interface AwaitingRequestView {
   readonly id: string
   readonly summary: string
-  readonly action: 'sign' | 'submit'
+  /** `switch-keys`: the request lacks only this home's new keys, which its node does not use yet. */
+  readonly action: 'sign' | 'switch-keys' | 'submit'
 }
 
 export interface ChangeRequestsView {

@@ -1,6 +1,14 @@
 // How far a published change request has come: who has signed it, and what it still needs.
 import { readyWindowMs, readyWindowOf } from '../sequencing/index.ts'
-import type { FaultModel, Height, SetRequest, TimeMs, ValidatorIndex, ValidatorSet } from '../types/index.ts'
+import type {
+  FaultModel,
+  Height,
+  PeerId,
+  SetRequest,
+  TimeMs,
+  ValidatorIndex,
+  ValidatorSet,
+} from '../types/index.ts'
 import { type Collected, tallySignatures } from './collect.ts'
 import { differenceOf, rotationsOf } from './difference.ts'
 import type { RequestFile, SignatureFile } from './files.ts'
@@ -37,6 +45,15 @@ export function progressOf(
   const { protocol, validators } = file.request
   const doubtful = protocol === now.set.protocol ? [] : silent.filter((index) => validators[index]?.power)
   return { ...collected, doubtful, isComplete: power >= needed && doubtful.length + unready.length === 0 }
+}
+
+/** Whether a quorum has signed, and the request now waits for a home to switch to its new keys. */
+export function awaitsKeysOf(
+  waitingPeerId: () => PeerId | undefined,
+  { request }: RequestFile,
+  { power, needed, unready }: RequestProgress,
+): boolean {
+  return power >= needed && unready.some((index) => request.validators[index]?.peerId === waitingPeerId())
 }
 
 function isCurrent(signature: SignatureFile, { set, finalHeight, time }: ChainNow): boolean {

@@ -6,6 +6,7 @@ import { idOf, type PublishedRequest, RequestBoard, requestsNamespace } from '..
 import { signerOf } from '../membership/collect.ts'
 import type { RequestFile, SignatureFile } from '../membership/files.ts'
 import {
+  awaitsKeysOf,
   type ChainNow,
   nextBlockTime,
   progressOf,
@@ -15,12 +16,22 @@ import {
 import type { Log } from '../replica/ports.ts'
 import { validatorsNamespace } from '../sequencing/index.ts'
 import { lastPosition, type MessagePosition } from '../storage/index.ts'
-import type { Genesis, Height, PublicKey, SequencedMessage, TimeMs, ValidatorSet } from '../types/index.ts'
+import type {
+  Genesis,
+  Height,
+  PeerId,
+  PublicKey,
+  SequencedMessage,
+  TimeMs,
+  ValidatorSet,
+} from '../types/index.ts'
 import type { Pace } from '../util/steps.ts'
 
 export interface ChangeRequestSources {
   readonly genesis: Pick<Genesis, 'hash' | 'faultModel'>
   readonly votingKey: PublicKey
+  /** That of the home's new keys, during a rotation. */
+  readonly waitingPeerId: () => PeerId | undefined
   readonly readLog: NamespacePort['readLog']
   readonly firstHeight: () => Height
   readonly tip: () => { readonly height: Height; readonly time: TimeMs }
@@ -95,13 +106,17 @@ export class ChangeRequests {
   awaiting(): AwaitingRequestView[] {
     const now = this.#now()
     return this.#requests(now).flatMap(({ file, state, progress }) => {
-      const own = this.#indexIn(file)
-      const isSilent = progress.silent.includes(own)
-      const maySubmit =
-        progress.unready.includes(own) || (progress.isComplete && file.request.validators[own]?.power)
-      if (state !== 'open' || !(isSilent || maySubmit)) return []
-      return { id: idOf(file), summary: summaryOf(file.request, now), action: isSilent ? 'sign' : 'submit' }
+      const action = state === 'open' ? this.#actionFor(file, progress) : undefined
+      return action === undefined ? [] : { id: idOf(file), summary: summaryOf(file.request, now), action }
     })
+  }
+
+  #actionFor(file: RequestFile, progress: RequestProgress): AwaitingRequestView['action'] | undefined {
+    const own = this.#indexIn(file)
+    if (progress.silent.includes(own)) return 'sign'
+    if (progress.unready.includes(own) || (progress.isComplete && file.request.validators[own]?.power))
+      return 'submit'
+    return awaitsKeysOf(this.#sources.waitingPeerId, file, progress) ? 'switch-keys' : undefined
   }
 
   /** Those with the most support come first. */

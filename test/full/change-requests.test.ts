@@ -1,16 +1,19 @@
 // Change requests that travel on the chain of a closed network, by the commands that operators use.
 import assert from 'node:assert/strict'
+import { once } from 'node:events'
 import { copyFileSync, existsSync, mkdirSync, readFileSync, renameSync } from 'node:fs'
+import { createServer, request } from 'node:http'
+import type { AddressInfo } from 'node:net'
 import { join } from 'node:path'
-import { test } from 'node:test'
+import { type TestContext, test } from 'node:test'
 import { Client } from '../../src/client/index.ts'
 import { homePaths } from '../../src/home/home-paths.ts'
 import { encodeSignature, requestsNamespace } from '../../src/membership/board.ts'
 import { approve } from '../../src/membership/collect.ts'
 import { readRequestFile } from '../../src/membership/files.ts'
 import { diseq, Operators } from '../support/operators.ts'
-import { testWithReleases } from '../support/programs/earlier-release.ts'
 import { type NodeProcess, TestNetwork } from '../support/processes.ts'
+import { testWithReleases } from '../support/programs/earlier-release.ts'
 import { votingSeedOf } from '../support/set-changes.ts'
 import { SignerProcess } from '../support/signer-process.ts'
 import { runProgram } from '../support/spawn.ts'
@@ -31,6 +34,20 @@ const shows = (at: NodeProcess, pattern: RegExp, ...args: string[]) =>
     if (pattern.test(`${out}${err}`)) return true
     throw new Error(`${out}${err}`)
   })
+
+/** Resolves with the URL of a proxy whose requests the node takes for remote ones. */
+async function forwardingProxy(t: TestContext, target: string): Promise<string> {
+  const server = createServer((incoming, reply) => {
+    const headers = { ...incoming.headers, 'x-forwarded-for': '192.0.2.1' }
+    const sent = request(`${target}${incoming.url}`, { method: incoming.method, headers }, (answer) =>
+      answer.pipe(reply.writeHead(answer.statusCode ?? 502, answer.headers)),
+    )
+    incoming.pipe(sent.on('error', () => reply.destroy()))
+  })
+  t.after(() => server.close().closeAllConnections())
+  await once(server.listen(0, '127.0.0.1'), 'listening')
+  return `http://127.0.0.1:${(server.address() as AddressInfo).port}`
+}
 
 test('on a closed network of four validators', async (t) => {
   const network = await TestNetwork.make(t, { chainId: 'harbour--closed' })
@@ -130,6 +147,7 @@ test('on a closed network of four validators', async (t) => {
         await must(cleo, 'validators', 'requests'),
         / rotate the keys of node3$[\s\S]*this rotates the keys of node3/m,
       )
+      await shows(dan, new RegExp(`awaits "diseq keys --rotate --finish" .* submit ${id}"`), 'status')
       assert.match((await run(dan, 'validators', 'submit', id)).err, /old keys; .*keys --rotate --finish/)
       assert.match((await run(ben, 'validators', 'submit', id)).err, /still needs .* at the incoming node3/)
       await dan.stop()
@@ -185,6 +203,17 @@ test('on a closed network of four validators', async (t) => {
       await must(ben, 'validators', 'sign', id)
       const access = ['--node', cleo.url, '--token-file', operators.file('signer.token', account)]
       assert.match(await must(signer, 'validators', 'sign', id, ...access), /in effect/)
+
+      // From another machine, the node's operator routes are out of reach.
+      const proxy = await forwardingProxy(t, cleo.url)
+      const dora = await network.addFollower(cleo)
+      const adding = await propose(anna, '--add', await operators.recordOf(dora))
+      assert.doesNotMatch(await must(cleo, 'access'), /incoming/)
+      const { code, err } = await run(signer, 'validators', 'sign', adding, ...access.with(1, proxy))
+      assert.equal(code, 0, err)
+      assert.match(err, /admit any incoming validators once the signature is final/)
+      assert.doesNotMatch(err, /access allow/)
+      await shows(cleo, / all +all +incoming until/, 'access')
       await cleo.stop()
     },
   )

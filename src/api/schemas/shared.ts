@@ -450,7 +450,11 @@ const status = objectOf(
     },
     signing: ref('Signing'),
     changeRequests: listOf(
-      objectOf({ id: text, summary: text, action: { type: 'string', enum: ['sign', 'submit'] } }),
+      objectOf({
+        id: text,
+        summary: text,
+        action: { type: 'string', enum: ['sign', 'switch-keys', 'submit'] },
+      }),
       { description: "Open change requests that await this node's operator; absent if there are none." },
     ),
     membership: objectOf(

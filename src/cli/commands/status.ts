@@ -111,7 +111,7 @@ export function rowsOf(status: NodeStatus, details: Details = {}): Row[] {
     ...(status.changeRequests ?? []).map(
       ({ id, summary, action }): Row => [
         'request',
-        formatText(`${summary}; awaits "diseq validators ${action} ${id}"`),
+        formatText(`${summary}; awaits ${commandsOf(action, id)}`),
       ],
     ),
     ...warnings.filter(({ reason }) => isNew(reason)).map(({ reason }): Row => ['warning', reason]),
@@ -144,6 +144,12 @@ export function rowsOf(status: NodeStatus, details: Details = {}): Row[] {
     ['peer id', status.peerId],
     ...p2pAddresses.map((address): Row => ['address', address]),
   ]
+}
+
+function commandsOf(action: string, id: string): string {
+  return action === 'switch-keys'
+    ? `"diseq keys --rotate --finish" on the stopped node, and after its start ${commandsOf('submit', id)}`
+    : `"diseq validators ${action} ${id}"`
 }
 
 function growthRows(status: NodeStatus): Row[] {

@@ -15,7 +15,12 @@ export function AwaitingRequests() {
             '.'
           ) : (
             <>
-              , and then <code>{`diseq validators ${action} ${id}`}</code>.
+              {action === 'switch-keys' && (
+                <>
+                  . Stop the node, run <code>diseq keys --rotate --finish</code>, start it
+                </>
+              )}
+              , and then run <code>{`diseq validators submit ${id}`}</code>.
             </>
           )}
         </p>

@@ -12,6 +12,7 @@ import {
 } from '../../api/index.ts'
 import { sha256 } from '../../crypto/native/index.ts'
 import { genesisTimeProblem } from '../../home/genesis-time.ts'
+import { waitingPeerId } from '../../home/key-rotation.ts'
 import { chargeWrites } from '../accounts/client-writes.ts'
 import { watchWrites } from '../accounts/write-watch.ts'
 import { ChangeRequests } from '../change-requests.ts'
@@ -169,6 +170,14 @@ function followRequests(home: OpenHome, chain: OpenChain): ChangeRequests {
   const requests = new ChangeRequests({
     genesis,
     votingKey: role.keys.votingKey,
+    waitingPeerId() {
+      try {
+        return waitingPeerId(home.home)
+      } catch {
+        // The key commands report unreadable keys; the status must not fail on them.
+        return undefined
+      }
+    },
     readLog: namespacePorts({ store, index: home.namespaces, tipHeight: () => tip().height }).readLog,
     firstHeight: () => store.firstHeight,
     tip,

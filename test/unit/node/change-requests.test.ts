@@ -6,6 +6,7 @@ import { encodeSignature, idOf, requestsNamespace } from '../../../src/membershi
 import { approve } from '../../../src/membership/collect.ts'
 import { requestFileOf } from '../../../src/membership/files.ts'
 import { type ChangeRequestSources, ChangeRequests } from '../../../src/node/change-requests.ts'
+import type { PeerId } from '../../../src/types/index.ts'
 import { aValidator, genesisOf, requestFrom, votingSeedOf } from '../../support/set-changes.ts'
 import { waitFor } from '../../support/wait.ts'
 
@@ -21,9 +22,11 @@ function aNode(t: TestContext, person: number, stored: readonly Uint8Array[], fi
   const blocks = [...stored]
   const seen = { reads: 0, signed: [] as string[] }
   const times = { block: 1_000, clock: 1_000 }
+  const home: { waiting?: PeerId } = {}
   const sources: ChangeRequestSources = {
     genesis,
     votingKey: aValidator(person).votingKey,
+    waitingPeerId: () => home.waiting,
     async readLog({ namespace, low, limit }) {
       seen.reads += 1
       const page = namespace === requestsNamespace ? blocks.slice(low.height - 1, low.height - 1 + limit) : []
@@ -44,6 +47,7 @@ function aNode(t: TestContext, person: number, stored: readonly Uint8Array[], fi
     requests,
     seen,
     times,
+    home,
     caughtUp: () => waitFor('every block is read', () => requests.view().height === blocks.length),
     actions: () => requests.awaiting().map(({ summary, action }) => `${action}: ${summary}`),
     finalize(data: Uint8Array, namespace = requestsNamespace) {
@@ -78,6 +82,20 @@ test('a request awaits those who have not signed, an incoming validator, and any
   assert.deepEqual(incoming.actions(), ['submit: add person 4'])
   assert.deepEqual(follower.actions(), [])
   assert.deepEqual([signer.seen.signed, follower.seen.signed], [[idOf(joining), idOf(leaving)], []])
+})
+
+test('a signed rotation awaits the home that has its keys, and no other', async (t) => {
+  const rotation = requestFileOf(genesis.hash, requestFrom(set, { 3: 0, 4: 1 }))
+  const node = aNode(t, 3, [approval(3, rotation), approval(0, rotation)])
+  const actions = () => node.requests.awaiting().map(({ action }) => action)
+  node.home.waiting = aValidator(4).peerId
+  await node.caughtUp()
+  assert.deepEqual(actions(), [], 'a switch before the quorum would cost the network a vote')
+  node.finalize(approval(1, rotation))
+  await node.caughtUp()
+  assert.deepEqual(actions(), ['switch-keys'])
+  node.home.waiting = aValidator(5).peerId
+  assert.deepEqual(actions(), [])
 })
 
 test("a request expires by the chain's time or the clock, and returns when the clock is corrected", async (t) => {

@@ -8,13 +8,15 @@ interface Signed {
   readonly node: string
   readonly file: RequestFile
   readonly signature: SignatureFile
+  /** The signature goes on the chain, where its validator's nodes find it without being told. */
+  readonly isPublished?: boolean
 }
 
 const timeoutMs = 10_000
 
 /** Never throws: the signature is valid either way, and a note says what is left to do. */
 export async function admitIncoming(
-  { node, file, signature }: Signed,
+  { node, file, signature, isPublished }: Signed,
   terminal: Pick<Terminal, 'note'>,
 ): Promise<void> {
   if (signature.kind !== 'approval') return
@@ -57,6 +59,10 @@ export async function admitIncoming(
           : `This node denies ${name || 'the incoming validator'}; to admit it, run "diseq access allow ${peerId}".`,
       )
   } catch (error) {
+    if (isPublished)
+      return note(
+        `Your validator's nodes admit any incoming validators once the signature is final; "diseq access" shows them.`,
+      )
     note(
       `${node} has not admitted the incoming validators: ${(error as Error).message.replace(/\.?$/, '.')} Unless another node admits them, run "diseq access allow ID" at your node, and "diseq access remove ID" once the change is in effect.`,
     )

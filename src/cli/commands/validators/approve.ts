@@ -18,7 +18,7 @@ export interface SignOptions {
 export async function approveChange(
   file: RequestFile,
   own: OwnNode,
-  { home, yes }: SignOptions,
+  { home, yes, isPublished = false }: SignOptions & { readonly isPublished?: boolean },
   terminal: Terminal,
 ): Promise<SignatureFile> {
   const { votingSeed } = readVotingKeys(home)
@@ -32,6 +32,6 @@ export async function approveChange(
   if (yes === true) await reviewChange(file, own, terminal)
   else if (!(await confirmChange(file, own, terminal))) throw new Failure('not signed')
   const signature = approve(file, index, votingSeed)
-  await admitIncoming({ node: own.address, file, signature }, terminal)
+  await admitIncoming({ node: own.address, file, signature, isPublished }, terminal)
   return signature
 }

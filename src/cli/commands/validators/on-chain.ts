@@ -5,7 +5,7 @@ import { readVotingKeys } from '../../../home/keys.ts'
 import { approvalsPerValidator, idOf } from '../../../membership/board.ts'
 import { type FoundSignature, requireSigned, signerOf } from '../../../membership/collect.ts'
 import type { RequestFile, SignatureFile } from '../../../membership/files.ts'
-import { progressOf, type RequestProgress } from '../../../membership/progress.ts'
+import { awaitsKeysOf, progressOf, type RequestProgress } from '../../../membership/progress.ts'
 import { Failure, UsageError } from '../../errors.ts'
 import { retryWhileLagging } from '../../lagging-node.ts'
 import type { Terminal } from '../../terminal.ts'
@@ -59,7 +59,7 @@ export async function publishProposal(
   terminal: Terminal,
 ): Promise<void> {
   await retryWhileLagging(options.node, terminal, () => readBoard(options.node))
-  const signature = await approveChange(file, own, options, terminal)
+  const signature = await approveChange(file, own, { ...options, isPublished: true }, terminal)
   await publishSignatures(file, [signature], own)
   if (!options.json) terminal.print(idOf(file))
   await report(options, options.json ? terminal : withoutOutput(terminal), (terminal) =>
@@ -71,7 +71,7 @@ export function signPublished(id: string, options: SignOptions, terminal: Termin
   return report(options, terminal, async (terminal) => {
     requireVotingKey(options.home)
     const { file, own } = await findRequest(id, options, terminal)
-    const signature = await approveChange(file, own, options, terminal)
+    const signature = await approveChange(file, own, { ...options, isPublished: true }, terminal)
     await publishSignatures(file, [signature], own)
     return await continueAfter(file, [signature], options, terminal)
   })
@@ -162,14 +162,8 @@ export function submitPublished(
 }
 
 /** @throws Failure if a signed request waits for keys that this home has generated, but does not use yet. */
-function requireSwitchedKeys(
-  file: RequestFile,
-  { power, needed, unready }: RequestProgress,
-  home?: string,
-): void {
-  if (home === undefined || power < needed) return
-  const waiting = waitingPeerId(home)
-  if (waiting !== undefined && unready.some((index) => file.request.validators[index]?.peerId === waiting))
+function requireSwitchedKeys(file: RequestFile, progress: RequestProgress, home?: string): void {
+  if (home !== undefined && awaitsKeysOf(() => waitingPeerId(home), file, progress))
     throw new Failure(
       `${idOf(file)}: this node still uses its old keys; stop it, run "diseq keys --rotate --finish", start it, and submit again`,
     )
