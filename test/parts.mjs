@@ -31,7 +31,7 @@ export const parts = {
     'full/simulation/rule-mutants',
     'full/simulation/slow-validators',
   ],
-  consortium: ['full/consortium-files', 'full/consortium-forgetful'],
+  consortium: ['full/consortium-files', 'full/consortium-forgetful', 'full/consortium-forgetful-servers'],
   ethereum: [
     'full/attesting/earlier-release',
     'full/attesting/network',

@@ -1,39 +1,27 @@
-// In each change of members of 'docs/run/consortium.md', one company forgets one step. Either nobody gets in, or the
-// status names the step.
+// In each event of 'docs/run/consortium.md', one company forgets one step. Either nobody gets in, or the status names the
+// step. This file has the changes of members and what they affect, and consortium-forgetful-servers.test.ts the rest.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { Consortium, founders } from '../support/consortium/consortium.ts'
+import { Consortium, lacksRestic } from '../support/consortium/consortium.ts'
 import { dismiss, indexOf, shutOut } from '../support/consortium/events.ts'
+import { cast, forgetting } from '../support/consortium/forgetting.ts'
 import type { Server } from '../support/consortium/server.ts'
 import { lacksHosts } from '../support/manual/hosts.ts'
-import type { Step } from '../support/manual/steps.ts'
 import { waitFor } from '../support/wait.ts'
 
-const cast = { anna: 'anna', ben: 'ben', dan: 'dan' }
-
-/** The steps, but this company omits the one with these words, or types `instead` for them. */
-function forgetting(company: string, words: string, steps: readonly Step[], instead?: string): Step[] {
-  const at = indexOf(steps, words)
-  const step = steps[at]
-  assert(step?.kind === 'commands' && step.who.includes(company))
-  const others = { ...step, who: step.who.filter((name) => name !== company) }
-  const own =
-    instead === undefined ? [] : [{ ...step, who: [company], text: step.text.replace(words, instead) }]
-  return steps.toSpliced(at, 1, ...[others, ...own].filter(({ who }) => who.length > 0))
-}
-
-test('a company forgets a step', { skip: lacksHosts() }, async (t) => {
-  const consortium = await Consortium.open(
-    t,
-    new URL('../support/consortium/short-grace.mjs', import.meta.url),
-  )
-  const shows = (company: string, line: string) => consortium.server(company).type('diseq status', line)
+test('a company forgets a step of a change of members', {
+  skip: lacksHosts() || lacksRestic(),
+}, async (t) => {
+  const consortium = await Consortium.open(t)
+  const shows = (company: string, ...lines: string[]) =>
+    consortium.server(company).type('diseq status', ...lines)
+  // The wait is far shorter than a former validator's ten minutes.
   const untilRefused = (seed: string, at: Server) =>
     waitFor(
-      'the grace period has ended',
+      `${at.machine.name} refuses the key`,
       async () => (await consortium.dial(seed, [at]))[0]?.peer === 'refused',
     )
-  consortium.skipBackups(...founders, 'dora')
+  consortium.skipBackups('anna', 'cleo', 'dan', 'dora')
   await consortium.chapter(t, 'the launch', () => consortium.launch())
 
   await consortium.chapter(t, 'a rotation: Cleo does not sign, and Dan does not submit', async () => {
@@ -43,6 +31,7 @@ test('a company forgets a step', { skip: lacksHosts() }, async (t) => {
     const [before = '', after = ''] = switching.text.split(/(?=^diseq validators submit)/m)
     await consortium.take(steps.slice(0, -1))
     await shows('cleo', 'request rotate the keys of dan; awaits "diseq validators sign …"')
+    await shows('dan', 'request rotate the keys of dan; awaits "diseq keys --rotate --finish" …')
     await consortium.take([{ ...switching, text: before }])
     await shows('dan', 'DiseqValidatorDenied: …')
     await shows('dan', 'request …; awaits "diseq validators submit …"')
@@ -78,24 +67,43 @@ test('a company forgets a step', { skip: lacksHosts() }, async (t) => {
     consortium.secondOwner = 'dan'
   })
 
-  await consortium.chapter(
-    t,
-    "its owner's expulsion: Cleo does not deny him, and Ben signs late",
-    async () => {
-      const { peerId } = await consortium.server('second').status()
-      const expelled = await dismiss(consortium, 'dan')
-      const [ben, cleo] = [consortium.server('ben'), consortium.server('cleo')]
-      const written = consortium.stepsOf('Expel a company', cast).slice(0, -1)
-      await consortium.take(forgetting('ben', 'validators sign', forgetting('cleo', 'access deny', written)))
-      await shows('ben', 'DiseqValidatorDenied: …')
-      await shows('ben', 'request remove dan; awaits "diseq validators sign …"')
-      await consortium.take(written.slice(-1).map((step) => ({ ...step, who: ['ben'] })))
-      await shows('ben', `DiseqAccessUnconfirmed: …${peerId}…`)
-      await ben.type(`diseq access remove ${peerId}`)
-      for (const server of expelled) {
-        for (const at of [ben, cleo]) await untilRefused(server.nodeSeed, at)
-        await shutOut(consortium, server)
-      }
-    },
+  await consortium.chapter(t, "an auditor: Anna does not name the token's owner", () =>
+    consortium.take(forgetting('anna', ' --of self', consortium.stepsOf('An auditor', cast), '')),
   )
+
+  const { peerId } = await consortium.server('second').status()
+  const dansKey = consortium.server('dan').nodeSeed
+  const dansId = (await consortium.server('dan').status()).peerId
+  // Ben's last backup lacks the denial, and has the entry without an owner.
+  consortium.skipBackups('ben')
+  const expelled = await dismiss(consortium, 'dan')
+  const removeSecondNode = async () => {
+    await shows('ben', `DiseqAccessUnconfirmed: …${peerId}…`)
+    await consortium.server('ben').type(`diseq access remove ${peerId}`)
+  }
+
+  await consortium.chapter(t, 'an expulsion: Cleo does not deny Dan, and Ben signs late', async () => {
+    const written = consortium.stepsOf('Expel a company', cast).slice(0, -1)
+    await consortium.take(forgetting('ben', 'validators sign', forgetting('cleo', 'access deny', written)))
+    await shows('ben', 'DiseqValidatorDenied: …', 'Action: check that every node denies it…')
+    await shows('ben', 'request remove dan; awaits "diseq validators sign …"')
+    await consortium.take(written.slice(-1).map((step) => ({ ...step, who: ['ben'] })))
+    await untilRefused(dansKey, consortium.server('cleo'))
+    await removeSecondNode()
+    await shows('anna', 'DiseqAccessUnconfirmed: …account auditor')
+    await consortium.server('anna').type('diseq accounts remove auditor')
+    consortium.outside.tokens.push(consortium.server('anna').read('auditor.token'))
+  })
+
+  await consortium.chapter(t, 'a lost server: Ben repeats neither the denial nor the removal', async () => {
+    await consortium.loseServer('ben')
+    await consortium.take(consortium.stepsOf('A lost server', { dan: 'ben' }).slice(0, -1))
+    const ben = consortium.server('ben')
+    await removeSecondNode()
+    assert.doesNotMatch(ben.read('var/lib/diseq/config.yaml'), new RegExp(dansId))
+    for (const server of expelled) {
+      await untilRefused(server.nodeSeed, ben)
+      await shutOut(consortium, server)
+    }
+  })
 })

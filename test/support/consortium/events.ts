@@ -81,6 +81,12 @@ export const events = {
       )
     const steps = consortium.stepsOf('Two lost servers', { cleo, dan })
     await until(dan, /--now/)
+    const { alarms = [] } = await consortium.server(dan).status()
+    assert.match(
+      alarms.map(({ problem }) => problem).join(),
+      /diseq signing resume --now/,
+      'an alarm names the step',
+    )
     await consortium.take(steps.slice(0, -1))
     for (const name of [dan, cleo]) await until(name, /^signing$/)
     await consortium.take(steps.slice(-1))
