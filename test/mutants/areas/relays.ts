@@ -23,6 +23,16 @@ export default [
     killedBy: 'relays carry a backlog that the validators have listed',
   },
   {
+    name: 'handover-waits-ten-seconds',
+    patch: { file: 'replica/peers/handover.ts', from: 'repeatMaxMs = 4_000', to: 'repeatMaxMs = 10_000' },
+    killedBy: 'the wait doubles with each offer, up to four seconds',
+  },
+  {
+    name: 'stalled-relay-fetches-no-listed-batch',
+    patch: { file: repair, from: 'missing.onStalled()', to: '' },
+    killedBy: 'the batches of a stalled height are requested although its views keep changing',
+  },
+  {
     name: 'direct-quorum-never-asks-relays',
     patch: { file: repair, from: 'needsRelays || isStalled ?', to: 'needsRelays ?' },
     killedBy: 'a stalled height makes a node ask every peer in turn',

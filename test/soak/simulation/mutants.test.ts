@@ -21,7 +21,6 @@ const slow = [
   'incoming-alone-are-alive',
   'set-of-a-notarized-block',
   'strong-finalize-without-end',
-  'relays-carry-only-the-oldest-batches',
 ]
 
 const eligible = Object.entries(searches).filter(([name]) => !(isLong && slow.includes(name)))

@@ -108,15 +108,6 @@ export const searches: Readonly<Record<string, Search>> = {
   'set-of-a-notarized-block': among([...faults, 'validators'], { lies: ['quorum-chooser'] }),
 
   'sentry-asks-only-its-validator': simulated((seed) => generateScenario({ seed })),
-  'relays-carry-only-the-oldest-batches': simulated((seed) =>
-    generateScenario({
-      seed,
-      topology: 'sentries',
-      isLivenessMode: true,
-      faults: ['network'],
-      validators: 3,
-    }),
-  ),
 
   'fork-left-ahead': seam('fork'),
   'skipped-list-unchecked': seam('flipped bits'),
