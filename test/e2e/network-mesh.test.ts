@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { type AddressInfo, createServer } from 'node:net'
 import { after, before, test } from 'node:test'
+import { setTimeout as pause } from 'node:timers/promises'
 import { defer } from '../support/scope.ts'
 import { waitFor } from '../support/wait.ts'
 import { aBlockId, aChain } from '../unit/network/signed-frames.ts'
@@ -292,22 +293,29 @@ test('a peer that tells its status by asking is not asked for it', async (t) => 
   assert.equal(asked(), before)
 })
 
-test('a node that stops first sends the frames that wait for the next one', async () => {
+test('a node that stops first sends the frames that wait for the next one, although its peer is sending', async (t) => {
   const pair = await startedNodes(chain, 2)
+  defer(t, () => stopAll(pair))
   const [leaving, staying] = pair
   const certificate = (view: number) =>
     ({ kind: 'certificate', certificate: chain.certificate({ kind: 'nullify', height: 1, view }) }) as const
-  try {
+  for (const [view, { network }] of pair.entries())
     await waitFor('the direct stream is open', () => {
-      leaving.network.publish(certificate(1))
-      return leaving.network.counters().direct_out > 0
+      network.publish(certificate(view))
+      return network.counters().direct_out > 0
     })
-    await waitFor('the first frame is there', () => received(staying, 'certificate') === 1)
-    leaving.network.publish(certificate(2), 60_000)
-    // In the same turn, so that gossip has no time to send its copy.
-    await leaving.network.stop()
-    await waitFor('the second frame is there', () => received(staying, 'certificate') === 2)
-  } finally {
-    await stopAll(pair)
-  }
+  await waitFor('the first frames are there', () => pair.every((node) => received(node, 'certificate') === 1))
+  // These timers fire without I/O between them. A socket that is closed with unread data resets its connection, and a
+  // peer whose next write fails never reads what it has received.
+  const inOneTurn = (...steps: (() => unknown)[]) => Promise.all(steps.map((step) => pause(0).then(step)))
+  const [before, last, after] = [2, 3, 4].map(certificate)
+  await inOneTurn(
+    () => staying.network.publish(before),
+    () => {
+      leaving.network.publish(last, 60_000)
+      return leaving.network.stop()
+    },
+    () => staying.network.publish(after),
+  )
+  await waitFor('the last frame is there', () => received(staying, 'certificate') === 2)
 })

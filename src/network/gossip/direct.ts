@@ -2,6 +2,7 @@
 // proposals, batches and so on) faster than gossip (0.3 ms versus 7.5 ms, measured). Nodes request any frames that are
 // lost here. Large batches use a separate stream, and the rest a separate connection where there is one
 // (vote-connections.ts), so that batches cannot delay votes (head-of-line blocking).
+import { once } from 'node:events'
 import type { Connection, Stream } from '@libp2p/interface'
 import { maxGossipFrameBytes } from '../../codec/index.ts'
 import type { PeerId } from '../../types/index.ts'
@@ -35,6 +36,8 @@ export interface DirectOptions {
 /** Maximum bytes buffered for a slow peer. Further frames are dropped. */
 const unsentMaxBytes = 8 * 1024 * 1024
 const openTimeoutMs = 5_000
+/** A peer that is frozen or cut off delays a shutdown by this much. */
+const drainTimeoutMs = 1_000
 const reopenMinMs = 300
 const reopenMaxMs = 10_000
 /** One stream, plus a second while it is being reopened. */
@@ -178,8 +181,22 @@ export class DirectStreams {
     else this.#flushWithin(withinMs)
   }
 
-  /** Sends all buffered frames. Call before closing the connections. */
-  flush(): void {
+  /** Sends all buffered frames, and resolves when their peers have read them: a peer closes its end of a stream after the
+   *  last record. Call before closing the connections, because a socket that is closed with unread data resets its
+   *  connection, and a peer whose next write then fails discards what it has not read. Never rejects. */
+  async drain(): Promise<void> {
+    const streams = [...this.#unsent.keys()].flatMap((peer) => this.#streams.get(peer) ?? [])
+    this.#flushAll()
+    const open = streams.filter(({ status }) => status === 'open')
+    await Promise.allSettled(
+      open.flatMap((stream) => {
+        const signal = AbortSignal.timeout(drainTimeoutMs)
+        return [once(stream, 'close', { signal }), stream.close({ signal })]
+      }),
+    )
+  }
+
+  #flushAll(): void {
     this.#flush([...this.#unsent.keys()])
   }
 
@@ -192,7 +209,7 @@ export class DirectStreams {
     const atMs = this.#options.now() + withinMs
     if (this.#flushTimer !== undefined && this.#flushTimer.atMs <= atMs) return
     clearTimeout(this.#flushTimer?.timeout)
-    const timeout = setTimeout(() => this.flush(), withinMs).unref()
+    const timeout = setTimeout(() => this.#flushAll(), withinMs).unref()
     this.#flushTimer = { timeout, atMs }
   }
 

@@ -10,15 +10,17 @@ const [leader, other] = aChain().genesis.validators.map(({ peerId }) => peerId)
 /** Streams to two peers. `packets` takes what has left since its last call: peer, and the first byte of each record. */
 async function twoStreams(t: TestContext) {
   const sent: string[] = []
-  const streamTo = (peer: string) => ({
-    status: 'open',
-    writeBufferLength: 0,
-    addEventListener: () => undefined,
-    send: (bytes) => {
-      const records = new RecordParser(10).feed(bytes.subarray())
-      sent.push(`${peer === leader ? 'leader' : 'other'} ${records.map(([first]) => first)}`)
-    },
-  })
+  const streamTo = (peer: string) =>
+    Object.assign(new EventTarget(), {
+      status: 'open',
+      writeBufferLength: 0,
+      // The peer never closes its end.
+      close: async () => void sent.push('closed'),
+      send: (bytes) => {
+        const records = new RecordParser(10).feed(bytes.subarray())
+        sent.push(`${peer === leader ? 'leader' : 'other'} ${records.map(([first]) => first)}`)
+      },
+    })
   const direct = new DirectStreams({
     node: { getConnections: (peer) => [{ status: 'open', newStream: async () => streamTo(String(peer)) }] },
     counters: { add: () => undefined },
@@ -62,6 +64,16 @@ test('frames that have not left yet count against the room of a stream', async (
   assert.deepEqual([direct.countWithRoom(roomBytes), direct.countWithRoom(roomBytes + 1)], [2, 0])
   direct.send(Uint8Array.of(1), 50)
   assert.deepEqual([direct.countWithRoom(roomBytes - 1), direct.countWithRoom(roomBytes)], [2, 0])
+})
+
+test('draining closes only the streams with waiting frames, and gives up on a frozen peer', async (t) => {
+  // An abort signal's timer does not keep the process alive, as a real socket would.
+  const socket = setInterval(() => undefined, 60_000)
+  t.after(() => clearInterval(socket))
+  const { direct, packets } = await twoStreams(t)
+  direct.sendTo(other, Uint8Array.of(1), 50)
+  await direct.drain()
+  assert.deepEqual(await packets(), ['other 1', 'closed'])
 })
 
 test('a stream from a peer that is not accepted is reset unread', async () => {
