@@ -87,6 +87,22 @@ test('a mistyped id is neither removed nor denied', async (t) => {
   assert.match(await run(`access deny ${peer}`), /did not know/)
 })
 
+test('a denial is written, and reported, if the node stalls before or after the change', async (t) => {
+  for (const answers of [0, 1]) {
+    const { idOf, run, config } = aStoppedHome(t)
+    const [view = ''] = (await run('access --json')).split('\n')
+    t.mock.method(Client.prototype, 'status', async () => ({ peerId: idOf('node0') }))
+    let asked = 0
+    t.mock.method(globalThis, 'fetch', async (url: unknown) => {
+      if (String(url).endsWith('/v1/operator/access') && asked++ < answers) return new Response(view)
+      throw new DOMException('The operation was aborted due to timeout', 'TimeoutError')
+    })
+    assert.match(await run('access deny node1'), answers === 0 ? /^Denied/ : /^Denied.*does not respond/s)
+    assert.deepEqual(config().denylist, [idOf('node1')])
+    t.mock.restoreAll()
+  }
+})
+
 test('a restore prints the peers and tokens that it revives', async (t) => {
   const { folder, peer, run } = aStoppedHome(t)
   const [backup, home] = [join(folder, 'backup'), join(folder, 'restored')]

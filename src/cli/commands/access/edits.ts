@@ -84,12 +84,9 @@ export async function change(
 ): Promise<void> {
   const { home, json, of } = options
   requireHome(home)
-  const { processId, config } = homePaths(home)
+  const { processId } = homePaths(home)
   const self = peerIdOfHome(home)
-  const running = await runningView(options).catch((error: unknown) => {
-    if (!(error instanceof ClientError)) throw error
-    return undefined
-  })
+  const running = await runningView(options).catch(unlessSilent)
   // Neither a stopped node nor a damaged file may keep the operator from denying a peer id.
   const filesView = () => storedView(home).catch(() => undefined)
   const view = running ?? (await filesView())
@@ -110,22 +107,31 @@ export async function change(
       view.setNumber,
     )
   const wasListed = await writeLists(home, peers, edit, { owner, isStopped: running === undefined })
-  if (
-    running !== undefined &&
-    !(await until(async () => isApplied(await runningView(options), peers, edit, owner)))
-  )
-    throw new Failure(
-      `${config} is changed, but the node has not applied it; a variable or flag may set the list`,
-    )
+  const applied =
+    running && (await appliedView(options, (each) => isApplied(each, peers, edit, owner)).catch(unlessSilent))
   const done = peers.filter(
     ({ peerId, reasons }) => edit !== edits.remove || wasListed.has(peerId) || reasons.includes('allowlist'),
   )
   for (const line of json ? [jsonOf(edit, done)] : sentencesOf(edit, peers, done)) terminal.print(line)
-  const after = await (running === undefined ? filesView() : runningView(options))
+  const after = applied ?? (await filesView())
   for (const note of view && after ? edit.notesOf(peers, view, after) : []) terminal.note(formatText(note))
-  if (running !== undefined) return
-  if (edit === edits.allow && owner === undefined) terminal.note(offlineAllowNote)
-  if (isThere(processId)) terminal.note('The node does not respond; check the result with "diseq access".')
+  if (applied !== undefined) return
+  if (running === undefined && edit === edits.allow && owner === undefined) terminal.note(offlineAllowNote)
+  if (running !== undefined || isThere(processId))
+    terminal.note('The node does not respond; check the result with "diseq access".')
+}
+
+/** A node that stalls, before or after the change, reads the lists when it resumes. */
+function unlessSilent(error: unknown): undefined {
+  if (!(error instanceof ClientError)) throw error
+}
+
+/** @throws Failure if the node responds, but does not apply the lists. */
+async function appliedView(place: Place, isDone: (view: AccessView) => boolean): Promise<AccessView> {
+  if (await until(async () => isDone(await runningView(place)))) return runningView(place)
+  throw new Failure(
+    `${homePaths(place.home).config} is changed, but the node has not applied it; a variable or flag may set the list`,
+  )
 }
 
 function jsonOf({ result }: Edit, done: readonly Peer[]): string {

@@ -20,6 +20,8 @@ export async function runningView({ home, node }: Place): Promise<AccessView> {
     throw new Failure(`${node}: the node at this address does not belong to ${home}`)
   const reply = await fetch(`${node.replace(/\/$/, '')}/v1/operator/access`, {
     signal: AbortSignal.timeout(timeoutMs),
+  }).catch((cause: unknown) => {
+    throw new ClientError('unreachable', `${node}: the node has stopped responding`, { node, cause })
   })
   if (reply.ok) {
     const view = (await reply.json()) as AccessView
