@@ -1,15 +1,28 @@
 // A cache of values that are expensive to make, bounded by their total size.
 
+interface Entry<Value> {
+  readonly value: Value
+  readonly sizeBytes: number
+  usedMs: number
+}
+
+/** A lifetime for values that several readers need at about the same time. Readers at the tip never come back for a block,
+ *  and would otherwise fill a cache with thousands, which every full garbage collection has to visit. */
+export const brieflyMs = 3_000
+
 /** Evicts the least recently used values. Concurrent requests for one key share the work. */
 export class SharedCache<Key, Value> {
   readonly #maxBytes: number
   readonly #bytesOf: (value: Value) => number
-  readonly #entries = new Map<Key, { readonly value: Value; readonly sizeBytes: number }>()
+  readonly #idleMaxMs: number
+  readonly #entries = new Map<Key, Entry<Value>>()
   readonly #underWay = new Map<Key, Promise<Value | undefined>>()
   #sizeBytes = 0
 
-  /** @param maxBytes the newest value is kept even if it exceeds this. */
-  constructor(maxBytes: number, bytesOf: (value: Value) => number) {
+  /** @param maxBytes the newest value is kept even if it exceeds this.
+   *  @param idleMaxMs a new value evicts those that have gone unused for longer. */
+  constructor(maxBytes: number, bytesOf: (value: Value) => number, idleMaxMs = Number.POSITIVE_INFINITY) {
+    this.#idleMaxMs = idleMaxMs
     this.#maxBytes = maxBytes
     this.#bytesOf = bytesOf
   }
@@ -19,6 +32,7 @@ export class SharedCache<Key, Value> {
     if (entry === undefined) return undefined
     this.#entries.delete(key)
     this.#entries.set(key, entry)
+    entry.usedMs = performance.now()
     return entry.value
   }
 
@@ -38,13 +52,14 @@ export class SharedCache<Key, Value> {
   /** Adds a value whose key is not in the cache. */
   keep(key: Key, value: Value): Value {
     const sizeBytes = this.#bytesOf(value)
+    const usedMs = performance.now()
     this.#sizeBytes += sizeBytes
     for (const [oldest, entry] of this.#entries) {
-      if (this.#sizeBytes <= this.#maxBytes) break
+      if (this.#sizeBytes <= this.#maxBytes && usedMs - entry.usedMs <= this.#idleMaxMs) break
       this.#entries.delete(oldest)
       this.#sizeBytes -= entry.sizeBytes
     }
-    this.#entries.set(key, { value, sizeBytes })
+    this.#entries.set(key, { value, sizeBytes, usedMs })
     return value
   }
 }

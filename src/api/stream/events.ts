@@ -1,7 +1,7 @@
 // Encodes final blocks as Server-Sent Events. Each event is encoded once and shared, so a thousand readers cost a
 // thousand writes but only one encoding.
 import type { Height, SequencedMessage } from '../../types/index.ts'
-import { SharedCache } from '../../util/shared-cache.ts'
+import { brieflyMs, SharedCache } from '../../util/shared-cache.ts'
 import type { Pace } from '../../util/steps.ts'
 import { blockPieces, idOfBlock } from '../block-json.ts'
 import { messageToJson } from '../message-input.ts'
@@ -22,8 +22,8 @@ export interface StreamEvent {
 
 /** Cache size for events that several readers need at about the same time. */
 const cachedBytesMax = 32 * 1024 * 1024
-/** Charged for each event in addition to its bytes. A small buffer keeps a whole slab of Node's pool in memory. */
-const eventOverheadBytes = 8 * 1024
+/** Charged for each event in addition to its bytes. */
+const eventOverheadBytes = 1024
 
 type ReadBlock = (height: Height, pace: Pace) => Promise<BlockView | undefined>
 
@@ -33,6 +33,7 @@ export class StreamEvents {
   readonly #events = new SharedCache<string, StreamEvent>(
     cachedBytesMax,
     ({ bytes }) => bytes.length + eventOverheadBytes,
+    brieflyMs,
   )
 
   constructor(readBlock: ReadBlock) {
@@ -52,14 +53,20 @@ export class StreamEvents {
       if (pace.isDue()) await pace.pause()
       const time = view.kind === 'genesis' ? 0 : view.block.header.time
       const json = namespaces === undefined ? blockPieces(view) : namespacesPieces(view, height, namespaces)
-      if (json === undefined) return { bytes: Buffer.from(`id: ${height}\n\n`), isQuiet: true, time }
+      if (json === undefined)
+        return { bytes: unpooled(Buffer.from(`id: ${height}\n\n`)), isQuiet: true, time }
       return {
-        bytes: await bytesOf(eventPieces('block', json, `id: ${height}\n`), pace),
+        bytes: unpooled(await bytesOf(eventPieces('block', json, `id: ${height}\n`), pace)),
         isQuiet: false,
         time,
       }
     })
   }
+}
+
+/** A small buffer would keep a whole slab of Node's pool in memory. */
+function unpooled(bytes: Buffer): Buffer {
+  return bytes.length === bytes.buffer.byteLength ? bytes : Buffer.from(new Uint8Array(bytes).buffer)
 }
 
 /** A namespace may contain any character, so no separator would keep lists apart. */

@@ -4,7 +4,7 @@ import { blockTable, type LeafTable, leafOfRow, spanTable, tableOfLeaves } from 
 import type { FinalEvent, StoredSummaries } from '../../replica/index.ts'
 import type { BlockContent, ChainStore } from '../../storage/index.ts'
 import type { Header, Height, SequencedMessage } from '../../types/index.ts'
-import { SharedCache } from '../../util/shared-cache.ts'
+import { brieflyMs, SharedCache } from '../../util/shared-cache.ts'
 import { type Pace, paced } from '../../util/steps.ts'
 import { messageBytes } from './proof-data.ts'
 
@@ -29,7 +29,7 @@ const fixedBytes = { whole: 4_096, entry: 150, leaf: 300 }
 
 export class BlockCache {
   readonly #sources: Sources
-  readonly #blocks = new SharedCache<Height, BlockContent>(blocksMaxBytes, bytesOfBlock)
+  readonly #blocks = new SharedCache<Height, BlockContent>(blocksMaxBytes, bytesOfBlock, brieflyMs)
   readonly #blockTables = new SharedCache<Height, BlockTable>(tablesMaxBytes, bytesOfTable)
   readonly #spanTables = new SharedCache<string, LeafTable>(tablesMaxBytes, bytesOfTable)
   readonly #notedLeaves = new SharedCache<Height, LeafTable['leaves']>(

@@ -18,3 +18,18 @@ test('concurrent callers of a shared cache share a value, but not a failure', as
   await assert.rejects(failing, /left/)
   assert.deepEqual(await Promise.all(others), ['second', 'second'])
 })
+
+test('a new value evicts those that have gone unused for too long, but time alone evicts none', (context) => {
+  let nowMs = 0
+  context.mock.method(performance, 'now', () => nowMs)
+  const cache = new SharedCache<string, string>(100, () => 1, 1_000)
+  for (const key of ['idle', 'used']) cache.keep(key, key)
+  nowMs = 5_000
+  assert.equal(cache.known('used'), 'used')
+  nowMs = 6_000
+  cache.keep('new', 'new')
+  assert.deepEqual(
+    ['idle', 'used', 'new'].map((key) => cache.known(key)),
+    [undefined, 'used', 'new'],
+  )
+})
