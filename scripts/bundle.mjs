@@ -34,12 +34,19 @@ export async function bundle(sources, { from, to }) {
     ({ path, text }) => path.includes(shelf) && text.includes('var __require ='),
   )
   const name = basename(standIn?.path ?? '')
-  const files = outputFiles.map(({ path, text }) => {
+  const files = outputFiles.map(({ path, text: unescaped }) => {
+    const text = asAscii(unescaped)
     if (path === standIn?.path) return { path, text: requireLine + text }
     // esbuild makes each file import the stand-in, also those for browsers, which use nothing of it.
     return { path, text: text.replace(new RegExp(`^import "[./]*${shelf}/${name}";\\n`, 'm'), '') }
   })
   return { files, inputs: Object.keys(metafile.inputs) }
+}
+
+/** V8 keeps each source in memory, at two bytes per character if any is not ASCII. esbuild escapes those in strings, but not
+ *  in comments and regular expressions. */
+function asAscii(text) {
+  return text.replace(/[\u0080-\uffff]/g, (unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`)
 }
 
 /** Leaves imports between our files as they are, but for the ending. Whoever loads `#crypto` chooses its file. */
