@@ -51,6 +51,7 @@ interface Options {
   readonly size: number
   readonly data?: string
   readonly background?: number
+  readonly leadIn: number
   readonly warmUp: number
   readonly duration: number
   readonly inFlight: number
@@ -74,6 +75,8 @@ interface Options {
  *  everything. */
 const drainMs = 20_000
 const usualValidators = 4
+/** Enough for the JIT compiler to optimize the hot code within half a minute. */
+const leadInRate = 300
 
 async function main(args: readonly string[]): Promise<number> {
   const program = makeProgram()
@@ -132,6 +135,12 @@ function makeProgram(): Command {
       new Option('--background <MB/s>', 'also send 64 KiB messages at this rate, unmeasured')
         .argParser(count(1, 100))
         .conflicts('data'),
+    )
+    .option(
+      '--lead-in <seconds>',
+      `unmeasured load of ${leadInRate} messages/s before the first stage`,
+      count(0, 3_600),
+      0,
     )
     .option('--warm-up <seconds>', 'warm-up time before measuring', count(0, 3_600), 10)
     .option('--duration <seconds>', 'duration of each stage', count(1, 3_600), 20)
@@ -244,8 +253,8 @@ function checkOptions(options: Options): void {
   if (hasOthers && options.coreEach) throw new UsageError('--core-each works only with --peers cometbft')
   if (options.coreEach && options.validators > cpus().length)
     throw new UsageError(`--core-each allows at most ${cpus().length} validators on this machine`)
-  if (options.peers.includes('launch') && (options.sentries || options.coreEach || faultOf(options)))
-    throw new UsageError('the peer "launch" supports no sentries, faults or --core-each')
+  if (options.peers.includes('launch') && (options.sentries || faultOf(options)))
+    throw new UsageError('the peer "launch" supports no sentries or faults')
   checkFault(options, { hasOthers })
 }
 
@@ -295,16 +304,24 @@ async function takeTurn(
   const release = stoppedBySignals(running)
   try {
     if (options.prefill > 0) await fill(running, { contender, round, count: options.prefill })
+    const stageOf = (rate: number | 'max') => ({
+      ...loadOf(options, rate),
+      drainMs,
+      onProgress: console.error,
+    })
+    const leadIn = { ...stageOf(leadInRate), warmUpMs: 0, durationMs: 1_000 * options.leadIn }
+    if (options.leadIn > 0) await runStage(running.target, workloadOf(options), leadIn)
     for (const rate of options.rate) {
       const loadAverage = loadavg()[0] ?? Number.NaN
       console.error(
         `Round ${round + 1}, ${contender.name}: ${rate} messages/s (load average ${loadAverage.toFixed(2)}) …`,
       )
-      const stage = { ...loadOf(options, rate), drainMs, onProgress: (line: string) => console.error(line) }
+      const stage = stageOf(rate)
       const [figures] = await Promise.all([
         runStage(running.target, workloadOf(options), stage),
         options.background && runBackground(running.target, options.background, stage),
       ])
+      if (figures.accepted === 0) throw new Failure(`${contender.name} accepted no message`)
       // A stage shares a block's bytes equally among its messages, which is wrong if their sizes differ this much.
       const bytes = options.background ? { finalBytesPerSecond: figures.finalPerSecond * options.size } : {}
       turns.push({ round, figures: { ...figures, ...bytes, target: contender.name }, loadAverage })

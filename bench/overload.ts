@@ -19,9 +19,10 @@ const { values, positionals } = parseArgs({
 const mixes = positionals.length > 0 ? positionals : ['tiny', 'large', 'tiny+large+readers']
 const chains = ['healthy', 'halted'].filter((chain) => chain === (values.only ?? chain))
 
-function meetsGoals({ isAlive, peakMiB, lateProbeCount, chain }: Figures): boolean {
+function meetsGoals({ isAlive, peakMiB, probeCount, lateProbeCount, chain }: Figures): boolean {
   const isMoving = chain === undefined || chain.longestGapMs < 5_000
-  return isAlive && peakMiB < 800 && lateProbeCount === 0 && isMoving
+  const isMeasured = peakMiB > 0 && probeCount > 0
+  return isAlive && isMeasured && peakMiB < 800 && lateProbeCount === 0 && isMoving
 }
 
 console.log(

@@ -1,7 +1,8 @@
 // Compares the CPU time of two builds inside one network, where both see the same blocks and the same noise:
 // `node bench/paired-cost.ts --baseline CHECKOUT [--candidate .] [--rate 20,600] [--warm-up 25] [--duration 20]
 // [--at-most RATIO]`. Both checkouts must be built. Two validators run each build, and a second network swaps their
-// places. The ratio is good to about 2%, where separate runs differ by 15%. Each message is a request of its own.
+// places. The ratio is good to about 2%, where separate runs differ by 15%. Each message is a request of its own,
+// except with the rate `max`, which sends arrays of 100 as fast as the nodes accept them. `--size` is in bytes.
 // Work that a build causes for its peers, as by sending more frames, falls on both sides: count that in the simulator.
 import { existsSync } from 'node:fs'
 import { join, resolve } from 'node:path'
@@ -16,12 +17,16 @@ const { values } = parseArgs({
     baseline: { type: 'string' },
     candidate: text('.'),
     rate: text('20,600'),
+    size: text('200'),
     'warm-up': text('25'),
     duration: text('20'),
     'at-most': text('Infinity'),
   },
 })
-const rates = values.rate.split(',').map(Number)
+const rates = values.rate.split(',').map((rate) => (rate === 'max' ? rate : Number(rate)))
+const size = Number(values.size)
+/** At most 4 MB of small messages are pending. */
+const fullLoad = { groupSize: 100, inFlight: 64, pendingMax: Math.max(100, 4e6 / size) }
 
 function mainOf(checkout: string | undefined): string {
   const main = join(resolve(checkout ?? ''), 'dist/cli/main.js')
@@ -34,8 +39,11 @@ const [baseline, candidate] = [mainOf(values.baseline), mainOf(values.candidate)
 
 /** The candidate's CPU time divided by the baseline's. */
 function ratioOf(figures: StageFigures, isCandidate: (index: number) => boolean): number {
-  const { processes, blocksPerSecond, offered, failedRequests, refused, missing } = figures
-  if (failedRequests + refused + missing > 0) throw new Error(`the network did not keep up with ${offered}/s`)
+  const { processes, blocksPerSecond, offered, failedRequests, refused, missing, doubled } = figures
+  const isRefusing = refused > 0 && offered !== 'max'
+  if (isRefusing || failedRequests + missing > 0)
+    throw new Error(`the network did not keep up with ${offered}/s`)
+  if (doubled > 0) throw new Error(`${doubled} messages became final twice`)
   const msPerBlock = (side: boolean) =>
     processes.reduce((sum, { cpuShare }, index) => sum + (isCandidate(index) === side ? cpuShare : 0), 0) *
     (1_000 / 2 / blocksPerSecond)
@@ -55,14 +63,15 @@ async function measure(isCandidate: (index: number) => boolean): Promise<number[
   })
   try {
     const { addresses: nodes, processes } = network
-    const target = new DiseqTarget({ nodes, reader: nodes.at(-1) ?? '', form: 'single', processes })
     const ratios: number[] = []
     for (const rate of rates) {
-      const figures = await runStage(target, randomWorkload(200), {
+      const form = rate === 'max' ? 'array' : 'single'
+      const target = new DiseqTarget({ nodes, reader: nodes.at(-1) ?? '', form, processes })
+      const figures = await runStage(target, randomWorkload(size), {
         rate,
-        groupSize: 1,
-        inFlight: 512,
-        pendingMax: Number.POSITIVE_INFINITY,
+        ...(rate === 'max'
+          ? fullLoad
+          : { groupSize: 1, inFlight: 512, pendingMax: Number.POSITIVE_INFINITY }),
         warmUpMs: 1_000 * Number(values['warm-up']),
         durationMs: 1_000 * Number(values.duration),
         drainMs: 20_000,

@@ -22,7 +22,7 @@ if (positionals.length !== 2) {
 async function burst({ addresses: nodes }: BenchNetwork): Promise<number> {
   const target = new DiseqTarget({ nodes, reader: nodes.at(-1) ?? '', form: 'array' })
   const startedMs = performance.now()
-  const { accepted, missing } = await runStage(target, randomWorkload(Number(values.size)), {
+  const { accepted, missing, doubled } = await runStage(target, randomWorkload(Number(values.size)), {
     rate: 'max',
     groupSize: 100,
     inFlight: 64,
@@ -33,6 +33,7 @@ async function burst({ addresses: nodes }: BenchNetwork): Promise<number> {
     onProgress: console.error,
   })
   if (missing > 0) throw new Error(`${missing} accepted messages are not final`)
+  if (doubled > 0) throw new Error(`${doubled} messages became final twice`)
   return (1_000 * accepted) / (performance.now() - startedMs)
 }
 

@@ -36,9 +36,9 @@ async function search(setup: Setup): Promise<void> {
     console.log(`  ${describe(trial)}`)
     if (worst === undefined || severityOf(trial) > severityOf(worst)) worst = trial
   }
-  if (worst === undefined) return
+  if (worst === undefined) throw new Error('no trial ran')
   console.log(`  worst: ${describe(worst)}`)
-  if (severityOf(worst) > 1) process.exitCode = 1
+  if (!(severityOf(worst) <= 1)) process.exitCode = 1
 }
 
 const common = {

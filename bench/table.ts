@@ -6,7 +6,7 @@ import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import type { Turn } from './compare/ratios.ts'
 import type { SyncFigures } from './compare/sync.ts'
-import { rowsOf, syncRowsOf, syncTableHead, tableHead } from './table/rows.ts'
+import { rowsOf, syncRowsOf, syncTableHead, tableHead, tailTableHead } from './table/rows.ts'
 import { setups } from './table/setups.ts'
 
 const compare = fileURLToPath(new URL('./compare.ts', import.meta.url))
@@ -16,8 +16,7 @@ if (directory === undefined || names.some((name) => setups[name] === undefined))
   process.exit(2)
 }
 
-const syncRows: string[] = []
-console.log(tableHead.join('\n'))
+const [mainRows, tailRows, syncRows]: [string[], string[], string[]] = [[], [], []]
 for (const [name, setup] of Object.entries(setups)) {
   if (names.length > 0 && !names.includes(name)) continue
   const output = join(directory, name)
@@ -38,7 +37,14 @@ for (const [name, setup] of Object.entries(setups)) {
     turns: Turn[]
     syncs: SyncFigures[]
   }
-  console.log(rowsOf(setup, turns).join('\n'))
+  const rows = setup.isTail ? tailRows : mainRows
+  rows.push(...rowsOf(setup, turns))
   syncRows.push(...syncRowsOf(setup, syncs))
 }
-if (syncRows.length > 0) console.log(['', ...syncTableHead, ...syncRows].join('\n'))
+printTable(tailTableHead, tailRows)
+printTable(tableHead, mainRows)
+printTable(syncTableHead, syncRows)
+
+function printTable(head: readonly string[], rows: readonly string[]): void {
+  if (rows.length > 0) console.log([...head, ...rows, ''].join('\n'))
+}

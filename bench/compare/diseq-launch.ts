@@ -8,6 +8,7 @@ import { freePorts } from '../../src/cli/commands/bench/bench-network.ts'
 import { nodeArguments, nodeEnvironment } from '../../src/cli/node-process.ts'
 import type { Contender, Form, JoiningNode, PortTo, RunningContender } from './contender.ts'
 import { builtMain, chainOf, statusOf } from './diseq.ts'
+import { onOwnCore } from './one-core.ts'
 import { PeerProcesses } from './peer-processes.ts'
 
 export const launchFlags = {
@@ -20,6 +21,9 @@ const host = '127.0.0.1'
 interface Shape {
   readonly form: Form
   readonly validators: number
+  readonly coreEach?: boolean
+  /** Replaces the page's block interval. */
+  readonly intervalMs?: number
 }
 
 interface Home {
@@ -49,19 +53,17 @@ async function startNetwork(
   shape: Shape,
   portTo: PortTo,
 ): Promise<RunningContender> {
-  const { validators, follower } = await makeHomes(processes.folder, shape.validators, portTo)
-  const start = ({ name, url, authorization }: Home): JoiningNode => ({
-    startedMs: performance.now(),
-    pid: processes.start(
-      name,
-      process.execPath,
-      nodeArguments(name, [], builtMain()),
-      nodeEnvironment(process.env),
-    ),
-    home: processes.folderOf(name),
-    height: async () => (await statusOf(url, { authorization })).finalHeight,
-  })
-  for (const home of validators) start(home)
+  const { validators, follower } = await makeHomes(processes.folder, shape, portTo)
+  const start = ({ name, url, authorization }: Home, launcher: readonly string[] = []): JoiningNode => {
+    const [program = '', ...args] = [...launcher, process.execPath, ...nodeArguments(name, [], builtMain())]
+    return {
+      startedMs: performance.now(),
+      pid: processes.start(name, program, args, nodeEnvironment(process.env)),
+      home: processes.folderOf(name),
+      height: async () => (await statusOf(url, { authorization })).finalHeight,
+    }
+  }
+  for (const [index, home] of validators.entries()) start(home, shape.coreEach ? onOwnCore(index) : [])
   await processes.untilReady(async () => {
     const all = await Promise.all(
       validators.map(({ url, authorization }) => statusOf(url, { authorization })),
@@ -89,7 +91,7 @@ async function startNetwork(
 
 async function makeHomes(
   folder: string,
-  count: number,
+  { validators: count, intervalMs }: Shape,
   portTo: PortTo,
 ): Promise<{ readonly validators: readonly Home[]; readonly follower: Home }> {
   const diseq = (command: string): string =>
@@ -116,10 +118,11 @@ async function makeHomes(
   )
   // With peer exchange, validators would learn each other's own ports, and bypass a delay.
   const peers = `--hosts ${hosts.join(' ')} --pex off --allowlist ${peerId}`
+  const interval = intervalMs === undefined ? '' : ` --block-interval-ms ${intervalMs}`
   const init = (name: string, index: number): Home => {
     const port = basePort + 2 * index
     const addresses = `--p2p /ip4/${host}/tcp/${port} --http ${host}:${port + 1}`
-    diseq(`init --home ${name} --genesis ${genesis} ${launchFlags.init} ${peers} ${addresses}`)
+    diseq(`init --home ${name} --genesis ${genesis} ${launchFlags.init}${interval} ${peers} ${addresses}`)
     const token = diseq(`accounts add ${name} --home ${name} --all-namespaces --bytes-per-day 1000GB`)
     return { name, url: `http://${host}:${port + 1}`, authorization: `Bearer ${token.trim()}` }
   }

@@ -25,6 +25,8 @@ const measured: readonly [string, (figures: StageFigures) => number][] = [
   ['MB/s', ({ finalBytesPerSecond }) => finalBytesPerSecond],
   ['p50', ({ latency }) => latency.p50],
   ['p99', ({ latency }) => latency.p99],
+  ['p99.9', ({ latency }) => latency.p999],
+  ['MiB/node', ({ processes }) => Math.max(...processes.map(({ residentMaxBytes }) => residentMaxBytes))],
   ['µs CPU/msg', ({ cpuMicrosPerMessage }) => cpuMicrosPerMessage],
 ]
 

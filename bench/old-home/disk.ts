@@ -22,18 +22,24 @@ const sampleBlocks = 200
 const monthSeconds = 30 * 86_400
 
 export async function printDiskTable(folder: string): Promise<void> {
-  console.log(
-    '| messages/s | interval | blocks/s | bytes per block | GB per month |\n| ---: | ---: | ---: | ---: | ---: |',
-  )
-  for (const { messages, intervalMs, blocks } of loads) {
-    const directory = mkdtempSync(join(folder, 'disk-'))
-    const batches = Math.min(messages, batchesPerSecondMax)
-    const sizeBytes = await blockBytes(directory, batches / blocks, messages / batches).finally(() =>
-      rmSync(directory, { recursive: true }),
-    )
-    const monthGb = (sizeBytes * blocks * monthSeconds) / 1e9
-    console.log(`| ${[messages, intervalMs, blocks, sizeBytes.toFixed(0), monthGb.toFixed(1)].join(' | ')} |`)
+  console.log('| messages/s | interval | blocks/s | GB per month |\n| ---: | ---: | ---: | ---: |')
+  for (const load of loads) {
+    const monthGb = await monthGbOf(load, folder)
+    console.log(`| ${[load.messages, load.intervalMs, load.blocks, monthGb.toFixed(1)].join(' | ')} |`)
   }
+}
+
+/** What a month at these rates per second adds to a database. */
+export async function monthGbOf(
+  { messages, blocks }: { readonly messages: number; readonly blocks: number },
+  folder: string,
+): Promise<number> {
+  const directory = mkdtempSync(join(folder, 'disk-'))
+  const batches = Math.min(messages, batchesPerSecondMax)
+  const sizeBytes = await blockBytes(directory, batches / blocks, messages / batches).finally(() =>
+    rmSync(directory, { recursive: true }),
+  )
+  return (sizeBytes * blocks * monthSeconds) / 1e9
 }
 
 /** @param batchesPerBlock on average. */

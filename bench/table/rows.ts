@@ -5,11 +5,18 @@ import type { Turn } from '../compare/ratios.ts'
 import type { SyncFigures } from '../compare/sync.ts'
 import type { Setup } from './setups.ts'
 
+/** One system's figures of one load; undefined for a round that it failed. */
+type Rounds = readonly (StageFigures | undefined)[]
 type Figure = (figures: StageFigures) => number
 
 export const tableHead = [
-  '| setup | load | DISEQ | peer | DISEQ ÷ peer | p99 ms | CPU, cores | MiB per node | steal % |',
-  '|---|---|---:|---:|---:|---:|---:|---:|---:|',
+  '| setup | load | DISEQ | peer | DISEQ ÷ peer | CPU, cores | MiB per node | steal % |',
+  '|---|---|---:|---:|---:|---:|---:|---:|',
+]
+
+export const tailTableHead = [
+  '| setup | load | p50 ms | ratio | p99 ms | ratio | p99.9 ms | MiB per node | ratio | CPU, cores | steal % |',
+  '|---|---|---:|---:|---:|---:|---:|---:|---:|---:|---:|',
 ]
 
 export const syncTableHead = [
@@ -19,6 +26,7 @@ export const syncTableHead = [
 
 const p50: Figure = ({ latency }) => latency.p50
 const p99: Figure = ({ latency }) => latency.p99
+const p999: Figure = ({ latency }) => latency.p999
 const throughput: Figure = ({ finalPerSecond }) => finalPerSecond
 const cores: Figure = ({ processes }) => processes.reduce((sum, { cpuShare }) => sum + cpuShare, 0)
 const memoryMiB: Figure = ({ processes }) =>
@@ -26,12 +34,13 @@ const memoryMiB: Figure = ({ processes }) =>
 const stealPercent: Figure = ({ stealShare = Number.NaN }) => 100 * stealShare
 
 /** One row for each load and pair of systems. */
-export function rowsOf({ title, loads }: Setup, turns: readonly Turn[]): string[] {
+export function rowsOf({ title, loads, isTail }: Setup, turns: readonly Turn[]): string[] {
   const bySystem = Map.groupBy(turns, ({ figures }) => figures.target)
-  const roundsOf = (system: string, load: number): (StageFigures | undefined)[] => {
+  const roundsOf = (system: string, load: number): Rounds => {
     const byRound = Map.groupBy(bySystem.get(system) ?? [], ({ round }) => round)
     return [...new Set(turns.map(({ round }) => round))].map((round) => byRound.get(round)?.[load]?.figures)
   }
+  const cellsOf = isTail ? tailCellsOf : mainCellsOf
   return loads.flatMap((label, load) =>
     (label === undefined ? [] : pairsOf(title, [...bySystem.keys()])).map(({ name, own, peer }) =>
       rowOf([name, label, ...cellsOf(roundsOf(own, load), roundsOf(peer, load))]),
@@ -43,13 +52,13 @@ export function rowsOf({ title, loads }: Setup, turns: readonly Turn[]): string[
 export function syncRowsOf({ title }: Setup, syncs: readonly SyncFigures[]): string[] {
   const rounds = [...Map.groupBy(syncs, ({ round }) => round).values()]
   return pairsOf(title, [...new Set(syncs.map(({ target }) => target))]).map(({ name, own, peer }) => {
-    const valuesOf = (figure: (figures: SyncFigures) => number): number[][] =>
+    const syncValuesOf = (figure: (figures: SyncFigures) => number): number[][] =>
       [own, peer].map((system) =>
         rounds.map((round) => round.filter(({ target }) => target === system).map(figure)[0] ?? Number.NaN),
       )
-    const messages = valuesOf((sync) => sync.messages / (sync.seconds - sync.firstSeconds))
-    const blocks = valuesOf((sync) => sync.blocks / (sync.seconds - sync.firstSeconds))
-    const bytes = valuesOf((sync) => sync.diskBytes / sync.messages)
+    const messages = syncValuesOf((sync) => sync.messages / (sync.seconds - sync.firstSeconds))
+    const blocks = syncValuesOf((sync) => sync.blocks / (sync.seconds - sync.firstSeconds))
+    const bytes = syncValuesOf((sync) => sync.diskBytes / sync.messages)
     return rowOf([
       name,
       mediansOf(messages),
@@ -85,20 +94,38 @@ function mediansOf(sides: readonly number[][], digits = 0): string {
   return sides.map((values) => shown(medianOf(values), digits)).join(' / ')
 }
 
-function cellsOf(...sides: [(StageFigures | undefined)[], (StageFigures | undefined)[]]): string[] {
-  const valuesOf = (figure: Figure): number[][] =>
-    sides.map((rounds) => rounds.map((figures) => (figures === undefined ? Number.NaN : figure(figures))))
+function valuesOf(sides: readonly Rounds[], figure: Figure): number[][] {
+  return sides.map((rounds) =>
+    rounds.map((figures) => (figures === undefined ? Number.NaN : figure(figures))),
+  )
+}
+
+function mainCellsOf(...sides: [Rounds, Rounds]): string[] {
   // The latency at full load depends on how many messages the generator keeps pending.
-  const isFullLoad = sides[0][0]?.offered === 'max'
-  const main = valuesOf(isFullLoad ? throughput : p50)
+  const main = valuesOf(sides, sides[0][0]?.offered === 'max' ? throughput : p50)
   return [
     ...main.map((values) => spreadOf(values, 0)),
     ratioOf(main),
-    isFullLoad ? '' : mediansOf(valuesOf(p99)),
-    mediansOf(valuesOf(cores), 2),
-    mediansOf(valuesOf(memoryMiB)),
-    shown(Math.max(...valuesOf(stealPercent).flat().filter(Number.isFinite)), 0),
+    mediansOf(valuesOf(sides, cores), 2),
+    mediansOf(valuesOf(sides, memoryMiB)),
+    worstStealOf(sides),
   ]
+}
+
+function tailCellsOf(...sides: [Rounds, Rounds]): string[] {
+  const withRatio = (figure: Figure) => [mediansOf(valuesOf(sides, figure)), ratioOf(valuesOf(sides, figure))]
+  return [
+    ...withRatio(p50),
+    ...withRatio(p99),
+    mediansOf(valuesOf(sides, p999)),
+    ...withRatio(memoryMiB),
+    mediansOf(valuesOf(sides, cores), 2),
+    worstStealOf(sides),
+  ]
+}
+
+function worstStealOf(sides: readonly Rounds[]): string {
+  return shown(Math.max(...valuesOf(sides, stealPercent).flat().filter(Number.isFinite)), 0)
 }
 
 /** Says so if some rounds have no figure. */

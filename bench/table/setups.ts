@@ -5,6 +5,8 @@ export interface Setup {
   readonly options: string
   /** A label for each load of `--rate`. A load without one only warms the nodes up. */
   readonly loads: readonly (string | undefined)[]
+  /** Its rows go into the table of tail latencies. Each stage needs a minute, to include full garbage collections. */
+  readonly isTail?: true
 }
 
 /** Each load runs twice: within the first minute of new nodes, and then again. */
@@ -21,11 +23,6 @@ const withLaunch = '--peers cometbft,launch'
 export const setups: Readonly<Record<string, Setup>> = {
   max: { title: 'arrays', options: `${full} ${withLaunch},nats,etcd --sync 300`, loads: ['full load'] },
   shared: { ...twice, title: 'single messages', options: `${twice.options} ${withLaunch} --sync 300` },
-  'core-each': {
-    ...twice,
-    title: 'a core each',
-    options: `${twice.options} --peers cometbft --validators 2 --core-each`,
-  },
   regions: { title: 'regions', options: `${distant} --warm-up 12 ${withLaunch}`, loads: ['20/s'] },
   'regions-busy': {
     title: 'regions',
@@ -41,4 +38,10 @@ export const setups: Readonly<Record<string, Setup>> = {
   dead: { title: 'one validator killed', options: `${light} --warm-up 10 --dead-validator`, loads: ['20/s'] },
   slow: { title: 'one slow disk', options: `${light} --warm-up 10 --slow-validator 500`, loads: ['20/s'] },
   ten: { title: 'ten validators', options: `${full} --peers cometbft --validators 10`, loads: ['full load'] },
+  'core-each': {
+    title: 'a core each',
+    options: `--form single --rate 20,100,300,1000 --lead-in 25 --warm-up 1 --duration 60 ${withLaunch} --validators 2 --core-each`,
+    loads: ['20/s', '100/s', '300/s', '1,000/s'],
+    isTail: true,
+  },
 }

@@ -9,6 +9,7 @@ const columns: readonly [string, (figures: StageFigures) => string][] = [
   ['p50 ms', ({ latency }) => milliseconds(latency.p50)],
   ['p90', ({ latency }) => milliseconds(latency.p90)],
   ['p99', ({ latency }) => milliseconds(latency.p99)],
+  ['p99.9', ({ latency }) => milliseconds(latency.p999)],
   ['max', ({ latency }) => milliseconds(latency.max)],
   ['blocks/s', ({ blocksPerSecond }) => blocksPerSecond.toFixed(1)],
   ['cores', ({ processes }) => sum(processes.map(({ cpuShare }) => cpuShare)).toFixed(2)],
@@ -65,7 +66,7 @@ function perMessage(rates: readonly number[], finalPerSecond: number): string {
 }
 
 function milliseconds(value: number): string {
-  return value < 100 ? value.toFixed(1) : value.toFixed(0)
+  return value < 100 ? value.toFixed(1) : String(Math.round(value))
 }
 
 function whole(value: number): string {

@@ -48,6 +48,7 @@ export interface StageFigures {
     readonly p50: number
     readonly p90: number
     readonly p99: number
+    readonly p999: number
     readonly max: number
     readonly count: number
   }
@@ -106,8 +107,7 @@ export async function runStage(
   const end = await snapshot(target, following.seen)
   await offer.stop()
   const deadlineMs = nowMs() + options.drainMs
-  while (tally.finalCount < tally.acceptedCount && nowMs() < deadlineMs && following.failure === undefined)
-    await pause(20)
+  while (tally.missingCount() > 0 && nowMs() < deadlineMs && following.failure === undefined) await pause(20)
   following.end()
   if (following.failure !== undefined) throw following.failure
 
@@ -136,6 +136,7 @@ export async function runStage(
       p50: quantile(latencies, 0.5),
       p90: quantile(latencies, 0.9),
       p99: quantile(latencies, 0.99),
+      p999: quantile(latencies, 0.999),
       max: latencies.at(-1) ?? Number.NaN,
       count: latencies.length,
     },

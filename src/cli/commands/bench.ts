@@ -180,6 +180,7 @@ function report(options: Options, stages: readonly StageFigures[], terminal: Ter
     write('latency.svg', plotOf(stages, `${stages[0]?.messages ?? ''}, ${options.form}`))
   }
   if (!isWhole) throw new Failure('accepted messages are missing from the chain, or duplicated in it')
+  if (stages.every(({ accepted }) => accepted === 0)) throw new Failure('the network accepted no message')
 }
 
 /** Also used by the benchmarks that compare DISEQ with other systems. */

@@ -13,7 +13,7 @@ function stage(finalPerSecond: number, p50: number): StageFigures {
     finalPerSecond,
     finalBytesPerSecond: 200 * finalPerSecond,
     blocksPerSecond: 20,
-    latency: { p50, p90: 2 * p50, p99: 3 * p50, max: 4 * p50, count: 100 },
+    latency: { p50, p90: 2 * p50, p99: 3 * p50, p999: 4 * p50, max: 4 * p50, count: 100 },
     sent: 100,
     accepted: 100,
     refused: 0,

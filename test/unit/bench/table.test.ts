@@ -7,7 +7,7 @@ import { setups } from '../../../bench/table/setups.ts'
 
 function turn(round, target, p50) {
   const processes = [1, 2].map((share) => ({ cpuShare: share / 10, residentMaxBytes: share * 2 ** 20 }))
-  const latency = { p50, p99: 2 * p50 }
+  const latency = { p50, p99: 2 * p50 + 10, p999: 4 * p50 }
   return { round, figures: { target, offered: 20, latency, processes, stealShare: round / 100 } }
 }
 
@@ -23,7 +23,24 @@ test('a row has the median and range of its load, divides within each round, and
   const [, warm] = rowsOf({ title: 'setup', options: '', loads: ['cold', 'warm'] }, [...ours, ...theirs])
   assert.equal(
     warm,
-    '| setup | warm | 20 (10–30) | 25 (10–40, 2 of 3 rounds) | 1.13 (0.25–2.00, 2 of 3 rounds) | 40 / 50 | 0.30 / 0.30 | 2 / 2 | 2 |',
+    '| setup | warm | 20 (10–30) | 25 (10–40, 2 of 3 rounds) | 1.13 (0.25–2.00, 2 of 3 rounds) | 0.30 / 0.30 | 2 / 2 | 2 |',
+  )
+})
+
+test('a row of tail latencies has a ratio for p50, p99 and memory', () => {
+  const turns = [turn(0, 'diseq', 10), turn(0, 'peer', 25)]
+  const [row] = rowsOf({ title: 'setup', options: '', loads: ['20/s'], isTail: true }, turns)
+  assert.equal(
+    row.replace(/ \(.*?\)/g, ''),
+    '| setup | 20/s | 10 / 25 | 0.40 | 30 / 60 | 0.50 | 40 / 100 | 2 / 2 | 1.00 | 0.30 / 0.30 | 0 |',
+  )
+})
+
+test('a setup that reports tail latencies measures each load for a minute', () => {
+  const tails = Object.values(setups).filter(({ isTail }) => isTail)
+  assert.deepEqual(
+    tails.map(({ options }) => Number(/--duration (\d+)/.exec(options)[1]) >= 60),
+    [true],
   )
 })
 
