@@ -6,6 +6,7 @@ import { ReadBudget, type Reader } from '../../../src/api/budget/read-budget.ts'
 import { StreamEvents } from '../../../src/api/stream/events.ts'
 import { PendingReaders } from '../../../src/api/stream/pending.ts'
 import { type StreamBounds, StreamReaders, type StreamSink } from '../../../src/api/stream/readers.ts'
+import { unpaced } from '../../../src/util/steps.ts'
 import { callsTo } from '../../support/api-calls.ts'
 import { FakeNode } from '../../support/api-node.ts'
 
@@ -431,4 +432,13 @@ test('refuses what is no height, a namespace that is too long, and more readers 
   const full = await get('/v1/stream')
   assert.equal(full.statusCode, 503)
   assert.equal(full.headers['retry-after'], '5')
+})
+
+test('a cached event keeps no memory but its own bytes', async () => {
+  const node = new FakeNode()
+  const events = new StreamEvents((height) => node.block(height))
+  for (const namespaces of [undefined, ['absent']]) {
+    const { bytes } = await events.of(0, namespaces, unpaced)
+    assert.equal(bytes.buffer.byteLength, bytes.length)
+  }
 })
