@@ -13,7 +13,7 @@ import { PeerProcesses } from './peer-processes.ts'
 
 export const launchFlags = {
   genesis: '--closed --chain harbour --set protocol=4 eraBlocks=100000',
-  init: '--attest on --block-interval-ms 200',
+  init: '--attest on --block-interval-ms 50',
 }
 
 const host = '127.0.0.1'
