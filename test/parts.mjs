@@ -20,7 +20,7 @@ export const parts = {
     'full/http/stream',
     'full/real-messages',
   ],
-  bench: ['full/tcp-links'],
+  bench: ['full/paired-cost', 'full/tcp-links'],
   cli: ['full/process/starters', 'full/process/states', 'full/position-file'],
   clients: ['full/cpu/readers', 'full/http/credentials', 'full/real-delivery'],
   consensus: [
