@@ -73,7 +73,7 @@ test('limits rise at one height, on nodes that were there and on those that come
   await follower.start()
   const running = network.running
   await waitFor('all have the message', () => isSettled(running, 1))
-  await assertOneSequence(running, [])
+  await assertOneSequence(running)
   const again = { data: Buffer.alloc(300_000, 8).toString('base64') }
   assert.equal((await second.post('/v1/messages?wait=final', again)).status, 200)
 })

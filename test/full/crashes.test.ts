@@ -12,7 +12,7 @@ import { WireListener } from '../support/wire-listener.ts'
 test('one validator of four killed: the rest go on; it comes back, catches up and votes. Two killed: no block until one is back', async (t) => {
   const network = await TestNetwork.running(t)
   const ledger = new SignatureLedger()
-  await WireListener.join(t, network, ledger)
+  const listener = await WireListener.join(t, network, ledger)
   const load = startLoad(() => network.running, lightLoad)
   const reaches = (index: number, height: number) => async () =>
     (await heightOf(network.node(index))) >= height
@@ -54,5 +54,6 @@ test('one validator of four killed: the rest go on; it comes back, catches up an
   await assertOneSequence(network.nodes, load.accepted)
   for (const [index, { home }] of network.nodes.entries()) ledger.addRecordOf(home, index)
   assert.deepEqual(ledger.conflicts, [])
+  listener.assertHeard()
   t.diagnostic(`${load.accepted.size} messages accepted, none lost; ${ledger.size} statements, no conflict`)
 })

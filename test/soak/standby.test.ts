@@ -25,7 +25,7 @@ test('a second node takes over after the first was killed, and nothing is signed
   const ledger = new SignatureLedger()
   const others = [witness, other]
   const heard = { genesis: network.genesis, nodes: others, running: others }
-  await WireListener.join(t, heard, ledger)
+  const listener = await WireListener.join(t, heard, ledger)
   const load = startLoad(() => others, { perSecond: 10 })
   // From height 17 on the validator that is down leads last, and costs no view any more.
   await waitFor('blocks are made', async () => (await heightOf(witness)) >= 24, { timeoutMs: 600_000 })
@@ -56,5 +56,6 @@ test('a second node takes over after the first was killed, and nothing is signed
   await load.stop()
   ledger.addRecordOf(signer.home, 0)
   assert.deepEqual(ledger.conflicts, [])
+  listener.assertHeard()
   assert.ok(ledger.hasSigned({ validator: 0, kind: 'finalize', from: 3 }))
 })

@@ -89,10 +89,11 @@ export async function isSettled(nodes: readonly NodeHttp[], height = 0): Promise
   )
 }
 
-/** Checks that settled nodes have one sequence with each of `ids` exactly once, and one root. Returns the blocks. */
+/** Checks that settled nodes have one sequence with each of `ids` exactly once, and one root. Returns the blocks.
+ *  @param ids may be left out, but not be empty: a load whose requests have all failed proves nothing. */
 export async function assertOneSequence(
   nodes: readonly NodeHttp[],
-  ids: Iterable<string>,
+  ids?: Iterable<string>,
 ): Promise<BlockSummary[]> {
   const chains = await Promise.all(nodes.map((node) => blocksOf(node)))
   const [first] = chains
@@ -107,7 +108,9 @@ export async function assertOneSequence(
   const sequence = sequenceOf(first)
   const places = new Set(sequence)
   assert.equal(places.size, sequence.length, 'a message is in the sequence twice')
-  const missing = [...ids].filter((id) => !places.has(id))
+  const expected = [...(ids ?? [])]
+  assert.ok(ids === undefined || expected.length > 0, 'no message was accepted')
+  const missing = expected.filter((id) => !places.has(id))
   assert.deepEqual(missing, [], 'messages that were accepted and are not in the sequence')
   const roots = await Promise.all(nodes.map(async (node) => (await node.get('/get/state_root_hash')).text))
   assert.equal(new Set(roots).size, 1, 'state roots differ')

@@ -1,5 +1,6 @@
 // An outsider that joins a network's gossip and records every signed statement. It answers nothing, and sends only what
 // a test tells it to.
+import assert from 'node:assert/strict'
 import { randomBytes } from 'node:crypto'
 import type { Answers, Frame } from '../../src/codec/index.ts'
 import { Network, type NetworkHandler, type VerifiedFrame } from '../../src/network/index.ts'
@@ -58,6 +59,11 @@ export class WireListener {
   /** Number of received frames by kind. */
   get counts(): Record<string, number> {
     return Object.fromEntries(this.#counts)
+  }
+
+  /** A ledger without conflicts says nothing about the wire unless signatures have arrived there. */
+  assertHeard(): void {
+    assert.ok(this.#counts.has('vote') || this.#counts.has('certificate'), 'the listener heard no signature')
   }
 
   /** Gossips any frame. */

@@ -33,6 +33,7 @@ export async function fuzz(
   target: FuzzTarget,
   { runs, seed }: { readonly runs: number; readonly seed: number },
 ): Promise<FuzzResult> {
+  assert.ok(runs > 0, `expected a positive number of inputs, got ${runs}`)
   const random = Random.stream(seed, target.name)
   const coverage = new Coverage()
   const kept = [...target.corpus]
@@ -51,6 +52,7 @@ export async function fuzz(
       kept.push(...inputs)
       if (kept.length > keptMax) kept.splice(target.corpus.length, kept.length - keptMax)
     }
+    assert.ok(coverage.size > 0, `${target.name} reached none of the source`)
     return { runs, kept: kept.length, blocks: coverage.size }
   } finally {
     coverage.stop()
@@ -87,6 +89,8 @@ class Coverage {
       if (error !== null) throw error
       for (const { url, functions } of found.result) {
         if (!url.startsWith('file:') || !fileURLToPath(url).startsWith(source)) continue
+        // The fuzzer's own random numbers come from there.
+        if (url.includes('/src/simulation/')) continue
         for (const { ranges } of functions) {
           for (const { startOffset, endOffset, count } of ranges)
             if (count > 0) this.#seen.add(`${url}:${startOffset}-${endOffset}`)

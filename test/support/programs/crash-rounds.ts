@@ -43,6 +43,7 @@ export async function crashAllInMidLoad(t: TestContext, { rounds }: { rounds: nu
   const blocks = await assertOneSequence(network.nodes, load.accepted)
   for (const [index, { home }] of network.nodes.entries()) ledger.addRecordOf(home, index)
   assert.deepEqual(ledger.conflicts, [])
+  listener.assertHeard()
   const heard = Object.entries(listener.counts).map(([kind, count]) => `${count} ${kind}`)
   t.diagnostic(`${rounds} crashes of all, ${load.accepted.size} messages accepted, ${blocks.length} blocks`)
   t.diagnostic(`the listener heard ${heard.join(', ')}; ${ledger.size} statements, no conflict`)
@@ -56,7 +57,7 @@ export async function crashAtRandom(
 ): Promise<void> {
   const network = await TestNetwork.running(t)
   const ledger = new SignatureLedger()
-  await WireListener.join(t, network, ledger)
+  const listener = await WireListener.join(t, network, ledger)
   const load = startLoad(() => network.running)
   const { nodes } = network
   for (let at = 0; at < kills; at++) {
@@ -79,6 +80,7 @@ export async function crashAtRandom(
   const blocks = await assertOneSequence(nodes, load.accepted)
   for (const [index, { home }] of nodes.entries()) ledger.addRecordOf(home, index)
   assert.deepEqual(ledger.conflicts, [])
+  listener.assertHeard()
   t.diagnostic(
     `${kills} rounds, ${load.accepted.size} messages accepted, ${blocks.length} blocks, ${ledger.size} statements`,
   )
