@@ -8,10 +8,17 @@ function withEachBatch(statement: string): Patch {
   return { file: 'replica/pool/own-batches.ts', from, to: `${from}; ${statement}` }
 }
 
+/** Runs `statement` after each final block. */
+function withEachBlock(statement: string): Patch {
+  const from = 'missing.onFinal(event.height)'
+  return { file: 'replica/replica.ts', from, to: `${from}; ${statement}` }
+}
+
 export const leaks = [
   {
     name: 'memory-leak',
-    patch: withEachBatch('(globalThis.leaked ??= []).push(Buffer.alloc(1_000_000, 1))'),
+    // 1,000 bytes, with the string's header and its slot in the array.
+    patch: withEachBlock("(globalThis.leaked ??= []).push(Buffer.alloc(976, 65).toString('latin1'))"),
   },
   {
     name: 'open-files-leak',

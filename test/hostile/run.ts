@@ -3,9 +3,10 @@
 //   node test/hostile/run.ts --seed 7 --minutes 4 --print    # only prints it
 //   node test/hostile/run.ts --manifest FILE                 # carries out a manifest that was printed
 //   … --ground compose                                       # in the containers of compose.yaml: always an open mesh
-//   … --bug memory-leak                                      # with an injected bug, which it has to find (bugs.ts)
-// The outcome goes to standard output as JSON, what happens meanwhile to standard error. Exit code 0: nothing was
-// wrong; 1: something was; 2: wrong usage; 3: this machine cannot do it, and why.
+//   … --bug open-files-leak                                  # with an injected bug, which it has to find (bugs.ts)
+// The outcome goes to standard output as JSON, what happens meanwhile to standard error. Exit code 0: every check
+// passed; 1: one failed; 2: wrong usage; 3: this machine cannot do it, and why; 4: none failed, but some have no verdict,
+// as those for leaks in a short run.
 import { spawn, spawnSync } from 'node:child_process'
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -19,6 +20,7 @@ import { plainDeployment } from './deployment.ts'
 import { type Manifest, makeManifest } from './manifest.ts'
 import { freshNamespaces, makeNamespaces, whatIsMissing } from './namespaces.ts'
 import type { CreateTestbed, Testbed } from './testbed.ts'
+import { describeVerdict, exitCodeOf } from './verdict.ts'
 
 const { values } = parseArgs({
   options: {
@@ -113,10 +115,12 @@ async function carryOut(manifest: Manifest, createTestbed: CreateTestbed): Promi
     testbed = await createTestbed({ manifest, folder, bug: values.bug })
     for (const [kind, reason] of testbed.missing) note(`left out: ${kind}: ${reason}`)
     for (const shortfall of testbed.shortfalls ?? []) note(`left out: ${shortfall}`)
-    console.log(JSON.stringify(await runCampaign({ manifest, testbed, note }), null, 2))
+    const outcome = await runCampaign({ manifest, testbed, note })
+    console.log(JSON.stringify(outcome, null, 2))
+    for (const verdict of outcome.verdicts) note(describeVerdict(verdict))
     await testbed.close()
     rmSync(folder, { recursive: true, force: true })
-    return 0
+    return exitCodeOf(outcome.verdicts)
   } catch (error) {
     console.error(error)
     keepLogs(folder, manifest, testbed)

@@ -4,12 +4,14 @@ import type { TestContext } from 'node:test'
 import { fileURLToPath } from 'node:url'
 import { runProgram } from '../support/spawn.ts'
 import type { Outcome } from './campaign.ts'
+import { describeVerdict, noVerdictExitCode } from './verdict.ts'
 
 const program = fileURLToPath(new URL('./run.ts', import.meta.url))
 
 /** A file in plans/, as `--print` writes it, or a new plan from a seed. */
 type Plan = { readonly file: string } | { readonly seed: number; readonly minutes: number }
 
+/** A run from a seed has to be long enough for every check. The fixed plans are too short to judge leaks, and say so. */
 export async function assertSurvivesFaults(
   t: TestContext,
   { ground, ...plan }: { readonly ground: 'namespaces' | 'compose' } & Plan,
@@ -20,12 +22,16 @@ export async function assertSurvivesFaults(
       : ['--seed', String(plan.seed), '--minutes', String(plan.minutes)]
   const args = [...source, '--ground', ground]
   const { code, out, err } = await runProgram(t, process.execPath, [program, ...args])
-  assert.equal(code, 0, `node test/hostile/run.ts ${args.join(' ')}\n${err}`)
-  const { deployment, faults, leftOut, messages, blocks, statements, memory } = JSON.parse(out) as Outcome
+  const isExcused = 'file' in plan && code === noVerdictExitCode
+  assert.ok(
+    code === 0 || isExcused,
+    `exit code ${code} of node test/hostile/run.ts ${args.join(' ')}\n${err}`,
+  )
+  const { deployment, faults, leftOut, messages, blocks, statements, verdicts } = JSON.parse(out) as Outcome
   const sum = Object.values(faults).reduce((total, count) => total + count, 0)
   t.diagnostic(
     `${'file' in plan ? plan.file : `seed ${plan.seed}`} (${deployment}): ${sum} faults, ${messages} messages, ${blocks} blocks, ${statements} signatures`,
   )
-  for (const line of memory) t.diagnostic(line)
+  for (const verdict of verdicts) t.diagnostic(describeVerdict(verdict))
   for (const [kind, skip] of Object.entries(leftOut)) await t.test(`faults of the kind ${kind}`, { skip })
 }

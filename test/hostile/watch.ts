@@ -3,30 +3,26 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { homePaths } from '../../src/home/home.ts'
 import { SignatureLedger } from '../support/signature-ledger.ts'
-import {
-  flatnessOf,
-  growthOf,
-  inMebibytes,
-  memoryMaxBytes,
-  memoryUptimeMinMs,
-  type Sample,
-} from './flatness.ts'
+import { judgeOpenFiles, judgePeak, judgeResidentMemory, type Sample } from './flatness.ts'
 import type { TestbedNode } from './testbed.ts'
+import type { Verdict } from './verdict.ts'
 
 /** Shorter than a signing record keeps its lines: it is rewritten after some hundred signatures. */
 const periodMs = 1_000
+
+type Watched = Pick<TestbedNode, 'name' | 'home' | 'signer' | 'pid' | 'isRunning' | 'ending' | 'tail'>
 
 export class Watch {
   readonly ledger = new SignatureLedger()
   /** Nodes that a fault may end at present. */
   readonly mayEnd = new Set<number>()
-  readonly #nodes: readonly TestbedNode[]
+  readonly #nodes: readonly Watched[]
   readonly #samples: Sample[][]
   readonly #problems: string[] = []
   readonly #startedAt = performance.now()
   readonly #timer: NodeJS.Timeout
 
-  constructor(nodes: readonly TestbedNode[]) {
+  constructor(nodes: readonly Watched[]) {
     this.#nodes = nodes
     this.#samples = nodes.map(() => [])
     this.#timer = setInterval(() => this.poll(), periodMs)
@@ -54,30 +50,19 @@ export class Watch {
     }
   }
 
-  /** Values that grew too much. @param witness the node whose process lived through the last two thirds. */
-  growth(witness: number): { readonly problems: readonly string[]; readonly lines: readonly string[] } {
-    const problems: string[] = []
-    const lines: string[] = []
-    for (const [index, samples] of this.#samples.entries()) {
-      const name = `node${index}`
-      const peak = Math.max(0, ...samples.map(({ memoryBytes }) => memoryBytes))
-      const files = Math.max(0, ...samples.map(({ openFiles }) => openFiles))
-      lines.push(`${name}: at most ${inMebibytes(peak)} and ${files} open files, ${samples.length} looks`)
-      if (peak > memoryMaxBytes) problems.push(`${name} took ${inMebibytes(peak)}`)
-    }
-    const flatness = flatnessOf(this.#samples[witness] ?? [])
-    if (flatness === undefined) problems.push(`node${witness} was not seen long enough to tell what it takes`)
-    else {
-      const { uptimeMs, memoryBytes, openFiles } = flatness
-      const memory = memoryBytes.map(inMebibytes).join(', then ')
-      if (uptimeMs < memoryUptimeMinMs) lines.push('too short a run to judge memory')
-      lines.push(`node${witness}, middle and last third: ${memory}; open files ${openFiles.join(', then ')}`)
-      for (const growth of growthOf(flatness)) problems.push(`node${witness}: ${growth}`)
-    }
-    return { problems, lines }
+  /** On each node's peak, and on the growth of one. @param witness the node whose process lived through the last two
+   *  thirds. */
+  verdicts(witness: number): Verdict[] {
+    return this.#samples.flatMap((samples, index) => {
+      const growth = index === witness ? [judgeResidentMemory(samples), judgeOpenFiles(samples)] : []
+      return [judgePeak(samples), ...growth].map(({ result, text }) => ({
+        result,
+        text: `node${index}: ${text}`,
+      }))
+    })
   }
 
-  #sample(index: number, { pid, isRunning }: TestbedNode): void {
+  #sample(index: number, { pid, isRunning }: Watched): void {
     if (pid === undefined || !isRunning) return
     try {
       const status = readFileSync(`/proc/${pid}/status`, 'utf8')
