@@ -140,7 +140,7 @@ export class Consortium {
       await this.manual.take(step)
       if (
         step.kind === 'commands' &&
-        /^(systemctl .* diseq$|diseq service install(?! --restic))/m.test(step.text)
+        /^(systemctl (?!stop).* diseq$|diseq service install(?! --restic))/m.test(step.text)
       )
         await this.#assertClosed(step.who.map((name) => this.server(name)))
     }
