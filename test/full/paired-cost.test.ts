@@ -25,7 +25,7 @@ test('a build that wastes CPU time exceeds --at-most as the candidate, but not a
     await import(${JSON.stringify(pathToFileURL(commandFile))})`,
   )
   const compare = async (baseline: string, candidate: string) => {
-    const stage = ['--rate', '3', '--warm-up', '1', '--duration', '3', '--at-most', '1.1']
+    const stage = ['--rate', '3', '--warm-up', '5', '--duration', '6', '--at-most', '1.1']
     const args = [
       join(root, 'bench/paired-cost.ts'),
       '--baseline',
