@@ -32,6 +32,8 @@ const boundedClasses = [
   ...['PageRef', 'Page', 'Slab'],
   // The message index's newest entries, until they fill a run.
   'LogTable',
+  // Gossipsub's records of the last two minutes' messages.
+  ...['MessageCache', 'MessageDeliveries', 'SimpleTimeCache'],
 ]
 /** V8's tables of strings keep none alive, although a snapshot gives them strong edges. */
 const weakRoots = ['(Internalized strings)', '(External strings)']

@@ -31,9 +31,10 @@ export class HeapWatch {
     this.#first = await sampleHeap(this.#node)
   }
 
-  /** Resolves when the chain has grown enough since the first sample, if there is one. */
+  /** Resolves when the chain has grown enough since the first sample, if there is one. That is twice the minimum, because
+   *  faults make the heap vary by some hundred kilobytes. */
   async awaitEnoughBlocks(): Promise<void> {
-    const needed = this.#first === undefined ? 0 : this.#first.height + judgedBlocksMin
+    const needed = this.#first === undefined ? 0 : this.#first.height + 2 * judgedBlocksMin
     let [before, height] = [0, 0]
     const isReached = async () => {
       before = height
