@@ -47,7 +47,7 @@ function sectionsOf(command: Command, before: string): string[] {
     configFlags.includes(long) && !commonFlags.includes(long) ? [long] : [],
   )
   const configNames = (command.name() === 'init' ? taken : ['--<option>']).map((flag) => `\`${flag}\``)
-  const options = help.visibleOptions(command).filter(({ long }) => !leftOut.includes(long ?? ''))
+  const options = command.options.filter(({ long, hidden }) => !hidden && !leftOut.includes(long ?? ''))
   const usage = [
     name,
     ...command.registeredArguments.map((argument) => {

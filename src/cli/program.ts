@@ -5,6 +5,7 @@ import { type Context, defaultNode } from './command.ts'
 import { addCredentialOptions, keepCredentials, loadCredentials, withoutSecrets } from './credentials.ts'
 import { exitCodes, explain, UsageError } from './errors.ts'
 import { formatOutput, formatText } from './format.ts'
+import { helpWidthOf } from './help.ts'
 import { refuseBackup } from './home-folder.ts'
 import { keepOwner } from './home-owner.ts'
 import { Silence } from './silence.ts'
@@ -114,6 +115,8 @@ export async function makeProgram(context: Context, called?: string): Promise<Co
   program.helpOption('-h, --help', 'show this help')
   program.exitOverride()
   program.configureOutput({
+    getOutHelpWidth: () => helpWidthOf(terminal),
+    getErrHelpWidth: () => helpWidthOf(terminal),
     writeOut: (text) => terminal.print(text.trimEnd()),
     // Errors are thrown and printed in one place. Only the help shown when no command is given is printed here.
     writeErr: (text) => {

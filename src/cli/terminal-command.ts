@@ -1,7 +1,8 @@
 // A commander `Command` that reads option variables from the `Terminal`, like all other input, instead of
 // `process.env`.
 import { EventEmitter } from 'node:events'
-import { Command, type Option } from 'commander'
+import { Command, type Help, type Option } from 'commander'
+import { TerminalHelp } from './help.ts'
 import type { Terminal } from './terminal.ts'
 
 export class TerminalCommand extends Command {
@@ -16,6 +17,10 @@ export class TerminalCommand extends Command {
 
   override createCommand(name?: string): Command {
     return new TerminalCommand(name, this.#env)
+  }
+
+  override createHelp(): Help {
+    return new TerminalHelp()
   }
 
   override addOption(option: Option): this {

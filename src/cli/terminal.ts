@@ -18,6 +18,8 @@ export interface Terminal {
   note(line: string): void
   /** Overwrites the last line of standard error. Does nothing if that is not a terminal. */
   progress(line: string): void
+  /** The width of the terminal, if standard output is one. */
+  readonly columns?: number | undefined
   /** Standard input. */
   input(): AsyncIterable<Uint8Array>
   readonly env: Readonly<Record<string, string | undefined>>
@@ -87,6 +89,7 @@ export function processTerminal(): Terminal {
   if (isKept) process.on('SIGHUP', () => undefined)
   return {
     env: process.env,
+    columns: process.stdout.columns,
     input: () => process.stdin,
     print(line) {
       clearProgress()
