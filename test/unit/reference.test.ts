@@ -1,4 +1,4 @@
-// Pages that "npm run examples" makes of the code are current.
+// Pages that "npm run generate" makes of the code are current.
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { test } from 'node:test'

@@ -1,4 +1,4 @@
-// Writes the examples in config/ and the reference pages in docs/ (`npm run examples`). Tests compare them with the
+// Writes the examples in config/ and the reference pages in docs/ (`npm run generate`). Tests compare them with the
 // program.
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
