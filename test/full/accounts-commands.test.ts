@@ -206,8 +206,8 @@ test('every command and every deployment has a row', async () => {
   )
   const shipped = globSync(
     ['Dockerfile*', 'compose*', 'bootstrap/compose*', 'config/{docker,kubernetes,systemd}/*'],
-    // These units start no node. The row `backup` has their command.
-    { cwd: root, exclude: ['config/systemd/diseq-backup.*'] },
+    // These units start no node. The rows `backup` and `signer` have their commands.
+    { cwd: root, exclude: ['config/systemd/diseq-{backup,signer}.*'] },
   )
   assert.deepEqual(new Set(shipped), new Set(Object.values(deployments).flat()))
 })

@@ -1,8 +1,11 @@
 // People follow the manual, command by command, and get the output that it shows. The pages for operators are read in
 // the order of a network's life, by people with a machine each. procedures/ has all other procedures.
 import { test } from 'node:test'
+import { Clients } from '../support/manual/clients.ts'
 import { Manual } from '../support/manual/manual.ts'
 import { lacksPython } from '../support/python.ts'
+
+const closed = { words: { '--chain': '--closed --chain' } }
 
 // python-package.test.ts follows the whole README, whose Python program needs the package registry.
 test('the README does what it says', async (t) => {
@@ -35,7 +38,8 @@ test('two companies keep an audit log, and an auditor checks it', {
 })
 
 test('two customers share a network, one exceeds its quota and one is revoked', async (t) => {
-  const manual = await Manual.open(t, { people: ['reader'] })
+  const manual = await Manual.open(t, { people: ['anna'] })
+  await manual.follow('docs/run/join.md', 'Launch an open network', closed)
   await manual.follow('docs/run/accounts.md')
 })
 
@@ -59,14 +63,15 @@ test('four operators begin a network, one joins, one leaves, and eras begin', as
   await manual.follow('docs/run/join.md', 'Checkpoints')
   for (const machine of manual.machines) machine.write('.variables', 'export DISEQ_HOME=home\n')
   await manual.follow('docs/run/validators.md')
-  await manual.follow('docs/run/pruning.md')
+  await manual.follow('docs/run/pruning.md', 'Enabling eras')
+  await manual.sign(['ben', 'cleo', 'dora'])
+  await new Clients(manual).untilStatus(manual.machine('anna'), ({ eraBlocks }) => eraBlocks === 100_000)
+  await manual.follow('docs/run/pruning.md', 'Pruning')
 })
 
 test('a closed network admits a listed follower', async (t) => {
   const manual = await Manual.open(t, { people: ['anna', 'ben', 'dora'] })
-  await manual.follow('docs/run/join.md', 'Launch an open network', {
-    words: { '--chain': '--closed --chain' },
-  })
+  await manual.follow('docs/run/join.md', 'Launch an open network', closed)
   await manual.follow('docs/run/permissioned.md')
 })
 

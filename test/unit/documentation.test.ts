@@ -140,6 +140,17 @@ test('the manual and the changelog name the version of the package', () => {
   assert.equal(/^## (\S+) - \d{4}-\d\d-\d\d$/m.exec(changelog)?.[1], version)
 })
 
+test("operators' pages use the launched server's home, and name only another one", () => {
+  const named = pages
+    .filter(({ path }) => /^(docs\/run|bootstrap)\//.test(path))
+    .flatMap(({ path, text }) =>
+      [...text.matchAll(/--home (?!\.diseq\/|[A-Z]+_HOME)\S+|\.\/home\b/g)].map(
+        ([words]) => `${path}: ${words}`,
+      ),
+    )
+  assert.deepEqual(named, [])
+})
+
 test('a test follows every page that has commands', () => {
   const read = (name) => readFileSync(join(repository, 'test', name), 'utf8')
   const files = ['manual', 'consortium', 'examples', 'bootstrap', 'python-package'].map(

@@ -23,7 +23,7 @@ export const portsOfMachine = 11
 /** Commands that run until Ctrl-C, and the line by which they say that they do. */
 const lasting: readonly (readonly [RegExp, RegExp])[] = [
   [/^(npm start|(npx )?diseq devnet)\b/, /^Final blocks/m],
-  [/^((npx )?diseq start|systemctl (enable --now|start|restart) diseq$)\b/, /^Running: /m],
+  [/^((npx )?diseq start|systemctl (enable --now|start|restart) diseq(-signer)?$)\b/, /^Running: /m],
   [/^(npx )?diseq (signer|blob-proxy)\b/, /^Running: /m],
   [/^\S+ (node .*)?examples\/ledger\//, /^Caught up/m],
   [/^(npx )?diseq follow (?!.*--(count|to)\b)/, /^/],
@@ -40,6 +40,8 @@ export class Machine {
   readonly #scope: TestScope
   readonly #launcher: readonly string[] | undefined
   readonly #programs: Child[] = []
+  /** The unit diseq-signer, which outlasts the node's restarts. */
+  #signer: Child | undefined
 
   /** `tools`: folder of the programs that the machine has installed. `launcher`: runs a command on a host of the
    *  machine's own, where it keeps the manual's ports. */
@@ -59,7 +61,8 @@ export class Machine {
     this.folder = options.folder
     this.#basePort = options.basePort
     this.#tools = options.tools
-    mkdirSync(join(this.folder, 'node_modules'), { recursive: true })
+    for (const name of ['node_modules', 'var/lib', 'etc'])
+      mkdirSync(join(this.folder, name), { recursive: true })
     // Programs of the manual import the package by its name.
     symlinkSync(root, join(this.folder, 'node_modules', 'diseq'))
     // Readers of the first pages are in a clone.
@@ -69,6 +72,11 @@ export class Machine {
 
   get url(): string {
     return `http://127.0.0.1:${this.#basePort}`
+  }
+
+  /** The home of a launched server. */
+  get home(): string {
+    return join(this.folder, 'var/lib/diseq')
   }
 
   get isRunning(): boolean {
@@ -97,7 +105,7 @@ export class Machine {
 
   /** Address that the running signer printed for nodes elsewhere. */
   get signerAddress(): string | undefined {
-    return /tls:\/\/[\w.:]+\/\w+/.exec(this.printed)?.[0]
+    return /tls:\/\/[\w.:]+\/\w+/.exec(this.#signer?.output ?? '')?.[0]
   }
 
   get #rollupAddresses(): readonly string[] {
@@ -126,12 +134,16 @@ export class Machine {
     // The service is one of this machine's programs, so its commands are typed apart.
     const isStopped = !this.isRunning || /^systemctl stop diseq$/m.test(text)
     const typed = isStopped ? text.replace(/^diseq service install.*/m, '$&\nsystemctl start diseq') : text
-    const parts = typed.split(/^(systemctl .* diseq)$/m).filter((part) => part.trim() !== '')
+    const parts = typed
+      .replace(/^diseq service uninstall$/m, 'systemctl stop diseq\n$&')
+      .split(/^(systemctl .* diseq(?:-signer)?)$/m)
+      .filter((part) => part.trim() !== '')
     const watched = this.#watchedFiles()
     let printed = ''
     for (const [index, part] of parts.entries()) {
       if (/^systemctl (stop|restart) diseq$/.test(part) && this.#programs.length > 0)
         await this.interrupt('SIGTERM')
+      if (part === 'systemctl restart diseq-signer') await this.#signer?.stop('SIGTERM')
       printed += await this.#run(part, index === parts.length - 1 ? shown : [], place)
     }
     if (watched !== undefined && watched !== this.#watchedFiles())
@@ -161,7 +173,8 @@ export class Machine {
     const report = () =>
       `${place}: ${this.name} typed\n${commands}\nand these lines are missing:\n${lacks().join('\n')}\nIt printed:\n${printed()}`
     if (ready !== undefined) {
-      this.#programs.push(program)
+      if (text.endsWith(' diseq-signer')) this.#signer = program
+      else this.#programs.push(program)
       await waitFor('the program runs', () => {
         if (ready.test(printed()) && lacks().length === 0) return true
         assert(program.isRunning, report())
@@ -195,6 +208,7 @@ export class Machine {
   /** Ends everything that still runs. */
   async close(): Promise<void> {
     while (this.#programs.length > 0) await this.interrupt()
+    await this.#signer?.stop('SIGTERM')
   }
 
   write(name: string, text: string): void {
@@ -208,7 +222,8 @@ export class Machine {
   }
 
   #printedBy({ output }: Child): string {
-    return output.replaceAll(`${this.folder}/var`, '/var')
+    // Units run with relative paths.
+    return output.replaceAll(`${this.folder}/var`, '/var').replaceAll(' var/lib/', ' /var/lib/')
   }
 
   #spawn(commands: string): Child {

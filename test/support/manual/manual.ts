@@ -111,6 +111,15 @@ export class Manual {
     )
   }
 
+  /** The others sign the change request that was published last, one after the other, until it is in effect. */
+  async sign(names: readonly string[]): Promise<void> {
+    const command = `diseq validators sign ${this.#requestId}`
+    for (const name of names.filter((each) => this.#present.includes(each))) {
+      const printed = await this.machine(name).type(command, { shown: [], place: 'a signature' })
+      if (printed.includes('The change is in effect')) return
+    }
+  }
+
   /** Hands new and changed files to all others. */
   #send(from: Machine, before: ReadonlyMap<string, string>): void {
     for (const [name, text] of from.letters) {
@@ -152,7 +161,7 @@ export class Manual {
         return address
       })
       .replace(
-        /tls:\/\/192\.0\.2\.(\d+):\S+/g,
+        /tls:\/\/192\.0\.2\.(\d+):\d+\/\w+/g,
         (_, number) => machines[Number(number) - 1]?.signerAddress ?? '',
       )
       .replace(/12D3KooW([A-Z][a-z]+)…/g, (text, name) => this.#peerIds.get(name.toLowerCase()) ?? text)

@@ -1,7 +1,7 @@
 // The life of one network: it begins with the last release, and its operators go through every procedure of the manual in
 // turn, with the commands of the pages. After each the network has to be well (clients.ts).
 import assert from 'node:assert/strict'
-import { existsSync, mkdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
+import { existsSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { TestContext } from 'node:test'
 import { isLong } from '../extent.ts'
@@ -9,7 +9,8 @@ import { isCommitMissing, lastRelease, unpackRelease } from '../programs/earlier
 import { defer } from '../scope.ts'
 import { Clients, statusOf } from './clients.ts'
 import type { Machine } from './machine.ts'
-import { Manual } from './manual.ts'
+import { Manual, retold } from './manual.ts'
+import { type Step, stepsOf } from './steps.ts'
 
 interface Setting {
   readonly validators: 1 | 3 | 4
@@ -28,7 +29,6 @@ interface Life extends Setting {
 }
 
 const backup = 'docs/run/backup.md'
-const withSigner = '--signer ./home/signer.sock'
 /** Lines that count or number the validators. */
 const counts = /\d validators|validator \d|^Quorum|^\d /
 const release = isCommitMissing(lastRelease) ? undefined : unpackRelease(lastRelease)
@@ -43,7 +43,7 @@ const procedures: Record<string, (life: Life) => Promise<void>> = {
   'a database is checked, put aside and repaired': async ({ manual, clients, unlucky }) => {
     const machine = manual.machine(unlucky)
     await manual.follow('docs/run/repair.md', 'A damaged database', { words: { dan: unlucky } })
-    await clients.untilStatus(machine, () => !existsSync(join(machine.folder, 'home/database.damaged')))
+    await clients.untilStatus(machine, () => !existsSync(join(machine.home, 'database.damaged')))
   },
 
   'a database is lost': async (life) => {
@@ -55,7 +55,7 @@ const procedures: Record<string, (life: Life) => Promise<void>> = {
     const { manual, unlucky } = life
     await manual.follow(backup, 'A backup by hand', { words: { dan: unlucky } })
     await breakDisk(life)
-    rmSync(join(manual.machine(unlucky).folder, 'home'), { recursive: true })
+    rmSync(manual.machine(unlucky).home, { recursive: true })
     await manual.follow(backup, 'From a directory', { words: { dan: unlucky } })
     await signAgain(life, unlucky)
   },
@@ -64,7 +64,7 @@ const procedures: Record<string, (life: Life) => Promise<void>> = {
     const { manual } = life
     const machine = manual.machine('anna')
     await machine.interrupt('SIGKILL')
-    rmSync(join(machine.folder, 'home/signing-record'))
+    rmSync(join(machine.home, 'signing-record'))
     await manual.follow(backup, 'A lost signing record', { words: { dan: 'anna' } })
     await signAgain(life, 'anna')
   },
@@ -83,7 +83,7 @@ const procedures: Record<string, (life: Life) => Promise<void>> = {
     const machine = manual.machine(unlucky)
     const database = join(machine.folder, 'mnt/large/diseq/database')
     // A node reads this file only at its start.
-    writeFileSync(join(machine.folder, 'home/database/CURRENT'), 'MANIFEST-999999\n')
+    writeFileSync(join(machine.home, 'database/CURRENT'), 'MANIFEST-999999\n')
     await manual.follow(backup, 'The database on another disk', { words: { dan: unlucky } })
     await clients.untilStatus(machine, () => machine.printed.includes('the database is corrupted'))
     await clients.untilStatus(machine, () => !existsSync(`${database}.damaged`))
@@ -95,21 +95,23 @@ const procedures: Record<string, (life: Life) => Promise<void>> = {
 
   'the first node comes back, and no accepted message is lost': async ({ manual, clients }) => {
     const machine = manual.machine('anna')
-    await start(machine, withSigner)
+    await machine.type('systemctl start diseq', { shown: [], place: 'a start' })
     await clients.untilStatus(machine, ({ signing }) => signing?.code === 'stands-by')
     await clients.assertNothingLost(machine)
     await manual.leave('spare')
   },
 
   'newer rules begin': async (life) => {
-    await life.manual.follow('docs/run/upgrade.md', 'Protocol upgrades', { words: withoutDan(life) })
+    await life.manual.follow('docs/run/upgrade.md', 'Protocol upgrades')
+    await signByAll(life)
     await life.clients.untilStatus(life.manual.machine('anna'), ({ rules }) => rules === 3)
   },
 
   'eras begin, and a validator forgets old ones': async (life) => {
     const { manual, clients } = life
-    const words = { ...withoutDan(life), dora: 'dan', 100000: '64', start: `start ${withSigner}` }
-    await manual.follow('docs/run/pruning.md', undefined, { words })
+    await manual.follow('docs/run/pruning.md', 'Enabling eras', { words: { 100000: '64' } })
+    await manual.sign(life.operators.slice(1))
+    await manual.follow('docs/run/pruning.md', 'Pruning')
     const machine = manual.machine('anna')
     const { finalHeight } = await statusOf(machine)
     while (((await statusOf(machine)).firstHeight ?? 1) === 1)
@@ -187,18 +189,12 @@ async function begin(test: TestContext, setting: Setting): Promise<Life> {
     people: [...founders, 'dora', 'spare', 'second-spare', 'new-machine', 'second-machine', 'third-machine'],
     preload: new URL('short-eras.mjs', import.meta.url),
   })
-  // Pages for a launched server find the home that these operators made in a terminal.
-  for (const machine of manual.machines) {
-    mkdirSync(join(machine.folder, 'var/lib'), { recursive: true })
-    symlinkSync('../../home', join(machine.folder, 'var/lib/diseq'))
-    machine.write('.variables', 'export DISEQ_HOME=home\n')
-  }
   if (release === undefined) test.diagnostic('the history lacks the last release: begins with this one')
   else for (const name of founders) manual.machine(name).installRelease(release)
-  await manual.follow('docs/run/join.md', 'Launch an open network', {
-    // The oldest protocol, so that there is one to upgrade to.
-    words: { '--chain': '--set protocol=1 --chain' },
-  })
+  // The oldest protocol, so that there is one to upgrade to.
+  const words = { '--chain': '--set protocol=1 --chain' }
+  for (const step of stepsOf('docs/run/join.md', 'Launch an open network'))
+    await manual.take(retold(withLastRelease(step), { words }))
   if (setting.isOneDown) await manual.leave('dan')
   const operators = setting.isOneDown ? founders.slice(0, -1) : founders
   return { ...setting, manual, clients: new Clients(manual), operators, unlucky: operators.at(-1) ?? '' }
@@ -227,11 +223,19 @@ async function move(manual: Manual, anna: string, to: string): Promise<void> {
   manual.changeMachine(anna, to)
 }
 
-function start(machine: Machine, flags = ''): Promise<string> {
-  return machine.type(`diseq start --home ./home ${flags}`, { shown: [], place: 'a start' })
+/** The founders keep the release that they have, which cannot install a service. */
+function withLastRelease(step: Step): Step {
+  if (step.kind !== 'commands') return step
+  const text = step.text
+    .replace(/^npm install.*/m, '')
+    .replace('diseq service install', 'systemctl start diseq')
+  return { ...step, text }
 }
 
-/** Everybody has to sign newer rules, but for those whom `submit` is told to leave out. */
-function withoutDan({ isOneDown }: Life): Record<string, string> {
-  return isOneDown ? { submit: 'submit --without=dan' } : {}
+/** Everybody has to sign a protocol upgrade, but for those whom `submit` is told to leave out. */
+async function signByAll({ manual, operators, isOneDown }: Life): Promise<void> {
+  await manual.sign(operators.slice(1))
+  if (!isOneDown) return
+  const text = 'diseq validators submit 4f1c9a7be02d58c3a611 --without dan'
+  await manual.take({ kind: 'commands', place: 'a submission', who: ['anna'], text, output: [] })
 }

@@ -32,7 +32,7 @@ export function stepsIn(whole: string, page: string, heading?: string): Step[] {
   const markdown = heading === undefined ? whole : partOf(whole, heading)
   const steps: Step[] = []
   const parts = markdown.matchAll(
-    /^( *)```(\w*) ?(.*)\n([\s\S]*?)^\1```$|<!-- stop((?: [\w-]+)*) -->|<!-- launch ([\w ]+) -->|<!-- (restore) dan -->/gm,
+    /^( *)```(\w*) ?(.*)\n([\s\S]*?)^\1```$|<!-- stop((?: [\w-]+)*) -->|<!-- launch ([\w -]+) -->|<!-- (restore) dan -->/gm,
   )
   let line = 1
   let from = 0

@@ -44,12 +44,14 @@ PATH=\${PATH#*:} exec install "$@"`,
     systemctl: `case "$*" in
   'start diseq-backup' | 'restart diseq-backup.service') unit=diseq-backup prefix=; [ ! -e .no-backups ] || exit 0 ;;
   'enable --now diseq' | *'start diseq') unit=diseq prefix=exec ;;
+  'enable --now diseq-signer' | 'restart diseq-signer') unit=diseq-signer prefix=exec ;;
   *) exit 0 ;;
 esac
 [ $unit != diseq ] || [ -e etc/systemd/system/diseq.service ] || exec diseq start
 set -ae
 script=$(sed -nE -e 's#([= -])/(var|etc)/#\\1\\2/#g' -e 's/^Environment=(.*)/export "\\1"/p' \\
-  -e 's#^EnvironmentFile=([^-].*)#. ./\\1#p' -e "s/^ExecStart=/$prefix /p" etc/systemd/system/$unit.service)
+  -e 's#^EnvironmentFile=([^-].*)#. ./\\1#p' -e 's#^EnvironmentFile=-(.*signer.env)#[ ! -e \\1 ] || . ./\\1#p' \\
+  -e "s/^ExecStart=/$prefix /p" etc/systemd/system/$unit.service)
 eval "$script"`,
     // A backup server is a folder beside the machines.
     restic: `[ ! -e .no-backups ] || exit 0
