@@ -61,7 +61,6 @@ test('four operators begin a network, one joins, one leaves, and eras begin', as
   await manual.follow('docs/run/monitoring.md')
   await manual.follow('docs/run/join.md', '')
   await manual.follow('docs/run/join.md', 'Checkpoints')
-  for (const machine of manual.machines) machine.write('.variables', 'export DISEQ_HOME=home\n')
   await manual.follow('docs/run/validators.md')
   await manual.follow('docs/run/pruning.md', 'Enabling eras')
   await manual.sign(['ben', 'cleo', 'dora'])
