@@ -1,6 +1,6 @@
 # A public bootstrap peer in a container. GENESIS_HOME is its home, created by "diseq init" (see README.md). It must be
 # owned by user 1000, which the container runs as.
-#   GENESIS_HOME=/var/lib/diseq docker compose -f bootstrap/compose.yaml up -d
+#   GENESIS_HOME="$PWD/bootstrap-home" docker compose -f bootstrap/compose.yaml up -d
 name: diseq-bootstrap
 
 services:

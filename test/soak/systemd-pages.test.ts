@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { copyFileSync, writeFileSync } from 'node:fs'
 import { test } from 'node:test'
 import { root, stepsOf } from '../support/manual/steps.ts'
-import { lacksServers, Site } from '../support/systemd/servers.ts'
+import { lacksServers, Site, type SystemdServer } from '../support/systemd/servers.ts'
 
 const names = ['anna', 'new-machine', 'spare']
 /** Stands in for the login: the other server's root is a folder of /srv/shared, which the test then copies to it. */
@@ -41,6 +41,13 @@ test('a validator is checked and migrated, and its standby takes over', {
       .replace(/(?<=--node )\w{64}/, field('spare.json', 'nodeKey'))
       .replace('192.0.2.1', site.hosts.addressOf('new-machine'))
   }
+  /** Hands over the files that the commands made for other servers. */
+  const deliver = async (from: SystemdServer, text: string) => {
+    if (text.startsWith('scp ')) await moved.type('cp -a /srv/shared/new-machine/{etc,var} /')
+    for (const [, file] of text.matchAll(/> (\w+\.json)$/gm))
+      for (const other of servers.values())
+        if (other !== from) copyFileSync(from.pathOf(`/root/${file}`), other.pathOf(`/root/${file}`))
+  }
   const follow = async (page: string, heading: string, as: Record<string, string> = {}) => {
     for (const step of stepsOf(`docs/run/${page}.md`, heading)) {
       const [who = ''] = step.who
@@ -49,10 +56,7 @@ test('a validator is checked and migrated, and its standby takes over', {
       const text = await withValues(step.text)
       if (text.includes('diseq-signer')) await at.type(text).then(() => at.until(signerLog, ...step.output))
       else await (text.startsWith('diseq status') ? at.until : at.type).call(at, text, ...step.output)
-      if (text.startsWith('scp ')) await moved.type('cp -a /srv/shared/new-machine/{etc,var} /')
-      for (const [, file] of text.matchAll(/> (\w+\.json)$/gm))
-        for (const other of servers.values())
-          if (other !== at) copyFileSync(at.pathOf(`/root/${file}`), other.pathOf(`/root/${file}`))
+      await deliver(at, text)
     }
   }
 

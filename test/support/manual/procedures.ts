@@ -8,7 +8,6 @@ import { isLong } from '../extent.ts'
 import { isCommitMissing, lastRelease, unpackRelease } from '../programs/earlier-release.ts'
 import { defer } from '../scope.ts'
 import { Clients, statusOf } from './clients.ts'
-import type { Machine } from './machine.ts'
 import { Manual, retold } from './manual.ts'
 import { type Step, stepsOf } from './steps.ts'
 
