@@ -19,9 +19,14 @@ export class Bookmark {
     return numbers?.split(',').map(Number) ?? []
   }
 
-  /** Writes the numbers twice, so that damage to the file skips no work. Ignores a failure. */
+  /** Writes the numbers twice, so that damage to the file skips no work. @throws the system error. */
+  write(numbers: readonly number[]): Promise<void> {
+    return replaceFile(this.#path, Buffer.from(`${numbers} ${numbers}\n`))
+  }
+
+  /** As `write`, but ignores a failure. */
   save(numbers: readonly number[]): Promise<void> {
-    return replaceFile(this.#path, Buffer.from(`${numbers} ${numbers}\n`)).catch(() => undefined)
+    return this.write(numbers).catch(() => undefined)
   }
 
   clear(): Promise<void> {

@@ -4,6 +4,7 @@ import { dirname, join } from 'node:path'
 import { pipeline } from 'node:stream/promises'
 import type { CheckpointJson } from '../../proofs/index.ts'
 import {
+  Bookmark,
   type CopyProgress,
   copyDatabase,
   databaseFolders,
@@ -62,6 +63,8 @@ export async function backUp(options: BackupOptions): Promise<Contents> {
   if (hasKeys) await requireNoLostKeys(options)
   return replaceBackup(directory, async (draft) => {
     for (const name of [...chainNames, 'checkpoint.json']) copyIfThere(join(home, name), join(draft, name))
+    // Before the database, so that it names no block that the copy lacks.
+    const blockAges = hasDatabase ? await new Bookmark(homePaths(home).blockAges).read() : []
     const database = hasDatabase ? await addDatabase(options, draft, genesis) : undefined
     requireNoLostBlocks(directory, database)
     if (!hasDatabase)
@@ -76,7 +79,8 @@ export async function backUp(options: BackupOptions): Promise<Contents> {
       copyIfThere(accountsPathOf(home, settings.config), homePaths(draft).accounts)
     } else await writePublicFiles(home, settings.config, draft)
     const files = await hashFiles(draft)
-    return { type: backupType, time: Date.now(), ...origin, ...(database && { database }), files }
+    const chain = { ...(database && { database }), ...(blockAges.length > 0 && { blockAges }) }
+    return { type: backupType, time: Date.now(), ...origin, ...chain, files }
   })
 }
 

@@ -41,6 +41,8 @@ export interface Contents {
   /** Absent in a backup without keys. */
   readonly source?: { readonly home: string; readonly owner: Owner }
   readonly database?: { readonly height: number; readonly fileCount: number; readonly sizeBytes: number }
+  /** The home's `block-ages`, if it has one. As a file, it would make 0.7.0 refuse the backup. */
+  readonly blockAges?: readonly number[]
   /** SHA-256 by name. */
   readonly files: Readonly<Record<string, string>>
 }

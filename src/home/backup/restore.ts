@@ -6,6 +6,7 @@ import { lstatSync, mkdirSync, readdirSync, readFileSync, renameSync } from 'nod
 import { dirname, join, resolve, sep } from 'node:path'
 import { publicKeyOf } from '../../crypto/native/index.ts'
 import {
+  Bookmark,
   lockRecord,
   NodeRecordFile,
   eachName,
@@ -88,6 +89,7 @@ export async function restore(
     const databaseNumber = contents.database === undefined ? 0 : await restoreDatabase(restoring, draft)
     if (votingKey !== undefined) await startRecovery(restoring, votingKey, databaseNumber)
     await updateContacts(restoring)
+    if (contents.database !== undefined) await restoreBlockAges(restoring)
     const kept = isUpdate ? [] : await restoreFiles(restoring)
     const hasNewKeys = !hasKeys(home)
     if (hasNewKeys) writeKeys(home, randomKeys())
@@ -214,6 +216,17 @@ async function restoreFiles({ directory, home, contents, owner }: Restoring): Pr
   mkdirSync(to.keys, { recursive: true, mode: 0o700 })
   for (const name of keyNames) add(name)
   return kept
+}
+
+/** Without a record, a node would take its blocks' ages from their times, which a wrong clock may have written. So the
+ *  blocks of a backup that has none count as new: no running time, and no block from before it (protocol E7). */
+async function restoreBlockAges({ home, contents, owner }: Restoring): Promise<void> {
+  const path = homePaths(home).blockAges
+  const record = new Bookmark(path)
+  // A write would follow a symlink.
+  await record.clear()
+  await record.write(contents.blockAges ?? [0, 0])
+  give(path, owner)
 }
 
 /** Updates what a node needs to find the current validators: its checkpoint and its peers. */

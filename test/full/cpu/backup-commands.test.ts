@@ -27,8 +27,10 @@ import { homePaths } from '../../../src/home/home.ts'
 import { genesisToJson } from '../../../src/codec/index.ts'
 import { peerIdOfHome, publicKeysOf, randomKeys, sealKeys, writeKeys } from '../../../src/home/keys.ts'
 import { withSigningRecord } from '../../../src/home/signing-file.ts'
+import { BlockAges } from '../../../src/replica/history/block-ages.ts'
 import {
   allOf,
+  Bookmark,
   ChainStore,
   LevelStore,
   lockRecord,
@@ -370,6 +372,24 @@ describe('diseq restore', () => {
     assert.deepEqual(await withLevel(restored, (level) => Array.fromAsync(level.iterate(pending))), [])
     assert.deepEqual(readFileSync(homePaths(restored).accounts), readFileSync(paths.accounts))
     assert.match(await succeeds('check', '--home', restored), /OK: verified up to block 6/)
+  })
+
+  it("keeps the blocks' ages, and counts the blocks as new if the backup has none", async (t) => {
+    const { restored, paths, save, restoring } = await aHome(t)
+    const retentionMs = 1_000
+    const agesIn = (path: string) =>
+      BlockAges.open({ retentionMs, clock: { elapsedMs: () => 0 }, ageRecord: new Bookmark(path) }, () =>
+        assert.fail('the ages were taken from block times'),
+      )
+    await save('--database')
+    await succeeds(...restoring)
+    assert.ok((await agesIn(homePaths(restored).blockAges)).cutoff <= 0)
+
+    await new Bookmark(paths.blockAges).write([5_000, 7, 3_000, 41, 4_500, 90])
+    await save('--database')
+    rmSync(homePaths(restored).database, { recursive: true })
+    await succeeds(...restoring)
+    assert.equal((await agesIn(homePaths(restored).blockAges)).cutoff, 42)
   })
 
   it("gives a new member the chain without another validator's signatures", async (t) => {

@@ -4,6 +4,8 @@ import { existsSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import type { NodeStatus } from '../../../src/client/index.ts'
+import { Bookmark } from '../../../src/storage/index.ts'
+import { succeeds } from '../../support/backups.ts'
 import type { ChainBuilder } from '../../support/chain-builder.ts'
 import { makeEraHome } from '../../support/era-home.ts'
 import { aNodeProcess, type NodeProcess } from '../../support/node-process.ts'
@@ -77,4 +79,35 @@ test('a sole validator deletes nothing at several starts with its clock years ah
     await (signal === 'SIGKILL' ? node.kill() : node.stop())
   }
   assert.ok(existsSync(join(home, 'block-ages')))
+})
+
+test('a restored node deletes nothing, although its block times once jumped to where its clock is', async (t) => {
+  const folder = tempDir(t)
+  const [home, backup] = [join(folder, 'validator'), join(folder, 'backup')]
+  const { chain } = await makeEraHome(home, {
+    eraBlocks,
+    height: 540,
+    onBlock: async (builder) => {
+      const jumpMs = builder.state.height >= 150 && builder.state.height < 160 ? 60 * 86_400_000 : 1
+      await builder.addBlock({ timeMs: builder.state.time + jumpMs })
+    },
+  })
+  const node = await aNodeProcess(
+    t,
+    { home, genesis: chain.genesis, config: {} },
+    { NODE_OPTIONS: importShortEras },
+  )
+  await succeeds('backup', backup, '--database', '--home', home)
+  rmSync(join(home, 'database'), { recursive: true })
+  await succeeds('restore', backup, '--home', home)
+  const record = new Bookmark(join(home, 'block-ages'))
+  await node.start('--history', '30d')
+  await waitFor('the node has dated its blocks', async () => (await record.read()).length > 2)
+  await node.stop()
+  assert.ok(!node.log.some((line) => line.includes('pruning blocks')))
+
+  // An operator who trusts the block times gives up the record.
+  await record.clear()
+  await node.start('--history', '30d')
+  await waitFor('pruning', async () => ((await statusOf(node)).firstHeight ?? 1) > 1)
 })

@@ -26,6 +26,11 @@ export default [
     killedBy: 'recovers the signatures of a validator whose keys came from elsewhere',
   },
   {
+    name: 'restore-loses-block-ages',
+    patch: { file: 'home/backup/restore.ts', from: 'contents.blockAges ?? [0, 0]', to: '[]' },
+    killedBy: 'and counts the blocks as new if the backup has none',
+  },
+  {
     name: 'backup-misses-a-value-file',
     patch: { file: 'storage/backup/database-copy.ts', from: 'mayHaveMissed(before, after) || ', to: '' },
     killedBy: 'takes another round if a value file came and went unseen',
