@@ -13,6 +13,8 @@ const tag = 'diseq'
 /** Names a node for life. Its peer id changes with its keys, and host names change or repeat. */
 const nodeTag = 'node='
 const peerTag = 'peer='
+/** Counts a node's snapshots. Their dates give no order, because a clock may have been wrong. */
+const numberTag = 'number='
 const retention = ['--keep-last', '3', '--keep-daily', '7', '--keep-weekly', '4']
 
 export function withoutPassword(repository: string): string {
@@ -36,33 +38,53 @@ export async function ensureRepository(system: System, variables: Variables): Pr
   })
 }
 
-/** @param variables BACKUP_ID is missing where the unit was copied by hand. @returns restic's summary.
- *  @throws ServiceError */
+interface Source {
+  readonly paths: readonly string[]
+  readonly peerId: string
+  /** Includes those that the node had before a rotation of its keys. */
+  readonly formerPeerIds: readonly string[]
+}
+
+/** @param variables BACKUP_ID is missing where the unit was copied by hand.
+ *  @returns the snapshot's number, and restic's summary. @throws ServiceError */
 export async function storeSnapshot(
   system: System,
   variables: Variables,
-  { paths, peerId }: { readonly paths: readonly string[]; readonly peerId: string },
-): Promise<string> {
+  source: Source,
+): Promise<{ readonly number: number; readonly summary: string }> {
   // Removes only the stale lock of an interrupted run.
   await restic(system, variables, 'unlock')
-  const tags = [...ownTags(variables), `${peerTag}${peerId}`].join()
+  const number = nextNumber(await listSnapshots(system, variables), variables, source)
+  const tags = [...ownTags(variables), `${peerTag}${source.peerId}`, `${numberTag}${number}`].join()
   // A new hard link changes a file's ctime, for which restic would read the whole database again.
-  return restic(system, variables, 'backup', '--ignore-ctime', '--tag', tags, '--', ...paths)
+  const args = ['backup', '--ignore-ctime', '--tag', tags, '--', ...source.paths]
+  return { number, summary: await restic(system, variables, ...args) }
 }
 
-/** Applies the retention to this node's snapshots only. @throws ServiceError */
-export async function forgetSnapshots(system: System, variables: Variables): Promise<void> {
+/** A copied backup.env gives two nodes one id, and each would then delete the other's snapshots. @throws ServiceError */
+function nextNumber(snapshots: readonly Snapshot[], { BACKUP_ID }: Variables, source: Source): number {
+  const node = BACKUP_ID || `host ${hostname()}`
+  const last = latestOf(snapshots.filter((snapshot) => nodeOf(snapshot) === node))
+  if (last === undefined) return 1
+  if (BACKUP_ID && ![source.peerId, ...source.formerPeerIds].includes(tagValue(last, peerTag) ?? ''))
+    throw new ServiceError(
+      `snapshot ${describeSnapshot(last)} has this node's BACKUP_ID, but other keys; if this node's are right, delete BACKUP_ID from /etc/diseq/backup.env, and run "diseq service install"`,
+    )
+  return numberOf(last) + 1
+}
+
+/** Applies the retention to this node's snapshots only.
+ *  @param latest the number of the snapshot that stays, whatever its date. @throws ServiceError */
+export async function forgetSnapshots(system: System, variables: Variables, latest: number): Promise<void> {
+  if (variables.BACKUP_FORGET === 'off') return
   const scope = variables.BACKUP_ID ? ['--group-by', ''] : ['--host', hostname()]
-  await restic(
-    system,
-    variables,
-    'forget',
-    '--tag',
-    ownTags(variables).join(),
-    ...scope,
-    ...retention,
-    '--prune',
-  )
+  const kept = [...retention, '--keep-tag', `${numberTag}${latest}`]
+  const args = ['forget', '--tag', ownTags(variables).join(), ...scope, ...kept, '--prune']
+  await restic(system, variables, ...args).catch(({ message }: Error) => {
+    throw new ServiceError(
+      `the snapshot is stored, but old ones remain (for an append-only repository, set BACKUP_FORGET=off in /etc/diseq/backup.env): ${message}`,
+    )
+  })
 }
 
 function ownTags({ BACKUP_ID }: Variables): string[] {
@@ -71,7 +93,8 @@ function ownTags({ BACKUP_ID }: Variables): string[] {
 
 /** @throws ServiceError */
 export async function listSnapshots(system: System, variables: Variables): Promise<Snapshot[]> {
-  return JSON.parse(await restic(system, variables, 'snapshots', '--no-lock', '--json', '--tag', tag)) ?? []
+  const text = await restic(system, variables, 'snapshots', '--no-lock', '--json', '--tag', tag)
+  return JSON.parse(text || 'null') ?? []
 }
 
 /** @throws ServiceError */
@@ -108,13 +131,29 @@ export function describeSnapshot(snapshot: Snapshot): string {
 
 /** Snapshots of earlier releases have only a host name. They are superseded once that host makes a newer one. */
 function latestOfEachNode(snapshots: readonly Snapshot[]): Snapshot[] {
-  const latest = new Map<string, Snapshot>()
-  for (const snapshot of snapshots.toSorted((a, b) => Date.parse(a.time) - Date.parse(b.time))) {
-    const host = `host ${snapshot.hostname}`
-    latest.delete(host)
-    latest.set(tagValue(snapshot, nodeTag) ?? host, snapshot)
-  }
-  return [...latest.values()]
+  const latest = [...Map.groupBy(snapshots, nodeOf).values()].flatMap((own) => latestOf(own) ?? [])
+  const isSuperseded = (old: Snapshot) =>
+    tagValue(old, nodeTag) === undefined &&
+    snapshots.some(
+      (each) => each.hostname === old.hostname && nodeOf(each) !== nodeOf(old) && timeOf(each) > timeOf(old),
+    )
+  return latest.filter((snapshot) => !isSuperseded(snapshot))
+}
+
+function latestOf(ofOneNode: readonly Snapshot[]): Snapshot | undefined {
+  return ofOneNode.toSorted((a, b) => numberOf(a) - numberOf(b) || timeOf(a) - timeOf(b)).at(-1)
+}
+
+function nodeOf(snapshot: Snapshot): string {
+  return tagValue(snapshot, nodeTag) ?? `host ${snapshot.hostname}`
+}
+
+function numberOf(snapshot: Snapshot): number {
+  return Number(tagValue(snapshot, numberTag)) || 0
+}
+
+function timeOf({ time }: Snapshot): number {
+  return Date.parse(time)
 }
 
 function tagValue({ tags }: Snapshot, prefix: string): string | undefined {

@@ -3,7 +3,7 @@ import { lstatSync, readdirSync, statSync } from 'node:fs'
 import { dirname, isAbsolute, join } from 'node:path'
 import { backUp } from '../home/backup/backup.ts'
 import { settingNames } from '../home/backup/contents.ts'
-import { readLastBackup, writeLastBackup } from '../home/backup/last-backup.ts'
+import { type LastBackup, readLastBackup, runningHere, writeLastBackup } from '../home/backup/last-backup.ts'
 import { accountsPathOf, loadSettings } from '../home/config.ts'
 import { homePaths } from '../home/home-paths.ts'
 import { peerIdOfHome } from '../home/keys.ts'
@@ -44,36 +44,54 @@ export async function runScheduledBackup(job: Job): Promise<void> {
   }
 }
 
-async function backUpOnce({ system, env, home, directory, others, print, explain }: Job): Promise<undefined> {
-  try {
-    requireOwnCopy(directory)
-    const { time } = await backUp({
-      home,
-      directory,
-      settings: loadSettings({ home, env }),
-      hasKeys: true,
-      hasDatabase: true,
-      onProgress: () => undefined,
-      onWarning: print,
-    })
-    requireRoom(env.RESTIC_REPOSITORY ?? '', home, directory)
-    const summary = await storeSnapshot(system, env, {
-      paths: [directory, ...others],
-      peerId: peerIdOfHome(directory),
-    })
-    writeLastBackup(home, { time, hasSucceeded: true })
-    print(summary.trim())
-  } catch (error) {
-    const { time = Date.now(), hasSucceeded = false } = (await readLastBackup(home)) ?? {}
+async function backUpOnce(job: Job): Promise<undefined> {
+  const { home, explain } = job
+  const running = runningHere()
+  const earlier = await readLastBackup(home)
+  let stored = { time: earlier?.time ?? running.since, hasSucceeded: earlier?.hasSucceeded ?? false }
+  // The backup matters most when the home's disk is failing.
+  const tryToRecord = (record: LastBackup) => {
     try {
-      writeLastBackup(home, { time, hasSucceeded, failure: explain(toError(error)) })
+      writeLastBackup(home, record)
     } catch {
       // The node raises its alarm once the backup is overdue.
     }
+  }
+  tryToRecord({ ...earlier, ...stored, running })
+  try {
+    const { time, number } = await storeBackup(job)
+    stored = { time, hasSucceeded: true }
+    tryToRecord({ ...stored, running })
+    await forgetSnapshots(job.system, job.env, number)
+    writeLastBackup(home, stored)
+  } catch (error) {
+    tryToRecord({ ...stored, failure: explain(toError(error)) })
     throw error
   }
-  // Its failure raises no alarm, because the backup is safe. An append-only repository always refuses.
-  await forgetSnapshots(system, env)
+}
+
+/** @returns the backup's time, and its snapshot's number. */
+async function storeBackup(job: Job): Promise<{ readonly time: number; readonly number: number }> {
+  const { system, env, home, directory, others, print } = job
+  requireOwnCopy(directory)
+  const settings = loadSettings({ home, env })
+  const { time } = await backUp({
+    home,
+    directory,
+    settings,
+    hasKeys: true,
+    hasDatabase: true,
+    onProgress: () => undefined,
+    onWarning: print,
+  })
+  requireRoom(env.RESTIC_REPOSITORY ?? '', home, directory)
+  const { number, summary } = await storeSnapshot(system, env, {
+    paths: [directory, ...others],
+    peerId: peerIdOfHome(directory),
+    formerPeerIds: settings.config.denylist,
+  })
+  print(summary.trim())
+  return { time, number }
 }
 
 /** Beside the database, the node's user can put a directory in the copy's place, whose symlinks would choose what root

@@ -1,8 +1,18 @@
 // The record of a home's scheduled backups. `diseq service` writes it, and the node reports it: only the job knows
 // whether a backup has reached its repository, and only the node notices that the job no longer runs.
-import { closeSync, fchmodSync, fsyncSync, openSync, renameSync, rmSync, writeFileSync } from 'node:fs'
+import {
+  closeSync,
+  fchmodSync,
+  fsyncSync,
+  openSync,
+  readlinkSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs'
 import { join } from 'node:path'
 import { readIfThere } from '../../storage/whole-file.ts'
+import { errorCode } from '../../util/errors.ts'
 import { isJson } from '../../util/json.ts'
 
 export interface LastBackup {
@@ -11,6 +21,15 @@ export interface LastBackup {
   readonly hasSucceeded: boolean
   /** Why the latest attempt failed. */
   readonly failure?: string
+  /** Written before a job does anything, because one that is killed or hangs cannot report that. */
+  readonly running?: Running
+}
+
+interface Running {
+  readonly since: number
+  readonly pid: number
+  /** In another one, such as a container's, the process id means nothing. Empty if unknown. */
+  readonly pidNamespace: string
 }
 
 const failureCharactersMax = 500
@@ -19,18 +38,56 @@ export function lastBackupPath(home: string): string {
   return join(home, 'last-backup.json')
 }
 
-/** Undefined if the home has no scheduled backups. A record that cannot be read counts as a failure. */
+export function runningHere(): Running {
+  return { since: Date.now(), pid: process.pid, pidNamespace: ownPidNamespace() }
+}
+
+function ownPidNamespace(): string {
+  try {
+    return readlinkSync('/proc/self/ns/pid')
+  } catch {
+    return ''
+  }
+}
+
+function isGone({ pid, pidNamespace }: Running): boolean {
+  if (pidNamespace === '' || pidNamespace !== ownPidNamespace()) return false
+  try {
+    process.kill(pid, 0)
+    return false
+  } catch (error) {
+    return errorCode(error) === 'ESRCH'
+  }
+}
+
+/** Undefined if the home has no scheduled backups. An unreadable record and a job that has vanished count as failures. */
 export async function readLastBackup(home: string): Promise<LastBackup | undefined> {
+  const first = await readRecord(home)
+  if (first?.running === undefined || !isGone(first.running)) return first
+  // The job may have finished since the first read.
+  const record = await readRecord(home)
+  if (record?.running?.pid !== first.running.pid) return record
+  const { time, hasSucceeded } = record
+  return { time, hasSucceeded, failure: 'it was killed, or the machine went down' }
+}
+
+async function readRecord(home: string): Promise<LastBackup | undefined> {
   const path = lastBackupPath(home)
   const text = await readIfThere(path).then(
     (bytes) => bytes?.toString('utf8'),
     () => '',
   )
   if (text === undefined) return undefined
-  const { time, hasSucceeded, failure } = (isJson(text) && JSON.parse(text)) || {}
+  const { time, hasSucceeded, failure, running } = (isJson(text) && JSON.parse(text)) || {}
   if (!Number.isSafeInteger(time) || typeof hasSucceeded !== 'boolean')
     return { time: 0, hasSucceeded: false, failure: `${path} is unreadable or damaged` }
-  return { time, hasSucceeded, ...(typeof failure === 'string' && { failure }) }
+  const isRunning = [running?.since, running?.pid].every(Number.isSafeInteger)
+  return {
+    time,
+    hasSucceeded,
+    ...(typeof failure === 'string' && { failure }),
+    ...(isRunning && { running }),
+  }
 }
 
 /** Root writes it into a directory of the node's user, so unlike `replaceFileSync` this follows no symlink.

@@ -53,7 +53,7 @@ export const remedies = {
   DiseqDiskNearlyFull: 'free up space or move the home to a larger disk; a node stops when a write fails',
   DiseqDiskStalled: 'check the disk and the kernel log. The node resumes by itself once the write completes',
   DiseqBackupFailed:
-    'run `journalctl -u diseq-backup` for the cause, then `systemctl start diseq-backup`. If you ended the backups on purpose, delete `last-backup.json` in the home',
+    'run `journalctl -u diseq-backup` for the cause, then `systemctl restart diseq-backup`. If you ended the backups on purpose, delete `last-backup.json` in the home',
   DiseqStorageDamaged:
     'wait, or start a peer that has the blocks. Then replace the disk: see "A damaged database" in docs/run/repair.md',
 } as const

@@ -6,6 +6,8 @@ import { durationOf } from '../../util/duration-text.ts'
 const pollMs = 1_000
 /** Daily backups start up to 28 hours apart, and may take hours. */
 const overdueMs = 36 * 3_600_000
+/** Only the first backup of a large chain should take longer. */
+const hungMs = 3 * 3_600_000
 const clockSlackMs = 3_600_000
 
 export class BackupWatch {
@@ -42,11 +44,13 @@ export function backupViewOf(record: LastBackup, nowMs: number): BackupView {
   return {
     time: record.hasSucceeded ? record.time : null,
     ageMs: Math.max(0, ageMs),
-    problem: problemOf(record, ageMs) ?? null,
+    problem: problemOf(record, nowMs) ?? null,
   }
 }
 
-function problemOf({ failure }: LastBackup, ageMs: number): string | undefined {
+function problemOf({ time, failure, running }: LastBackup, nowMs: number): string | undefined {
+  const [ageMs, runningMs] = [nowMs - time, nowMs - (running?.since ?? nowMs)]
+  if (runningMs > hungMs) return `a backup began ${durationOf(runningMs)} ago, and has not finished`
   if (failure !== undefined) return `the last backup failed: ${failure}`
   if (ageMs > overdueMs) return `no backup has reached the repository for ${durationOf(ageMs)}`
   // Otherwise one run with a wrong clock would silence the alarm until that date.

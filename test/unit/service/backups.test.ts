@@ -4,6 +4,7 @@ import {
   chownSync,
   existsSync,
   mkdirSync,
+  readFileSync,
   statfsSync,
   symlinkSync,
   truncateSync,
@@ -13,8 +14,9 @@ import {
 import { join } from 'node:path'
 import { describe, it, type TestContext } from 'node:test'
 import { genesisToJson } from '../../../src/codec/index.ts'
-import { readLastBackup } from '../../../src/home/backup/last-backup.ts'
+import { lastBackupPath, readLastBackup, writeLastBackup } from '../../../src/home/backup/last-backup.ts'
 import { homePaths } from '../../../src/home/home-paths.ts'
+import { peerIdOfHome, publicKeysOf, randomKeys } from '../../../src/home/keys.ts'
 import { chooseSnapshot } from '../../../src/service/restic.ts'
 import { runScheduledBackup } from '../../../src/service/scheduled-backup.ts'
 import type { System } from '../../../src/service/system.ts'
@@ -35,6 +37,14 @@ describe('the snapshot to restore', () => {
       chooseSnapshot([of('c', 3, 'new', 'dan'), of('a', 1, 'old'), of('b', 2, 'old', 'dan')]).id,
       'c',
     )
+  })
+
+  it('is the one that was made last, whatever the clock said', () => {
+    const numbered = [9, 1, 2].map((day, at) => {
+      const snapshot = of(`s${at}`, day, 'dan', 'dan')
+      return { ...snapshot, tags: [...snapshot.tags, `number=${9 + at}`] }
+    })
+    assert.equal(chooseSnapshot([...numbered, of('unnumbered', 9, 'dan', 'dan')]).id, 's2')
   })
 
   it('is never guessed among several nodes, even if their hosts have one name', () => {
@@ -59,6 +69,7 @@ describe('the backup job', () => {
     const { chain } = await makeEraHome(home, { eraBlocks: 100_000, height: 2 })
     replaceFileSync(homePaths(home).genesis, genesisToJson(chain.genesis))
     const calls: string[] = []
+    const snapshots: object[] = []
     const run = (restic: (subcommand: string) => string | undefined = () => undefined, variables = {}) => {
       const system: System = {
         root: folder,
@@ -66,7 +77,7 @@ describe('the backup job', () => {
         async run(command) {
           calls.push(command.join(' '))
           const err = restic(command[1] ?? '')
-          return { code: err === undefined ? 0 : 1, out: '', err: err ?? '' }
+          return { code: err === undefined ? 0 : 1, out: JSON.stringify(snapshots), err: err ?? '' }
         },
       }
       const job = {
@@ -78,7 +89,7 @@ describe('the backup job', () => {
       }
       return runScheduledBackup({ ...job, print: () => undefined, explain: ({ message }) => message })
     }
-    return { folder, home, calls, run }
+    return { folder, home, calls, snapshots, run }
   }
 
   it('records a success only once the snapshot is stored, and keeps its time through a failure', async (t) => {
@@ -88,11 +99,45 @@ describe('the backup job', () => {
     await assert.rejects(run(failing('backup')), /restic backup failed: Fatal: no/)
     assert.equal((await readLastBackup(home))?.hasSucceeded, false)
     await assert.rejects(run(failing('forget')), /restic forget failed/)
-    const good = await readLastBackup(home)
-    assert.deepEqual([good?.hasSucceeded, good?.failure], [true, undefined])
+    const stored = await readLastBackup(home)
+    assert.equal(stored?.hasSucceeded, true)
+    assert.match(stored.failure ?? '', /^the snapshot is stored, but old ones remain .*BACKUP_FORGET=off/)
     assert.match(calls.at(-1) ?? '', /^restic forget --tag diseq,node=abc /)
+    await run(failing('forget'), { BACKUP_FORGET: 'off' })
+    const good = await readLastBackup(home)
+    assert.deepEqual(Object.keys(good ?? {}), ['time', 'hasSucceeded'])
     await assert.rejects(run(failing('backup')))
     assert.deepEqual(await readLastBackup(home), { ...good, failure: 'restic backup failed: Fatal: no' })
+  })
+
+  it('is on record as running during each call of restic, and keeps the last failure until it has stored', async (t) => {
+    const { home, run } = await aJob(t)
+    writeLastBackup(home, { time: 1, hasSucceeded: true, failure: 'earlier' })
+    const seen: string[] = []
+    await run((subcommand) => {
+      const { running, failure } = JSON.parse(readFileSync(lastBackupPath(home), 'utf8'))
+      seen.push(`${subcommand} ${running.pid === process.pid} ${failure}`)
+      return undefined
+    })
+    assert.deepEqual(seen.slice(-2), ['backup true earlier', 'forget true undefined'])
+  })
+
+  it("numbers its snapshots, keeps the new one, and leaves those of another node's keys alone", async (t) => {
+    const { home, calls, snapshots, run } = await aJob(t)
+    const stranger = publicKeysOf(randomKeys()).peerId
+    const add = (...tags: string[]) => snapshots.push({ id: 'a1', time: '2099-01-01', hostname: 'h', tags })
+    add('node=other', `peer=${stranger}`, 'number=70')
+    add('node=abc', `peer=${peerIdOfHome(home)}`, 'number=7')
+    await run()
+    assert.match(calls.join('\n'), /backup .*,number=8 .*forget .* --keep-tag number=8 /s)
+
+    add('node=abc', `peer=${stranger}`, 'number=8')
+    calls.length = 0
+    await assert.rejects(run(), /has this node's BACKUP_ID, but other keys/)
+    assert.doesNotMatch(calls.join(), /backup|forget/)
+    // As after a rotation.
+    writeFileSync(homePaths(home).config, `denylist: [${stranger}]\n`)
+    await run()
   })
 
   it("stores nothing in a repository that would fill the node's disk", async (t) => {

@@ -1,8 +1,14 @@
 import assert from 'node:assert/strict'
+import { spawnSync } from 'node:child_process'
 import { readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
-import { lastBackupPath, writeLastBackup } from '../../../../src/home/backup/last-backup.ts'
+import {
+  lastBackupPath,
+  readLastBackup,
+  runningHere,
+  writeLastBackup,
+} from '../../../../src/home/backup/last-backup.ts'
 import { BackupWatch, backupViewOf } from '../../../../src/node/status/backup-watch.ts'
 import { tempDir } from '../../../support/scope.ts'
 import { waitFor } from '../../../support/wait.ts'
@@ -26,6 +32,26 @@ test('a failed backup is a problem at once, and keeps the age of the last good o
     ageMs: 5,
     problem: 'the last backup failed: no space',
   })
+})
+
+test('a backup that has not finished after three hours is a problem', () => {
+  const record = { time, hasSucceeded: true, running: { ...runningHere(), since: time + hourMs } }
+  assert.equal(backupViewOf(record, time + 4 * hourMs).problem, null)
+  assert.match(backupViewOf(record, time + 4 * hourMs + 1).problem ?? '', /began 3 hours ago, and has not/)
+})
+
+test('a job whose process is gone has failed, unless it runs in another PID namespace', {
+  skip: process.platform !== 'linux' && 'only Linux has /proc',
+}, async (t) => {
+  const home = tempDir(t)
+  const failureWith = async (change: object) => {
+    writeLastBackup(home, { time, hasSucceeded: true, running: { ...runningHere(), ...change } })
+    return (await readLastBackup(home))?.failure
+  }
+  const { pid } = spawnSync('true')
+  assert.equal(await failureWith({}), undefined)
+  assert.equal(await failureWith({ pid, pidNamespace: 'pid:[1]' }), undefined)
+  assert.match((await failureWith({ pid })) ?? '', /was killed/)
 })
 
 test('a backup that is dated in the future does not silence the alarm', () => {
