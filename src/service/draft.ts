@@ -46,7 +46,8 @@ export class Draft implements Plan {
   }
 
   /** Installs one of the package's units. Lines that an operator has put into the old one move to a drop-in: one of them
-   *  may be all that keeps the node closed. @returns whether the unit changes. @throws ServiceError */
+   *  may be all that keeps the node closed. A line that the old one lacks is reported, because an operator's deletion
+   *  looks like the unit of an earlier release. @returns whether the unit changes. @throws ServiceError */
   writeUnit(name: string): boolean {
     const { layout, files, shipped } = this.server
     const text = shipped[`systemd/${name}`] ?? ''
@@ -75,6 +76,15 @@ export class Draft implements Plan {
       this.write(layout.adopted(name), `${earlier}${textOfDirectives(moved)}`)
       this.notes.push(`Your changes to ${name} still apply, from ${layout.adopted(name)}.`)
     }
+    const added = directivesOf(text).filter(
+      ({ key, value }) =>
+        key !== 'ExecStart' &&
+        !old.some((each) => each.key === key && (each.value === value || edits.includes(each))),
+    )
+    if (old.length > 0 && added.length > 0)
+      this.notes.push(
+        `${name} gains ${added.map(lineOf).join(', ')}. If you had deleted such a line, override it with "systemctl edit ${name}".`,
+      )
     return this.write(layout.unit(name), text)
   }
 }

@@ -6,7 +6,7 @@ import { execLines, isHidden } from './plan-node.ts'
 import { watchedPaths } from './scheduled-backup.ts'
 import type { Server } from './survey.ts'
 import { ServiceError, systemdPath } from './system.ts'
-import { unitPath, unitWord, variablesIn, withVariable } from './unit-syntax.ts'
+import { directivesOf, unitPath, unitWord, variablesIn, withVariable } from './unit-syntax.ts'
 
 export interface BackupWish {
   /** By default, the one that is set up. */
@@ -33,7 +33,7 @@ export function planBackup(draft: Draft, wish: BackupWish): 'none' | 'unchanged'
     throw new ServiceError(
       'restic is not installed, and backups need it; on Debian or Ubuntu, run "apt-get install restic"',
     )
-  const identified = withVariable(before, 'BACKUP_ID', old.BACKUP_ID || server.newId)
+  const identified = withVariable(adoptForgetting(draft, before), 'BACKUP_ID', old.BACKUP_ID || server.newId)
   const text =
     wish.repository === undefined
       ? identified
@@ -59,6 +59,19 @@ export function planBackup(draft: Draft, wish: BackupWish): 'none' | 'unchanged'
   if (lastBackup === undefined) draft.steps.push({ kind: 'expect-backups', home })
   const isProven = lastBackup?.hasSucceeded === true && lastBackup.failure === undefined
   return isProven && !isChanged.includes(true) ? 'unchanged' : 'untested'
+}
+
+/** An operator who has deleted `restic forget` from the unit of 0.7.0 wants every snapshot kept.
+ *  @param variables the text of the backup's environment file. @returns its new text. */
+function adoptForgetting(draft: Draft, variables: string): string {
+  const { layout, files } = draft.server
+  const runs = (command: string) =>
+    directivesOf(files.get(layout.unit(units.backup))).some(({ value }) => value.includes(command))
+  if (!runs('restic backup') || runs('restic forget')) return variables
+  draft.notes.push(
+    `As before, no snapshot is ever removed: ${layout.backupVariables} sets BACKUP_FORGET=off.`,
+  )
+  return withVariable(variables, 'BACKUP_FORGET', 'off')
 }
 
 /** The repository is tried before a working one is replaced. @returns whether the password changes. */

@@ -3,8 +3,9 @@ import { dirname, join } from 'node:path'
 import { ServiceError } from './system.ts'
 import { type Draft, generatedNotice } from './draft.ts'
 import { units } from './layout.ts'
+import { type Account, chownCommand } from './owners.ts'
 import type { Step } from './steps.ts'
-import type { Access, Account, Server } from './survey.ts'
+import type { Access, Server } from './survey.ts'
 import { unitWord } from './unit-syntax.ts'
 
 export const serviceUser = 'diseq'
@@ -61,27 +62,14 @@ function planOwners(draft: Draft): void {
       throw new ServiceError(
         `${join(home, 'database')}: the symlink target ${path} does not exist; mount its disk`,
       )
-  const outside = stores.flatMap(({ path, own, isAlone }) => (isAlone ? [dirname(path)] : own))
-  // Only what differs, because a change of a file's attributes starts a backup. The backup's copy stays root's.
-  const copy = `${database}.backup`.replace(/[*?[]/g, '\\$&')
-  const notOwned = ['-path', copy, '-prune', '-o', '!', '-user', user.name]
-  draft.run(
-    'find',
-    '-H',
-    home,
-    ...outside,
-    ...notOwned,
-    '-execdir',
-    'chown',
-    '-h',
-    `${user.name}:`,
-    '{}',
-    '+',
-  )
-  const tooOpen = ['-maxdepth', '0', '-perm', '/077', '-execdir', 'chmod', 'go=', '{}', '+']
-  draft.run('find', '-H', home, ...tooOpen)
-  // A symlink may lead to files of other users.
-  draft.run('find', '-H', join(home, 'keys'), '-user', user.name, '!', '-type', 'l', ...tooOpen.slice(2))
+  // Until the stores are given, a symlink's owner shows who has chosen them.
+  draft.run(...chownCommand([home], database, user.name, ['!', '-type', 'l']))
+  const tooOpen = ['-perm', '/077', '-execdir']
+  const chmod = ['chmod', 'go=', '{}', '+']
+  draft.run('find', '-H', home, '-maxdepth', '0', ...tooOpen, ...chmod)
+  // As the user, who can replace a key by a symlink to another user's file at any moment.
+  const ownKeys = [join(home, 'keys'), '-user', user.name, '!', '-type', 'l']
+  draft.run('find', '-H', ...ownKeys, ...tooOpen, 'runuser', '-u', user.name, '--', ...chmod)
   if (isDatabaseMountPoint)
     draft.notes.push(
       `Warning: ${database} is a mount point, so it cannot be repaired or restored; see docs/run/backup.md.`,

@@ -1,6 +1,7 @@
 // What `diseq service install` and `uninstall` do, as pure functions from a survey of the server to a list of steps.
 import { Draft } from './draft.ts'
 import { units } from './layout.ts'
+import { pathsOfStores } from './owners.ts'
 import { type BackupWish, planBackup } from './plan-backup.ts'
 import { planMonitoring } from './plan-monitoring.ts'
 import { planNode, planSettings } from './plan-node.ts'
@@ -43,6 +44,8 @@ export function planInstall(server: Server, wish: Wish): Plan {
   if (hasNode) {
     draft.run('systemctl', 'enable', units.node, units.clock)
     if (isChanged || server.node !== 'running') {
+      const paths = pathsOfStores(server.stores)
+      if (paths.length > 0) draft.steps.push({ kind: 'give-stores', home, userName: server.user.name, paths })
       draft.run('systemctl', 'restart', units.node)
       draft.steps.push({ kind: 'await-node', home })
     }

@@ -6,10 +6,11 @@ import { type Restored, requireVacant, restore } from '../home/backup/restore.ts
 import { homePaths } from '../home/home-paths.ts'
 import { type CopyProgress, removeTree } from '../storage/index.ts'
 import { exists, makeFolderSync, replaceFileSync } from '../storage/whole-file.ts'
+import { accountOf } from './owners.ts'
 import { serviceUser, userSteps } from './plan-node.ts'
 import { chooseSnapshot, describeSnapshot, fetchSnapshot, listSnapshots } from './restic.ts'
 import { takeStep } from './steps.ts'
-import { accountOf, surveyInstalled } from './survey.ts'
+import { surveyInstalled } from './survey.ts'
 import { ServiceError, type System, type Variables } from './system.ts'
 import { variablesIn, withVariable } from './unit-syntax.ts'
 

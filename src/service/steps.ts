@@ -7,6 +7,7 @@ import { lastBackupPath, writeLastBackup } from '../home/backup/last-backup.ts'
 import { homePaths } from '../home/home-paths.ts'
 import { exists, freeName, makeFolderSync, replaceFileSync } from '../storage/whole-file.ts'
 import { units } from './layout.ts'
+import { accountOf, chownCommand, pathsOfStores, storesOf } from './owners.ts'
 import { ensureRepository, withoutPassword } from './restic.ts'
 import { outputOf, ServiceError, type System, type Variables } from './system.ts'
 
@@ -21,6 +22,13 @@ export type Step =
   | { readonly kind: 'password'; readonly path: string }
   /** Creates the restic repository that these variables name, or checks that its password is right. */
   | { readonly kind: 'repository'; readonly variables: Variables }
+  /** Stops the node, and gives its user the stores outside the home. `paths` are those that the survey has found. */
+  | {
+      readonly kind: 'give-stores'
+      readonly home: string
+      readonly userName: string
+      readonly paths: readonly string[]
+    }
   | { readonly kind: 'await-node'; readonly home: string }
   | { readonly kind: 'expect-backups'; readonly home: string }
   | { readonly kind: 'back-up' }
@@ -51,6 +59,8 @@ export function describeStep(step: Step, quote: (word: string) => string): strin
       return `generate the password ${step.path}`
     case 'repository':
       return `open or create the repository ${withoutPassword(step.variables.RESTIC_REPOSITORY ?? '')}`
+    case 'give-stores':
+      return `stop the node, and give ${step.paths.map(quote).join(' ')} to the user ${step.userName}`
     case 'await-node':
       return 'wait until the node runs'
     case 'expect-backups':
@@ -81,6 +91,8 @@ export async function takeStep(step: Step, system: System): Promise<void> {
       })
     case 'repository':
       return ensureRepository(system, step.variables)
+    case 'give-stores':
+      return giveStores(step.home, step.userName, system)
     case 'await-node':
       return awaitNode(step.home, system)
     case 'expect-backups':
@@ -103,6 +115,14 @@ function remove(path: string): void {
   rmSync(path, { force: true })
   const folder = dirname(path)
   if (folder.endsWith('.service.d') && exists(folder) && readdirSync(folder).length === 0) rmdirSync(folder)
+}
+
+/** The survey saw the symlinks while the node could still change them. */
+async function giveStores(home: string, userName: string, system: System): Promise<void> {
+  await takeStep({ kind: 'run', command: ['systemctl', 'stop', units.node] }, system)
+  const paths = pathsOfStores(storesOf(home, await accountOf(system, userName)))
+  const command = chownCommand([...paths, home], homePaths(home).database, userName)
+  await takeStep({ kind: 'run', command }, system)
 }
 
 /** systemd reports success as soon as the program has been executed. */

@@ -6,6 +6,7 @@ import {
   mkdirSync,
   readdirSync,
   readFileSync,
+  rmSync,
   statSync,
   symlinkSync,
   writeFileSync,
@@ -23,7 +24,7 @@ function aServer(t: TestContext) {
   const root = tempDir(t)
   makeTestnet(join(root, 'net'), { ...defaultTestnetOptions, validators: 2 }, Date.now())
   const home = join(root, 'net/node0')
-  const state = { commands: [] as string[], canStart: true }
+  const state = { commands: [] as string[], canStart: true, onStop: () => {} }
   const system: System = {
     root,
     find: (program) => `/usr/bin/${program}`,
@@ -31,6 +32,7 @@ function aServer(t: TestContext) {
       const line = command.join(' ')
       state.commands.push(line)
       if (line === 'getent passwd diseq') return { code: 0, out: 'diseq:x:900:900', err: '' }
+      if (line === 'systemctl stop diseq.service') state.onStop()
       const processId = join(home, 'node.pid')
       if (line === 'systemctl restart diseq.service' && state.canStart) writeFileSync(processId, '7\n')
       const out = line.includes('MainPID') && existsSync(processId) ? '7\n' : ''
@@ -111,13 +113,13 @@ test("it gives the node's user nothing that the user's own symlink names", {
   const [database, link] = [join(root, 'large/database'), join(home, 'database')]
   mkdirSync(database, { recursive: true })
   symlinkSync(database, link)
-  assert.match(await install(), /find -H \S+ \S+\/large -path/)
+  assert.match(await install(), /give \S+\/large to/)
   lchownSync(link, 900, 900)
   await assert.rejects(install(), /owns this symlink, but not its target/)
   lchownSync(database, 900, 900)
   writeFileSync(join(root, 'large/other'), '')
   symlinkSync(root, `${database}.damaged`)
-  assert.match(await install(), /find -H \S+ \S+\/large\/database -path/)
+  assert.match(await install(), /give \S+\/large\/database to/)
 
   const record = join(home, 'signing-record')
   symlinkSync(join(root, 'net/missing'), record)
@@ -125,9 +127,40 @@ test("it gives the node's user nothing that the user's own symlink names", {
   await assert.rejects(install(), /signing-record: the user diseq owns this symlink/)
 })
 
+test('it hands over nothing that the running node can exchange after the survey', {
+  skip: process.geteuid?.() !== 0 && 'needs root',
+}, async (t) => {
+  const { root, home, state, service } = aServer(t)
+  const [link, database, other] = [join(home, 'database'), join(root, 'large/database'), join(root, 'other')]
+  for (const path of [database, other]) mkdirSync(path, { recursive: true })
+  symlinkSync(database, link)
+  await service('install', '--home', home)
+  assert.match(state.commands.join('\n'), /stop diseq.service\n.*\nfind -H \S+\/large \S+ -path/s)
+
+  rmSync(join(home, 'node.pid'))
+  state.onStop = () => {
+    rmSync(link)
+    symlinkSync(other, link)
+    lchownSync(link, 900, 900)
+  }
+  await assert.rejects(service('install'), /owns this symlink, but not its target/)
+  assert.doesNotMatch(state.commands.join('\n'), /other/)
+
+  rmSync(link)
+  const accountsFile = join(other, 'accounts.yaml')
+  writeFileSync(accountsFile, 'accounts: {}\n', { mode: 0o600 })
+  writeFileSync(join(home, 'config.yaml'), `accountsFile: ${accountsFile}\n`)
+  assert.match(await service('install', '--dry-run'), /chmod 640/)
+  lchownSync(other, 900, 900)
+  assert.doesNotMatch(await service('install', '--dry-run'), /chmod 640/)
+})
+
 test('it shares no other file as the accounts file, and tightens only keys of the node', async (t) => {
   const { home, service, layout } = aServer(t)
-  assert.match(await service('install', '--home', home, ...withBackups), /keys -user diseq /)
+  assert.match(
+    await service('install', '--home', home, ...withBackups),
+    /keys -user diseq .* runuser -u diseq -- chmod/,
+  )
   for (const path of [layout.password, layout.backupVariables]) {
     writeFileSync(join(home, 'config.yaml'), `accountsFile: ${path}\n`)
     await assert.rejects(service('install'), ({ message }: Error) => message.startsWith(`${path}, line 1`))

@@ -123,14 +123,16 @@ describe('the plan of an installation', () => {
     )
     assert.match(
       linesOf(moved),
-      /find -H \/var\/lib\/diseq \/mnt\/large disk -path \S+ disk\/database.backup -prune/,
+      /-path \S+ disk\/database.backup -prune.*give \/mnt\/large disk to the user diseq\nrun systemctl restart diseq.service/s,
     )
     assert.match(moved.notes.join(), /Delete the old one, \/var\/backups\/diseq/)
 
     assert.match(linesOf(plan({ database: '/mnt/[a]/database' })), /-path \/mnt\/\\\[a]\/database.backup/)
 
+    assert.doesNotMatch(linesOf(plan({ ...server, ...after(moved) })), /stop the node|-H [^-]*mnt/)
+
     const shared = plan({ ...server, stores: [{ ...store, isAlone: false }] })
-    assert.match(linesOf(shared), /find -H \/var\/lib\/diseq \/mnt\/large disk\/database -path/)
+    assert.match(linesOf(shared), /give \/mnt\/large disk\/database to/)
     assert.match(shared.notes.join(), /holds other files too/)
     assert.throws(() => plan({ ...server, stores: [{ ...store, isMounted: false }] }), /mount its disk/)
   })
@@ -194,6 +196,22 @@ describe('the plan of an installation', () => {
       () => plan(withFiles({ ...files, [backupUnit]: oldBackup?.replace('unlock', 'check') ?? '' })),
       /commands were edited/,
     )
+  })
+
+  it('reports the lines that an operator may have deleted, and never starts to remove snapshots', () => {
+    const unit = shipped['systemd/diseq.service']?.replace('ProtectHome=yes\n', '').replace('=65536', '=9')
+    assert.match(plan(withFiles({ [nodeUnit]: unit ?? '' })).notes.join(), /service gains ProtectHome=yes\. /)
+    assert.doesNotMatch([plan(), plan(after(plan()))].flatMap(({ notes }) => notes).join(), /gains/)
+
+    const store = `ExecStart=/usr/bin/env restic backup --ignore-ctime --tag diseq \${BACKUP_DIR} /etc/diseq`
+    const forget =
+      'ExecStart=/usr/bin/env restic forget --tag diseq --keep-last 3 --keep-daily 7 --keep-weekly 4 --prune'
+    const variablesAfter = (...lines: string[]) =>
+      filesOf(plan(withFiles({ [backupUnit]: ['[Service]', ...lines].join('\n') }), { repository })).get(
+        layout.backupVariables,
+      ) ?? ''
+    assert.match(variablesAfter(store), /^BACKUP_FORGET=off$/m)
+    assert.doesNotMatch(variablesAfter(store, forget), /FORGET/)
   })
 
   it('leaves a node alone that a container runs, also when it is repeated without the flag', () => {

@@ -1,0 +1,96 @@
+// What root gives to the node's user. That user can replace anything in the home at any moment, so a check of a path
+// holds only while the node is stopped, or if the user owns no part of the path.
+import { lstatSync } from 'node:fs'
+import { basename, dirname, join } from 'node:path'
+import { homePaths } from '../home/home-paths.ts'
+import { isMountPoint } from '../storage/whole-file.ts'
+import { ifThere, namesIn, statsOf } from './look.ts'
+import { ServiceError, type System } from './system.ts'
+
+export interface Account {
+  readonly name: string
+  /** Undefined if the user does not exist. */
+  readonly ids: { readonly uid: number; readonly gid: number } | undefined
+  readonly hasGroup: boolean
+}
+
+/** The database or the signing record, where a symlink takes it out of the home. */
+export interface Store {
+  readonly path: string
+  /** What its directory holds under its name, such as `database` and `database.damaged`, except symlinks. */
+  readonly own: readonly string[]
+  /** Whether that directory holds nothing else. */
+  readonly isAlone: boolean
+  readonly isMounted: boolean
+}
+
+export async function accountOf(system: System, name: string): Promise<Account> {
+  const [user, group] = await Promise.all(
+    ['passwd', 'group'].map((table) => system.run(['getent', table, name])),
+  )
+  const [, , uid, gid] = user?.out.split(':') ?? []
+  return {
+    name,
+    ids: uid === undefined ? undefined : { uid: Number(uid), gid: Number(gid) },
+    hasGroup: group?.code === 0,
+  }
+}
+
+/** Whether the user can make this path lead to another file. It checks from the top, so that no checked part can change. */
+export function isInReachOf({ ids }: Account, path: string): boolean {
+  const names = path.split('/')
+  const parts = names.map((_, at) => names.slice(0, at + 1).join('/') || '/')
+  return (
+    ids !== undefined &&
+    parts.some((part) => [ifThere(() => lstatSync(part))?.uid, statsOf(part)?.uid].includes(ids.uid))
+  )
+}
+
+/** @throws ServiceError if the user has chosen one that is not its own. */
+export function storesOf(home: string, user: Account): Store[] {
+  const { database, signingRecord } = homePaths(home)
+  requireOwnTarget(join(home, 'database'), database, user)
+  requireOwnTarget(join(home, 'signing-record'), signingRecord, user)
+  return [database, signingRecord].filter((path) => !path.startsWith(`${home}/`)).map(storeAt)
+}
+
+export function pathsOfStores(stores: readonly Store[]): string[] {
+  return stores.flatMap(({ path, own, isAlone }) => (isAlone ? [dirname(path)] : own))
+}
+
+/** Changes only what differs, because a change of a file's attributes starts a backup. The backup's copy stays root's.
+ *  Below the given paths, it follows no symlink. @param only further tests of `find`. */
+export function chownCommand(
+  paths: readonly string[],
+  database: string,
+  userName: string,
+  only: readonly string[] = [],
+): string[] {
+  const copy = `${database}.backup`.replace(/[*?[]/g, '\\$&')
+  const notOwned = ['-path', copy, '-prune', '-o', '!', '-user', userName, ...only]
+  return ['find', '-H', ...paths, ...notOwned, '-execdir', 'chown', '-h', `${userName}:`, '{}', '+']
+}
+
+/** The installation gives a symlink's target to the node's user, so that user must not choose it. @throws ServiceError */
+function requireOwnTarget(link: string, target: string, { name, ids }: Account): void {
+  if (ids === undefined || link === target || ifThere(() => lstatSync(link))?.uid !== ids.uid) return
+  // A missing database gets advice of its own.
+  const stats = statsOf(target) ?? (basename(link) === 'database' ? undefined : statsOf(dirname(target)))
+  if (stats === undefined || stats.uid === ids.uid) return
+  throw new ServiceError(
+    `${link}: the user ${name} owns this symlink, but not its target, ${target}; if that target is right, run "chown -h root" on the symlink, and repeat this command`,
+  )
+}
+
+function storeAt(path: string): Store {
+  const names = namesIn(dirname(path)).filter((name) => name !== 'lost+found')
+  const own = names.filter((name) => `${name}.`.replace(/^\./, '').startsWith(`${basename(path)}.`))
+  return {
+    path,
+    own: own
+      .map((name) => join(dirname(path), name))
+      .filter((each) => ifThere(() => lstatSync(each))?.isSymbolicLink() === false),
+    isAlone: own.length === names.length && !isMountPoint(path),
+    isMounted: statsOf(path) !== undefined,
+  }
+}
