@@ -5,106 +5,27 @@ import { execFileSync } from 'node:child_process'
 import { copyFileSync, mkdirSync, readdirSync, readFileSync, renameSync } from 'node:fs'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
-import { setTimeout as pause } from 'node:timers/promises'
-import type { NodeStatus } from '../../src/client/index.ts'
-import { SerialQueue } from '../../src/util/serial-queue.ts'
-import { blocksOf, sequenceOf } from '../support/chains.ts'
-import { root, type Step, stepsIn, stepsOf } from '../support/manual/steps.ts'
+import { root, type Step } from '../support/manual/steps.ts'
 import { isCommitMissing, lastRelease, unpackRelease } from '../support/programs/earlier-release.ts'
-import { defer, tempDir } from '../support/scope.ts'
+import { tempDir } from '../support/scope.ts'
 import { lacksServers, Site, type SystemdServer } from '../support/systemd/servers.ts'
+import {
+  backsUpAfter,
+  type Chapters,
+  launchPage,
+  launchStep,
+  Story,
+  statusOf,
+} from '../support/systemd/story.ts'
 import { waitFor } from '../support/wait.ts'
 
-const [launchPage, backupPage] = ['docs/run/launch.md', 'docs/run/backup.md']
+const backupPage = 'docs/run/backup.md'
 const founders = ['anna', 'dan']
 const skip = lacksServers() || (isCommitMissing(lastRelease) && 'the history lacks the last release')
 const mainPid = 'systemctl show --property=MainPID --value diseq'
-const isIdle = '[ "$(systemctl show --property=ActiveState --value diseq-backup)" = inactive ]'
 
-class Story {
-  readonly servers = new Map<string, SystemdServer>()
-  /** The ids of acknowledged messages. */
-  readonly owed = new Set<string>()
-  readonly site: Site
-  readonly #rounds = new SerialQueue()
-  #count = 0
-
-  constructor(site: Site) {
-    this.site = site
-  }
-
-  server(name: string): SystemdServer {
-    return this.servers.get(name) ?? assert.fail(`${name} has no server`)
-  }
-
-  /** One person takes a step that the page gives to its first name, and sends the others the JSON files. */
-  async take(name: string, step: Step): Promise<void> {
-    assert(step.kind === 'commands')
-    const server = this.server(name)
-    const own = (text: string) => text.replaceAll(new RegExp(`(?<!=)\\b${step.who[0]}\\b(?!=)`, 'g'), name)
-    const type = step.text.startsWith('diseq status') ? server.until : server.type
-    await type.call(server, own(step.text), ...step.output.map(own))
-    const [, letter] = /> (\w+\.json)$/m.exec(own(step.text)) ?? []
-    for (const other of letter === undefined ? [] : this.servers.values())
-      if (other !== server) copyFileSync(server.pathOf(`/root/${letter}`), other.pathOf(`/root/${letter}`))
-  }
-
-  async follow(name: string, page: string, heading: string): Promise<void> {
-    for (const step of stepsOf(page, heading)) await this.take(name, step)
-  }
-
-  async send(server: SystemdServer, data = `$(echo ${this.#count++} | base64)`): Promise<boolean> {
-    const { code, output } = await server.run(`printf '{"namespace":"shared/load","data":"%s"}' "${data}" |
-      curl -sSf --max-time 20 http://127.0.0.1:8080/v1/messages -H "Authorization: Bearer $(cat app.token)" -H 'Content-Type: application/json' -d @-`)
-    if (code === 0) this.owed.add(JSON.parse(output).ids[0])
-    return code === 0
-  }
-
-  /** One round of the load. */
-  sendToAll(): Promise<unknown> {
-    return this.#rounds.run(() =>
-      Promise.allSettled([...this.servers.values()].map((server) => this.send(server))),
-    )
-  }
-
-  /** For the loss of a disk, which takes the messages that only it has. */
-  whenSettled(action: () => Promise<void>): Promise<void> {
-    return this.#rounds.run(() => this.assertFinal().then(action))
-  }
-
-  /** Every validator signs and takes a message, and each acknowledged message is final exactly once. */
-  async assertWell(): Promise<void> {
-    for (const server of this.servers.values()) {
-      await waitFor(`${server.name} signs`, async () => (await statusOf(server)).signing?.code === 'signing')
-      await waitFor(`${server.name} takes a message`, () => this.send(server))
-    }
-    await this.assertFinal()
-  }
-
-  async assertFinal(): Promise<void> {
-    const owed = [...this.owed]
-    await waitFor('every acknowledged message is final', async () => {
-      const ids = sequenceOf(await blocksOf(this.server('anna')))
-      assert.equal(new Set(ids).size, ids.length, 'a message is final twice')
-      return owed.every((id) => ids.includes(id))
-    })
-  }
-}
-
-const statusOf = (server: SystemdServer) => server.json<NodeStatus>('/v1/status')
 const hasBackupAlarm = async (server: SystemdServer) =>
   (await statusOf(server)).alarms?.find(({ name }) => name === 'DiseqBackupFailed')?.problem
-
-/** Resolves once a backup that began after the action has reached the repository. */
-async function backsUpAfter(server: SystemdServer, action: () => Promise<unknown>): Promise<void> {
-  const sinceMs = Date.now()
-  await action()
-  await waitFor(
-    'a new backup is reported',
-    async () => ((await statusOf(server)).backup?.time ?? 0) > sinceMs,
-  )
-  await server.until(isIdle)
-}
 
 /** Anna has the voting power of three, so that Dan is one of four as on the page. */
 function forTwo(name: string, step: Step): Step {
@@ -129,19 +50,17 @@ async function launch(t: TestContext, story: Story, tarball: string): Promise<vo
     servers.set(name, await site.boot(name))
     await story.server(name).type(`cp ${name === 'anna' ? oldTarball : tarball} .`)
   }
-  const numbered = (page: string, number: number) =>
-    stepsIn(page.split(/^(?=## \d)/m)[number] ?? '', launchPage)
   const page = readFileSync(join(root, launchPage), 'utf8')
   for (let number = 1; number <= 9; number += 1)
     await Promise.all(
       founders.map(async (name) => {
-        for (const step of numbered(name === 'anna' ? oldPage : page, number))
+        for (const step of launchStep(name === 'anna' ? oldPage : page, number))
           if (step.who.includes(name)) await story.take(name, forTwo(name, step))
       }),
     )
 }
 
-const chapters: Record<string, (story: Story, tarball: string) => Promise<void>> = {
+const chapters: Chapters = {
   async 'the node has its own user, Prometheus scrapes it, and the backup is reported'(story) {
     const dan = story.server('dan')
     await dan.type(`stat -c %U /proc/$(${mainPid}); stat -c '%U %a' /var/lib/diseq`, 'diseq', 'diseq 700')
@@ -206,7 +125,8 @@ const chapters: Record<string, (story: Story, tarball: string) => Promise<void>>
     const [anna, host] = [story.server('anna'), join(story.site.shared, 'backup.anna.example')]
     renameSync(host, `${host}.away`)
     await anna.type('diseq accounts add later --monitor --home /var/lib/diseq')
-    assert.match(await waitFor('the alarm is raised', () => hasBackupAlarm(anna)), /No route to host/)
+    // restic may exit before it has passed on what ssh printed.
+    assert.match(await waitFor('the alarm is raised', () => hasBackupAlarm(anna)), /unable to start the sftp/)
     renameSync(`${host}.away`, host)
     await backsUpAfter(anna, () => anna.type('systemctl start diseq-backup'))
     assert.equal(await hasBackupAlarm(anna), undefined)
@@ -237,11 +157,13 @@ const chapters: Record<string, (story: Story, tarball: string) => Promise<void>>
     await backsUpAfter(dan, () => dan.type('rm /mnt/large/filler; systemctl start diseq-backup'))
   },
 
+  // sshfs stands in for NFS, whose server and client need the kernel's support. Both keep a deleted file that is open.
   async 'a backup to a network file system succeeds, and the next one reuses its files'(story) {
     const anna = story.server('anna')
     await anna.type(
       'apt-get install -y --no-install-recommends sshfs; mkdir -p /mnt/share; sshfs backup.anna.example: /mnt/share',
     )
+    await anna.type('findmnt -no FSTYPE /mnt/share', 'fuse.sshfs')
     const copy = join(story.site.shared, 'backup.anna.example/copy')
     const backUp = async () => {
       await anna.type('diseq backup /mnt/share/copy --database --home /var/lib/diseq')
@@ -314,24 +236,5 @@ test('a consortium runs under systemd, as the manual says', { skip, timeout: 3_6
   const story = new Story(await Site.open(t, [...founders, 'spare']))
   const tarball = await story.site.pack(root, 'new')
   await launch(t, story, tarball)
-  let isOver = false
-  const load = (async () => {
-    for (; !isOver; await pause(1_000)) await story.sendToAll()
-  })()
-  defer(t, () => {
-    isOver = true
-    return load
-  })
-  for (const [title, chapter] of Object.entries(chapters)) {
-    let isWell = false
-    await t.test(title, async () => {
-      await chapter(story, tarball)
-      await story.assertWell()
-      isWell = true
-    })
-    for (const server of isWell ? [] : story.servers.values())
-      t.diagnostic(`${server.name}:\n${(await server.run("journalctl -u 'diseq*' -n 25 -o cat")).output}`)
-    assert(isWell, title)
-  }
-  t.diagnostic(`${story.owed.size} acknowledged messages, each final once`)
+  await story.tell(t, chapters, tarball)
 })

@@ -30,7 +30,7 @@ export function lacksServers(): string | false {
   if (missing !== undefined) return `the program ${missing} is missing`
   if (!/\boverlay\b/.test(readFileSync('/proc/filesystems', 'utf8')))
     return 'the kernel has no overlay file system'
-  if (!existsSync('/dev/fuse')) return '/dev/fuse is missing'
+  if (!existsSync('/dev/fuse')) return '/dev/fuse is missing, which the network file system needs'
   if (ownCgroup() === undefined) return 'no writable cgroup of version 2 is mounted'
   return lacksHosts()
 }
