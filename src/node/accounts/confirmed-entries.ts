@@ -2,26 +2,16 @@
 // Backups leave the file out, and a lost or damaged one confirms nothing, so a restored node asks again.
 import { readFileSync } from 'node:fs'
 import type { UnownedView } from '../../api/index.ts'
-import { FileWatch } from '../settings/file-watch.ts'
+import { versionOf } from '../settings/file-watch.ts'
 
 export type Entry = Pick<UnownedView, 'kind' | 'id'>
 
 export class ConfirmedEntries {
   readonly #path: string
-  #numbers: ReadonlyMap<string, unknown>
+  #last: { readonly version: string; readonly numbers: ReadonlyMap<string, unknown> } | undefined
 
   constructor(path: string) {
     this.#path = path
-    this.#numbers = this.#read()
-  }
-
-  /** Follows changes of the file. Returns the function that stops it. */
-  watch(): () => void {
-    const watch = new FileWatch(this.#path, () => {
-      this.#numbers = this.#read()
-    })
-    watch.reload()
-    return watch.start()
   }
 
   /** 0, the genesis set, if it was never confirmed. */
@@ -34,6 +24,13 @@ export class ConfirmedEntries {
   textWith(entries: readonly Entry[], setNumber: number): string {
     const numbers = [...this.#numbers, ...entries.map((entry) => [keyOf(entry), setNumber])]
     return `${JSON.stringify(Object.fromEntries(numbers), null, 2)}\n`
+  }
+
+  /** Checks the file at each use. With polling, a new entry could be in effect before its confirmation, and raise an alarm. */
+  get #numbers(): ReadonlyMap<string, unknown> {
+    const version = versionOf(this.#path)
+    if (this.#last?.version !== version) this.#last = { version, numbers: this.#read() }
+    return this.#last.numbers
   }
 
   #read(): Map<string, unknown> {

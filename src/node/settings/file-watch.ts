@@ -86,7 +86,8 @@ function mountSourceOf(path: string): string | undefined {
   }
 }
 
-function versionOf(path: string): string {
+/** Differs after each change of the file. */
+export function versionOf(path: string): string {
   const stats = statsOf(path)
   return stats === undefined
     ? 'missing'
