@@ -31,7 +31,7 @@ test('a validator is checked and migrated, and its standby takes over', {
   const signerLog = 'journalctl -u diseq-signer -o cat'
   /** The page's example values are replaced by commands that look up the real ones. */
   const withValues = async (text: string) => {
-    const signer = text.includes('tls://') ? /tls:\/\/\S+/.exec(await moved.type(signerLog))?.[0] : ''
+    const signer = text.includes('tls://') ? /tls:\/\/[\w.:/]+/.exec(await moved.type(signerLog))?.[0] : ''
     return text
       .replace(/^apt-get .*/m, '')
       .replace(/.*--publish$/m, 'printf "yes\\nyes\\n" | $&')
@@ -63,6 +63,7 @@ test('a validator is checked and migrated, and its standby takes over', {
   await follow('join', 'Launch an open network')
   await old.until('diseq send --wait launched')
   await follow('repair', 'A damaged database', { dan: 'anna' })
+  await old.until('diseq send --wait rebuilt')
   await follow('pruning', 'Enabling eras')
   await follow('pruning', 'Pruning')
   await old.until('diseq send --wait pruning')
@@ -79,6 +80,7 @@ test('a validator is checked and migrated, and its standby takes over', {
   await spare.type(
     'diseq follow --from 1 --to latest --raw',
     'launched',
+    'rebuilt',
     'pruning',
     'migrated',
     'signer',
