@@ -110,6 +110,7 @@ const chapters: Chapters = {
       sed -i 's/^Restart=.*/&\\nEnvironment=DISEQ_MAX_PEERS=17/' /etc/systemd/system/diseq.service
       mv /var/lib/diseq/accounts.yaml /etc/diseq/ && chown root: /etc/diseq/accounts.yaml
       echo DISEQ_ACCOUNTS_FILE=/etc/diseq/accounts.yaml > /etc/diseq/diseq.env`)
+    await anna.type('export DISEQ_HOME=/var/lib/diseq')
     await backsUpAfter(anna, () => story.follow('anna', 'docs/run/upgrade.md', ''))
     await anna.type(
       `grep -qz DISEQ_MAX_PEERS=17 /proc/$(${mainPid})/environ; grep -q DiseqBackupFailed /etc/prometheus/alerts.yml`,
