@@ -3,6 +3,7 @@ import { appendFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { tokenHashOf } from '../../../src/accounts/index.ts'
+import { allowNotes } from '../../../src/cli/commands/access/notes.ts'
 import { Client, ClientError } from '../../../src/client/index.ts'
 import { loadConfig } from '../../../src/home/config.ts'
 import { homePaths } from '../../../src/home/home-paths.ts'
@@ -130,4 +131,14 @@ test('an auditor reads everything and writes nothing, and --read alone says that
   await run('accounts set reader --read-only')
   assert.match(await run('access'), /^reader +all +none/m)
   await fails('accounts add both --read-only --bytes-per-day 1GB', /cannot be used with/)
+})
+
+test('allowing a former validator warns that its access has no end', () => {
+  const notesOf = (reasons) => {
+    const peer = { peerId: 'id', name: 'dan', reasons, owner: null }
+    const view = { peers: [peer], refusedPeers: [] }
+    return allowNotes([peer], view, view).join()
+  }
+  assert.match(notesOf(['former-validator', 'allowlist']), /until you run "diseq access remove id"/)
+  assert.equal(notesOf(['allowlist']), '')
 })

@@ -42,11 +42,17 @@ export function allowNotes(allowed: readonly Peer[], before: AccessView, after: 
     const { owner, reasons } = peerOf(peerId, after)
     const meant = meantPeer(peerId, before)
     const isKeptOut = (owner?.state === 'denied' || owner?.state === 'left') && !reasons.includes('validator')
+    const isReadmitted = !owner && reasons.includes('former-validator') && reasons.includes('allowlist')
     return [
       ...(meant === undefined
         ? []
         : [`${peerId} is almost the same as ${peerText(meant)}, so one of them is mistyped.`]),
       ...(isKeptOut ? [`${peerId} is still refused, because its owner is ${ownerText(owner)}.`] : []),
+      ...(isReadmitted
+        ? [
+            `Warning: this is a former validator. It can read and write until you run "diseq access remove ${peerId}".`,
+          ]
+        : []),
     ]
   })
 }

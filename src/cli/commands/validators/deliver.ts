@@ -117,6 +117,10 @@ async function waitForIncoming(delivery: Delivery, { ready }: SetChange): Promis
       power > 0 && (set.validators[index]?.power ?? 0) === 0 && !left.has(index) && peerId !== status.peerId,
   )
   if (incoming.length === 0) return
+  const hint =
+    isPublished && status.permissioned === true
+      ? ' Incoming nodes do not admit each other, so if you know that it is running, list it in --without.'
+      : ''
   const startedAt = performance.now()
   for (let isReported = false; ; ) {
     const connected = new Set((await client.peers()).map(({ peerId }) => peerId))
@@ -129,7 +133,9 @@ async function waitForIncoming(delivery: Delivery, { ready }: SetChange): Promis
         `${address}: not connected to the node of ${who}; start it, or list it in --without if you know that it is running${status.permissioned === true ? '. This node is permissioned: submit at a node that has every incoming validator on its allowlist' : ''}`,
       )
     if (!isReported && waitedMs > reportAfterMs) {
-      terminal.note(`Waiting for the node of ${who}, which must be running before the change takes effect.`)
+      terminal.note(
+        `Waiting for the node of ${who}, which must be running before the change takes effect.${hint}`,
+      )
       isReported = true
     }
     await sleep(pollMs)
