@@ -38,7 +38,9 @@ export function rowsOf({ title, loads, isTail }: Setup, turns: readonly Turn[]):
   const bySystem = Map.groupBy(turns, ({ figures }) => figures.target)
   const roundsOf = (system: string, load: number): Rounds => {
     const byRound = Map.groupBy(bySystem.get(system) ?? [], ({ round }) => round)
-    return [...new Set(turns.map(({ round }) => round))].map((round) => byRound.get(round)?.[load]?.figures)
+    return [...new Set(turns.map(({ round }) => round))].map((round) =>
+      ifCarried(byRound.get(round)?.[load]?.figures),
+    )
   }
   const cellsOf = isTail ? tailCellsOf : mainCellsOf
   return loads.flatMap((label, load) =>
@@ -46,6 +48,11 @@ export function rowsOf({ title, loads, isTail }: Setup, turns: readonly Turn[]):
       rowOf([name, label, ...cellsOf(roundsOf(own, load), roundsOf(peer, load))]),
     ),
   )
+}
+
+/** A system that refused part of a fixed load was measured at a lighter one. */
+function ifCarried(figures: StageFigures | undefined): StageFigures | undefined {
+  return figures !== undefined && figures.offered !== 'max' && figures.refused > 0 ? undefined : figures
 }
 
 /** One row for each pair of systems. Rates leave out the time until the first block, which does not grow with the chain. */

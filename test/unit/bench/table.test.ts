@@ -36,6 +36,13 @@ test('a row of tail latencies has a ratio for p50, p99 and memory', () => {
   )
 })
 
+test('a round in which a system refused part of the load gives no figure', () => {
+  const refusing = turn(0, 'diseq', 10)
+  refusing.figures.refused = 1
+  const [row] = rowsOf({ title: 'setup', options: '', loads: ['20/s'] }, [refusing, turn(0, 'peer', 25)])
+  assert.match(row, /^\| setup \| 20\/s \| – \| 25 /)
+})
+
 test('a setup that reports tail latencies measures each load for a minute', () => {
   const tails = Object.values(setups).filter(({ isTail }) => isTail)
   assert.deepEqual(
