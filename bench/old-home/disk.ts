@@ -6,14 +6,11 @@ import { LevelStore, NamespaceIndex, sizeOfFolder } from '../../src/storage/inde
 import { defaultCheckpointRule } from '../../src/trie/index.ts'
 import { ChainBuilder } from '../../test/support/chain-builder.ts'
 
-/** Rates per second. Without an interval, the block rate is that of four validators on one machine with two cores. */
+/** Rates per second. The block rates are those that ../intervals.ts measures. */
 const loads = [
   { messages: 1, intervalMs: 0, blocks: 1 },
-  { messages: 20, intervalMs: 0, blocks: 20 },
-  { messages: 20, intervalMs: 200, blocks: 5 },
-  { messages: 100, intervalMs: 0, blocks: 37 },
-  { messages: 100, intervalMs: 200, blocks: 5 },
-  { messages: 1_000, intervalMs: 0, blocks: 18 },
+  { messages: 20, intervalMs: 50, blocks: 17 },
+  { messages: 100, intervalMs: 50, blocks: 17 },
   { messages: 1_000, intervalMs: 200, blocks: 5 },
 ]
 /** Assumed for all nodes together. Below this rate, every message has its own batch. */
