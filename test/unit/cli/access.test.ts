@@ -92,6 +92,8 @@ test('a denial is written, and reported, if the node stalls before or after the 
   for (const answers of [0, 1]) {
     const { idOf, run, config } = aStoppedHome(t)
     const [view = ''] = (await run('access --json')).split('\n')
+    // Mocks are restored oldest first, so a second one on top of the first would leave the first in place.
+    t.mock.reset()
     t.mock.method(Client.prototype, 'status', async () => ({ peerId: idOf('node0') }))
     let asked = 0
     t.mock.method(globalThis, 'fetch', async (url: unknown) => {
@@ -100,7 +102,7 @@ test('a denial is written, and reported, if the node stalls before or after the 
     })
     assert.match(await run('access deny node1'), answers === 0 ? /^Denied/ : /^Denied.*does not respond/s)
     assert.deepEqual(config().denylist, [idOf('node1')])
-    t.mock.restoreAll()
+    t.mock.reset()
   }
 })
 
