@@ -20,7 +20,7 @@ test('other versions of V8 get no flag, and the flags of the operator win', () =
   assert.deepEqual(heapFlagsFor('14.6.202', own, 1), [])
 })
 
-test('only a machine with fewer than four cores limits the collector to one thread', () => {
+test('only a machine with a single core limits the collector to one thread', () => {
   const isLimited = (cores) => heapFlagsFor('14.6.202', [], cores).includes('--optimize-gc-for-battery')
-  assert.deepEqual([1, 3, 4, 64].map(isLimited), [true, true, false, false])
+  assert.deepEqual([1, 2, 64].map(isLimited), [true, false, false])
 })
