@@ -131,7 +131,7 @@ export async function runCampaign(options: {
 
     const leftOut = Object.fromEntries(testbed.missing)
     const counts = Object.fromEntries(faults.counts)
-    checkSomethingHappened({ rounds, counts, leftOut, droppedPackets, blocks, load, watch })
+    checkSomethingHappened({ rounds, counts, leftOut, droppedPackets, blocks, finals, load, watch })
     listener.assertHeard()
     const sorted = recoveries.map((seconds) => Math.round(seconds * 10) / 10).sort((a, b) => a - b)
     return {

@@ -88,11 +88,16 @@ export function checkSomethingHappened(seen: {
   leftOut: Partial<Record<FaultKind, string>>
   droppedPackets: number
   blocks: number
+  finals: Finals
   load: Load
   watch: Watch
 }): void {
-  const { rounds, counts, leftOut, droppedPackets, blocks, load, watch } = seen
+  const { rounds, counts, leftOut, droppedPackets, blocks, finals, load, watch } = seen
   const planned = rounds.flatMap(({ faults }) => faults)
+  assert.ok(
+    planned.some(({ kind }) => leftOut[kind] === undefined),
+    'no fault was injected',
+  )
   for (const kind of faultKinds) {
     const due = planned.filter((fault) => fault.kind === kind).length
     if (leftOut[kind] === undefined) assert.equal(counts[kind] ?? 0, due, `faults of the kind ${kind}`)
@@ -105,6 +110,8 @@ export function checkSomethingHappened(seen: {
     load.promisedCount >= 20 * rounds.length,
     `${load.promisedCount} messages in ${rounds.length} rounds`,
   )
+  // It skips a node that does not answer, and finds no fork in blocks that it has not read.
+  assert.ok(finals.height >= blocks, `the search for forks read ${finals.height} of ${blocks} blocks`)
   assert.ok(load.claims.length > 0, 'nobody waited for a message to be final')
   assert.ok(watch.ledger.size >= 4 * blocks, `${watch.ledger.size} signatures in ${blocks} blocks`)
 }

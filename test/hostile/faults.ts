@@ -1,6 +1,6 @@
 // Injects and reverts the faults of a manifest. Also checks that each had an effect: a full disk, a clock that
 // jumped, dropped packets.
-import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
 import { homePaths } from '../../src/home/home.ts'
@@ -324,7 +324,7 @@ function flipBytes(database: string, { file, places }: Fault & { kind: 'corrupt-
   const [wanted, other] = file === 'log' ? [logs, tables] : [tables, logs]
   const candidates = [...wanted, ...other].filter((name) => readFileSync(join(database, name)).length > 0)
   const [name] = candidates
-  if (name === undefined || !existsSync(database)) return 'an empty database'
+  if (name === undefined) throw new Error(`${database} has nothing to corrupt`)
   const path = join(database, name)
   const bytes = readFileSync(path)
   for (const offset of places) {

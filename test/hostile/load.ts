@@ -139,7 +139,8 @@ export class Load {
     const request = ask()
       // A node that is down, disconnected or paused acknowledges nothing.
       .catch((error: unknown) => {
-        if (error instanceof AssertionError) this.#problems.push(`node${node}: ${error.message}`)
+        if (error instanceof AssertionError || error instanceof SyntaxError)
+          this.#problems.push(`node${node}: ${error.message}`)
       })
       .finally(() => open.delete(request))
     open.add(request)
@@ -169,6 +170,8 @@ export class Load {
     const { messages } = JSON.parse(reply.text) as {
       messages: { id: string; state: string; height: number; index: number }[]
     }
+    if (messages.length !== 1)
+      this.#problems.push(`node${node} reported ${messages.length} states for one message`)
     for (const { state, height, index } of messages) {
       if (state === 'final') this.#claims.push({ id, height, index, node })
       else this.#problems.push(`node${node} answered 200 for a message that is ${state}`)

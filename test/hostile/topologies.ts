@@ -53,7 +53,7 @@ export const topologies: Readonly<Record<string, (scope: TestScope) => Promise<v
     }
     await survivesRestarts(nodes, [hidden, open])
     for (const node of [open, ...sentries])
-      assert.doesNotMatch((await node.get('/v1/peers')).text, /10\.7\.0\.99/)
+      assert.doesNotMatch(JSON.stringify(await node.json('/v1/peers')), /10\.7\.0\.99/)
     await open.stop()
     assert.doesNotMatch(readFileSync(homePaths(open.home).peers, 'latin1'), /10\.7\.0\.99/)
   },

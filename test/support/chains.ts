@@ -97,7 +97,7 @@ export async function assertOneSequence(
 ): Promise<BlockSummary[]> {
   const chains = await Promise.all(nodes.map((node) => blocksOf(node)))
   const [first] = chains
-  assert.ok(first !== undefined)
+  assert.ok(first !== undefined && first.length > 0, 'no block is final')
   for (const chain of chains) {
     assert.deepEqual(
       chain.map(({ id }) => id),
@@ -112,8 +112,10 @@ export async function assertOneSequence(
   assert.ok(ids === undefined || expected.length > 0, 'no message was accepted')
   const missing = expected.filter((id) => !places.has(id))
   assert.deepEqual(missing, [], 'messages that were accepted and are not in the sequence')
-  const roots = await Promise.all(nodes.map(async (node) => (await node.get('/get/state_root_hash')).text))
-  assert.equal(new Set(roots).size, 1, 'state roots differ')
+  const roots = await Promise.all(nodes.map((node) => node.get('/get/state_root_hash')))
+  // Errors would be equal too.
+  for (const { status, text } of roots) assert.equal(status, 200, `a node has no state root: ${text}`)
+  assert.equal(new Set(roots.map(({ text }) => text)).size, 1, 'state roots differ')
   return first
 }
 

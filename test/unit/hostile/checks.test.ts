@@ -120,6 +120,14 @@ testPlanted(
       ({ watch }) => watch.ledger.add({ kind: 'nullify', height: 1, validator: 0, content: '' }, 'wire'),
       /signed twice/,
     ],
+    'a certificate that contradicts a vote': [
+      ({ watch: { ledger } }) => {
+        ledger.addVote({ kind: 'notarize', height: 2, view: 0, blockId: 'a', validator: 1 } as never, 'wire')
+        const certificate = { kind: 'notarization', height: 2, view: 0, blockId: 'b' }
+        ledger.addCertificate({ ...certificate, signatures: [{ validator: 1 }] } as never, 'wire')
+      },
+      /signed twice/,
+    ],
     'a node that exits': [({ second }) => Object.assign(second, { ending: 1 }), /ended by itself/],
     evidence: [({ second }) => second.evidence.push({}), /holds evidence/],
     'a wrong reply to a client': [({ sent }) => sent.problems.push('other ids'), /other ids/],
@@ -135,6 +143,14 @@ testPlanted('the check of the sequence', ({ testbed, load }) => checkSequence(te
   'a missing block': [({ second }) => second.blocks.pop(), /2:c/],
   'another order in a block': [({ second }) => second.blocks[0]?.messages.reverse(), /deep-equal/],
   'another state root': [({ second }) => Object.assign(second, { root: 'other' }), /state roots differ/],
+  'the same error in place of every state root': [
+    ({ first, second }) => [first, second].map((node) => Object.assign(node, { isReady: false })),
+    /has no state root/,
+  ],
+  'an empty chain': [
+    ({ first, second }) => [first, second].map(({ blocks }) => blocks.splice(0)),
+    /no block is final/,
+  ],
   'a wrong position in a reply': [
     ({ sent }) => sent.claims.push({ id: 'c', height: 1, index: 0, node: 1 }),
     /node1 said that c is message 0 of block 1/,
@@ -206,6 +222,33 @@ test('the load catches an acknowledgement with other ids, and a final reply for 
     await waitFor(`the load reports ${report}`, () => report.test(load.problems.join()))
 })
 
+test('the load catches a reply that is not JSON, and a final reply without its message', async (t) => {
+  const post = async (path: string) =>
+    path.endsWith('wait=final') ? { status: 200, text: '{"messages":[]}' } : { status: 202, text: 'ids' }
+  const nodes = [{ isRunning: true, post } as unknown as TestbedNode]
+  const load = new Load({ nodes, random: new Random(1), requestsPerSecond: 1_000 })
+  defer(t, () => load.stop())
+  load.start()
+  for (const report of [/not valid JSON/, /0 states for one message/])
+    await waitFor(`the load reports ${report}`, () => report.test(load.problems.join()))
+})
+
+test('a lost disk excuses only the messages that no other node has acknowledged and that are not final', async (t) => {
+  const node = { isRunning: true, post: async () => ({ status: 202, text: '{"ids":[]}' }) } as never
+  const load = new Load({ nodes: [node, node], random: new Random(1), requestsPerSecond: 1_000 })
+  defer(t, () => load.stop())
+  const heldBy = (nodes: string) =>
+    [...load.promised].filter((id) => load.describe(id).includes(`by ${nodes} at`))
+  load.start()
+  await waitFor('there are messages of each kind', () =>
+    ['0', '1', '0 1'].every((nodes) => heldBy(nodes).length > 1),
+  )
+  await load.stop()
+  const [before, [final, ...lost]] = [load.promised, heldBy('0')]
+  load.waiveMessagesOf(0, (id) => id === final)
+  assert.deepEqual([...before.difference(load.promised)], lost)
+})
+
 test('a run in which something did not happen does not pass', () => {
   const sound = {
     rounds: [{ faults: [{ kind: 'partition' }] }],
@@ -213,6 +256,7 @@ test('a run in which something did not happen does not pass', () => {
     leftOut: {},
     droppedPackets: 1,
     blocks: 2,
+    finals: { height: 2 },
     load: { promisedCount: 20, claims: [{}] },
     watch: { ledger: { size: 8 } },
   }
@@ -220,6 +264,9 @@ test('a run in which something did not happen does not pass', () => {
   check({})
   const lacks = [
     [{ counts: {} }, /faults of the kind partition/],
+    [{ rounds: [], counts: {} }, /no fault was injected/],
+    [{ leftOut: { partition: 'needs root' }, counts: {} }, /no fault was injected/],
+    [{ finals: { height: 1 } }, /read 1 of 2 blocks/],
     [{ droppedPackets: 0 }, /not a packet was dropped/],
     [{ blocks: 1 }, /1 blocks in 1 rounds/],
     [{ load: { ...sound.load, promisedCount: 19 } }, /19 messages/],
