@@ -49,6 +49,7 @@ test('a validator is checked and migrated, and its standby takes over', {
         if (other !== from) copyFileSync(from.pathOf(`/root/${file}`), other.pathOf(`/root/${file}`))
   }
   const follow = async (page: string, heading: string, as: Record<string, string> = {}) => {
+    let taken = 0
     for (const step of stepsOf(`docs/run/${page}.md`, heading)) {
       const [who = ''] = step.who
       const at = servers.get(as[who] ?? who)
@@ -57,7 +58,9 @@ test('a validator is checked and migrated, and its standby takes over', {
       if (text.includes('diseq-signer')) await at.type(text).then(() => at.until(signerLog, ...step.output))
       else await (text.startsWith('diseq status') ? at.until : at.type).call(at, text, ...step.output)
       await deliver(at, text)
+      taken += 1
     }
+    assert(taken > 0, `${page} has no commands for these servers below "${heading}"`)
   }
 
   await follow('join', 'Launch an open network')

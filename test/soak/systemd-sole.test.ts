@@ -84,9 +84,11 @@ const chapters: Chapters = {
         touch -d '2 days ago' /var/lib/systemd/timers/stamp-diseq-backup.timer
         systemctl daemon-reload; systemctl start diseq-backup.timer`),
     )
-    const next = await anna.type(
-      'date +%s%3N -d "$(systemctl show --property=NextElapseUSecRealtime --value diseq-backup.timer)"',
+    // `date` would read an empty value as today.
+    const due = await waitFor('the timer is set again', () =>
+      propertyOf(anna, 'diseq-backup.timer', 'NextElapseUSecRealtime'),
     )
+    const next = await anna.type(`date +%s%3N -d '${due}'`)
     assert(Math.abs(Number(next) - Date.now()) <= 25 * 3_600_000, next)
   },
 

@@ -24,6 +24,11 @@ const founders = ['anna', 'dan']
 const skip = lacksServers() || (isCommitMissing(lastRelease) && 'the history lacks the last release')
 const mainPid = 'systemctl show --property=MainPID --value diseq'
 
+const assertPasswordIsPrivate = (server: SystemdServer) =>
+  server.type(
+    '! setpriv --reuid diseq --regid diseq --clear-groups cat /etc/diseq/backup.password',
+    'cat: …Permission denied',
+  )
 const hasBackupAlarm = async (server: SystemdServer) =>
   (await statusOf(server)).alarms?.find(({ name }) => name === 'DiseqBackupFailed')?.problem
 
@@ -64,7 +69,7 @@ const chapters: Chapters = {
   async 'the node has its own user, Prometheus scrapes it, and the backup is reported'(story) {
     const dan = story.server('dan')
     await dan.type(`stat -c %U /proc/$(${mainPid}); stat -c '%U %a' /var/lib/diseq`, 'diseq', 'diseq 700')
-    await dan.type('! setpriv --reuid diseq --regid diseq --clear-groups cat /etc/diseq/backup.password')
+    await assertPasswordIsPrivate(dan)
     await dan.type(
       'systemctl is-enabled diseq diseq-clock diseq-backup.{timer,path}',
       ...Array(4).fill('enabled'),
@@ -115,7 +120,7 @@ const chapters: Chapters = {
     await anna.type(
       `grep -qz DISEQ_MAX_PEERS=17 /proc/$(${mainPid})/environ; grep -q DiseqBackupFailed /etc/prometheus/alerts.yml`,
     )
-    await anna.type('! setpriv --reuid diseq --regid diseq --clear-groups cat /etc/diseq/backup.password')
+    await assertPasswordIsPrivate(anna)
     await backsUpAfter(anna, () =>
       anna.type('diseq accounts add late --monitor --home /var/lib/diseq > late.token'),
     )

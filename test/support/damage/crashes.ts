@@ -5,7 +5,8 @@ import { checkHome } from '../../../src/check/check.ts'
 import { finalize, waitForMesh } from '../cluster.ts'
 import type { TestScope } from '../scope.ts'
 import { waitFor } from '../wait.ts'
-import { ask, type ChainKind, proofQuestion } from './homes.ts'
+import { ask } from './ask.ts'
+import { type ChainKind, proofQuestion } from './homes.ts'
 import type { Table } from './table.ts'
 
 interface Crash {

@@ -19,6 +19,7 @@ import { NodeHttp } from '../node-http.ts'
 import { NodeProcess } from '../node-process.ts'
 import { powerChange } from '../power-change.ts'
 import { tempDir, type TestScope } from '../scope.ts'
+import type { Question } from './ask.ts'
 
 /** `small` has every kind of file. In `merging`, runs of the index are due for merging. `forest` has a closed trie, and
  *  in `full` the next block closes one. `pruned` has only the ids of its first blocks. */
@@ -134,12 +135,6 @@ export async function nodesIn(scope: TestScope, folder: string, chain: Pick<Chai
   return { damaged, peers, all: [damaged, ...peers], badDisk }
 }
 
-/** A request, and whether a reply's body is the right one. */
-export interface Question {
-  readonly path: string
-  readonly isRight: (body: unknown) => boolean
-}
-
 export interface Template {
   readonly folder: string
   readonly chain: ChainBuilder
@@ -237,23 +232,4 @@ export function proofQuestion(home: string, data: Uint8Array): Question {
       return verdict.ok && !JSON.stringify(proof).includes('"absent"')
     },
   }
-}
-
-/** Asks every question. @returns the paths that got an error. @throws if an answer is wrong. */
-export async function ask(node: NodeProcess, questions: readonly Question[]): Promise<string[]> {
-  const failed: string[] = []
-  for (const { path, isRight } of questions) {
-    const reply = await fetch(`${node.url}${path}`)
-      .then(async (response) => ({ status: response.status, text: await response.text() }))
-      .catch(() => ({ status: 503, text: '' }))
-    const { status, text } = reply
-    // A page that says that more follows is not a shorter answer.
-    if (status >= 500 || text.includes('"isEnd":false')) failed.push(path)
-    else
-      assert(
-        status === 200 && isRight(JSON.parse(text)),
-        `${path}: ${status} ${text.slice(0, 300)}\n${node.tail(20)}`,
-      )
-  }
-  return failed
 }

@@ -20,11 +20,12 @@ import { homePaths } from '../../../src/home/home.ts'
 import { dataKey } from '../../../src/proofs/index.ts'
 import { liveFilesOf, parseLog } from '../../../src/storage/leveldb/log.ts'
 import { finalize, waitForMesh } from '../cluster.ts'
+import { metricIn } from '../metric.ts'
 import type { NodeProcess } from '../node-process.ts'
 import { defer, type TestScope, tempDir } from '../scope.ts'
 import { waitFor } from '../wait.ts'
+import { ask } from './ask.ts'
 import {
-  ask,
   type ChainKind,
   largeBlocks,
   latestTexts,
@@ -251,7 +252,7 @@ export class Table {
 
 export async function metricsOf(node: NodeProcess): Promise<(name: string) => number> {
   const text = await (await fetch(`${node.url}/metrics`)).text()
-  return (name) => Number(new RegExp(`^${name} (\\S+)$`, 'm').exec(text)?.[1])
+  return (name) => metricIn(text, name)
 }
 
 /** Waits until the scrub has read everything since the damage, and nothing changes any more. Restarts a node that the

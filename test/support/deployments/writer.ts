@@ -4,6 +4,7 @@ import { randomUUID } from 'node:crypto'
 import { readFileSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { Client } from '../../../src/client/index.ts'
+import { countCopies } from './copies.ts'
 
 const [url = '', tokenFile = ''] = process.argv.slice(2)
 const token = readFileSync(tokenFile, 'utf8').trim()
@@ -20,16 +21,8 @@ while (!process.stdin.readableEnded) {
 const client = new Client({ nodes: [{ url, token }] })
 const last = [{ namespace: 'app/load', data: new TextEncoder().encode(randomUUID()) }]
 const [end] = await client.send(last, { isFinalAwaited: true })
-let hasEnded = false
 try {
-  for await (const { messages } of client.stream({ from: 1, signal: AbortSignal.timeout(120_000) })) {
-    for (const { id } of messages) {
-      const count = counts.get(id)
-      if (count !== undefined) counts.set(id, count + 1)
-      hasEnded ||= id === end?.id
-    }
-    if (hasEnded && ![...counts.values()].includes(0)) break
-  }
+  await countCopies(client.stream({ from: 1, signal: AbortSignal.timeout(120_000) }), counts, end?.id)
 } finally {
   console.log(
     JSON.stringify({ acknowledged: counts.size, wrong: [...counts].filter(([, count]) => count !== 1) }),

@@ -50,7 +50,9 @@ export class Story {
   }
 
   async follow(name: string, page: string, heading: string): Promise<void> {
-    for (const step of stepsOf(page, heading)) await this.take(name, step)
+    const steps = stepsOf(page, heading)
+    assert(steps.length > 0, `${page} has no commands below "${heading}"`)
+    for (const step of steps) await this.take(name, step)
   }
 
   async send(server: SystemdServer, data = `$(echo ${this.#count++} | base64)`): Promise<boolean> {
@@ -107,6 +109,7 @@ export class Story {
 
   async assertFinal(): Promise<void> {
     const owed = [...this.owed]
+    assert(owed.length > 0, 'no message was acknowledged')
     await waitFor('every acknowledged message is final', async () => {
       const ids = sequenceOf(await blocksOf(this.server('anna')))
       assert.equal(new Set(ids).size, ids.length, 'a message is final twice')
