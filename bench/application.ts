@@ -47,7 +47,10 @@ const options = new Command('bench:application')
 /** CPU seconds of the nodes and of this process. */
 function cpuOf({ processes }: System): readonly [number, number] {
   const { user, system } = process.cpuUsage()
-  return [processes.reduce((sum, { pid }) => sum + (usageOf(pid)?.cpuSeconds ?? 0), 0), (user + system) / 1e6]
+  return [
+    processes.reduce((sum, { pid }) => sum + (usageOf(pid)?.cpuSeconds ?? Number.NaN), 0),
+    (user + system) / 1e6,
+  ]
 }
 
 async function measure(system: System): Promise<void> {

@@ -4,14 +4,15 @@
 //   node bench/block-cost.ts
 import { setTimeout as sleep } from 'node:timers/promises'
 import { aLocalNetwork } from '../test/support/local-network.ts'
+import { metricIn } from '../test/support/metric.ts'
 
 const warmUpMs = 2_000
 const measuredMs = 10_000
 const counters = {
-  blocks: /^diseq_chain_blocks_total\{way="voting"\} (\d+)/m,
-  packets: /^diseq_network_events_total\{event="direct_packets_out"\} (\d+)/m,
-  checks: /^diseq_network_signatures_verified_total (\d+)/m,
-  duplicates: /^diseq_network_events_total\{event="frames_in_again"\} (\d+)/m,
+  blocks: 'diseq_chain_blocks_total{way="voting"}',
+  packets: 'diseq_network_events_total{event="direct_packets_out"}',
+  checks: 'diseq_network_signatures_verified_total',
+  duplicates: 'diseq_network_events_total{event="frames_in_again"}',
 }
 
 await using cleanup = new AsyncDisposableStack()
@@ -30,6 +31,7 @@ const clients = addresses.map(async (address) => {
 const busy = await measure()
 isBusy = false
 await Promise.all(clients)
+if (busy('blocks') === 0) throw new Error('no block became final')
 for (const name of ['packets', 'checks', 'duplicates'] as const)
   console.log(`${name} per block and validator: ${(busy(name) / busy('blocks')).toFixed(1)}`)
 
@@ -40,7 +42,12 @@ async function measure(): Promise<(name: keyof typeof counters) => number> {
   const before = await scrape()
   await sleep(measuredMs)
   const after = await scrape()
-  const sum = (texts: string[], line: RegExp) =>
-    texts.reduce((total, text) => total + Number(line.exec(text)?.[1] ?? 0), 0)
-  return (name) => sum(after, counters[name]) - sum(before, counters[name])
+  const sum = (texts: string[], series: string) =>
+    texts.filter((text) => text.includes(series)).reduce((total, text) => total + metricIn(text, series), 0)
+  return (name) => {
+    const series = counters[name]
+    // A series appears with its first event, and only duplicates may never happen.
+    if (name !== 'duplicates' && sum(after, series) === 0) throw new Error(`no node reports ${series}`)
+    return sum(after, series) - sum(before, series)
+  }
 }

@@ -167,7 +167,7 @@ async function statusOf(url: string): Promise<Status | undefined> {
 
 function print(what: string, { child, startedMs }: RunningNode): void {
   const seconds = (performance.now() - startedMs) / 1000
-  const residentBytes = usageOf(child.pid ?? 0)?.residentBytes ?? 0
+  const residentBytes = usageOf(child.pid ?? 0)?.residentBytes ?? Number.NaN
   console.log(`${what}: responds after ${seconds.toFixed(2)} s, ${Math.round(residentBytes / 2 ** 20)} MiB`)
 }
 

@@ -6,6 +6,7 @@ import { randomWorkload, runStage, type StageFigures } from '../src/bench/index.
 import { launchContender } from './compare/diseq-launch.ts'
 import { monthGbOf } from './old-home/disk.ts'
 import './steal-time.ts'
+import { requireKeptUp } from './verdicts.ts'
 
 const { values } = parseArgs({
   options: {
@@ -35,8 +36,8 @@ async function measure(intervalMs: number): Promise<StageFigures[]> {
         drainMs: 20_000,
         onProgress: console.error,
       })
-      if (figures.accepted < figures.sent || figures.missing + figures.doubled > 0)
-        throw new Error(`not every message became final once at ${load.rate}/s`)
+      requireKeptUp(figures)
+      if (figures.accepted < figures.sent) throw new Error(`not every message was accepted at ${load.rate}/s`)
       stages.unshift(figures)
     }
     return stages

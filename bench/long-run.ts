@@ -12,6 +12,7 @@ import { isSettled } from '../test/support/chains.ts'
 import { defer, type TestScope } from '../test/support/scope.ts'
 import { waitFor } from '../test/support/wait.ts'
 import { type LaunchedNode, launch } from './long-run/network.ts'
+import { judgeMessages } from './verdicts.ts'
 
 const text = (value: string) => ({ type: 'string', default: value }) as const
 const { values } = parseArgs({
@@ -45,14 +46,6 @@ function targetOf(nodes: readonly LaunchedNode[], reader: LaunchedNode): Target 
       return { kind: 'accepted' }
     },
   }
-}
-
-function judgeMessages(stages: readonly StageFigures[]): Verdict {
-  const [accepted, failed, missing, doubled] = (
-    ['accepted', 'failedRequests', 'missing', 'doubled'] as const
-  ).map((count) => stages.reduce((sum, stage) => sum + stage[count], 0))
-  const text = `${accepted} messages accepted, ${missing} missing, ${doubled} doubled; ${failed} requests failed`
-  return { result: failed || missing || doubled ? 'fail' : accepted ? 'pass' : 'none', text }
 }
 
 async function firstHeightOf(node: LaunchedNode): Promise<number> {

@@ -41,7 +41,7 @@ try {
     const ids = Array.from({ length: blockMessages }, (_, at) => idAt(at))
     assert((await index.find(ids)).every((position) => position === undefined))
     await index.add(entriesOfBlock(height, ids), (operations) => store.write(operations, { sync: true }))
-    if (height % sampleEveryBlocks === 0) samples.set(idAt(0), height)
+    if (height % sampleEveryBlocks === 1) samples.set(idAt(0), height)
     const made = height * blockMessages
     const count = made - before.made
     if (count < windowMessages && made < messages) continue

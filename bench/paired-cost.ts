@@ -10,6 +10,7 @@ import { parseArgs } from 'node:util'
 import { DiseqTarget, randomWorkload, runStage, type StageFigures } from '../src/bench/index.ts'
 import { BenchNetwork } from '../src/cli/commands/bench/bench-network.ts'
 import './steal-time.ts'
+import { conclude, judgeCost, requireKeptUp } from './verdicts.ts'
 
 const text = (value: string) => ({ type: 'string', default: value }) as const
 const { values } = parseArgs({
@@ -39,11 +40,8 @@ const [baseline, candidate] = [mainOf(values.baseline), mainOf(values.candidate)
 
 /** The candidate's CPU time divided by the baseline's. */
 function ratioOf(figures: StageFigures, isCandidate: (index: number) => boolean): number {
-  const { processes, blocksPerSecond, offered, failedRequests, refused, missing, doubled } = figures
-  const isRefusing = refused > 0 && offered !== 'max'
-  if (isRefusing || failedRequests + missing > 0)
-    throw new Error(`the network did not keep up with ${offered}/s`)
-  if (doubled > 0) throw new Error(`${doubled} messages became final twice`)
+  requireKeptUp(figures)
+  const { processes, blocksPerSecond, offered } = figures
   const msPerBlock = (side: boolean) =>
     processes.reduce((sum, { cpuShare }, index) => sum + (isCandidate(index) === side ? cpuShare : 0), 0) *
     (1_000 / 2 / blocksPerSecond)
@@ -86,8 +84,9 @@ async function measure(isCandidate: (index: number) => boolean): Promise<number[
 }
 
 const [first, second] = [await measure((index) => index % 2 === 1), await measure((index) => index % 2 === 0)]
-for (const [at, rate] of rates.entries()) {
+const verdicts = rates.map((rate, at) => {
   const ratio = Math.sqrt((first[at] ?? Number.NaN) * (second[at] ?? Number.NaN))
   console.log(`${rate}/s: candidate ÷ baseline = ${ratio.toFixed(3)}`)
-  if (!(ratio <= Number(values['at-most']))) process.exitCode = 1
-}
+  return judgeCost(ratio, Number(values['at-most']))
+})
+conclude(verdicts)

@@ -7,13 +7,14 @@ import { BenchNetwork } from '../src/cli/commands/bench/bench-network.ts'
 import { builtMain } from './compare/diseq.ts'
 import { orderOf } from './compare/ratios.ts'
 import './steal-time.ts'
+import { requireKeptUp } from './verdicts.ts'
 
 const warmUpPairs = 2
 const { values, positionals } = parseArgs({
   options: { size: { type: 'string', default: '200' }, pairs: { type: 'string', default: '12' } },
   allowPositionals: true,
 })
-if (positionals.length !== 2) {
+if (positionals.length !== 2 || !(Number(values.pairs) >= 1)) {
   console.error('Usage: node bench/paired-throughput.ts BASELINE CANDIDATE [--size BYTES] [--pairs COUNT]')
   process.exit(2)
 }
@@ -22,7 +23,7 @@ if (positionals.length !== 2) {
 async function burst({ addresses: nodes }: BenchNetwork): Promise<number> {
   const target = new DiseqTarget({ nodes, reader: nodes.at(-1) ?? '', form: 'array' })
   const startedMs = performance.now()
-  const { accepted, missing, doubled } = await runStage(target, randomWorkload(Number(values.size)), {
+  const stage = await runStage(target, randomWorkload(Number(values.size)), {
     rate: 'max',
     groupSize: 100,
     inFlight: 64,
@@ -32,9 +33,8 @@ async function burst({ addresses: nodes }: BenchNetwork): Promise<number> {
     drainMs: 20_000,
     onProgress: console.error,
   })
-  if (missing > 0) throw new Error(`${missing} accepted messages are not final`)
-  if (doubled > 0) throw new Error(`${doubled} messages became final twice`)
-  return (1_000 * accepted) / (performance.now() - startedMs)
+  requireKeptUp(stage)
+  return (1_000 * stage.accepted) / (performance.now() - startedMs)
 }
 
 const networks: BenchNetwork[] = []

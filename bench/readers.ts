@@ -25,7 +25,11 @@ async function catchUp(to: number, encoding = 'gzip'): Promise<void> {
     // The headers come first, and parsing the rest would only measure this script.
     const text = Buffer.from(await reply.arrayBuffer()).toString('latin1', 0, 700_000)
     if (reply.status === 503) await sleep(1_000)
-    else from = (newestHeaderOf(JSON.parse(`${text.split(',"finalization"')[0]}}`))?.height ?? to) + 1
+    else {
+      const header = reply.ok && newestHeaderOf(JSON.parse(`${text.split(',"finalization"')[0]}}`))
+      if (!header) throw new Error(`${path}: ${reply.status} ${text.slice(0, 300)}`)
+      from = header.height + 1
+    }
   }
 }
 
@@ -36,7 +40,12 @@ async function metric(name: string): Promise<number> {
 
 /** Repeats each kind of request until `until` resolves, and prints their latencies. */
 async function probe(title: string, client: Client, until: Promise<unknown>): Promise<void> {
-  const get = async (path: string) => (await fetch(url + path)).arrayBuffer()
+  let errorCount = 0
+  const get = async (path: string) => {
+    const reply = await fetch(url + path)
+    if (!reply.ok) errorCount += 1
+    await reply.arrayBuffer()
+  }
   const write = () => client.send([{ namespace: 'other', data: randomBytes(200) }])
   const requests = {
     write,
@@ -62,6 +71,7 @@ async function probe(title: string, client: Client, until: Promise<unknown>): Pr
     console.log(`  ${name}: median ${at(0.5)} ms, p99 ${at(0.99)} ms, maximum ${at(1)} ms`)
   }
   await Promise.all(Object.entries(requests).map(measure))
+  if (errorCount > 0) console.log(`  These times include ${errorCount} error responses.`)
 }
 
 async function run(): Promise<void> {

@@ -50,6 +50,7 @@ async function measure(
     if (opensAt === last) break
   }
   await trading
+  assert(opened > 0 && delays.length > 0, 'no order was opened, or no round was measured')
   return { delays: delays.sort((a, b) => a - b), late: orders.length - opened }
 }
 

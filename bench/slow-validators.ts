@@ -1,10 +1,13 @@
 // Searches for the slow validators that cost a simulated network most, compared with the same validators offline:
 // `node bench/slow-validators.ts [--validators 4,10] [--network lan,city,regions] [--load light,busy] [--seed 1]
 // [--steps 20] [--warm-up 50] [--blocks 150] [--references]`. Prints every trial and the worst one, and exits with 1 if
-// that misses the target. Times are the simulation's, so the load of the machine changes nothing.
+// that misses the target, or with 4 if no validator may be faulty. Times are the simulation's, so the load
+// of the machine changes nothing.
 import { parseArgs } from 'node:util'
 import { defaultConfig } from '../src/home/config.ts'
 import { type Setup, searchSlowness, severityOf, type Trial } from '../src/simulation/index.ts'
+import type { Verdict } from '../test/hostile/verdict.ts'
+import { conclude, judgeSlowness } from './verdicts.ts'
 
 const text = (value: string) => ({ type: 'string', default: value }) as const
 const { values } = parseArgs({
@@ -29,16 +32,18 @@ function describe({ slowdown, p50Ms, p99Ms, ledShare, slowness }: Trial): string
   return `${p50}, ${p99}, led ${(100 * ledShare).toFixed(0)}%: ${slowness.kind}, ${parameters.join(', ')}`
 }
 
-async function search(setup: Setup): Promise<void> {
+async function search(setup: Setup): Promise<Verdict> {
   console.log(`${setup.validators} validators, ${setup.network}, ${setup.load}, seed ${setup.seed}`)
+  const severities: number[] = []
   let worst: Trial | undefined
   for await (const trial of searchSlowness(setup, Number(values.steps))) {
     console.log(`  ${describe(trial)}`)
+    severities.push(severityOf(trial))
     if (worst === undefined || severityOf(trial) > severityOf(worst)) worst = trial
   }
   if (worst === undefined) throw new Error('no trial ran')
   console.log(`  worst: ${describe(worst)}`)
-  if (!(severityOf(worst) <= 1)) process.exitCode = 1
+  return judgeSlowness(setup.validators, severities)
 }
 
 const common = {
@@ -48,7 +53,9 @@ const common = {
   blocks: Number(values.blocks),
   usesReferences: values.references,
 }
+const verdicts: Verdict[] = []
 for (const validators of values.validators.split(',').map(Number))
   for (const network of values.network.split(',') as Setup['network'][])
     for (const load of values.load.split(',') as Setup['load'][])
-      await search({ ...common, validators, network, load })
+      verdicts.push(await search({ ...common, validators, network, load }))
+conclude(verdicts)

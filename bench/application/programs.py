@@ -93,6 +93,8 @@ def replicate(run: Run, count: int) -> int:
         db.execute('PRAGMA journal_mode = WAL')
         with closing(db), diseq.replicate(run.client, db, namespaces=[run.namespace], apply=apply) as replica:
             replica.caught_up()
+    if len(sizes) < 5:
+        raise RuntimeError(f'the replica applied fewer than {count} messages')
     run.note = f'{", ".join(sizes)} MiB'
     return count
 

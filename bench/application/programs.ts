@@ -84,8 +84,8 @@ async function read(
   isLast: (data: Uint8Array, count: number) => boolean,
 ): Promise<Handled> {
   let count = 0
-  for await (const data of client.consume(topic)) if (isLast(data, ++count)) break
-  return { count }
+  for await (const data of client.consume(topic)) if (isLast(data, ++count)) return { count }
+  throw new Error(`the consumer ended early, after ${count} messages`)
 }
 
 /** The note has the process's resident memory, after each fifth of the messages. */
@@ -94,9 +94,12 @@ async function replicate(run: Run, messages: number): Promise<Handled | undefine
   await many(run, arrayMessages, (count) => count < messages)
   run.begin()
   const sizes: number[] = []
+  let applied = 0
   await run.client.replicate(run.topic, (number) => {
+    applied += 1
     if (number % (messages / 5) === 0) sizes.push(Math.round(process.memoryUsage.rss() / 2 ** 20))
   })
+  if (applied < messages) throw new Error(`the replica applied ${applied} of ${messages} messages`)
   return { count: messages, note: `${sizes.join(', ')} MiB` }
 }
 

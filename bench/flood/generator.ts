@@ -24,8 +24,9 @@ export interface Plan {
   readonly peers: readonly InputName[]
 }
 
-/** Each is answered with the number of peers at the validator that has the fewest. */
-export type Command = 'listen' | 'flood' | 'count'
+/** `served` is answered with the number of links that have finished a round of the flood, and each other with the number
+ *  of peers at the validator that has the fewest. */
+export type Command = 'listen' | 'flood' | 'count' | 'served'
 
 /** Keeps a peer below the rate of requests at which it would be disconnected. */
 const roundMinMs = 15
@@ -139,8 +140,7 @@ process.on('message', (command: Command) => {
   const connected = links.filter(
     ({ name, link }) => link.isOpen() || (name === 'handshakes' && served.has(link)),
   )
-  process.send?.(
-    Math.min(...plan.addresses.map((at) => connected.filter(({ address }) => address === at).length)),
-  )
+  const counts = plan.addresses.map((at) => connected.filter(({ address }) => address === at).length)
+  process.send?.(command === 'served' ? served.size : Math.min(...counts))
 })
 process.send?.('ready')
