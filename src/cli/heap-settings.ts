@@ -3,16 +3,19 @@ import { availableParallelism } from 'node:os'
 import { setFlagsFromString } from 'node:v8'
 
 /** Batches live in buffers outside the heap. By default V8 runs a full collection for every 64 MiB of them, which is a third
- *  of the CPU time with large messages. The first flag counts them as part of the heap instead. Memory could then grow to
- *  four times the live data between collections, so the second flag bounds that. */
-const memoryFlags = ['--external-memory-accounted-in-global-limit', '--heap-growing-percent=120']
+ *  of the CPU time with large messages. This flag counts them as part of the heap instead. Memory could then grow to four
+ *  times the live data between collections, so `--heap-growing-percent` bounds that. */
+const countBuffers = '--external-memory-accounted-in-global-limit'
+
+/** With four validators on two cores, a growth of 120% saves 4% of the memory, but adds about 14% to the p99 of finality. */
+const severalCores = ['--heap-growing-percent=150']
 
 /** V8 marks the heap on four threads, however few cores there are. They leave the main thread a fifth of a single core for
- *  100 ms, which then decides the p99 of finality. This flag limits each phase of a collection to one thread. It showed no
- *  gain with four validators on two cores, so only a node with a single core gets it.
+ *  100 ms, which then decides p99. The first flag limits each phase of a collection to one thread. Together, these flags
+ *  lower both p99 and memory, but only on a single core.
  *  Two alternatives give a lower p99, but fail under load. `--no-concurrent-marking` stretches marking over half a second,
  *  in which a flooded node grows by up to 400 MiB. With a lower priority for the threads, the main thread waits for them. */
-const oneThread = '--optimize-gc-for-battery'
+const singleCore = ['--optimize-gc-for-battery', '--heap-growing-percent=120']
 
 /** V8 flags change between versions, and an unknown flag prints an error. This is the V8 version of Node 26. */
 const testedVersion = '14.6.'
@@ -21,7 +24,7 @@ const testedVersion = '14.6.'
 export function heapFlagsFor(version: string, nodeArguments: readonly string[], cores: number): string[] {
   if (!version.startsWith(testedVersion)) return []
   const nameOf = (flag: string) => flag.replaceAll('_', '-').replace(/^--(no-?)?|=.*$/g, '')
-  const flags = cores === 1 ? [...memoryFlags, oneThread] : memoryFlags
+  const flags = [countBuffers, ...(cores === 1 ? singleCore : severalCores)]
   return flags.filter((flag) => !nodeArguments.map(nameOf).includes(nameOf(flag)))
 }
 

@@ -24,3 +24,8 @@ test('only a machine with a single core limits the collector to one thread', () 
   const isLimited = (cores) => heapFlagsFor('14.6.202', [], cores).includes('--optimize-gc-for-battery')
   assert.deepEqual([1, 2, 64].map(isLimited), [true, false, false])
 })
+
+test('the heap may grow by 150% between collections, and by 120% on a single core', () => {
+  const growthOf = (cores) => /growing-percent=(\d+)/.exec(heapFlagsFor('14.6.202', [], cores).join())?.[1]
+  assert.deepEqual([1, 2, 64].map(growthOf), ['120', '150', '150'])
+})
