@@ -91,11 +91,14 @@ export class DiseqTarget implements Target {
     })
   }
 
-  /** Metrics summed over all nodes that report them. */
+  /** Metrics summed over all nodes that report them.
+   *  @throws if a node is too busy to, because its counters would then be in one sum and not in the next. */
   async counters(): Promise<Record<string, number>> {
     const sums: Record<string, number> = {}
     // Together, so that busy nodes do not lengthen a stage one after another.
     for (const reply of await Promise.all(this.#pools.map((pool) => pool.request('/metrics')))) {
+      if (reply.status === 429 || reply.status >= 500)
+        throw new Error(`/metrics responded with ${reply.status}`)
       if (reply.status !== 200) continue
       for (const line of reply.body.toString().split('\n')) {
         const [, name, value] = /^([a-z][a-z0-9_]*(?:\{[^}]*\})?) ([0-9.e+]+)$/.exec(line) ?? []

@@ -98,7 +98,7 @@ export async function runStage(
   const start = await snapshot(target, following.seen)
   const residentMax = new Map<number, number>()
   while (nowMs() < start.atMs + options.durationMs && following.failure === undefined) {
-    await pause(Math.min(sampleMs, start.atMs + options.durationMs - nowMs()))
+    await pause(Math.max(0, Math.min(sampleMs, start.atMs + options.durationMs - nowMs())))
     for (const { pid } of target.processes) {
       const residentBytes = usageOf(pid)?.residentBytes ?? 0
       residentMax.set(pid, Math.max(residentMax.get(pid) ?? 0, residentBytes))
@@ -154,7 +154,7 @@ export async function runStage(
         ? undefined
         : (end.loopback - start.loopback) / Math.max(1, finalCount),
     stealShare: stealShareOf(start.machine, end.machine),
-    counters: grown(start.counters, end.counters),
+    counters: start.counters && end.counters ? grown(start.counters, end.counters) : {},
   }
 }
 
@@ -166,11 +166,12 @@ interface Snapshot {
   readonly machine: MachineTime | undefined
   readonly blocks: number
   readonly bytes: number
-  readonly counters: Readonly<Record<string, number>>
+  /** Undefined if they could not be read. */
+  readonly counters: Readonly<Record<string, number>> | undefined
 }
 
 async function snapshot(target: Target, seen: { blocks: number; bytes: number }): Promise<Snapshot> {
-  const counters = await (target.counters?.() ?? Promise.resolve({})).catch(() => ({}))
+  const counters = await target.counters?.().catch(() => undefined)
   const usage = new Map<number, Usage>()
   for (const { pid } of target.processes) {
     const used = usageOf(pid)

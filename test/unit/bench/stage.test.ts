@@ -10,14 +10,17 @@ import { diseq } from '../../support/operators.ts'
 import { defer } from '../../support/scope.ts'
 
 /** The URL of a node that finalizes its first message this many times, and every other once. */
-async function aNode(t: TestContext, copiesOfFirst: number): Promise<string> {
+async function aNode(t: TestContext, copiesOfFirst: number, scrapeStatuses: number[] = []): Promise<string> {
   let stream: ServerResponse | undefined
+  let syncs = 1_000
   let copies = copiesOfFirst
   const server = createServer(async (request, response) => {
     if (request.url === '/v1/stream') {
       stream = response
       return response.flushHeaders()
     }
+    if (request.url === '/metrics')
+      return void response.writeHead(scrapeStatuses.shift() ?? 404).end(`syncs ${syncs++}\n`)
     response.statusCode = request.method === 'POST' ? 202 : 404
     for (const message of request.method === 'POST' ? [await json(request)].flat() : []) {
       stream?.write(`event: block\ndata: ${JSON.stringify({ messages: Array(copies).fill(message) })}\n\n`)
@@ -41,6 +44,12 @@ test('a stage counts a message that is never final as missing', async (t) => {
   const { missing, doubled } = await stageAt(await aNode(t, 0), 100)
   assert.ok(missing >= 1)
   assert.equal(doubled, 0)
+})
+
+test('a stage reports no counters if its first scrape fails', async (t) => {
+  const countersOf = async (...statuses: number[]) =>
+    (await stageAt(await aNode(t, 1, statuses), 100)).counters
+  assert.deepEqual([await countersOf(200, 200), await countersOf(503, 200)], [{ syncs: 1 }, {}])
 })
 
 test('diseq bench fails if a message is final twice, and passes if each is final once', async (t) => {
