@@ -3,9 +3,8 @@
 // where a validator had left and eras had begun, format 7 of 1479cd2, format 8 of 123d01bf, with a value file, and format 9 of
 // release 0.5.0, with a submission log.
 import assert from 'node:assert/strict'
-import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
-import { dirname, join } from 'node:path'
-import { type TestContext, test } from 'node:test'
+import { readFileSync } from 'node:fs'
+import { test } from 'node:test'
 import { gunzipSync } from 'node:zlib'
 import { checkHome } from '../../../src/check/check.ts'
 import { type HomeView, inspectHome } from '../../../src/check/inspect.ts'
@@ -28,6 +27,7 @@ import { decodeVersion } from '../../../src/storage/records.ts'
 import type { MessageId } from '../../../src/types/index.ts'
 import { succeeds } from '../../support/backups.ts'
 import { settle } from '../../support/chains/indexed-node.ts'
+import { unpackFiles } from '../../support/packed-files.ts'
 import { defer, tempDir } from '../../support/scope.ts'
 
 interface OldHomes {
@@ -45,22 +45,13 @@ interface OldHomes {
   readonly proofs: { readonly finality: object; readonly namespace: object; readonly sets?: object }
 }
 
-function unpack(t: TestContext, old: OldHomes, state: 'stopped' | 'killed'): string {
-  const home = tempDir(t)
-  for (const [path, content] of Object.entries(old.homes[state])) {
-    mkdirSync(dirname(join(home, path)), { recursive: true })
-    writeFileSync(join(home, path), content, 'base64')
-  }
-  return home
-}
-
 for (const format of [5, 6, 7, 8, 9]) {
   const packed = readFileSync(new URL(`../../data/homes-of-format-${format}.json.gz`, import.meta.url))
   const old = JSON.parse(gunzipSync(packed).toString()) as OldHomes
 
   for (const state of ['stopped', 'killed'] as const) {
     test(`a home of format ${format} whose node was ${state} has its tip, pool, peers and signing record`, async (t) => {
-      const home = unpack(t, old, state)
+      const home = unpackFiles(t, old.homes[state])
       const { genesis: _, ...view } = await inspectHome(home)
       const { record, ...rest } = old.views[state]
       // Later builds report more about a home, and keep the signatures of more heights.
@@ -75,7 +66,7 @@ for (const format of [5, 6, 7, 8, 9]) {
     })
 
     test(`a node goes on with a home of format ${format} that was ${state}: trie, messages and peers`, async (t) => {
-      const home = unpack(t, old, state)
+      const home = unpackFiles(t, old.homes[state])
       const paths = homePaths(home)
       const { genesis } = readIdentity(home)
       const level = await LevelStore.open(paths.database)
@@ -132,13 +123,13 @@ for (const format of [5, 6, 7, 8, 9]) {
 
   test(`a backup of a killed home of format ${format} restores its chain`, async (t) => {
     const [backup, home] = [tempDir(t), tempDir(t)]
-    await succeeds('backup', backup, '--home', unpack(t, old, 'killed'), '--database')
+    await succeeds('backup', backup, '--home', unpackFiles(t, old.homes.killed), '--database')
     await succeeds('restore', backup, '--home', home)
     assert.deepEqual(await checkHome({ home }), { problems: [], height: old.views.killed.tip.height })
   })
 
   test(`proofs made from a home of format ${format} are those that its own build made`, async (t) => {
-    const home = unpack(t, old, 'stopped')
+    const home = unpackFiles(t, old.homes.stopped)
     const identity = readIdentity(home)
     const { genesis } = identity
     const level = await LevelStore.open(homePaths(home).database)
