@@ -1,14 +1,18 @@
 // Companies launch a network by an earlier release's own launch page, and upgrade it under load and across eras.
 import { execFileSync } from 'node:child_process'
 import { basename } from 'node:path'
+import type { TestContext } from 'node:test'
 import { Consortium, founders, lacksRestic, launchPage } from '../support/consortium/consortium.ts'
 import { events } from '../support/consortium/events.ts'
+import type { Server } from '../support/consortium/server.ts'
 import { lacksHosts } from '../support/manual/hosts.ts'
 import { launchSteps, root, type Step, stepsIn } from '../support/manual/steps.ts'
 import { testWithReleases } from '../support/programs/earlier-release.ts'
 import { waitFor } from '../support/wait.ts'
 
 const home = '--home /var/lib/diseq'
+const cast = { anna: 'anna', ben: 'ben', dan: 'dan' }
+const skip = lacksHosts() || lacksRestic()
 
 /** The page's numbered steps, without the line that would install this checkout. */
 function launchStepsOf(commit: string): Step[] {
@@ -16,35 +20,71 @@ function launchStepsOf(commit: string): Step[] {
   return stepsIn(page.replace(/^## \D[\s\S]*/m, '').replace(/^npm install .*\n/m, ''), launchPage)
 }
 
+async function launch(t: TestContext, release: string): Promise<Consortium> {
+  const consortium = await Consortium.open(t)
+  for (const name of founders) consortium.manual.machine(name).installRelease(release)
+  await consortium.launch(launchStepsOf(basename(release)))
+  return consortium
+}
+
+/** Stops a node for half an era, and starts it with this checkout, after the commands of the upgrade notes. */
+async function upgrade(consortium: Consortium, server: Server, ...commands: string[]): Promise<void> {
+  await server.type('systemctl stop diseq')
+  const other = consortium.server(server.machine.name === 'anna' ? 'ben' : 'anna')
+  const { finalHeight } = await other.status()
+  await waitFor('the others go on', async () => {
+    await consortium.load.send(other)
+    return (await other.status()).finalHeight > finalHeight + 24
+  })
+  for (const command of [
+    'export DISEQ_HOME=/var/lib/diseq',
+    'npm install -g ./diseq.tgz',
+    ...commands,
+    'diseq service install',
+  ])
+    await server.type(command)
+  await server.type(`diseq status ${home}`, 'voting key signing')
+}
+
+testWithReleases(
+  "a consortium upgrades in turn under load, and restores a server from the release's own backup",
+  async (t, release) => {
+    const consortium = await launch(t, release)
+    for (const name of ['anna', 'ben', 'cleo']) {
+      await consortium.assertWell()
+      await upgrade(consortium, consortium.server(name))
+    }
+    await consortium.assertWell()
+    await consortium.server('dan').type('systemctl start diseq-backup')
+    await events['a server is lost'](consortium, cast)
+    await consortium.assertWell()
+    t.diagnostic(consortium.load.summary)
+  },
+  { from: '0.7.0', skip },
+)
+
 testWithReleases(
   'a consortium upgrades in turn under load, stays closed, and can then restore a backup',
   async (t, release) => {
-    const consortium = await Consortium.open(t)
-    for (const name of founders) consortium.manual.machine(name).installRelease(release)
-    await consortium.launch(launchStepsOf(basename(release)))
+    const consortium = await launch(t, release)
     for (const [name, server] of consortium.servers)
       await server.type(`diseq accounts set ${name} --namespace '${name}/*' --namespace 'shared/*' ${home}`)
 
     for (const server of consortium.servers.values()) {
       await consortium.assertWell({ hasMonitorTokens: false })
-      await server.type('systemctl stop diseq')
-      const other = consortium.server(server.machine.name === 'anna' ? 'ben' : 'anna')
-      const { finalHeight } = await other.status()
-      await waitFor('the others go on', async () => {
-        await consortium.load.send(other)
-        return (await other.status()).finalHeight > finalHeight + 24
-      })
-      await server.type(`npm install -g ./diseq.tgz\ndiseq accounts set prometheus --monitor ${home}`)
-      await server.type("echo 'blockIntervalMs: 200' >> /var/lib/diseq/config.yaml")
-      await server.type('diseq service install')
-      await server.type(`diseq status ${home}`, 'voting key signing')
+      await upgrade(
+        consortium,
+        server,
+        `diseq accounts set prometheus --monitor ${home}`,
+        "echo 'blockIntervalMs: 200' >> /var/lib/diseq/config.yaml",
+      )
     }
     await consortium.assertWell()
 
     await consortium.take(launchSteps('dan', [7, 8]))
-    await events['a server is lost'](consortium, { anna: 'anna', ben: 'ben', dan: 'dan' })
+    await events['a server is lost'](consortium, cast)
     await consortium.assertWell()
     t.diagnostic(consortium.load.summary)
   },
-  { from: '0.6.0', to: '0.6.0', skip: lacksHosts() || lacksRestic() },
+  { from: '0.6.0', to: '0.6.0', skip },
 )

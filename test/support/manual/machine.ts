@@ -95,7 +95,8 @@ export class Machine {
 
   /** Makes `diseq` the release in this folder, until somebody types `npm install -g`. */
   installRelease(folder: string): void {
-    symlinkSync(folder, join(this.folder, '.release'))
+    mkdirSync(join(this.folder, '.release'))
+    symlinkSync(folder, join(this.folder, '.release', 'diseq'))
   }
 
   /** Address that the running node printed for its peers. */

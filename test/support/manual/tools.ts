@@ -23,15 +23,15 @@ fi
 export NODE_OPTIONS="$NODE_OPTIONS "'${quickImports}'
 main='${commandFile}'
 [ "$1 $2" = 'service backup' ] || [ "$1" != service ] || main='${serviceFile}'
-[ ! -e .release ] || main=.release/src/cli/main.ts
+[ ! -e .release ] || main=.release/diseq/src/cli/main.ts
 exec node ${preload === undefined ? '' : `--import '${preload.href}'`} "$main" "$@"`,
     'diseq-verify': `exec '${pythonVerifier}' "$@"`,
     ...(existsSync(cachedPython) && { python3: `exec '${cachedPython}' "$@"` }),
     npx: 'exec "$@"',
     npm: `case "$1" in
   start) shift; [ "$1" != -- ] || shift; exec diseq devnet "$@" ;;
-  install) rm -f .release ;;
-  root) echo "$PWD/node_modules" ;;
+  install) rm -rf .release ;;
+  root) [ -e .release ] && echo "$PWD/.release" || echo "$PWD/node_modules" ;;
 esac`,
     // Programs for root, on the machine's own folder.
     useradd: 'mkdir -p var/lib etc/systemd/system',
