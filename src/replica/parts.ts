@@ -147,8 +147,11 @@ function createPoolParts(options: ReplicaOptions, common: CommonParts) {
   const validation = { genesis, head, store, clock, verifySigned, fewestEraBlocks }
   const { blockIntervalMs: intervalMs = 0 } = settings
   const onChange = (): void => poolWork.notify()
+  const onHeightDue = (): void => submissions.onHeightDue()
   const rest =
-    intervalMs > 0 ? new BlockRest({ intervalMs, core, mempool, sets, clock, onChange }) : undefined
+    intervalMs > 0
+      ? new BlockRest({ intervalMs, core, mempool, sets, clock, onChange, onHeightDue })
+      : undefined
   const poolWork = new PoolWork({ mempool, inputs, rest })
   const orphans = new Orphans({ mempool, batches })
   const admission = new PoolAdmission({ ...validation, mempool, orphans, batches, core, poolWork, onFatal })

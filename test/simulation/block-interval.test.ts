@@ -92,6 +92,12 @@ test('a message right after a block waits for the block interval, and no longer'
   assert.ok(maxMs > 160 && maxMs < 210, `${maxMs} ms`)
 })
 
+test('a message that a sole validator logs during a rest is in the next block', async () => {
+  const submissions = load(100, 2).map(({ atMs }) => sent(atMs, 0))
+  const { maxMs } = await measure([200], submissions)
+  assert.ok(maxMs < 225, `${maxMs} ms`)
+})
+
 const large = (node: number): Submission => ({
   atMs: startMs + 100,
   node,

@@ -1,5 +1,5 @@
 // When a node publishes acknowledged messages as a batch: at once if it has published nothing in the last half block
-// interval, and otherwise with its next vote or when that time ends.
+// interval, and otherwise with its next vote, at the end of its rest (block-rest.ts), or when that time ends.
 //
 // Every batch costs every node signature checks and writes, and more than a few per block gain nothing. A batch that
 // goes with a vote is final soonest, because it arrives just before the validators list their batches for the next block.
@@ -8,7 +8,7 @@ import type { BlockInterval, Clock } from '../ports.ts'
 
 export interface BatchTimerOptions {
   readonly clock: Clock
-  /** The shortest time between batches, except for those that go with a vote. */
+  /** The shortest time between batches, except for those that go with a vote or end a rest. */
   readonly spacingMinMs: number
   readonly blockPace: BlockInterval
   readonly rest?: { readonly isResting: boolean } | undefined

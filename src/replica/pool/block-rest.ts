@@ -19,6 +19,8 @@ interface BlockRestOptions {
   readonly clock: Pick<Clock, 'schedule'>
   /** Called when a rest starts or runs out. */
   readonly onChange: () => void
+  /** Called just before a rest runs out, if it has delayed the current height. */
+  readonly onHeightDue: () => void
 }
 
 /** The first `free` excess misses are chance. The rest then shrinks evenly, to nothing at `max`. That takes at most
@@ -48,7 +50,7 @@ export class BlockRest {
 
   /** Call with each output of the core. */
   onOutput(output: Output): void {
-    const { intervalMs, core, clock, onChange } = this.#options
+    const { intervalMs, core, clock, onChange, onHeightDue } = this.#options
     const height = heightBeingDecided(output)
     if (height === undefined || height <= this.#height || core.context.voters.self === undefined) return
     this.#height = height
@@ -56,6 +58,7 @@ export class BlockRest {
     const { free, max } = excessMisses
     const restMs = intervalMs * Math.min(1, (max - this.#excess) / (max - free))
     this.#cancel = clock.schedule(Math.ceil(restMs), () => {
+      if (this.delaysHeight) onHeightDue()
       this.#cancel = undefined
       onChange()
     })

@@ -170,6 +170,12 @@ export class Submissions {
     this.#publishLog(voteMaxMs)
   }
 
+  /** Call before this validator lists its batches after a rest. Logged messages would otherwise miss that block, and wait
+   *  for another rest. */
+  onHeightDue(): void {
+    this.#publishLog()
+  }
+
   /** Call before the network stops. Logged messages would otherwise wait until this node runs again. */
   onStopping(): void {
     this.#publishLog()

@@ -22,6 +22,11 @@ export default [
     killedBy: 'a block that is full does not wait for the block interval',
   },
   {
+    name: 'rest-ends-without-the-log',
+    patch: { file: 'replica/pool/block-rest.ts', from: 'if (this.delaysHeight) onHeightDue()', to: '' },
+    killedBy: 'a message that a sole validator logs during a rest is in the next block',
+  },
+  {
     name: 'rest-never-shortened',
     patch: { file: 'replica/pool/block-rest.ts', from: 'this.#excess + missed - tolerated', to: '0' },
     killedBy: 'with mixed block intervals, every validator is in most blocks',

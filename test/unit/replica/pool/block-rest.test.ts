@@ -24,3 +24,21 @@ test('a validator that blocks leave out stops resting before it is demoted, and 
       assert.deepEqual([restsMs[3], restsMs[absenceWindowBlocks - 2], restsMs.at(-1)], [200, 0, 200])
     }
 })
+
+test('a rest announces the next height before it ends, unless the last block has taken longer', () => {
+  const eventsAt = (height: number) => {
+    const events: string[] = []
+    const timers: (() => void)[] = []
+    const rest = new BlockRest({
+      intervalMs: 50,
+      core: { context: { height, voters: { self: 0 } } },
+      clock: { schedule: (_: number, run: () => void) => timers.push(run) },
+      onChange: () => events.push(rest.isResting ? 'start' : 'end'),
+      onHeightDue: () => events.push('due'),
+    } as never)
+    rest.onOutput({ kind: 'arm-timer', timer: { kind: 'view', height: 1, view: 0 }, growth: 0 })
+    timers[0]()
+    return events.join()
+  }
+  assert.deepEqual([eventsAt(2), eventsAt(1)], ['start,due,end', 'start,end'])
+})
