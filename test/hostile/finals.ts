@@ -1,4 +1,5 @@
 // Reads the sequence from the nodes during a run: every block once, from the first node that has it.
+import { AssertionError } from 'node:assert'
 import { blocksOf } from '../support/chains.ts'
 import type { TestbedNode } from './testbed.ts'
 
@@ -29,7 +30,10 @@ export class Finals {
     for (const node of this.#nodes) {
       if (!node.isRunning) continue
       // Also reads the last known block again, which would reveal a node on another chain.
-      const blocks = await blocksOf(node, Math.max(1, this.height)).catch(() => [])
+      const blocks = await blocksOf(node, Math.max(1, this.height)).catch((error) => {
+        if (error instanceof AssertionError) this.#problems.push(`${node.name}: ${error.message}`)
+        return []
+      })
       for (const { height, id, messages } of blocks) {
         const known = this.#blockIds[height - 1]
         if (known !== undefined) {

@@ -1,4 +1,5 @@
 // Sends a steady stream of messages to the running nodes, in all possible ways, and remembers the accepted ones.
+import { AssertionError } from 'node:assert'
 import { randomBytes } from 'node:crypto'
 import { idOf } from './chains.ts'
 import { isLong } from './extent.ts'
@@ -13,7 +14,7 @@ export const lightLoad = { perSecond: isLong ? 40 : 4 }
 export interface Load {
   /** Ids of messages answered 202 or [Ok], which the network must not lose. */
   readonly accepted: ReadonlySet<string>
-  /** Resolves when every request is answered. */
+  /** Resolves when every request is answered. Rejects if a reply did not match the API's description. */
   stop(): Promise<void>
 }
 
@@ -25,6 +26,7 @@ export function startLoad(
   const accepted = new Set<string>()
   const underWay = new Set<Promise<void>>()
   let count = 0
+  let mismatch: AssertionError | undefined
   const timer = setInterval(() => {
     if (underWay.size >= underWayMax) return
     const targets = nodes()
@@ -36,7 +38,9 @@ export function startLoad(
         if (id !== undefined) accepted.add(id)
       })
       // A killed node answers nothing and promises nothing.
-      .catch(() => undefined)
+      .catch((error) => {
+        if (error instanceof AssertionError) mismatch ??= error
+      })
       .finally(() => underWay.delete(request))
     underWay.add(request)
   }, 1_000 / perSecond)
@@ -47,6 +51,7 @@ export function startLoad(
     stop: async () => {
       clearInterval(timer)
       await Promise.all(underWay)
+      if (mismatch !== undefined) throw mismatch
     },
   }
 }

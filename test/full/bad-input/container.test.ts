@@ -19,7 +19,7 @@ test('an overloaded validator stays below 800 MiB of 1 GB, votes, and serves pro
   const figures = await overload({ ...mix, isHalted: false, limitMiB: 1_024 })
   t.diagnostic(JSON.stringify(figures))
   assertSurvived(figures)
-  assert.ok(figures.peakMiB < 800)
+  assert.ok(figures.peakMiB > 0 && figures.peakMiB < 800)
   assert.ok(figures.chain.slowestWriteMs < 2 * starvedMs)
 })
 

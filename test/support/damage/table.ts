@@ -86,7 +86,7 @@ const leafKey = (text: string) => Buffer.from(dataKey(Buffer.from(text)), 'hex')
 const leaf =
   (text: string, offset: number): Place =>
   (bytes) =>
-    bytes.lastIndexOf(leafKey(text)) + offset
+    bytes.includes(leafKey(text)) ? bytes.lastIndexOf(leafKey(text)) + offset : -1
 const latest: Place = (bytes, round) => bytes.indexOf(latestTexts(round)[1]?.slice(700, 720) ?? '')
 const large = (height: number) => first(textOf(`large ${height}`, 100_000).slice(50_000, 50_020))
 /** In the record of a namespace's newest positions. LevelDB's suffix of its key starts with 1, and only its copy follows. */

@@ -16,6 +16,7 @@ import type { Testbed, TestbedNode } from '../../hostile/testbed.ts'
 import { Watch } from '../../hostile/watch.ts'
 import { assertOneSequence } from '../../support/chains.ts'
 import { Load as ConsortiumLoad } from '../../support/consortium/load.ts'
+import { startLoad } from '../../support/load.ts'
 import { NodeHttp } from '../../support/node-http.ts'
 import { Random } from '../../support/random.ts'
 import { defer, tempDir } from '../../support/scope.ts'
@@ -127,6 +128,14 @@ testPlanted(
         ledger.addCertificate({ ...certificate, signatures: [{ validator: 1 }] } as never, 'wire')
       },
       /signed twice/,
+    ],
+    "blocks that do not match the API's description": [
+      ({ second }) => {
+        const json = second.json.bind(second)
+        second.json = async (path) =>
+          path.startsWith('/v1/blocks') ? assert.fail('no such field') : json(path)
+      },
+      /no such field/,
     ],
     'a node that exits': [({ second }) => Object.assign(second, { ending: 1 }), /ended by itself/],
     evidence: [({ second }) => second.evidence.push({}), /holds evidence/],
@@ -274,4 +283,15 @@ test('a run in which something did not happen does not pass', () => {
     [{ watch: { ledger: { size: 7 } } }, /7 signatures/],
   ] as const
   for (const [changes, report] of lacks) assert.throws(() => check(changes), report)
+})
+
+test("a load ignores a killed node, but not a reply that does not match the API's description", async (t) => {
+  const stopAfter = async (error: Error) => {
+    const post = t.mock.fn(() => Promise.reject(error))
+    const load = startLoad(() => [{ post } as never], { perSecond: 1_000 })
+    await waitFor('it has sent', () => post.mock.callCount() > 0)
+    await load.stop()
+  }
+  await stopAfter(new TypeError('fetch failed'))
+  await assert.rejects(stopAfter(new assert.AssertionError({ message: 'no such field' })), /no such field/)
 })
