@@ -13,11 +13,11 @@ import { plainDeployment } from './deployment.ts'
 import { fakeTimeLibrary, writeOffset } from './fake-time.ts'
 import { fill, free } from './filler.ts'
 import type { FaultKind, Manifest } from './manifest.ts'
+import { stopLimitMs } from './stop-limit.ts'
 import type { CreateTestbed, LinkRule, Testbed, TestbedNode } from './testbed.ts'
 
 const [httpPort, p2pPort] = [8080, 9080]
 const startTimeoutMs = 60_000
-const stopTimeoutS = 20
 const pollIntervalMs = 500
 const table = 'hostile'
 
@@ -216,7 +216,7 @@ class ContainerNode extends NodeHttp implements TestbedNode {
 
   async stop(): Promise<void> {
     if (!this.poll().isRunning) return
-    await engineLater('stop', '--time', String(stopTimeoutS), this.#container)
+    await engineLater('stop', '--time', String(stopLimitMs / 1_000), this.#container)
     const { ending } = this.poll()
     if (ending !== 0) throw new Error(`${this.name} did not stop cleanly: ${ending}\n${this.tail(40)}`)
   }

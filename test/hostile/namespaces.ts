@@ -18,11 +18,10 @@ import { LinkFilters } from './link-filters.ts'
 import type { FaultKind, Manifest } from './manifest.ts'
 import { limitMemory, type MemoryLimit } from './memory-limit.ts'
 import { RemoteSigner } from './remote-signer.ts'
+import { withinStopLimit } from './stop-limit.ts'
 import type { CreateTestbed, TestbedNode } from './testbed.ts'
 
 const mebibyte = 2 ** 20
-/** The shipped units and manifests kill a node that takes longer to stop. */
-const stopMaxMs = 20_000
 
 /** Other users can become root inside a user namespace, if the system allows it. */
 const userFlags = process.getuid?.() === 0 ? [] : ['--user', '--map-root-user']
@@ -162,11 +161,8 @@ class NamespaceNode extends NodeProcess implements TestbedNode {
     return super.post(path, body, { ...this.#credentials, ...headers })
   }
 
-  override async stop(): Promise<void> {
-    const startedAt = performance.now()
-    await super.stop()
-    const tookMs = Math.round(performance.now() - startedAt)
-    if (tookMs > stopMaxMs) throw new Error(`${this.name} took ${tookMs} ms to stop:\n${this.tail(20)}`)
+  override stop(): Promise<void> {
+    return withinStopLimit(this, () => super.stop())
   }
 
   async pause(): Promise<void> {

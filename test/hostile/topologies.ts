@@ -3,19 +3,12 @@
 import assert from 'node:assert/strict'
 import { randomBytes } from 'node:crypto'
 import { readFileSync } from 'node:fs'
-import { setTimeout as sleep } from 'node:timers/promises'
-import type { NodeStatus } from '../../src/client/index.ts'
 import { homePaths } from '../../src/home/home-paths.ts'
 import type { NodeProcess } from '../support/node-process.ts'
 import type { TestScope } from '../support/scope.ts'
-import { waitFor } from '../support/wait.ts'
 import { initPods, podEnvironment } from './kubernetes.ts'
 import { Lab } from './lab.ts'
-
-/** Longer than a heartbeat is valid, and than a peer may be silent. */
-const idleMs = 12_000
-/** Well below the minute that a validator waits when it hears of no quorum. */
-const recoveryMs = 45_000
+import { allWell, finalEverywhere, raises, started, statusOf } from './topology-checks.ts'
 
 export const topologies: Readonly<Record<string, (scope: TestScope) => Promise<void>>> = {
   'validators behind NAT': async (scope) => {
@@ -143,48 +136,6 @@ export const topologies: Readonly<Record<string, (scope: TestScope) => Promise<v
   },
 }
 
-function statusOf(node: NodeProcess): Promise<NodeStatus> {
-  return node.json<NodeStatus>('/v1/status')
-}
-
-/** What is wrong with a node; empty if nothing is. The disk belongs to the machine, not to the topology. */
-async function problemsOf(node: NodeProcess): Promise<string[]> {
-  const { isReady, reason, health, alarms = [] } = await statusOf(node)
-  return [
-    ...(isReady ? [] : [`${node.name}: ${reason}`]),
-    ...(health?.sentence.includes('All validators online') ? [] : [`${node.name}: ${health?.sentence}`]),
-    ...alarms
-      .filter(({ name }) => name !== 'DiseqDiskNearlyFull')
-      .map(({ problem }) => `${node.name}: ${problem}`),
-  ]
-}
-
-async function allWell(nodes: readonly NodeProcess[], timeoutMs = recoveryMs): Promise<void> {
-  const isWell = async () => {
-    const problems = (await Promise.all(nodes.map(problemsOf))).flat()
-    if (problems.length > 0) throw new Error(problems.join('; '))
-    return true
-  }
-  await waitFor('every node is ready and has no alarm', isWell, { timeoutMs })
-}
-
-/** Starts the nodes, and checks that they become healthy and stay so while the chain is idle. */
-async function started(nodes: readonly NodeProcess[]): Promise<readonly NodeProcess[]> {
-  await Promise.all(nodes.map((node) => node.start()))
-  await allWell(nodes)
-  for (const until = performance.now() + idleMs; performance.now() < until; await sleep(1_000))
-    assert.deepEqual((await Promise.all(nodes.map(problemsOf))).flat(), [])
-  return nodes
-}
-
-async function raises(node: NodeProcess, alarm: string, timeoutMs: number): Promise<void> {
-  const isRaised = async () => {
-    const { isReady, alarms = [] } = await statusOf(node)
-    return !isReady && alarms.some(({ name }) => name === alarm)
-  }
-  await waitFor(`${node.name} raises ${alarm}`, isRaised, { timeoutMs })
-}
-
 /** Kills and restarts each node of a path while a message is on its way. @param path from the most remote node on. */
 async function survivesRestarts(nodes: readonly NodeProcess[], path: readonly NodeProcess[]): Promise<void> {
   const [entry = assert.fail()] = path
@@ -213,15 +164,4 @@ async function send(node: NodeProcess, sizeBytes = 32, count = 1): Promise<strin
   const { status, text } = await node.post('/v1/messages', messages)
   assert.equal(status, 202, text)
   return text.match(/[0-9a-f]{64}/g)?.at(-1) ?? assert.fail(text)
-}
-
-async function finalEverywhere(
-  id: string,
-  nodes: readonly NodeProcess[],
-  timeoutMs = recoveryMs,
-): Promise<void> {
-  for (const node of nodes) {
-    const isFinal = async () => (await node.json<{ state: string }>(`/v1/messages/${id}`)).state === 'final'
-    await waitFor(`the message is final at ${node.name}`, isFinal, { timeoutMs })
-  }
 }

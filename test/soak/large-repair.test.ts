@@ -9,7 +9,7 @@ import { dataKey } from '../../src/proofs/index.ts'
 import { finalize, waitForMesh } from '../support/cluster.ts'
 import { ask } from '../support/damage/ask.ts'
 import { manyMessages, nodesIn, proofQuestion, writeChain } from '../support/damage/homes.ts'
-import { metricsOf } from '../support/damage/table.ts'
+import { metricsOf } from '../support/damage/outcome.ts'
 import { tempDir } from '../support/scope.ts'
 import { waitFor } from '../support/wait.ts'
 

@@ -4,7 +4,6 @@ import assert from 'node:assert/strict'
 import {
   closeSync,
   cpSync,
-  existsSync,
   openSync,
   readdirSync,
   readFileSync,
@@ -20,8 +19,6 @@ import { homePaths } from '../../../src/home/home.ts'
 import { dataKey } from '../../../src/proofs/index.ts'
 import { liveFilesOf, parseLog } from '../../../src/storage/leveldb/log.ts'
 import { finalize, waitForMesh } from '../cluster.ts'
-import { metricIn } from '../metric.ts'
-import type { NodeProcess } from '../node-process.ts'
 import { defer, type TestScope, tempDir } from '../scope.ts'
 import { waitFor } from '../wait.ts'
 import { ask } from './ask.ts'
@@ -36,6 +33,7 @@ import {
   type Template,
   textOf,
 } from './homes.ts'
+import { type Outcome, outcomeOf, settle } from './outcome.ts'
 
 export const damages = [
   'bit in a key',
@@ -54,11 +52,6 @@ export interface Cell {
   readonly validators: 1 | 4
   readonly moment: 'startup' | 'running'
 }
-
-/** `repaired`: that part alone, and the node stayed online. `restart`: it rebuilt all tries while offline. `rebuilt`: it
- *  rebuilt its database. `error`: no copy of the data exists; requests for it fail, and the node raises an alarm.
- *  `waits`: it repaired nothing, and read everything once the errors had ended. */
-export type Outcome = 'waits' | 'repaired' | 'restart' | 'rebuilt' | 'error'
 
 /** Finds an offset in a file; negative if the file has no such place.
  *  @param round names the messages that were sent last. */
@@ -225,7 +218,6 @@ export class Table {
     }
     await ask(damaged, questions)
     const isIntact = await settle(damaged, peers.length === 0, () => ask(damaged, questions))
-    const log = damaged.log.join('\n')
     if (!isIntact) {
       const failed = await ask(damaged, questions)
       // Unless it lacks its latest blocks, the node serves the rest and keeps voting.
@@ -235,63 +227,14 @@ export class Table {
       assert.equal(cell.outcome ?? 'error', 'error', damaged.tail(20))
       return 'error'
     }
-    const hasRepaired = /corrupted|pages are missing/.test(log)
-    // A truncated log looks like one that a crash has cut short.
-    if (cell.damage !== 'EIO' && (cell.file !== 'LevelDB log' || cell.damage !== 'truncated'))
-      assert(hasRepaired, 'the damage went unnoticed')
+    const outcome = outcomeOf(cell, damaged.log.join('\n'))
     await finalize('after the damage', damaged, all)
     await Promise.all(all.map((node) => node.stop()))
     // Replaying a closed trie takes longer than the rest of the cell.
     if (files[cell.file].chain !== 'forest')
       assert.deepEqual((await checkHome({ home })).problems, [], damaged.tail(20))
-    if (cell.damage === 'EIO' && !hasRepaired) return 'waits'
-    if (/the database is corrupted; rebuilding/.test(log)) return 'rebuilt'
-    return /rebuilding (them|the trie) from/.test(log) ? 'restart' : 'repaired'
+    return outcome
   }
-}
-
-export async function metricsOf(node: NodeProcess): Promise<(name: string) => number> {
-  const text = await (await fetch(`${node.url}/metrics`)).text()
-  return (name) => metricIn(text, name)
-}
-
-/** Waits until the scrub has read everything since the damage, and nothing changes any more. Restarts a node that the
- *  kernel killed for reading past the end of a mapped table. @returns false if the node raises its alarm for good. */
-async function settle(
-  node: NodeProcess,
-  isAlone: boolean,
-  askAll: () => Promise<string[]>,
-): Promise<boolean> {
-  let since = { state: '', passes: 0 }
-  const outcome = await waitFor('the node has repaired what it can', async () => {
-    if (!node.isRunning) {
-      assert.equal(node.ending, 'SIGBUS', node.tail(20))
-      await node.start()
-    }
-    const status = await node.json<{
-      startedAt: number
-      finalHeight: number
-      isReady: boolean
-      signing: { code: string }
-      alarms: { name: string }[]
-    }>('/v1/status')
-    const metric = await metricsOf(node)
-    const [passes, unrepaired] = [metric('diseq_storage_scrubs_total'), metric('diseq_storage_unrepaired')]
-    const state = `${status.startedAt} ${status.finalHeight} ${status.isReady} ${unrepaired}`
-    if (state !== since.state) since = { state, passes }
-    if (passes < since.passes + 2) return false
-    // Only its signing record knows of the blocks that a truncated log held.
-    if (isAlone && status.signing.code === 'blocks-missing') return !status.isReady && 'lost'
-    if (unrepaired === 0) {
-      // Without a peer, a database that was not read completely stays until the next block.
-      const isKept = isAlone && node.log.some((line) => line.includes('parts of the corrupted database'))
-      const isDone = status.isReady && (isKept || !existsSync(homePaths(node.home).damagedDatabase))
-      return isDone && (await askAll()).length === 0 && 'intact'
-    }
-    assert(status.alarms.some(({ name }) => name === 'DiseqStorageDamaged'))
-    return isAlone && !JSON.stringify(status.alarms).includes('cannot be read') && 'lost'
-  })
-  return outcome === 'intact'
 }
 
 /** The cells of the table in docs/internals/reliability.md, with the outcome that it states. */
