@@ -80,6 +80,11 @@ export function takeTokenOfHome(home: string, url: string): void {
   }
 }
 
+/** The home's token may only read, and a node refuses with it what it allows an anonymous writer. */
+export function needsAccount(command: Command): boolean {
+  return ['send', 'open', 'account'].includes(command.name())
+}
+
 /** The Authorization header for a node, for requests that bypass fetch. */
 export function authorizationOf(url: string): string | undefined {
   const token = tokenReaders.get(prefixOf(url))?.()

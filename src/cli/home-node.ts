@@ -7,7 +7,7 @@ import { formatHostPort, loadConfig } from '../home/config.ts'
 import { homePaths } from '../home/home-paths.ts'
 import { peerIdOfHome } from '../home/keys.ts'
 import { folder } from './command.ts'
-import { takeTokenOfHome } from './credentials.ts'
+import { authorizationOf, needsAccount, takeTokenOfHome } from './credentials.ts'
 import { Failure } from './errors.ts'
 import { requireHome } from './home-folder.ts'
 
@@ -36,11 +36,17 @@ export function addHomeOfNode(command: Command): Command {
     const { home, node } = called.opts<{ readonly home?: string; readonly node: string | string[] }>()
     if (home === undefined) return
     requireHome(home)
-    useTokenOfHome(home)
+    if (!needsAccount(called) || authorizationOf(addressOfHome(home)) === undefined) useTokenOfHome(home)
     const source = called.getOptionValueSource('node')
     if (source === 'cli' || (source === 'env' && (await isNodeOf(home, String(node))) === true)) return
     await useNodeOfHome(called, home)
   })
+}
+
+/** Call before the credentials are loaded, so that an account's token goes to the node of `--home`. */
+export function defaultToNodeOfHome(command: Command, home: string): void {
+  requireHome(home)
+  if (command.getOptionValue('node') === undefined) command.setOptionValue('node', addressOfHome(home))
 }
 
 /** The running node's address, or else the address in its config.

@@ -3,14 +3,12 @@
 import type { Command } from 'commander'
 import { Client, ClientError } from '../client/index.ts'
 import { defaultNode, folder } from './command.ts'
-import { authorizationOf } from './credentials.ts'
+import { authorizationOf, needsAccount } from './credentials.ts'
 import { shellWord } from './format.ts'
 import { isHome } from './home-folder.ts'
 import { addressOfHome, useTokenOfHome } from './home-node.ts'
 import type { Terminal } from './terminal.ts'
 
-/** The home's token may only read, and a node refuses with it what it allows an anonymous writer. */
-const commandsOfAccounts = ['send', 'open', 'account']
 const timeoutMs = 3_000
 
 /** Points the command at the node of DISEQ_HOME, unless it names a node or one answers at the default address.
@@ -29,8 +27,7 @@ export async function useHomeVariable(command: Command, terminal: Terminal): Pro
     else command.setOptionValue('node', address)
   }
   return () => {
-    if (!commandsOfAccounts.includes(command.name()) && authorizationOf(address) === undefined)
-      useTokenOfHome(home)
+    if (!needsAccount(command) && authorizationOf(address) === undefined) useTokenOfHome(home)
   }
 }
 

@@ -2,7 +2,13 @@
 import { type Command, CommanderError } from 'commander'
 import { softwareVersion } from '../node/version.ts'
 import { type Context, defaultNode } from './command.ts'
-import { addCredentialOptions, keepCredentials, loadCredentials, withoutSecrets } from './credentials.ts'
+import {
+  addCredentialOptions,
+  keepCredentials,
+  loadCredentials,
+  needsAccount,
+  withoutSecrets,
+} from './credentials.ts'
 import { exitCodes, explain, UsageError } from './errors.ts'
 import { formatOutput, formatText } from './format.ts'
 import { helpWidthOf } from './help.ts'
@@ -133,6 +139,8 @@ export async function makeProgram(context: Context, called?: string): Promise<Co
     // A backup creates no file of the home, and a restore and an installation choose the owner themselves.
     if (typeof home === 'string' && !['backup', 'restore', 'install'].includes(command.name()))
       terminal.onExit?.(keepOwner(home))
+    if (typeof home === 'string' && needsAccount(command))
+      (await import('./home-node.ts')).defaultToNodeOfHome(command, home)
     const addTokenOfHome =
       home === undefined && terminal.env.DISEQ_HOME && hasDefaultNode(command)
         ? await (await import('./home-variable.ts')).useHomeVariable(command, terminal)

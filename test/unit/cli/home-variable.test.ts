@@ -73,6 +73,18 @@ test("a token that the user gives goes to the home's node instead of the home's"
     assert.deepEqual((await run(args, { DISEQ_TOKEN: 'mine' })).last, ['own', 'mine'], args[0])
 })
 
+test("with --home too, an account's token is sent instead of the home's", async () => {
+  const tokenFile = join(network, 'app.token')
+  writeFileSync(tokenFile, 'http://own of-file\n')
+  const send = (flags: readonly string[], env = {}) => run(['send', '--home', home, ...flags, 'a'], env)
+  assert.deepEqual((await send([], { DISEQ_TOKEN: 'mine' })).last, ['own', 'mine'])
+  assert.deepEqual((await send(['--token-file', tokenFile])).last, ['own', 'of-file'])
+  assert.deepEqual((await send(['--node', 'http://own'], { DISEQ_TOKEN: 'mine' })).last, ['own', 'mine'])
+  assert.deepEqual((await send(['--node', 'http://flag'], { DISEQ_TOKEN: 'mine' })).last, ['flag', 'mine'])
+  // The home's token may read more than an application's.
+  assert.deepEqual((await run(['pool', '--home', home], { DISEQ_TOKEN: 'mine' })).last, ['own', 'of-home'])
+})
+
 test("DISEQ_NODE and --node come first, and only the home's own address gets its token", async () => {
   assert.deepEqual((await run(['pool'], { DISEQ_NODE: 'http://other' })).last, ['other', undefined])
   assert.deepEqual((await run(['pool', '--node', 'http://flag'])).last, ['flag', undefined])
