@@ -39,7 +39,8 @@ export const remedies = {
     'check that every node denies it, and complete the change request that removes it or replaces its keys. If the denial was a mistake, undo it with `diseq access allow` and its peer id',
   DiseqAccessUnconfirmed:
     "`diseq access` marks these entries. Remove any that are the former validator's, and run `diseq access confirm` to keep the others",
-  DiseqPeerOpen: "ask the peer's operator to set `permissioned: on`, or remove the peer from the allowlist",
+  DiseqPeerOpen:
+    "ask the peer's operator to set `permissioned: on`, or remove the peer from the allowlist or its account",
   DiseqValidatorOpen: "ask the peer's operator to set `closed: on`, or to restore its accounts file",
   DiseqReloadFailed:
     'repair or restore the file. If it is a stale mount, restart the container, and mount its directory instead',
