@@ -246,6 +246,10 @@ export function signingOf(validator: ValidatorIndex, sources: SigningSources): S
     return not('catching-up', `it is behind, at block ${laggingAt}; see its own status`)
   const first = replica.firstHeightOf(validator)
   if (first !== undefined) return not('awaits-height', `it starts signing at block ${first}`)
+  // A reply is current only while this node keeps asking for one.
+  const { recovery } = replica
+  if (recovery?.awaited.includes(validator) && recovery.recovering.includes(validator))
+    return not('awaits-others', 'it is recovering its previous signatures; see its own status')
   const missed = attendance.missedInARow(validator)
   const isNew = attendance.lastSignedBy(validator) === undefined
   const contact = presence.contactOf(validator)

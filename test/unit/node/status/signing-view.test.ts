@@ -193,6 +193,18 @@ test('a validator that is away is said to be, though no block was made since', (
   assert.equal(signingOf(3, seen).isSigning, true)
 })
 
+test('a validator that replies that it is recovering does not count as signing, whatever old blocks show', () => {
+  const attendance = new Attendance()
+  note(attendance, 9, { leader: 0, listed: [0, 1, 2, 3], voted: [0, 1, 2, 3] })
+  const codesWith = (awaited: number[]) => {
+    const given = sources({ attendance })
+    Object.assign(given.replica, { recovery: { awaited, recovering: [3] } })
+    return [1, 3].map((validator) => signingOf(validator, given).code)
+  }
+  assert.deepEqual(codesWith([1, 3]), ['signing', 'awaits-others'])
+  assert.deepEqual(codesWith([]), ['signing', 'signing'])
+})
+
 test('a validator names those whom it waits for, and the command where only its operator can decide', () => {
   const gap = { name: 'a', isDecided: false }
   const waiting = (
