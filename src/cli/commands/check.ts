@@ -11,10 +11,10 @@ import { plural, shellWord } from '../format.ts'
 import { requireHome } from '../home-folder.ts'
 import { progressLine } from '../progress-line.ts'
 
-/** The same steps that a node takes when it detects damage. If the database is a symlink, rename its target. */
+/** The same steps that a node takes when it cannot repair damage in place. If the database is a symlink, rename its target. */
 function repairHint(home: string): string {
   const { database, damagedDatabase } = homePaths(home)
-  return `; rename the directory ${shellWord(database)} to ${shellWord(damagedDatabase)} and start the node: it will rebuild the database from the readable blocks and fetch the rest from peers`
+  return `; a running node repairs most damage by itself. If it does not, stop it, rename the directory ${shellWord(database)} to ${shellWord(damagedDatabase)} and start the node: it will rebuild the database from the readable blocks and fetch the rest from peers`
 }
 
 interface Options extends CommonOptions {

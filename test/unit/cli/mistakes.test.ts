@@ -142,6 +142,7 @@ test('a check names the damaged database where it is, also behind a link', async
   symlinkSync(data, join(home, 'database'))
   const { code, out } = await run('check', '--home', home)
   assert.equal(code, 1)
+  assert.match(out, /a running node repairs most damage by itself\. If it does not, stop it, rename/)
   assert.ok(out.includes(`rename the directory ${data} to ${data}.damaged and start the node`), out)
 })
 
