@@ -1,7 +1,7 @@
 // `diseq restore`: makes a home from a backup, ready to start.
 import type { Command } from 'commander'
 import { type Restored, restore } from '../../home/backup/restore.ts'
-import { peerIdOfHome } from '../../home/keys.ts'
+import { isSignerHome, peerIdOfHome } from '../../home/keys.ts'
 import { type CommonOptions, type Context, folder, homeOption, newCommand } from '../command.ts'
 import { formatTime } from '../format.ts'
 import { showCopyProgress } from '../progress-line.ts'
@@ -45,10 +45,11 @@ export function* notesOn(
   if (owner !== undefined) yield `The home belongs to user ${owner.name ?? owner.uid}.`
   if (kept.length > 0) yield `Kept instead of the backup's: ${kept.join(', ')}.`
   if (hasNewKeys) yield `Generated new keys. The node's peer id is ${peerIdOfHome(home)}.`
+  const program = isSignerHome(home) ? 'signer' : 'node'
   if (contents.source === undefined)
     yield `The node will trust this backup's chain. Compare the genesis hash, ${contents.genesis}, and a recent block's id with another operator's.`
   else
-    yield 'Make sure that the original node can never start again. Revoke again any token or peer that you have revoked since the backup.'
+    yield `Make sure that the original ${program} can never start again. Revoke again any token or peer that you have revoked since the backup.`
   if (isRecovering)
-    yield 'A validator resumes signing once its peers have reported its previous signatures. Start the node, and check with "diseq status".'
+    yield `A validator resumes signing once its peers have reported its previous signatures. Start the ${program}, and check with "diseq status".`
 }

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { appendFileSync } from 'node:fs'
+import { appendFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { tokenHashOf } from '../../../src/accounts/index.ts'
@@ -119,6 +119,16 @@ test('a restore prints the peers and tokens that it revives', async (t) => {
       `peer ${peer} +listed +of node1\n +token ${tokenHashOf(token).slice(0, 8)} +account app +no owner`,
     ),
   )
+})
+
+test("the restore of a signer's home lists no peers, and says to start the signer", async (t) => {
+  const { folder, run } = aStoppedHome(t)
+  const [backup, home] = [join(folder, 'backup'), join(folder, 'restored')]
+  rmSync(homePaths(join(folder, 'node0')).nodeSeed)
+  await run(`backup ${backup}`)
+  const shown = await succeeds('restore', backup, '--home', home)
+  assert.doesNotMatch(shown, /Cannot list|the node/)
+  assert.match(shown, /the original signer can never start again.*Start the signer/s)
 })
 
 test('an auditor reads everything and writes nothing, and --read alone says that it grants writes', async (t) => {

@@ -1,4 +1,5 @@
 // What `diseq restore` says about the peers and tokens of a backup. Any of them may have been revoked since.
+import { isSignerHome } from '../../../home/keys.ts'
 import type { AccessView } from '../../../node/status/access-view.ts'
 import { formatText, shellWord, table } from '../../format.ts'
 import { ownerText } from '../../owners.ts'
@@ -14,6 +15,8 @@ const listReasons: readonly string[] = ['allowlist', 'persistentPeers', 'private
 
 /** Never throws, because the restore is complete. */
 export async function revivedAccess(home: string): Promise<Revived> {
+  // A signer admits neither peers nor tokens.
+  if (isSignerHome(home)) return { revived: { peers: [], accounts: [] }, lines: [] }
   let view: AccessView
   try {
     view = await storedView(home)
