@@ -71,6 +71,10 @@ checks.positive_data_acceptance.enabled = false
 include-path = "/v1/messages"
 checks.positive_data_acceptance.expected-statuses = ["2xx", "409", "422"]
 
+[[operations]]
+include-path = "/v1/operator/incoming"
+checks.positive_data_acceptance.expected-statuses = ["400"]
+
 # Longer waits for unknown messages and future blocks outlast the program's patience.
 [[operations]]
 include-path-regex = "^/v1/(messages/states|headers)$"

@@ -19,7 +19,7 @@ public class Main {
     client.updateBaseUri(arguments[0]);
     client.setRequestInterceptor(request -> request.header("Authorization", "Bearer " + arguments[1]));
     MessageInput message = new MessageInput().data("from Java".getBytes(StandardCharsets.UTF_8)).timestamp(4_000_000_000L);
-    Submitted sent = new MessagesApi(client).submitMessages(List.of(message), "final", null, null);
+    Submitted sent = new MessagesApi(client).submitMessages(List.of(message), "final", null, null, null);
     Block block = new BlocksApi(client).getBlock("latest");
     Map<String, Object> read = new LinkedHashMap<>();
     read.put("startedAt", new NodeApi(client).getStatus().getStartedAt());
