@@ -43,7 +43,12 @@ export async function finalize(
   nodes: readonly NodeHttp[],
 ): Promise<FinalMessage> {
   assert(at !== undefined, 'no node is running')
-  const { status, text } = await at.post('/v1/messages', { data: Buffer.from(message).toString('base64') })
+  const submit = async () => {
+    const reply = await at.post('/v1/messages', { data: Buffer.from(message).toString('base64') })
+    // After a restart, its own or a validator's, a pruning node refuses writes until it knows that it is near the tip.
+    return !(reply.status === 503 && reply.text.includes('if it had to skip blocks')) && reply
+  }
+  const { status, text } = (await submit()) || (await waitFor(`${at.name} is near the tip`, submit))
   assert.equal(status, 202, text)
   const [id] = (JSON.parse(text) as { ids: [string] }).ids
   const height = await waitFor(
