@@ -348,9 +348,15 @@ const closed: Scene<{ readonly node: NodeHttp; readonly anna: NodeProcess }> = {
     const network = await TestNetwork.make(t, { powers: [3, 1], chainId: 'e2e--closed' })
     const anna = network.node(0)
     writeFileSync(homePaths(anna.home).accounts, 'anonymousClients: { read: all }\n')
-    await succeeds('accounts', 'add', 'guest', '--home', anna.home)
+    const [token] = /diseq_\S+/.exec(await succeeds('accounts', 'add', 'guest', '--home', anna.home)) ?? []
     await anna.start()
     await waitForReady(anna.url)
+    // A change request needs a block, which the operator's token may not create.
+    const message = { namespace: 'guest/first', data: '' }
+    const { status, text } = await anna.post('/v1/messages?wait=final', message, {
+      authorization: `Bearer ${token}`,
+    })
+    assert.equal(status, 200, text)
     return { node: anna, anna }
   },
   rows: [
