@@ -30,11 +30,6 @@ export const setups: Readonly<Record<string, Setup>> = {
     loads: ['20/s and 1 MB/s'],
   },
   sentries: { title: 'regions, sentries', options: `${distant} --warm-up 25 --sentries`, loads: ['20/s'] },
-  'sentries-busy': {
-    title: 'regions, sentries',
-    options: `${distant} --warm-up 15 --sentries --background 1`,
-    loads: ['20/s and 1 MB/s'],
-  },
   dead: { title: 'one validator killed', options: `${light} --warm-up 10 --dead-validator`, loads: ['20/s'] },
   slow: { title: 'one slow disk', options: `${light} --warm-up 10 --slow-validator 500`, loads: ['20/s'] },
   ten: { title: 'ten validators', options: `${full} --peers cometbft --validators 10`, loads: ['full load'] },
