@@ -1,5 +1,5 @@
 // The real history of a long-range attack, and the forgeries that the keys of its former validators allow.
-import { defaultProtocol, type FinalBlock, isListable } from '../../codec/index.ts'
+import { defaultProtocol, eraBlocksBounds, type FinalBlock, isListable } from '../../codec/index.ts'
 import { eraLeadBlocks } from '../../sequencing/index.ts'
 import type { Batch, Checkpoint, Height, SetPlan, ValidatorSet } from '../../types/index.ts'
 import { validatorsOf } from '../genesis.ts'
@@ -75,9 +75,11 @@ export async function realHistory(stage: Stage, first: readonly FinalBlock[]): P
   const doubled = tip.set.validators.map(({ power }) => 2 * power)
   if (random.chance(0.3)) await grow(random.between(2, 12), writer.request(planOf(tip.set, doubled, random)))
   await grow(random.pick([0, 15, 15, 30, 80]))
-  // State sync needs the ids of the blocks before an era, which only blocks of a chain with eras have.
+  // State sync needs the ids of the blocks before an era, which only blocks of a chain with eras have. An era of a real
+  // network's length is out of reach, because each block keeps a copy of the database.
   const { eraBlocks, firstEra } = tip.set
-  if (eraBlocks > 0 && !common.genesis.eraBlocks) await grow(firstEra + eraLeadBlocks - tip.height)
+  const hasShortEras = eraBlocks > 0 && eraBlocks < eraBlocksBounds[0]
+  if (hasShortEras && !common.genesis.eraBlocks) await grow(firstEra + eraLeadBlocks - tip.height)
   const current = membersOf(tip.set)
   const isFormer = (validator: number) => !current.includes(validator)
   const safeFrom = snapshots.findLastIndex(({ set }) => holdsQuorum(isFormer, set, common)) + 1

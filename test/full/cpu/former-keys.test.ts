@@ -5,7 +5,7 @@ import { execFileSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { test } from 'node:test'
 import { ClientError } from '../../../src/client/index.ts'
-import { decodeHeader } from '../../../src/codec/index.ts'
+import { decodeHeader, eraBlocksBounds } from '../../../src/codec/index.ts'
 import { sha256Hex } from '../../../src/crypto/native/index.ts'
 import { LightClient, type LightClientOptions } from '../../../src/light/index.ts'
 import { type CheckpointJson, trustCheckpoint, verifyProof } from '../../../src/proofs/index.ts'
@@ -40,6 +40,16 @@ test('former validators fool no node whose anchor is after their time', async ()
     const { violation } = await run(longRangeAttack(seed))
     assert.equal(violation, undefined, `seed ${seed}: ${violation?.text}`)
   }
+})
+
+test('the attack does not wait for the first era of a chain that has enabled long ones', async () => {
+  const plannedChanges = [{ atMs: 100, powers: [1, 1], protocol: 2, eraBlocks: eraBlocksBounds[0] }]
+  const lines: string[] = []
+  const scenario = { ...longRangeAttack(4), plannedChanges, longRangeVictims: 1 }
+  const { violation } = await run(scenario, { trace: (line) => lines.push(line) })
+  assert.equal(violation, undefined, violation?.text)
+  const tip = /former quorums end at block \d+ of (\d+)/.exec(lines.join('\n'))?.[1]
+  assert.ok(Number(tip) < 1_000, `the attacked chain has ${tip} blocks`)
 })
 
 async function* worlds(): AsyncGenerator<Forgeries> {
