@@ -63,6 +63,7 @@ export class Site {
     const flags = [
       '-y',
       '--download-only',
+      '--reinstall',
       '--no-install-recommends',
       '-o',
       'Debug::NoLocking=1',
@@ -119,6 +120,8 @@ export class Site {
     defer(this.#test, () => server.destroy())
     await waitFor(`${name} has booted`, () => server.isBooted())
     writeFileSync(server.pathOf('/usr/local/bin/ssh'), ssh, { mode: 0o755 })
+    // The manual installs it, and this machine has it already after the compat tests.
+    await server.type('dpkg --purge prometheus')
     await server.type(`mkdir -p /var/cache/apt/archives && cp /srv/shared/archives/*.deb /var/cache/apt/archives/
       rm -f /etc/apt/apt.conf.d/docker-clean /var/lib/man-db/auto-update
       for deb in /srv/shared/archives/{openssh-sftp-server,sshfs}_*; do [ ! -e "$deb" ] || dpkg -x "$deb" /; done`)
