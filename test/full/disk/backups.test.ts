@@ -51,7 +51,8 @@ test("a backup's pending message is not final again when its node is restored er
   const validator = network.node(0)
   await enableEras(network, new Operators(t))
   const follower = await network.addFollower(validator)
-  await follower.start()
+  // It prunes only after the restore, because a pruning node takes no message while the validator is down.
+  await follower.start('--history', 'all')
   for (let count = 0; count < 20; count += 1) await network.finalize(`in an era ${count}`, follower)
   await validator.stop()
   const { status, text } = await follower.post('/v1/messages', { data: 'cGF5' })
@@ -71,6 +72,7 @@ test("a backup's pending message is not final again when its node is restored er
   await follower.start()
   const height = await heightOf(validator)
   await waitFor('it has skipped ahead', async () => (await heightOf(follower)) >= height)
+  assert.ok(((await statusOf(follower)).firstHeight ?? 1) > finalHeight)
   await network.finalize('after', follower)
   // The index is pruned in whole runs, so it may still have the first position.
   assert.equal((await finalHeightAt(validator)) ?? finalHeight, finalHeight)
