@@ -139,7 +139,8 @@ test('a body in one-byte chunks that no route reads costs little, and stops the 
 
 test('a request to the blob API in one-byte chunks costs little more than its bytes', async (t) => {
   const link = await Link.open(t, await blobPort(t))
-  // The server's timeout of a minute ends a larger one on a slow machine.
+  // On a busy machine, this takes longer than the server's minute. The largest request takes three minutes of CPU time.
+  link.served.server.requestTimeout = 0
   const body = padded(requestOf('header.LocalHead', [], 7), sizeUpTo(1_000_000))
   await link.send(headOf('POST /'))
   await assertCheap(t, body.length, () => link.sendChunks(body))
