@@ -17,7 +17,7 @@ export const marks = [
   'a validator stopped, because another process signed with its key',
   'a validator was convicted by a block',
   'a node that was behind learned of later validators by their proofs',
-  'a validator that was behind learned of a later block by its finalization',
+  'a node that was behind learned of a later block by its finalization',
   'a node joined at an era',
   'a joining node asked another peer for the rest',
   'a node began to join anew, because nobody had the rest any more',

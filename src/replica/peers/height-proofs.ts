@@ -1,6 +1,8 @@
 // Asks peers to prove the heights that they claim (protocol D13). A validator that was restored from an old copy may be
-// the only one whose claim would count, and its followers may have pruned the blocks that it needs next. But any peer
-// can send its last block, whose finalization proves the height whoever sends it.
+// the only one whose claim would count, and a wrong clock may keep the validators' heartbeats from a follower. If its peers
+// have pruned the blocks that it needs next, neither node would learn that it is behind. But any peer can send its last
+// block, whose finalization proves the height whoever sends it.
+import { isErasBehind } from '../../sequencing/index.ts'
 import type { Finalization, Hash, Height, PeerId } from '../../types/index.ts'
 import { mark } from '../../util/marks.ts'
 import type { Clock, Keys, Log, Transport, Verifier } from '../ports.ts'
@@ -59,8 +61,10 @@ export class HeightProofs {
   #isDue(peer: PeerId, claimed: Height): boolean {
     const { keys, sets, heights, head, signing, clock } = this.#options
     const { height } = head.state
-    if (claimed <= height || this.#asking.has(peer)) return false
-    if (sets.indexOf(keys.votingKey) === undefined || sets.newerRules !== undefined) return false
+    if (claimed <= height || this.#asking.has(peer) || sets.newerRules !== undefined) return false
+    // A follower signs nothing, so it needs a proof only to start state sync.
+    const isFollower = sets.indexOf(keys.votingKey) === undefined
+    if (isFollower && !isErasBehind(sets.newest.set, height, claimed)) return false
     const known = Math.max(height, heights.knownFinal)
     const sinceMs = clock.elapsedMs() - (this.#askedMs.get(peer) ?? Number.NEGATIVE_INFINITY)
     if (sinceMs < (known > height ? pauseMs.behind : pauseMs.atTip)) return false
@@ -82,8 +86,8 @@ export class HeightProofs {
       if (!verified.ok) throw new WrongAnswer(verified.detail)
       if (height <= head.state.height || !sets.proveFinal(height)) return
       links.hold(finalization, rules.set.hash)
-      mark('a validator that was behind learned of a later block by its finalization')
-      log.info({ peer, height }, 'a peer has proven a later block; not signing until this node has it')
+      mark('a node that was behind learned of a later block by its finalization')
+      log.info({ peer, height }, 'a peer has proven a later block; catching up')
       return
     }
   }

@@ -99,7 +99,7 @@ test('a peer is asked every two seconds at most, and once a minute by a validato
   )
 })
 
-test('outside a recovery, a lead of two blocks is left to block sync, and a follower asks for no proof', async () => {
+test('outside a recovery, a lead of two blocks is left to block sync, and a follower that needs no state sync asks for no proof', async () => {
   const { claim } = aValidator({ isRecovering: false })
   assert.deepEqual([await claim('peer', 2), await claim('peer', 3)], [0, 3])
   assert.equal(await aValidator().claim('peer', 1), 1)
