@@ -31,8 +31,8 @@ export interface HeightProofsOptions {
 const pauseMs = { atTip: 2_000, behind: 60_000 } as const
 /** On a busy chain, some peer is always a block or two ahead, and block sync fetches those. */
 const usualLeadBlocks = 2
-/** Maximum number of open requests. A recovery has one per peer instead, so that no peer can keep another from being
- *  heard. */
+/** Maximum number of open requests. A recovering validator has one per peer instead, so that no peer can keep another
+ *  from being heard. */
 const openMax = 4
 
 export class HeightProofs {
@@ -68,7 +68,7 @@ export class HeightProofs {
     const known = Math.max(height, heights.knownFinal)
     const sinceMs = clock.elapsedMs() - (this.#askedMs.get(peer) ?? Number.NEGATIVE_INFINITY)
     if (sinceMs < (known > height ? pauseMs.behind : pauseMs.atTip)) return false
-    if (signing?.gap !== undefined) return claimed > known
+    if (!isFollower && signing?.gap !== undefined) return claimed > known
     return claimed > known + usualLeadBlocks && this.#asking.size < openMax
   }
 

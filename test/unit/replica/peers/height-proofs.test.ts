@@ -18,8 +18,14 @@ const blocks = await Promise.all(
 )
 
 /** A validator without blocks. Peers whose names start with "silent" never reply. */
-function aValidator({ isRecovering = true, bend = (final: FinalBlock) => final, place = 0 } = {}) {
+function aValidator({
+  isRecovering = true,
+  bend = (final: FinalBlock) => final,
+  place = 0,
+  eraBlocks = 0,
+} = {}) {
   const sets = new ValidatorSets(genesis)
+  if (eraBlocks > 0) sets.prove(3, { ...sets.newest.set, number: 1, eraBlocks, firstEra: 1 })
   const heights = new PeerHeights(sets)
   const world = { nowMs: 0, asked: [] as string[], reports: [] as string[], held: [] as number[] }
   const connected = new Set<string>()
@@ -104,4 +110,11 @@ test('outside a recovery, a lead of two blocks is left to block sync, and a foll
   assert.deepEqual([await claim('peer', 2), await claim('peer', 3)], [0, 3])
   assert.equal(await aValidator().claim('peer', 1), 1)
   assert.equal(await aValidator({ place: -1 }).claim('peer', 8), 0)
+})
+
+test('a follower that is eras behind asks four peers at once, also while its new home is in a recovery', async () => {
+  const { world, claim } = aValidator({ place: -1, eraBlocks: 100 })
+  await claim('silent in the next era', 150)
+  for (let at = 0; at < 20; at += 1) await claim(`silent ${at}`, 1_000)
+  assert.deepEqual(world.asked, ['silent 0', 'silent 1', 'silent 2', 'silent 3'])
 })
