@@ -86,6 +86,12 @@ function withTimes(fields: Fields): Fields {
   return height === undefined ? fields : { ...fields, since: timeOfBlock(Number(height)) }
 }
 
+/** Fails with the last value observed. The limit is below that of a request, which would otherwise end by itself. */
+async function eventually(observe: () => unknown, wanted: unknown): Promise<void> {
+  const isReached = () => isDeepStrictEqual(observe(), wanted)
+  await waitFor('a state', isReached, { timeoutMs: 15_000 }).catch(() => assert.deepEqual(observe(), wanted))
+}
+
 class Stage {
   readonly #network: ModelNetwork
   readonly #client: Tested
@@ -124,14 +130,13 @@ class Stage {
       consume: (name: string) => this.#call(step, { method: 'consume', name }),
       read: (options: Fields) => this.#read(step, options),
       warns: (text: string) =>
-        waitFor(`the warning ${text}`, () => this.#warnings.some((each) => each.includes(text))),
-      reports: async (texts: Text[]) => {
+        eventually(() => (this.#warnings.some((each) => each.includes(text)) ? text : this.#warnings), text),
+      reports: (texts: Text[]) => {
         const reported = () =>
           this.#warnings
             .filter((each) => each.includes(`${network.host}/`))
             .flatMap((each) => each.match(/[\da-f]{64}/g) ?? [])
-        await waitFor('a report', () => reported().length >= texts.length)
-        assert.deepEqual(reported(), texts.map(messageOf).map(idOf))
+        return eventually(reported, texts.map(messageOf).map(idOf))
       },
       neverWarned: (text: string) =>
         assert.deepEqual(
@@ -162,11 +167,7 @@ class Stage {
         assert.ok(count <= (step.maxRequests ?? Infinity), `${count} requests in ${ms} ms`)
       },
       expect: (wanted: Fields) => assert.deepEqual(this.#observe(wanted), wanted),
-      // The limit is below that of a request, which would otherwise end by itself.
-      until: (wanted: Fields) =>
-        waitFor('a state', () => isDeepStrictEqual(this.#observe(wanted), wanted), {
-          timeoutMs: 15_000,
-        }).catch(() => assert.deepEqual(this.#observe(wanted), wanted)),
+      until: (wanted: Fields) => eventually(() => this.#observe(wanted), wanted),
     }
     return (kinds[kind] ?? assert.fail(`there is no step "${kind}"`))(value)
   }
