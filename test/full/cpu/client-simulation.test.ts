@@ -73,18 +73,20 @@ test('a simulated client replaces a dead HTTP/2 connection', async () => {
 })
 
 test('a simulated client keeps its order when it fails over to a load balancer', async () => {
-  // The fault shows only if the resend and the next message reach the right nodes.
-  for (let seed = 1; seed <= 16; seed++)
-    await passes({
-      seed,
-      balancer: { nodes: [1, 2], balancing: 'random' },
-      writer: { addresses: ['node0', 'balancer'], steps: [send(3_100), send(5_000), send(5_001)] },
-      faults: [
-        { kind: 'partition', node: 0, atMs: 3_000, forMs: 8_000 },
-        { kind: 'lag', node: 1, atMs: 3_000, forMs: 8_000 },
-        { kind: 'crash', node: 0, atMs: 4_000, forMs: 6_000 },
-      ],
-    })
+  // The fault shows if the resend reaches node 1, which cannot pass it on, and the next message reaches node 2. The
+  // balancer takes them in turn, so one of its two orders does that.
+  for (const first of [1, 2])
+    for (let seed = 1; seed <= 4; seed++)
+      await passes({
+        seed,
+        balancer: { nodes: [first, 3 - first], balancing: 'round-robin' },
+        writer: { addresses: ['node0', 'balancer'], steps: [send(3_100), send(5_000), send(5_001)] },
+        faults: [
+          { kind: 'partition', node: 0, atMs: 3_000, forMs: 8_000 },
+          { kind: 'crash', node: 0, atMs: 4_000, forMs: 6_000 },
+          { kind: 'silent-partition', node: 1, atMs: 4_900, forMs: 1_500 },
+        ],
+      })
 })
 
 test('a simulated sendMany that fails leaves none of its later arrays running', async () => {
