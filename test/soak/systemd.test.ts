@@ -1,12 +1,12 @@
 // Two companies follow the launch, upgrade and backup pages under load: with the packed tarball, a real systemd, Debian's
-// Prometheus, and restic over SFTP. Anna starts with the last release, by its own launch page.
+// Prometheus, and restic over SFTP. Anna starts with release 0.7.0, whose launch page has her write the units by hand.
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
 import { copyFileSync, mkdirSync, readdirSync, readFileSync, renameSync } from 'node:fs'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { root, type Step } from '../support/manual/steps.ts'
-import { isCommitMissing, lastRelease, unpackRelease } from '../support/programs/earlier-release.ts'
+import { isCommitMissing, unpackRelease, upgradableReleases } from '../support/programs/earlier-release.ts'
 import { tempDir } from '../support/scope.ts'
 import { lacksServers, Site, type SystemdServer } from '../support/systemd/servers.ts'
 import {
@@ -21,7 +21,8 @@ import { waitFor } from '../support/wait.ts'
 
 const backupPage = 'docs/run/backup.md'
 const founders = ['anna', 'dan']
-const skip = lacksServers() || (isCommitMissing(lastRelease) && 'the history lacks the last release')
+const commit = upgradableReleases['0.7.0']
+const skip = lacksServers() || (isCommitMissing(commit) && 'the history lacks release 0.7.0')
 const mainPid = 'systemctl show --property=MainPID --value diseq'
 
 const assertPasswordIsPrivate = (server: SystemdServer) =>
@@ -44,9 +45,9 @@ function forTwo(name: string, step: Step): Step {
 async function launch(t: TestContext, story: Story, tarball: string): Promise<void> {
   const { site, servers } = story
   const release = join(tempDir(t), 'release')
-  execFileSync('cp', ['-a', unpackRelease(lastRelease), release])
+  execFileSync('cp', ['-a', unpackRelease(commit), release])
   const oldTarball = await site.pack(release, 'old')
-  const oldPage = execFileSync('git', ['show', `${lastRelease}:${launchPage}`], {
+  const oldPage = execFileSync('git', ['show', `${commit}:${launchPage}`], {
     cwd: root,
     encoding: 'utf8',
   })
@@ -106,7 +107,7 @@ const chapters: Chapters = {
     assert.equal(await look(), before)
   },
 
-  async 'a server of the last release is adopted, with its edited unit and its accounts in /etc/diseq'(
+  async 'a server of release 0.7.0 is adopted, with its edited unit and its accounts in /etc/diseq'(
     story,
     tarball,
   ) {

@@ -222,13 +222,9 @@ async function move(manual: Manual, anna: string, to: string): Promise<void> {
   manual.changeMachine(anna, to)
 }
 
-/** The founders keep the release that they have, which cannot install a service. */
+/** The founders keep the release that they have. */
 function withLastRelease(step: Step): Step {
-  if (step.kind !== 'commands') return step
-  const text = step.text
-    .replace(/^npm install.*/m, '')
-    .replace('diseq service install', 'systemctl start diseq')
-  return { ...step, text }
+  return step.kind === 'commands' ? { ...step, text: step.text.replace(/^npm install.*/m, '') } : step
 }
 
 /** Everybody has to sign a protocol upgrade, but for those whom `submit` is told to leave out. */

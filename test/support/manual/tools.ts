@@ -22,8 +22,9 @@ export function installTools(folder: string, preload?: URL): string {
 fi
 export NODE_OPTIONS="$NODE_OPTIONS "'${quickImports}'
 main='${commandFile}'
-[ "$1 $2" = 'service backup' ] || [ "$1" != service ] || main='${serviceFile}'
 [ ! -e .release ] || main=.release/diseq/src/cli/main.ts
+# Last, so that no release installs a service on the real machine.
+[ "$1 $2" = 'service backup' ] || [ "$1" != service ] || main='${serviceFile}'
 exec node ${preload === undefined ? '' : `--import '${preload.href}'`} "$main" "$@"`,
     'diseq-verify': `exec '${pythonVerifier}' "$@"`,
     ...(existsSync(cachedPython) && { python3: `exec '${cachedPython}' "$@"` }),
