@@ -123,8 +123,17 @@ test('a flood of calls in another namespace delays neither an auction nor a plai
   }
   await network.finalize('plain')
   assert.equal((await auction.open(node)).out, 'alice  "120"\n')
-  assert((await sealedCallsOf(node, 'ignored')) < floodCount)
-  await waitFor('the flood is worked off', async () => (await sealedCallsOf(node, 'ignored')) === floodCount)
+  let ignored = await sealedCallsOf(node, 'ignored')
+  assert(ignored < floodCount)
+  // The whole flood takes minutes on a busy machine, so each thousand calls has its own deadline.
+  while (ignored < floodCount) {
+    const before = ignored
+    await waitFor('more of the flood is worked off', async () => {
+      ignored = await sealedCallsOf(node, 'ignored')
+      return ignored === floodCount || ignored >= before + 1_000
+    })
+  }
+  assert.equal(ignored, floodCount)
 })
 
 test('a signer of an earlier release keeps voting and does not answer, until it is upgraded', {
