@@ -35,9 +35,14 @@ const shows = (at: NodeProcess, pattern: RegExp, ...args: string[]) =>
     throw new Error(`${out}${err}`)
   })
 
-/** Resolves with the URL of a proxy whose requests the node takes for remote ones. */
-async function forwardingProxy(t: TestContext, target: string): Promise<string> {
-  const server = createServer((incoming, reply) => {
+/** Resolves with the URL of a proxy whose requests the node takes for remote ones. Each waits for `before`. */
+async function forwardingProxy(
+  t: TestContext,
+  target: string,
+  before?: (path?: string) => Promise<void>,
+): Promise<string> {
+  const server = createServer(async (incoming, reply) => {
+    await before?.(incoming.url)
     const headers = { ...incoming.headers, 'x-forwarded-for': '192.0.2.1' }
     const sent = request(`${target}${incoming.url}`, { method: incoming.method, headers }, (answer) =>
       answer.pipe(reply.writeHead(answer.statusCode ?? 502, answer.headers)),
@@ -217,6 +222,20 @@ test('on a closed network of four validators', async (t) => {
       await cleo.stop()
     },
   )
+})
+
+test('a signer succeeds if somebody submits the request between two of its queries', async (t) => {
+  const anna = (await TestNetwork.running(t, { powers: [1] })).node(0)
+  let submitted = ''
+  const proxy = await forwardingProxy(t, anna.url, async (path) => {
+    if (path !== '/v1/validators/requests') return
+    const [open] = JSON.parse(await must(anna, 'validators', 'requests', '--json')).requests
+    if (open !== undefined) submitted = await must(anna, 'validators', 'submit', open.id)
+  })
+  const change = ['--set', 'maxMessageBytes=310000']
+  const outcome = await must(anna, 'validators', 'propose', '--publish', ...change, '--json', '--node', proxy)
+  assert.match(submitted, /in effect/)
+  assert.equal(JSON.parse(outcome).state, 'applied')
 })
 
 testWithReleases(

@@ -47,7 +47,8 @@ export function idIn(argument: string): string | undefined {
   )
 }
 
-/** Every request up to the node's latest block. @throws NotYet while the node is still searching for them. */
+/** Every request up to the node's latest block, and the validator set that they were read under.
+ *  @throws NotYet while the node is still searching for them, or if the set has changed meanwhile. */
 export async function readBoard(node: string): Promise<Board> {
   const own = await askOwnNode(node)
   const reply = await fetch(`${node.replace(/\/$/, '')}/v1/validators/requests`, {
@@ -70,6 +71,9 @@ export async function readBoard(node: string): Promise<Board> {
     throw new NotYet(
       `${node}: has searched only ${body.height} of ${own.status.finalHeight} blocks for change requests; junk in the namespace ${requestsNamespace} slows that down, but files work meanwhile`,
     )
+  // A change closes every request and drops its signatures.
+  if ((await askOwnNode(node)).set.number !== own.set.number)
+    throw new NotYet(`${node}: the validator set has just changed`)
   return { own, requests: body.requests.flatMap((each) => decodePublished(own.genesis.hash, each) ?? []) }
 }
 
