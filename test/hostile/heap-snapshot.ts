@@ -20,13 +20,13 @@ export interface HeapSize {
   readonly liveBytes: number
   /** Those that are neither compiled code nor held by bounded containers alone. */
   readonly unboundedBytes: number
-  /** `unboundedBytes` by the class of the nearest object that holds them and is not built in. */
+  /** `unboundedBytes` by the class or generator of the nearest object that holds them and is not built in. */
   readonly byHolder: ReadonlyMap<string, number>
 }
 
-/** Classes that enforce a bound on what they hold. They fill for up to 20,000 blocks, at several times the rate of the
- *  leak that has to be found, so no affordable warm-up outlasts them. */
-const boundedClasses = [
+/** Classes and generators that enforce a bound on what they hold. The caches fill for up to 20,000 blocks, at several
+ *  times the rate of the leak that has to be found, so no affordable warm-up outlasts them. */
+const boundedHolders = [
   ...['BoundedMap', 'BoundedSet', 'SharedCache'],
   // The open trie, which is closed at a fixed number of leaves.
   ...['PageRef', 'Page', 'Slab'],
@@ -34,6 +34,8 @@ const boundedClasses = [
   'LogTable',
   // Gossipsub's records of the last two minutes' messages.
   ...['MessageCache', 'MessageDeliveries', 'SimpleTimeCache'],
+  // While the scrub pauses, it keeps one of LevelDB's files, or one step's keys. That would fake a leak or hide one.
+  ...['inspectLogs', 'inspectTables', '#differencesFrom'],
 ]
 /** V8's tables of strings keep none alive, although a snapshot gives them strong edges. */
 const weakRoots = ['(Internalized strings)', '(External strings)']
@@ -69,7 +71,7 @@ export function sizeOfHeap({ snapshot: { meta }, nodes, edges, strings }: HeapSn
     const holder = type === 'object' && !builtIn.test(name) ? name.replace(/^_/, '') : outer
     // The compiler goes on optimizing for hours.
     if (type !== 'code') byHolder.set(holder, (byHolder.get(holder) ?? 0) + bytesOf(node))
-    if (boundedClasses.includes(holder)) continue
+    if (boundedHolders.includes(holder)) continue
     for (let edge = firstEdges[node] ?? 0; edge < (firstEdges[node + 1] ?? 0); edge++) {
       const target = targetOf(edge) / nodeWidth
       if (edgeTypeOf(edge) !== weak && !reached.has(target)) reached.set(target, holder)

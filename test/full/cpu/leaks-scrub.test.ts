@@ -1,0 +1,61 @@
+// The leak check samples a node at any moment, so the scrub may be in the middle of a file.
+import assert from 'node:assert/strict'
+import { createHash } from 'node:crypto'
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { test } from 'node:test'
+import { setImmediate as nextTurn } from 'node:timers/promises'
+import { writeHeapSnapshot } from 'node:v8'
+import { LevelStore } from '../../../src/storage/index.ts'
+import { kinds } from '../../../src/storage/keys.ts'
+import { wholeScan } from '../../../src/util/progress.ts'
+import { sizeOfHeap } from '../../hostile/heap-snapshot.ts'
+import { defer, tempDir } from '../../support/scope.ts'
+
+const heldMinBytes = 1_000_000
+/** The test runner's own table of promises grows by up to 300 KB. */
+const countedMaxBytes = 500_000
+
+test('what a paused scrub holds is live, but not counted as a leak', async (t) => {
+  const store = await LevelStore.open(tempDir(t))
+  defer(t, () => store.close())
+  const write = () =>
+    store.write(
+      Array.from({ length: 600 }, (_, at) => ({
+        type: 'put' as const,
+        key: Uint8Array.of(kinds.batchPosition, at >> 8, at),
+        // Incompressible, so that a table is as large as the log.
+        value: createHash('shake256', { outputLength: 2_500 }).update(`${at}`).digest(),
+      })),
+      { sync: true },
+    )
+  const path = join(tempDir(t), 'heap')
+  const sample = async () => {
+    // As in a pause, nothing of the last step is on the stack.
+    await nextTurn()
+    const { liveBytes, unboundedBytes } = sizeOfHeap(
+      JSON.parse(readFileSync(writeHeapSnapshot(path), 'utf8')),
+    )
+    return { liveBytes, unboundedBytes }
+  }
+  /** Samples the steps up to the first one that holds much. */
+  const assertNotCounted = async (what: string, steps: AsyncIterable<unknown>) => {
+    const before = await sample()
+    for await (const _ of steps) {
+      const { liveBytes, unboundedBytes } = await sample()
+      const counted = unboundedBytes - before.unboundedBytes
+      assert.ok(counted < countedMaxBytes, `${counted} bytes of ${what} are counted`)
+      if (liveBytes - before.liveBytes > heldMinBytes) return
+    }
+    assert.fail(`the scrub never paused with ${what}`)
+  }
+
+  await write()
+  await assertNotCounted('a log', store.scrubFiles())
+  await store.compact({ gte: Uint8Array.of(0), lt: Uint8Array.of(0xff) })
+  await assertNotCounted('a table', store.scrubFiles())
+  await assertNotCounted(
+    'keys and their copies',
+    store.differences({ ...wholeScan, from: kinds.batchPosition * 2 ** 40 }),
+  )
+})
