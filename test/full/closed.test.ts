@@ -93,6 +93,27 @@ test('a validator of release 0.5.0 works in a closed network, and is named until
   assert.equal(await anna.write(token), 200)
 })
 
+test('a peer that has turned off a guard is named, with advice that ends the alarm', async (t) => {
+  const [anna, ben] = [await anOperator(t, 'anna'), await anOperator(t, 'ben')]
+  const made = await must('genesis', '--closed', '--chain', 'harbour', '--validator', anna.record, ben.record)
+  const genesis = anna.save('genesis.json', made)
+  await anna.init(genesis)
+  await ben.init(genesis, '--hosts', anna.host)
+  await anna.start()
+  const { config } = homePaths(ben.home)
+  const closed = readFileSync(config, 'utf8')
+  for (const setting of ['permissioned: off', 'requireAccounts: off']) {
+    writeFileSync(config, `${closed}${setting}\n`)
+    const open = await ben.start()
+    await anna.untilStatus(new RegExp(`not closed: ben.*${setting}`, 's'))
+    await open.stop()
+    writeFileSync(config, closed)
+    const node = await ben.start()
+    await anna.untilStatus(/^(?!.*not closed).*, ready/s)
+    await node.stop()
+  }
+})
+
 test('in a network that is closed after its launch', async (t) => {
   const anna = await anOperator(t, 'anna')
   const [dora, emil] = [await anOperator(t, 'dora'), await anOperator(t, 'emil')]

@@ -41,7 +41,8 @@ export const remedies = {
     "`diseq access` marks these entries. Remove any that are the former validator's, and run `diseq access confirm` to keep the others",
   DiseqPeerOpen:
     "ask the peer's operator to set `permissioned: on`, or remove the peer from the allowlist or its account",
-  DiseqValidatorOpen: "ask the peer's operator to set `closed: on`, or to restore its accounts file",
+  DiseqValidatorOpen:
+    "ask the peer's operator to set `closed: on` and remove any `permissioned: off` or `requireAccounts: off`, or to restore its accounts file",
   DiseqReloadFailed:
     'repair or restore the file. If it is a stale mount, restart the container, and mount its directory instead',
   DiseqRestartRequired: 'restart the node, or undo the change',
@@ -54,7 +55,7 @@ export const remedies = {
   DiseqDiskNearlyFull: 'free up space or move the home to a larger disk; a node stops when a write fails',
   DiseqDiskStalled: 'check the disk and the kernel log. The node resumes by itself once the write completes',
   DiseqBackupFailed:
-    'run `journalctl -u diseq-backup` for the cause, then `systemctl restart diseq-backup`. If you ended the backups on purpose, delete `last-backup.json` in the home',
+    'run `journalctl -u diseq-backup` for the cause, fix it, and run `systemctl restart diseq-backup`. If you ended the backups on purpose, delete `last-backup.json` in the home',
   DiseqStorageDamaged:
     'wait, or start a peer that has the blocks. Then replace the disk: see "A damaged database" in docs/run/repair.md',
 } as const
