@@ -22,6 +22,9 @@ const defaultHeaders = { 'accept-encoding': 'gzip', 'user-agent': 'diseq' }
  *  @throws Error if the certificate or the key is invalid, or they do not match. */
 export function fetchWithCertificate({ cert, key, ca }: ClientCertificate): typeof globalThis.fetch {
   const pem = { cert: Buffer.from(cert), key: Buffer.from(key), ca: ca && Buffer.from(ca) }
+  for (const [name, bytes] of Object.entries(pem))
+    if (bytes?.length && !bytes.includes('-----BEGIN '))
+      throw new Error(`${name} is not in PEM format; pass the contents of the file, not its path`)
   const agent = new Agent({ keepAlive: true, secureContext: createSecureContext(pem) })
   /** The pool of connections that the client last named for each origin. */
   const pools = new Map<string, unknown>()

@@ -24,6 +24,8 @@ export function verifyGroup({
   readonly proofs: readonly unknown[]
   readonly ids: readonly string[]
 }): Verdict<ProvenGroup> {
+  if (!Array.isArray(ids) || !Array.isArray(proofs))
+    return { ok: false, reason: 'malformed', detail: 'expected `ids` and `proofs` to be arrays' }
   const messages: ProvenMessage[] = []
   for (const [at, id] of ids.entries()) {
     const verdict = verifyFinality({ trust, proof: proofs[at], id })

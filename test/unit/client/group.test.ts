@@ -24,4 +24,7 @@ test('proofs show a group only for neighbours in one block, in their order', asy
   assert.equal(await reasonFor([z, next]), 'other-block')
   assert.equal(await reasonFor([x, y], [x, z]), 'other-message')
   assert.equal(await reasonFor([]), 'malformed')
+  const detail = 'expected `ids` and `proofs` to be arrays'
+  for (const given of [{ proofs: [] }, { ids: [x] }, { ids: x, proofs: [] }])
+    assert.deepEqual(verifyGroup({ trust, ...given } as never), { ok: false, reason: 'malformed', detail })
 })
