@@ -37,8 +37,12 @@ const boundedHolders = [
   // While the scrub pauses, it keeps one of LevelDB's files, or one step's keys. That would fake a leak or hide one.
   ...['inspectLogs', 'inspectTables', '#differencesFrom'],
 ]
-/** V8's tables of strings keep none alive, although a snapshot gives them strong edges. */
-const weakRoots = ['(Internalized strings)', '(External strings)']
+const ignoredRoots = [
+  // V8's tables of strings keep none alive, although a snapshot gives them strong edges.
+  ...['(Internalized strings)', '(External strings)'],
+  // A pending job of the optimizing compiler holds objects that the function has used, even if they are garbage.
+  ...['(Handle scope)', '(Identity map)'],
+]
 
 const builtIn = /^(Object|Array|Map|Set|Generator|DataView|Buffer|ArrayBuffer|\w+\d+Array|system .*)$/
 
@@ -66,7 +70,7 @@ export function sizeOfHeap({ snapshot: { meta }, nodes, edges, strings }: HeapSn
   for (const [node, outer] of reached) {
     const type = meta.node_types[0][typeOf(node)]
     const name = strings[nameOf(node)] ?? ''
-    if (type === 'synthetic' && weakRoots.includes(name)) continue
+    if (type === 'synthetic' && ignoredRoots.includes(name)) continue
     // The build prefixes the name of a class that refers to itself.
     const holder = type === 'object' && !builtIn.test(name) ? name.replace(/^_/, '') : outer
     // The compiler goes on optimizing for hours.

@@ -12,11 +12,10 @@ import { wholeScan } from '../../../src/util/progress.ts'
 import { sizeOfHeap } from '../../hostile/heap-snapshot.ts'
 import { defer, tempDir } from '../../support/scope.ts'
 
-const heldMinBytes = 1_000_000
-/** The test runner's own table of promises grows by up to 300 KB. */
+/** Each step holds over a megabyte. The test runner's own table of promises grows by up to 300 KB. */
 const countedMaxBytes = 500_000
 
-test('what a paused scrub holds is live, but not counted as a leak', async (t) => {
+test('what a paused scrub holds is not counted as a leak', async (t) => {
   const store = await LevelStore.open(tempDir(t))
   defer(t, () => store.close())
   const write = () =>
@@ -33,29 +32,24 @@ test('what a paused scrub holds is live, but not counted as a leak', async (t) =
   const sample = async () => {
     // As in a pause, nothing of the last step is on the stack.
     await nextTurn()
-    const { liveBytes, unboundedBytes } = sizeOfHeap(
-      JSON.parse(readFileSync(writeHeapSnapshot(path), 'utf8')),
-    )
-    return { liveBytes, unboundedBytes }
+    return sizeOfHeap(JSON.parse(readFileSync(writeHeapSnapshot(path), 'utf8')))
   }
-  /** Samples the steps up to the first one that holds much. */
-  const assertNotCounted = async (what: string, steps: AsyncIterable<unknown>) => {
-    const before = await sample()
+  /** Samples each step, up to the second one in the generator `holder`. Its first may come before it reads. */
+  const assertNotCounted = async (holder: string, steps: AsyncIterable<unknown>) => {
+    const before = (await sample()).unboundedBytes
+    let pauses = 0
     for await (const _ of steps) {
-      const { liveBytes, unboundedBytes } = await sample()
-      const counted = unboundedBytes - before.unboundedBytes
-      assert.ok(counted < countedMaxBytes, `${counted} bytes of ${what} are counted`)
-      if (liveBytes - before.liveBytes > heldMinBytes) return
+      const { unboundedBytes, byHolder } = await sample()
+      assert.ok(unboundedBytes - before < countedMaxBytes, `${holder}: ${unboundedBytes - before} bytes`)
+      if (byHolder.has(holder) && ++pauses === 2) return
     }
-    assert.fail(`the scrub never paused with ${what}`)
+    assert.fail(`the scrub paused ${pauses} times in ${holder}`)
   }
 
   await write()
-  await assertNotCounted('a log', store.scrubFiles())
+  await assertNotCounted('inspectLogs', store.scrubFiles())
   await store.compact({ gte: Uint8Array.of(0), lt: Uint8Array.of(0xff) })
-  await assertNotCounted('a table', store.scrubFiles())
-  await assertNotCounted(
-    'keys and their copies',
-    store.differences({ ...wholeScan, from: kinds.batchPosition * 2 ** 40 }),
-  )
+  await assertNotCounted('inspectTables', store.scrubFiles())
+  const from = kinds.batchPosition * 2 ** 40
+  await assertNotCounted('#differencesFrom', store.differences({ ...wholeScan, from }))
 })

@@ -59,6 +59,17 @@ test('code, and what only a bounded cache holds, is live but not unbounded', () 
   assert.throws(() => sizeOfHeap({ ...snapshot, edges: [] }), /incomplete/)
 })
 
+test('what only a pending job of the compiler holds is not unbounded', () => {
+  const snapshot = snapshotOf([
+    { name: 'Root', bytes: 1, holds: [1, 3, 4] },
+    { name: '(Handle scope)', bytes: 0, type: 'synthetic', holds: [2, 3] },
+    { name: 'Garbage', bytes: 10 },
+    { name: 'Leaked', bytes: 100 },
+    { name: '(Identity map)', bytes: 0, type: 'synthetic', holds: [2] },
+  ])
+  assert.equal(sizeOfHeap(snapshot).unboundedBytes, 101)
+})
+
 function aSample(height: number, unboundedBytes: number, pid = 1): HeapSample {
   return { pid, height, liveBytes: 0, unboundedBytes, byHolder: new Map([['Block', unboundedBytes]]) }
 }
