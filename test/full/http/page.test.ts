@@ -552,7 +552,10 @@ test('the explorer', { skip: noBrowser }, async (t) => {
     'a dead validator is named; without a quorum the page says that nothing becomes final',
     async () => {
       const page = await open()
-      await seen(page, /All validators online/)
+      // On a busy machine, a validator may really have been slow during the earlier steps.
+      const { alarms = [] } = await client.status()
+      for (const { name, problem } of alarms) assert.equal(name, 'DiseqValidatorSlow', problem)
+      await seen(page, /All validators online|The chain is running, but/)
       const pending = await sign('pending')
       await network.stop(3)
       await seen(page, /node3 has been offline for .* One more failure halts the chain\./)
