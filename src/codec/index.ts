@@ -21,7 +21,6 @@ export { decodingLimits, type NetworkRules, rulesOf, rulesOfSet, type SetRules }
 export * from './sealed.ts'
 export * from './set-change.ts'
 export * from './sets.ts'
-export { rotationsOf, Succession } from './succession.ts'
 export * from './signed-message.ts'
 export * from './text-encoding.ts'
 export { parseDateOrTime, parseTime } from './time-text.ts'

@@ -21,32 +21,33 @@ export { encodeSetChange } from '../codec/index.ts'
 export { readyWindowMs, validatorsNamespace } from '../sequencing/index.ts'
 
 /** A signature file and where it was found. */
-export interface FoundSignature {
+export interface SignatureWithSource {
   readonly source: string
   readonly file: SignatureFile
 }
 
-export interface Collected {
+export interface SignatureTally {
   readonly change: SetChange
-  /** Voting power that has approved, and the power required. */
+  /** The voting power that has approved, and the power that a quorum needs. */
   readonly power: number
   readonly needed: number
   /** Current validators that have not approved. */
-  readonly silent: readonly ValidatorIndex[]
-  /** Incoming validators that have not declared themselves ready. */
+  readonly unsigned: readonly ValidatorIndex[]
+  /** Incoming validators that have not confirmed that they are ready. */
   readonly unready: readonly ValidatorIndex[]
 }
 
-/** @throws HomeError 'wrong-file' for a signature of a different request or by the wrong key. */
+/** Verifies and counts a request's signatures.
+ *  @throws HomeError 'wrong-file' for a signature of a different request or by the wrong key. */
 export function collectSignatures({
   found,
   ...rest
 }: {
   readonly request: RequestFile
-  readonly found: readonly FoundSignature[]
+  readonly found: readonly SignatureWithSource[]
   readonly set: ValidatorSet
   readonly faultModel: FaultModel
-}): Collected {
+}): SignatureTally {
   for (const { source, file } of found) requireSigned(rest.request, file, source)
   return tallySignatures({ ...rest, signatures: found.map(({ file }) => file) })
 }
@@ -62,12 +63,12 @@ export function tallySignatures({
   readonly signatures: readonly SignatureFile[]
   readonly set: ValidatorSet
   readonly faultModel: FaultModel
-}): Collected {
+}): SignatureTally {
   const approvals = new Map<ValidatorIndex, SetApproval>()
   const ready = new Map<ValidatorIndex, SetReady>()
   for (const signature of signatures) {
     if (signature.kind === 'approval') approvals.set(signature.approval.validator, signature.approval)
-    // A validator's latest declaration wins.
+    // If a validator has confirmed its readiness several times, the latest confirmation counts.
     else if ((ready.get(signature.ready.validator)?.time ?? 0) < signature.ready.time)
       ready.set(signature.ready.validator, signature.ready)
   }
@@ -78,7 +79,7 @@ export function tallySignatures({
     change,
     power: powerOf(powers, approvals.keys()),
     needed: thresholds.quorum,
-    silent: powers.flatMap((power, index) => (power > 0 && !approvals.has(index) ? [index] : [])),
+    unsigned: powers.flatMap((power, index) => (power > 0 && !approvals.has(index) ? [index] : [])),
     unready: request.validators.flatMap(({ power }, index) =>
       power > 0 && (powers[index] ?? 0) === 0 && !ready.has(index) ? [index] : [],
     ),
@@ -150,7 +151,7 @@ function ascending<T extends { readonly validator: ValidatorIndex }>(
   return [...byIndex.values()].sort((a, b) => a.validator - b.validator)
 }
 
-/** Tells an incoming validator how long its readiness confirmation lasts. */
+/** Returns the sentence that tells an incoming validator how long its readiness confirmation lasts. */
 export function readinessNote(set: { readonly eraBlocks: number }, blocksPerDay: number | undefined): string {
   const blocks = readyWindowOf(set)
   return `This confirmation is valid for ${blocks} blocks${atCurrentRate(blocks, blocksPerDay)} or one hour, whichever ends first; submit the request within that time.`

@@ -4,7 +4,6 @@ import type { FaultModel, SetPlan, Validator, ValidatorIndex } from '../types/in
 import { atCurrentRate } from '../util/rate-text.ts'
 import { type ChangedParameter, changedParameters } from './parameters.ts'
 
-export { rotationsOf } from '../codec/index.ts'
 export { indispensable } from '../quorum/index.ts'
 
 interface ChangedValidator {
@@ -15,7 +14,7 @@ interface ChangedValidator {
 }
 
 /** A set's size, total voting power and thresholds. */
-export interface Strength {
+export interface SetThresholds {
   readonly memberCount: number
   readonly powerTotal: number
   readonly quorum: number
@@ -25,12 +24,14 @@ export interface Strength {
 export interface Difference {
   readonly changed: readonly ChangedValidator[]
   readonly parameters: readonly ChangedParameter[]
-  readonly before: Strength
-  readonly after: Strength
+  /** The thresholds of the current set, and those of the requested set. */
+  readonly before: SetThresholds
+  readonly after: SetThresholds
   /** Warnings to consider before signing. */
   readonly warnings: readonly string[]
 }
 
+/** Compares the current set with a requested one. @param blocksPerDay the block rate, to state an era's length as a time. */
 export function differenceOf(
   before: SetPlan,
   after: SetPlan,
@@ -43,16 +44,16 @@ export function differenceOf(
     if (validator.power === powerBefore) return []
     return [{ index, validator, powerBefore, kind: kindOf(known, validator) }]
   })
-  const strengths = {
-    before: strengthOf(before, faultModel),
-    after: strengthOf(after, faultModel),
+  const thresholds = {
+    before: setThresholdsOf(before, faultModel),
+    after: setThresholdsOf(after, faultModel),
   }
   const parameters = changedParameters(before, after)
   const warnings = [
-    ...warningsOf(changed, strengths),
+    ...warningsOf(changed, thresholds),
     ...parameters.flatMap((each) => warningOfParameter(each, blocksPerDay)),
   ]
-  return { changed, parameters, ...strengths, warnings }
+  return { changed, parameters, ...thresholds, warnings }
 }
 
 function kindOf(known: Validator | undefined, { power }: Validator): ChangedValidator['kind'] {
@@ -62,13 +63,16 @@ function kindOf(known: Validator | undefined, { power }: Validator): ChangedVali
   return power > known.power ? 'more power' : 'less power'
 }
 
-export function strengthOf(set: Pick<SetPlan, 'validators' | 'limits'>, faultModel: FaultModel): Strength {
+export function setThresholdsOf(
+  set: Pick<SetPlan, 'validators' | 'limits'>,
+  faultModel: FaultModel,
+): SetThresholds {
   const { powers, thresholds } = rulesOf({ ...set, faultModel })
   const { powerTotal, quorum, faultyMax } = thresholds
   return { memberCount: powers.filter((power) => power > 0).length, powerTotal, quorum, faultyMax }
 }
 
-/** Warns about irreversible changes. */
+/** Returns a warning if a parameter's change cannot be undone. */
 function warningOfParameter({ name, after }: ChangedParameter, blocksPerDay: number | undefined): string[] {
   if (name === 'protocol')
     return [`nodes whose release does not support protocol ${after} will halt until they are upgraded`]

@@ -1,5 +1,5 @@
 // The files that operators exchange to change the validator set: the change request, approvals and readiness
-// declarations. Each operator signs on their own machine, in any order.
+// confirmations. Each operator signs on their own machine, in any order.
 import { isDeepStrictEqual } from 'node:util'
 import { bytesToHex, decodeSetRequest, encodeSetRequest, hexToBytes, isHexOf } from '../codec/index.ts'
 import { sha256 } from '../crypto/native/index.ts'
@@ -94,14 +94,14 @@ export function readSignatureFile(text: string, source: string): SignatureFile |
 export function isDamagedFile(text: string): boolean {
   if (valuesOf(text, [approvalType, readyType]).length > 0) return false
   const value = jsonOf(text)
-  // A cut signature can leave a quoted request as the only whole object.
+  // If a signature is truncated, a quoted request may be the only complete object, so look for the signature's type.
   if (text.includes(approvalType) || text.includes(readyType)) return true
   if (typeof value !== 'object' || value === null) return true
   return 'request' in value && ![requestType, approvalType, readyType].includes(String(typeOf(value)))
 }
 
-/** The objects of these types, the sender's own first: a reply may quote the request, or another's signature. None of them
- *  nests objects. */
+/** Finds the JSON objects of these types in a text, such as an email. Unquoted ones come first, because a reply may quote
+ *  the request or someone else's signature. A search for braces is enough, because these objects are never nested. */
 function valuesOf(text: string, types: readonly string[]): unknown[] {
   const isQuoted = (part: string) => Number(/^[>|]/m.test(part))
   const parts = isJson(text) ? [text] : [...(text.match(/\{[^{}]*\}/g) ?? [])]

@@ -1,11 +1,11 @@
-// What the operators should know about a genesis file before they launch: what it tolerates, and what is hard to change.
+// Describes a genesis file to its operators before the launch: the failures that it tolerates, and what is hard to change.
 import { durationOf, rulesOf } from '../codec/index.ts'
 import { isClosedChain } from '../home/closed.ts'
 import { protocolOfSpans } from '../sequencing/index.ts'
 import type { Genesis } from '../types/index.ts'
 
-/** One line for each topic. */
-export function notesOn(genesis: Genesis): string[] {
+/** Returns the lines to print about fault tolerance, permanent choices and access. */
+export function genesisNotes(genesis: Genesis): string[] {
   const access = isClosedChain(genesis.chainId)
     ? 'Closed: nodes admit only validators, listed peers and clients with a token.'
     : 'Open: anybody who reaches a node can read and write. For a private network, add --closed.'

@@ -13,7 +13,7 @@ import type { ProtocolLimits, SetPlan, ValidatorSet } from '../types/index.ts'
 
 export { defaultProtocol, protocolNumber }
 
-export interface WantedParameter {
+export interface ParameterSetting {
   /** One of `parameterNames`, case-insensitive. */
   readonly name: string
   readonly value: number
@@ -32,7 +32,7 @@ type ParameterName = (typeof parameterNames)[number]
 
 /** Applies these changes to the parameters of `set`. The caller must check the limits' bounds.
  *  @throws HomeError 'contradiction' */
-export function parametersFrom(set: ValidatorSet, wanted: readonly WantedParameter[]): Parameters {
+export function parametersFrom(set: ValidatorSet, wanted: readonly ParameterSetting[]): Parameters {
   const named = resolveNames(wanted)
   const { protocol, eraBlocks, ...limits } = { ...valuesOf(set), ...named }
   // Eras require protocol version 2 or later.
@@ -51,7 +51,7 @@ export function parametersFrom(set: ValidatorSet, wanted: readonly WantedParamet
 
 /** The parameters of a new network: the defaults with these changes. Genesis checks the bounds of limits.
  *  @throws HomeError 'contradiction' */
-export function genesisParameters(wanted: readonly WantedParameter[]): Parameters {
+export function genesisParameters(wanted: readonly ParameterSetting[]): Parameters {
   const { protocol = defaultProtocol, eraBlocks = 0, ...limits } = resolveNames(wanted)
   if (protocol > protocolNumber || (protocol < protocolOfForest && protocol !== 1))
     throw contradiction(
@@ -62,7 +62,7 @@ export function genesisParameters(wanted: readonly WantedParameter[]): Parameter
   return { protocol, eraBlocks, limits: { ...defaultLimits, ...limits } }
 }
 
-function resolveNames(wanted: readonly WantedParameter[]): Partial<Record<ParameterName, number>> {
+function resolveNames(wanted: readonly ParameterSetting[]): Partial<Record<ParameterName, number>> {
   const values: Partial<Record<ParameterName, number>> = {}
   for (const { name: given, value } of wanted) {
     const name = parameterNames.find((known) => known.toLowerCase() === given.trim().toLowerCase())

@@ -1,4 +1,4 @@
-// How far a published change request has come: who has signed it, and what it still needs.
+// Reports the progress of a published change request: who has signed it, and what it still needs.
 import { readyWindowMs, readyWindowOf } from '../sequencing/index.ts'
 import type {
   FaultModel,
@@ -9,45 +9,56 @@ import type {
   ValidatorIndex,
   ValidatorSet,
 } from '../types/index.ts'
-import { type Collected, tallySignatures } from './collect.ts'
-import { differenceOf, rotationsOf } from './difference.ts'
+import { type SignatureTally, tallySignatures } from './collect.ts'
+import { differenceOf } from './difference.ts'
 import type { RequestFile, SignatureFile } from './files.ts'
+import { rotationsOf } from './succession.ts'
 
-/** The chain, as the next block would find it. */
-export interface ChainNow {
+/** The state of the chain against which the next block would check a request. */
+export interface ChainContext {
   readonly set: ValidatorSet
   readonly faultModel: FaultModel
   readonly finalHeight: Height
-  /** From `nextBlockTime`. */
+  /** The earliest time that the next block can have; see `nextBlockTime`. */
   readonly time: TimeMs
 }
 
-export interface RequestProgress extends Collected {
-  /** Validators that stay, and have not signed a protocol upgrade: their nodes may halt at it. */
-  readonly doubtful: readonly ValidatorIndex[]
+export interface RequestProgress extends SignatureTally {
+  /** If the request upgrades the protocol, the remaining validators that have not signed it. Only a signature shows that a
+   *  validator's release supports the new version, so their nodes might halt. */
+  readonly upgradeBlockers: readonly ValidatorIndex[]
+  /** Whether the request has every signature that it needs to be submitted. */
   readonly isComplete: boolean
 }
 
-/** Block times never decrease, so after a block from the future the clock alone is too early. */
+/** Estimates the next block's time. Block times never decrease, so if the last block is dated in the future, the next one
+ *  will be later than the clock says. */
 export function nextBlockTime(finalBlockTime: TimeMs, clock: TimeMs): TimeMs {
   return Math.max(finalBlockTime + 1, clock)
 }
 
-/** @param signatures must have been verified. Outdated readiness confirmations do not count. */
+/** Counts a request's signatures, except readiness confirmations that are too old for the next block.
+ *  @param signatures must have been verified. */
 export function progressOf(
   file: RequestFile,
   signatures: readonly SignatureFile[],
-  now: ChainNow,
+  now: ChainContext,
 ): RequestProgress {
   const current = signatures.filter((signature) => isCurrent(signature, now))
   const collected = tallySignatures({ ...now, request: file, signatures: current })
-  const { power, needed, silent, unready } = collected
+  const { power, needed, unsigned, unready } = collected
   const { protocol, validators } = file.request
-  const doubtful = protocol === now.set.protocol ? [] : silent.filter((index) => validators[index]?.power)
-  return { ...collected, doubtful, isComplete: power >= needed && doubtful.length + unready.length === 0 }
+  const upgradeBlockers =
+    protocol === now.set.protocol ? [] : unsigned.filter((index) => validators[index]?.power)
+  return {
+    ...collected,
+    upgradeBlockers,
+    isComplete: power >= needed && upgradeBlockers.length + unready.length === 0,
+  }
 }
 
-/** Whether a quorum has signed, and the request now waits for a home to switch to its new keys. */
+/** Whether a quorum has signed, and the request now waits for a home to switch to its new keys.
+ *  @param waitingPeerId returns the peer id of the keys that `diseq keys --rotate` has generated in that home. */
 export function awaitsKeysOf(
   waitingPeerId: () => PeerId | undefined,
   { request }: RequestFile,
@@ -56,7 +67,7 @@ export function awaitsKeysOf(
   return power >= needed && unready.some((index) => request.validators[index]?.peerId === waitingPeerId())
 }
 
-function isCurrent(signature: SignatureFile, { set, finalHeight, time }: ChainNow): boolean {
+function isCurrent(signature: SignatureFile, { set, finalHeight, time }: ChainContext): boolean {
   if (signature.kind === 'approval') return true
   const { ready } = signature
   return ready.height > finalHeight - readyWindowOf(set) && Math.abs(ready.time - time) <= readyWindowMs
@@ -65,7 +76,7 @@ function isCurrent(signature: SignatureFile, { set, finalHeight, time }: ChainNo
 /** A few words, such as "add dora, remove dan". */
 export function summaryOf(
   request: SetRequest,
-  { set, faultModel }: Pick<ChainNow, 'set' | 'faultModel'>,
+  { set, faultModel }: Pick<ChainContext, 'set' | 'faultModel'>,
 ): string {
   const { changed, parameters } = differenceOf(set, request, faultModel)
   const rotations = rotationsOf(set.validators, request.validators)

@@ -2,10 +2,10 @@
 import { decodeSetRequest, encodeSetRequest, maxRegistrySize, maxValidators } from '../codec/index.ts'
 import { HomeError } from '../home/home-error.ts'
 import type { SetRequest, TimeMs, Validator, ValidatorIndex, ValidatorSet } from '../types/index.ts'
-import { changedParameters, parametersFrom, type WantedParameter } from './parameters.ts'
+import { changedParameters, parametersFrom, type ParameterSetting } from './parameters.ts'
 
 /** A requested voting power for a validator. */
-export interface WantedPower {
+export interface PowerChange {
   /** An index, or a unique validator name. */
   readonly who: string
   /** 0 removes the validator. */
@@ -23,8 +23,8 @@ export function proposeChange({
   readonly set: ValidatorSet
   /** Incoming validators, new or returning. */
   readonly added: readonly Validator[]
-  readonly powers: readonly WantedPower[]
-  readonly parameters?: readonly WantedParameter[]
+  readonly powers: readonly PowerChange[]
+  readonly parameters?: readonly ParameterSetting[]
   readonly until: TimeMs
 }): SetRequest {
   const validators = [...set.validators]
@@ -83,7 +83,8 @@ export function findValidator(validators: readonly Validator[], who: string): Va
   throw contradiction(`${wanted}: no validator has this name; see "diseq validators list"`)
 }
 
-/** Returns its former index, or the next free one. @throws HomeError if only some of its keys are known. */
+/** Returns an incoming validator's former index, or the next free one.
+ *  @throws HomeError if only some of its keys are known. */
 function indexOf(incoming: Validator, validators: readonly Validator[]): ValidatorIndex {
   const keys = ['votingKey', 'vrfKey', 'nodeKey'] as const
   const index = validators.findIndex((known) => keys.some((key) => known[key] === incoming[key]))

@@ -2,7 +2,7 @@
 // (`NetworkHandler`). A frame is the unit that peers exchange: a batch, vote, proposal and so on.
 import type { ComponentLogger, Metrics } from '@libp2p/interface'
 import type { Accounts } from '../accounts/index.ts'
-import type { Succession } from '../codec/index.ts'
+import type { Succession } from '../membership/succession.ts'
 import type { Answers, Frame, PeerStatus } from '../codec/index.ts'
 import type {
   Certificate,
@@ -104,7 +104,7 @@ export interface NetworkSets extends KnownSets {
   /** Current and incoming validators, with their indexes. */
   readonly members: ReadonlyMap<PeerId, ValidatorIndex>
   readonly validatorPeers: ValidatorPeers
-  readonly succession: Pick<Succession, 'fates' | 'version'>
+  readonly succession: Pick<Succession, 'operators' | 'version'>
   /** Calls `listener` after each change of `succession`. */
   onSuccession(listener: () => void): void
   /** First height of the newest known set. */

@@ -7,7 +7,7 @@ import { signerOf } from '../membership/collect.ts'
 import type { RequestFile, SignatureFile } from '../membership/files.ts'
 import {
   awaitsKeysOf,
-  type ChainNow,
+  type ChainContext,
   nextBlockTime,
   progressOf,
   type RequestProgress,
@@ -113,14 +113,14 @@ export class ChangeRequests {
 
   #actionFor(file: RequestFile, progress: RequestProgress): AwaitingRequestView['action'] | undefined {
     const own = this.#indexIn(file)
-    if (progress.silent.includes(own)) return 'sign'
+    if (progress.unsigned.includes(own)) return 'sign'
     if (progress.unready.includes(own) || (progress.isComplete && file.request.validators[own]?.power))
       return 'submit'
     return awaitsKeysOf(this.#sources.waitingPeerId, file, progress) ? 'switch-keys' : undefined
   }
 
   /** Those with the most support come first. */
-  #requests(now: ChainNow): {
+  #requests(now: ChainContext): {
     readonly file: RequestFile
     readonly state: PublishedRequest['state'] | 'expired'
     readonly progress: RequestProgress
@@ -135,7 +135,7 @@ export class ChangeRequests {
       .sort((a, b) => b.progress.power - a.progress.power)
   }
 
-  #now(): ChainNow {
+  #now(): ChainContext {
     const { genesis, tip, newestSet, nowMs } = this.#sources
     const { height, time } = tip()
     return {

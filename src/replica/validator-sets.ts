@@ -2,11 +2,11 @@
 // power here. The chain determines the sets for two heights above its tip. Peers may prove sets beyond those heights
 // with links. A link is a set's last finalized header together with the next set. A node that is far behind thus learns
 // whose height claims to trust.
-import { protocolNumber, rulesOfSet, type SetRules, Succession, setOfGenesis } from '../codec/index.ts'
+import { protocolNumber, rulesOfSet, type SetRules, setOfGenesis } from '../codec/index.ts'
+import { Succession } from '../membership/succession.ts'
 import type { ChainStore, StoredSet } from '../storage/index.ts'
 import type {
   Checkpoint,
-  FaultModel,
   Genesis,
   Hash,
   Height,
@@ -21,12 +21,6 @@ import type {
 interface Period {
   readonly from: Height
   readonly rules: SetRules
-}
-
-/** Whether a chain with this fault model accepts requests to change the validator set. The synchronous model has not
- *  been proven safe under validator set changes. */
-export function takesRequests(faultModel: FaultModel): boolean {
-  return faultModel !== 'synchronous'
 }
 
 /** Number of heights for which an outgoing validator's connections are still always accepted. */

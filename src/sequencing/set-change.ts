@@ -30,6 +30,12 @@ export const readyWindowBlocks = 65_536
 /** Maximum time difference, either way, between a ready confirmation and the block that includes the request. */
 export const readyWindowMs = 3_600_000
 
+/** Whether a chain with this fault model accepts requests to change the validator set. The synchronous model has not
+ *  been proven safe under validator set changes. */
+export function takesRequests(faultModel: FaultModel): boolean {
+  return faultModel !== 'synchronous'
+}
+
 /** For how many blocks a ready confirmation lasts. On a chain with eras, blocks older than one era may have been pruned. */
 export function readyWindowOf(set: Pick<ValidatorSet, 'eraBlocks'>): number {
   return set.eraBlocks === 0 ? readyWindowBlocks : Math.min(readyWindowBlocks, set.eraBlocks - 1)

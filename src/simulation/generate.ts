@@ -1,7 +1,7 @@
 // Generates a scenario from a seed: the network's size and settings, its Byzantine validators, and the submitted
 // messages. fault-schedule.ts chooses the faults, and fault-budget.ts the nodes that may be faulty.
 import { defaultLimits, defaultProtocol, protocolNumber } from '../codec/index.ts'
-import { takesRequests } from '../replica/index.ts'
+import { takesRequests } from '../sequencing/index.ts'
 import type { FaultModel, Message, ProtocolLimits } from '../types/index.ts'
 import { withBlockIntervals } from './block-intervals.ts'
 import {

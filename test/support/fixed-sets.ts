@@ -1,5 +1,6 @@
 // Validator sets for tests that have no chain: those of genesis, at every height.
-import { rulesOfSet, Succession, setOfGenesis } from '../../src/codec/index.ts'
+import { rulesOfSet, setOfGenesis } from '../../src/codec/index.ts'
+import { Succession } from '../../src/membership/succession.ts'
 import type { NetworkSets } from '../../src/network/index.ts'
 import type { Genesis } from '../../src/types/index.ts'
 

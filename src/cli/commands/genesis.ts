@@ -3,8 +3,8 @@ import type { Command } from 'commander'
 import { closedSuffix, isClosedChain } from '../../home/closed.ts'
 import { genesisToJson, makeGenesis, maxChainIdBytes } from '../../home/genesis.ts'
 import { readSentFile } from '../../home/sent-json.ts'
-import { notesOn } from '../../membership/genesis-notes.ts'
-import { genesisParameters, type WantedParameter } from '../../membership/parameters.ts'
+import { genesisNotes } from '../../membership/genesis-notes.ts'
+import { genesisParameters, type ParameterSetting } from '../../membership/parameters.ts'
 import type { FaultModel } from '../../types/index.ts'
 import { type CommonOptions, type Context, deltaOption, faultModelOption, newCommand } from '../command.ts'
 import { UsageError } from '../errors.ts'
@@ -17,7 +17,7 @@ interface Options extends CommonOptions {
   readonly closed?: true
   readonly faultModel: FaultModel
   readonly deltaMs?: number
-  readonly set?: readonly WantedParameter[]
+  readonly set?: readonly ParameterSetting[]
 }
 
 export function addGenesisCommand(program: Command, context: Context): void {
@@ -60,7 +60,7 @@ function printGenesis(
   terminal.note(
     `Created the genesis file of "${chain}" with ${plural(records.length, 'validator')}. Genesis hash: ${genesis.hash}`,
   )
-  for (const line of notesOn(genesis)) terminal.note(line)
+  for (const line of genesisNotes(genesis)) terminal.note(line)
   terminal.note(
     'Every operator needs this exact file: compare the hash, then run "diseq init --genesis FILE".',
   )

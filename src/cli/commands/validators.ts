@@ -7,8 +7,8 @@ import { readSentFile } from '../../home/sent-json.ts'
 import { checkValidatorRecord } from '../../home/validator-record.ts'
 import { differenceOf } from '../../membership/difference.ts'
 import { requestFileOf, requestToJson, signatureToJson } from '../../membership/files.ts'
-import type { WantedParameter } from '../../membership/parameters.ts'
-import { proposeChange, type WantedPower } from '../../membership/propose.ts'
+import type { ParameterSetting } from '../../membership/parameters.ts'
+import { proposeChange, type PowerChange } from '../../membership/propose.ts'
 import type { Validator } from '../../types/index.ts'
 import {
   type CommonOptions,
@@ -34,7 +34,7 @@ import {
   signPublished,
   submitPublished,
 } from './validators/on-chain.ts'
-import { askOwnNode, chainNow, readRequest, requirePossible } from './validators/own-node.ts'
+import { askOwnNode, chainContextOf, readRequest, requirePossible } from './validators/own-node.ts'
 import { idIn, requireVotingKey } from './validators/published.ts'
 import { reviewChange } from './validators/review.ts'
 import { untilStarted } from './validators/starting-node.ts'
@@ -46,8 +46,8 @@ interface NodeOptions extends CommonOptions {
 interface ProposeOptions extends NodeOptions {
   readonly add?: readonly string[]
   readonly remove?: readonly string[]
-  readonly power?: readonly WantedPower[]
-  readonly set?: readonly WantedParameter[]
+  readonly power?: readonly PowerChange[]
+  readonly set?: readonly ParameterSetting[]
   readonly days: number
   readonly publish?: true
   readonly home?: string
@@ -216,7 +216,7 @@ async function propose(options: ProposeOptions, { terminal }: Context) {
   const added = add.map(readIncoming)
   const own = await retryWhileLagging(node, terminal, () => askOwnNode(node))
   const powers = [...remove.map((who) => ({ who, power: 0 })), ...power]
-  const until = chainNow(own).time + days * dayMs
+  const until = chainContextOf(own).time + days * dayMs
   const request = proposeChange({ set: own.set, added, powers, parameters, until })
   const file = requestFileOf(own.genesis.hash, request)
   if (home !== undefined) {
@@ -258,7 +258,7 @@ function readIncoming(given: string): Validator {
   return { ...checkValidatorRecord(readSentFile(path, 'validator-record'), path), power: Number(power) }
 }
 
-function addPower(text: string, before: readonly WantedPower[] | undefined): readonly WantedPower[] {
+function addPower(text: string, before: readonly PowerChange[] | undefined): readonly PowerChange[] {
   const [, who = '', power = ''] = /^(.+)=\s*(\d+)\s*$/s.exec(text) ?? []
   if (who === '' || Number(power) > u32Max)
     throw new InvalidArgumentError('Expected a validator and its voting power, such as anna=2.')

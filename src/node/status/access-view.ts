@@ -100,7 +100,7 @@ function standingOf(
 
 function ownerView(owner: Owner | undefined, { network, sets }: Sources): OwnerView | null {
   if (owner === undefined) return null
-  const { validator } = sets.succession.fates.get(owner === 'self' ? network.peerId : owner) ?? {}
+  const { validator } = sets.succession.operators.get(owner === 'self' ? network.peerId : owner) ?? {}
   const peerId = validator?.peerId ?? (owner === 'self' ? null : owner)
   return { name: validator?.name || null, peerId, state: network.access.stateOfOwner(owner) }
 }

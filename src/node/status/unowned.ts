@@ -18,7 +18,7 @@ interface Sources {
 export function unownedEntries({ network, sets, accounts, confirmed }: Sources): UnownedView[] {
   const { access } = network
   const { allowlist, persistentPeers, privatePeerIds } = access.lists
-  const { fates, lastRemoval } = sets.succession
+  const { operators, lastRemoval } = sets.succession
   const listed = new Set(
     [...allowlist, ...persistentPeers, ...privatePeerIds].map((entry) => splitEntry(entry).peer),
   )
@@ -31,7 +31,7 @@ export function unownedEntries({ network, sets, accounts, confirmed }: Sources):
         ({
           kind: 'peer',
           id,
-          since: Math.max(lastRemoval?.leftIn ?? 0, fates.get(id)?.retiredIn ?? 0),
+          since: Math.max(lastRemoval?.leftIn ?? 0, operators.get(id)?.retiredIn ?? 0),
         }) as const,
     )
   const named = Object.entries(accounts.file?.accounts ?? {})
@@ -69,7 +69,7 @@ export function unownedWarnings(sources: Sources): WarningView[] {
 function formerWarnings(entries: readonly UnownedView[], sets: Sources['sets']): WarningView[] {
   const former = entries
     .flatMap(({ kind, id }) => (kind === 'peer' ? (id as PeerId) : []))
-    .filter((peer) => sets.succession.fates.has(peer) && !sets.validatorPeers.next.has(peer))
+    .filter((peer) => sets.succession.operators.has(peer) && !sets.validatorPeers.next.has(peer))
   const reason = `former validators are still on the allowlist: ${namesOf(former, sets)}`
   return former.length === 0 ? [] : [{ code: 'former-validator-allowed', reason }]
 }

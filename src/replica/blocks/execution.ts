@@ -16,6 +16,7 @@ import {
   orderBatches,
   type SelectedContent,
   selectContent,
+  takesRequests,
 } from '../../sequencing/index.ts'
 import type { ChainStore } from '../../storage/index.ts'
 import type { ExecutedTrie, StateTrie } from '../../trie/index.ts'
@@ -34,7 +35,6 @@ import type {
   View,
 } from '../../types/index.ts'
 import { type Pace, paced, unpaced } from '../../util/steps.ts'
-import { takesRequests } from '../validator-sets.ts'
 import { nativeSchemes, type Schemes } from '../signature-schemes.ts'
 
 /** A block's content, and its effect on the state. */

@@ -1,11 +1,10 @@
 // The context in which the pool validates a request to change the validator set: the next block, as far as this node
 // can predict it.
-import type { checkReservedMessage } from '../../sequencing/index.ts'
+import { type checkReservedMessage, takesRequests } from '../../sequencing/index.ts'
 import type { ChainStore } from '../../storage/index.ts'
 import type { Genesis, Height } from '../../types/index.ts'
 import type { ChainHead } from '../blocks/chain-head.ts'
 import type { Clock } from '../ports.ts'
-import { takesRequests } from '../validator-sets.ts'
 
 export interface AdmissionContext {
   readonly genesis: Genesis

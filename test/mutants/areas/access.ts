@@ -25,7 +25,7 @@ export default [
   {
     name: 'namesake-inherits-across-gap',
     patch: {
-      file: 'codec/succession.ts',
+      file: 'membership/succession.ts',
       from: 'this.#members.get(number - 1),',
       to: 'this.#members.get(number - 1) ?? this.#members.get(0),',
     },

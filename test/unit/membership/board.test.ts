@@ -114,7 +114,7 @@ test('a protocol upgrade is complete only when every validator that stays has si
   const file = fileOf({}, { protocol: 2 })
   const signatures = [0, 1, 2, 3].map((index) => approve(file, index, votingSeedOf(index)))
   const now = { set, faultModel: 'byzantine', finalHeight: 1, time: 0 } as const
-  assert.deepEqual(progressOf(file, signatures.slice(1), now).doubtful, [0])
+  assert.deepEqual(progressOf(file, signatures.slice(1), now).upgradeBlockers, [0])
   assert.deepEqual(
     [1, 0].map((from) => progressOf(file, signatures.slice(from), now).isComplete),
     [false, true],

@@ -88,8 +88,8 @@ test('a signature file that is cut, emptied or mistyped counts as damaged, and o
 })
 
 test('signatures of a quorum and of every incoming validator make a change that blocks take', () => {
-  const { change, power, needed, silent, unready } = collect([ready, ...approvals].reverse())
-  assert.deepEqual([power, needed, silent, unready], [3, 3, [0], []])
+  const { change, power, needed, unsigned, unready } = collect([ready, ...approvals].reverse())
+  assert.deepEqual([power, needed, unsigned, unready], [3, 3, [0], []])
   const changeContext = {
     set,
     faultModel: 'byzantine' as const,
@@ -104,8 +104,8 @@ test('signatures of a quorum and of every incoming validator make a change that 
 test('missing signatures are counted, and repeated ones once', () => {
   const [first] = approvals
   assert.ok(first !== undefined)
-  const { power, silent, unready } = collect([first, first])
-  assert.deepEqual([power, silent, unready], [1, [0, 2, 3], [4]])
+  const { power, unsigned, unready } = collect([first, first])
+  assert.deepEqual([power, unsigned, unready], [1, [0, 2, 3], [4]])
 })
 
 test('of two words of an incoming validator the later one counts', () => {

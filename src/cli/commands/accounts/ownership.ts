@@ -25,7 +25,7 @@ export async function ownerNames(
   if (home === undefined || entries.every(({ owner = 'self' }) => owner === 'self')) return new Map()
   const sets = await setsOf(home)
   return new Map(
-    [...(sets?.succession.fates ?? [])].map(([peerId, { validator, state }]) => [
+    [...(sets?.succession.operators ?? [])].map(([peerId, { validator, state }]) => [
       peerId,
       `${validator.name || validator.peerId}${state === 'left' ? ' (left)' : ''}`,
     ]),

@@ -1,8 +1,9 @@
 // What a change of voting powers breaks: the tolerance of single failures, guards, contracts on Ethereum, and sealed
 // messages.
 import { type AttestersReply, ClientError } from '../../../client/index.ts'
-import { indispensable, rotationsOf, strengthOf } from '../../../membership/difference.ts'
+import { indispensable, setThresholdsOf } from '../../../membership/difference.ts'
 import type { RequestFile } from '../../../membership/files.ts'
+import { rotationsOf } from '../../../membership/succession.ts'
 import { committeeOf } from '../../../sealed/scheme.ts'
 import type { FaultModel, SetPlan, Validator, ValidatorIndex, ValidatorSet } from '../../../types/index.ts'
 import { formatText } from '../../format.ts'
@@ -46,7 +47,7 @@ function ignoreRefusal(error: unknown): undefined {
   if (!(error instanceof ClientError)) throw error
 }
 
-/** The name alone tells a rotation from a change of company. */
+/** Only the name distinguishes a rotation from one company replacing another, so signers are told how it was read. */
 function rotationNotes(before: readonly Validator[], after: readonly Validator[]): string[] {
   return [...rotationsOf(before, after).values()].map(
     (index) =>
@@ -54,9 +55,11 @@ function rotationNotes(before: readonly Validator[], after: readonly Validator[]
   )
 }
 
-/** The tolerated power can grow while one validator's outgrows it. */
+/** Warns if a validator becomes necessary for a quorum. The tolerated faulty power does not show that, because it can grow
+ *  while one validator's power grows faster. */
 export function haltWarnings({ before, after, faultModel }: Change): string[] {
-  const neededIn = (set: Change['after']) => indispensable(set.validators, strengthOf(set, faultModel).quorum)
+  const neededIn = (set: Change['after']) =>
+    indispensable(set.validators, setThresholdsOf(set, faultModel).quorum)
   const known = new Set(neededIn(before).map(({ votingKey }) => votingKey))
   const needed = neededIn(after)
   if (needed.every(({ votingKey }) => known.has(votingKey))) return []
@@ -75,7 +78,7 @@ export function attesterWarnings(
     const isBound = kept !== undefined && before.validators[index]?.power ? bindingCount === 1 : undefined
     return nodes.find((node) => node.peerId === peerId)?.attests ?? isBound
   }
-  const thresholdOf = (set: Change['after']) => strengthOf(set, faultModel).quorum
+  const thresholdOf = (set: Change['after']) => setThresholdsOf(set, faultModel).quorum
   const mayHaveContracts =
     (kept?.changes.length ?? 0) > 0 || sumOf(before.validators.filter(attests)) >= thresholdOf(before)
   if (!mayHaveContracts) return []

@@ -4,7 +4,7 @@ import { Client, ClientError } from '../../../client/index.ts'
 import {
   collectSignatures,
   encodeSetChange,
-  type FoundSignature,
+  type SignatureWithSource,
   validatorsNamespace,
 } from '../../../membership/collect.ts'
 import type { RequestFile } from '../../../membership/files.ts'
@@ -23,7 +23,7 @@ interface Delivery {
   /** The request's file or id, for errors. */
   readonly source: string
   readonly file: RequestFile
-  readonly found: readonly FoundSignature[]
+  readonly found: readonly SignatureWithSource[]
   readonly own: OwnNode
   readonly home?: string | undefined
   readonly without?: readonly string[]
@@ -44,14 +44,20 @@ export async function deliver(delivery: Delivery): Promise<number> {
   const { source: path, file, found, own, home, without = [], terminal } = delivery
   const { set, genesis } = own
   const collected = collectSignatures({ request: file, found, set, faultModel: genesis.faultModel })
-  const { power, needed, silent, unready } = collected
+  const { power, needed, unsigned, unready } = collected
   const nameOf = (index: ValidatorIndex) =>
     formatText(file.request.validators[index]?.name || `validator ${index}`)
   if (power < needed) {
-    const who = silent.map(nameOf).join(', ')
+    const who = unsigned.map(nameOf).join(', ')
     throw new Failure(`${path}: only ${power} of the required ${needed} voting power has signed; ask ${who}`)
   }
-  requireForNewRules({ path, file, own, without, silent: silent.filter((index) => !isOutgoing(file, index)) })
+  requireForNewRules({
+    path,
+    file,
+    own,
+    without,
+    unsigned: unsigned.filter((index) => !isOutgoing(file, index)),
+  })
   if (unready.length > 0)
     throw new Failure(
       `${path}: missing the output of "diseq validators ready" from these incoming validators: ${unready.map(nameOf).join(', ')}`,
@@ -76,18 +82,18 @@ function requireForNewRules({
   file,
   own: { set },
   without,
-  silent,
+  unsigned,
 }: {
   readonly path: string
   readonly file: RequestFile
   readonly own: OwnNode
   readonly without: readonly string[]
-  readonly silent: readonly ValidatorIndex[]
+  readonly unsigned: readonly ValidatorIndex[]
 }): void {
   const { protocol, validators } = file.request
   if (protocol === set.protocol) return
   const left = new Set(without.map((who) => findValidator(set.validators, who)))
-  const missing = silent.filter((index) => !left.has(index))
+  const missing = unsigned.filter((index) => !left.has(index))
   if (missing.length === 0) return
   const who = missing.map((index) => formatText(validators[index]?.name || `validator ${index}`)).join(', ')
   throw new Failure(

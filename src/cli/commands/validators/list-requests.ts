@@ -6,7 +6,7 @@ import { UsageError } from '../../errors.ts'
 import { formatText, table } from '../../format.ts'
 import { retryWhileLagging } from '../../lagging-node.ts'
 import type { Terminal } from '../../terminal.ts'
-import { chainNow, expiryOf, type OwnNode } from './own-node.ts'
+import { chainContextOf, expiryOf, type OwnNode } from './own-node.ts'
 import { findRequest, idIn, namesOf, needsText, readBoard } from './published.ts'
 import { reviewChange } from './review.ts'
 
@@ -39,7 +39,7 @@ export async function listRequests(
   for (const { file } of current) {
     const expiry = expiryOf(file, own)
     if (expiry !== undefined)
-      terminal.note(`${idOf(file)} (${formatText(summaryOf(file.request, chainNow(own)))}): ${expiry}.`)
+      terminal.note(`${idOf(file)} (${formatText(summaryOf(file.request, chainContextOf(own)))}): ${expiry}.`)
   }
   const { firstHeight = 1 } = own.status
   if (firstHeight > own.setFrom)
@@ -49,12 +49,12 @@ export async function listRequests(
 }
 
 async function show({ file, signatures }: PublishedRequest, own: OwnNode, terminal: Terminal): Promise<void> {
-  const progress = progressOf(file, signatures, chainNow(own))
+  const progress = progressOf(file, signatures, chainContextOf(own))
   const signers = namesOf(
     file,
     progress.change.approvals.map(({ validator }) => validator),
   )
-  terminal.print(`${idOf(file)}  ${formatText(summaryOf(file.request, chainNow(own)))}`)
+  terminal.print(`${idOf(file)}  ${formatText(summaryOf(file.request, chainContextOf(own)))}`)
   await reviewChange(file, own, { ...terminal, note: (line) => terminal.print(line) })
   terminal.print(
     table([
@@ -66,15 +66,15 @@ async function show({ file, signatures }: PublishedRequest, own: OwnNode, termin
 }
 
 function jsonOf({ file, signatures }: PublishedRequest, own: OwnNode): object {
-  const progress = progressOf(file, signatures, chainNow(own))
+  const progress = progressOf(file, signatures, chainContextOf(own))
   const named = (indexes: readonly number[]) =>
     indexes.map((index) => ({ index, name: file.request.validators[index]?.name }))
   return {
     id: idOf(file),
-    summary: summaryOf(file.request, chainNow(own)),
+    summary: summaryOf(file.request, chainContextOf(own)),
     until: file.request.until,
     signers: named(progress.change.approvals.map(({ validator }) => validator)),
-    unsigned: named(progress.silent),
+    unsigned: named(progress.unsigned),
     unready: named(progress.unready),
     power: progress.power,
     quorum: progress.needed,

@@ -3,7 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { waitingPeerId } from '../../../home/key-rotation.ts'
 import { readVotingKeys } from '../../../home/keys.ts'
 import { approvalsPerValidator, idOf } from '../../../membership/board.ts'
-import { type FoundSignature, requireSigned, signerOf } from '../../../membership/collect.ts'
+import { type SignatureWithSource, requireSigned, signerOf } from '../../../membership/collect.ts'
 import type { RequestFile, SignatureFile } from '../../../membership/files.ts'
 import { awaitsKeysOf, progressOf, type RequestProgress } from '../../../membership/progress.ts'
 import { Failure, UsageError } from '../../errors.ts'
@@ -14,7 +14,7 @@ import { deliver, reportEffect, takenMaxMs } from './deliver.ts'
 import {
   AlreadyApplied,
   askOwnNode,
-  chainNow,
+  chainContextOf,
   type OwnNode,
   ownIndexOf,
   readRequest,
@@ -134,7 +134,7 @@ export function submitPublished(
       const progress = progressOf(
         file,
         [...request.signatures, ...mailed.map(({ file }) => file)],
-        chainNow(own),
+        chainContextOf(own),
       )
       const isIncoming = index >= 0 && home !== undefined
       const others = progress.unready.filter((each) => !isIncoming || each !== index)
@@ -190,14 +190,14 @@ async function continueAfter(
     throw new Failure(
       `${id}: the signature of ${namesOf(file, ignored)} does not count. A request needs a current validator's approval, and of each validator only the ${approvalsPerValidator} that expire last count; propose it with more --days, or use files`,
     )
-  const progress = progressOf(file, request.signatures, chainNow(request.own))
+  const progress = progressOf(file, request.signatures, chainContextOf(request.own))
   if (progress.isComplete) return await submit(request, [], options, terminal, { isReviewed: true })
   const signers = namesOf(
     file,
     progress.change.approvals.map(({ validator }) => validator),
   )
   terminal.print(`Request ${id} is signed by ${signers}. It still needs ${needsText(file, progress)}.`)
-  if (progress.silent.length > 0) terminal.note(`Each other operator runs "diseq validators sign ${id}".`)
+  if (progress.unsigned.length > 0) terminal.note(`Each other operator runs "diseq validators sign ${id}".`)
   return {
     id,
     state: 'open',
@@ -208,7 +208,7 @@ async function continueAfter(
 
 async function submit(
   { id, file, own, signatures }: Omit<Found, 'state'>,
-  mailed: readonly FoundSignature[],
+  mailed: readonly SignatureWithSource[],
   options: Options,
   terminal: Terminal,
   { isReviewed = false } = {},

@@ -6,7 +6,7 @@ import { ownIndex } from '../../../membership/collect.ts'
 import { isApplied, readCurrentSet, refusalOf } from '../../../membership/current-set.ts'
 import { type RequestFile, readRequestFile } from '../../../membership/files.ts'
 import { changedParameters, poolBytesFor, protocolNumber } from '../../../membership/parameters.ts'
-import { type ChainNow, nextBlockTime } from '../../../membership/progress.ts'
+import { type ChainContext, nextBlockTime } from '../../../membership/progress.ts'
 import type { Genesis, Height, ValidatorIndex, ValidatorSet } from '../../../types/index.ts'
 import { Failure, UsageError } from '../../errors.ts'
 import { formatTime } from '../../format.ts'
@@ -54,7 +54,7 @@ export async function askOwnNode(address: string): Promise<OwnNode> {
   return { address, client, status, genesis, set, setFrom: reply.from ?? 1 }
 }
 
-export function chainNow({ set, genesis: { faultModel }, status }: OwnNode): ChainNow {
+export function chainContextOf({ set, genesis: { faultModel }, status }: OwnNode): ChainContext {
   return {
     set,
     faultModel,
@@ -66,7 +66,7 @@ export function chainNow({ set, genesis: { faultModel }, status }: OwnNode): Cha
 /** Says by whose time a request has expired, because either may be wrong; undefined if it has not. */
 export function expiryOf({ request: { until } }: RequestFile, own: OwnNode): string | undefined {
   const { finalBlockTime } = own.status
-  if (chainNow(own).time <= until) return undefined
+  if (chainContextOf(own).time <= until) return undefined
   const expired = `the request has expired: it was valid until ${formatTime(until)}`
   return finalBlockTime < until
     ? `${expired}, and this machine's clock says ${formatTime(Date.now())}; if that is right, propose it again`

@@ -148,12 +148,12 @@ export function namesOf({ request }: RequestFile, indexes: readonly ValidatorInd
 
 /** What must happen before a request takes effect. */
 export function needsText(file: RequestFile, progress: RequestProgress): string {
-  const { power, needed, silent, doubtful, unready } = progress
+  const { power, needed, unsigned, upgradeBlockers, unready } = progress
   const submit = `"diseq validators submit ${idOf(file)}"`
   const needs = []
-  if (doubtful.length > 0)
-    needs.push(`the signatures of ${namesOf(file, doubtful)}, because it upgrades the protocol`)
-  else if (power < needed) needs.push(`${needed - power} more voting power, from ${namesOf(file, silent)}`)
+  if (upgradeBlockers.length > 0)
+    needs.push(`the signatures of ${namesOf(file, upgradeBlockers)}, because it upgrades the protocol`)
+  else if (power < needed) needs.push(`${needed - power} more voting power, from ${namesOf(file, unsigned)}`)
   if (unready.length > 0) needs.push(`${submit} at the incoming ${namesOf(file, unready)}`)
   return needs.join('; and then ') || `${submit} at any node`
 }

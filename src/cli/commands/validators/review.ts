@@ -1,5 +1,5 @@
 // The one check of `propose`, `sign` and `submit`: what a change request changes, and what it breaks.
-import { type Difference, differenceOf, type Strength } from '../../../membership/difference.ts'
+import { type Difference, differenceOf, type SetThresholds } from '../../../membership/difference.ts'
 import type { RequestFile } from '../../../membership/files.ts'
 import type { Genesis } from '../../../types/index.ts'
 import { confirm } from '../../confirm.ts'
@@ -51,13 +51,13 @@ function differenceLines(
     `Change request ${request.number} for "${chainId}" (genesis ${hash}), valid until ${formatTime(request.until)}:`,
     ...[rows, limits].filter(({ length }) => length > 0).map(table),
     table([
-      ['before', strengthText(before)],
-      ['after', strengthText(after)],
+      ['before', thresholdsText(before)],
+      ['after', thresholdsText(after)],
     ]),
   ]
 }
 
-function strengthText({ memberCount, powerTotal, quorum, faultyMax }: Strength): string {
+function thresholdsText({ memberCount, powerTotal, quorum, faultyMax }: SetThresholds): string {
   const who = `${plural(memberCount, 'validator')}, voting power ${powerTotal}`
   return `${who}; quorum ${quorum}, tolerates ${faultyMax} faulty`
 }

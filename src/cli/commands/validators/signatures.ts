@@ -1,6 +1,6 @@
 // The signatures that `submit` adds itself: those in files, and an incoming validator's readiness confirmation.
 import { readTextFile } from '../../../home/text.ts'
-import { type FoundSignature, readyWindowMs, signReadiness } from '../../../membership/collect.ts'
+import { type SignatureWithSource, readyWindowMs, signReadiness } from '../../../membership/collect.ts'
 import {
   isDamagedFile,
   type RequestFile,
@@ -13,8 +13,8 @@ import { NotYet } from '../../lagging-node.ts'
 import type { Terminal } from '../../terminal.ts'
 import type { OwnNode } from './own-node.ts'
 
-export function readSignatures(paths: readonly string[], terminal: Terminal): FoundSignature[] {
-  return paths.flatMap((source): FoundSignature[] => {
+export function readSignatures(paths: readonly string[], terminal: Terminal): SignatureWithSource[] {
+  return paths.flatMap((source): SignatureWithSource[] => {
     const text = readTextFile(source)
     const signature = readSignatureFile(text, source)
     if (isDamagedFile(text))
@@ -29,7 +29,7 @@ export function readSignatures(paths: readonly string[], terminal: Terminal): Fo
  *  NotYet */
 export function requireConfirmedBlocks(
   request: RequestFile,
-  found: readonly FoundSignature[],
+  found: readonly SignatureWithSource[],
   { status, address }: OwnNode,
 ): void {
   for (const { source, file } of found)

@@ -1,7 +1,7 @@
 // Who succeeds a validator (protocol C9).
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { rotationsOf, Succession } from '../../../src/codec/index.ts'
+import { rotationsOf, Succession } from '../../../src/membership/succession.ts'
 import type { PeerId, ValidatorSet } from '../../../src/types/index.ts'
 import { fc } from '../../support/fast-check.ts'
 
@@ -28,7 +28,7 @@ function successionOf([first, ...later]: readonly ValidatorSet[]): Succession {
 }
 
 function fateOf(key: string, sets: readonly ValidatorSet[]): string {
-  const fate = successionOf(sets).fates.get(key as PeerId)
+  const fate = successionOf(sets).operators.get(key as PeerId)
   return `${fate?.validator.peerId} ${fate?.state}`
 }
 

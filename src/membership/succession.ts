@@ -4,19 +4,21 @@ import type { PeerId, Validator, ValidatorIndex, ValidatorSet } from '../types/i
 
 type Registry = readonly Pick<Validator, 'name' | 'power'>[]
 
-/** What has become of the operator of a key. */
-interface Fate {
-  /** Its latest keys that are known. */
+/** The status of the operator (the company) that holds or once held a validator's keys. */
+interface OperatorStatus {
+  /** The registry entry with the operator's latest known keys. */
   readonly validator: Validator
-  /** `unknown`: the keys have no power, and the change that took it is not known yet. */
+  /** It is `unknown` if the keys have no voting power, and this node lacks the change that removed them. */
   readonly state: 'current' | 'left' | 'unknown'
-  /** The number of the first set without the operator, or the latest that it can be; 0 while it is a validator. */
+  /** The number of the first set without the operator, or an upper bound if the state is `unknown`. It is 0 while the
+   *  operator is a validator. */
   readonly leftIn: number
-  /** The same for the key that was asked about. */
+  /** Like `leftIn`, but for the key that was looked up. The two differ if that key was rotated. */
   readonly retiredIn: number
 }
 
-/** The incoming validator that succeeds each outgoing one: the only one of its name on either side of the change. */
+/** Maps each outgoing validator to the incoming one that succeeds it. A change is a rotation only if exactly one validator
+ *  of a name leaves, and exactly one of that name joins. */
 export function rotationsOf(before: Registry, after: Registry): Map<ValidatorIndex, ValidatorIndex> {
   const changed = [...after.keys()].filter((index) => hasPower(before, index) !== hasPower(after, index))
   const rotations = new Map<ValidatorIndex, ValidatorIndex>()
@@ -31,41 +33,41 @@ export function rotationsOf(before: Registry, after: Registry): Map<ValidatorInd
 }
 
 export class Succession {
-  /** Increases whenever a fate may have changed. */
+  /** Increases whenever an operator's status may have changed. */
   version = 0
   #newest: ValidatorSet
   /** The validators with power, by the set's number. Only a quorum can add a set. */
   readonly #members = new Map<number, ReadonlySet<ValidatorIndex>>()
   /** For each change between two known sets, the outgoing validators and their successors. */
   readonly #departures = new Map<number, ReadonlyMap<ValidatorIndex, ValidatorIndex | undefined>>()
-  #fates: ReadonlyMap<PeerId, Fate> | undefined
+  #operators: ReadonlyMap<PeerId, OperatorStatus> | undefined
 
   constructor(first: ValidatorSet) {
     this.#newest = first
     this.note(first)
   }
 
-  /** Sets may come in any order, and with gaps, as after a checkpoint. */
+  /** Records a set. Sets may arrive in any order, and with gaps, as they do after a checkpoint. */
   note(set: ValidatorSet): void {
     const { number, validators } = set
     if (number >= this.#newest.number) this.#newest = set
     this.#members.set(number, new Set([...validators.keys()].filter((index) => hasPower(validators, index))))
     this.#compare(number)
     this.#compare(number + 1)
-    this.#fates = undefined
+    this.#operators = undefined
     this.version += 1
   }
 
-  /** By the peer id of each validator in the registry. */
-  get fates(): ReadonlyMap<PeerId, Fate> {
-    this.#fates ??= this.#trace()
-    return this.#fates
+  /** The status of each registry entry's operator, by the entry's peer id. */
+  get operators(): ReadonlyMap<PeerId, OperatorStatus> {
+    this.#operators ??= this.#trace()
+    return this.#operators
   }
 
   /** The operator that left last, or may have; undefined if every change has kept them all. */
-  get lastRemoval(): Fate | undefined {
-    let last: Fate | undefined
-    for (const fate of this.fates.values()) if (fate.leftIn > (last?.leftIn ?? 0)) last = fate
+  get lastRemoval(): OperatorStatus | undefined {
+    let last: OperatorStatus | undefined
+    for (const operator of this.operators.values()) if (operator.leftIn > (last?.leftIn ?? 0)) last = operator
     return last
   }
 
@@ -79,10 +81,10 @@ export class Succession {
     this.#departures.set(number, new Map(outgoing.map((index) => [index, rotations.get(index)])))
   }
 
-  /** Goes back from the newest set, and stops at a gap: any change may have happened in it. */
-  #trace(): Map<PeerId, Fate> {
+  /** Walks back from the newest set. It stops at the first missing set, because any change may have happened there. */
+  #trace(): Map<PeerId, OperatorStatus> {
     const { validators } = this.#newest
-    const fates = validators.map((validator): Fate | undefined =>
+    const operators = validators.map((validator): OperatorStatus | undefined =>
       validator.power > 0 ? { validator, state: 'current', leftIn: 0, retiredIn: 0 } : undefined,
     )
     let { number } = this.#newest
@@ -90,14 +92,14 @@ export class Succession {
       for (const [index, successor = -1] of this.#departures.get(number) ?? []) {
         const validator = validators[index]
         if (validator === undefined) continue
-        // Older links may be forged (E9), with other names than the real registry has.
-        const inherited = validators[successor]?.name === validator.name ? fates[successor] : undefined
-        fates[index] ??= { validator, state: 'left', leftIn: number, ...inherited, retiredIn: number }
+        // The names are compared again because older links may be forged (E9), with names that the real registry lacks.
+        const inherited = validators[successor]?.name === validator.name ? operators[successor] : undefined
+        operators[index] ??= { validator, state: 'left', leftIn: number, ...inherited, retiredIn: number }
       }
     return new Map(
       validators.map((validator, index) => [
         validator.peerId,
-        fates[index] ?? { validator, state: 'unknown', leftIn: number, retiredIn: number },
+        operators[index] ?? { validator, state: 'unknown', leftIn: number, retiredIn: number },
       ]),
     )
   }
