@@ -6,12 +6,13 @@ import os
 import secrets
 import ssl
 import time
-from collections.abc import AsyncGenerator, AsyncIterable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import AsyncGenerator, AsyncIterable, Iterable, Mapping, Sequence
 from dataclasses import replace
 from datetime import date
 from functools import cache, partial
 from typing import Any, Literal
 
+from ._async_iterator import AsyncResumableIterator
 from ._errors import reading_arguments, waiting
 from ._failover import POLL_SECONDS, Failover
 from ._items import Cursor, Item
@@ -29,8 +30,7 @@ from ._verifier.tasks import stop
 from ._verifier.tokens import nodes_with_tokens
 from ._verify import Trust
 
-# How long a call computes before it lets the event loop's other tasks run.
-_SLICE_SECONDS = 0.002
+# How many messages a call takes before it lets the event loop's other tasks run.
 _SLICE_MESSAGES = 500
 
 
@@ -196,19 +196,17 @@ class AsyncClient:
         Starts after `cursor`; or else at block `first`, after the `'latest'` one, or at the time `since`, which is a
         datetime with a time zone, a date in UTC, or an item's `time`. Ends after block `last`, or else waits for more
         until `close`. `senders` is the path of a list of senders; the messages of all others are then `Skipped`.
+
+        After a timeout, an interruption or an error, the next call continues with the same item.
         """
         reading = self._reading(subject_of(namespace, namespaces), cursor, first, since, last, senders)
 
-        async def items() -> AsyncGenerator[Item, None]:
-            while page := await self._next_page(reading):
-                pause_at = time.monotonic() + _SLICE_SECONDS
-                for item in page:
-                    yield item
-                    if time.monotonic() >= pause_at:
-                        await asyncio.sleep(0)
-                        pause_at = time.monotonic() + _SLICE_SECONDS
+        async def read(count: int) -> list[Item]:
+            while (items := reading.items_after(count)) is None:
+                await self._next_page(reading)
+            return items
 
-        return items()
+        return AsyncResumableIterator(read, reading.stop)
 
     async def get(
         self, path: str, params: Mapping[str, object] | None = None, *, timeout: float = math.inf
@@ -247,8 +245,8 @@ class AsyncClient:
         trust = self._require_proofs('consume').trust
         return Reading(trust, self._nodes, self._closes, subject, cursor, first, since, last, senders)
 
-    async def _next_page(self, reading: Reading) -> Iterator[Item] | None:
-        return await reading.next_page(self._session().calls)
+    async def _next_page(self, reading: Reading) -> None:
+        await reading.next_page(self._session().calls)
 
     def _require_proofs(self, method: str) -> Proofs:
         if self._proofs is None:

@@ -5,7 +5,7 @@ import os
 import ssl
 import sys
 import threading
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Generator, Iterable, Mapping, Sequence
 from datetime import date
 from typing import Any, Literal
 
@@ -17,6 +17,7 @@ from ._messages import Message, Position, Sent, require_message
 from ._reading import subject_of
 from ._signing import Sender
 from ._submission import Stream, Submission
+from ._verifier.iterators import ResumableIterator
 from ._verify import Trust
 
 
@@ -156,7 +157,7 @@ class Client:
         since: date | int | None = None,
         last: int | Literal['latest'] | None = None,
         senders: str | os.PathLike[str] | None = None,
-    ) -> Iterator[Item]:
+    ) -> Generator[Item, None, None]:
         """Yields a namespace's messages, verified and without gaps. Store each item's cursor with its effects.
 
         Instead of `namespace`, `namespaces` selects several in the chain's order: up to 32 names, in which a final `*`
@@ -165,17 +166,18 @@ class Client:
         Starts after `cursor`; or else at block `first`, after the `'latest'` one, or at the time `since`, which is a
         datetime with a time zone, a date in UTC, or an item's `time`. Ends after block `last`, or else waits for more
         until `close`. `senders` is the path of a list of senders; the messages of all others are then `Skipped`.
+
+        After a timeout, an interruption or an error, the next call continues with the same item.
         """
         reading = self._core._reading(subject_of(namespace, namespaces), cursor, first, since, last, senders)
 
-        def items() -> Iterator[Item]:
+        def read(count: int) -> list[Item]:
             reading.thread = threading.get_ident()
-            while page := background().run(self._core._next_page(reading)):
-                for item in page:
-                    yield item
-                    reading.thread = threading.get_ident()
+            while (items := reading.items_after(count)) is None:
+                background().run(self._core._next_page(reading))
+            return items
 
-        return items()
+        return ResumableIterator(read, reading.cancel)
 
     def get(
         self, path: str, params: Mapping[str, object] | None = None, *, timeout: float = math.inf

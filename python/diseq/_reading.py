@@ -1,16 +1,17 @@
 """One run of `consume`, on top of the verifier's consumer."""
 
+import asyncio
 import logging
 import math
 import os
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from datetime import date
 from functools import partial
 from typing import Any, Literal
 
 from ._background import log
 from ._contact import wanted_contact
-from ._errors import AbortedError, aborted, checking, reading_arguments, sentence_of
+from ._errors import aborted, checking, reading_arguments, sentence_of
 from ._items import Cursor, Item, item_of
 from ._messages import require_namespace
 from ._node import Node
@@ -21,7 +22,12 @@ from ._verifier.files import read_file
 from ._verifier.refusals import Refused
 from ._verifier.senders import read_senders
 from ._verifier.subjects import subject_of as canonical_subject
+from ._verifier.tasks import stop
 from ._verify import Trust
+
+# How long the request for a page goes on after its caller was interrupted. If it ended with the caller, a program with
+# a short timeout would never get a slow page, or get past a frozen node.
+_UNATTENDED_SECONDS = 5
 
 
 def subject_of(namespace: str | None, namespaces: Sequence[str] | None) -> str | list[str]:
@@ -55,7 +61,7 @@ class Closes:
 
 
 class Reading:
-    """Nothing runs between two pages, so the next one may be read on another event loop, as after a fork."""
+    """Each page may be read on another event loop, as after a fork."""
 
     def __init__(
         self,
@@ -81,31 +87,63 @@ class Reading:
         warn = once_a_minute(_warn)
         self._start = partial(Consumer, trust._genesis, nodes, subject, *arguments, warn, since)
         self._consumer: Any = None
+        self._request: asyncio.Task[None] | None = None
+        self._expiry: asyncio.TimerHandle | None = None
         self._contact = wanted_contact.get()
         self._is_endless, self._closes, self._closes_before = last is None, closes, 0
         self.thread: int | None = None
         """The one that reads, for the blocking client."""
 
-    async def next_page(self, calls: Calls) -> Iterator[Item] | None:
-        """Its items are checked as they are taken, by the thread that takes them. None at the end."""
-        with checking():
-            if self._consumer is None:
-                self._consumer, self._closes_before = self._start(), self._closes.count
-                if self._contact:
-                    self._contact.attach(self._consumer)
-            try:
-                page = None if self._is_stopped() else await calls.run(self._consumer.next_page())
-            except AbortedError:
-                if not self._is_endless:
-                    raise
-                return None
-        return self._items_of(page) if page else None
+    def items_after(self, count: int) -> list[Item] | None:
+        """The item after the first `count`, or none at the end; None if it needs `next_page`. The calling thread checks
+        the item's signature."""
+        if self._consumer is None:
+            return None
+        items = [] if self._is_stopped() else self._consumer.items_after(count)
+        return items and [item_of(each) for each in items]
 
-    def _items_of(self, page: object) -> Iterator[Item]:
-        for item in self._consumer.items(page):
-            if self._is_stopped():
-                return
-            yield item_of(item)
+    async def next_page(self, calls: Calls) -> None:
+        """Also returns if the request was cancelled. Only `items_after` decides whether the consumer has ended."""
+        loop = asyncio.get_running_loop()
+        if self._consumer is None:
+            with checking():
+                consumer = self._start()
+            if self._contact:
+                self._contact.attach(consumer)
+            self._consumer, self._closes_before = consumer, self._closes.count
+        if self._is_stopped():
+            return
+        if self._expiry:
+            self._expiry.cancel()
+        if self._request is None or self._request.get_loop() is not loop:
+            self.cancel()
+            self._request = calls.start(self._consumer.next_page())
+        request = self._request
+        try:
+            await asyncio.wait([request])
+        except asyncio.CancelledError:
+            self._expiry = loop.call_later(_UNATTENDED_SECONDS, request.cancel)
+            raise
+        self._request = None
+        # The event loop has already raised a KeyboardInterrupt or SystemExit that ended the request.
+        if not request.cancelled() and isinstance(request.exception(), Exception):
+            with checking():
+                request.result()
+
+    def cancel(self) -> None:
+        """Cancels the request that an interrupted call has left running. Any thread may call it."""
+        if request := self._request:
+            if request.get_loop().is_running():
+                request.get_loop().call_soon_threadsafe(request.cancel)
+            elif not request.get_loop().is_closed():
+                request.cancel()
+
+    async def stop(self) -> None:
+        """As `cancel`, and waits until the request has ended if it runs on this event loop."""
+        if self._request and self._request.get_loop() is asyncio.get_running_loop():
+            await stop([self._request])
+        else:
+            self.cancel()
 
     def _is_stopped(self) -> bool:
         """A range raises instead, because a quiet end would pass for its whole content."""

@@ -8,16 +8,17 @@ import math
 import threading
 import time
 from collections.abc import AsyncGenerator, Awaitable, Callable, Generator, Iterator, Mapping, Sequence
-from contextlib import aclosing, contextmanager, suppress
+from contextlib import aclosing, closing, contextmanager, suppress
 from datetime import datetime
 from functools import partial
 from itertools import chain, count
 from typing import TYPE_CHECKING, Any, TypeVar, overload
 
 from ._async_client import AsyncClient
+from ._async_iterator import AsyncResumableIterator
 from ._background import interrupted_by
 from ._client import Client
-from ._errors import Error, aborted
+from ._errors import AbortedError, Error, aborted
 from ._items import Entry, Item
 from ._messages import Message
 from ._outcomes import Outcome
@@ -27,6 +28,7 @@ from ._replica_steps import Latest, Pause, Reread, Send, Sign, Step, Until
 from ._replica_store import Application, Applied, Apply, Init
 from ._signing import Sender
 from ._tasks import Work
+from ._verifier.iterators import ResumableIterator
 from ._verifier.tasks import stop
 
 if TYPE_CHECKING:
@@ -34,8 +36,6 @@ if TYPE_CHECKING:
 
 T = TypeVar('T')
 Yielded = TypeVar('Yielded')
-
-_NO_OUTCOME = 'no outcome has arrived'
 
 
 class Replica(ReplicaCore):
@@ -92,9 +92,9 @@ class Replica(ReplicaCore):
         """Yields the committed outcomes after a message, by default the last, whichever process has applied them.
 
         Ends when the replica closes. Raises ReplicaError `pruned` if the next one is gone, WaitTimeoutError if none
-        arrives for `timeout`, or the error that has stopped the replica.
+        arrives for `timeout`, or the error that has stopped the replica. The next call continues with the same outcome.
         """
-        return self._outcomes_after(self._start_of_outcomes(after), timeout)
+        return ResumableIterator(self._outcomes_reader(self._until, after, timeout))
 
     def prune(self, before: datetime) -> None:
         """Deletes the outcomes of blocks before this time, except the last, and their keys. A pruned key is new.
@@ -103,11 +103,6 @@ class Replica(ReplicaCore):
         """
         for seconds in self._pruning(before):
             time.sleep(seconds)
-
-    def _outcomes_after(self, after: int, timeout: float) -> Generator[Applied, None, None]:
-        while found := self._until(partial(self._next_outcomes, after), Deadline(timeout, _NO_OUTCOME)):
-            after += len(found)
-            yield from found
 
     def _perform(self, step: Step, deadline: Deadline) -> object:
         match step:
@@ -147,10 +142,10 @@ class Replica(ReplicaCore):
             raise aborted()
         return True
 
-    def _follow(self, items: Iterator[Item]) -> None:
+    def _follow(self, items: Generator[Item, None, None]) -> None:
         try:
             self._require_shared_connection()
-            with interrupted_by(self._require_running):
+            with interrupted_by(self._require_running), closing(items):
                 for item in items:
                     while not self._take(item):
                         time.sleep(busy_pause(self._busy_count))
@@ -196,6 +191,7 @@ class AsyncReplica(ReplicaCore):
         with self._contact.of_new_consumer():
             items = client.consume(**self._range)
         self._task = asyncio.get_running_loop().create_task(self._follow(items))
+        self._task.add_done_callback(self._stop_with_task)
 
     async def __aenter__(self) -> AsyncReplica:
         return self
@@ -246,9 +242,9 @@ class AsyncReplica(ReplicaCore):
         """Yields the committed outcomes after a message, by default the last, whichever process has applied them.
 
         Ends when the replica closes. Raises ReplicaError `pruned` if the next one is gone, WaitTimeoutError if none
-        arrives for `timeout`, or the error that has stopped the replica.
+        arrives for `timeout`, or the error that has stopped the replica. The next call continues with the same outcome.
         """
-        return self._outcomes_after(self._start_of_outcomes(after), timeout)
+        return AsyncResumableIterator(self._outcomes_reader(self._until, after, timeout))
 
     def prune(self, before: datetime) -> asyncio.Future[None]:
         """Deletes the outcomes of blocks before this time, except the last, and their keys. A pruned key is new.
@@ -267,14 +263,6 @@ class AsyncReplica(ReplicaCore):
         done = loop.create_future()
         done.set_result(None)
         return done
-
-    async def _outcomes_after(self, after: int, timeout: float) -> AsyncGenerator[Applied, None]:
-        while found := await self._until(partial(self._next_outcomes, after), Deadline(timeout, _NO_OUTCOME)):
-            after += len(found)
-            for applied in found:
-                yield applied
-            # A backlog must not hold up the replica, or the program's other work.
-            await asyncio.sleep(0)
 
     async def _perform(self, step: Step, deadline: Deadline) -> object:
         match step:
@@ -321,9 +309,13 @@ class AsyncReplica(ReplicaCore):
         except Exception as error:
             self._stop_with_client()
             self._stop(error)
-        finally:
-            self._stop()
-            self._notify()
+        self._stop()
+
+    def _stop_with_task(self, _: asyncio.Task[None]) -> None:
+        """If something other than `close` has ended the task, a waiting call must not take that for the regular end."""
+        self._stop_with_client()
+        self._stop(AbortedError("the replica's task was cancelled, or its event loop has ended", code='aborted'))
+        self._notify()
 
     async def _unless_stopped(self, work: Work[T], deadline: Deadline | None = None) -> T:
         call = asyncio.create_task(work)

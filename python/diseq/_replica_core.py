@@ -129,10 +129,16 @@ class ReplicaCore:
         while isinstance(pause := self._poll(prune, deadline, attempts), Pause):
             yield pause.seconds
 
-    def _start_of_outcomes(self, after: int | None) -> int:
+    def _outcomes_reader(
+        self, until: Callable[[Callable[[], list[Applied] | None], Deadline], T], after: int | None, timeout: float
+    ) -> Callable[[int], T]:
+        """The `read` of the iterator that `outcomes` returns. `until` is the replica's way to wait."""
         if after is not None and (type(after) is not int or not 0 <= after <= _LAST):
             raise ValueError(f"after: expected a message's number, got {after!r}")
-        return self.digest()['number'] if after is None else after
+        start = self.digest()['number'] if after is None else after
+        return lambda count: until(
+            partial(self._next_outcomes, start + count), Deadline(timeout, 'no outcome has arrived')
+        )
 
     def _next_outcomes(self, after: int) -> list[Applied] | None:
         """Empty at the end, and None while there may be more."""
@@ -189,7 +195,8 @@ class ReplicaCore:
                 return
             self._end = error or AbortedError('the replica was closed', code='aborted')
             self._is_closed = error is None
-            if error:
+            # A program that exits without closing its replica has no fault to report.
+            if error and not isinstance(error, AbortedError):
                 logging.getLogger('diseq').error('the replica has stopped: %s', error, exc_info=error)
 
     def _stop_with_client(self) -> None:

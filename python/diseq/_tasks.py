@@ -27,10 +27,17 @@ class Calls:
         self._url_awaited_by = url_awaited_by
         self._tasks: set[asyncio.Task[Any]] = set()
 
-    async def run(self, work: Work[T], timeout: float = math.inf, *, grace: float = 0) -> T:
-        """However the call ends, its work has ended too. Raises DeadlineError `grace` seconds after the timeout."""
+    def start(self, work: Work[T]) -> asyncio.Task[T]:
+        """A task that `abort` cancels."""
         task = asyncio.create_task(work)
         self._tasks.add(task)
+        task.add_done_callback(self._tasks.remove)
+        task.add_done_callback(ignore_outcome)
+        return task
+
+    async def run(self, work: Work[T], timeout: float = math.inf, *, grace: float = 0) -> T:
+        """However the call ends, its work has ended too. Raises DeadlineError `grace` seconds after the timeout."""
+        task = self.start(work)
         try:
             await asyncio.wait([task], timeout=None if timeout == math.inf else timeout + grace)
             if not task.done():
@@ -39,10 +46,7 @@ class Calls:
                 raise aborted()
             return task.result()
         finally:
-            self._tasks.remove(task)
-            if task.done():
-                ignore_outcome(task)
-            else:
+            if not task.done():
                 await stop([task])
 
     async def abort(self) -> None:

@@ -92,6 +92,18 @@ class Log(diseq.Client):
                 while not self.is_closed and len(self.blocks) == len(blocks):
                     self.changes.wait()
 
+    def for_asyncio(self) -> diseq.AsyncClient:
+        async def consume(**options: Any) -> AsyncIterator[Entry | Progress]:
+            for item in self.consume(**options):
+                yield item
+                while isinstance(item, Progress) and item.height == len(self.blocks):
+                    await asyncio.sleep(0.001)
+
+        calls = {name: mock.AsyncMock(side_effect=getattr(self, name)) for name in ['sign', 'send', 'wait']}
+        client = diseq.AsyncClient('http://127.0.0.1:1')
+        vars(client).update(consume=consume, **calls)
+        return client
+
 
 def append(db: sqlite3.Connection, entry: Entry) -> object:
     db.execute('INSERT INTO lines VALUES (?)', [entry.content.decode()])
@@ -643,21 +655,46 @@ class Replicas(unittest.TestCase):
         first.close()
         self.assertEqual(list(new), [])
 
+    def test_outcomes_continue_after_a_timeout_and_repeat_an_error(self) -> None:
+        log = Log('a')
+        replica = self.start(log)
+        replica.caught_up()
+        with closing(replica.outcomes(after=0, timeout=0)) as outcomes:
+            self.assertEqual(outcomes.send(None).number, 1)
+            self.assert_fails('timeout', next, outcomes)
+            submit(replica, 'b', 'k')
+            self.assertEqual(next(outcomes).number, 2)
+            for key in 'lm':
+                submit(replica, 'c', key)
+            replica.prune(at(9))
+            for _ in range(2):
+                self.assert_fails('pruned', next, outcomes)
+        self.assertEqual(list(outcomes), [])
+
+    def test_outcomes_do_not_end_quietly_with_the_event_loop_of_their_replica(self) -> None:
+        log = Log('a')
+
+        async def main() -> AsyncIterator[diseq.Applied]:
+            replica = diseq.replicate(log.for_asyncio(), self.open(), namespaces=['app'], init=init, apply=append)
+            await replica.caught_up()
+            outcomes = replica.outcomes()
+            with self.assertRaises(asyncio.TimeoutError):
+                await asyncio.wait_for(anext(outcomes), 0.01)
+            log.add(Message('b', 'app'))
+            self.assertEqual((await anext(outcomes)).number, 2)
+            return outcomes
+
+        with self.assertNoLogs('diseq'):
+            outcomes = asyncio.run(main())
+        with self.assertRaisesRegex(diseq.AbortedError, 'event loop has ended'):
+            asyncio.run(anext(outcomes))
+
     def test_with_asyncio(self) -> None:
         log = Log('a')
 
-        async def consume(**options: Any) -> AsyncIterator[Entry | Progress]:
-            for item in log.consume(**options):
-                yield item
-                while isinstance(item, Progress) and item.height == len(log.blocks):
-                    await asyncio.sleep(0.001)
-
         async def main() -> None:
-            calls = {name: mock.AsyncMock(side_effect=getattr(log, name)) for name in ['sign', 'send', 'wait']}
-            client = diseq.AsyncClient('http://127.0.0.1:1')
-            vars(client).update(consume=consume, **calls)
             options = {'namespaces': ['app'], 'init': init, 'apply': append, 'sender': SENDER}
-            async with diseq.replicate(client, self.open(), **options) as replica:
+            async with diseq.replicate(log.for_asyncio(), self.open(), **options) as replica:
                 await replica.caught_up()
                 self.assertEqual(await asyncio.gather(*(submit(replica, 'b', key) for key in 'kkl')), [2, 2, 3])
                 self.assertEqual(

@@ -4,9 +4,11 @@ import math
 import queue
 import threading
 from datetime import date, datetime, timedelta, timezone
+from functools import lru_cache
 
 from .cursors import Pin, demand_consistent, demand_cursor, known_block, pins_of, start_cursor, with_pin
 from .failover import Failover
+from .iterators import ResumableIterator
 from .latest import highest_above, latest_height, watching_lag
 from .limits import POLL_SECONDS
 from .node import Node, Page, may_jump
@@ -64,8 +66,8 @@ def copy_of(value):
 
 
 class Consumer:
-    """Reads a namespace page by page: `next_page`, then all of its `items`. Nothing runs between these calls. The
-    arguments are those of `consume`, and `namespace` may be a list from `subject_of`."""
+    """Reads a namespace page by page: `next_page`, then `items_after` until that needs another page. Both can be
+    repeated after any exception. The arguments are those of `consume`, and `namespace` may be a list from `subject_of`."""
 
     def __init__(self, trust, nodes, namespace, cursor, first, last, senders, checkpoint, on_failure, since=None) -> None:
         demand(nodes, 'malformed', 'expected at least one node')
@@ -86,7 +88,9 @@ class Consumer:
         self.watched, self.failover, self.paging = watching_lag(trust, self.known), Failover(nodes, on_failure), Paging()
         # The first page must lead through all pins. The ends of the pages in between are then trusted too, the nearest last.
         self.start, self.pins, self.ahead = None, [], []
-        self.has_had_page = False
+        self.has_had_page = self.has_ended = False
+        # The current page and the generator of its remaining items; how many items there have been, and the last one.
+        self.page, self.rest, self.count, self.item = None, None, 0, None
         # The lag in the last progress item, and the highest block that any node could prove when all were asked.
         self.lag = self.highest = None
         # A node cannot always tell that it is behind, so its lag of 0 is held back until the others have been asked.
@@ -143,8 +147,10 @@ class Consumer:
             self.anchor = newest
         self.pins = [pin for pin in pins_of(cursor, given) if pin.height >= self.start]
 
-    async def next_page(self):
-        """None after the last block. A page without blocks gives only a progress item."""
+    async def next_page(self) -> None:
+        """Sets `page`, or `has_ended` after the last block. A page without blocks gives only a progress item."""
+        if self.page:
+            return
         if self.start is None:
             await self.begin()
         page = await self.read_page()
@@ -152,8 +158,10 @@ class Consumer:
             seen = {each.message['namespace'] for block in page.blocks for each in block.messages}
             for why in typo_warnings(self.namespace, seen):
                 self.failover.on_failure(self.failover.nodes[self.failover.turn].url, Refused('no-pattern', why))
-        self.has_had_page = True
-        return page
+        early = max((each.height for each in page.blocks if each.time < self.cursor.get('since', 0)), default=0) if page else 0
+        if early >= self.cursor['from']:
+            self.cursor = {**self.cursor, 'from': early + 1, 'next': {'height': early + 1, 'index': 0}}
+        self.has_had_page, self.has_ended, self.page = True, page is None, page
 
     def lag_after(self, height: int, reported: int = 0) -> int:
         return max(reported, (self.highest or 0) - height)
@@ -183,56 +191,71 @@ class Consumer:
         self.is_lag_in_doubt = page.lag == 0 and end < self.last and len(self.failover.nodes) > 1 and not have_all_been_asked
         return page if page.lag is None else page._replace(lag=self.lag_after(end, page.lag))
 
-    def items(self, page: Page):
-        early = max((each.height for each in page.blocks if each.time < self.cursor.get('since', 0)), default=0)
-        if early >= self.cursor['from']:
-            self.cursor = {**self.cursor, 'from': early + 1, 'next': {'height': early + 1, 'index': 0}}
-        for item in items_of(page, self.cursor, self.senders):
-            self.cursor, self.lag = item['cursor'], page.lag
-            if item['kind'] == 'progress' and self.is_lag_in_doubt:
-                break
+    def items_after(self, count: int):
+        """A list with the item after the first `count`, which is empty at the end; or None if it needs `next_page`."""
+        while self.count == count and (page := self.page):
+            # An exception may finish the generator, or drop its item. It is then not put back, and the next call makes
+            # a new one from the cursor.
+            rest, self.rest = self.rest or items_of(page, self.cursor, self.senders), None
+            item = next(rest)
+            cursor, is_last = item['cursor'], item['kind'] == 'progress'
+            if is_last and page.blocks:
+                self.anchor, self.start = self.trust.with_checkpoint(cursor['checkpoint']), cursor['checkpoint']['height'] + 1
             # There is no progress before a start that is still to come.
-            if self.cursor['number'] > 1 or self.since <= time_of(datetime.now(timezone.utc)):
-                yield {**item, 'cursor': copy_of(self.cursor)}
-        if page.blocks:
-            checkpoint = self.cursor['checkpoint']
-            self.anchor, self.start = self.trust.with_checkpoint(checkpoint), checkpoint['height'] + 1
+            has_begun = cursor['number'] > 1 or self.since <= time_of(datetime.now(timezone.utc))
+            is_shown = has_begun and not (is_last and self.is_lag_in_doubt)
+            remainder = {'page': None} if is_last else {'rest': rest}
+            # A signal handler cannot run in the middle of this call, as it could between assignments.
+            vars(self).update(remainder, cursor=cursor, lag=page.lag, item=item, count=count + is_shown)
+        if self.count > count:
+            return [{**self.item, 'cursor': copy_of(self.item['cursor'])}]
+        return [] if self.has_ended else None
 
 
 def consume(trust, nodes, namespace=None, cursor=None, first=1, last=math.inf, senders=None, checkpoint=None, on_failure=None, since=None, *, namespaces=None):
     """Yields the items of a namespace as dicts, like `consume` of diseq/light. Store each item's cursor in the same
     transaction as its effects. `trust` is from read_genesis, `senders` from read_senders; `nodes` are URLs or Nodes;
     `cursor` and `checkpoint` are parsed JSON; `first` and `last` are heights or 'latest'; `since` is as for time_of.
-    Instead of `namespace`, `namespaces` lists names in which a final `*` matches any rest. Raises Refused."""
+    Instead of `namespace`, `namespaces` lists names in which a final `*` matches any rest. Raises Refused, and
+    continues at the same item if it is called again after that or any other exception."""
     import asyncio
     import selectors
 
-    with naming('namespace'):
-        demand(not isinstance(namespace, list), 'malformed', 'expected one name; pass a list as "namespaces"')
-    namespace = subject_of(namespace, namespaces)
-    nodes, failures = [each if isinstance(each, Node) else Node(each) for each in nodes], queue.SimpleQueue()
-    consumer = Consumer(trust, nodes, namespace, cursor, first, last, senders, checkpoint, lambda *failure: failures.put(failure), since)
+    failures = queue.SimpleQueue()
 
-    def next_page():
+    # As with a generator, the arguments are checked when the first item is taken.
+    @lru_cache
+    def start() -> Consumer:
+        with naming('namespace'):
+            demand(not isinstance(namespace, list), 'malformed', 'expected one name; pass a list as "namespaces"')
+        subject, sources = subject_of(namespace, namespaces), [each if isinstance(each, Node) else Node(each) for each in nodes]
+        return Consumer(trust, sources, subject, cursor, first, last, senders, checkpoint, lambda *failure: failures.put(failure), since)
+
+    def next_page() -> None:
         # In a thread, because this one may be running an event loop already.
         private = PrivateLoop(asyncio, selectors)
         loop = private.loop
-        task = loop.create_task(consumer.next_page())
+        task = loop.create_task(start().next_page())
         task.add_done_callback(lambda _: (loop.stop(), failures.put(None)))
         thread = threading.Thread(target=private.run_forever, daemon=True)
         thread.start()
         try:
-            for failure in iter(failures.get, None):
-                if on_failure:
+            while not (task.done() and failures.empty()):
+                # None only wakes this thread, and may be left over from an interrupted call.
+                if (failure := failures.get()) and on_failure:
                     on_failure(*failure)
         finally:
             loop.call_soon_threadsafe(task.cancel)
             thread.join()
             loop.close()
-        return task.result()
+        task.result()
 
-    while page := next_page():
-        yield from consumer.items(page)
+    def read(count: int) -> list:
+        while (items := start().items_after(count)) is None:
+            next_page()
+        return items
+
+    return ResumableIterator(read)
 
 
 def items_of(page, cursor, senders):

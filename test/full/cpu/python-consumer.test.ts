@@ -9,9 +9,15 @@ import { consume } from '../../../src/light/index.ts'
 import { ChainNode, fetchOf } from '../../support/chain-node.ts'
 import { logChain, sendersText } from '../../support/consuming.ts'
 import { chainOf } from '../../support/proven-chain.ts'
-import { lacksPython, pythonVerifier } from '../../support/python.ts'
+import {
+  clientPython,
+  lacksPython,
+  lacksPythonClient,
+  pythonFolder,
+  pythonVerifier,
+} from '../../support/python.ts'
 import { tempDir } from '../../support/scope.ts'
-import { runProgram, spawn } from '../../support/spawn.ts'
+import { childEnvironment, runProgram, spawn } from '../../support/spawn.ts'
 import { waitFor } from '../../support/wait.ts'
 
 const skip = lacksPython()
@@ -89,6 +95,20 @@ test('Python yields the same items and cursors, from the start and from every cu
     assert.deepEqual(rest.items, await expected({ senders: sendersText, cursor }), rest.err)
     assert.deepEqual(JSON.parse(readFileSync(path, 'utf8')), items.at(-1).cursor)
   }
+})
+
+test('a Python consumer loses no item to a timeout, a cancellation or a signal', {
+  skip: lacksPythonClient(),
+}, async (t) => {
+  const env = {
+    ...childEnvironment,
+    PYTHONPATH: pythonFolder,
+    GENESIS: join(scratch, 'genesis'),
+    SERVER: urlOf(''),
+  }
+  const program = join(pythonFolder, 'tests/interrupted_readers.py')
+  const { code, err } = await runProgram(t, clientPython() as string, ['-B', program], { env })
+  assert.equal(code, 0, err)
 })
 
 test('Python starts at the same block for a time, also before or after a checkpoint', { skip }, async (t) => {
