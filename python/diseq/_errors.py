@@ -18,6 +18,10 @@ class Error(Exception):
     """The messages that the call had taken, and that no node has acknowledged."""
     may_become_final = False
     """Whether a node may have stored some of `unsent`; after a wait, whether its messages may still become final."""
+    index: int | None = None
+    """Which of the call's messages a node refused or reported as not sequenced, counted from 0, if it named one."""
+    # The same, counted from the start of the request, which other calls may share.
+    _index_in_request: int | None = None
     # A retry at the same node cannot help.
     _is_permanent = False
     # The request has certainly stored nothing.

@@ -12,6 +12,9 @@ from typing import TYPE_CHECKING
 MAX_REQUEST_MESSAGES = 10_000
 # nginx rejects more than 1 MiB by default.
 MAX_REQUEST_BYTES = 1_000_000
+# The data of a signed message is this tag, a public key, a signature and the content.
+ENVELOPE_TAG = b'\x0ediseq/1/signed'
+ENVELOPE_BYTES = 111
 
 
 @dataclass(frozen=True)

@@ -175,6 +175,7 @@ class Node(VerifierNode):
         error = kind(f'{self.url} responded: {detail}', code=code, node=self.url, status=status)
         error._is_permanent = isinstance(error, DeniedError)
         error._not_ready = response.headers.get('diseq-not-ready')
+        error._index_in_request = problem['index'] if isinstance(problem.get('index'), int) else None
         if request.body is not None and code == 'no-validator':
             error._not_ready = problem.get('reasonCode')
             error._is_undelivered = error._not_ready != 'disk-stalled'

@@ -298,6 +298,8 @@ class Outbox:
         elif len(messages) > 1 and not first.is_group and error.status in (403, 410, 413, 422):
             first.max_messages = len(messages) // 2
         else:
+            if error._index_in_request is not None:
+                error.index = len(first.sent) + error._index_in_request
             self.end(first, error)
 
     def _fail_all(self, error: Exception) -> None:

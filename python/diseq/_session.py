@@ -50,7 +50,7 @@ class Session:
             states = await self._failover.run(poll, last=asked, deadline=deadline)
             self.order.note(states)
             settled = {each: state for each, state in states.items() if state['state'] not in OPEN_STATES}
-            positions.update((each, _position_of(state, asked[-1])) for each, state in settled.items())
+            positions.update((each, _position_of(state, asked[-1], ids)) for each, state in settled.items())
             if late := next((each for each in pending if each not in positions), None):
                 if time.monotonic() >= deadline:
                     why = f'is not final after {timeout:g} s: it is {states[late]["state"]}'
@@ -75,11 +75,14 @@ class Session:
         return states
 
 
-def _position_of(state: dict[str, Any], node: Node) -> Position:
+def _position_of(state: dict[str, Any], node: Node, ids: list[str]) -> Position:
+    """`ids` are those of the call."""
     if state['state'] == 'given-up':
         raise too_old(node.url, math.inf)
     if state['state'] != 'final':
         reason = f': {state["reason"]}' if 'reason' in state else ''
         why = printable(f'message {state["id"]} is {state["state"]}{reason}')
-        raise NotSequencedError(why, code=state['state'], node=node.url)
+        error = NotSequencedError(why, code=state['state'], node=node.url)
+        error.index = ids.index(state['id'])
+        raise error
     return Position(state['height'], state['index'], state['id'])

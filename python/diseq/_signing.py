@@ -12,10 +12,10 @@ from cryptography.exceptions import UnsupportedAlgorithm
 from cryptography.hazmat.primitives import serialization
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 
-from ._messages import Message, require_message
+from ._messages import ENVELOPE_BYTES, ENVELOPE_TAG, Message, require_message
 from ._verify import Trust
 
-_ENVELOPE_TAG = b'\x0ediseq/1/signed'
+_SEALED_TAG = b'\x0ediseq/1/sealed'
 
 
 class Sender:
@@ -46,9 +46,12 @@ class Sender:
         """Signs offline, for one network. The message needs an `expires_at`; `Client.sign` chooses one."""
         if not require_message(message).expires_at:
             raise ValueError('expires_at: a signed message needs a height, such as that of Client.expiry()')
+        # A sealed message names its sender, or that it has none, so that nobody can sign a copy of a bid as their own.
+        if message.data.startswith(_SEALED_TAG, ENVELOPE_BYTES if message.data.startswith(ENVELOPE_TAG) else 0):
+            raise ValueError('the message is sealed already, and readers would reject it if it were signed now')
         statement = bytes.fromhex(trust.genesis_hash) + self._public + bytes.fromhex(message.id)
         signature = self._key.sign(b'diseq/1/message\0' + statement)
-        return replace(message, data=_ENVELOPE_TAG + self._public + signature + message.data)
+        return replace(message, data=ENVELOPE_TAG + self._public + signature + message.data)
 
 
 def _plain_text(data: bytes) -> bytes:

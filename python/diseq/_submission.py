@@ -9,7 +9,8 @@ from typing import TypeVar
 
 from ._errors import Error
 from ._failover import Patience
-from ._messages import MAX_REQUEST_MESSAGES, Message, Room, Sent, require_message
+from ._messages import MAX_REQUEST_MESSAGES, Message, Room, Sent
+from ._mistakes import checked
 from ._order import FirstAttempt
 from ._tasks import require_timeout
 
@@ -40,7 +41,7 @@ class Submission:
     on_end: Callable[[], object] | None = None
 
     def __init__(self, messages: list[Message], timeout: float, *, is_group: bool = False) -> None:
-        self.unsent, self.is_group = messages, is_group
+        self.unsent, self.is_group = [checked(each) for each in messages], is_group
         self.sent: list[Sent] = []
         self.timeout, self.deadline = timeout, time.monotonic() + require_timeout(timeout)
         self.quota_timeout = 0.0
@@ -98,7 +99,7 @@ class Stream(Submission):
     def put(self, message: Message) -> bool:
         """Returns whether the caller must await `Outbox.room` now."""
         # This also spreads the hashing over time.
-        _ = require_message(message).id
+        _ = checked(message).id
         is_full = not self._room.take(message)
         if is_full:
             self.awaited_count, self.due_count, self._room = self.due_count, self.count, Room()

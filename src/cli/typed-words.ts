@@ -1,7 +1,7 @@
 // Handles common typing mistakes in arguments: options in the wrong case, an unexpanded `~`, or a value without its
 // option. The parser would report a misleading error for these, or create a directory named `~`.
 import type { Command, CommanderError, Option } from 'commander'
-import { suggestion } from '../home/spelling.ts'
+import { suggestion } from '../util/spelling.ts'
 import { withHomeFolder } from '../home/text.ts'
 import { shellWord } from './format.ts'
 

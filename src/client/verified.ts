@@ -38,7 +38,8 @@ import {
 import { SharedWork } from './core/shared-work.ts'
 import { askAll } from './core/survey.ts'
 import { type MessageProofOptions, messageProofPath } from './json/paths.ts'
-import { checkMessage, duplicatesOf, type NodeStatus, type OutgoingMessage } from './json/replies.ts'
+import { checkMessage, mapMessages } from './json/outgoing.ts'
+import { duplicatesOf, type NodeStatus, type OutgoingMessage } from './json/replies.ts'
 import { requireCaughtUp, untilCaughtUp } from './reading/latest.ts'
 import { signedLifeBlocks } from './signing/sender-verdict.ts'
 import { type MessageSender, signMessage } from './signing/signing.ts'
@@ -249,7 +250,7 @@ export class VerifiedClient {
     sender: MessageSender,
     call?: Cancellable,
   ): Promise<OutgoingMessage & { timestamp: number; expiresAt: number; id: MessageId }> {
-    checkMessage(message)
+    checkMessage(message, call)
     // The caller may reuse its buffer meanwhile.
     const own = {
       ...message,
@@ -289,7 +290,10 @@ export class VerifiedClient {
     warnOfUnknown('VerifiedClient.send', others, {})
     const list = listOf(messages)
     const { sha256 } = this.trust
-    const ids = list.map((message) => idOf(message, sha256))
+    const ids = mapMessages(list, (message) => {
+      checkMessage(message, options)
+      return idOf(message, sha256)
+    })
     const read = ({ reply }: Acknowledgement, isRepeated: boolean) =>
       this.#receiptOf(reply, { ids, isRepeated })
     const call = new Call(
@@ -392,7 +396,6 @@ export class VerifiedClient {
 
 /** @throws TypeError, RangeError for an invalid message. */
 function idOf(message: OutgoingMessage, sha256: Trust['sha256']): MessageId {
-  checkMessage(message)
   const timestamp = message.timestamp ?? 0
   if (timestamp >>> 0 !== timestamp)
     throw new RangeError(`timestamp: expected a 32-bit nonce (an integer below 2³²), got ${timestamp}`)

@@ -15,6 +15,7 @@ import {
   type Senders,
   VerifiedClient,
 } from '../client/index.ts'
+import { checkMessage, mapMessages } from '../client/json/outgoing.ts'
 import { consume, type FollowerOptions } from '../light/index.ts'
 import type { Trust } from '../proofs/index.ts'
 import type { CallLimits, Connection, ConsumerOptions, SubmitOptions } from './connection.ts'
@@ -71,11 +72,11 @@ class NodeConnection implements Omit<Connection, 'send' | 'sendMany'> {
     options: SubmitOptions = {},
   ): Promise<Sent | Sent[]> {
     const isList = Array.isArray(given)
-    const messages = (isList ? given : [given]).map(outgoingOf)
+    const messages = mapMessages(isList ? given : [given], outgoingOf)
     const states = await this.#run(options.signal, (signal) =>
       this.client.send(messages, sendOptionsOf(options, signal)),
     )
-    const sent = states.map(sentOf)
+    const sent = mapMessages(states, sentOf)
     return isList ? sent : (sent[0] as Sent)
   }
 
@@ -86,8 +87,14 @@ class NodeConnection implements Omit<Connection, 'send' | 'sendMany'> {
     return this.#run(options.signal, async (signal) => {
       if (options.isGroup) throw new TypeError('isGroup: send a group with send, as an array')
       const sent: Sent[] = []
-      for await (const states of this.client.sendMany(arraysOf(messages), sendOptionsOf(options, signal)))
-        sent.push(...states.map(sentOf))
+      try {
+        for await (const states of this.client.sendMany(arraysOf(messages), sendOptionsOf(options, signal)))
+          sent.push(...mapMessages(states, sentOf))
+      } catch (error) {
+        // Each message was an array of its own.
+        if (Object(error).index === 0) Object.assign(error as Error, { index: sent.length })
+        throw error
+      }
       return sent
     })
   }
@@ -97,9 +104,9 @@ class NodeConnection implements Omit<Connection, 'send' | 'sendMany'> {
     { sender = this.sender, ...limits }: CallLimits & { readonly sender?: MessageSender | undefined } = {},
   ): Promise<SignedMessage> {
     if (sender === undefined) throw new TypeError('sign needs a key: pass keyFile or sender to connect')
-    return this.#verify('sign', limits, (verified, signal) =>
-      verified.sign(outgoingOf(message), sender, { signal }),
-    )
+    const outgoing = outgoingOf(message)
+    checkMessage(outgoing, limits)
+    return this.#verify('sign', limits, (verified, signal) => verified.sign(outgoing, sender, { signal }))
   }
 
   async wait(message: string | { readonly id: string }, limits: CallLimits = {}): Promise<MessagePosition> {
@@ -203,7 +210,7 @@ function sendOptionsOf({ wait, ...others }: SubmitOptions, signal: AbortSignal):
 async function* arraysOf(
   messages: Iterable<MessageInput> | AsyncIterable<MessageInput>,
 ): AsyncGenerator<OutgoingMessage[]> {
-  for await (const message of messages) yield [outgoingOf(message)]
+  for await (const message of messages) yield mapMessages([message], outgoingOf)
 }
 
 /** @throws TypeError */

@@ -57,6 +57,8 @@ export class NotSequencedError extends Error {
   readonly mayBecomeFinal = false
   readonly id: MessageId
   readonly state: 'expired' | 'refused'
+  /** Which message of the call to `send` or `sendMany` it is, counted from 0. */
+  declare readonly index?: number
 
   constructor({ id, state, reason }: Pick<MessageState, 'id' | 'state' | 'reason'>) {
     const what = state === 'expired' ? 'has expired' : 'was refused'

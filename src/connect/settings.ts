@@ -1,6 +1,6 @@
 // The options of `connect`, and how they become those of `client` and `light`.
 import { type NodeAddress, parseNode, prefixOf, withoutCredentials } from '../client/core/credentials.ts'
-import { type OptionNames, only, warnOfUnknown, warnOnce } from '../client/core/option-names.ts'
+import { type OptionNames, only, warnOfUnknown } from '../client/core/option-names.ts'
 import { parseTokenFile } from '../client/core/token-file.ts'
 import type { MessageSender, TokenSource } from '../client/index.ts'
 import { parseSenderKey } from '../client/signing/key-files.ts'
@@ -9,6 +9,7 @@ import type { FollowerOptions } from '../light/index.ts'
 import { followerOptionNames } from '../light/options.ts'
 import { type Trust, trustCheckpoint, trustGenesis } from '../proofs/index.ts'
 import { originalJson } from '../util/json.ts'
+import { warnOnce } from '../util/warn-once.ts'
 import { isRegularFile, type Path, readFile, readText } from './files.ts'
 
 export interface ConnectOptions extends Omit<FollowerOptions, 'nodes' | 'trust'> {

@@ -8,7 +8,7 @@ import { closesAccounts } from './closed.ts'
 import { accountsPathOf, type Settings, sourceOf } from './config.ts'
 import { HomeError } from './home-error.ts'
 import { peerIds } from './option-types.ts'
-import { suggestion } from './spelling.ts'
+import { suggestion } from '../util/spelling.ts'
 import { isThere, plainHex, plainValue, readTextFile } from './text.ts'
 
 /** Each is guaranteed a connection. */

@@ -18,7 +18,7 @@ import {
   optionOf,
 } from './options.ts'
 import { passphraseNames } from './passphrase.ts'
-import { suggestion } from './spelling.ts'
+import { suggestion } from '../util/spelling.ts'
 import { isThere, plainValue, readTextFile } from './text.ts'
 
 /** Kubernetes and Docker links inject the addresses of any service named `diseq` or `diseq-*` as variables. These are

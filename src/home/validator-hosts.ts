@@ -3,7 +3,7 @@ import { isIP } from 'node:net'
 import type { Genesis } from '../types/index.ts'
 import { HomeError } from './home-error.ts'
 import { hostPort } from './option-types.ts'
-import { suggestion } from './spelling.ts'
+import { suggestion } from '../util/spelling.ts'
 import { plainValue } from './text.ts'
 
 const defaultPort = 9080

@@ -7,7 +7,7 @@ import {
   protocolOfForest,
 } from '../codec/index.ts'
 import { HomeError } from '../home/home-error.ts'
-import { suggestion } from '../home/spelling.ts'
+import { suggestion } from '../util/spelling.ts'
 import { checkParameters, protocolOfEras } from '../sequencing/index.ts'
 import type { ProtocolLimits, SetPlan, ValidatorSet } from '../types/index.ts'
 

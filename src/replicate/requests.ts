@@ -1,7 +1,8 @@
 // The rules of `Replica.submit`: a key's message is signed once, and ends with an outcome, as expired, or as pruned.
 import { isPruned } from '../client/core/errors.ts'
 import { sleep } from '../client/core/signals.ts'
-import { signedLifeBlocks } from '../client/index.ts'
+import { type OutgoingMessage, signedLifeBlocks } from '../client/index.ts'
+import { checkMessage } from '../client/json/outgoing.ts'
 import { decodeEnvelope, isBytes, isReserved } from '../codec/index.ts'
 import { type CallLimits, type Connection, NotSequencedError } from '../connect/index.ts'
 import { assert } from '../util/assert.ts'
@@ -57,7 +58,7 @@ export class Requests {
   /** Resolves to the outcome as canonical JSON. */
   submit(request: ReplicaRequest, options: RequestOptions): Promise<string> {
     const { key, timeoutMs = defaultTimeoutMs, ...limits } = options ?? {}
-    const { sender, ...message } = this.#checked(request, key)
+    const { sender, ...message } = this.#checked(request, key, limits)
     const find = () => this.#find(sender, key, message)
     const name = `the request ${JSON.stringify(key)}`
     return this.#host.calls.run(`${name} has no outcome`, { ...limits, timeoutMs }, async (call) => {
@@ -81,7 +82,8 @@ export class Requests {
     })
   }
 
-  #checked({ namespace, data, expiresAt }: ReplicaRequest, key: unknown) {
+  #checked(request: ReplicaRequest, key: unknown, options: object) {
+    const { namespace, data, expiresAt } = request
     const sender = this.#diseq.sender?.publicKey
     if (sender === undefined) throw new TypeError('submit needs a key to sign with: pass keyFile to connect')
     if (typeof key !== 'string' || key === '' || !key.isWellFormed())
@@ -98,6 +100,7 @@ export class Requests {
       throw new TypeError('data: expected a Uint8Array, or text without unpaired surrogates')
     // The caller may reuse its buffer.
     const bytes = typeof data === 'string' ? new TextEncoder().encode(data) : new Uint8Array(data)
+    checkMessage({ ...request, data: bytes } as OutgoingMessage, options)
     return { sender, namespace, data: bytes, ...(expiresAt !== undefined && { expiresAt }) }
   }
 

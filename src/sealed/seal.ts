@@ -1,7 +1,8 @@
 // A sender's side of sealed messages.
-import { type MessageSender, type OutgoingMessage, signMessage } from '../client/index.ts'
-import { checkMessage } from '../client/json/replies.ts'
-import { encodeMessage, isHexOf } from '../codec/index.ts'
+import type { MessageSender, OutgoingMessage } from '../client/index.ts'
+import { checkMessage } from '../client/json/outgoing.ts'
+import { withEnvelope } from '../client/signing/signing.ts'
+import { decodeEnvelope, encodeMessage, isHexOf } from '../codec/index.ts'
 import type { Trust } from '../proofs/index.ts'
 import type { Header, Message, PublicKey } from '../types/index.ts'
 import {
@@ -21,7 +22,8 @@ export type Placement = 'placed' | 'late' | 'other-validators' | 'invalid'
 /** Encrypts a message's data until `opensAt` (milliseconds since the Unix epoch), for the newest validator set of `trust`: call
  *  `VerifiedClient.updateTrust` first. With `sender` it also signs the message, as `signMessage` does. To retry, send the result
  *  again: sealing again makes a second message.
- *  @throws RangeError without a namespace, for a past time, for too much data, or if the network cannot open sealed messages. */
+ *  @throws RangeError without a namespace, for a past time, for too much data, for a signed message without `sender`, or if the
+ *  network cannot open sealed messages. */
 export async function seal({
   trust,
   message,
@@ -33,7 +35,11 @@ export async function seal({
   readonly opensAt: number
   readonly sender?: MessageSender | undefined
 }): Promise<OutgoingMessage> {
-  checkMessage(message)
+  checkMessage({ ...message, opensAt: undefined } as OutgoingMessage)
+  if (sender === undefined && decodeEnvelope(message.data) !== undefined)
+    throw new RangeError(
+      'the message is signed already, and sealing would hide its sender from readers; sign it as you seal it',
+    )
   if (message.namespace === undefined) throw new RangeError('namespace: a sealed message needs one')
   // With a past deadline, anybody could open the message at once. This check also catches a time given in seconds
   // instead of milliseconds.
@@ -58,7 +64,7 @@ export async function seal({
   const whole =
     sender === undefined
       ? unsigned
-      : await signMessage({ trust, sender, message: { ...unsigned, expiresAt: message.expiresAt ?? 0 } })
+      : await withEnvelope({ trust, sender, message: { ...unsigned, expiresAt: message.expiresAt ?? 0 } })
   if (encodeMessage(whole).length > committee.maxBytes) throw tooLarge
   return whole
 }

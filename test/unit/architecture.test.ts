@@ -29,7 +29,7 @@ const openModules = new Set(['util', 'home', 'membership', 'check', 'node'])
 const entries: Readonly<Record<string, RegExp>> = {
   api: /^(budget\/(client|long-work|read-budget|write-budget|write-queue)|compact-request|idle-time|node-views|pieces|staleness|waiting)\.ts$/,
   client:
-    /^(core\/.*|json\/(paths|replies)|reading\/(attesting|latest|stream-options)|signing\/.*|verifying\/(fetch-proof|known-sets))\.ts$/,
+    /^(core\/.*|json\/(outgoing|paths|replies)|reading\/(attesting|latest|stream-options)|signing\/.*|verifying\/(fetch-proof|known-sets))\.ts$/,
   light: /^(cursor|heights|options|typos)\.ts$/,
   sealed: /^(scheme|tally)\.ts$/,
   consensus: /^synchronous\/later-heights\.ts$/,

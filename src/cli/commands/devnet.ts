@@ -1,9 +1,10 @@
 // `diseq devnet` (`npm start`): creates a local network if necessary, and runs it until Ctrl-C.
 import { relative } from 'node:path'
 import { type Command, Option } from 'commander'
-import type { BlockReply } from '../../client/index.ts'
+import { type BlockReply, type SenderTrust, verifySignedMessage } from '../../client/index.ts'
 import { checkFaultModel, formatHostPort, loadConfig } from '../../home/config.ts'
 import { homePaths } from '../../home/home.ts'
+import { senderTrustOf } from '../../home/senders.ts'
 import {
   checkAgreement,
   defaultTestnetOptions,
@@ -187,10 +188,11 @@ async function watchNetwork(
     )
   else for (const line of greeting(network, addresses, height)) terminal.print(line)
 
+  const trust = senderTrustOf(network.genesis.hash)
   await watchBlocks(height, {
     nodes: running,
     onBlock: (block) => {
-      if (block.messages.length > 0) terminal.print(isJson ? blockJson(block) : blockLine(block))
+      if (block.messages.length > 0) terminal.print(isJson ? blockJson(block) : blockLine(block, trust))
     },
     signal,
   })
@@ -221,10 +223,13 @@ function greeting(network: Testnet, addresses: readonly string[], height: number
   ]
 }
 
-function blockLine({ height, time, id, messages }: BlockReply): string {
-  const first = messages[0]
-  const sample =
-    first === undefined ? '' : `  ${formatData(first.data, 32)}${messages.length > 1 ? ' …' : ''}`
+function blockLine({ height, time, id, messages }: BlockReply, trust: SenderTrust): string {
+  const [message] = messages
+  const verdict = message && verifySignedMessage({ trust, message, height })
+  const first = verdict?.ok
+    ? `signed  ${formatData(verdict.content, 32)}`
+    : message && formatData(message.data, 32)
+  const sample = first === undefined ? '' : `  ${first}${messages.length > 1 ? ' …' : ''}`
   return `${formatClock(time)}  block ${height}  ${id.slice(0, 16)}…  ${plural(messages.length, 'message')}${sample}`
 }
 

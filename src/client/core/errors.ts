@@ -25,6 +25,8 @@ export type ClientErrorCode =
 interface Details {
   readonly node: string
   readonly status?: number | undefined
+  readonly problemCode?: string | undefined
+  readonly index?: number | undefined
   readonly cause?: unknown
   readonly ids?: readonly MessageId[] | undefined
   readonly mayBecomeFinal?: boolean | undefined
@@ -36,6 +38,10 @@ export class ClientError extends Error {
   readonly node: string
   /** The HTTP status, if there was a response. */
   readonly status: number | undefined
+  /** The `code` of the node's [problem](http.md#problem), such as `expired`. It is that node's word, and proves nothing. */
+  readonly problemCode: string | undefined
+  /** Which message of the call the node refused, counted from 0, if it named one. */
+  readonly index: number | undefined
   /** Messages that a node accepted before the wait for finality failed, or, in `onFailure`, that the client no longer
    *  resends. They may be final, or still become so. */
   readonly ids: readonly MessageId[] | undefined
@@ -43,22 +49,28 @@ export class ClientError extends Error {
    *  for this call, and none will. */
   readonly mayBecomeFinal: boolean | undefined
 
-  constructor(code: ClientErrorCode, message: string, { node, status, cause, ids, mayBecomeFinal }: Details) {
+  constructor(code: ClientErrorCode, message: string, details: Details) {
+    const { node, status, problemCode, index, cause, ids, mayBecomeFinal } = details
     super(message, { cause })
     this.name = 'ClientError'
     this.code = code
     this.node = node
     this.status = status
+    this.problemCode = problemCode
+    this.index = index
     this.ids = ids
     this.mayBecomeFinal = mayBecomeFinal ?? (ids && true)
   }
 }
 
 /** The same error, with what it means for one call's messages. Any other kind of error is returned as it is. */
-export function withOutcome(error: unknown, outcome: Pick<Details, 'ids' | 'mayBecomeFinal'>): unknown {
+export function withOutcome(
+  error: unknown,
+  outcome: Pick<Details, 'ids' | 'mayBecomeFinal' | 'index'>,
+): unknown {
   if (!(error instanceof ClientError)) return error
-  const { code, message, node, status, cause } = error
-  return new ClientError(code, message, { node, status, cause, ...outcome })
+  const { code, message, node, status, problemCode, cause } = error
+  return new ClientError(code, message, { node, status, problemCode, cause, ...outcome })
 }
 
 /** The reason with which a call's signal aborts at its deadline. */
@@ -124,7 +136,7 @@ export class TooOldToResend extends ClientError {
 
   constructor(node: string, minSince: number) {
     const sentence = `${node} cannot tell whether the messages are final in a pruned block; look them up at an archive node`
-    super('failed', sentence, { node, status: 410 })
+    super('failed', sentence, { node, status: 410, problemCode: 'pruned' })
     this.minSince = minSince
   }
 }

@@ -132,11 +132,25 @@ export function isNodesNotFound({ status, body }: Pick<Reply, 'status' | 'body'>
   return status === 404 && problemOf(body).code === 'not-found'
 }
 
-/** The code of a node's own error, which a proxy's lacks, and why the node is not ready. */
-export function problemOf(body: unknown): { code?: string; reasonCode?: unknown; minSince?: unknown } {
-  const { type, reasonCode, minSince } = (body ?? {}) as Record<string, unknown>
+interface Problem {
+  /** Only a node's own error has one; a proxy's does not. */
+  readonly code?: string
+  /** The message that caused the error, by its index in the request. */
+  readonly index?: number
+  /** Why the node is not ready. */
+  readonly reasonCode?: unknown
+  readonly minSince?: unknown
+}
+
+/** The fields of an error response. */
+export function problemOf(body: unknown): Problem {
+  const { type, reasonCode, minSince, index } = (body ?? {}) as Record<string, unknown>
   const isOwn = typeof type === 'string' && type.startsWith(problemPrefix)
-  return { reasonCode, minSince, ...(isOwn && { code: type.slice(problemPrefix.length) }) }
+  const own = isOwn && {
+    code: type.slice(problemPrefix.length),
+    ...(Number.isInteger(index) && { index: Number(index) }),
+  }
+  return { reasonCode, minSince, ...own }
 }
 
 /** Whether a node's status or error says that its disk has stalled. */
@@ -161,8 +175,8 @@ export function errorOfReply({
       { node, status },
     )
   }
-  const { code, reasonCode, minSince } = problemOf(body)
-  const [response, details] = [`${node} responded: ${sentence}`, { node, status }]
+  const { code, index, reasonCode, minSince } = problemOf(body)
+  const [response, details] = [`${node} responded: ${sentence}`, { node, status, problemCode: code, index }]
   if (reasonCode === 'disk-stalled') return new DiskStalled('failed', response, details)
   if (status === 410 && typeof minSince === 'number') return new TooOldToResend(node, minSince)
   // Fail over instead of retrying a node that reaches no validator.

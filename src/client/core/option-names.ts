@@ -1,18 +1,9 @@
 // Warns of options that have no effect. A misspelled one, or one that belongs to another function, would otherwise leave its
 // default in force unnoticed. It is no error, because released programs may pass such options.
-import { BoundedSet } from '../../util/bounded-set.ts'
+import { warnOnce } from '../../util/warn-once.ts'
 
 /** The names of a type's options. The compiler checks that none is missing. */
 export type OptionNames<T> = Readonly<Record<keyof T, true>>
-
-const warned = new BoundedSet(1_000)
-
-/** Prints each sentence once in a process. */
-export function warnOnce(sentence: string): void {
-  if (warned.has(sentence)) return
-  warned.add(sentence)
-  console.warn(`diseq: ${sentence}`)
-}
 
 /** @param caller as the user knows it, such as `consume`. */
 export function warnOfUnknown(caller: string, options: object, known: object): void {

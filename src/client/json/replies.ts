@@ -1,5 +1,5 @@
-// Types and JSON conversions for a node's responses (as specified in its /openapi.json) and for outgoing messages.
-import { requireBytes, fromBase64, toBase64 } from '../../codec/index.ts'
+// Types and JSON conversions for a node's responses (as specified in its /openapi.json).
+import { fromBase64 } from '../../codec/index.ts'
 import type { BlockId, Hash, MessageId, PeerId } from '../../types/index.ts'
 
 /** A message to be sequenced. */
@@ -241,22 +241,6 @@ export interface BlockHeader {
   readonly previousBlockId: BlockId
   readonly stateRoot: Hash
   readonly messageCount: number
-}
-
-/** @throws TypeError, RangeError if a field's value cannot be represented in JSON. */
-export function checkMessage({ data, timestamp, expiresAt }: OutgoingMessage): void {
-  requireBytes(data)
-  // JSON would encode these as null, which a node reads as 0.
-  if (typeof timestamp === 'number' && !Number.isFinite(timestamp))
-    throw new RangeError(`timestamp: expected an integer below 2³², got ${timestamp}`)
-  if (Number.isNaN(expiresAt)) throw new RangeError('expiresAt: expected a height, got NaN')
-}
-
-/** Converts a message to the API's JSON form. @throws as `checkMessage`. */
-export function messageToJson(message: OutgoingMessage): object {
-  checkMessage(message)
-  const { data, namespace, timestamp, expiresAt } = message
-  return { data: toBase64(data), namespace, timestamp, expiresAt }
 }
 
 /** Decodes a block's message data to bytes. */

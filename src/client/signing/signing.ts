@@ -3,7 +3,8 @@ import { createSigner } from '#crypto'
 import { encodeEnvelope, encodeSenderStatement, isHexOf } from '../../codec/index.ts'
 import { signingInput } from '../../crypto/domain.ts'
 import type { PublicKey } from '../../types/index.ts'
-import { checkMessage, type OutgoingMessage } from '../json/replies.ts'
+import { checkMessage, isSealed, noteSigned } from '../json/outgoing.ts'
+import type { OutgoingMessage } from '../json/replies.ts'
 import type { SenderTrust } from './sender-verdict.ts'
 
 /** An Ed25519 key that signs messages. The secret may stay in WebCrypto or a vault. */
@@ -25,17 +26,28 @@ export function senderOfSeed(seed: Uint8Array): MessageSender {
 
 /** Wraps a message's data in a signed envelope. It works offline and is deterministic, so equal messages are sequenced
  *  once; `VerifiedClient.sign` chooses a nonce and an expiry.
- *  @throws TypeError, RangeError for an invalid field, or a signature that does not match `sender.publicKey`. */
-export async function signMessage({
-  trust,
-  message,
-  sender,
-}: {
+ *  @throws TypeError, RangeError for an invalid field, a sealed message, or a signature that does not match
+ *  `sender.publicKey`. */
+export async function signMessage(signing: {
   readonly trust: SenderTrust
   readonly message: OutgoingMessage & { readonly expiresAt: number }
   readonly sender: MessageSender
 }): Promise<OutgoingMessage & { readonly timestamp: number; readonly expiresAt: number }> {
-  checkMessage(message)
+  checkMessage(signing.message, signing)
+  // A sealed message names its sender, or that it has none, so that nobody can copy a bid and sign it as their own.
+  if (isSealed(signing.message.data))
+    throw new RangeError(
+      'the message is sealed already, and readers would reject it if it were signed now; sign it as you seal it',
+    )
+  return withEnvelope(signing)
+}
+
+/** `signMessage` without its checks of the content, for `seal`. */
+export async function withEnvelope({
+  trust,
+  message,
+  sender,
+}: Parameters<typeof signMessage>[0]): ReturnType<typeof signMessage> {
   // Copy the data, because the caller may reuse its buffer while signing is in progress.
   const unsigned = { ...message, data: new Uint8Array(message.data), timestamp: message.timestamp ?? 0 }
   if (!Number.isSafeInteger(unsigned.expiresAt) || unsigned.expiresAt < 1)
@@ -54,5 +66,10 @@ export async function signMessage({
   // Nodes would accept a bad signature, but every reader would skip the message. The check costs three signatures.
   if (!isOwn && !trust.verifySignature({ publicKey, message: input, signature }))
     throw new RangeError('sender.sign: its result is not an Ed25519 signature by sender.publicKey')
-  return { ...unsigned, data: encodeEnvelope({ sender: publicKey, signature, content: unsigned.data }) }
+  const signed = {
+    ...unsigned,
+    data: encodeEnvelope({ sender: publicKey, signature, content: unsigned.data }),
+  }
+  noteSigned(signed)
+  return signed
 }

@@ -1,10 +1,8 @@
 // One call of `Client.send`, as it waits for a request.
-import { sha256Hex } from '#crypto'
-import { encodeMessage } from '../../codec/index.ts'
-import type { Message, MessageId } from '../../types/index.ts'
+import type { MessageId } from '../../types/index.ts'
 import { type ClientError, withOutcome } from '../core/errors.ts'
+import { checkMessage, idOf, mapMessages, messageToJson } from '../json/outgoing.ts'
 import type { MessageState, OutgoingMessage } from '../json/replies.ts'
-import { checkMessage, messageToJson } from '../json/replies.ts'
 
 /** The calls of one `sendMany`. They keep their order across namespaces, and none follows one that failed. */
 export class Stream {
@@ -24,6 +22,8 @@ export interface CallOptions {
   readonly signal?: AbortSignal | undefined
   /** As in `SendOptions`. */
   readonly onOverQuota?: ((error: ClientError) => void) | undefined
+  /** Not an option, but a program that passes it expects encryption, so `checkMessage` must see it. */
+  readonly opensAt?: unknown
 }
 
 /** A node has the call's messages. Their states follow, after finality if that is awaited. */
@@ -56,6 +56,8 @@ export class Call {
   first = { since: 0, atMs: 0 }
   /** The ids that a node must acknowledge, once the messages are encoded. */
   ids: readonly (MessageId | undefined)[] = []
+  /** A node's last error, if that was about one of this call's messages, and the message's index in the call. */
+  #refusal: { readonly sentence: string; readonly index: number } | undefined
   #settle: { resolve(acceptance: Acceptance): void; reject(error: unknown): void } | undefined
   /** The result of `encode`, or else the caller's own data with its checksum. Undefined once the call has failed. */
   #content: string | { readonly messages: readonly OutgoingMessage[]; readonly checksum: number } | undefined
@@ -67,7 +69,7 @@ export class Call {
     options: CallOptions,
     { number, room }: { number: number; room: number },
   ) {
-    for (const message of messages) checkMessage(message)
+    mapMessages(messages, (message) => checkMessage(message, options))
     this.number = number
     this.options = options
     this.namespaces = messages.map(({ namespace }) => namespace ?? undefined)
@@ -104,6 +106,12 @@ export class Call {
     this.copyCount += 1
   }
 
+  /** @param start the index of this call's first message in the request that has failed. */
+  noteFailure({ message, index = -1 }: ClientError, start: number): void {
+    const isOwn = index >= start && index < start + this.ids.length
+    this.#refusal = isOwn ? { sentence: message, index: index - start } : undefined
+  }
+
   resolve(acceptance: Acceptance): void {
     this.#settle?.resolve(acceptance)
   }
@@ -117,7 +125,9 @@ export class Call {
 
   /** The error to throw to the caller. */
   explain(error: unknown): unknown {
-    return withOutcome(error, { mayBecomeFinal: this.copyCount > 0 })
+    // A node counts from the start of its request, which may be shared with other calls, or be a resend of earlier ones.
+    const index = this.#refusal?.sentence === Object(error).message ? this.#refusal?.index : undefined
+    return withOutcome(error, { mayBecomeFinal: this.copyCount > 0, index })
   }
 
   /** Without the list's brackets. @throws TypeError, RangeError if a message cannot be encoded. */
@@ -125,22 +135,6 @@ export class Call {
     const json = JSON.stringify(messages.map(messageToJson)).slice(1, -1)
     this.ids = messages.map(idOf)
     return json
-  }
-}
-
-/** The id that a node gives the message's JSON. Undefined for an invalid message, which the node will explain. */
-function idOf({ data, namespace, timestamp, expiresAt }: OutgoingMessage): MessageId | undefined {
-  // JSON has null for Infinity, and a node reads null as a missing field.
-  const fields = {
-    data,
-    timestamp: timestamp ?? 0,
-    namespace: namespace ?? undefined,
-    expiresAt: Number.isFinite(expiresAt) ? expiresAt : undefined,
-  }
-  try {
-    return sha256Hex(encodeMessage(fields as Message)) as string as MessageId
-  } catch {
-    return undefined
   }
 }
 

@@ -1,7 +1,8 @@
 // The options of `Client.send`, and `sendMany`: a stream of such calls, read ahead through a bounded window.
+import { warnOnce } from '../../util/warn-once.ts'
 import { requireDuration } from '../core/durations.ts'
 import { cancelled, type ClientError, withOutcome } from '../core/errors.ts'
-import { type OptionNames, warnOfUnknown, warnOnce } from '../core/option-names.ts'
+import { type OptionNames, warnOfUnknown } from '../core/option-names.ts'
 import { childOf, unlessAborted } from '../core/signals.ts'
 import type { MessageState, OutgoingMessage } from '../json/replies.ts'
 import { type CallOptions, sizeOf, Stream } from './call.ts'
@@ -48,7 +49,7 @@ const optionNames: OptionNames<SendOptions> = {
 
 /** Resolves the aliases of the two flags. @throws RangeError for an invalid timeout. */
 export function callOptionsOf(
-  options: SendOptions & { readonly [streamKey]?: Stream },
+  options: SendOptions & { readonly [streamKey]?: Stream; readonly opensAt?: unknown },
   signal?: AbortSignal,
 ): CallOptions {
   const { wait, group, isFinalAwaited, isGroup, waitTimeoutMs = Infinity } = options
@@ -65,6 +66,7 @@ export function callOptionsOf(
     stream: options[streamKey],
     signal,
     onOverQuota: options.onOverQuota,
+    opensAt: options.opensAt,
   }
 }
 

@@ -126,9 +126,20 @@ async function post(
   } catch (error) {
     const isRefused = error instanceof ClientError && isCertainlyRefused(error)
     if (isRefused) for (const call of calls) call.copyCount -= 1
+    noteFailure(calls, error)
     if (isRefused || isNodeBusy(error)) submission.copyCount -= 1
     if (isRefused && isEarlier) await requireFinalRefusal(context, error)
     throw error
+  }
+}
+
+/** Lets each call find out whether the error is about one of its messages. */
+function noteFailure(calls: readonly Call[], error: unknown): void {
+  if (!(error instanceof ClientError)) return
+  let start = 0
+  for (const call of calls) {
+    call.noteFailure(error, start)
+    start += call.ids.length
   }
 }
 

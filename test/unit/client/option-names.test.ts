@@ -38,3 +38,19 @@ test('the library warns once of each option that it ignores', () => {
     'diseq: consume has no option "until", and ignores it',
   ])
 })
+
+test('a Celestia namespace in another spelling gets one warning, which has the right one', () => {
+  const program = `
+    import { readFileSync } from 'node:fs'
+    import { checkMessage } from ${urlOf('src/client/json/outgoing.ts')}
+    import { BoundedSet } from ${urlOf('src/util/bounded-set.ts')}
+    const { right, misspelled, others } = JSON.parse(readFileSync(new URL(${urlOf('test/vectors/blob-namespaces.json')})))
+    const send = (namespace) => checkMessage({ namespace, data: Uint8Array.of(1) })
+    console.warn = (line) => console.log(line.endsWith('write it as ' + right))
+    for (const namespace of [right, ...others, ...misspelled]) send(namespace)
+    console.log('as if each were the first')
+    BoundedSet.prototype.has = () => false
+    for (const namespace of [right, ...others, ...misspelled]) send(namespace)`
+  const out = execFileSync(process.execPath, ['--input-type=module', '-e', program], { encoding: 'utf8' })
+  assert.equal(out, `true\nas if each were the first\n${'true\n'.repeat(7)}`)
+})

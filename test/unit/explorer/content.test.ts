@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { senderOfSeed, signMessage } from '../../../src/client/index.ts'
+import { senderOfSeed } from '../../../src/client/index.ts'
+import { withEnvelope } from '../../../src/client/signing/signing.ts'
 import {
   encodeAnswer,
   encodeCall,
@@ -61,7 +62,7 @@ test('malformed protocol messages stay plain data', () => {
 
 test('a signed bid has a sender and a label, and an altered copy has neither', async () => {
   const sender = senderOfSeed(new Uint8Array(32).fill(1))
-  const signed = await signMessage({ trust, message: { ...sealedUntil(1), expiresAt: 10 }, sender })
+  const signed = await withEnvelope({ trust, message: { ...sealedUntil(1), expiresAt: 10 }, sender })
   assert.deepEqual([decode(signed).sender, decode(signed).summary.label], [sender.publicKey, 'sealed'])
   assert.deepEqual(Object.keys(decode({ ...signed, namespace: 'other' })), ['data', 'senderError'])
 })

@@ -2,7 +2,8 @@
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { test } from 'node:test'
-import { senderOfSeed, signMessage } from '../../../src/client/index.ts'
+import { senderOfSeed } from '../../../src/client/index.ts'
+import { withEnvelope } from '../../../src/client/signing/signing.ts'
 import {
   bytesToHex,
   decodeMessage,
@@ -104,7 +105,7 @@ test('sealing and answering give the bytes of the vectors, with portable and wit
         sender: sender?.publicKey,
       })
       const whole = sender
-        ? await signMessage({ trust: chain, sender, message: { ...made, expiresAt: 4_096 } })
+        ? await withEnvelope({ trust: chain, sender, message: { ...made, expiresAt: 4_096 } })
         : made
       assert.equal(bytesToHex(encodeMessage(whole)), vector.message, vector.name)
 
@@ -228,8 +229,8 @@ test('a sealed message with any field changed, or under another sender, is not o
     timestamp: { ...bare, timestamp: 6 },
     expiry: { ...bare, expiresAt: 101 },
     'without its sender': inner,
-    'with another sender': await signMessage({ trust, sender: mallory, message: inner }),
-    'with a sender': await signMessage({ trust, sender: mallory, message: { ...fields, data: bare.data } }),
+    'with another sender': await withEnvelope({ trust, sender: mallory, message: inner }),
+    'with a sender': await withEnvelope({ trust, sender: mallory, message: { ...fields, data: bare.data } }),
     "without the sender's signature": { ...fields, data: encodeEnvelope(forged) },
   }
   for (let at = 0; at < bare.data.length; at += 3)

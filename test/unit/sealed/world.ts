@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { setImmediate as turn } from 'node:timers/promises'
 import type { MessageSender } from '../../../src/client/index.ts'
-import { signMessage } from '../../../src/client/index.ts'
+import { withEnvelope } from '../../../src/client/signing/signing.ts'
 import { encodeCall, messageIdOf, type SealedData, sealedKindOf } from '../../../src/codec/index.ts'
 import { publicKeyOf, sha256, x25519 } from '../../../src/crypto/native/index.ts'
 import { Opener, type OpenerOptions } from '../../../src/node/opener.ts'
@@ -141,7 +141,7 @@ export class World {
     }
     const fields = { namespace, timestamp: 0 }
     if (sender === undefined) return withSealedData(trust, fields, own)
-    return signMessage({ trust, sender, message: withSealedData(trust, { ...fields, expiresAt }, own) })
+    return withEnvelope({ trust, sender, message: withSealedData(trust, { ...fields, expiresAt }, own) })
   }
 
   /** Makes a block of the waiting messages and these, unless the chain has them all. */

@@ -1,6 +1,6 @@
 // Finds the peers that the arguments of `diseq access` mean.
 import { peerIds } from '../../../home/option-types.ts'
-import { editDistance } from '../../../home/spelling.ts'
+import { editDistance } from '../../../util/spelling.ts'
 import type { AccessView } from '../../../node/status/access-view.ts'
 import { UsageError } from '../../errors.ts'
 

@@ -30,7 +30,9 @@ export async function* signedGroups(
     const expiresAt = await expiry()
     yield await Promise.all(
       group.map((message) => signMessage({ trust, sender, message: { ...message, expiresAt } })),
-    )
+    ).catch((error: unknown) => {
+      throw error instanceof RangeError ? new UsageError(`--sign: ${error.message}`) : error
+    })
   }
 }
 

@@ -1,0 +1,160 @@
+// Checks a message before it is signed, sealed, stored or sent, and converts it to JSON. A message that would certainly do
+// harm is an error. Other likely mistakes get a warning, because released programs pass rows with columns of their own.
+// python/diseq/_mistakes.py has the rules that apply to Python, whose messages cannot have other fields.
+import { sha256Hex } from '#crypto'
+import {
+  bytesToHex,
+  decodeEnvelope,
+  encodeMessage,
+  fromBase64,
+  requireBytes,
+  sealedKindOf,
+  toBase64,
+} from '../../codec/index.ts'
+import type { Message, MessageId } from '../../types/index.ts'
+import { BoundedSet } from '../../util/bounded-set.ts'
+import { suggestion } from '../../util/spelling.ts'
+import { warnOnce } from '../../util/warn-once.ts'
+import type { OutgoingMessage } from './replies.ts'
+
+/** A message as programs pass it. */
+type Row = OutgoingMessage & Readonly<Record<string, unknown>>
+
+const fields = ['data', 'namespace', 'timestamp', 'expiresAt']
+
+/** What other messaging systems call these fields. */
+const synonyms = new Map([
+  ['topic', 'namespace'],
+  ['subject', 'namespace'],
+  ['channel', 'namespace'],
+  ['nonce', 'timestamp'],
+  ['expiry', 'expiresAt'],
+  ['expiration', 'expiresAt'],
+])
+
+/** The tag of a signed message's envelope, as it looks in base64 and in hex. */
+const encodedTag = /^(?:DmRpc2VxLzEvc2lnbmVk|(?:0x|\\x)?0[eE]64697365712[fF]312[fF]7369676[eE]6564)/
+
+/** A Celestia namespace in hex, as its 29 bytes, its 28-byte id or that id's last ten bytes; or in base64. */
+const blobNamespace = /^(?:0[xX])?(?:0{36}|0{38})?[\da-fA-F]{20}$|^A{25}[\da-zA-Z+/]{14}=$/
+
+/** The ids of signed messages, by their data, if their field `id` is the program's own. */
+const realIds = new WeakMap<Uint8Array, MessageId | undefined>()
+
+/** @param options those of the call, where a program may have put `opensAt` too.
+ *  @throws TypeError, RangeError */
+export function checkMessage(message: OutgoingMessage, options?: object): void {
+  const row = message as Row
+  const { data, namespace, timestamp, expiresAt } = row
+  requireBytes(data)
+  // JSON would encode these as null, which a node reads as 0.
+  if (typeof timestamp === 'number' && !Number.isFinite(timestamp))
+    throw new RangeError(`timestamp: expected an integer below 2³², got ${timestamp}`)
+  if (Number.isNaN(expiresAt)) throw new RangeError('expiresAt: expected a height, got NaN')
+  if ((row.opensAt ?? (options as Row | undefined)?.opensAt ?? null) !== null && !isSealed(data))
+    throw new TypeError(
+      'opensAt: the message is not sealed, so anybody could read it at once; encrypt it with seal, from "diseq/sealed"',
+    )
+  const hasItsId = checkSigned(row)
+  for (const name in row)
+    if (!fields.includes(name) && name !== 'opensAt' && !(name === 'id' && hasItsId)) warnOfField(row, name)
+  if (blobNamespace.test(namespace ?? '')) warnOfBlobNamespace(namespace as string)
+}
+
+/** Applies `convert` to each message, and adds `index` to the error of the one that fails. */
+export function mapMessages<T, R>(messages: readonly T[], convert: (message: T) => R): R[] {
+  return Array.from(messages, (message, index) => {
+    try {
+      return convert(message)
+    } catch (error) {
+      throw Object.assign(error as Error, { index })
+    }
+  })
+}
+
+/** Whether this is the data of a sealed message, signed or not. It verifies no signature. */
+export function isSealed(data: Uint8Array): boolean {
+  return sealedKindOf(decodeEnvelope(data)?.content ?? data) === 'sealed'
+}
+
+/** Call it for a message that has just been signed. A field `id` that it has kept from the program's row may look like a
+ *  message id, and must not count as a sign that the message has changed. */
+export function noteSigned(message: OutgoingMessage): void {
+  if (claimedIdOf(message as Row) !== undefined) realIds.set(message.data, idOf(message))
+}
+
+/** The id that a node gives the message's JSON. Undefined for an invalid message, which the node will explain. */
+export function idOf({ data, namespace, timestamp, expiresAt }: OutgoingMessage): MessageId | undefined {
+  // JSON has null for Infinity, and a node reads null as a missing field.
+  const sent = {
+    data,
+    timestamp: timestamp ?? 0,
+    namespace: namespace ?? undefined,
+    expiresAt: Number.isFinite(expiresAt) ? expiresAt : undefined,
+  }
+  try {
+    return sha256Hex(encodeMessage(sent as Message)) as string as MessageId
+  } catch {
+    return undefined
+  }
+}
+
+/** Converts a message to the API's JSON form. */
+export function messageToJson({ data, namespace, timestamp, expiresAt }: OutgoingMessage): object {
+  return { data: toBase64(data), namespace, timestamp, expiresAt }
+}
+
+function claimedIdOf({ id }: Row): string | undefined {
+  return typeof id === 'string' && /^[\da-f]{64}$/i.test(id) ? id.toLowerCase() : undefined
+}
+
+/** Looks for a signed message that has changed since it was signed, which nodes accept and readers skip. The id covers
+ *  all that the signature does, and is much cheaper to check.
+ *  @returns whether the field `id` is the message's id. @throws RangeError */
+function checkSigned(row: Row): boolean {
+  const { data, expiresAt } = row
+  const claimed = claimedIdOf(row)
+  const id = claimed && idOf(row)
+  if (id !== undefined && id === claimed) return true
+  const isSigned = decodeEnvelope(data) !== undefined
+  const isText = !isSigned && isEncodedEnvelope(data)
+  if (!isSigned && !isText) return false
+  const restore = 'store it with messageToText, and read it with messageFromText'
+  if (claimed !== undefined && (id === undefined || id !== realIds.get(data))) {
+    const cause = isText ? 'its data is still encoded as text' : 'a field has changed or is missing'
+    throw new RangeError(`id: the signed message no longer matches it, because ${cause}; ${restore}`)
+  }
+  if (isText) warnOnce(`a signed message's data is encoded as text, so readers see no sender; ${restore}`)
+  else if (!Number.isFinite(expiresAt))
+    warnOnce(`a signed message has lost its expiresAt, so readers see no sender; ${restore}`)
+  return false
+}
+
+function isEncodedEnvelope(data: Uint8Array): boolean {
+  // Most data fails at its first byte, which saves decoding it.
+  const mayMatch = 'D0\\'.includes(String.fromCharCode(data[0] ?? 0))
+  return mayMatch && encodedTag.test(String.fromCharCode(...data.subarray(0, 32)))
+}
+
+/** The fields that have had their warning, so that later rows cost no search for a similar name. */
+const reported = new BoundedSet(1_000)
+
+function warnOfField(row: Row, name: string): void {
+  if (reported.has(name) || row[name] === undefined) return
+  reported.add(name)
+  const missing = fields.filter((field) => row[field] === undefined)
+  const hint = /^opens?[-_]?at$/i.test(name)
+    ? ' (to encrypt a message until a time, use seal, from "diseq/sealed")'
+    : suggestion(synonyms.get(name) ?? name, missing)
+  warnOnce(`a message has no field ${JSON.stringify(name)}, so that is not sent${hint}`)
+}
+
+function warnOfBlobNamespace(namespace: string): void {
+  const hex = namespace.endsWith('=') ? bytesToHex(fromBase64(namespace)) : namespace.toLowerCase()
+  const right = `0x${hex.slice(-20).padStart(58, '0')}`
+  if (namespace !== right)
+    warnOnce(
+      `messages in the namespace ${namespace} are not blobs; if a rollup is to read them, write it as ${right}`,
+      'blob namespace',
+    )
+}

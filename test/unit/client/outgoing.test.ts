@@ -1,0 +1,210 @@
+// What every entry point that sends does with a message that is not what its sender means.
+import assert from 'node:assert/strict'
+import { type TestContext, test } from 'node:test'
+import {
+  Client,
+  connect,
+  NamespaceSequencer,
+  signMessage,
+  toBase64,
+  VerifiedClient,
+  verifySignedMessage,
+} from '../../../src/index.ts'
+import { placementOf, seal } from '../../../src/sealed/index.ts'
+import { ChainNode, fetchOf } from '../../support/chain-node.ts'
+import { ann, ben } from '../../support/consuming.ts'
+import { provenChain } from '../../support/proven-chain.ts'
+import { waitFor } from '../../support/wait.ts'
+
+const bytes = (text: string) => new TextEncoder().encode(text)
+const bid = { namespace: 'lot', data: bytes('135') }
+const opensAt = Date.now() + 3_600_000
+
+async function aNetwork(t: TestContext) {
+  const node = new ChainNode(await provenChain({ validatorCount: 1 }))
+  const { trust } = node.chain
+  const options = { nodes: ['http://a'], fetch: fetchOf({ 'http://a': node }), trust }
+  const diseq = await connect({ ...options, sender: ann })
+  const [client, verified] = [new Client(options), new VerifiedClient(options)]
+  const warnings: string[] = []
+  t.mock.method(console, 'warn', (line: string) => warnings.push(line))
+  const senders = {
+    'connection.send': (message, more?) => diseq.send(message, more),
+    'connection.sendMany': (message, more?) => diseq.sendMany([message], more),
+    'Client.send': (message, more?) => client.send(message, more),
+    'Client.sendMany': (message, more?) => Array.fromAsync(client.sendMany([[message]], more)),
+    'VerifiedClient.send': (message, more?) => verified.send(message, more),
+  }
+  return { node, trust, options, diseq, client, verified, warnings, senders: Object.entries(senders) }
+}
+
+test('a row with columns of its own is sent, and each column gets one warning', async (t) => {
+  const { node, senders, warnings } = await aNetwork(t)
+  const row = {
+    id: 17,
+    data: bytes('a'),
+    nameSpace: 'lot',
+    expires_at: 9,
+    topic: 'lot',
+    date: 1,
+    opens_at: 1,
+  }
+  for (const [, send] of senders) await send({ ...row, absent: undefined, opensAt: null })
+  assert.equal(node.submissions.length, senders.length)
+  assert.deepEqual(
+    warnings.map((line) => line.replace(/^diseq: a message has no field |, so that is not sent/g, '')),
+    [
+      '"id"',
+      '"nameSpace" (did you mean namespace?)',
+      '"expires_at" (did you mean expiresAt?)',
+      '"topic" (did you mean namespace?)',
+      '"date"',
+      '"opens_at" (to encrypt a message until a time, use seal, from "diseq/sealed")',
+    ],
+  )
+})
+
+test('an unsealed message with opensAt is neither sent nor signed', async (t) => {
+  const { node, trust, options, diseq, verified, senders } = await aNetwork(t)
+  const refusal = { name: 'TypeError', message: /^opensAt: the message is not sealed/ }
+  const signers = Object.entries({
+    'connection.sign': (message, more?) => diseq.sign(message, more),
+    'VerifiedClient.sign': (message, more?) => verified.sign(message, ann, more),
+    signMessage: (message, more?) =>
+      signMessage({ trust, sender: ann, message: { ...message, expiresAt: 9 }, ...more }),
+  })
+  for (const [name, call] of [...senders, ...signers]) {
+    await assert.rejects(call({ ...bid, opensAt }), refusal, name)
+    await assert.rejects(call(bid, { opensAt }), refusal, name)
+  }
+  const sequencer = new NamespaceSequencer({ ...options, namespace: 'lot' })
+  await assert.rejects(sequencer.submit(bid.data, { opensAt }), refusal)
+  await assert.rejects(diseq.send([bid, bid, { ...bid, opensAt }]), { ...refusal, index: 2 })
+  assert.deepEqual(node.submissions, [])
+})
+
+test('a sealed message may keep its opensAt', async (t) => {
+  const { node, trust, senders, warnings } = await aNetwork(t)
+  for (const sender of [undefined, ann]) {
+    const sealed = await seal({ trust, opensAt, sender, message: { ...bid, expiresAt: 9, opensAt } })
+    for (const [, send] of senders) await send(sealed)
+  }
+  assert.deepEqual([node.submissions.length, warnings], [2 * senders.length, []])
+})
+
+test('a signed message that no longer matches its id is not sent', async (t) => {
+  const { node, diseq, senders, warnings } = await aNetwork(t)
+  const signed = await diseq.sign(bid)
+  const hex = Buffer.from(signed.data).toString('hex')
+  const changes = [
+    { expiresAt: undefined },
+    { expiresAt: String(signed.expiresAt) },
+    { timestamp: undefined },
+    { namespace: 'other' },
+    { data: signed.data.subarray(0, -1) },
+    { data: bytes(new TextDecoder().decode(signed.data)) },
+    ...[toBase64(signed.data), hex, `0x${hex.toUpperCase()}`, `\\x${hex}`].map((text) => ({
+      data: bytes(text),
+    })),
+  ]
+  const refusal = { name: 'RangeError', message: /^id: the signed message no longer matches it/ }
+  for (const [name, send] of senders)
+    for (const change of changes) await assert.rejects(send({ ...signed, ...change }), refusal, name)
+  await assert.rejects(diseq.send({ ...signed, data: toBase64(signed.data) }), /still encoded as text/)
+  assert.deepEqual(node.submissions, [])
+  for (const [, send] of senders)
+    for (const id of [signed.id, signed.id.toUpperCase()]) await send({ ...signed, id })
+  assert.deepEqual(warnings, [])
+})
+
+test('a damaged signed message without an id is sent with a warning', async (t) => {
+  const { node, diseq, warnings } = await aNetwork(t)
+  const { id: _, ...signed } = await diseq.sign(bid)
+  await diseq.send([signed, { ...signed, expiresAt: undefined }, { ...signed, data: toBase64(signed.data) }])
+  assert.equal(node.waiting.length, 3)
+  assert.deepEqual(
+    warnings.map((line) => line.split(',')[0]),
+    ['diseq: a signed message has lost its expiresAt', "diseq: a signed message's data is encoded as text"],
+  )
+})
+
+test("a row's own hash in the field id is no sign of damage", async (t) => {
+  const { trust, diseq } = await aNetwork(t)
+  const message = { ...bid, id: 'ab'.repeat(32), expiresAt: 9 }
+  const signed = await signMessage({ trust, sender: ann, message })
+  assert.equal(signed.id, message.id)
+  await diseq.send([
+    message,
+    signed,
+    await diseq.sign(message),
+    await seal({ trust, opensAt, message, sender: ann }),
+  ])
+  await assert.rejects(diseq.send({ ...signed, expiresAt: 10 }), /no longer matches/)
+})
+
+test('sign and seal combine only in ways that readers accept', async (t) => {
+  const { trust, diseq } = await aNetwork(t)
+  const message = { ...bid, expiresAt: 9 }
+  const signed = await diseq.sign(message)
+  await assert.rejects(
+    seal({ trust, opensAt, message: signed }),
+    /^RangeError: the message is signed already/,
+  )
+  for (const sender of [undefined, ann]) {
+    const sealed = await seal({ trust, opensAt, message, sender })
+    for (const signing of [
+      () => diseq.sign(sealed),
+      () => signMessage({ trust, sender: ann, message: sealed }),
+    ])
+      await assert.rejects(signing, /^RangeError: the message is sealed already/)
+  }
+  // A broker may seal and sign a customer's signed order.
+  const forwarded = await seal({ trust, opensAt, message: signed, sender: ben })
+  await diseq.send(forwarded)
+  assert.equal(placementOf({ trust, message: forwarded, header: { height: 1, time: 1 } }), 'placed')
+  assert.equal(verifySignedMessage({ trust, message: forwarded, height: 1 }).sender, ben.publicKey)
+})
+
+test("an error has the node's code, and the index of the message in its own call", async (t) => {
+  const { node, diseq, client, verified } = await aNetwork(t)
+  await node.makeBlock()
+  const expired = { ...bid, expiresAt: 1 }
+  const refusal = { code: 'refused', status: 422, problemCode: 'expired', mayBecomeFinal: false }
+  for (const sender of [diseq, client, verified])
+    await assert.rejects(sender.send([bid, expired, bid]), { ...refusal, index: 1 })
+  await assert.rejects(diseq.sendMany([bid, bid, expired, bid]), { ...refusal, index: 2 })
+  await assert.rejects(diseq.sendMany([bid, { data: 5 }]), { name: 'TypeError', index: 1 })
+  await assert.rejects(diseq.send([bid, '135']), { name: 'TypeError', index: 1 })
+
+  const shared = await Promise.allSettled([diseq.send([bid, bid]), diseq.send([bid, expired])])
+  assert.deepEqual(
+    shared.map(({ reason }) => reason?.index),
+    [undefined, 1],
+  )
+})
+
+test('an error that fails a shared request names a message only for the call that has it', async (t) => {
+  const { node, options } = await aNetwork(t)
+  node.refusal = { kind: 'refused', code: 'not-ready', reason: 'stalled', index: 3 }
+  const client = new Client({ ...options, busyTimeoutMs: 0 })
+  const results = await Promise.allSettled([
+    client.send([bid, bid]),
+    client.send([bid, bid]),
+    client.send(bid),
+  ])
+  assert.deepEqual(
+    results.map(({ reason }) => [reason.problemCode, reason.index]),
+    [undefined, 1, undefined].map((index) => ['not-ready', index]),
+  )
+})
+
+test('a message that expires during the wait is named by its index', async (t) => {
+  const { node, diseq } = await aNetwork(t)
+  const messages = [bid, { ...bid, timestamp: 1 }]
+  const [, { id }] = await diseq.send(messages)
+  const sending = diseq.send(messages, { wait: 'final' })
+  await waitFor('the second request', () => node.submissions.length === 2)
+  node.expire(id, 'too late')
+  node.finalise()
+  await assert.rejects(sending, { name: 'NotSequencedError', state: 'expired', id, index: 1 })
+})
