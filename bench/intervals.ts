@@ -1,5 +1,5 @@
-// Prints what each block interval costs and saves on the launch page's network of four validators:
-// `node bench/intervals.ts [--intervals 0,50,100,200] [--duration 60]`, after `npm run build`.
+// Prints what each block interval costs and saves on the launch page's network of four validators, as a ratio to that page's interval:
+// `node bench/intervals.ts [--intervals 0,100,200] [--duration 60]`, after `npm run build`.
 import { tmpdir } from 'node:os'
 import { parseArgs } from 'node:util'
 import { randomWorkload, runStage, type StageFigures } from '../src/bench/index.ts'
@@ -10,10 +10,11 @@ import { requireKeptUp } from './verdicts.ts'
 
 const { values } = parseArgs({
   options: {
-    intervals: { type: 'string', default: '0,50,100,200' },
+    intervals: { type: 'string', default: '0,100,200' },
     duration: { type: 'string', default: '60' },
   },
 })
+const launchIntervalMs = 50
 /** The heavier load comes first, because it warms the nodes up sooner. */
 const loads = [
   { rate: 100, warmUpMs: 25_000 },
@@ -46,13 +47,26 @@ async function measure(intervalMs: number): Promise<StageFigures[]> {
   }
 }
 
-console.log('| interval, ms | messages/s | blocks/s | p50 ms | p99 ms | cores per node | GB a month |')
-console.log('|---:|---:|---:|---:|---:|---:|---:|')
-for (const intervalMs of values.intervals.split(',').map(Number)) {
-  for (const { offered, blocksPerSecond, latency, processes } of await measure(intervalMs)) {
-    const cores = processes.reduce((sum, { cpuShare }) => sum + cpuShare, 0) / processes.length
-    const monthGb = await monthGbOf({ messages: Number(offered), blocks: blocksPerSecond }, tmpdir())
-    const whole = [intervalMs, Number(offered), blocksPerSecond, latency.p50, latency.p99].map(Math.round)
-    console.log(`| ${[...whole, cores.toFixed(2), Math.round(monthGb)].join(' | ')} |`)
-  }
+/** The table's columns after the interval and the load, as absolute values. */
+async function columnsOf({ offered, blocksPerSecond, latency, processes }: StageFigures): Promise<number[]> {
+  const cores = processes.reduce((sum, { cpuShare }) => sum + cpuShare, 0)
+  const monthGb = await monthGbOf({ messages: Number(offered), blocks: blocksPerSecond }, tmpdir())
+  return [blocksPerSecond, latency.p50, latency.p99, cores, monthGb]
 }
+
+const references: number[][] = []
+for (const figures of await measure(launchIntervalMs)) {
+  console.error(`${figures.blocksPerSecond.toFixed(0)} blocks/s at ${figures.offered} messages/s`)
+  references.push(await columnsOf(figures))
+}
+console.log('| interval, ms | messages/s | block rate | p50 | p99 | CPU time | disk space |')
+console.log('|---:|---:|---:|---:|---:|---:|---:|')
+for (const intervalMs of values.intervals.split(',').map(Number))
+  for (const [load, figures] of (await measure(intervalMs)).entries()) {
+    const ratios = (await columnsOf(figures)).map(
+      (value, column) => value / (references[load]?.[column] ?? Number.NaN),
+    )
+    console.log(
+      `| ${[intervalMs, figures.offered, ...ratios.map((ratio) => ratio.toFixed(1))].join(' | ')} |`,
+    )
+  }
