@@ -224,7 +224,7 @@ export async function show(trust: Trust, proof: string): Promise<void> {
 }
 `
 
-test('browser entry points import nothing bundled, and programs compile with TypeScript 5.4 to 5.9', {
+test('browser entry points import nothing bundled, and programs compile with TypeScript 5.4 to 7', {
   skip,
   timeout: 600_000,
 }, () => {
@@ -237,14 +237,17 @@ test('browser entry points import nothing bundled, and programs compile with Typ
       )
   // The program is CommonJS, and \`module: node16\` makes it call \`require\`.
   writeFileSync(join(app, 'main.ts'), program)
-  const compilers = ['5.4', '5.9'].map((version) => `typescript-${version}@npm:typescript@${version}`)
+  const versions = ['5.4', '5.9', '7']
+  const compilers = versions.map((version) => `typescript-${version}@npm:typescript@${version}`)
   run('npm', ['install', '--no-audit', '--no-fund', ...compilers], app)
-  for (const version of ['5.4', '5.9'])
+  for (const version of versions)
     for (const [module, resolution] of [
       ['node16', 'node16'],
       ['esnext', 'bundler'],
       ['commonjs', 'node'],
     ] as const) {
+      // TypeScript 7 no longer has the resolution `node`.
+      if (version === '7' && resolution === 'node') continue
       const compiler = join(app, 'node_modules', `typescript-${version}`, 'bin', 'tsc')
       const target = ['--strict', '--target', 'es2022', '--lib', 'es2022,dom,dom.iterable', '--outDir', 'out']
       // Checks our declarations, but not those of the compiler.
