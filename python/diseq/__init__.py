@@ -2,6 +2,7 @@
 
 from ._async_client import AsyncClient
 from ._client import Client
+from ._delivery import Delivery
 from ._errors import (
     AbortedError,
     BusyError,
@@ -35,6 +36,7 @@ __all__ = [
     'Comparison',
     'Cursor',
     'DeadlineError',
+    'Delivery',
     'DeniedError',
     'Entry',
     'Error',

@@ -10,9 +10,10 @@ from collections.abc import AsyncGenerator, AsyncIterable, Iterable, Mapping, Se
 from dataclasses import replace
 from datetime import date
 from functools import cache, partial
-from typing import Any, Literal
+from typing import Any, Literal, overload
 
 from ._async_iterator import AsyncResumableIterator
+from ._delivery import Delivery, check_deliveries
 from ._errors import reading_arguments, waiting
 from ._failover import POLL_SECONDS, Failover
 from ._items import Cursor, Item
@@ -97,7 +98,7 @@ class AsyncClient:
 
     async def send(self, message: Message, *, timeout: float = math.inf) -> Sent:
         """Returns once the message is on a node's disk. It becomes final after the earlier ones of its namespace."""
-        with Submission([require_message(message)], timeout) as submission:
+        with Submission([message], timeout) as submission:
             return (await self._session().outbox.send(submission))[0]
 
     async def send_many(
@@ -129,7 +130,7 @@ class AsyncClient:
 
     async def send_group(self, messages: Iterable[Message], *, timeout: float = math.inf) -> list[Sent]:
         """Sends messages atomically: one block has all of them, adjacent and in this order, or none has any."""
-        with Submission([require_message(each) for each in messages], timeout, is_group=True) as submission:
+        with Submission(messages, timeout, is_group=True) as submission:
             return await self._session().outbox.send(submission)
 
     async def wait(self, message: Sent | Message | str, *, timeout: float = 60) -> Position:
@@ -175,7 +176,25 @@ class AsyncClient:
         """
         proofs, position = self._require_proofs('proof'), message if isinstance(message, Position) else None
         require_timeout(timeout)
-        return await self._session().calls.run(proofs.of_message(id_of(message), position), timeout)
+        return (await self._session().calls.run(proofs.of_message(id_of(message), position), timeout))[0]
+
+    @overload
+    async def check_delivery(self, message: Message, *, timeout: float = ...) -> Delivery: ...
+    @overload
+    async def check_delivery(self, message: Iterable[Message], *, timeout: float = ...) -> list[Delivery]: ...
+    async def check_delivery(
+        self, message: Message | Iterable[Message], *, timeout: float = math.inf
+    ) -> Delivery | list[Delivery]:
+        """Proves whether a signed message, or each of a list, is `final`, is still `pending`, will `never` be final, or
+        cannot be judged because its blocks are `pruned`. It sends nothing, and trusts no node.
+
+        Only `never` permits signing again. Raises ValueError without a namespace or a valid signature.
+        """
+        proofs = self._require_proofs('check_delivery')
+        messages = [message] if isinstance(message, Message) else list(message)
+        require_timeout(timeout)
+        deliveries = await self._session().calls.run(check_deliveries(proofs, self.consume, messages), timeout)
+        return deliveries[0] if isinstance(message, Message) else deliveries
 
     def consume(
         self,

@@ -7,10 +7,11 @@ import sys
 import threading
 from collections.abc import Callable, Generator, Iterable, Mapping, Sequence
 from datetime import date
-from typing import Any, Literal
+from typing import Any, Literal, overload
 
 from ._async_client import AsyncClient, with_expiry
 from ._background import background
+from ._delivery import Delivery
 from ._errors import waiting
 from ._items import Cursor, Item
 from ._messages import Message, Position, Sent, require_message
@@ -78,7 +79,7 @@ class Client:
 
     def send(self, message: Message, *, timeout: float = math.inf) -> Sent:
         """Returns once the message is on a node's disk. It becomes final after the earlier ones of its namespace."""
-        return self._send(Submission([require_message(message)], timeout))[0]
+        return self._send(Submission([message], timeout))[0]
 
     def send_many(
         self, messages: Iterable[Message], *, quota_timeout: float | None = math.inf, timeout: float = math.inf
@@ -107,7 +108,7 @@ class Client:
 
     def send_group(self, messages: Iterable[Message], *, timeout: float = math.inf) -> list[Sent]:
         """Sends messages atomically: one block has all of them, adjacent and in this order, or none has any."""
-        return self._send(Submission([require_message(each) for each in messages], timeout, is_group=True))
+        return self._send(Submission(messages, timeout, is_group=True))
 
     def wait(self, message: Sent | Message | str, *, timeout: float = 60) -> Position:
         """The position of a message or id, once a node reports it as final. Resends it if its node has lost it.
@@ -146,6 +147,23 @@ class Client:
         Given a Position, it proves that position. Raises RefusedError if no node has the message as final.
         """
         return background().run(self._core.proof(message, timeout=timeout))
+
+    @overload
+    def check_delivery(self, message: Message, *, timeout: float = ...) -> Delivery: ...
+    @overload
+    def check_delivery(self, message: Iterable[Message], *, timeout: float = ...) -> list[Delivery]: ...
+    def check_delivery(
+        self, message: Message | Iterable[Message], *, timeout: float = math.inf
+    ) -> Delivery | list[Delivery]:
+        """Proves whether a signed message, or each of a list, is `final`, is still `pending`, will `never` be final, or
+        cannot be judged because its blocks are `pruned`. It sends nothing, and trusts no node.
+
+        Only `never` permits signing again. Raises ValueError without a namespace or a valid signature.
+        """
+        # The caller's iterable may belong to this thread, as a database cursor does.
+        messages = [message] if isinstance(message, Message) else list(message)
+        deliveries = background().run(self._core.check_delivery(messages, timeout=timeout))
+        return deliveries[0] if isinstance(message, Message) else deliveries
 
     def consume(
         self,

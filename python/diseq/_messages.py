@@ -2,12 +2,13 @@
 
 import base64
 import hashlib
+import json
 import re
 import struct
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass
 from itertools import takewhile
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 MAX_REQUEST_MESSAGES = 10_000
 # nginx rejects more than 1 MiB by default.
@@ -55,6 +56,24 @@ class Message:
         if known is None:
             known = self.__dict__['id'] = hashlib.sha256(encode(self)).hexdigest()
         return known
+
+    def to_text(self) -> str:
+        """One line of JSON with all fields and the id, to store. TypeScript's `messageFromText` reads it too."""
+        return json.dumps({'id': self.id, **to_json(self)}, separators=(',', ':'), ensure_ascii=False)
+
+    @staticmethod
+    def from_text(text: str | Mapping[str, Any]) -> 'Message':
+        """Reads the result of `to_text` or of TypeScript's `messageToText`: as text, or parsed, as drivers return a
+        JSON column. Raises ValueError if it is damaged, so that its fields no longer match its id."""
+        try:
+            fields = text if isinstance(text, Mapping) else json.loads(text)
+            data, stored_id = base64.b64decode(fields['data'], validate=True), fields['id']
+            message = Message(data, fields.get('namespace'), fields.get('timestamp') or 0, fields.get('expiresAt'))
+        except (ValueError, TypeError, KeyError, RecursionError):
+            raise ValueError('text: expected the result of Message.to_text') from None
+        if message.id != stored_id:
+            raise ValueError('text: the message no longer matches its id')
+        return message
 
 
 @dataclass(frozen=True)

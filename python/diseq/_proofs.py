@@ -4,7 +4,7 @@ import asyncio
 import math
 import time
 from collections.abc import Awaitable, Callable
-from typing import Any
+from typing import Any, TypeVar
 
 from ._errors import BusyError, RefusedError, VerificationError, checking
 from ._failover import POLL_SECONDS, Failover
@@ -15,8 +15,10 @@ from ._verifier.proofs import verify
 from ._verifier.refusals import demand
 from ._verify import Trust, text_of
 
-# Half of the window in which a signed message counts.
-_SIGNED_LIFE_BLOCKS = 4_096
+T = TypeVar('T')
+
+# A signed message counts in this many blocks, which end at its expiry.
+SIGNED_LIFE_BLOCKS = 8_192
 _EXPIRY_CACHE_SECONDS = 1
 
 
@@ -31,28 +33,29 @@ class Proofs:
     async def expiry(self) -> int:
         return self.recent_expiry() or await self._sharing.join('expiry', self._find_expiry)
 
-    async def of_message(self, message_id: str, position: Position | None) -> dict[str, Any]:
+    async def of_message(self, message_id: str, position: Position | None) -> tuple[dict[str, Any], Position]:
+        """The proof, and the position that it proves."""
         query: dict[str, object] = {'sets': 'true'}
         expected: dict[str, object] = {'id': message_id}
         if position:
             query['height'] = position.height
             expected.update(height=position.height, index=position.index)
 
-        async def ask(node: Node) -> dict[str, Any]:
+        async def ask(node: Node) -> tuple[dict[str, Any], Position]:
             proof, proven = await self._proven(node, Request(f'messages/{message_id}/proof', query), 'finality-proof')
             if any(proven[name] != value for name, value in expected.items()):
                 why = f'proves message {proven["id"]} at {proven["height"]}/{proven["index"]} instead'
                 raise VerificationError(f'{node.url} {why}', code='other-message', node=node.url)
-            return proof
+            return proof, Position(proven['height'], proven['index'], message_id)
 
         return await self._until_caught_up(ask)
 
-    async def _until_caught_up(self, ask: Callable[[Node], Awaitable[dict[str, Any]]]) -> dict[str, Any]:
+    async def _until_caught_up(self, ask: Callable[[Node], Awaitable[T]]) -> T:
         """A 404 does not count while no node is ready and one knows that it is behind (CL7)."""
         until = self._failover.patience().until
         misses: dict[str | None, RefusedError] = {}
 
-        async def noting(node: Node) -> dict[str, Any]:
+        async def noting(node: Node) -> T:
             try:
                 return await ask(node)
             except RefusedError as error:
@@ -88,7 +91,7 @@ class Proofs:
         for _ in self._failover.nodes:
             if await self._failover.run(ask, last=asked):
                 break
-        self._expiry = max(heights) + _SIGNED_LIFE_BLOCKS
+        self._expiry = max(heights) + SIGNED_LIFE_BLOCKS // 2
         self._expiry_until = time.monotonic() + _EXPIRY_CACHE_SECONDS
         return self._expiry
 

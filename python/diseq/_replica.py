@@ -8,7 +8,7 @@ import math
 import threading
 import time
 from collections.abc import AsyncGenerator, Awaitable, Callable, Generator, Iterator, Mapping, Sequence
-from contextlib import aclosing, closing, contextmanager, suppress
+from contextlib import aclosing, closing, suppress
 from datetime import datetime
 from functools import partial
 from itertools import chain, count
@@ -18,8 +18,9 @@ from ._async_client import AsyncClient
 from ._async_iterator import AsyncResumableIterator
 from ._background import interrupted_by
 from ._client import Client
+from ._delivery import Search
 from ._errors import AbortedError, Error, aborted
-from ._items import Entry, Item
+from ._items import Item
 from ._messages import Message
 from ._outcomes import Outcome
 from ._replica_core import Comparison, Deadline, ReplicaCore, busy_pause
@@ -118,8 +119,10 @@ class Replica(ReplicaCore):
                         return self._client.wait(sent, timeout=deadline.left())
                 except Error as error:
                     return error
-            case Reread():
-                return self._reread(step, deadline)
+            case Reread(message_id, blocks):
+                consume = partial(self._client.consume, namespaces=self._names, first=blocks.start)
+                with interrupted_by(check := partial(self._require_time, deadline)):
+                    return Search({message_id}, blocks[-1]).read(consume, check)
             case Latest(cursor):
                 with interrupted_by(partial(self._require_time, deadline)):
                     items = self._client.consume(namespaces=self._names, cursor=cursor, last='latest')
@@ -131,16 +134,6 @@ class Replica(ReplicaCore):
     def _require_time(self, deadline: Deadline) -> None:
         self._require_running()
         deadline.left()
-
-    def _reread(self, step: Reread, deadline: Deadline) -> bool:
-        check = partial(self._require_time, deadline)
-        with interrupted_by(check), _unless_pruned():
-            for item in self._client.consume(namespaces=self._names, first=step.blocks.start):
-                if step.ends_at(item):
-                    return isinstance(item, Entry)
-                check()
-            raise aborted()
-        return True
 
     def _follow(self, items: Generator[Item, None, None]) -> None:
         try:
@@ -276,8 +269,9 @@ class AsyncReplica(ReplicaCore):
                     return await self._unless_stopped(self._client.wait(sent, timeout=deadline.left()))
                 except Error as error:
                     return error
-            case Reread():
-                return await self._unless_stopped(self._reread(step), deadline)
+            case Reread(message_id, blocks):
+                consume = partial(self._client.consume, namespaces=self._names, first=blocks.start)
+                return await self._unless_stopped(Search({message_id}, blocks[-1]).read_async(consume), deadline)
             case Latest():
                 return await self._unless_stopped(self._latest(step), deadline)
             case Pause(seconds):
@@ -287,15 +281,6 @@ class AsyncReplica(ReplicaCore):
     async def _latest(self, step: Latest) -> int:
         async with aclosing(self._client.consume(namespaces=self._names, cursor=step.cursor, last='latest')) as items:
             return max([item.height async for item in items], default=0)
-
-    async def _reread(self, step: Reread) -> bool:
-        with _unless_pruned():
-            async with aclosing(self._client.consume(namespaces=self._names, first=step.blocks.start)) as items:
-                async for item in items:
-                    if step.ends_at(item):
-                        return isinstance(item, Entry)
-            raise aborted()
-        return True
 
     async def _follow(self, items: AsyncGenerator[Item, None]) -> None:
         try:
@@ -358,16 +343,6 @@ def _next_step(steps: Generator[Yielded, Any, T], answer: object) -> Yielded | T
     except StopIteration as end:
         step = end.value
     return step
-
-
-@contextmanager
-def _unless_pruned() -> Iterator[None]:
-    """Leaves the block if the nodes have pruned what it reads."""
-    try:
-        yield
-    except Error as error:
-        if error.code != 'pruned':
-            raise
 
 
 @overload

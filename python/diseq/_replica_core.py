@@ -20,12 +20,13 @@ from typing import TYPE_CHECKING, Any, Literal, TypeVar
 from ._contact import Contact
 from ._errors import AbortedError, Error, WaitTimeoutError
 from ._items import Entry, Item, Progress
-from ._messages import Message, Position, require_message
+from ._messages import ENVELOPE_BYTES, Message, Position, require_message
+from ._proofs import SIGNED_LIFE_BLOCKS
 from ._reading import Closes
 from ._replica_settling import Facts, Sent, SettlingStep, next_step
 from ._replica_sql import ReplicaError, is_busy
 from ._replica_steps import Latest, Pause, Reread, Send, Sign, Step, Until
-from ._replica_store import SIGNED_LIFE_BLOCKS, Application, Applied, Digest, Request, Store
+from ._replica_store import Application, Applied, Digest, Request, Store
 from ._signing import Sender
 
 if TYPE_CHECKING:
@@ -39,7 +40,6 @@ _WAKE_SECONDS = 0.25
 _QUIET_ATTEMPTS = 100
 _LOCKED = 'the database is locked by another connection, or by a query that was not read to its end'
 _PRUNE_SECONDS = 60
-_ENVELOPE_BYTES = 111
 _LAST = 2**53 - 1
 
 
@@ -259,7 +259,7 @@ class ReplicaCore:
             request = self._store.request(sender.public_key, key)
         if request:
             stored = request.message
-            if (stored.namespace, stored.data[_ENVELOPE_BYTES:]) != (message.namespace, message.data):
+            if (stored.namespace, stored.data[ENVELOPE_BYTES:]) != (message.namespace, message.data):
                 raise ReplicaError(f'the key {key!r} belongs to a different request', code='key-conflict')
         return request
 

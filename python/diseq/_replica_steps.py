@@ -3,7 +3,7 @@
 from collections.abc import Callable
 from typing import NamedTuple
 
-from ._items import Cursor, Item, Progress
+from ._items import Cursor
 from ._messages import Message
 from ._signing import Sender
 
@@ -30,9 +30,6 @@ class Reread(NamedTuple):
 
     id: str
     blocks: range
-
-    def ends_at(self, item: Item) -> bool:
-        return item.height >= self.blocks[-1] if isinstance(item, Progress) else item.id == self.id
 
 
 class Latest(NamedTuple):

@@ -12,9 +12,11 @@ from contextlib import AbstractContextManager, contextmanager, nullcontext, supp
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, NamedTuple, NoReturn, TypedDict
 
+from ._delivery import first_valid_block
 from ._items import Cursor, Entry
 from ._messages import Message
 from ._outcomes import FIRST_DIGEST, Outcome, canonical_json, next_digest
+from ._proofs import SIGNED_LIFE_BLOCKS
 from ._replica_schema import schema_problems
 from ._replica_sql import BUSY_TIMEOUT_MS, ReplicaError, plain_cursor, text_of
 from ._replica_strict import Strictness, without_nul
@@ -37,7 +39,6 @@ _SCHEMA = [
 _SYNCHRONOUS_FULL = 2
 # The most outcomes that one call parses, and that one call searches. Each takes milliseconds.
 _OUTCOMES_PER_READ, _OUTCOMES_PER_SEARCH = 256, 50_000
-SIGNED_LIFE_BLOCKS = 8_192
 
 
 class Application(NamedTuple):
@@ -90,7 +91,7 @@ class Request(NamedTuple):
     @property
     def first_block(self) -> int:
         """The first block that may have it."""
-        return 1 if self.is_long_lived else max(1, self.expires_at - SIGNED_LIFE_BLOCKS + 1)
+        return 1 if self.is_long_lived else first_valid_block(self.expires_at)
 
 
 class Store:

@@ -3,7 +3,7 @@
 import asyncio
 import math
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from contextlib import suppress
 from typing import TypeVar
 
@@ -40,12 +40,12 @@ class Submission:
     waiter: asyncio.Future[None] | None = None
     on_end: Callable[[], object] | None = None
 
-    def __init__(self, messages: list[Message], timeout: float, *, is_group: bool = False) -> None:
+    def __init__(self, messages: Iterable[Message], timeout: float, *, is_group: bool = False) -> None:
         self.unsent, self.is_group = [checked(each) for each in messages], is_group
         self.sent: list[Sent] = []
         self.timeout, self.deadline = timeout, time.monotonic() + require_timeout(timeout)
         self.quota_timeout = 0.0
-        self.due_count = len(messages)
+        self.due_count = len(self.unsent)
         """How many of its messages go out without waiting for more."""
 
     @property

@@ -62,7 +62,7 @@ function connectText(): string {
   const named = (...names: string[]) => names.flatMap((name) => all.get(name) ?? [])
   return [
     '## connect',
-    table(['function', 'result'], named('connect', 'readJson')),
+    table(['function', 'result'], named('connect', 'readJson', 'messageToText', 'messageFromText')),
     ...named('Connection').map(
       ({ members }) => `### Connection\n\n${table(['member', 'description'], members)}`,
     ),

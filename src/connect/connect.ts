@@ -16,6 +16,7 @@ import {
   VerifiedClient,
 } from '../client/index.ts'
 import { checkMessage, mapMessages } from '../client/json/outgoing.ts'
+import { checkDeliveries, type Delivery } from '../light/delivery.ts'
 import { consume, type FollowerOptions } from '../light/index.ts'
 import type { Trust } from '../proofs/index.ts'
 import type { CallLimits, Connection, ConsumerOptions, SubmitOptions } from './connection.ts'
@@ -42,7 +43,7 @@ export async function connect(options: ConnectOptions): Promise<Connection> {
   return new NodeConnection(settingsOf(options)) as unknown as Connection
 }
 
-class NodeConnection implements Omit<Connection, 'send' | 'sendMany'> {
+class NodeConnection implements Omit<Connection, 'send' | 'sendMany' | 'checkDelivery'> {
   readonly client: Client
   readonly sender: MessageSender | undefined
   readonly #settings: Settings
@@ -126,6 +127,18 @@ class NodeConnection implements Omit<Connection, 'send' | 'sendMany'> {
     if (found !== undefined) return found.proof as object
     const where = height === undefined ? 'as final' : `in block ${height}`
     throw new ClientError('refused', `no node has message ${id} ${where}`, { node: this.#node, status: 404 })
+  }
+
+  async checkDelivery(
+    given: MessageInput | readonly MessageInput[],
+    limits: CallLimits = {},
+  ): Promise<Delivery | Delivery[]> {
+    const isList = Array.isArray(given)
+    const messages = mapMessages(isList ? given : [given], outgoingOf)
+    const deliveries = await this.#verify('checkDelivery', limits, (verified, signal) =>
+      checkDeliveries(verified, { ...this.options, signal }, messages),
+    )
+    return isList ? deliveries : (deliveries[0] as Delivery)
   }
 
   async *consume(options: ConsumerOptions): AsyncGenerator<ConsumedItem, void> {

@@ -1,6 +1,7 @@
 // The interface of the object that `connect` returns.
 /// <reference lib="esnext.disposable" preserve="true" />
 import type { Client, ClientError, MessageSender } from '../client/index.ts'
+import type { Delivery } from '../light/delivery.ts'
 import type { ConsumeOptions, FollowerOptions } from '../light/index.ts'
 import type { Trust } from '../proofs/index.ts'
 import type { ConsumedItem, MessageInput, MessagePosition, Sent, SignedMessage } from './messages.ts'
@@ -68,6 +69,13 @@ export interface Connection {
     message: string | { readonly id: string; readonly height?: number },
     options?: CallLimits,
   ): Promise<object>
+  /** Proves whether a signed message is `final`, is still `pending`, will `never` be final, or cannot be judged because
+   *  its blocks are `pruned`. It sends nothing, and trusts no node. Only `never` permits signing again. The result has
+   *  `state` and `id`, and for `final` also `height` and `index`.
+   *  @throws RangeError without a namespace or a valid signature; ClientError */
+  checkDelivery(message: MessageInput, options?: CallLimits): Promise<Delivery>
+  /** The same for several messages. Those of one namespace share a search of the blocks. */
+  checkDelivery(messages: readonly MessageInput[], options?: CallLimits): Promise<Delivery[]>
   /** Yields the verified items of `namespace` or `namespaces`. It takes `cursor`, `from`, `since`, `to`, `senders` (or
    *  `sendersFile`), `signal`, `onTrust` and `onContact` of [ConsumeOptions](#consumeoptions), and throws as
    *  `consume` does. */

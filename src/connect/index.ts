@@ -1,4 +1,5 @@
 // `connect`: one object that sends, signs, waits, consumes and proves. It adds no rules to those of `client` and `light`.
+export type { Delivery } from '../light/delivery.ts'
 export { connect } from './connect.ts'
 export type { CallLimits, Connection, ConsumerOptions, SubmitOptions } from './connection.ts'
 export { type Json, readJson } from './json.ts'
@@ -12,3 +13,4 @@ export {
   type SignedMessage,
 } from './messages.ts'
 export type { ConnectOptions } from './settings.ts'
+export { messageFromText, messageToText } from './text.ts'

@@ -1,10 +1,10 @@
 // The rules of `Replica.submit`: a key's message is signed once, and ends with an outcome, as expired, or as pruned.
-import { isPruned } from '../client/core/errors.ts'
 import { sleep } from '../client/core/signals.ts'
 import { type OutgoingMessage, signedLifeBlocks } from '../client/index.ts'
 import { checkMessage } from '../client/json/outgoing.ts'
 import { decodeEnvelope, isBytes, isReserved } from '../codec/index.ts'
 import { type CallLimits, type Connection, NotSequencedError } from '../connect/index.ts'
+import { searchBlocks } from '../light/delivery.ts'
 import { assert } from '../util/assert.ts'
 import { equalBytes } from '../util/bytes.ts'
 import { type Call, type Calls, deadlineOf, defaultTimeoutMs } from './calls.ts'
@@ -227,17 +227,9 @@ export class Requests {
     const last = Math.min(request.message.expiresAt, await until(() => this.#store.missingHeight()))
     if (last < from) return false
     const range = { namespaces: this.#host.namespaces, from, signal: deadlineOf(call) }
-    try {
-      for await (const item of this.#diseq.consume(range)) {
-        if (item.kind === 'message' && item.id === request.id) return true
-        if (item.kind === 'progress' && item.height >= last) return false
-      }
-    } catch (error) {
-      if (isPruned(Object(error))) return true
-      throw error
-    }
-    // The call or the connection has ended, and this throws the reason.
-    return until<never>(() => undefined)
+    const found = await searchBlocks(this.#diseq.consume(range), new Set([request.id]), last)
+    // Without a result, the call or the connection has ended, and `until` throws the reason.
+    return found === undefined ? until<never>(() => undefined) : found === 'pruned' || found.size > 0
   }
 }
 

@@ -4,6 +4,7 @@ import { signedLifeBlocks } from '../client/index.ts'
 import type { Entry, SignedMessage } from '../connect/index.ts'
 import { toHex } from '../crypto/portable/hex.ts'
 import { type Subject, subjectOf } from '../light/cursor.ts'
+import { firstValidBlock } from '../light/delivery.ts'
 import type { Cursor } from '../light/index.ts'
 import { assert } from '../util/assert.ts'
 import type { Digest } from './compare.ts'
@@ -73,7 +74,7 @@ export function isLongLived({ blocksLeft }: StoredRequest): boolean {
 
 /** The first block that may have the request. */
 export function firstBlockOf(request: StoredRequest): number {
-  return isLongLived(request) ? 1 : Math.max(1, request.message.expiresAt - signedLifeBlocks + 1)
+  return isLongLived(request) ? 1 : firstValidBlock(request.message.expiresAt)
 }
 
 export class Store {

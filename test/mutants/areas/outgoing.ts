@@ -21,4 +21,19 @@ export default [
     patch: { file: 'client/signing/signing.ts', from: 'isSealed(signing.message.data)', to: 'false' },
     killedBy: 'sign and seal combine only in ways that readers accept',
   },
+  {
+    name: 'never-one-block-early',
+    patch: { file: 'light/delivery.ts', from: 'latest < expiresAt ?', to: 'latest + 1 < expiresAt ?' },
+    killedBy: 'a delivery is final, pending or never',
+  },
+  {
+    name: 'never-despite-pruning',
+    patch: { file: 'light/delivery.ts', from: 'pruned.has(id) ?', to: 'false ?' },
+    killedBy: 'one pruned block of a window rules out',
+  },
+  {
+    name: 'changed-message-called-never',
+    patch: { file: 'light/delivery.ts', from: 'height: expiresAt }).ok', to: 'height: expiresAt })' },
+    killedBy: 'a changed, unsigned or void message gets no answer',
+  },
 ] satisfies Mutant[]
