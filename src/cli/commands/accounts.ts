@@ -311,7 +311,8 @@ async function edit(
         const mayBeLost = isRequired && sourceOf(settings, 'requireAccounts') !== undefined && !isThere(path)
         if (mayBeLost && !newFile) throw missingAccounts(path, settings)
         apply(path, change)
-        if (!isRequired) requireAccounts(home)
+        // An operator who has turned the option off allows anonymous writes on purpose.
+        if (!isRequired && settings.layers.file.requireAccounts === undefined) requireAccounts(home)
       } finally {
         restoreOwner()
       }

@@ -154,3 +154,11 @@ test('allowing a former validator warns that its access has no end', () => {
   assert.match(notesOf(['former-validator', 'allowlist']), /until you run "diseq access remove id"/)
   assert.equal(notesOf(['allowlist']), '')
 })
+
+test('an edit of the accounts keeps an explicit "requireAccounts: off"', async (t) => {
+  const { folder, run, config } = aStoppedHome(t)
+  appendFileSync(homePaths(join(folder, 'node0')).config, 'requireAccounts: off\n')
+  await run('accounts add app')
+  await run('accounts rotate app')
+  assert.equal(config().requireAccounts, 'off')
+})
