@@ -328,6 +328,11 @@ export class Dialler {
     if (peer === undefined || !this.#connected.has(peer)) bootstrapLog.failed(target, { reason, startedAt })
   }
 
+  /** The peers that are running, but keep closing this node's connections. */
+  get refusers(): readonly PeerId[] {
+    return [...this.#refusals.keys()].filter((peer) => !this.#connected.has(peer))
+  }
+
   /** Validators, listed peers and bootstrap peers that are not connected, with the reason. */
   get failures(): readonly DialFailure[] {
     const { access } = this.#options

@@ -46,6 +46,7 @@ export function healthAt(sources: HealthSources, findings: Findings): HealthView
   const { replica, network, presence, heights } = sources
   const { height, time } = replica.head.state
   const { set, thresholds } = replica.sets.next
+  const refusers = network.refusers()
   const validators = [...set.validators.entries()].flatMap(([index, { power, peerId }]) => {
     if (power === 0) return []
     const { isSigning, code } = findings.signingOf(index)
@@ -66,6 +67,7 @@ export function healthAt(sources: HealthSources, findings: Findings): HealthView
       isSlow,
       isForked,
       isDenied,
+      refusesThisNode: refusers.includes(peerId),
       contact,
     }
   })

@@ -24,6 +24,8 @@ export interface HealthFacts {
     readonly isForked?: boolean
     /** Whether this node denies it, although others may relay its votes. */
     readonly isDenied?: boolean
+    /** Whether its node is running, but closes this node's connections. */
+    readonly refusesThisNode?: boolean
     /** How this node is linked to the validator; irrelevant if it is offline. Defaults to `connected`. */
     readonly contact?: Contact['kind']
   }[]
@@ -70,6 +72,12 @@ function availabilityOf(facts: HealthFacts): HealthView {
   const present = powerOf(validators) - powerOf(offline)
   if (present < quorum) {
     const needs = `a quorum needs ${quorum} of ${powerOf(validators)} voting power`
+    // A validator that refuses this node is not offline, and may well be finalizing blocks with the others.
+    const refusing = offline.filter(({ refusesThisNode }) => refusesThisNode === true)
+    if (present + powerOf(refusing) >= quorum) {
+      const cause = `it is refused by ${namesOf(refusing)}, so it may have been denied or removed`
+      return { state: 'behind', sentence: `This node cannot tell whether the chain is running: ${cause}.` }
+    }
     if (facts.mayBeOutdated === true) {
       const cause = `it does not reach ${namesOf(offline)}, and ${needs}`
       return { state: 'behind', sentence: `This node cannot tell whether the chain is running: ${cause}.` }

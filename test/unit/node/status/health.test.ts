@@ -67,6 +67,18 @@ test('says that nothing becomes final without a quorum, though the node is not r
   assert.equal(health.sentence, 'Halted: c and d are offline; a quorum needs 3 of 4 voting power.')
 })
 
+test('does not call the chain halted if the validators that refuse this node may be running it', () => {
+  const readiness = { isReady: false, code: 'no-quorum', reason: 'connected to power 1 of 4' } as const
+  const refusing = { ...away, refusesThisNode: true }
+  const withPeers = (peers: Record<string, object>) =>
+    healthOf(facts({ validators: here('abcd', peers), readiness }))
+  assert.match(
+    withPeers({ b: refusing, c: refusing, d: away }).sentence,
+    /^This node cannot tell .*refused by b and c/,
+  )
+  assert.equal(withPeers({ b: refusing, c: away, d: away }).state, 'halted')
+})
+
 test('says that the chain stands still when messages wait, though all validators are connected', () => {
   assert.deepEqual(healthOf(facts({ waitingMs: 10_000 })).state, 'well')
   assert.deepEqual(
