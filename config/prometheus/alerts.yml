@@ -90,7 +90,13 @@ groups:
         for: 1m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }} denies a validator that still has voting power"
+          summary: "{{ $labels.instance }} denies a validator that has voting power, or is about to get it"
+      - alert: DiseqRequestJunk
+        expr: diseq_node_warning{code="request-junk"} == 1
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} has seen a validator sign invalid change requests, or too many"
       - alert: DiseqAccessUnconfirmed
         expr: diseq_node_warning{code="access-unconfirmed"} == 1
         for: 1m

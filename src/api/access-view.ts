@@ -43,11 +43,28 @@ export interface UnownedView {
   readonly isConfirmed: boolean
 }
 
+/** An open change request that is published, or that this node's validator has signed as a file. */
+export interface OpenRequestView {
+  /** Null for a file that was signed under release 0.8.0. */
+  readonly id: string | null
+  /** The peer ids of the validators that have signed it; empty for a file, whose signers are unknown. */
+  readonly signers: readonly PeerId[]
+  /** The peer ids of the validators that it removes; empty for a file. */
+  readonly outgoing: readonly PeerId[]
+  /** Whether it is a file, or its signers and the denied validators together are a quorum. */
+  readonly mayHaveQuorum: boolean
+  /** The validators that it gives voting power, or more of it. */
+  readonly beneficiaries: readonly { readonly name: string; readonly peerId: PeerId }[]
+}
+
 export interface AccessView {
   /** The number of the newest known set, and its validators. */
   readonly setNumber: number
   readonly validators: readonly { readonly name: string; readonly peerId: PeerId }[]
   readonly unowned: readonly UnownedView[]
+  readonly requests: readonly OpenRequestView[]
+  /** False while the node has blocks that it has not searched for requests yet. */
+  readonly hasAllRequests: boolean
   readonly peers: readonly (RightsView & {
     readonly peerId: PeerId
     /** Of its validator, or else of its account. */

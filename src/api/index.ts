@@ -1,5 +1,12 @@
 // The HTTP API: the original DISEQ's routes, `/v1` and health checks. The node implements its ports.
-export type { AccessView, OwnerView, RightsView, SightingView, UnownedView } from './access-view.ts'
+export type {
+  AccessView,
+  OpenRequestView,
+  OwnerView,
+  RightsView,
+  SightingView,
+  UnownedView,
+} from './access-view.ts'
 export { ReadBudget, type ReadFigures, readMemoryBytes } from './budget/read-budget.ts'
 export { WriteBudget, type WriteFigures } from './budget/write-budget.ts'
 export { isLoopback } from './client-address.ts'

@@ -85,6 +85,8 @@ export interface AlarmView {
 export interface AwaitingRequestView {
   readonly id: string
   readonly summary: string
+  /** The names of the validators that have signed it, as a short text. */
+  readonly signedBy: string
   /** `switch-keys`: the request lacks only this home's new keys, which its node does not use yet. */
   readonly action: 'sign' | 'switch-keys' | 'submit'
 }
@@ -94,6 +96,8 @@ export interface ChangeRequestsView {
   readonly height: Height
   readonly requests: readonly {
     readonly id: string
+    /** Whether the id's first 20 digits are not enough, because the node has seen another request with them. */
+    readonly needsWholeId: boolean
     readonly state: 'open' | 'expired' | 'applied' | 'superseded'
     readonly summary: string
     readonly until: TimeMs
@@ -228,8 +232,10 @@ export const warningCodes = [
   'validators-unconfirmed',
   /** Only on a closed node: a validator has left, and entries without an owner may be its operator's. */
   'access-unconfirmed',
-  /** This node denies a validator that has voting power. */
+  /** This node denies a validator that has voting power, or that a signed request would give some. */
   'validator-denied',
+  /** A validator has signed an invalid change request, or too many. */
+  'request-junk',
   /** Two processes use the peer id of a validator, a listed peer or an account. */
   'duplicate-peer',
   /** The accounts file or config.yaml has become invalid, is missing, or is a stale mount. */

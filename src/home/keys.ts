@@ -53,7 +53,13 @@ export function publicKeysOf({ votingSeed, vrfSeed, nodeSeed }: NodeKeys): Publi
 }
 
 export function publicVotingKeysOf(home: string): Pick<PublicKeys, 'votingKey' | 'vrfKey'> {
-  const { votingSeed, vrfSeed } = readVotingKeys(home)
+  return publicKeysOfSeeds(readVotingKeys(home))
+}
+
+export function publicKeysOfSeeds({
+  votingSeed,
+  vrfSeed,
+}: Omit<NodeKeys, 'nodeSeed'>): Pick<PublicKeys, 'votingKey' | 'vrfKey'> {
   return { votingKey: publicKeyOf(votingSeed), vrfKey: vrfPublicKeyOf(vrfSeed) }
 }
 

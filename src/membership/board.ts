@@ -1,65 +1,76 @@
-// Change requests on the chain. Each signature is an ordinary message that repeats its request, so it needs no other
-// message, and a request exists only through its validators' approvals. Anyone may write to the namespace, so the rest is junk.
-import {
-  bytesToHex,
-  decodeRequestHead,
-  decodeSetChange,
-  decodeSetRequest,
-  decodeSignedRequest,
-  encodeSetChange,
-} from '../codec/index.ts'
-import { sha256 } from '../crypto/native/index.ts'
-import { checkRequest } from '../sequencing/index.ts'
-import type { Hash, SetApproval, SetReady, ValidatorIndex, ValidatorSet } from '../types/index.ts'
-import { isSignedBy, signerOf } from './collect.ts'
-import { isApplied } from './current-set.ts'
+// Tracks the change requests that are published on the chain. Each signature is an ordinary message that repeats its request,
+// so it needs no other message, and a request exists only through its validators' approvals. Anyone may write to the
+// namespace, so everything else in it is junk.
+import { decodeRequestHead, decodeSetRequest, decodeSignedRequest, encodeSetChange } from '../codec/index.ts'
+import { sha256Hex } from '../crypto/native/index.ts'
+import { takesRequests } from '../sequencing/index.ts'
+import type { Genesis, Hash, SetApproval, SetReady, ValidatorIndex, ValidatorSet } from '../types/index.ts'
+import { BoundedMap } from '../util/bounded-map.ts'
+import { isSignedBy } from './collect.ts'
+import { isApplied, whyInvalid } from './current-set.ts'
 import type { RequestFile, SignatureFile } from './files.ts'
+import { summaryOf } from './progress.ts'
 
 export const requestsNamespace = 'diseq-requests'
-/** 80 bits: nobody can find another text for a given id. Two texts that one author has made to collide are both refused. */
+/** The leading digits of an id that can stand for it, and the only form that release 0.8.0 takes. Nobody can find a second
+ *  text for given digits, but a proposer who chooses both texts needs only about 2^40 hashes. */
 export const idDigits = 20
-/** The approvals that count per validator: those of the requests that expire last. Neither the order of the messages nor
+/** A validator's approvals count only on this many requests: those that expire last. Neither the order of the messages nor
  *  a replay changes that choice, and no validator can displace another's. */
 export const approvalsPerValidator = 8
+/** Bounds the time and memory that one validator's requests can cost until the set changes. Opening a request costs 1, and
+ *  1 more for each new registry entry, because validating its keys takes 0.4 ms. Signing an open request is free. */
+export const budgetPerValidator = 1_024
+/** The number of short ids that are remembered. It takes the whole budgets of 16 validators or sets to displace one. */
+export const rememberedIdsMax = 16 * budgetPerValidator
 const closedMax = 16
 
 export interface PublishedRequest {
   readonly file: RequestFile
   readonly state: 'open' | 'applied' | 'superseded'
+  /** What it changes, in a few words; empty unless it is open. */
+  readonly summary: string
   readonly signatures: readonly SignatureFile[]
 }
 
-interface Entry {
+interface OpenEntry {
   readonly file: RequestFile
+  readonly summary: string
   readonly approvals: Map<ValidatorIndex, SetApproval>
   readonly ready: Map<ValidatorIndex, SetReady>
 }
 
-export function idOf({ hash }: Pick<RequestFile, 'hash'>): string {
+/** What one validator has approved under the current set. */
+interface SignerRecord {
+  /** Includes invalid and evicted requests, so that a copy of its message is skipped without a signature check. */
+  readonly hashes: Set<Hash>
+  budgetLeft: number
+  hasSignedInvalid: boolean
+}
+
+/** A request's id is its whole hash. */
+export function idOf({ hash }: Pick<RequestFile, 'hash'>): Hash {
+  return hash
+}
+
+export function shortIdOf({ hash }: Pick<RequestFile, 'hash'>): string {
   return hash.slice(0, idDigits)
 }
 
-/** The data of the message that publishes a signature. */
-export function encodeSignature({ bytes }: RequestFile, signature: SignatureFile): Uint8Array {
+/** Returns the data of the message that publishes a signature. */
+export function encodeSignature({ bytes }: Pick<RequestFile, 'bytes'>, signature: SignatureFile): Uint8Array {
   return signature.kind === 'approval'
     ? encodeSetChange({ requestBytes: bytes, approvals: [signature.approval], ready: [] })
     : encodeSetChange({ requestBytes: bytes, approvals: [], ready: [signature.ready] })
 }
 
-/** Reads a request that a node lists. Its hash and signatures are checked here, so the node need not be trusted. */
-export function decodePublished(
-  genesisHash: Hash,
-  { state, data }: { readonly state: string; readonly data: string },
-): PublishedRequest | undefined {
-  const change = decodeSetChange(new Uint8Array(Buffer.from(String(data), 'base64')))
-  if (!change.ok) return undefined
-  const { request, requestBytes: bytes } = change.value
-  const file = { genesisHash, request, bytes, hash: bytesToHex(sha256(bytes)) as Hash }
-  const signatures = signaturesOf(file.hash, change.value).filter((signature) => {
-    const key = request.validators[signerOf(signature)]?.votingKey
-    return key !== undefined && isSignedBy(key, file, signature)
-  })
-  return { file, state: state === 'applied' || state === 'superseded' ? state : 'open', signatures }
+/** Splits a request with several signatures, as a node lists and saves it, into the messages that published them. It
+ *  verifies nothing; `RequestBoard.add` does. */
+export function messagesOf(base64: string): Uint8Array[] {
+  const signed = decodeSignedRequest(new Uint8Array(Buffer.from(base64, 'base64')))
+  if (!signed.ok) return []
+  const bytes = signed.value.requestBytes
+  return signaturesOf(sha256Hex(bytes), signed.value).map((each) => encodeSignature({ bytes }, each))
 }
 
 function signaturesOf(
@@ -74,86 +85,148 @@ function signaturesOf(
 
 /** The requests that the namespace's messages and the latest validator set determine. It reads no clock. */
 export class RequestBoard {
-  readonly #genesisHash: Hash
-  readonly #open = new Map<Hash, Entry>()
+  /** Increases whenever a message has changed the board. */
+  version = 0
+  readonly #genesis: Pick<Genesis, 'hash' | 'faultModel'>
+  readonly #open = new Map<Hash, OpenEntry>()
+  readonly #signers = new Map<ValidatorIndex, SignerRecord>()
+  /** Up to two hashes for each short id. It outlasts evictions and changes of the set, because a proposer can cause the
+   *  first, and wait for the second, between an operator's review and signature. */
+  readonly #hashesByShortId = new BoundedMap<string, readonly Hash[]>(rememberedIdsMax)
   #closed: PublishedRequest[] = []
   #set: ValidatorSet
 
-  constructor(genesisHash: Hash, set: ValidatorSet) {
-    this.#genesisHash = genesisHash
+  /** @param seenHashes those of an earlier run. */
+  constructor(
+    genesis: Pick<Genesis, 'hash' | 'faultModel'>,
+    set: ValidatorSet,
+    seenHashes: readonly Hash[] = [],
+  ) {
+    this.#genesis = genesis
     this.#set = set
+    for (const hash of seenHashes) this.#remember(hash)
   }
 
   /** Open requests, some of which may have expired, and then the last closed ones. */
   get requests(): PublishedRequest[] {
-    const open = [...this.#open.values()].map(({ file, approvals, ready }): PublishedRequest => {
+    const open = [...this.#open.values()].map(({ file, summary, approvals, ready }): PublishedRequest => {
       const signatures = signaturesOf(file.hash, { approvals: approvals.values(), ready: ready.values() })
-      return { file, state: 'open', signatures }
+      return { file, state: 'open', summary, signatures }
     })
     return [...open, ...this.#closed]
   }
 
-  /** A change of the set closes every open request. */
+  /** The validators that have approved an invalid request, or exceeded their budget, under the current set. */
+  get junkSigners(): ValidatorIndex[] {
+    return [...this.#signers].flatMap(([index, { hasSignedInvalid, budgetLeft }]) =>
+      hasSignedInvalid || budgetLeft < 0 ? index : [],
+    )
+  }
+
+  /** The remembered hashes of requests that a validator has approved, oldest first. */
+  get seenHashes(): Hash[] {
+    return [...this.#hashesByShortId.values()].flat()
+  }
+
+  /** Whether another request with the same short id has been seen, or this one is no longer remembered. */
+  needsWholeId(file: RequestFile): boolean {
+    return this.#hashesByShortId.get(shortIdOf(file))?.join() !== file.hash
+  }
+
+  /** Closes every open request if the set has changed. */
   moveTo(set: ValidatorSet): void {
     if (set.number === this.#set.number) return
     const closed = [...this.#open.values()].map(({ file }): PublishedRequest => {
-      return { file, state: isApplied(file.request, set) ? 'applied' : 'superseded', signatures: [] }
+      const state = isApplied(file.request, set) ? 'applied' : 'superseded'
+      return { file, state, summary: '', signatures: [] }
     })
     closed.sort((a, b) => Number(b.state === 'applied') - Number(a.state === 'applied'))
     this.#closed = [...closed, ...this.#closed].slice(0, closedMax)
     this.#open.clear()
+    this.#signers.clear()
     this.#set = set
   }
 
-  /** Takes a message's data, at the cost of at most one signature check unless a validator has signed it.
-   *  @returns its request and signature, if that counts. */
-  add(data: Uint8Array): { readonly file: RequestFile; readonly signature: SignatureFile } | undefined {
+  /** Reads a message's data. That costs one hash and at most one signature check, except for what a validator's budget pays.
+   *  @param id if given, other requests are skipped before their signature is checked. It may be a short id.
+   *  @returns the request and signature, if the signature counts. */
+  add(
+    data: Uint8Array,
+    id = '',
+  ): { readonly file: RequestFile; readonly signature: SignatureFile } | undefined {
     const signed = decodeSignedRequest(data)
-    if (!signed.ok) return undefined
-    const { requestBytes, approvals, ready } = signed.value
-    const head = decodeRequestHead(requestBytes)
+    if (!signed.ok || !takesRequests(this.#genesis.faultModel)) return undefined
+    const { requestBytes: bytes, approvals, ready } = signed.value
+    const head = decodeRequestHead(bytes)
     if (!head.ok || head.value.number !== this.#set.number + 1 || approvals.length + ready.length !== 1)
       return undefined
-    const hash = bytesToHex(sha256(requestBytes)) as Hash
+    const hash = sha256Hex(bytes)
     const [signature] = signaturesOf(hash, signed.value)
-    if (signature === undefined) return undefined
+    if (signature === undefined || !hash.startsWith(id)) return undefined
+    const cost = 1 + Math.max(0, head.value.registrySize - this.#set.validators.length)
     const file =
       signature.kind === 'approval'
-        ? this.#addApproval(hash, requestBytes, signature.approval)
+        ? this.#addApproval({ genesisHash: this.#genesis.hash, bytes, hash }, signature.approval, cost)
         : this.#addReady(hash, signature.ready)
     return file && { file, signature }
   }
 
-  #addApproval(hash: Hash, bytes: Uint8Array, approval: SetApproval): RequestFile | undefined {
-    const { validator } = approval
+  #addApproval(
+    encoded: Omit<RequestFile, 'request'>,
+    approval: SetApproval,
+    cost: number,
+  ): RequestFile | undefined {
+    const [{ hash }, { validator }] = [encoded, approval]
     const signer = this.#set.validators[validator]
-    const known = this.#open.get(hash)
-    if (signer === undefined || signer.power === 0 || known?.approvals.has(validator)) return undefined
-    const signature = { kind: 'approval', requestHash: hash, approval } as const
-    if (!isSignedBy(signer.votingKey, { genesisHash: this.#genesisHash, bytes, hash }, signature))
+    const record = this.#signers.get(validator) ?? {
+      hashes: new Set(),
+      budgetLeft: budgetPerValidator,
+      hasSignedInvalid: false,
+    }
+    let entry = this.#open.get(hash)
+    if (signer === undefined || signer.power === 0 || record.hashes.has(hash)) return undefined
+    if (entry === undefined && record.budgetLeft < 0) return undefined
+    if (!isSignedBy(signer.votingKey, encoded, { kind: 'approval', requestHash: hash, approval }))
       return undefined
-    const entry = known ?? this.#entryOf(hash, bytes)
+    this.#signers.set(validator, record)
+    this.#remember(hash)
+    this.version += 1
+    if (entry === undefined) record.budgetLeft -= cost
+    if (entry === undefined && record.budgetLeft < 0) return undefined
+    record.hashes.add(hash)
+    entry ??= this.#validEntryOf(encoded)
+    record.hasSignedInvalid ||= entry === undefined
     if (entry === undefined) return undefined
     entry.approvals.set(validator, { validator, signature: copyOf(approval.signature) })
     this.#open.set(hash, entry)
-    const own = [...this.#open.values()].filter(({ approvals }) => approvals.has(validator))
-    for (const { file, approvals } of own.sort(byLatestExpiry).slice(approvalsPerValidator)) {
-      approvals.delete(validator)
-      if (approvals.size === 0) this.#open.delete(file.hash)
-    }
+    this.#evictApprovals(validator)
     return entry.approvals.has(validator) ? entry.file : undefined
   }
 
-  #entryOf(hash: Hash, received: Uint8Array): Entry | undefined {
-    const bytes = copyOf(received)
+  #validEntryOf(encoded: Omit<RequestFile, 'request'>): OpenEntry | undefined {
+    const bytes = copyOf(encoded.bytes)
     const request = decodeSetRequest(bytes)
-    if (!request.ok || checkRequest(request.value, { set: this.#set, time: 0 }) !== undefined)
-      return undefined
-    const file = { genesisHash: this.#genesisHash, request: request.value, bytes, hash }
-    return { file, approvals: new Map(), ready: new Map() }
+    if (!request.ok) return undefined
+    const file = { ...encoded, bytes, request: request.value }
+    if (whyInvalid(file, this.#set, 0) !== undefined) return undefined
+    return { file, summary: summaryOf(file.request, this.#set), approvals: new Map(), ready: new Map() }
   }
 
-  /** The confirmation of the highest block counts, so that a replay cannot bring back an outdated one. */
+  #evictApprovals(validator: ValidatorIndex): void {
+    const approved = [...this.#open.values()].filter(({ approvals }) => approvals.has(validator))
+    for (const { file, approvals } of approved.sort(byLatestExpiry).slice(approvalsPerValidator)) {
+      approvals.delete(validator)
+      if (approvals.size === 0) this.#open.delete(file.hash)
+    }
+  }
+
+  #remember(hash: Hash): void {
+    const shortId = shortIdOf({ hash })
+    const hashes = new Set([...(this.#hashesByShortId.get(shortId) ?? []), hash])
+    this.#hashesByShortId.set(shortId, [...hashes].slice(0, 2))
+  }
+
+  /** Only the confirmation of the highest block counts, so that a replay cannot bring back an outdated one. */
   #addReady(hash: Hash, ready: SetReady): RequestFile | undefined {
     const { validator } = ready
     const entry = this.#open.get(hash)
@@ -163,15 +236,16 @@ export class RequestBoard {
     if (!isSignedBy(signer.votingKey, entry.file, { kind: 'ready', requestHash: hash, ready }))
       return undefined
     entry.ready.set(validator, { ...ready, signature: copyOf(ready.signature) })
+    this.version += 1
     return entry.file
   }
 }
 
-function byLatestExpiry({ file: a }: Entry, { file: b }: Entry): number {
+function byLatestExpiry({ file: a }: OpenEntry, { file: b }: OpenEntry): number {
   return b.request.until - a.request.until || (a.hash < b.hash ? -1 : 1)
 }
 
-/** A view would keep its whole batch in memory. */
+/** Copies bytes that the board keeps. They are a view of their batch, which would otherwise stay in memory too. */
 function copyOf(bytes: Uint8Array): Uint8Array {
   return new Uint8Array(bytes)
 }

@@ -15,6 +15,7 @@ import type {
   ValidatorSet,
 } from '../types/index.ts'
 import { atCurrentRate } from '../util/rate-text.ts'
+import { incomingOf } from './difference.ts'
 import type { RequestFile, SignatureFile } from './files.ts'
 
 export { encodeSetChange } from '../codec/index.ts'
@@ -80,17 +81,8 @@ export function tallySignatures({
     power: powerOf(powers, approvals.keys()),
     needed: thresholds.quorum,
     unsigned: powers.flatMap((power, index) => (power > 0 && !approvals.has(index) ? [index] : [])),
-    unready: request.validators.flatMap(({ power }, index) =>
-      power > 0 && (powers[index] ?? 0) === 0 && !ready.has(index) ? [index] : [],
-    ),
+    unready: incomingOf(set, request).flatMap(({ index }) => (ready.has(index) ? [] : index)),
   }
-}
-
-/** The validator's index in the request, found by its voting key; undefined if it is not listed. */
-export function ownIndex({ request }: RequestFile, votingSeed: Uint8Array): ValidatorIndex | undefined {
-  const key = createSigner(votingSeed).publicKey
-  const index = request.validators.findIndex(({ votingKey }) => votingKey === key)
-  return index === -1 ? undefined : index
 }
 
 export function approve(file: RequestFile, validator: ValidatorIndex, votingSeed: Uint8Array): SignatureFile {
@@ -127,6 +119,10 @@ export function requireSigned(file: RequestFile, signature: SignatureFile, sourc
     'wrong-file',
     `${source}: not a valid signature of validator ${validator}; ask for it again`,
   )
+}
+
+export function approversOf({ change }: SignatureTally): ValidatorIndex[] {
+  return change.approvals.map(({ validator }) => validator)
 }
 
 export function signerOf(signature: SignatureFile): ValidatorIndex {

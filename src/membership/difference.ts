@@ -6,6 +6,8 @@ import { type ChangedParameter, changedParameters } from './parameters.ts'
 
 export { indispensable } from '../quorum/index.ts'
 
+type Registry = Pick<SetPlan, 'validators'>
+
 interface ChangedValidator {
   readonly index: ValidatorIndex
   readonly validator: Validator
@@ -38,12 +40,7 @@ export function differenceOf(
   faultModel: FaultModel,
   blocksPerDay?: number,
 ): Difference {
-  const changed = after.validators.flatMap((validator, index): ChangedValidator[] => {
-    const known = before.validators[index]
-    const powerBefore = known?.power ?? 0
-    if (validator.power === powerBefore) return []
-    return [{ index, validator, powerBefore, kind: kindOf(known, validator) }]
-  })
+  const changed = changedValidators(before, after)
   const thresholds = {
     before: setThresholdsOf(before, faultModel),
     after: setThresholdsOf(after, faultModel),
@@ -54,6 +51,26 @@ export function differenceOf(
     ...parameters.flatMap((each) => warningOfParameter(each, blocksPerDay)),
   ]
   return { changed, parameters, ...thresholds, warnings }
+}
+
+/** Lists the validators whose voting power differs between two sets. */
+export function changedValidators(before: Registry, after: Registry): ChangedValidator[] {
+  return after.validators.flatMap((validator, index) => {
+    const known = before.validators[index]
+    const powerBefore = known?.power ?? 0
+    if (validator.power === powerBefore) return []
+    return { index, validator, powerBefore, kind: kindOf(known, validator) }
+  })
+}
+
+/** Lists the validators that have voting power after a change, and had none before it. */
+export function incomingOf(before: Registry, after: Registry): ChangedValidator[] {
+  return changedValidators(before, after).filter(({ powerBefore }) => powerBefore === 0)
+}
+
+/** Lists the validators that a change gives voting power, or more of it. */
+export function beneficiariesOf(before: Registry, after: Registry): Validator[] {
+  return after.validators.filter(({ power }, index) => power > (before.validators[index]?.power ?? 0))
 }
 
 function kindOf(known: Validator | undefined, { power }: Validator): ChangedValidator['kind'] {

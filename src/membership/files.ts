@@ -1,8 +1,15 @@
 // The files that operators exchange to change the validator set: the change request, approvals and readiness
 // confirmations. Each operator signs on their own machine, in any order.
 import { isDeepStrictEqual } from 'node:util'
-import { bytesToHex, decodeSetRequest, encodeSetRequest, hexToBytes, isHexOf } from '../codec/index.ts'
-import { sha256 } from '../crypto/native/index.ts'
+import {
+  bytesToHex,
+  decodeSetChange,
+  decodeSetRequest,
+  encodeSetRequest,
+  hexToBytes,
+  isHexOf,
+} from '../codec/index.ts'
+import { sha256Hex } from '../crypto/native/index.ts'
 import { HomeError } from '../home/home-error.ts'
 import { wrongKindOf } from '../home/sent-json.ts'
 import { isJson, originalJson } from '../util/json.ts'
@@ -28,7 +35,13 @@ export type SignatureFile =
 
 export function requestFileOf(genesisHash: Hash, request: SetRequest): RequestFile {
   const bytes = encodeSetRequest(request)
-  return { genesisHash, request, bytes, hash: bytesToHex(sha256(bytes)) as Hash }
+  return { genesisHash, request, bytes, hash: sha256Hex(bytes) }
+}
+
+/** Decodes the request that a node lists with its signatures, in base64; undefined if it is malformed. */
+export function decodeRequestOf(genesisHash: Hash, base64: string): RequestFile | undefined {
+  const change = decodeSetChange(new Uint8Array(Buffer.from(base64, 'base64')))
+  return change.ok ? requestFileOf(genesisHash, change.value.request) : undefined
 }
 
 export function requestToJson({ genesisHash, bytes }: RequestFile): string {
@@ -61,8 +74,7 @@ export function readRequestFile(text: string, source: string): RequestFile {
   const request = decodeSetRequest(bytes)
   if (!request.ok)
     throw wrongFile(source, `the request is corrupted or from a newer release: ${request.reason}`)
-  const hash = bytesToHex(sha256(bytes)) as Hash
-  return { genesisHash: plain(fields.genesis) as Hash, request: request.value, bytes, hash }
+  return { genesisHash: plain(fields.genesis) as Hash, request: request.value, bytes, hash: sha256Hex(bytes) }
 }
 
 /** Parses a signature file; undefined for other kinds of file, which a `*.json` glob may also match.

@@ -34,7 +34,7 @@ type ParameterName = (typeof parameterNames)[number]
  *  @throws HomeError 'contradiction' */
 export function parametersFrom(set: ValidatorSet, wanted: readonly ParameterSetting[]): Parameters {
   const named = resolveNames(wanted)
-  const { protocol, eraBlocks, ...limits } = { ...valuesOf(set), ...named }
+  const { protocol, eraBlocks, limits } = withParameters(set, named)
   // Eras require protocol version 2 or later.
   const needsEras = named.eraBlocks !== undefined && (named.protocol ?? protocolOfEras) === protocolOfEras
   const changed = {
@@ -47,6 +47,12 @@ export function parametersFrom(set: ValidatorSet, wanted: readonly ParameterSett
   if (protocol > protocolNumber)
     throw contradiction(`protocol: this release supports only up to protocol ${protocolNumber}`)
   return changed
+}
+
+/** Returns the parameters of `set` with these values in place of its own, without any check. */
+export function withParameters(set: Parameters, values: Partial<Record<ParameterName, number>>): Parameters {
+  const { protocol, eraBlocks, ...limits } = { ...valuesOf(set), ...values }
+  return { protocol, eraBlocks, limits }
 }
 
 /** The parameters of a new network: the defaults with these changes. Genesis checks the bounds of limits.
@@ -94,6 +100,7 @@ function valuesOf({ protocol, eraBlocks, limits }: Parameters): Record<Parameter
   return { ...limits, eraBlocks, protocol }
 }
 
-function contradiction(why: string): HomeError {
+/** Returns the error for a change that the operator has asked for, and that is not possible. */
+export function contradiction(why: string): HomeError {
   return new HomeError('contradiction', why)
 }

@@ -10,9 +10,13 @@ import type {
   ValidatorSet,
 } from '../types/index.ts'
 import { type SignatureTally, tallySignatures } from './collect.ts'
-import { differenceOf } from './difference.ts'
+import { changedValidators } from './difference.ts'
 import type { RequestFile, SignatureFile } from './files.ts'
+import { namesOf } from './names.ts'
+import { changedParameters } from './parameters.ts'
 import { rotationsOf } from './succession.ts'
+
+const summaryLengthMax = 120
 
 /** The state of the chain against which the next block would check a request. */
 export interface ChainContext {
@@ -73,21 +77,24 @@ function isCurrent(signature: SignatureFile, { set, finalHeight, time }: ChainCo
   return ready.height > finalHeight - readyWindowOf(set) && Math.abs(ready.time - time) <= readyWindowMs
 }
 
-/** A few words, such as "add dora, remove dan". */
-export function summaryOf(
-  request: SetRequest,
-  { set, faultModel }: Pick<ChainContext, 'set' | 'faultModel'>,
-): string {
-  const { changed, parameters } = differenceOf(set, request, faultModel)
+/** Describes a request in a few words, such as "add dora, remove dan". A long list ends with the number of changes left out. */
+export function summaryOf(request: SetRequest, set: ValidatorSet): string {
   const rotations = rotationsOf(set.validators, request.validators)
   const successors = new Set(rotations.values())
-  const parts = changed
+  const ofValidators = changedValidators(set, request)
     .filter(({ index }) => !rotations.has(index))
-    .map(({ index, validator: { name, power }, powerBefore }) => {
-      const who = name || `validator ${index}`
+    .map(({ index, validator: { power }, powerBefore }) => {
+      const who = namesOf(request, [index])
       if (successors.has(index)) return `rotate the keys of ${who}`
       if (powerBefore === 0) return `add ${who}`
       return power === 0 ? `remove ${who}` : `set the power of ${who} to ${power}`
     })
-  return [...parts, ...parameters.map(({ name, after }) => `set ${name} to ${after}`)].join(', ')
+  const ofParameters = changedParameters(set, request).map(({ name, after }) => `set ${name} to ${after}`)
+  const [first = '', ...others] = [...ofValidators, ...ofParameters]
+  let summary = first
+  for (const [shown, part] of others.entries()) {
+    if (summary.length + part.length > summaryLengthMax) return `${summary} and ${others.length - shown} more`
+    summary += `, ${part}`
+  }
+  return summary
 }

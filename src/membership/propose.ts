@@ -1,8 +1,9 @@
 // Builds a change request from the validator and parameter changes that an operator specifies.
 import { decodeSetRequest, encodeSetRequest, maxRegistrySize, maxValidators } from '../codec/index.ts'
-import { HomeError } from '../home/home-error.ts'
 import type { SetRequest, TimeMs, Validator, ValidatorIndex, ValidatorSet } from '../types/index.ts'
-import { changedParameters, parametersFrom, type ParameterSetting } from './parameters.ts'
+import { changedValidators } from './difference.ts'
+import { nameText } from './names.ts'
+import { changedParameters, contradiction, parametersFrom, type ParameterSetting } from './parameters.ts'
 
 /** A requested voting power for a validator. */
 export interface PowerChange {
@@ -50,8 +51,7 @@ export function proposeChange({
     change(index, known === undefined ? incoming : { ...known, power: incoming.power })
   }
   const plan = parametersFrom(set, parameters)
-  const isSame = validators.every(({ power }, index) => power === (set.validators[index]?.power ?? 0))
-  if (isSame && changedParameters(set, plan).length === 0)
+  if (changedValidators(set, { validators }).length + changedParameters(set, plan).length === 0)
     throw contradiction('the request would change nothing')
   const memberCount = validators.filter(({ power }) => power > 0).length
   if (memberCount === 0) throw contradiction('no validators would remain')
@@ -98,9 +98,5 @@ function indexOf(incoming: Validator, validators: readonly Validator[]): Validat
 }
 
 function nameOf({ name }: Validator, index: ValidatorIndex): string {
-  return name === '' ? `validator ${index}` : name
-}
-
-function contradiction(why: string): HomeError {
-  return new HomeError('contradiction', why)
+  return name === '' ? `validator ${index}` : nameText(name)
 }

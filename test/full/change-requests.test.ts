@@ -76,7 +76,7 @@ test('on a closed network of four validators', async (t) => {
       const client = new Client({ nodes: [{ url: anna.url, token }] })
       await client.send(junk, { isFinalAwaited: true })
       const id = await propose(anna, '--set', 'maxMessageBytes=310000')
-      assert.match(id, /^[0-9a-f]{20}$/)
+      assert.match(id, /^[0-9a-f]{64}$/)
       const { id: rival, signers } = JSON.parse(await propose(dan, '--remove', 'node0', '--json'))
       assert.deepEqual(signers, [3])
 
@@ -102,7 +102,7 @@ test('on a closed network of four validators', async (t) => {
       assert.match((await run(ben, 'validators', 'sign', id.slice(0, 8))).err, /whole request id/)
       assert.match((await run(ben, 'validators', 'submit', id)).err, /still needs 2 more voting power/)
       assert.match(
-        await must(ben, 'validators', 'sign', id.toUpperCase()),
+        await must(ben, 'validators', 'sign', id.slice(0, 20).toUpperCase()),
         /signed by node0, node1\. It still needs 1 more/,
       )
       assert.match(await must(cleo, 'validators', 'sign', id), /^The change is in effect from height \d+\.$/)
@@ -256,6 +256,53 @@ testWithReleases(
     assert.match(await must(anna, 'validators', 'publish', id, operators.file('ben.json', out)), /in effect/)
   },
   { from: '0.7.0', to: '0.7.0' },
+)
+
+testWithReleases(
+  'requests stay open while a consortium is halfway through its upgrade',
+  async (t, release) => {
+    const network = await TestNetwork.make(t, { chainId: 'harbour--closed', powers: [1, 1, 1] })
+    const [anna, ben, cleo] = network.nodes as [NodeProcess, NodeProcess, NodeProcess]
+    const [program, earlier] = [anna.program, join(release, 'src/cli/main.ts')]
+    const runEarlier = async ({ home }: NodeProcess, ...args: string[]) => {
+      const command = [earlier, 'validators', ...args, '--yes', '--home', home]
+      const { code, out, err } = await runProgram(t, process.execPath, command)
+      assert.equal(code, 0, err)
+      return out.trim()
+    }
+    ben.program = earlier
+    cleo.program = earlier
+    await Promise.all(network.nodes.map((node) => node.start()))
+    for (const node of network.nodes) await shows(node, /voting key +signing/, 'status')
+
+    const shortId = await runEarlier(ben, 'propose', '--publish', '--set', 'maxMessageBytes=310000')
+    // Cleo has installed the release, but not restarted her node yet.
+    assert.match(await must(cleo, 'validators', 'sign', shortId), /signed by node1, node2/)
+    await cleo.stop()
+    cleo.program = program
+    await cleo.start()
+    await shows(
+      cleo,
+      new RegExp(`^${shortId}[0-9a-f]{44} [^]*signed by +node1, node2`),
+      'validators',
+      'requests',
+    )
+    assert.match(await must(anna, 'validators', 'sign', shortId), /in effect/)
+
+    const { out, err } = await run(
+      anna,
+      'validators',
+      'propose',
+      '--publish',
+      '--set',
+      'maxMessageBytes=320000',
+    )
+    const [, digits = ''] = /release 0\.8\.0 .*: ([0-9a-f]{20})$/m.exec(err) ?? []
+    assert.equal(out.slice(0, 20), digits)
+    await must(cleo, 'validators', 'sign', out.trim())
+    assert.match(await runEarlier(ben, 'sign', digits), /in effect/)
+  },
+  { from: '0.8.0', to: '0.8.0' },
 )
 
 test('two incoming validators that do not admit each other both submit, and one of them completes the request', async (t) => {

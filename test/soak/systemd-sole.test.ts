@@ -176,7 +176,7 @@ const chapters: Chapters = {
     const id = await signer.type(
       `diseq validators propose --add new.json --remove anna --publish --yes ${flags} 2> log || cat log`,
     )
-    await next.type(`diseq validators submit ${/^\w{20}$/m.exec(id)?.[0] ?? assert.fail(id)}`)
+    await next.type(`diseq validators submit ${/^\w{64}$/m.exec(id)?.[0] ?? assert.fail(id)}`)
 
     // 3. The old node and its signer stop.
     await next.until('diseq status', 'voting key    signing')

@@ -336,6 +336,8 @@ export class FakeNode implements ApiPorts {
     const lists = {
       validators: [],
       unowned: [],
+      requests: [],
+      hasAllRequests: true,
       peers: [],
       accounts: [],
       refusedPeers: [],

@@ -141,7 +141,11 @@ function addSetChain(scope: FastifyInstance, { ports }: ApiContext): void {
 
 function addChangeRequests(scope: FastifyInstance, { ports }: ApiContext): void {
   const request = objectOf({
-    id: { ...text, description: "The first 20 hex digits of the request's SHA-256." },
+    id: { ...text, description: "The request's SHA-256, in hex." },
+    needsWholeId: {
+      type: 'boolean',
+      description: 'Whether the node has seen another request whose id has the same first 20 digits.',
+    },
     state: { type: 'string', enum: ['open', 'expired', 'applied', 'superseded'] },
     summary: { ...text, description: 'What it changes, in words; empty once it is applied or superseded.' },
     until: timeMs,

@@ -8,6 +8,7 @@ const flag = { type: 'boolean' } as const
 const sighting = { host: text, time: timeMs }
 const seen = listOf(objectOf(sighting), { description: 'Its last four addresses, newest first.' })
 const rights = { reads: listOf(text), writes: listOf(text) }
+const validator = objectOf({ name: text, peerId: text })
 const owner = nullable({
   ...objectOf({ name: nullable(text), peerId: nullable(text), state: { type: 'string', enum: ownerStates } }),
   type: 'object',
@@ -15,13 +16,24 @@ const owner = nullable({
 
 export const accessSchema = objectOf({
   setNumber: u32,
-  validators: listOf(objectOf({ name: text, peerId: text }), { description: 'Of the newest known set.' }),
+  validators: listOf(validator, { description: 'Of the newest known set.' }),
   unowned: listOf(
     objectOf({ kind: { type: 'string', enum: ['peer', 'account'] }, id: text, isConfirmed: flag }),
     {
       description: 'Listed peers and accounts without an owner.',
     },
   ),
+  requests: listOf(
+    objectOf({
+      id: nullable(text),
+      signers: listOf(text),
+      outgoing: listOf(text),
+      mayHaveQuorum: flag,
+      beneficiaries: listOf(validator),
+    }),
+    { description: 'Open change requests, each with the validators that it gives voting power.' },
+  ),
+  hasAllRequests: { ...flag, description: 'Whether the node has searched all its blocks for requests.' },
   peers: listOf(
     objectOf({
       peerId: text,

@@ -453,6 +453,7 @@ const status = objectOf(
       objectOf({
         id: text,
         summary: text,
+        signedBy: text,
         action: { type: 'string', enum: ['sign', 'switch-keys', 'submit'] },
       }),
       { description: "Open change requests that await this node's operator; absent if there are none." },

@@ -8,6 +8,7 @@ import { type CommonOptions, type Context, newCommand, nodeOption } from '../com
 import { exitCodes, Failure } from '../errors.ts'
 import { formatBytes, formatText, formatTime, plural, table } from '../format.ts'
 import { addHomeOfNode } from '../home-node.ts'
+import { optionalDetails } from '../node-routes.ts'
 
 interface Options extends CommonOptions {
   readonly node: string
@@ -29,6 +30,7 @@ type Row = readonly [string, string]
 /** A running node responds within milliseconds, so a hung node can be reported quickly. */
 const timeoutMs = 10_000
 const refusedShown = 3
+const requestsShown = 3
 
 export function addStatusCommand(program: Command, context: Context): void {
   addHomeOfNode(newCommand(program, 'status', 'show the health of the network and the status of a node'))
@@ -50,8 +52,8 @@ async function printStatus({ node, json, check, failOnAlarm }: Options, context:
   }
   for (const line of headlinesOf(status)) terminal.print(line)
   const [operator, set] = await Promise.all([
-    detailsAt(node, '/v1/operator'),
-    detailsAt(node, '/v1/validators'),
+    optionalDetails<Details>(node, '/v1/operator'),
+    optionalDetails<Details>(node, '/v1/validators'),
   ])
   terminal.print(table(rowsOf(status, { ...operator, ...set })))
 }
@@ -61,20 +63,10 @@ async function hasAlarm(node: string, { alarms }: NodeStatus): Promise<boolean> 
   if (alarms === undefined) throw new Failure(`${node}: this release reports no alarms; upgrade the node`)
   if (alarms.length > 0) return true
   // This route needs the same right as the alarms.
-  if ((await detailsAt(node, '/v1/peers')).peers !== undefined) return false
+  if ((await optionalDetails<Details>(node, '/v1/peers')).peers !== undefined) return false
   throw new Failure(
     `${node}: cannot read the alarms; use the token of an account that may read everything, or has --monitor`,
   )
-}
-
-/** Empty after any failure: the operator's route answers only local requests, and earlier releases lack it. */
-async function detailsAt(node: string, path: string): Promise<Details> {
-  try {
-    const reply = await fetch(`${node.replace(/\/$/, '')}${path}`, { signal: AbortSignal.timeout(timeoutMs) })
-    return (await reply.json()) as Details
-  } catch {
-    return {}
-  }
 }
 
 /** The verdict, then each alarm with its remedy. Nodes of earlier releases report neither. */
@@ -84,13 +76,10 @@ export function headlinesOf({ health, alarms = [], signing, validator }: NodeSta
     return health?.state !== 'well' && health?.sentence.includes(problem) ? 'see above' : problem
   }
   const problems = alarms.map(
-    ({ name, problem, remedy }) => `${name}: ${causeOf(problem)}\n  Action: ${remedy}`,
+    ({ name, problem, remedy }) =>
+      `${formatText(`${name}: ${causeOf(problem)}`)}\n  Action: ${formatText(remedy)}`,
   )
-  return health === undefined
-    ? []
-    : [verdictOf(health, alarms).sentence, ...problems, ''].map((line) =>
-        line.split('\n').map(formatText).join('\n'),
-      )
+  return health === undefined ? [] : [formatText(verdictOf(health, alarms).sentence), ...problems, '']
 }
 
 /** Human-readable labels and values. */
@@ -108,13 +97,10 @@ export function rowsOf(status: NodeStatus, details: Details = {}): Row[] {
     ['node', `${role}, version ${status.version}, ${ready}`],
     ...rowIf(validator !== null && signing !== undefined, 'voting key', signing?.reason),
     ...rowIf(membership !== undefined, 'membership', membership?.reason),
-    ...(status.changeRequests ?? []).map(
-      ({ id, summary, action }): Row => [
-        'request',
-        formatText(`${summary}; awaits ${commandsOf(action, id)}`),
-      ],
-    ),
-    ...warnings.filter(({ reason }) => isNew(reason)).map(({ reason }): Row => ['warning', reason]),
+    ...requestRows(status),
+    ...warnings
+      .filter(({ reason }) => isNew(reason))
+      .map(({ reason }): Row => ['warning', formatText(reason)]),
     ...(synchrony === undefined ? [] : [['delays', delaysText(synchrony)] as const]),
     ['final height', `${finalHeight} (${blockTime})`],
     ...growthRows(status),
@@ -144,6 +130,15 @@ export function rowsOf(status: NodeStatus, details: Details = {}): Row[] {
     ['peer id', status.peerId],
     ...p2pAddresses.map((address): Row => ['address', address]),
   ]
+}
+
+function requestRows({ changeRequests = [] }: NodeStatus): Row[] {
+  const rows = changeRequests.slice(0, requestsShown).map(({ id, summary, signedBy, action }): Row => {
+    const signers = signedBy === undefined ? '' : ` (signed by ${signedBy})`
+    return ['request', formatText(`${summary}; awaits ${commandsOf(action, id)}${signers}`)]
+  })
+  const moreCount = changeRequests.length - rows.length
+  return [...rows, ...rowIf(moreCount > 0, 'request', `${moreCount} more; see "diseq validators requests"`)]
 }
 
 function commandsOf(action: string, id: string): string {
@@ -182,7 +177,7 @@ function versionsText(validators: NonNullable<Details['validators']>): string {
     version === null ? '0.4.0 or older' : (version ?? 'not connected'),
   )
   return [...byVersion]
-    .map(([version, group]) => `${version}: ${group.map(({ name }) => name).join(', ')}`)
+    .map(([version, group]) => `${version}: ${group.map(({ name }) => formatText(name)).join(', ')}`)
     .join('; ')
 }
 

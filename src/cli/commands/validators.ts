@@ -5,7 +5,8 @@ import { type Command, InvalidArgumentError } from 'commander'
 import { Client } from '../../client/index.ts'
 import { readSentFile } from '../../home/sent-json.ts'
 import { checkValidatorRecord } from '../../home/validator-record.ts'
-import { differenceOf } from '../../membership/difference.ts'
+import { refusalOf } from '../../membership/current-set.ts'
+import { incomingOf } from '../../membership/difference.ts'
 import { requestFileOf, requestToJson, signatureToJson } from '../../membership/files.ts'
 import type { ParameterSetting } from '../../membership/parameters.ts'
 import { proposeChange, type PowerChange } from '../../membership/propose.ts'
@@ -223,12 +224,15 @@ async function propose(options: ProposeOptions, { terminal }: Context) {
     requirePossible('the request', file, own)
     return await publishProposal(file, own, { node, home, yes, json: options.json }, terminal)
   }
+  // The request may be signed at other nodes, so this node's own release and pool do not matter yet.
+  const refusal = refusalOf(file, own)
+  if (refusal !== undefined) throw new Failure(`the request: ${refusal}`)
   await reviewChange(file, own, terminal)
   terminal.print(requestToJson(file))
-  const { changed } = differenceOf(own.set, request, own.genesis.faultModel)
-  const incoming = changed.some(({ powerBefore }) => powerBefore === 0)
-    ? '; incoming validators run "diseq validators ready", unless they submit it themselves'
-    : ''
+  const incoming =
+    incomingOf(own.set, request).length > 0
+      ? '; incoming validators run "diseq validators ready", unless they submit it themselves'
+      : ''
   terminal.note(`Each operator runs "diseq validators sign" on this file${incoming}.`)
 }
 

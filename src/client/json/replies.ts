@@ -92,6 +92,8 @@ export interface NodeStatus {
   readonly changeRequests?: readonly {
     readonly id: string
     readonly summary: string
+    /** Who has signed it. Release 0.8.0 does not say. */
+    readonly signedBy?: string
     readonly action: string
   }[]
   /** Present only if the node is joining, is leaving or has left the validator set. */
@@ -204,6 +206,8 @@ export interface ValidatorReply {
   readonly peerId: PeerId
   readonly power: number
   readonly signing?: SigningStatus
+  /** The release of its node. Null for 0.4.0 or older, and absent if the node is not connected to it. */
+  readonly version?: string | null
 }
 
 export interface BlockMessage {

@@ -2,14 +2,16 @@
 import { status } from '../data/feed.ts'
 import { Card } from './common.tsx'
 
+const requestsShown = 3
+
 export function AwaitingRequests() {
   const requests = status.value?.changeRequests ?? []
   if (requests.length === 0) return null
   return (
     <Card title="Change requests that await this validator">
-      {requests.map(({ id, summary, action }) => (
+      {requests.slice(0, requestsShown).map(({ id, summary, signedBy, action }) => (
         <p key={id}>
-          <strong>{summary}</strong>. To review it, run{' '}
+          <strong>{summary}</strong>, signed by {signedBy}. To review it, run{' '}
           <code>{`diseq validators ${action === 'sign' ? action : 'requests'} ${id}`}</code>
           {action === 'sign' ? (
             '.'
@@ -25,6 +27,11 @@ export function AwaitingRequests() {
           )}
         </p>
       ))}
+      {requests.length > requestsShown && (
+        <p>
+          <code>diseq validators requests</code> lists {requests.length - requestsShown} more.
+        </p>
+      )}
     </Card>
   )
 }

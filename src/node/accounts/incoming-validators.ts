@@ -3,11 +3,12 @@
 import { readFileSync } from 'node:fs'
 import { isDeepStrictEqual } from 'node:util'
 import { decodeSetRequest, maxValidators } from '../../codec/index.ts'
-import { signingInput, verifySignature } from '../../crypto/native/index.ts'
+import { sha256Hex, signingInput, verifySignature } from '../../crypto/native/index.ts'
+import { whyInvalid } from '../../membership/current-set.ts'
+import { incomingOf } from '../../membership/difference.ts'
 import type { ValidatorSets } from '../../replica/index.ts'
-import { checkRequest } from '../../sequencing/index.ts'
 import { replaceFile } from '../../storage/whole-file.ts'
-import type { Genesis, PeerId, TimeMs, ValidatorIndex } from '../../types/index.ts'
+import type { Genesis, Hash, PeerId, TimeMs, ValidatorIndex } from '../../types/index.ts'
 
 interface Incoming {
   readonly peerId: PeerId
@@ -15,6 +16,9 @@ interface Incoming {
   /** The request's number and expiry. */
   readonly number: number
   readonly until: TimeMs
+  /** The request's id, and the index of this node's validator. Release 0.8.0 recorded neither. */
+  readonly id?: Hash
+  readonly signer?: ValidatorIndex | undefined
 }
 
 interface Sources {
@@ -56,12 +60,15 @@ export class IncomingValidators {
       return { refusal: "The signature is not that of this node's validator." }
     const decoded = decodeSetRequest(bytes)
     if (!decoded.ok) return { refusal: `The request is not valid: ${decoded.reason}.` }
-    const fault = checkRequest(decoded.value, { set, time: nowMs() })
+    const fault = whyInvalid({ request: decoded.value, bytes }, set, nowMs())
     if (fault !== undefined) return { refusal: `The request is not valid: ${fault}.` }
-    const { number, until, validators } = decoded.value
-    const added = validators
-      .filter(({ power }, index) => power > 0 && !set.validators[index]?.power)
-      .map(({ peerId, name }) => ({ peerId, name, number, until }))
+    const { number, until } = decoded.value
+    const request = { number, until, id: sha256Hex(bytes), signer: own }
+    const added = incomingOf(set, decoded.value).map(({ validator: { peerId, name } }) => ({
+      peerId,
+      name,
+      ...request,
+    }))
     const saved = this.#saving.then(() => this.#add(added))
     this.#saving = saved.catch(() => undefined)
     return (await saved)

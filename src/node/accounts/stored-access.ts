@@ -10,6 +10,7 @@ import { readGenesisFile } from '../../home/genesis.ts'
 import { homePaths } from '../../home/home-paths.ts'
 import { peerIdOfHome } from '../../home/keys.ts'
 import { isThere, readTextFile } from '../../home/text.ts'
+import { messagesOf, RequestBoard } from '../../membership/board.ts'
 import { PeerAccess } from '../../network/peers/access.ts'
 import { ValidatorSets } from '../../replica/validator-sets.ts'
 import { readStoredSets } from '../../storage/index.ts'
@@ -18,6 +19,7 @@ import { type AccessView, accessView } from '../status/access-view.ts'
 import { ConfirmedEntries } from './confirmed-entries.ts'
 import { IncomingValidators } from './incoming-validators.ts'
 import { LastSeen } from './last-seen.ts'
+import { openRequestsOf, readSavedRequests } from './open-requests.ts'
 
 /** The validators that the home's database and checkpoint name. @throws HomeError, StorageError */
 export async function storedSets(
@@ -72,5 +74,11 @@ export async function storedAccess(home: string): Promise<AccessView> {
   }
   const accessRecord = { lastSeen, tokens: { refusals: [] } }
   const confirmed = new ConfirmedEntries(paths.confirmed)
-  return accessView({ network, sets, accounts, accessRecord, incoming, confirmed }, Date.now())
+  const { set } = sets.newest
+  const board = new RequestBoard(genesis, set)
+  for (const data of readSavedRequests(paths.requests).requests.flatMap(messagesOf)) board.add(data)
+  const chain = { set, faultModel: genesis.faultModel, finalHeight: 0, time: Date.now() }
+  const requests = openRequestsOf(board.requests, incoming.open, chain, (peer) => access.isDenied(peer))
+  const sources = { network, sets, accounts, accessRecord, incoming, confirmed }
+  return accessView({ ...sources, requests, hasAllRequests: false }, chain.time)
 }

@@ -18,9 +18,16 @@ import type { LastSeen } from '../accounts/last-seen.ts'
 import { shownHashLength, type TokenLog } from '../accounts/token-log.ts'
 import { unownedEntries } from './unowned.ts'
 
-export type { AccessView, OwnerView, RightsView, SightingView, UnownedView } from '../../api/index.ts'
+export type {
+  AccessView,
+  OpenRequestView,
+  OwnerView,
+  RightsView,
+  SightingView,
+  UnownedView,
+} from '../../api/index.ts'
 
-interface Sources {
+interface Sources extends Pick<AccessView, 'requests' | 'hasAllRequests'> {
   readonly network: Pick<Network, 'peerId' | 'access' | 'guards' | 'connections' | 'refused'>
   readonly sets: Pick<ValidatorSets, 'newest' | 'members' | 'validatorPeers' | 'succession'>
   readonly accounts: Accounts
@@ -34,7 +41,7 @@ const everything = ['*']
 const nothing: RightsView = { reads: [], writes: [] }
 
 export function accessView(sources: Sources, nowMs: TimeMs): AccessView {
-  const { network, sets, accounts, accessRecord, incoming } = sources
+  const { network, sets, accounts, accessRecord, incoming, requests, hasAllRequests } = sources
   const { number, validators } = sets.newest.set
   const peers = new Set([
     ...validators.map(({ peerId }) => peerId),
@@ -53,6 +60,8 @@ export function accessView(sources: Sources, nowMs: TimeMs): AccessView {
     setNumber: number,
     validators: validators.flatMap(({ name, peerId, power }) => (power > 0 ? { name, peerId } : [])),
     unowned: unownedEntries(sources),
+    requests,
+    hasAllRequests,
     peers: [...peers].map((peer) => ({
       peerId: peer,
       ...standingOf(peer, sources),
@@ -73,7 +82,7 @@ export function accessView(sources: Sources, nowMs: TimeMs): AccessView {
 
 function standingOf(
   peer: PeerId,
-  { network: { access }, sets, accounts, incoming }: Sources,
+  { network: { access }, sets, accounts, incoming, requests }: Sources,
 ): Pick<PeerView, 'name' | 'reasons' | 'until'> {
   const { validators } = sets.newest.set
   const { lists } = access
@@ -89,10 +98,13 @@ function standingOf(
   if (member !== undefined && !isDenied && access.isUnconfirmed(peer)) reasons.push('unconfirmed')
   if (accounts.peers.has(peer)) reasons.push('account')
   const request = incoming.open.get(peer)
-  if (request !== undefined) reasons.push('incoming')
+  // A denial also covers incoming keys that this node has not admitted, and they need a name too.
+  const named = isDenied && member === undefined ? requests.flatMap((each) => each.beneficiaries) : []
+  const incomingName = request?.name ?? named.find(({ peerId }) => peerId === peer)?.name
+  if (incomingName !== undefined) reasons.push('incoming')
   const graceEnd = reasons.join() === 'former-validator' ? access.graceEndOf(peer) : undefined
   return {
-    name: validator?.name || request?.name || accounts.peers.get(peer)?.name || null,
+    name: validator?.name || incomingName || accounts.peers.get(peer)?.name || null,
     reasons,
     until: graceEnd ?? request?.until ?? null,
   }

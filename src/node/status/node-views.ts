@@ -12,19 +12,17 @@ import {
 } from '../../api/index.ts'
 import { sha256 } from '../../crypto/native/index.ts'
 import { genesisTimeProblem } from '../../home/genesis-time.ts'
-import { waitingPeerId } from '../../home/key-rotation.ts'
 import { chargeWrites } from '../accounts/client-writes.ts'
 import { watchWrites } from '../accounts/write-watch.ts'
-import { ChangeRequests } from '../change-requests.ts'
 import { systemClock } from '../clock.ts'
 import { budgetShare } from '../memory-limit.ts'
 import { createTransport } from '../network-ports.ts'
 import type { OpenChain } from '../open-chain.ts'
 import type { OpenHome } from '../open-home.ts'
+import { type RequestPorts, requestPorts } from '../request-ports.ts'
 import { type Budgets, totalOf } from '../servers.ts'
 import { createReceiptSigner } from '../signing/own-keys.ts'
 import { softwareVersion } from '../version.ts'
-import { accessView } from './access-view.ts'
 import { type ApiViewOptions, apiView } from './api-view.ts'
 import { BackupWatch } from './backup-watch.ts'
 import { ChainTimes } from './chain-times.ts'
@@ -32,7 +30,6 @@ import { Disks } from './disk-forecast.ts'
 import { LagWatch } from './lag-watch.ts'
 import { lostBlocksOf } from './lost-blocks.ts'
 import { membershipOf } from './membership-view.ts'
-import { namespacePorts } from './namespace-view.ts'
 import { watchForOperator } from './operator-watch.ts'
 import { PendingKeys } from './pending-keys.ts'
 import {
@@ -81,6 +78,7 @@ export function createViews(home: OpenHome, chain: OpenChain, servers: readonly 
     clock: systemClock,
   })
   parts.add(stranding.start())
+  const requests = requestPorts(home, chain)
   const view: ApiViewOptions = {
     genesis,
     genesisText,
@@ -113,9 +111,9 @@ export function createViews(home: OpenHome, chain: OpenChain, servers: readonly 
     usesStateSync: config.history !== 'all' || (home.old?.firstHeight ?? 1) > 1,
     signing: role.signing,
     signingProblem: role.problem,
-    ...accessPorts(chain),
+    ...requests,
     warnings: () => [
-      ...warningsOf(home, chain, { isReady: () => ports.readiness().isReady }),
+      ...warningsOf(home, { ...chain, ...requests }, { isReady: () => ports.readiness().isReady }),
       ...chain.watches.flatMap((watch) => watch.warnings()),
       ...writes.warnings(),
     ],
@@ -128,7 +126,6 @@ export function createViews(home: OpenHome, chain: OpenChain, servers: readonly 
         leaving: replica.leaving,
         handover: replica.attesting.lists.handover,
       }),
-    changeRequests: followRequests(home, chain),
     version: softwareVersion(),
     startedAt,
     proofs: new ProofMaker({
@@ -161,54 +158,6 @@ export function createViews(home: OpenHome, chain: OpenChain, servers: readonly 
     writeFigures: () => budgets.writeBudget.figures(),
   })
   return { ports, budgets, watch: (httpAddress) => watchForOperator({ ...view, ports, log, httpAddress }) }
-}
-
-function followRequests(home: OpenHome, chain: OpenChain): ChangeRequests {
-  const { replica } = chain
-  const { genesis, store, role, parts, log } = home
-  const tip = () => replica.head.state
-  const requests = new ChangeRequests({
-    genesis,
-    votingKey: role.keys.votingKey,
-    waitingPeerId() {
-      try {
-        return waitingPeerId(home.home)
-      } catch {
-        // The key commands report unreadable keys; the status must not fail on them.
-        return undefined
-      }
-    },
-    readLog: namespacePorts({ store, index: home.namespaces, tipHeight: () => tip().height }).readLog,
-    firstHeight: () => store.firstHeight,
-    tip,
-    newestSet: () => replica.sets.newest.set,
-    nowMs: Date.now,
-    onSigned: (file, signature) => {
-      if (signature.kind === 'approval')
-        accessPorts(chain)
-          .admitIncoming(file.bytes, signature.approval.signature)
-          .catch((error: unknown) =>
-            log.warn({ error }, 'cannot admit the incoming validators of a signed request'),
-          )
-    },
-    log,
-  })
-  replica.onFinal((event) => requests.onFinal(event))
-  parts.add(requests.start())
-  return requests
-}
-
-function accessPorts(chain: OpenChain): Pick<ApiPorts, 'access' | 'admitIncoming'> {
-  const { replica, network, incoming } = chain
-  return {
-    access: () => accessView({ ...chain, sets: replica.sets }, Date.now()),
-    admitIncoming: async (request, signature) => {
-      const result = await incoming.admit(request, signature, replica.validator)
-      network.reviewAccess()
-      if ('refusal' in result) return result
-      return { admitted: result.peers.filter((peer) => network.access.allows(peer)) }
-    },
-  }
 }
 
 function createBudgets({ replica }: OpenChain): Budgets {
@@ -244,7 +193,7 @@ function watchGrowth(
 
 function warningsOf(
   { genesis, role }: OpenHome,
-  { replica, network, clocks, synchrony, accounts, confirmed }: OpenChain,
+  { replica, network, clocks, synchrony, accounts, confirmed, changeRequests }: OpenChain & RequestPorts,
   { isReady }: { readonly isReady: () => boolean },
 ): WarningView[] {
   const { height, time } = replica.head.state
@@ -263,7 +212,8 @@ function warningsOf(
   const ofPeers = [
     ...duplicateWarnings(sources),
     ...permissionWarnings(sources, isReady),
-    ...denialWarnings(sources),
+    ...denialWarnings(sources, changeRequests.open()),
+    ...changeRequests.warnings(),
     ...unownedWarnings(sources),
     ...ofAccounts,
   ]

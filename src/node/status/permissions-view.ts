@@ -1,5 +1,6 @@
 // Status and warnings of a closed node: which peers it allows, and which peers undermine its allowlist or accounts.
-import type { Readiness, StatusView, WarningView } from '../../api/index.ts'
+import type { OpenRequestView, Readiness, StatusView, WarningView } from '../../api/index.ts'
+import { nameText } from '../../membership/names.ts'
 import type { Guards, Network } from '../../network/index.ts'
 import type { ValidatorSets } from '../../replica/index.ts'
 import type { PeerId } from '../../types/index.ts'
@@ -79,18 +80,40 @@ export function closedWarnings({
 }
 
 /** A denial stops a validator only at this node, and costs the network its vote, so it is never a final state. */
-export function denialWarnings({
-  network,
-  sets,
-}: {
-  readonly network: Pick<Network, 'access' | 'peerId'>
-  readonly sets: Pick<ValidatorSets, 'newest' | 'validatorPeers'>
-}): WarningView[] {
-  const denied = [...sets.validatorPeers.newest].filter(
-    (peer) => peer !== network.peerId && network.access.isDenied(peer),
-  )
-  const reason = `this node denies validators that still have voting power; they can read and write through any node that has not denied them: ${namesOf(denied, sets)}`
-  return denied.length === 0 ? [] : [{ code: 'validator-denied', reason }]
+export function denialWarnings(
+  {
+    network,
+    sets,
+  }: {
+    readonly network: Pick<Network, 'access' | 'peerId'>
+    readonly sets: Pick<ValidatorSets, 'newest' | 'validatorPeers'>
+  },
+  requests: readonly OpenRequestView[] = [],
+): WarningView[] {
+  const isDenied = (peer: PeerId) => peer !== network.peerId && network.access.isDenied(peer)
+  const denied = [...sets.validatorPeers.newest].filter(isDenied)
+  const reasons = [
+    denied.length === 0
+      ? undefined
+      : `this node denies validators that still have voting power; they can read and write through any node that has not denied them: ${namesOf(denied, sets)}`,
+    irrevocableRequestsText(requests, isDenied),
+  ].filter((reason) => reason !== undefined)
+  return reasons.length === 0 ? [] : [{ code: 'validator-denied', reason: reasons.join('; and ') }]
+}
+
+/** Names the requests that would give denied keys voting power, and may need no further signature from anyone else. */
+export function irrevocableRequestsText(
+  requests: readonly OpenRequestView[],
+  isDenied: (peer: PeerId) => boolean,
+): string | undefined {
+  const texts = requests.flatMap(({ id, mayHaveQuorum, beneficiaries }) => {
+    const names = beneficiaries
+      .filter(({ peerId }) => isDenied(peerId))
+      .map(({ name, peerId }) => (name ? nameText(name) : peerId))
+    return mayHaveQuorum && names.length > 0 ? `${id ?? 'a file'} (for ${shortList(names)})` : []
+  })
+  if (texts.length === 0) return undefined
+  return `a request that gives denied keys voting power may have a quorum's signatures, and cannot be withdrawn: ${shortList(texts)}`
 }
 
 export function duplicateWarnings({

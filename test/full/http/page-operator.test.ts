@@ -80,7 +80,7 @@ test("an operator's explorer", { skip: noBrowser }, async (t) => {
       const signed = await run('signed.json', 'validators', 'sign', change, '--yes', '--home', home)
       await run('out', 'validators', 'publish', change, signed, '--home', home)
       await page.goto(httpAddress)
-      await page.getByText(/add dora.*diseq validators submit [0-9a-f]{20}/).waitFor()
+      await page.getByText(/add dora.*diseq validators submit [0-9a-f]{64}/).waitFor()
       assert(
         await page.evaluate('document.documentElement.scrollWidth <= innerWidth'),
         'the command fits a phone',

@@ -38,7 +38,7 @@ export default [
   },
   {
     name: 'replay-displaces-approval',
-    patch: { file: 'membership/board.ts', from: 'own.sort(byLatestExpiry)', to: 'own.reverse()' },
+    patch: { file: 'membership/board.ts', from: 'approved.sort(byLatestExpiry)', to: 'approved.reverse()' },
     killedBy: "a validator's rivals displace only its own approvals",
   },
   {
@@ -54,5 +54,56 @@ export default [
       to: 'deniers.length > 0',
     },
     killedBy: "the denials of f + 1 voting power end a former validator's ten minutes",
+  },
+  {
+    name: 'review-hides-entries',
+    patch: {
+      file: 'membership/current-set.ts',
+      from: 'Buffer.compare(rebuilt, bytes) !== 0',
+      to: 'rebuilt.length === 0',
+    },
+    killedBy: 'requests that differ in any field have different reviews',
+  },
+  {
+    name: 'review-hides-vrf-key',
+    patch: {
+      file: 'cli/commands/validators/review.ts',
+      from: '{ name, power, votingKey, vrfKey, peerId } = validator',
+      to: '{ name, power, votingKey, peerId } = validator, vrfKey = 0',
+    },
+    killedBy: 'requests that differ in any byte have different reviews',
+  },
+  {
+    name: 'short-id-forgets-other-text',
+    patch: { file: 'membership/board.ts', from: '[...hashes].slice(0, 2)', to: '[...hashes].slice(-1)' },
+    killedBy: 'a short id is not enough once two texts have had it',
+  },
+  {
+    name: 'copy-of-junk-is-examined',
+    patch: { file: 'membership/board.ts', from: ' || record.hashes.has(hash)', to: '' },
+    killedBy: 'copies of a signed message are not examined again',
+  },
+  {
+    name: 'junk-paced-by-count',
+    patch: {
+      file: 'node/change-requests.ts',
+      from: 'restFactor * (elapsedMs() - this.#sliceFrom)',
+      to: 'restFactor * sliceMs',
+    },
+    killedBy: 'junk gets a quarter of the time',
+  },
+  {
+    name: 'denial-misses-rotation',
+    patch: {
+      file: 'cli/commands/access/incoming-keys.ts',
+      from: 'companies.some((each) => each.name === name)',
+      to: 'false',
+    },
+    killedBy: "a denial covers the company's incoming keys",
+  },
+  {
+    name: 'withheld-signature-ignored',
+    patch: { file: 'node/accounts/open-requests.ts', from: 'sum + each.power', to: 'sum' },
+    killedBy: "a request may have a quorum if only a denied validator's signature is missing",
   },
 ] satisfies Mutant[]

@@ -13,6 +13,8 @@ import { createSigner, sha256, signingInput } from '../../../src/crypto/native/i
 import { lastBackupPath, writeLastBackup } from '../../../src/home/backup/last-backup.ts'
 import { homePaths } from '../../../src/home/home.ts'
 import { readKeys } from '../../../src/home/keys.ts'
+import { requestsNamespace } from '../../../src/membership/board.ts'
+import { readRequestFile, requestFileOf } from '../../../src/membership/files.ts'
 import { topicOf } from '../../../src/network/frames/topics.ts'
 import { gossipOptions } from '../../../src/network/gossip/gossip-options.ts'
 import { createNode } from '../../../src/network/transport/libp2p.ts'
@@ -21,6 +23,7 @@ import type { BlockId } from '../../../src/types/index.ts'
 import { setAccounts } from '../accounts.ts'
 import { succeeds } from '../backups.ts'
 import { waitForReady } from '../cluster.ts'
+import { approvalOf, junkEntries } from '../consortium/dishonest-proposer.ts'
 import { nodesIn, writeChain } from '../damage/homes.ts'
 import { aForkedNetwork } from '../forked-network.ts'
 import { aLocalNetwork } from '../local-network.ts'
@@ -360,6 +363,24 @@ const closed: Scene<{ readonly node: NodeHttp; readonly anna: NodeProcess }> = {
     return { node: anna, anna }
   },
   rows: [
+    {
+      alert: 'DiseqRequestJunk',
+      when: 'a validator publishes a request with a hidden entry',
+      provoke: async ({ anna }, t) => {
+        const path = await new Operators(t).propose(anna, '--remove', 'node1')
+        const { genesisHash, request } = readRequestFile(readFileSync(path, 'utf8'), path)
+        const padded = requestFileOf(genesisHash, {
+          ...request,
+          validators: [...request.validators, ...junkEntries(1, 0)],
+        })
+        const data = Buffer.from(approvalOf(padded, 0, readKeys(anna.home).votingSeed)).toString('base64')
+        const authorization = `Bearer ${readFileSync(homePaths(anna.home).token, 'utf8').trim()}`
+        const message = { namespace: requestsNamespace, data }
+        const { status, text } = await anna.post('/v1/messages?wait=final', message, { authorization })
+        assert.equal(status, 200, text)
+      },
+      says: /node0$/,
+    },
     {
       alert: 'DiseqValidatorDenied',
       when: 'it denies a validator',

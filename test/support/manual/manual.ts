@@ -104,7 +104,7 @@ export class Manual {
           const before = machine.letters
           const printed = await machine.type(commands, { shown, place: step.place })
           this.#notePeerId(name, printed)
-          this.#requestId = /^[0-9a-f]{20}$/m.exec(printed)?.[0] ?? this.#requestId
+          this.#requestId = /^[0-9a-f]{64}$/m.exec(printed)?.[0] ?? this.#requestId
           await waitForPosted(printed, machine)
           this.#send(machine, before)
         }),
@@ -165,7 +165,7 @@ export class Manual {
         (_, number) => machines[Number(number) - 1]?.signerAddress ?? '',
       )
       .replace(/12D3KooW([A-Z][a-z]+)…/g, (text, name) => this.#peerIds.get(name.toLowerCase()) ?? text)
-      .replace(/(?<=validators \w+ )[0-9a-f]{20}\b/g, (text) => this.#requestId ?? text)
+      .replace(/(?<=validators \w+ )[0-9a-f]{64}\b/g, (text) => this.#requestId ?? text)
       .replace(/192\.0\.2\.\d+/g, '127.0.0.1')
       .replace(/(?<=--node )[0-9a-f]{64}/g, () => this.#newestNodeKey ?? '')
   }

@@ -231,6 +231,7 @@ function withLastRelease(step: Step): Step {
 async function signByAll({ manual, operators, isOneDown }: Life): Promise<void> {
   await manual.sign(operators.slice(1))
   if (!isOneDown) return
-  const text = 'diseq validators submit 4f1c9a7be02d58c3a611 --without dan'
+  const text =
+    'diseq validators submit 4f1c9a7be02d58c3a611d9e4b7f02c6a85d13e7790bc4a2f6e08d5c1b3a97f24 --without dan'
   await manual.take({ kind: 'commands', place: 'a submission', who: ['anna'], text, output: [] })
 }

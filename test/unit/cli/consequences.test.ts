@@ -73,13 +73,13 @@ test('one check reports all that a request breaks', async () => {
   for (const [powers, expected] of [
     [[201, 100, 100, 100], /halts while.*strand contracts.*turns off sealed/s],
     [[1, 1, 1, 0], /halts while.*strand contracts.*drops from 1 to 0/s],
-    [[1, 1, 1, 1], /tolerates 1 faulty$/],
+    [[1, 1, 1, 1], /tolerates 1 faulty\nid +ID$/],
   ]) {
     const { before: set, after, faultModel } = changeTo(powers)
     const client = { peers: async () => [{ validator: 1 }], attesters: async () => keptOf([0, 1, 2, 3]) }
     const notes: string[] = []
     await reviewChange(
-      { request: { ...after, until: 0 } },
+      { request: { ...after, until: 0 }, hash: 'ID' },
       { set, client, genesis: { faultModel }, status: {} },
       { note: (line) => notes.push(line) },
     )

@@ -74,8 +74,8 @@ describe('a request', () => {
       'person 0',
     ])
     assert.equal(code, 0, err)
-    assert.match(err, /^leaves +person 0 \(validator 0\), power 1 to 0, voting key [0-9a-f]{64}, node /m)
-    assert.match(err, /^joins +person 4 \(validator 4\), power 1, /m)
+    assert.match(err, /^leaves +"person 0" \(validator 0\), power 1 to 0, voting key [0-9a-f]{64}, node /m)
+    assert.match(err, /^joins +"person 4" \(validator 4\), power 1, /m)
     assert.match(err, /^after +4 validators, voting power 4; quorum 3, tolerates 1 faulty$/m)
     assert.match(err, /validators ready/)
     request = saved('change.json', out)
@@ -137,9 +137,9 @@ describe('a request', () => {
   test('is not submitted before enough have signed and every incoming validator is ready', async () => {
     const few = await run(['validators', 'submit', request, ...approvals.slice(1), '--home', homes[4] ?? ''])
     assert.equal(few.code, 1)
-    assert.match(few.err, /only 2 of the required 3 voting power has signed; ask person 0, person 1$/)
+    assert.match(few.err, /only 2 of the required 3 voting power has signed; ask "person 0", "person 1"$/)
     const unready = await run(['validators', 'submit', request, ...approvals])
-    assert.match(unready.err, /missing the output of .*: person 4$/)
+    assert.match(unready.err, /missing the output of .*: "person 4"$/)
   })
 
   test('gets the word of an incoming validator from its own node alone', async () => {
@@ -285,7 +285,7 @@ test('eras need newer rules, and these need everybody, or a word about who may s
     files.push(saved(`eras${person}.json`, (await sign(request, person, 'yes\nyes\nyes\n')).out))
   const few = await run(['validators', 'submit', request, ...files])
   assert.equal(few.code, 1)
-  assert.match(few.err, /requires protocol 2, but person 4 have not signed, .* --without/)
+  assert.match(few.err, /requires protocol 2, but "person 4" have not signed, .* --without/)
   const taken = await run(['validators', 'submit', request, ...files, '--without', 'person 4'])
   assert.equal(taken.code, 0, taken.err)
 })

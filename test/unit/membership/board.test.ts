@@ -3,14 +3,18 @@ import { test } from 'node:test'
 import { encodeSetChange, setOfGenesis } from '../../../src/codec/index.ts'
 import {
   approvalsPerValidator,
-  decodePublished,
+  budgetPerValidator,
   encodeSignature,
+  messagesOf,
+  rememberedIdsMax,
   RequestBoard,
 } from '../../../src/membership/board.ts'
 import { approve, signerOf, signReadiness } from '../../../src/membership/collect.ts'
 import { type RequestFile, requestFileOf } from '../../../src/membership/files.ts'
 import { progressOf } from '../../../src/membership/progress.ts'
 import { Random } from '../../../src/simulation/world/random.ts'
+import type { Hash } from '../../../src/types/index.ts'
+import { junkEntries } from '../../support/consortium/dishonest-proposer.ts'
 import { testSeed } from '../../support/seed.ts'
 import {
   aValidator,
@@ -39,7 +43,7 @@ const ready = (height: number, validator = 4, person = validator) =>
   )
 
 function boardOf(messages: readonly Uint8Array[], at = set): RequestBoard {
-  const board = new RequestBoard(genesis.hash, at)
+  const board = new RequestBoard(genesis, at)
   for (const data of messages) board.add(data)
   return board
 }
@@ -136,9 +140,64 @@ test('a change of the set closes every request, and a replay reopens none', () =
 })
 
 test("a node's list is not trusted: its hashes are recomputed, and forged signatures dropped", () => {
-  const listed = (data: Uint8Array) =>
-    decodePublished(genesis.hash, { state: 'open', data: Buffer.from(data).toString('base64') })
-  assert.deepEqual(listed(approval(joining, 1))?.file, joining)
-  assert.deepEqual(listed(approval(joining, 1, 2))?.signatures, [])
-  assert.equal(listed(new Uint8Array(9)), undefined)
+  const listed = (data: Uint8Array) => signersOn(boardOf(messagesOf(Buffer.from(data).toString('base64'))))
+  const signed = signedChange({ request: joining.request, genesisHash: genesis.hash, approvals: [0, 1] })
+  assert.deepEqual(listed(encodeSetChange(signed)), { [joining.hash]: [0, 1] })
+  assert.deepEqual([listed(approval(joining, 1, 2)), listed(new Uint8Array(9))], [{}, {}])
+})
+
+test('a request with hidden entries is not listed, and only its real signer is named', () => {
+  const padded = fileOf({ 0: 2, 4: 0 })
+  const board = boardOf([approval(padded, 3), approval(padded, 1, 9), approval(joining, 0)])
+  assert.deepEqual([signersOn(board), board.junkSigners], [{ [joining.hash]: [0] }, [3]])
+  board.moveTo({ ...set, number: 1 })
+  assert.deepEqual(board.junkSigners, [])
+})
+
+test('a synchronous chain has no requests', () => {
+  const board = new RequestBoard({ ...genesis, faultModel: 'synchronous' }, set)
+  board.add(approval(joining, 1))
+  assert.deepEqual([board.requests, board.junkSigners], [[], []])
+})
+
+test("copies of a signed message are not examined again, and a validator's budget limits only its own requests", () => {
+  const costing = (cost: number) =>
+    fileOf({}, { validators: [...set.validators, ...junkEntries(cost - 1, 0)] })
+  const large = approval(costing(budgetPerValidator - 4), 3)
+  const board = boardOf([large])
+  const { version } = board
+  board.add(large)
+  assert.equal(board.version, version)
+  const opens = (index: number, until: number) =>
+    board.add(approval(fileOf({ 0: 2 }, { until }), index)) !== undefined
+  assert.deepEqual(
+    [1, 2, 3, 4, 5].map((until) => opens(3, until)),
+    [true, true, true, true, false],
+  )
+  const spent = { version: board.version, seen: board.seenHashes.length }
+  assert.equal(opens(3, 6), false)
+  assert.deepEqual({ version: board.version, seen: board.seenHashes.length }, spent)
+  assert.deepEqual([opens(0, 7), opens(3, 7)], [true, true], 'signing an open request is free')
+  board.moveTo({ ...set, number: 1 })
+  assert(board.add(approval(fileOf({ 0: 2 }, { number: 2 }), 3)))
+})
+
+test('a short id is not enough once two texts have had it, even if one was evicted or superseded', () => {
+  const rivals = Array.from({ length: approvalsPerValidator }, (_, at) =>
+    fileOf({ 3: 2 }, { until: 20_000 + at }),
+  )
+  const board = boardOf([joining, ...rivals].map((file) => approval(file, 3)))
+  const twin = { ...joining, hash: joining.hash.slice(0, 20).padEnd(64, '0') as Hash }
+  assert.equal(joining.hash in signersOn(board), false)
+  board.moveTo({ ...set, number: 1 })
+  assert.deepEqual([board.needsWholeId(joining), board.needsWholeId(twin)], [false, true])
+  const restarted = new RequestBoard(genesis, set, [twin.hash])
+  restarted.add(approval(joining, 0))
+  assert.equal(restarted.needsWholeId(joining), true)
+})
+
+test('the remembered ids are bounded, and a forgotten one needs its whole hash', () => {
+  const others = Array.from({ length: rememberedIdsMax }, (_, at) => `${at}`.padEnd(64, 'f') as Hash)
+  const board = new RequestBoard(genesis, set, [joining.hash, ...others])
+  assert.deepEqual([board.seenHashes.length, board.needsWholeId(joining)], [rememberedIdsMax, true])
 })

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { setOfGenesis } from '../../../src/codec/index.ts'
-import { approve, collectSignatures, ownIndex, signReadiness } from '../../../src/membership/collect.ts'
+import { approve, collectSignatures, signReadiness } from '../../../src/membership/collect.ts'
 import { refusalOf } from '../../../src/membership/current-set.ts'
 import {
   isDamagedFile,
@@ -124,15 +124,9 @@ test('a signature of another request or by another key names its file', () => {
   assert.throws(() => collect([approve(file, 9, votingSeedOf(2))]), /not a valid signature of validator 9/)
 })
 
-test('the own place is that of the voting key', () => {
-  assert.equal(ownIndex(file, votingSeedOf(4)), 4)
-  assert.equal(ownIndex(file, votingSeedOf(9)), undefined)
-})
-
-test('a request of another chain, one that is late and one that is overtaken are refused', () => {
-  const now = { set, genesis, time: 5_000 }
+test('a request of another chain and one that is superseded are refused', () => {
+  const now = { set, genesis }
   assert.equal(refusalOf(file, now), undefined)
   assert.match(refusalOf(file, { ...now, genesis: genesisOf([2, 1]) }) ?? '', /chain with genesis/)
-  assert.match(refusalOf(file, { ...now, time: 10_001 }) ?? '', /has expired/)
   assert.match(refusalOf(file, { ...now, set: { ...set, number: 1 } }) ?? '', /superseded by change/)
 })

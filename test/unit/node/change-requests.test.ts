@@ -1,10 +1,12 @@
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
+import { setImmediate } from 'node:timers/promises'
 import type { LogMessage } from '../../../src/api/index.ts'
 import { setOfGenesis } from '../../../src/codec/index.ts'
 import { encodeSignature, idOf, requestsNamespace } from '../../../src/membership/board.ts'
 import { approve } from '../../../src/membership/collect.ts'
 import { requestFileOf } from '../../../src/membership/files.ts'
+import type { SavedRequests } from '../../../src/node/accounts/open-requests.ts'
 import { type ChangeRequestSources, ChangeRequests } from '../../../src/node/change-requests.ts'
 import type { PeerId } from '../../../src/types/index.ts'
 import { aValidator, genesisOf, requestFrom, votingSeedOf } from '../../support/set-changes.ts'
@@ -18,9 +20,18 @@ const approval = (index: number, file = joining, person = index) =>
   encodeSignature(file, approve(file, index, votingSeedOf(person)))
 
 /** A node of this person, on a chain with one message in each block. */
-function aNode(t: TestContext, person: number, stored: readonly Uint8Array[], firstHeight = 1) {
+function aNode(
+  t: TestContext,
+  person: number,
+  stored: readonly Uint8Array[],
+  firstHeight = 1,
+  saved: SavedRequests = { requests: [], seenHashes: [] },
+) {
   const blocks = [...stored]
-  const seen = { reads: 0, signed: [] as string[] }
+  const seen = { reads: 0, signed: [] as string[], saved, workMs: 0, restMs: 0 }
+  const denied = new Set<PeerId>()
+  /** Reading a message's data takes this long. */
+  const cost = { messageMs: 0 }
   const times = { block: 1_000, clock: 1_000 }
   const home: { waiting?: PeerId } = {}
   const sources: ChangeRequestSources = {
@@ -31,13 +42,32 @@ function aNode(t: TestContext, person: number, stored: readonly Uint8Array[], fi
       seen.reads += 1
       const page = namespace === requestsNamespace ? blocks.slice(low.height - 1, low.height - 1 + limit) : []
       const next = { height: low.height + page.length, index: 0 }
-      const messages = page.map((data) => ({ message: { data } }) as LogMessage)
+      const messages = page.map((data) => {
+        const message = {
+          get data() {
+            seen.workMs += cost.messageMs
+            return data
+          },
+        }
+        return { message } as LogMessage
+      })
       return { messages, next, isEnd: next.height > blocks.length, height: blocks.length }
     },
     firstHeight: () => firstHeight,
     tip: () => ({ height: blocks.length, time: times.block }),
     newestSet: () => set,
     nowMs: () => times.clock,
+    elapsedMs: () => seen.workMs + seen.restMs,
+    sleep(ms, signal) {
+      seen.restMs += ms
+      return setImmediate(undefined, { signal })
+    },
+    isDenied: (peer) => denied.has(peer),
+    incoming: { open: new Map() },
+    saved,
+    async save(requests) {
+      seen.saved = requests
+    },
     onSigned: (file) => seen.signed.push(idOf(file)),
     log: { warn: () => assert.fail('nothing fails') },
   }
@@ -48,6 +78,8 @@ function aNode(t: TestContext, person: number, stored: readonly Uint8Array[], fi
     seen,
     times,
     home,
+    denied,
+    cost,
     caughtUp: () => waitFor('every block is read', () => requests.view().height === blocks.length),
     actions: () => requests.awaiting().map(({ summary, action }) => `${action}: ${summary}`),
     finalize(data: Uint8Array, namespace = requestsNamespace) {
@@ -64,7 +96,7 @@ test('a request is found amid more junk than a page holds, and other blocks cost
   const node = aNode(t, 1, [...junk, approval(0), ...junk])
   assert.equal(node.requests.view().height, 0, 'it does not claim to have read them')
   await node.caughtUp()
-  assert.deepEqual(node.actions(), ['sign: add person 4'])
+  assert.deepEqual(node.actions(), ['sign: add "person 4"'])
   const { reads } = node.seen
   node.finalize(approval(1), 'orders')
   assert.deepEqual([node.requests.view().height, node.seen.reads], [2 * junk.length + 2, reads])
@@ -78,8 +110,8 @@ test('a request awaits those who have not signed, an incoming validator, and any
       node.finalize(data)
     await node.caughtUp()
   }
-  assert.deepEqual(signer.actions(), ['submit: remove person 3'])
-  assert.deepEqual(incoming.actions(), ['submit: add person 4'])
+  assert.deepEqual(signer.actions(), ['submit: remove "person 3"'])
+  assert.deepEqual(incoming.actions(), ['submit: add "person 4"'])
   assert.deepEqual(follower.actions(), [])
   assert.deepEqual([signer.seen.signed, follower.seen.signed], [[idOf(joining), idOf(leaving)], []])
 })
@@ -117,4 +149,51 @@ test('a request outlives the pruning of its first signature', async (t) => {
     node.requests.view().requests.map(({ signers }) => signers),
     [[2]],
   )
+})
+
+test('junk gets a quarter of the time, however long each message takes and however it is spread over blocks', async (t) => {
+  for (const messageMs of [1, 400]) {
+    const node = aNode(t, 1, Array(20).fill(new Uint8Array(9)))
+    node.cost.messageMs = messageMs
+    for (let block = 0; block < 5; block++) {
+      await node.caughtUp()
+      node.finalize(new Uint8Array(9))
+    }
+    await node.caughtUp()
+    await setImmediate()
+    assert.deepEqual([node.seen.workMs, node.seen.restMs], [25 * messageMs, 75 * messageMs])
+  }
+})
+
+test('signatures and seen ids survive a restart after their blocks are pruned', async (t) => {
+  const blocks = [approval(0), approval(2), new Uint8Array()]
+  const before = aNode(t, 1, blocks)
+  await waitFor('the requests are saved', () => before.seen.saved.requests.length > 0)
+  assert.deepEqual(before.seen.saved.seenHashes, [joining.hash])
+  const after = aNode(t, 1, blocks, 3, before.seen.saved)
+  await after.caughtUp()
+  assert.deepEqual(after.requests.view(), before.requests.view())
+})
+
+test("one validator's many requests come after another's, and none awaits anybody once it is denied", async (t) => {
+  const many = [1, 2, 3].map((at) =>
+    requestFileOf(genesis.hash, requestFrom(set, { 3: 2 }, { until: 9_000 + at })),
+  )
+  const node = aNode(t, 1, [...many.map((file) => approval(3, file)), approval(0, leaving), approval(2)])
+  await node.caughtUp()
+  const signers = () => node.requests.awaiting().map(({ signedBy }) => signedBy.at(-2))
+  assert.deepEqual(signers(), ['0', '2', '3', '3', '3'])
+  for (const person of [3, 4]) node.denied.add(aValidator(person).peerId)
+  assert.deepEqual(signers(), ['0'])
+})
+
+test("a request may have a quorum if only a denied validator's signature is missing", async (t) => {
+  const node = aNode(t, 1, [approval(0), approval(2)])
+  await node.caughtUp()
+  const mayHaveQuorum = () => node.requests.open().map((request) => request.mayHaveQuorum)
+  assert.deepEqual(mayHaveQuorum(), [false])
+  node.denied.add(aValidator(3).peerId)
+  assert.deepEqual(mayHaveQuorum(), [true])
+  node.times.clock = 10_001
+  assert.deepEqual(mayHaveQuorum(), [])
 })

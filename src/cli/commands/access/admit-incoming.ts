@@ -1,63 +1,47 @@
 // Has the signer's own node admit the incoming validators of a change request, so that they can catch up (protocol C10).
+import { incomingOf } from '../../../membership/difference.ts'
 import type { RequestFile, SignatureFile } from '../../../membership/files.ts'
+import { namesOf } from '../../../membership/names.ts'
 import { formatText, formatTime } from '../../format.ts'
+import { fetchRoute } from '../../node-routes.ts'
 import type { Terminal } from '../../terminal.ts'
+import type { OwnNode } from '../validators/own-node.ts'
 
 interface Signed {
-  /** The URL of the signer's node. */
-  readonly node: string
+  /** The signer's node. */
+  readonly own: OwnNode
   readonly file: RequestFile
   readonly signature: SignatureFile
   /** The signature goes on the chain, where its validator's nodes find it without being told. */
   readonly isPublished?: boolean
 }
 
-const timeoutMs = 10_000
-
-/** Never throws: the signature is valid either way, and a note says what is left to do. */
+/** An open node needs no admission, so nothing is printed there. It is told all the same, so that a later denial covers the
+ *  keys. Never throws: the signature is valid either way, and a note says what is left to do. */
 export async function admitIncoming(
-  { node, file, signature, isPublished }: Signed,
+  { own: { address: node, set, status }, file, signature, isPublished }: Signed,
   terminal: Pick<Terminal, 'note'>,
 ): Promise<void> {
-  if (signature.kind !== 'approval') return
-  const ask = async <Reply>(path: string, body?: object): Promise<Reply> => {
-    const post = body && {
-      method: 'POST',
-      headers: { 'content-type': 'application/json' },
-      body: JSON.stringify(body),
-    }
-    const reply = await fetch(`${node.replace(/\/$/, '')}${path}`, {
-      ...post,
-      signal: AbortSignal.timeout(timeoutMs),
-    })
-    const answer = (await reply.json()) as Reply & { readonly detail?: string }
-    if (reply.ok) return answer
-    throw new Error(reply.status === 404 ? 'Its release cannot do that.' : answer.detail)
+  const incoming = incomingOf(set, file.request)
+  if (signature.kind !== 'approval' || incoming.length === 0) return
+  const note = (text: string) => {
+    if (status.permissioned === true) terminal.note(formatText(text))
   }
-  const note = (text: string) => terminal.note(formatText(text))
-
   try {
-    const { permissioned, finalHeight } = await ask<{ permissioned?: boolean; finalHeight: number }>(
-      '/v1/status',
-    )
-    if (permissioned !== true) return
-    const { validators } = await ask<{ validators: readonly { power: number }[] }>(
-      `/v1/validators?height=${finalHeight + 2}`,
-    )
-    const incoming = file.request.validators.filter(
-      ({ power }, index) => power > 0 && !validators[index]?.power,
-    )
-    if (incoming.length === 0) return
-    const { admitted } = await ask<{ admitted: readonly string[] }>('/v1/operator/incoming', {
+    const reply = await fetchRoute(node, '/v1/operator/incoming', {
       request: Buffer.from(file.bytes).toString('base64'),
       signature: Buffer.from(signature.approval.signature).toString('hex'),
     })
-    for (const { name, peerId } of incoming)
+    const { admitted, detail } = (await reply.json()) as { admitted: readonly string[]; detail?: string }
+    if (!reply.ok) throw new Error(reply.status === 404 ? 'Its release cannot do that.' : detail)
+    for (const { index, validator } of incoming) {
+      const [who, { peerId }] = [namesOf(file.request, [index]), validator]
       note(
         admitted.includes(peerId)
-          ? `This node admits ${name || 'the incoming validator'} (${peerId}) until the request takes effect, or expires at ${formatTime(file.request.until)}.`
-          : `This node denies ${name || 'the incoming validator'}; to admit it, run "diseq access allow ${peerId}".`,
+          ? `This node admits ${who} (${peerId}) until the request takes effect, or expires at ${formatTime(file.request.until)}.`
+          : `This node denies ${who}; to admit it, run "diseq access allow ${peerId}".`,
       )
+    }
   } catch (error) {
     if (isPublished)
       return note(

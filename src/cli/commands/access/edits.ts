@@ -12,6 +12,7 @@ import { formatText } from '../../format.ts'
 import { requireHome } from '../../home-folder.ts'
 import { recordConfirmed, resolveOwner } from '../../owners.ts'
 import { editLists, type PeerLists } from '../../peer-lists.ts'
+import { incomingKeysOf, withAllRequests } from './incoming-keys.ts'
 import { allowNotes, denialNotes, removalNotes } from './notes.ts'
 import { meantPeer, type Peer, peerOf, peersOf, peerText } from './peer-names.ts'
 import { type Place, requireOwners, runningView, storedView } from './view.ts'
@@ -31,7 +32,7 @@ interface Edit {
   readonly description: string
   /** The key of the JSON output. */
   readonly result: 'denied' | 'allowed' | 'removed'
-  readonly sentence: (who: string) => string
+  readonly sentence: (peer: Peer) => string
   /** Whether the peer belongs on each list afterwards; unchanged if absent. */
   readonly placesOf: (peer: Peer, intent: Intent) => Partial<Record<keyof PeerLists, boolean>>
   /** @param before and `after` are the views around the change. */
@@ -43,14 +44,14 @@ export const edits = {
     description:
       'disconnect and refuse peers at once, even validators, with the nodes and accounts that they own',
     result: 'denied',
-    sentence: (who) => `Denied ${who}.`,
+    sentence: (peer) => `Denied ${whichKeys(peer)}${peerText(peer)}.`,
     placesOf: () => ({ denylist: true }),
     notesOf: denialNotes,
   },
   allow: {
     description: 'take peers off the denylist, or put them on the allowlist',
     result: 'allowed',
-    sentence: (who) => `Allowed ${who}.`,
+    sentence: (peer) => `Allowed ${peerText(peer)}.`,
     // The allowlist would outlast a validator's removal, and would lift an account's limits.
     placesOf: ({ peerId, reasons }, { owner, offline }) =>
       owner === undefined &&
@@ -66,7 +67,7 @@ export const edits = {
   remove: {
     description: 'take peers off the allowlist',
     result: 'removed',
-    sentence: (who) => `Removed ${who} from the allowlist.`,
+    sentence: (peer) => `Removed ${peerText(peer)} from the allowlist.`,
     placesOf: () => ({ allowlist: false }),
     notesOf: removalNotes,
   },
@@ -95,20 +96,23 @@ export async function change(
   const owner = of === undefined ? undefined : await resolveOwner(of, registryOf, terminal)
   // Only one key of a name can be allowed at a time, as another may be stolen.
   const peers = words.flatMap((word) => peersOf(word, view, edit !== edits.allow))
-  for (const peer of peers) {
-    const fault = peer.peerId === self ? "is this node's own peer id" : faultOf(edit, peer, view, owner)
-    if (fault !== undefined)
-      throw new UsageError(formatText(`nothing was changed, because ${peer.peerId} ${fault}`))
-  }
+  requireNoFault(peers, (peer) =>
+    peer.peerId === self ? "is this node's own peer id" : faultOf(edit, peer, view, owner),
+  )
   if (edit === edits.allow && !owner && view !== undefined)
     recordConfirmed(
       home,
       peers.map(({ peerId }) => ({ kind: 'peer', id: peerId })),
       view.setNumber,
     )
-  const wasListed = await writeLists(home, peers, edit, { owner, isStopped: running === undefined })
-  const applied =
-    running && (await appliedView(options, (each) => isApplied(each, peers, edit, owner)).catch(unlessSilent))
+  const apply = async (known: AccessView | undefined) => {
+    if (edit === edits.deny && known !== undefined) peers.push(...incomingKeysOf(peers, known, self))
+    const wasListed = await writeLists(home, peers, edit, { owner, isStopped: running === undefined })
+    const isDone = (each: AccessView) => isApplied(each, peers, edit, owner)
+    return { wasListed, applied: running && (await appliedView(options, isDone).catch(unlessSilent)) }
+  }
+  const { wasListed, applied: first } = await apply(view)
+  const applied = edit === edits.deny && first ? await denyLateKeys(first, peers, options, apply) : first
   const done = peers.filter(
     ({ peerId, reasons }) => edit !== edits.remove || wasListed.has(peerId) || reasons.includes('allowlist'),
   )
@@ -119,6 +123,26 @@ export async function change(
   if (running === undefined && edit === edits.allow && owner === undefined) terminal.note(offlineAllowNote)
   if (running !== undefined || isThere(processId))
     terminal.note('The node does not respond; check the result with "diseq access".')
+}
+
+/** Searches the blocks that the node has not, and denies the incoming keys in them too. That can take long during a flood, so
+ *  it follows the denial itself. */
+async function denyLateKeys(
+  view: AccessView,
+  denied: readonly Peer[],
+  { node }: Place,
+  deny: (view: AccessView) => Promise<{ readonly applied: AccessView | undefined }>,
+): Promise<AccessView | undefined> {
+  if (!denied.some(({ reasons }) => reasons.includes('validator'))) return view
+  const complete = await withAllRequests(view, node)
+  const { applied } = await deny(complete)
+  return applied && { ...applied, requests: complete.requests, hasAllRequests: complete.hasAllRequests }
+}
+
+/** A name can stand for several keys, so the output says which is which. */
+function whichKeys({ reasons }: Peer): string {
+  if (reasons.includes('incoming')) return 'the incoming keys of '
+  return reasons.includes('former-validator') ? 'the former keys of ' : ''
 }
 
 /** A node that stalls, before or after the change, reads the lists when it resumes. */
@@ -140,8 +164,17 @@ function jsonOf({ result }: Edit, done: readonly Peer[]): string {
 
 function sentencesOf({ sentence }: Edit, peers: readonly Peer[], done: readonly Peer[]): string[] {
   return peers.map((peer) =>
-    formatText(done.includes(peer) ? sentence(peerText(peer)) : `${peerText(peer)} is not on the allowlist.`),
+    formatText(done.includes(peer) ? sentence(peer) : `${peerText(peer)} is not on the allowlist.`),
   )
+}
+
+/** @throws UsageError for the first peer that has a fault. */
+function requireNoFault(peers: readonly Peer[], faultOfPeer: (peer: Peer) => string | undefined): void {
+  for (const peer of peers) {
+    const fault = faultOfPeer(peer)
+    if (fault !== undefined)
+      throw new UsageError(formatText(`nothing was changed, because ${peer.peerId} ${fault}`))
+  }
 }
 
 /** Why the edit would not do what the operator expects. */

@@ -1,17 +1,19 @@
 // What an edit of the lists has left undone.
 import type { AccessView } from '../../../node/status/access-view.ts'
+import { irrevocableRequestsText } from '../../../node/status/permissions-view.ts'
+import { shellWord } from '../../format.ts'
 import { ownerText } from '../../owners.ts'
 import { meantPeer, type Peer, peerOf, peerText } from './peer-names.ts'
 
 export function denialNotes(denied: readonly Peer[], before: AccessView, after: AccessView): string[] {
   const validators = denied.filter(({ reasons }) => reasons.includes('validator'))
-  const isKnown = ({ peerId }: Peer) =>
-    [...before.peers, ...before.refusedPeers].some((peer) => peer.peerId === peerId)
+  const isKnown = ({ peerId, reasons }: Peer) =>
+    reasons.length > 0 || [...before.peers, ...before.refusedPeers].some((peer) => peer.peerId === peerId)
   const rotated = validators.filter(({ name }) =>
     denied.some((other) => other.name === name && other.reasons.includes('former-validator')),
   )
-  const ended = entriesOf(after).filter(({ owner }) => owner?.state === 'denied')
-  const remaining = entriesOf(after).filter(({ owner, hasAccess }) => !owner && hasAccess)
+  const ended = entriesOf(after, denied).filter(({ owner }) => owner?.state === 'denied')
+  const remaining = entriesOf(after, denied).filter(({ owner, hasAccess }) => !owner && hasAccess)
   const listOf = (entries: readonly { readonly text: string }[]) => entries.map(({ text }) => text).join(', ')
   return [
     ...denied
@@ -25,6 +27,7 @@ export function denialNotes(denied: readonly Peer[], before: AccessView, after: 
       ({ name, peerId }) =>
         `This includes the present keys of ${name}. If you meant only the earlier ones, run "diseq access allow ${peerId}".`,
     ),
+    ...requestNotes(denied, before, after),
     after.anonymousPeers.reads.length > 0
       ? 'This node is not permissioned, so a denied peer can return under a new peer id.'
       : 'A denied peer can still read and write through any node that has not denied it.',
@@ -35,6 +38,34 @@ export function denialNotes(denied: readonly Peer[], before: AccessView, after: 
           `These still have access: ${listOf(remaining)}. Remove any that are stolen or belong to an expelled operator.`,
         ]),
   ]
+}
+
+/** Says what a denial means for the open change requests. */
+function requestNotes(denied: readonly Peer[], before: AccessView, after: AccessView): string[] {
+  const validator = denied.find(({ reasons }) => reasons.includes('validator'))
+  const incoming = denied
+    .flatMap(({ peerId, reasons }) => (reasons.includes('incoming') ? peerId : []))
+    .join(' ')
+  const irrevocable = irrevocableRequestsText(after.requests, (id) =>
+    denied.some(({ peerId }) => peerId === id),
+  )
+  const supersede =
+    validator === undefined
+      ? 'Any other change supersedes it'
+      : `Supersede it now, with "diseq validators propose --remove ${shellWord(validator.name || 'INDEX')} --publish", or with a request that replaces those keys by others`
+  const notes = []
+  if (irrevocable !== undefined)
+    notes.push(`Warning: ${irrevocable}. ${supersede}. If it takes effect first, its keys stay denied.`)
+  if (validator === undefined) return notes
+  if (incoming !== '')
+    notes.push(
+      `A node that does not know the request needs "diseq access deny ${incoming}". If these keys are honest, as when they replace stolen ones, run "diseq access allow" with their id.`,
+    )
+  if (!before.hasAllRequests && !after.hasAllRequests)
+    notes.push(
+      'This node may not know every open change request. If "diseq access" at another node shows denied incoming keys, deny them here too.',
+    )
+  return notes
 }
 
 export function allowNotes(allowed: readonly Peer[], before: AccessView, after: AccessView): string[] {
@@ -67,11 +98,16 @@ export function removalNotes(removed: readonly Peer[], _before: AccessView, afte
     )
 }
 
-/** Every account, and every peer but the validators. */
-function entriesOf({ peers, accounts }: AccessView) {
+/** Lists every account, and every peer but the validators. It leaves out the former keys of other validators, such as those
+ *  from before a rotation, because their access ends by itself within ten minutes. */
+function entriesOf({ peers, accounts }: AccessView, denied: readonly Peer[]) {
   return [
     ...peers
       .filter(({ reasons }) => !reasons.includes('validator'))
+      .filter(
+        ({ reasons, name }) =>
+          reasons.join() !== 'former-validator' || denied.some((peer) => peer.name === name),
+      )
       .map((peer) => ({
         text: `peer ${peerText(peer)}`,
         owner: peer.owner,

@@ -1,6 +1,7 @@
 // Finds the peers that the arguments of `diseq access` mean.
 import { peerIds } from '../../../home/option-types.ts'
 import { editDistance } from '../../../util/spelling.ts'
+import { nameText } from '../../../membership/names.ts'
 import type { AccessView } from '../../../node/status/access-view.ts'
 import { UsageError } from '../../errors.ts'
 
@@ -20,7 +21,7 @@ export function peersOf(word: string, view: AccessView | undefined, takesAllOfNa
     throw new UsageError(`${word}: pass the peer id alone; --of names its owner`)
   if (view === undefined) throw new UsageError(`${word}: not a peer id, and this home's names cannot be read`)
   const namesakes = view.peers.filter(({ name }) => name === word)
-  // During a rotation, the name means the keys that are being replaced.
+  // During a rotation, the name means the keys that are being replaced. A denial adds the others (incoming-keys.ts).
   const present = namesakes.filter(({ reasons }) => !reasons.includes('incoming'))
   const named = present.length > 0 ? present : namesakes
   if (named.length === 0) throw new UsageError(`${word}: not a peer id, nor a peer's name in "diseq access"`)
@@ -36,7 +37,7 @@ export function peerOf(id: string, view: AccessView | undefined): Peer {
 }
 
 export function peerText({ name, peerId }: Pick<Peer, 'name' | 'peerId'>): string {
-  return name === null ? peerId : `${name} (${peerId})`
+  return name === null ? peerId : `${nameText(name)} (${peerId})`
 }
 
 /** The known peer of which an unknown id must be a mistyped copy. */

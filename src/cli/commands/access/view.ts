@@ -5,6 +5,7 @@ import { peerIdOfHome } from '../../../home/keys.ts'
 import { isThere } from '../../../home/text.ts'
 import type { AccessView } from '../../../node/status/access-view.ts'
 import { Failure } from '../../errors.ts'
+import { fetchRoute } from '../../node-routes.ts'
 
 export interface Place {
   readonly home: string
@@ -15,18 +16,17 @@ const timeoutMs = 10_000
 
 /** A node of release 0.7.0 or older reports no validators here. @throws ClientError if the node does not respond. */
 export async function runningView({ home, node }: Place): Promise<AccessView> {
-  const { peerId } = await new Client({ nodes: [node], timeoutMs, busyTimeoutMs: 0 }).status()
+  const { peerId, isReady } = await new Client({ nodes: [node], timeoutMs, busyTimeoutMs: 0 }).status()
   if (peerId !== peerIdOfHome(home))
     throw new Failure(`${node}: the node at this address does not belong to ${home}`)
-  const reply = await fetch(`${node.replace(/\/$/, '')}/v1/operator/access`, {
-    signal: AbortSignal.timeout(timeoutMs),
-  }).catch((cause: unknown) => {
+  const reply = await fetchRoute(node, '/v1/operator/access').catch((cause: unknown) => {
     throw new ClientError('unreachable', `${node}: the node has stopped responding`, { node, cause })
   })
   if (reply.ok) {
     const view = (await reply.json()) as AccessView
-    const { setNumber = 0, validators = [], unowned = [] } = view
-    return { ...view, setNumber, validators, unowned }
+    const { setNumber = 0, validators = [], unowned = [], requests = [], hasAllRequests = false } = view
+    // A node that is not ready may lack blocks, and so the requests in them.
+    return { ...view, setNumber, validators, unowned, requests, hasAllRequests: hasAllRequests && isReady }
   }
   await reply.body?.cancel()
   throw new Failure(

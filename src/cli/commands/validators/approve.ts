@@ -1,12 +1,12 @@
 // Signs a change request with a home's voting key, once the operator has reviewed it.
-import { readVotingKeys } from '../../../home/keys.ts'
 import { approve } from '../../../membership/collect.ts'
 import type { RequestFile, SignatureFile } from '../../../membership/files.ts'
 import { Failure, UsageError } from '../../errors.ts'
 import type { Terminal } from '../../terminal.ts'
 import { admitIncoming } from '../access/admit-incoming.ts'
-import { type OwnNode, ownIndexOf } from './own-node.ts'
+import type { OwnNode } from './own-node.ts'
 import { confirmChange, reviewChange } from './review.ts'
+import { requireOwnKey } from './signatures.ts'
 
 export interface SignOptions {
   readonly node: string
@@ -21,8 +21,7 @@ export async function approveChange(
   { home, yes, isPublished = false }: SignOptions & { readonly isPublished?: boolean },
   terminal: Terminal,
 ): Promise<SignatureFile> {
-  const { votingSeed } = readVotingKeys(home)
-  const index = ownIndexOf(file, votingSeed, home)
+  const { index, votingSeed } = requireOwnKey(file, own, home)
   if (own.set.validators[index]?.power === 0 && file.request.validators[index]?.power === 0)
     throw new UsageError(`${home}: this key no longer belongs to a validator`)
   if ((own.set.validators[index]?.power ?? 0) === 0)
@@ -32,6 +31,6 @@ export async function approveChange(
   if (yes === true) await reviewChange(file, own, terminal)
   else if (!(await confirmChange(file, own, terminal))) throw new Failure('not signed')
   const signature = approve(file, index, votingSeed)
-  await admitIncoming({ node: own.address, file, signature, isPublished }, terminal)
+  await admitIncoming({ own, file, signature, isPublished }, terminal)
   return signature
 }

@@ -1,12 +1,14 @@
 // What a change of voting powers breaks: the tolerance of single failures, guards, contracts on Ethereum, and sealed
 // messages.
 import { type AttestersReply, ClientError } from '../../../client/index.ts'
-import { indispensable, setThresholdsOf } from '../../../membership/difference.ts'
+import { beneficiariesOf, indispensable, setThresholdsOf } from '../../../membership/difference.ts'
 import type { RequestFile } from '../../../membership/files.ts'
+import { nameText } from '../../../membership/names.ts'
 import { rotationsOf } from '../../../membership/succession.ts'
+import type { AccessView } from '../../../node/status/access-view.ts'
 import { committeeOf } from '../../../sealed/scheme.ts'
 import type { FaultModel, SetPlan, Validator, ValidatorIndex, ValidatorSet } from '../../../types/index.ts'
-import { formatText } from '../../format.ts'
+import { optionalDetails } from '../../node-routes.ts'
 import { incomingGuardWarnings } from './incoming-guards.ts'
 import type { OwnNode } from './own-node.ts'
 
@@ -34,11 +36,26 @@ export async function consequencesOf(file: RequestFile, own: OwnNode): Promise<s
   const mayHaveLists = status.attests === true || peers.some(({ validator }) => validator !== null)
   const kept = mayHaveLists ? await client.attesters().catch(ignoreRefusal) : undefined
   return [
+    ...(await deniedKeyWarnings(file, own)),
     ...rotationNotes(set.validators, file.request.validators),
     ...haltWarnings(change),
     ...incomingGuardWarnings(file, own, nodes),
     ...attesterWarnings(change, { kept, nodes }),
     ...sealedWarnings(change),
+  ]
+}
+
+/** A signature cannot be taken back, so an operator must know that it would undo a denial. */
+async function deniedKeyWarnings({ request }: RequestFile, { set, address }: OwnNode): Promise<string[]> {
+  const beneficiaries = beneficiariesOf(set, request)
+  if (beneficiaries.length === 0) return []
+  const { peers = [] } = await optionalDetails<AccessView>(address, '/v1/operator/access')
+  const denied = beneficiaries.filter(({ peerId }) =>
+    peers.some((peer) => peer.peerId === peerId && peer.reasons.includes('denylist')),
+  )
+  if (denied.length === 0) return []
+  return [
+    `Warning: this request gives voting power to keys that this node denies, those of ${namesOf(denied, ', ')}.`,
   ]
 }
 
@@ -51,7 +68,7 @@ function ignoreRefusal(error: unknown): undefined {
 function rotationNotes(before: readonly Validator[], after: readonly Validator[]): string[] {
   return [...rotationsOf(before, after).values()].map(
     (index) =>
-      `Note: this rotates the keys of ${formatText(after[index]?.name ?? '')}, so the nodes and accounts that it owns stay admitted. If the new keys are another company's, they need another name.`,
+      `Note: this rotates the keys of ${nameText(after[index]?.name ?? '')}, so the nodes and accounts that it owns stay admitted. If the new keys are another company's, they need another name.`,
   )
 }
 
@@ -126,5 +143,5 @@ function sumOf(validators: readonly Validator[]): number {
 }
 
 function namesOf(validators: readonly Validator[], separator: string): string {
-  return validators.map(({ name, peerId }) => formatText(name || peerId)).join(separator)
+  return validators.map(({ name, peerId }) => (name ? nameText(name) : peerId)).join(separator)
 }

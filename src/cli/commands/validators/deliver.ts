@@ -7,11 +7,12 @@ import {
   type SignatureWithSource,
   validatorsNamespace,
 } from '../../../membership/collect.ts'
+import { incomingOf } from '../../../membership/difference.ts'
 import type { RequestFile } from '../../../membership/files.ts'
+import { namesOf } from '../../../membership/names.ts'
 import { findValidator } from '../../../membership/propose.ts'
 import type { SetChange, ValidatorIndex } from '../../../types/index.ts'
 import { Failure } from '../../errors.ts'
-import { formatText } from '../../format.ts'
 import { useTokenOfHome } from '../../home-node.ts'
 import { retryWhileLagging } from '../../lagging-node.ts'
 import type { Terminal } from '../../terminal.ts'
@@ -45,10 +46,8 @@ export async function deliver(delivery: Delivery): Promise<number> {
   const { set, genesis } = own
   const collected = collectSignatures({ request: file, found, set, faultModel: genesis.faultModel })
   const { power, needed, unsigned, unready } = collected
-  const nameOf = (index: ValidatorIndex) =>
-    formatText(file.request.validators[index]?.name || `validator ${index}`)
   if (power < needed) {
-    const who = unsigned.map(nameOf).join(', ')
+    const who = namesOf(file.request, unsigned)
     throw new Failure(`${path}: only ${power} of the required ${needed} voting power has signed; ask ${who}`)
   }
   requireForNewRules({
@@ -60,7 +59,7 @@ export async function deliver(delivery: Delivery): Promise<number> {
   })
   if (unready.length > 0)
     throw new Failure(
-      `${path}: missing the output of "diseq validators ready" from these incoming validators: ${unready.map(nameOf).join(', ')}`,
+      `${path}: missing the output of "diseq validators ready" from these incoming validators: ${namesOf(file.request, unready)}`,
     )
   const endNotes = reportUnready([own.address], terminal)
   try {
@@ -90,12 +89,12 @@ function requireForNewRules({
   readonly without: readonly string[]
   readonly unsigned: readonly ValidatorIndex[]
 }): void {
-  const { protocol, validators } = file.request
+  const { protocol } = file.request
   if (protocol === set.protocol) return
   const left = new Set(without.map((who) => findValidator(set.validators, who)))
   const missing = unsigned.filter((index) => !left.has(index))
   if (missing.length === 0) return
-  const who = missing.map((index) => formatText(validators[index]?.name || `validator ${index}`)).join(', ')
+  const who = namesOf(file.request, missing)
   throw new Failure(
     `${path}: requires protocol ${protocol}, but ${who} have not signed, so their nodes may not support it and would halt; ask them to sign, or list them in --without`,
   )
@@ -118,9 +117,8 @@ async function waitForIncoming(delivery: Delivery, { ready }: SetChange): Promis
     ...without.map((who) => findValidator(validators, who)),
     ...running.map(({ validator }) => validator),
   ])
-  const incoming = validators.filter(
-    ({ power, peerId }, index) =>
-      power > 0 && (set.validators[index]?.power ?? 0) === 0 && !left.has(index) && peerId !== status.peerId,
+  const incoming = incomingOf(set, file.request).filter(
+    ({ index, validator }) => !left.has(index) && validator.peerId !== status.peerId,
   )
   if (incoming.length === 0) return
   const hint =
@@ -130,9 +128,9 @@ async function waitForIncoming(delivery: Delivery, { ready }: SetChange): Promis
   const startedAt = performance.now()
   for (let isReported = false; ; ) {
     const connected = new Set((await client.peers()).map(({ peerId }) => peerId))
-    const missing = incoming.filter(({ peerId }) => !connected.has(peerId))
+    const missing = incoming.flatMap(({ index, validator }) => (connected.has(validator.peerId) ? [] : index))
     if (missing.length === 0) return
-    const who = missing.map(({ name, peerId }) => formatText(name || peerId)).join(', ')
+    const who = namesOf(file.request, missing)
     const waitedMs = performance.now() - startedAt
     if (waitedMs > incomingMaxMs)
       throw new Failure(
@@ -203,13 +201,13 @@ async function untilTaken(options: {
 /** Names the validators of the new set that are not signing, as seen by this node. */
 async function whoIsMissing(file: RequestFile, { client }: OwnNode): Promise<string> {
   const { validators = [] } = (await client.validators()) ?? {}
-  const names = validators
+  const missing = validators
     .filter(({ index, power }) => power > 0 && !isOutgoing(file, index))
     .filter(({ signing }) => signing?.isSigning === false && signing.code !== 'unknown')
-    .map(({ index, name }) => formatText(name || `validator ${index}`))
-  return names.length === 0
+    .map(({ index }) => index)
+  return missing.length === 0
     ? 'too few of the new validators responded in time'
-    : `the new validators lack a quorum without ${names.join(', ')}`
+    : `the new validators lack a quorum without ${namesOf(file.request, missing)}`
 }
 
 export async function reportEffect(

@@ -2,9 +2,10 @@
 // without them opens the whole network.
 import type { NodeStatus } from '../../../client/index.ts'
 import { isClosedChain } from '../../../home/closed.ts'
+import { incomingOf } from '../../../membership/difference.ts'
 import type { RequestFile } from '../../../membership/files.ts'
+import { nameText } from '../../../membership/names.ts'
 import type { PeerId, Validator } from '../../../types/index.ts'
-import { formatText } from '../../format.ts'
 import type { OwnNode } from './own-node.ts'
 
 type Guards = NonNullable<NodeStatus['guards']>
@@ -22,9 +23,7 @@ export function incomingGuardWarnings(
   { set, status }: OwnNode,
   nodes: readonly Pick<NodeStatus, 'peerId' | 'guards'>[],
 ): string[] {
-  const incoming = file.request.validators.filter(
-    ({ power }, index) => power > 0 && (set.validators[index]?.power ?? 0) === 0,
-  )
+  const incoming = incomingOf(set, file.request).map(({ validator }) => validator)
   const seen = new Map(nodes.map(({ peerId, guards }) => [peerId, guards]))
   const present = set.validators.filter(({ power }) => power > 0)
   // On a closed chain, a node is closed unless told otherwise, so one that is out of sight needs no note.
@@ -44,7 +43,7 @@ export function guardWarnings({
 }): string[] {
   const usual = names.filter((guard) => present.some(({ peerId }) => seen.get(peerId)?.[guard] === true))
   return incoming.flatMap(({ peerId, name }) => {
-    const who = `the node of ${formatText(name || peerId)}`
+    const who = `the node of ${name ? nameText(name) : peerId}`
     const guards = seen.get(peerId)
     if (guards === undefined && usual.length > 0)
       return `Note: this node cannot see whether ${who} has the others' guards (${usual.join(', ')}). "propose" checks that at a node that is connected to it.`

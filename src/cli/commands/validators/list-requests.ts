@@ -1,13 +1,15 @@
 // `diseq validators requests`: the change requests on the chain, each with its review, its signers and what it needs.
-import { idDigits, idOf, type PublishedRequest } from '../../../membership/board.ts'
+import { idOf } from '../../../membership/board.ts'
+import { approversOf } from '../../../membership/collect.ts'
 import { requestToJson } from '../../../membership/files.ts'
+import { namesOf } from '../../../membership/names.ts'
 import { progressOf, summaryOf } from '../../../membership/progress.ts'
 import { UsageError } from '../../errors.ts'
-import { formatText, table } from '../../format.ts'
+import { table } from '../../format.ts'
 import { retryWhileLagging } from '../../lagging-node.ts'
 import type { Terminal } from '../../terminal.ts'
 import { chainContextOf, expiryOf, type OwnNode } from './own-node.ts'
-import { findRequest, idIn, namesOf, needsText, readBoard } from './published.ts'
+import { type FoundRequest, findRequest, idIn, needsText, readBoard, shortIdNotes } from './published.ts'
 import { reviewChange } from './review.ts'
 
 export interface ListOptions {
@@ -23,23 +25,21 @@ export async function listRequests(
 ): Promise<void> {
   const id = given === undefined ? undefined : idIn(given)
   if (id === undefined && (given !== undefined || options.export))
-    throw new UsageError(`expected a request id of ${idDigits} hex digits`)
+    throw new UsageError('expected a request id, as "diseq validators requests" lists them')
   const one = id === undefined ? undefined : await findRequest(id, options, terminal)
   if (one !== undefined && options.export) return terminal.print(requestToJson(one.file))
   const { own, requests } = one
     ? { own: one.own, requests: [one] }
     : await retryWhileLagging(options.node, terminal, () => readBoard(options.node))
-  const current = requests.filter(({ file }) => file.request.number === own.set.number + 1)
-  const open = current.filter(({ file }) => expiryOf(file, own) === undefined)
+  const open = requests.filter(({ file }) => expiryOf(file, own) === undefined)
   if (options.json) terminal.print(JSON.stringify({ requests: open.map((request) => jsonOf(request, own)) }))
   else if (open.length === 0) terminal.print('No change request is open.')
   else for (const request of open) await show(request, own, terminal)
   if (open.length > 1)
     terminal.note('These requests are rivals: the first to take effect supersedes the others.')
-  for (const { file } of current) {
+  for (const { file } of requests) {
     const expiry = expiryOf(file, own)
-    if (expiry !== undefined)
-      terminal.note(`${idOf(file)} (${formatText(summaryOf(file.request, chainContextOf(own)))}): ${expiry}.`)
+    if (expiry !== undefined) terminal.note(`${idOf(file)} (${summaryOf(file.request, own.set)}): ${expiry}.`)
   }
   const { firstHeight = 1 } = own.status
   if (firstHeight > own.setFrom)
@@ -48,13 +48,14 @@ export async function listRequests(
     )
 }
 
-async function show({ file, signatures }: PublishedRequest, own: OwnNode, terminal: Terminal): Promise<void> {
+async function show(
+  { file, signatures }: Omit<FoundRequest, 'own'>,
+  own: OwnNode,
+  terminal: Terminal,
+): Promise<void> {
   const progress = progressOf(file, signatures, chainContextOf(own))
-  const signers = namesOf(
-    file,
-    progress.change.approvals.map(({ validator }) => validator),
-  )
-  terminal.print(`${idOf(file)}  ${formatText(summaryOf(file.request, chainContextOf(own)))}`)
+  const signers = namesOf(file.request, approversOf(progress))
+  terminal.print(`${idOf(file)}  ${summaryOf(file.request, own.set)}`)
   await reviewChange(file, own, { ...terminal, note: (line) => terminal.print(line) })
   terminal.print(
     table([
@@ -62,18 +63,19 @@ async function show({ file, signatures }: PublishedRequest, own: OwnNode, termin
       ['needs', needsText(file, progress)],
     ]),
   )
+  for (const note of shortIdNotes(file, own)) terminal.print(note)
   terminal.print('')
 }
 
-function jsonOf({ file, signatures }: PublishedRequest, own: OwnNode): object {
+function jsonOf({ file, signatures }: Omit<FoundRequest, 'own'>, own: OwnNode): object {
   const progress = progressOf(file, signatures, chainContextOf(own))
   const named = (indexes: readonly number[]) =>
     indexes.map((index) => ({ index, name: file.request.validators[index]?.name }))
   return {
     id: idOf(file),
-    summary: summaryOf(file.request, chainContextOf(own)),
+    summary: summaryOf(file.request, own.set),
     until: file.request.until,
-    signers: named(progress.change.approvals.map(({ validator }) => validator)),
+    signers: named(approversOf(progress)),
     unsigned: named(progress.unsigned),
     unready: named(progress.unready),
     power: progress.power,

@@ -1,10 +1,16 @@
 // The `diseq validators` commands for a request that travels on the chain. The last signature submits it.
 import { setTimeout as sleep } from 'node:timers/promises'
 import { waitingPeerId } from '../../../home/key-rotation.ts'
-import { readVotingKeys } from '../../../home/keys.ts'
 import { approvalsPerValidator, idOf } from '../../../membership/board.ts'
-import { type SignatureWithSource, requireSigned, signerOf } from '../../../membership/collect.ts'
+import {
+  approversOf,
+  type SignatureWithSource,
+  requireSigned,
+  signerOf,
+} from '../../../membership/collect.ts'
+import { incomingOf } from '../../../membership/difference.ts'
 import type { RequestFile, SignatureFile } from '../../../membership/files.ts'
+import { namesOf } from '../../../membership/names.ts'
 import { awaitsKeysOf, progressOf, type RequestProgress } from '../../../membership/progress.ts'
 import { Failure, UsageError } from '../../errors.ts'
 import { retryWhileLagging } from '../../lagging-node.ts'
@@ -16,21 +22,22 @@ import {
   askOwnNode,
   chainContextOf,
   type OwnNode,
-  ownIndexOf,
   readRequest,
   requirePossible,
 } from './own-node.ts'
 import {
-  type Found,
+  askForRequests,
+  type FoundRequest,
   findRequest,
   idIn,
-  namesOf,
   needsText,
   publishSignatures,
   readBoard,
   requireVotingKey,
+  shortIdNotes,
 } from './published.ts'
-import { confirmReadiness, readSignatures, requireConfirmedBlocks } from './signatures.ts'
+import { reviewChange } from './review.ts'
+import { confirmReadiness, readSignatures, requireConfirmedBlocks, requireOwnKey } from './signatures.ts'
 
 interface Options {
   readonly node: string
@@ -58,7 +65,7 @@ export async function publishProposal(
   options: SignOptions,
   terminal: Terminal,
 ): Promise<void> {
-  await retryWhileLagging(options.node, terminal, () => readBoard(options.node))
+  await retryWhileLagging(options.node, terminal, () => askForRequests(options.node))
   const signature = await approveChange(file, own, { ...options, isPublished: true }, terminal)
   await publishSignatures(file, [signature], own)
   if (!options.json) terminal.print(idOf(file))
@@ -80,7 +87,8 @@ export function signPublished(id: string, options: SignOptions, terminal: Termin
 export function publishReadiness(id: string, options: SignOptions, terminal: Terminal): Promise<void> {
   return report(options, terminal, async (terminal) => {
     const { file, own } = await findRequest(id, options, terminal)
-    const signature = await readinessFor(file, options, terminal)
+    const signature = await readinessSigner(file, own, options.home, terminal)()
+    await reviewChange(file, own, terminal)
     await publishSignatures(file, [signature], own)
     return await continueAfter(file, [signature], options, terminal)
   })
@@ -101,7 +109,7 @@ export function publishFiles(
     const file = id === undefined ? readRequest(request) : (await findRequest(id, options, terminal)).file
     for (const { source, file: signature } of found) requireSigned(file, signature, source)
     const own = await retryWhileLagging(options.node, terminal, async () => {
-      const { own } = await readBoard(options.node)
+      const { own } = await askForRequests(options.node)
       requirePossible(request, file, own)
       return own
     })
@@ -122,25 +130,26 @@ export function submitPublished(
   const mailed = readSignatures(paths, terminal)
   const deadline = performance.now() + takenMaxMs
   return report(options, terminal, async (terminal) => {
-    for (let reported = ''; ; await sleep(pollMs)) {
-      const request = await findRequest(id, { ...options, waitMaxMs: takenMaxMs }, terminal)
-      const { file, own } = request
-      for (const { source, file: signature } of mailed) requireSigned(file, signature, source)
-      const index = file.request.validators.findIndex(
-        ({ peerId, power }, at) =>
-          peerId === own.status.peerId && power > 0 && !own.set.validators[at]?.power,
-      )
-      const { home } = options
+    const find = (wanted: string) => findRequest(wanted, { ...options, waitMaxMs: takenMaxMs }, terminal)
+    let request = await find(id)
+    const { file } = request
+    for (const { source, file: signature } of mailed) requireSigned(file, signature, source)
+    const { home } = options
+    const index = ownIncomingIndex(request)
+    const isIncoming = index !== undefined && home !== undefined
+    const confirm = isIncoming && readinessSigner(file, request.own, home, terminal)
+    // Later searches use the whole id, because a short one could come to mean another request during the wait.
+    for (let reported = ''; ; request = await sleep(pollMs).then(() => find(idOf(file)))) {
+      const { own } = request
       const progress = progressOf(
         file,
         [...request.signatures, ...mailed.map(({ file }) => file)],
         chainContextOf(own),
       )
-      const isIncoming = index >= 0 && home !== undefined
-      const others = progress.unready.filter((each) => !isIncoming || each !== index)
+      const others = progress.unready.filter((each) => !confirm || each !== index)
       const isSigned = progress.power >= progress.needed
       if (isSigned && others.length === 0) {
-        const ready = isIncoming ? [await readinessFor(file, { ...options, home }, terminal)] : []
+        const ready = confirm ? [await confirm()] : []
         return await submit(
           { ...request, signatures: [...request.signatures, ...ready] },
           mailed,
@@ -150,15 +159,20 @@ export function submitPublished(
       }
       const needs = needsText(file, { ...progress, unready: others })
       requireSwitchedKeys(file, progress, home)
-      if (!isIncoming || performance.now() > deadline) throw new Failure(`${id}: it still needs ${needs}`)
+      if (!confirm || performance.now() > deadline) throw new Failure(`${id}: it still needs ${needs}`)
       // The other incoming validators wait for this one in turn.
-      if (isSigned && progress.unready.includes(index))
-        await publishSignatures(file, [await readinessFor(file, { ...options, home }, terminal)], own)
+      if (isSigned && others.length < progress.unready.length)
+        await publishSignatures(file, [await confirm()], own)
       if (needs !== reported)
         terminal.note(`Waiting for up to ten minutes: the request still needs ${needs}.`)
       reported = needs
     }
   })
+}
+
+/** Returns the index of the operator's node among a request's incoming validators; undefined if it is not one of them. */
+function ownIncomingIndex({ file, own: { set, status } }: FoundRequest): number | undefined {
+  return incomingOf(set, file.request).find(({ validator }) => validator.peerId === status.peerId)?.index
 }
 
 /** @throws Failure if a signed request waits for keys that this home has generated, but does not use yet. */
@@ -179,40 +193,38 @@ async function continueAfter(
 ): Promise<Outcome> {
   const id = idOf(file)
   const request = await retryWhileLagging(options.node, terminal, async () => {
-    const { own, requests } = await readBoard(options.node)
+    const { own, requests } = await readBoard(options.node, id)
     requirePossible(id, file, own)
-    const signatures = requests.find((each) => each.file.hash === file.hash)?.signatures ?? []
-    return { id, own, file, signatures }
+    return { own, file, signatures: requests[0]?.signatures ?? [] }
   })
   const counted = new Set(request.signatures.map(signerOf))
   const ignored = published.map(signerOf).filter((signer) => !counted.has(signer))
   if (ignored.length > 0)
     throw new Failure(
-      `${id}: the signature of ${namesOf(file, ignored)} does not count. A request needs a current validator's approval, and of each validator only the ${approvalsPerValidator} that expire last count; propose it with more --days, or use files`,
+      `${id}: the signature of ${namesOf(file.request, ignored)} does not count. A request needs a current validator's approval, and of each validator only the ${approvalsPerValidator} that expire last count; propose it with more --days, or use files`,
     )
   const progress = progressOf(file, request.signatures, chainContextOf(request.own))
   if (progress.isComplete) return await submit(request, [], options, terminal, { isReviewed: true })
-  const signers = namesOf(
-    file,
-    progress.change.approvals.map(({ validator }) => validator),
-  )
+  const signers = namesOf(file.request, approversOf(progress))
   terminal.print(`Request ${id} is signed by ${signers}. It still needs ${needsText(file, progress)}.`)
   if (progress.unsigned.length > 0) terminal.note(`Each other operator runs "diseq validators sign ${id}".`)
+  for (const note of shortIdNotes(file, request.own)) terminal.note(note)
   return {
     id,
     state: 'open',
-    signers: progress.change.approvals.map(({ validator }) => validator),
+    signers: approversOf(progress),
     needs: needsText(file, progress),
   }
 }
 
 async function submit(
-  { id, file, own, signatures }: Omit<Found, 'state'>,
+  { file, own, signatures }: FoundRequest,
   mailed: readonly SignatureWithSource[],
   options: Options,
   terminal: Terminal,
   { isReviewed = false } = {},
 ): Promise<Outcome> {
+  const id = idOf(file)
   const found = [...signatures.map((signature) => ({ source: id, file: signature })), ...mailed]
   await retryWhileLagging(options.node, terminal, async () =>
     requireConfirmedBlocks(file, found, await askOwnNode(options.node)),
@@ -230,17 +242,17 @@ async function submit(
   return { id, state: 'applied', from }
 }
 
-function readinessFor(
+/** Checks an incoming validator's keys at once, and returns the function that confirms its readiness at the latest block. */
+function readinessSigner(
   file: RequestFile,
-  { home, node }: SignOptions,
+  own: OwnNode,
+  home: string,
   terminal: Terminal,
-): Promise<SignatureFile> {
+): () => Promise<SignatureFile> {
   requireVotingKey(home)
-  const { votingSeed } = readVotingKeys(home)
-  const index = ownIndexOf(file, votingSeed, home)
-  return retryWhileLagging(node, terminal, async () =>
-    confirmReadiness(file, { own: await askOwnNode(node), votingSeed, index }),
-  )
+  const key = requireOwnKey(file, own, home)
+  const attempt = async () => confirmReadiness(file, await askOwnNode(own.address), key)
+  return () => retryWhileLagging(own.address, terminal, attempt)
 }
 
 async function report(

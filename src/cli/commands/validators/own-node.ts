@@ -2,13 +2,12 @@
 import { Client, type NodeStatus } from '../../../client/index.ts'
 import { readGenesisText } from '../../../home/genesis.ts'
 import { readTextFile } from '../../../home/text.ts'
-import { ownIndex } from '../../../membership/collect.ts'
 import { isApplied, readCurrentSet, refusalOf } from '../../../membership/current-set.ts'
 import { type RequestFile, readRequestFile } from '../../../membership/files.ts'
 import { changedParameters, poolBytesFor, protocolNumber } from '../../../membership/parameters.ts'
 import { type ChainContext, nextBlockTime } from '../../../membership/progress.ts'
-import type { Genesis, Height, ValidatorIndex, ValidatorSet } from '../../../types/index.ts'
-import { Failure, UsageError } from '../../errors.ts'
+import type { Genesis, Height, ValidatorSet } from '../../../types/index.ts'
+import { Failure } from '../../errors.ts'
 import { formatTime } from '../../format.ts'
 import { isConnectingOrSyncing, MaybeLagging, NotYet } from '../../lagging-node.ts'
 
@@ -19,8 +18,10 @@ export interface OwnNode {
   readonly genesis: Genesis
   /** The latest validator set determined by final blocks. */
   readonly set: ValidatorSet
-  /** Its first height. */
+  /** The first height of that set. */
   readonly setFrom: Height
+  /** The releases that its validators run; null or undefined for one that the node does not know. */
+  readonly versions: readonly (string | null | undefined)[]
 }
 
 export class AlreadyApplied extends Failure {
@@ -51,7 +52,8 @@ export async function askOwnNode(address: string): Promise<OwnNode> {
       `${address}: this node does not support validator set changes; upgrade it to the latest release`,
     )
   const set = readCurrentSet(reply.set, genesis, address)
-  return { address, client, status, genesis, set, setFrom: reply.from ?? 1 }
+  const versions = reply.validators.filter(({ power }) => power > 0).map(({ version }) => version)
+  return { address, client, status, genesis, set, setFrom: reply.from ?? 1, versions }
 }
 
 export function chainContextOf({ set, genesis: { faultModel }, status }: OwnNode): ChainContext {
@@ -81,7 +83,7 @@ export function readRequest(path: string): RequestFile {
  *  it. */
 export function requirePossible(path: string, file: RequestFile, own: OwnNode): void {
   const { set, genesis, status, address } = own
-  const reason = refusalOf(file, { set, genesis, time: 0 }) ?? expiryOf(file, own)
+  const reason = refusalOf(file, { set, genesis }) ?? expiryOf(file, own)
   if (file.genesisHash === genesis.hash && isApplied(file.request, set))
     throw new AlreadyApplied(`${path}: ${reason}`, file, own)
   // The node may not have the block with the previous change yet.
@@ -100,13 +102,4 @@ export function requirePossible(path: string, file: RequestFile, own: OwnNode): 
     throw new Failure(
       `${address}: this node's pool is too small for such blocks; set poolMaxBytes to at least ${neededBytes} and restart it`,
     )
-}
-
-/** Index of the home's voting key in the request. @throws UsageError if it has none. */
-export function ownIndexOf(file: RequestFile, votingSeed: Uint8Array, home: string): ValidatorIndex {
-  const index = ownIndex(file, votingSeed)
-  if (index !== undefined) return index
-  throw new UsageError(
-    `${home}: the request does not include this home's voting key; is it for another node?`,
-  )
 }

@@ -3,60 +3,62 @@ import { ClientError } from '../../../client/index.ts'
 import { hasNodeKeyAlone } from '../../../home/keys.ts'
 import { isThere } from '../../../home/text.ts'
 import {
-  decodePublished,
   encodeSignature,
   idDigits,
   idOf,
+  messagesOf,
   type PublishedRequest,
+  RequestBoard,
   requestsNamespace,
+  shortIdOf,
 } from '../../../membership/board.ts'
-import type { RequestFile, SignatureFile } from '../../../membership/files.ts'
+import { decodeRequestOf, type RequestFile, type SignatureFile } from '../../../membership/files.ts'
+import { namesOf } from '../../../membership/names.ts'
 import type { RequestProgress } from '../../../membership/progress.ts'
-import type { ValidatorIndex } from '../../../types/index.ts'
 import { Failure, UsageError } from '../../errors.ts'
 import { formatText } from '../../format.ts'
 import { MaybeLagging, NotYet, retryWhileLagging } from '../../lagging-node.ts'
+import { fetchRoute } from '../../node-routes.ts'
 import type { Terminal } from '../../terminal.ts'
 import { askOwnNode, type OwnNode, requirePossible } from './own-node.ts'
 
-interface Board {
+/** A node's reply to the query for requests. */
+interface Listing {
   readonly own: OwnNode
-  readonly requests: readonly PublishedRequest[]
+  /** The last block that the node has searched. */
+  readonly height: number
+  /** Release 0.8.0 gives short ids, and no `needsWholeId`. */
+  readonly requests: readonly { id: string; needsWholeId?: boolean; state: string; data: string }[]
 }
 
-export interface Found extends PublishedRequest {
+export interface FoundRequest extends Pick<PublishedRequest, 'file' | 'signatures'> {
   readonly own: OwnNode
-  readonly id: string
 }
 
-const timeoutMs = 10_000
+const wholeIdDigits = 64
 const finalMaxMs = 60_000
+/** Matches the quotes, brackets and punctuation that mail and chat put around an id. A slash makes it a path. */
+const decoration = String.raw`(?:(?![/\\])[\p{P}\p{S}])*`
+const decoratedId = new RegExp(`^${decoration}(?:0x)?([0-9a-f]{4,})${decoration}$`, 'u')
 
-/** The id that an argument is, or undefined for a file. An id never names a file, which could hold any text.
- *  @throws UsageError for what is neither, but resembles an id. */
+/** Returns the whole or short id that an argument is, or undefined for a file. An id never names a file, which could hold
+ *  any request. @throws UsageError for what is neither, but resembles an id. */
 export function idIn(argument: string): string | undefined {
-  const digits = argument
-    .toLowerCase()
-    .replace(/^[\s"'`]*(0x)?|[\s"'`.,]*$/g, '')
-    .replace(/\s/g, '')
-  if (!/^[0-9a-f]{4,}…?$/.test(digits)) return undefined
-  if (digits.length === idDigits && !digits.endsWith('…')) return digits
+  const [, digits] = decoratedId.exec(argument.toLowerCase().replace(/[\s\p{Cf}]/gu, '')) ?? []
+  if (digits === undefined || digits.length === wholeIdDigits || digits.length === idDigits) return digits
   if (isThere(argument)) return undefined
   throw new UsageError(
-    `${formatText(argument)}: neither a file nor a whole request id, which has ${idDigits} hex digits; see "diseq validators requests"`,
+    `${formatText(argument)}: neither a file nor a whole request id, which has ${wholeIdDigits} hex digits, nor its first ${idDigits}; see "diseq validators requests"`,
   )
 }
 
-/** Every request up to the node's latest block, and the validator set that they were read under.
- *  @throws NotYet while the node is still searching for them, or if the set has changed meanwhile. */
-export async function readBoard(node: string): Promise<Board> {
+/** @throws Failure if the node or the token does not allow requests on the chain; NotYet */
+export async function askForRequests(node: string): Promise<Listing> {
   const own = await askOwnNode(node)
-  const reply = await fetch(`${node.replace(/\/$/, '')}/v1/validators/requests`, {
-    signal: AbortSignal.timeout(timeoutMs),
-  }).catch(() => {
+  const reply = await fetchRoute(node, '/v1/validators/requests').catch(() => {
     throw new NotYet(`${node}: no response to the query for change requests`)
   })
-  const body = (await reply.json().catch(() => ({}))) as { height?: unknown; requests?: unknown }
+  const { height, requests } = (await reply.json().catch(() => ({}))) as Partial<Listing>
   if (reply.status === 404)
     throw new Failure(
       `${node}: this node's release does not read change requests from the chain; upgrade it, or use files`,
@@ -65,45 +67,86 @@ export async function readBoard(node: string): Promise<Board> {
     throw new Failure(
       `${node}: reading change requests takes the home's token (--home), or an account with "read: all"`,
     )
-  if (!reply.ok || typeof body.height !== 'number' || !Array.isArray(body.requests))
+  if (!reply.ok || typeof height !== 'number' || !Array.isArray(requests))
     throw new NotYet(`${node}: answered ${reply.status} to the query for change requests`)
-  if (body.height < own.status.finalHeight)
-    throw new NotYet(
-      `${node}: has searched only ${body.height} of ${own.status.finalHeight} blocks for change requests; junk in the namespace ${requestsNamespace} slows that down, but files work meanwhile`,
-    )
+  return { own, height, requests }
+}
+
+/** Returns the open requests up to the node's latest block. Their hashes, signatures and contents are checked here. Junk can
+ *  keep the node's own search behind for as long as it lasts, so this reads the remaining blocks itself.
+ *  @param id limits the result to the requests whose hashes start with it, which makes other junk cheap to skip.
+ *  @throws NotYet if the set has changed meanwhile. */
+export async function readBoard(
+  node: string,
+  id = '',
+): Promise<{ readonly listing: Listing; readonly own: OwnNode; readonly requests: PublishedRequest[] }> {
+  const listing = await askForRequests(node)
+  const { own } = listing
+  const board = new RequestBoard(own.genesis, own.set)
+  for (const data of listing.requests.flatMap(({ data }) => messagesOf(String(data)))) board.add(data, id)
+  const { firstHeight = 1, finalHeight: to } = own.status
+  // The block that made the current set is two heights before its first, and whatever precedes that is superseded.
+  const from = Math.max(listing.height + 1, firstHeight, own.setFrom - 2)
+  if (from <= to)
+    for await (const { data } of own.client.read(requestsNamespace, { from, to, limit: 1_000 }))
+      board.add(data, id)
   // A change closes every request and drops its signatures.
   if ((await askOwnNode(node)).set.number !== own.set.number)
     throw new NotYet(`${node}: the validator set has just changed`)
-  return { own, requests: body.requests.flatMap((each) => decodePublished(own.genesis.hash, each) ?? []) }
+  return { listing, own, requests: board.requests }
 }
 
-/** The request whose own hash starts with the id, whatever the node calls it.
- *  @throws Failure if there is none or it cannot apply; AlreadyApplied. */
+/** Finds the request whose own hash starts with the id, whatever the node calls it.
+ *  @throws Failure if there is none, if a short id is ambiguous, or if the request cannot apply; AlreadyApplied. */
 export function findRequest(
   id: string,
   { node, waitMaxMs }: { readonly node: string; readonly waitMaxMs?: number },
   terminal: Terminal,
-): Promise<Found> {
+): Promise<FoundRequest> {
   const attempt = async () => {
-    const { own, requests } = await readBoard(node)
-    const [found, rival] = requests.filter(({ file }) => idOf(file) === id)
+    const { listing, own, requests } = await readBoard(node, id)
+    const closed = listing.requests
+      .filter(({ state }) => state === 'applied' || state === 'superseded')
+      .flatMap(({ data }) => decodeRequestOf(own.genesis.hash, String(data)) ?? [])
+      .flatMap((file) => (file.hash.startsWith(id) ? { file, signatures: [] } : []))
+    const [found, rival] = [...requests, ...closed]
     if (found === undefined)
       throw new MaybeLagging(
-        `${id}: no open request has this id; it is mistyped, or the validator set has changed since${prunedNote(own)}. See "diseq validators requests"`,
+        `${id}: no valid open request has this id; it is mistyped, or the validator set has changed since${prunedNote(own)}. See "diseq validators requests"`,
       )
-    if (rival !== undefined)
-      throw new Failure(`${id}: two requests have this id, which takes a deliberate effort; sign neither`)
+    if (id.length < wholeIdDigits) requireUniqueShortId(found.file, listing, rival !== undefined)
     requirePossible(id, found.file, own)
-    return { ...found, own, id }
+    return { ...found, own }
   }
   return retryWhileLagging(node, terminal, attempt, waitMaxMs)
 }
 
-/** Empty if the node has every block that may hold a signature. */
-export function prunedNote({ status: { firstHeight = 1 }, setFrom }: OwnNode): string {
+/** Only the node remembers evicted and superseded requests, so a short id counts once the node has judged it. */
+function requireUniqueShortId(file: RequestFile, { own, requests }: Listing, hasRival: boolean): void {
+  const shortId = shortIdOf(file)
+  const listed = requests.find(({ id }) => id === idOf(file) || id === shortId)
+  if (hasRival || listed?.needsWholeId === true)
+    throw new Failure(
+      `${shortId}: two requests have had these digits, which takes a deliberate effort; do not trust their proposer, and sign only by a whole id that you have reviewed`,
+    )
+  if (listed === undefined)
+    throw new NotYet(
+      `${own.address}: has not found this request yet; junk in the namespace ${requestsNamespace} slows that down, but the whole id works meanwhile`,
+    )
+}
+
+/** Names a further reason why a request may be missing; empty if the node has every block that may hold a signature. */
+function prunedNote({ status: { firstHeight = 1 }, setFrom }: OwnNode): string {
   return firstHeight <= setFrom
     ? ''
     : `; or it was signed before block ${firstHeight}, which is the first that this node keeps, and must be signed again`
+}
+
+/** Returns the short id as a note, unless every validator is known to run a release that takes whole ids. */
+export function shortIdNotes(file: RequestFile, { versions }: Pick<OwnNode, 'versions'>): string[] {
+  return versions.some((version) => !version || /^0\.[0-8]\./.test(version))
+    ? [`A company that still runs release 0.8.0 passes only the first ${idDigits} digits: ${shortIdOf(file)}`]
+    : []
 }
 
 /** Resolves once the signatures are final. Each call makes new messages, which also reach nodes that have pruned the last. */
@@ -140,20 +183,17 @@ export function requireVotingKey(home: string): void {
     )
 }
 
-export function namesOf({ request }: RequestFile, indexes: readonly ValidatorIndex[]): string {
-  return indexes
-    .map((index) => formatText(request.validators[index]?.name || `validator ${index}`))
-    .join(', ')
-}
-
 /** What must happen before a request takes effect. */
 export function needsText(file: RequestFile, progress: RequestProgress): string {
   const { power, needed, unsigned, upgradeBlockers, unready } = progress
   const submit = `"diseq validators submit ${idOf(file)}"`
   const needs = []
   if (upgradeBlockers.length > 0)
-    needs.push(`the signatures of ${namesOf(file, upgradeBlockers)}, because it upgrades the protocol`)
-  else if (power < needed) needs.push(`${needed - power} more voting power, from ${namesOf(file, unsigned)}`)
-  if (unready.length > 0) needs.push(`${submit} at the incoming ${namesOf(file, unready)}`)
+    needs.push(
+      `the signatures of ${namesOf(file.request, upgradeBlockers)}, because it upgrades the protocol`,
+    )
+  else if (power < needed)
+    needs.push(`${needed - power} more voting power, from ${namesOf(file.request, unsigned)}`)
+  if (unready.length > 0) needs.push(`${submit} at the incoming ${namesOf(file.request, unready)}`)
   return needs.join('; and then ') || `${submit} at any node`
 }

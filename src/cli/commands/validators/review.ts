@@ -1,9 +1,11 @@
-// The one check of `propose`, `sign` and `submit`: what a change request changes, and what it breaks.
+// The review that `propose`, `sign`, `ready` and `submit` print: what a change request changes, and what it breaks.
+import { idOf } from '../../../membership/board.ts'
 import { type Difference, differenceOf, type SetThresholds } from '../../../membership/difference.ts'
 import type { RequestFile } from '../../../membership/files.ts'
+import { nameText } from '../../../membership/names.ts'
 import type { Genesis } from '../../../types/index.ts'
 import { confirm } from '../../confirm.ts'
-import { formatText, formatTime, plural, table } from '../../format.ts'
+import { plural, table } from '../../format.ts'
 import type { Terminal } from '../../terminal.ts'
 import { consequencesOf } from './consequences.ts'
 import type { OwnNode } from './own-node.ts'
@@ -23,6 +25,7 @@ export async function confirmChange(file: RequestFile, own: OwnNode, terminal: T
 async function describe(file: RequestFile, own: OwnNode, terminal: Terminal): Promise<string[]> {
   const difference = differenceOf(own.set, file.request, own.genesis.faultModel, own.status.blocksPerDay)
   for (const line of differenceLines(file, difference, own.genesis)) terminal.note(line)
+  terminal.note(`id      ${idOf(file)}`)
   for (const line of await consequencesOf(file, own)) terminal.note(line)
   return difference.warnings.map((warning) => `${capital(warning)}.`)
 }
@@ -31,24 +34,25 @@ function capital(text: string): string {
   return `${text.charAt(0).toUpperCase()}${text.slice(1)}`
 }
 
-/** Describes a change request to the operators who sign it. */
-function differenceLines(
+/** Describes a change request to the operators who sign it. Together with the current set, these lines must determine every
+ *  byte of the request (`whyInvalid`). So they show all keys, and the expiry in UTC, where no hour occurs twice. */
+export function differenceLines(
   { request }: RequestFile,
   { changed, parameters, before, after }: Difference,
   { chainId, hash }: Genesis,
 ): string[] {
   const rows = changed.map(({ index, validator, kind, powerBefore }): [string, string] => {
-    const { name, power, votingKey, peerId } = validator
+    const { name, power, votingKey, vrfKey, peerId } = validator
     const powers = powerBefore === 0 ? `power ${power}` : `power ${powerBefore} to ${power}`
-    const who = name === '' ? `validator ${index}` : `${formatText(name)} (validator ${index})`
-    return [kind, `${who}, ${powers}, voting key ${votingKey}, node ${peerId}`]
+    const who = name === '' ? `validator ${index}` : `${nameText(name)} (validator ${index})`
+    return [kind, `${who}, ${powers}, voting key ${votingKey}, node ${peerId}, VRF key ${vrfKey}`]
   })
   const limits = parameters.map(({ name, before: from, after: to }): [string, string] => [
     name,
     `${from} to ${to}`,
   ])
   return [
-    `Change request ${request.number} for "${chainId}" (genesis ${hash}), valid until ${formatTime(request.until)}:`,
+    `Change request ${request.number} for "${chainId}" (genesis ${hash}), valid until ${new Date(request.until).toISOString()}:`,
     ...[rows, limits].filter(({ length }) => length > 0).map(table),
     table([
       ['before', thresholdsText(before)],

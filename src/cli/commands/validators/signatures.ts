@@ -1,5 +1,7 @@
-// The signatures that `submit` adds itself: those in files, and an incoming validator's readiness confirmation.
-import { readTextFile } from '../../../home/text.ts'
+// Reads signatures from files, finds a home's key in a request, and signs an incoming validator's readiness confirmation.
+import { homePaths } from '../../../home/home-paths.ts'
+import { peerIdOfHome, publicKeysOfSeeds, readVotingKeys } from '../../../home/keys.ts'
+import { isThere, readTextFile } from '../../../home/text.ts'
 import { type SignatureWithSource, readyWindowMs, signReadiness } from '../../../membership/collect.ts'
 import {
   isDamagedFile,
@@ -7,7 +9,8 @@ import {
   readSignatureFile,
   type SignatureFile,
 } from '../../../membership/files.ts'
-import { Failure } from '../../errors.ts'
+import type { ValidatorIndex } from '../../../types/index.ts'
+import { Failure, UsageError } from '../../errors.ts'
 import { formatText, formatTime } from '../../format.ts'
 import { NotYet } from '../../lagging-node.ts'
 import type { Terminal } from '../../terminal.ts'
@@ -37,15 +40,45 @@ export function requireConfirmedBlocks(
       throw new NotYet(`${source}: refers to block ${file.ready.height}, which ${address} does not have yet`)
 }
 
+/** A home's voting key, and its index in a request. */
+interface OwnKey {
+  readonly index: ValidatorIndex
+  readonly votingSeed: Uint8Array
+}
+
+/** Finds a home's entry in a request by its voting key; undefined if there is none.
+ *  @throws Failure if the entry is incoming and has a key that is not the home's. With another VRF key, the validator's own
+ *  proofs would be invalid, and with another node key, someone else's node would be admitted in its name. */
+export function ownKeyIn(file: RequestFile, { set }: OwnNode, home: string): OwnKey | undefined {
+  const seeds = readVotingKeys(home)
+  const { votingKey, vrfKey } = publicKeysOfSeeds(seeds)
+  const index = file.request.validators.findIndex((entry) => entry.votingKey === votingKey)
+  const entry = file.request.validators[index]
+  if (entry === undefined) return undefined
+  // A remote signer's home has no node key. `confirmReadiness` compares the entry with the node itself.
+  const hasOwnNode = !isThere(homePaths(home).nodeSeed) || entry.peerId === peerIdOfHome(home)
+  if (set.validators[index]?.power || (hasOwnNode && entry.vrfKey === vrfKey))
+    return { index, votingSeed: seeds.votingSeed }
+  throw new Failure(
+    `${home}: the request has this home's voting key, but another ${hasOwnNode ? 'VRF' : 'node'} key; ask for a new request with the output of "diseq keys"`,
+  )
+}
+
+/** Like `ownKeyIn`. @throws UsageError if the request does not list the home's voting key. */
+export function requireOwnKey(file: RequestFile, own: OwnNode, home: string): OwnKey {
+  const key = ownKeyIn(file, own, home)
+  if (key !== undefined) return key
+  throw new UsageError(
+    `${home}: the request does not include this home's voting key; is it for another node?`,
+  )
+}
+
 /** Confirms readiness at the node's latest final block. @throws Failure while its signing record would keep it from
  *  signing soon. */
 export function confirmReadiness(
   file: RequestFile,
-  {
-    own,
-    votingSeed,
-    index,
-  }: { readonly own: OwnNode; readonly votingSeed: Uint8Array; readonly index: number },
+  own: OwnNode,
+  { votingSeed, index }: OwnKey,
 ): SignatureFile {
   const { status, address } = own
   const { finalHeight, finalBlockId, signing } = status

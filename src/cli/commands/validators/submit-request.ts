@@ -1,14 +1,21 @@
 // `diseq validators ready` and `submit` for a request in a file.
 import { ClientError } from '../../../client/index.ts'
-import { readVotingKeys } from '../../../home/keys.ts'
-import { ownIndex, readinessNote } from '../../../membership/collect.ts'
+import { readinessNote } from '../../../membership/collect.ts'
+import { incomingOf } from '../../../membership/difference.ts'
 import { type RequestFile, type SignatureFile, signatureToJson } from '../../../membership/files.ts'
 import { Failure } from '../../errors.ts'
 import { retryWhileLagging } from '../../lagging-node.ts'
 import type { Terminal } from '../../terminal.ts'
 import { deliver } from './deliver.ts'
-import { askOwnNode, type OwnNode, ownIndexOf, readRequest, requirePossible } from './own-node.ts'
-import { confirmReadiness, readSignatures, requireConfirmedBlocks } from './signatures.ts'
+import { askOwnNode, type OwnNode, readRequest, requirePossible } from './own-node.ts'
+import { reviewChange } from './review.ts'
+import {
+  confirmReadiness,
+  ownKeyIn,
+  readSignatures,
+  requireConfirmedBlocks,
+  requireOwnKey,
+} from './signatures.ts'
 import { untilStarted } from './starting-node.ts'
 
 const firstBlockMaxMs = 60_000
@@ -22,10 +29,9 @@ export async function printReady(
   const { own, confirmation } = await retryWhileLagging(node, terminal, async () => {
     const own = await askNodeWithBlock(node, terminal)
     requirePossible(path, file, own)
-    const { votingSeed } = readVotingKeys(home)
-    const index = ownIndexOf(file, votingSeed, home)
-    return { own, confirmation: confirmReadiness(file, { own, votingSeed, index }) }
+    return { own, confirmation: confirmReadiness(file, own, requireOwnKey(file, own, home)) }
   })
+  await reviewChange(file, own, terminal)
   terminal.print(signatureToJson(confirmation))
   terminal.note(readinessNote(own.set, own.status.blocksPerDay))
 }
@@ -73,9 +79,7 @@ async function askNodeWithBlock(node: string, terminal: Terminal): Promise<OwnNo
 
 /** This home's readiness confirmation, if its key belongs to an incoming validator. */
 function ownConfirmation(file: RequestFile, own: OwnNode, home: string): SignatureFile | undefined {
-  const { votingSeed } = readVotingKeys(home)
-  const index = ownIndex(file, votingSeed)
-  if (index === undefined || (file.request.validators[index]?.power ?? 0) === 0) return undefined
-  if ((own.set.validators[index]?.power ?? 0) > 0) return undefined
-  return confirmReadiness(file, { own, votingSeed, index })
+  const key = ownKeyIn(file, own, home)
+  const isIncoming = incomingOf(own.set, file.request).some(({ index }) => index === key?.index)
+  return key !== undefined && isIncoming ? confirmReadiness(file, own, key) : undefined
 }

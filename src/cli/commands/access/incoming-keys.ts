@@ -1,0 +1,62 @@
+// Finds the keys that open change requests would give to a company that is being denied. Without them, it could submit a
+// signed rotation later, and be a validator again. Later requests are not affected, so a stolen key can be replaced.
+import { ClientError } from '../../../client/index.ts'
+import { openRequestsOf } from '../../../node/accounts/open-requests.ts'
+import type { AccessView, OpenRequestView } from '../../../node/status/access-view.ts'
+import { Failure } from '../../errors.ts'
+import { chainContextOf } from '../validators/own-node.ts'
+import { readBoard } from '../validators/published.ts'
+import { type Peer, peerOf } from './peer-names.ts'
+
+/** The denylist has room for 100 ids, and requests must not be able to fill it. */
+const keysMax = 16
+
+/** An incoming key is the company's if it has the name of a denied validator, belongs to a node that one owns, or replaces one
+ *  in a request that it has signed itself. @param self this node's peer id, which cannot be denied. */
+export function incomingKeysOf(denied: readonly Peer[], view: AccessView, self: string): Peer[] {
+  const companies = view.validators.filter(({ peerId }) => denied.some((peer) => peer.peerId === peerId))
+  const isCompany = (id: string | null | undefined) => companies.some(({ peerId }) => peerId === id)
+  const hasOtherSigners = ({ signers, mayHaveQuorum }: OpenRequestView) =>
+    mayHaveQuorum || !signers.every(isCompany)
+  const vouchedFor = view.requests.filter(hasOtherSigners).flatMap(({ beneficiaries }) => beneficiaries)
+  const isForeign = ({ peerId, reasons, owner }: Peer) =>
+    !isCompany(owner?.peerId) && (reasons.length > 0 || vouchedFor.some((each) => each.peerId === peerId))
+  const keysIn = (request: OpenRequestView): Peer[] => {
+    const replacesItself = request.outgoing.some((id) => isCompany(id) && request.signers.includes(id))
+    const keys = request.beneficiaries
+      .filter(({ peerId }) => peerId !== self && !view.validators.some((each) => each.peerId === peerId))
+      .map(({ name, peerId }) => ({ ...peerOf(peerId, view), name }))
+      .filter(
+        ({ name, owner }) =>
+          replacesItself || isCompany(owner?.peerId) || companies.some((each) => each.name === name),
+      )
+    if (hasOtherSigners(request)) return keys
+    // Only the company has signed. It could have listed hundreds of keys, or the id of someone else's node under its name.
+    return keys.length === 1 ? keys.filter((key) => !isForeign(key)) : []
+  }
+  const bySupport = view.requests.toSorted(
+    (a, b) => Number(b.mayHaveQuorum) - Number(a.mayHaveQuorum) || b.signers.length - a.signers.length,
+  )
+  const keys = new Map(bySupport.flatMap(keysIn).map((key) => [key.peerId, key]))
+  for (const { peerId } of denied) keys.delete(peerId)
+  return [...keys.values()]
+    .map((key) => ({ ...key, name: key.name || null, reasons: ['incoming' as const] }))
+    .slice(0, keysMax)
+}
+
+/** Adds the published requests that a running node has not found yet, as during a flood of junk. If that fails, the view
+ *  stays incomplete, and says so. */
+export async function withAllRequests(view: AccessView, node: string): Promise<AccessView> {
+  if (view.hasAllRequests) return view
+  try {
+    const { own, requests } = await readBoard(node)
+    const isDenied = (id: string) => peerOf(id, view).reasons.includes('denylist')
+    const published = openRequestsOf(requests, new Map(), chainContextOf(own), isDenied)
+    const files = view.requests.filter(({ signers }) => signers.length === 0)
+    const others = published.filter(({ id }) => !files.some((file) => file.id === id))
+    return { ...view, requests: [...files, ...others], hasAllRequests: true }
+  } catch (error) {
+    if (error instanceof Failure || error instanceof ClientError) return view
+    throw error
+  }
+}

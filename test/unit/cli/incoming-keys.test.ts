@@ -1,0 +1,63 @@
+// What a denial does about the open change requests.
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { incomingKeysOf } from '../../../src/cli/commands/access/incoming-keys.ts'
+import { denialNotes } from '../../../src/cli/commands/access/notes.ts'
+import { peerOf } from '../../../src/cli/commands/access/peer-names.ts'
+import type { AccessView } from '../../../src/node/status/access-view.ts'
+
+/** The peer id `dan2` has the name `dan`. */
+const entryOf = (peerId: string) => ({ peerId, name: peerId.replace(/\d+$/, '') })
+const aRequest = (signers: string, keys: string, more = {}) => ({
+  id: 'ID',
+  signers: signers.split(' '),
+  outgoing: [],
+  mayHaveQuorum: false,
+  beneficiaries: keys.split(' ').map(entryOf),
+  ...more,
+})
+
+function viewOf(requests: readonly object[]): AccessView {
+  const peers = [
+    { ...entryOf('dan'), reasons: ['validator'], owner: null },
+    { ...entryOf('ben0'), reasons: ['former-validator'], owner: null, reads: ['*'] },
+    { peerId: 'dan8', name: null, reasons: ['allowlist'], owner: { peerId: 'anna' } },
+    { peerId: 'second', name: null, reasons: ['allowlist'], owner: { peerId: 'dan' } },
+  ].map((peer) => ({ reads: [], ...peer }))
+  const rest = { accounts: [], refusedPeers: [], anonymousPeers: { reads: [] }, hasAllRequests: true }
+  return {
+    validators: ['anna', 'ben', 'dan'].map(entryOf),
+    peers,
+    requests,
+    ...rest,
+  } as unknown as AccessView
+}
+
+function keysFor(...requests: object[]): string[] {
+  const view = viewOf(requests)
+  return incomingKeysOf([peerOf('dan', view)], view, 'dan9').map(({ peerId }) => peerId)
+}
+
+test("a denial covers the company's incoming keys, by their name, their owner or its own signature", () => {
+  assert.deepEqual(keysFor(aRequest('dan', 'dan2')), ['dan2'])
+  assert.deepEqual(keysFor(aRequest('anna', 'dan2 dan3 dora second ben')), ['dan2', 'dan3', 'second'])
+  assert.deepEqual(keysFor(aRequest('anna dan', 'daniel', { outgoing: ['dan'] })), ['daniel'])
+  assert.deepEqual(keysFor(aRequest('anna', 'dora', { outgoing: ['dan'] }), aRequest('anna dan', 'emil')), [])
+})
+
+test("a company cannot use its denial to deny others' nodes, or to fill the denylist", () => {
+  const hundred = Array.from({ length: 100 }, (_, at) => `dan${100 + at}`).join(' ')
+  assert.deepEqual(keysFor(aRequest('dan', 'dan8'), aRequest('anna', 'dan9'), aRequest('dan', hundred)), [])
+  assert.deepEqual(keysFor(aRequest('anna', 'dora'), aRequest('dan', 'dora', { outgoing: ['dan'] })), [])
+  const keys = keysFor(aRequest('dan ben', hundred), aRequest('anna', 'dan2', { mayHaveQuorum: true }))
+  assert.deepEqual([keys[0], keys.length], ['dan2', 16])
+})
+
+test('a denial names a request that may have a quorum, and not the former keys of another validator', () => {
+  const notesFor = (mayHaveQuorum: boolean) => {
+    const view = viewOf([aRequest('anna', 'dan', { mayHaveQuorum })])
+    return denialNotes([peerOf('dan', view)], view, view).join('\n')
+  }
+  assert.match(notesFor(true), /cannot be withdrawn: ID \(for dan\)\. .*propose --remove dan --publish/)
+  assert.doesNotMatch(notesFor(false), /withdrawn|ben0/)
+})

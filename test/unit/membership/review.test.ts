@@ -1,0 +1,161 @@
+// A signer sees everything that it signs.
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { idIn, shortIdNotes } from '../../../src/cli/commands/validators/published.ts'
+import { differenceLines } from '../../../src/cli/commands/validators/review.ts'
+import { decodeSetRequest, encodeSetRequest, setOfGenesis } from '../../../src/codec/index.ts'
+import { sha256Hex } from '../../../src/crypto/native/index.ts'
+import { refusalOf } from '../../../src/membership/current-set.ts'
+import { differenceOf } from '../../../src/membership/difference.ts'
+import { requestFileOf } from '../../../src/membership/files.ts'
+import { nameText } from '../../../src/membership/names.ts'
+import { summaryOf } from '../../../src/membership/progress.ts'
+import type { SetRequest } from '../../../src/types/index.ts'
+import { editsOf } from '../../support/consortium/dishonest-proposer.ts'
+import { fc } from '../../support/fast-check.ts'
+import { aValidator, genesisOf, requestFrom } from '../../support/set-changes.ts'
+
+const genesis = genesisOf([1, 1, 1, 1])
+/** Person 2 has left. */
+const set = { ...setOfGenesis(genesis), validators: genesis.validators.with(2, aValidator(2, 0)) }
+const honest = requestFrom(set, { 3: 0, 4: 1 })
+const refusal = (request: SetRequest, chain = { set, genesis }) =>
+  refusalOf(requestFileOf(genesis.hash, request), chain)
+
+/** Returns a function that fails if other bytes have had the same review, and says whether the bytes were accepted. The review
+ *  is without the request's id, which would tell any two apart. */
+function aReviewer(): (bytes: Uint8Array) => boolean {
+  const hashes = new Map<string, string>()
+  return (bytes) => {
+    const request = decodeSetRequest(bytes)
+    if (!request.ok) return false
+    const file = { genesisHash: genesis.hash, request: request.value, bytes, hash: sha256Hex(bytes) }
+    if (refusalOf(file, { set, genesis }) !== undefined) return false
+    const review = differenceLines(file, differenceOf(set, file.request, 'byzantine'), genesis).join('\n')
+    assert.equal(hashes.get(review) ?? file.hash, file.hash, `two requests have this review:\n${review}`)
+    hashes.set(review, file.hash)
+    return true
+  }
+}
+
+test('requests that differ in any field have different reviews, unless one is refused', () => {
+  const review = aReviewer()
+  const limit = requestFrom(set, {}, { limits: { ...set.limits, maxMessageBytes: 300_000 } })
+  for (const request of [honest, limit, requestFrom(set, { 2: 1 })]) {
+    assert(review(encodeSetRequest(request)))
+    const accepted = [...editsOf(request).values()].filter((edited) => review(encodeSetRequest(edited)))
+    assert(accepted.length > 10)
+  }
+})
+
+test('requests that differ in any byte have different reviews, unless one is refused', () => {
+  const review = aReviewer()
+  const bytes = encodeSetRequest(honest)
+  assert(review(bytes))
+  const accepted = [...bytes].filter((byte, at) => review(bytes.with(at, byte ^ 1)))
+  assert(accepted.length > 30 && accepted.length < bytes.length / 2)
+  const change = fc.tuple(fc.nat(bytes.length - 1), fc.nat(255))
+  fc.assert(
+    fc.property(fc.array(change, { maxLength: 3 }), (changes) => {
+      review(changes.reduce((edited, [at, byte]) => edited.with(at, byte), bytes))
+    }),
+  )
+})
+
+test('hidden entries, an expiry that is no date, and a request that changes nothing are refused', () => {
+  assert.match(refusal(requestFrom(set, { 0: 2, 4: 0 })) ?? '', /more than its review would show/)
+  assert.match(refusal(requestFrom(set, { 4: 0, 5: 1 })) ?? '', /more than its review would show/)
+  assert.match(refusal(requestFrom(set, {})) ?? '', /would change nothing/)
+  assert.equal(refusal({ ...honest, until: 8.64e15 }), undefined)
+  assert.match(refusal({ ...honest, until: 8.64e15 + 1 }) ?? '', /not a date/)
+})
+
+test('a request that no block can include is refused', () => {
+  const synchronous = { ...genesis, faultModel: 'synchronous' } as const
+  assert.match(refusal(honest, { set, genesis: synchronous }) ?? '', /synchronous fault model does not allow/)
+  const under = (maxMessageBytes: number) => {
+    const limits = { ...set.limits, maxMessageBytes }
+    return refusal({ ...honest, limits }, { set: { ...set, limits }, genesis })
+  }
+  const sizeBytes = Number(/at least (\d+) bytes, but maxMessageBytes is 64$/.exec(under(64) ?? '')?.[1])
+  assert.deepEqual([typeof under(sizeBytes - 1), under(sizeBytes)], ['string', undefined])
+})
+
+test("a name cannot imitate the review's wording, or another name", () => {
+  const adding = (name: string) =>
+    summaryOf({ ...honest, validators: [...set.validators, { ...aValidator(4), name }] }, set)
+  assert.deepEqual(
+    ['dora', 'nobody, remove dan', 'x", remove dan, add "y', 'x”, remove', '', 'validator 4', '4'].map(
+      adding,
+    ),
+    [
+      'add dora',
+      'add "nobody, remove dan"',
+      'add "x\\", remove dan, add \\"y"',
+      'add "x\\u{201d}, remove"',
+      'add validator 4',
+      'add "validator 4"',
+      'add "4"',
+    ],
+  )
+  assert.deepEqual(['Müller', 'Mu\u0308ller', 'd\u0430n', 'dan\u3164', 'a\nb'].map(nameText), [
+    '"Müller"',
+    '"Mu\\u{308}ller"',
+    '"d\u0430n"',
+    '"dan\\u{3164}"',
+    '"a\\u{a}b"',
+  ])
+  const nameOf = (text: string) =>
+    text
+      .replace(/^"(.*)"$/s, '$1')
+      .replace(
+        /\\(?:u\{(\w+)\}|(.))/g,
+        (_, code, plain) => plain ?? String.fromCodePoint(Number(`0x${code}`)),
+      )
+  const unit = fc.oneof(
+    fc.constantFrom('"', '\\', '\\u{a}', ' '),
+    fc.string({ unit: 'binary', maxLength: 1 }),
+  )
+  fc.assert(fc.property(fc.string({ unit }), (name) => assert.equal(nameOf(nameText(name)), name)))
+})
+
+test('the summary of a large request is short, and counts what it leaves out', () => {
+  const added = Array.from({ length: 200 }, () => ({ ...aValidator(4), name: 'x'.repeat(40) }))
+  const summary = summaryOf({ ...honest, validators: [...set.validators, ...added] }, set)
+  assert.match(summary, /^add x{40}, add x{40} and 198 more$/)
+})
+
+test('an id is read as mail and chat deliver it, whole or as its first 20 digits', () => {
+  const file = requestFileOf(genesis.hash, honest)
+  for (const id of [file.hash, file.hash.slice(0, 20)]) {
+    const wrapped = `${id.slice(0, 9)}\n ${id.slice(9)}\u200b`
+    for (const given of [
+      `“${id}”`,
+      `<${id}>`,
+      `[${id}].`,
+      `(0x${id})`,
+      `**${id}**`,
+      `«${id.toUpperCase()}»`,
+      wrapped,
+    ])
+      assert.equal(idIn(given), id)
+    assert.deepEqual([idIn(`./${id}`), idIn(`${id}.json`)], [undefined, undefined])
+  }
+  assert.throws(() => idIn(`${file.hash.slice(0, 63)}…`), /64 hex digits, nor its first 20/)
+})
+
+test('the short id is shown while any validator may run release 0.8.0', () => {
+  const file = requestFileOf(genesis.hash, honest)
+  const isShown = (version: string | null | undefined) =>
+    shortIdNotes(file, { versions: ['0.9.0', version] })
+      .join()
+      .endsWith(` ${file.hash.slice(0, 20)}`)
+  assert.deepEqual(['0.8.0', null, undefined, '0.9.0', '0.10.1', '1.0.0'].map(isShown), [
+    true,
+    true,
+    true,
+    false,
+    false,
+    false,
+  ])
+})
