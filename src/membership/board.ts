@@ -21,7 +21,8 @@ export const approvalsPerValidator = 8
 /** Bounds the time and memory that one validator's requests can cost until the set changes. Opening a request costs 1, and
  *  1 more for each new registry entry, because validating its keys takes 0.4 ms. Signing an open request is free. */
 export const budgetPerValidator = 1_024
-/** The number of short ids that are remembered. It takes the whole budgets of 16 validators or sets to displace one. */
+/** The number of short ids that a node remembers. To displace one, proposers must spend 16 whole budgets, and each validator
+ *  gets only one budget per validator set. */
 export const rememberedIdsMax = 16 * budgetPerValidator
 const closedMax = 16
 
@@ -147,7 +148,8 @@ export class RequestBoard {
     this.#set = set
   }
 
-  /** Reads a message's data. That costs one hash and at most one signature check, except for what a validator's budget pays.
+  /** Reads a message's data, at the cost of one hash and at most one signature check. Decoding a request costs more, and is
+   *  charged to its signer's budget.
    *  @param id if given, other requests are skipped before their signature is checked. It may be a short id.
    *  @returns the request and signature, if the signature counts. */
   add(

@@ -75,7 +75,12 @@ export function tallySignatures({
   }
   const { request, bytes } = file
   const { powers, thresholds } = rulesOf({ ...set, faultModel })
-  const change = { request, requestBytes: bytes, approvals: ascending(approvals), ready: ascending(ready) }
+  const change = {
+    request,
+    requestBytes: bytes,
+    approvals: sortedByValidator(approvals),
+    ready: sortedByValidator(ready),
+  }
   return {
     change,
     power: powerOf(powers, approvals.keys()),
@@ -141,7 +146,7 @@ export function isSignedBy(
   return verifySignature({ publicKey, message: signingInput({ kind, genesisHash, bytes: body }), signature })
 }
 
-function ascending<T extends { readonly validator: ValidatorIndex }>(
+function sortedByValidator<T extends { readonly validator: ValidatorIndex }>(
   byIndex: ReadonlyMap<ValidatorIndex, T>,
 ): T[] {
   return [...byIndex.values()].sort((a, b) => a.validator - b.validator)

@@ -47,8 +47,8 @@ export function differenceOf(
   }
   const parameters = changedParameters(before, after)
   const warnings = [
-    ...warningsOf(changed, thresholds),
-    ...parameters.flatMap((each) => warningOfParameter(each, blocksPerDay)),
+    ...faultToleranceWarnings(changed, thresholds),
+    ...parameters.flatMap((each) => parameterWarnings(each, blocksPerDay)),
   ]
   return { changed, parameters, ...thresholds, warnings }
 }
@@ -90,7 +90,7 @@ export function setThresholdsOf(
 }
 
 /** Returns a warning if a parameter's change cannot be undone. */
-function warningOfParameter({ name, after }: ChangedParameter, blocksPerDay: number | undefined): string[] {
+function parameterWarnings({ name, after }: ChangedParameter, blocksPerDay: number | undefined): string[] {
   if (name === 'protocol')
     return [`nodes whose release does not support protocol ${after} will halt until they are upgraded`]
   if (name === 'eraBlocks')
@@ -100,7 +100,7 @@ function warningOfParameter({ name, after }: ChangedParameter, blocksPerDay: num
   return []
 }
 
-function warningsOf(
+function faultToleranceWarnings(
   changed: readonly ChangedValidator[],
   { before, after }: Pick<Difference, 'before' | 'after'>,
 ): string[] {

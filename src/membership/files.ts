@@ -61,26 +61,31 @@ export function signatureToJson(file: SignatureFile): string {
 export function readRequestFile(text: string, source: string): RequestFile {
   const wrongKind = wrongKindOf(text, 'set-request')
   if (wrongKind !== undefined) throw wrongFile(source, wrongKind)
-  const [value, ...others] = valuesOf(text, [requestType])
+  const [value, ...others] = objectsIn(text, [requestType])
   if (value === undefined && text.includes(requestType))
     throw wrongFile(source, 'the change request is cut off or damaged; ask for it again')
   if (others.some((other) => !isDeepStrictEqual(other, value)))
     throw wrongFile(source, 'the file has several change requests; keep only the one that is meant')
   const fields = value as { genesis?: unknown; request?: unknown }
   const isRequest = typeOf(value) === requestType && typeof fields.request === 'string'
-  if (!isRequest || !isHexOf(plain(fields.genesis), 32))
+  if (!isRequest || !isHexOf(normalizedHex(fields.genesis), 32))
     throw wrongFile(source, 'expected a change request from "diseq validators propose"')
   const bytes = new Uint8Array(Buffer.from(String(fields.request), 'base64'))
   const request = decodeSetRequest(bytes)
   if (!request.ok)
     throw wrongFile(source, `the request is corrupted or from a newer release: ${request.reason}`)
-  return { genesisHash: plain(fields.genesis) as Hash, request: request.value, bytes, hash: sha256Hex(bytes) }
+  return {
+    genesisHash: normalizedHex(fields.genesis) as Hash,
+    request: request.value,
+    bytes,
+    hash: sha256Hex(bytes),
+  }
 }
 
 /** Parses a signature file; undefined for other kinds of file, which a `*.json` glob may also match.
  *  @throws HomeError 'wrong-file' if it is damaged. */
 export function readSignatureFile(text: string, source: string): SignatureFile | undefined {
-  const [value] = valuesOf(text, [approvalType, readyType])
+  const [value] = objectsIn(text, [approvalType, readyType])
   if (value === undefined) return undefined
   const type = typeOf(value)
   const fields = value as Readonly<Record<string, unknown>>
@@ -90,7 +95,7 @@ export function readSignatureFile(text: string, source: string): SignatureFile |
     throw wrongFile(source, `${name}: expected a number; ask for the file again`)
   }
   const hexOf = (name: string, sizeBytes: number) => {
-    const hex = plain(fields[name])
+    const hex = normalizedHex(fields[name])
     if (isHexOf(hex, sizeBytes)) return hex
     throw wrongFile(source, `${name}: expected ${2 * sizeBytes} hex digits; ask for the file again`)
   }
@@ -102,10 +107,10 @@ export function readSignatureFile(text: string, source: string): SignatureFile |
   return { kind: 'ready', requestHash, ready: { ...signed, ...tip, blockId } }
 }
 
-/** Whether a file that `readSignatureFile` skips may have been a signature. */
+/** Whether a file that `readSignatureFile` skips may be a damaged signature, rather than an unrelated file that a glob matched. */
 export function isDamagedFile(text: string): boolean {
-  if (valuesOf(text, [approvalType, readyType]).length > 0) return false
-  const value = jsonOf(text)
+  if (objectsIn(text, [approvalType, readyType]).length > 0) return false
+  const value = tryParseJson(text)
   // If a signature is truncated, a quoted request may be the only complete object, so look for the signature's type.
   if (text.includes(approvalType) || text.includes(readyType)) return true
   if (typeof value !== 'object' || value === null) return true
@@ -114,16 +119,16 @@ export function isDamagedFile(text: string): boolean {
 
 /** Finds the JSON objects of these types in a text, such as an email. Unquoted ones come first, because a reply may quote
  *  the request or someone else's signature. A search for braces is enough, because these objects are never nested. */
-function valuesOf(text: string, types: readonly string[]): unknown[] {
+function objectsIn(text: string, types: readonly string[]): unknown[] {
   const isQuoted = (part: string) => Number(/^[>|]/m.test(part))
   const parts = isJson(text) ? [text] : [...(text.match(/\{[^{}]*\}/g) ?? [])]
   return parts
     .sort((a, b) => isQuoted(a) - isQuoted(b))
-    .map(jsonOf)
+    .map(tryParseJson)
     .filter((value) => types.includes(String(typeOf(value))))
 }
 
-function jsonOf(text: string): unknown {
+function tryParseJson(text: string): unknown {
   try {
     return JSON.parse(originalJson(text))
   } catch {
@@ -136,7 +141,7 @@ function typeOf(value: unknown): unknown {
   return typeof value === 'object' && value !== null ? (value as { type?: unknown }).type : undefined
 }
 
-function plain(value: unknown): unknown {
+function normalizedHex(value: unknown): unknown {
   return typeof value === 'string' ? plainHex(value) : value
 }
 

@@ -9,36 +9,36 @@ export function genesisNotes(genesis: Genesis): string[] {
   const access = isClosedChain(genesis.chainId)
     ? 'Closed: nodes admit only validators, listed peers and clients with a token.'
     : 'Open: anybody who reaches a node can read and write. For a private network, add --closed.'
-  return [...toleranceOf(genesis), ...lastingChoicesOf(genesis), access]
+  return [...faultToleranceNotes(genesis), ...parameterNotes(genesis), access]
 }
 
-function toleranceOf(genesis: Genesis): string[] {
+function faultToleranceNotes(genesis: Genesis): string[] {
   const { powerTotal, quorum, faultyMax } = rulesOf(genesis).thresholds
   const summary = `Quorum: ${quorum} of ${powerTotal} voting power; tolerates ${faultyMax} faulty.`
-  const needed = genesis.validators.filter(({ power }) => power > faultyMax).map(({ name }) => name)
-  if (needed.length === 0) return [summary]
-  const fewest = genesis.faultModel === 'byzantine' ? 4 : 3
+  const indispensable = genesis.validators.filter(({ power }) => power > faultyMax).map(({ name }) => name)
+  if (indispensable.length === 0) return [summary]
+  const validatorsMin = genesis.faultModel === 'byzantine' ? 4 : 3
   return [
     summary,
-    `Warning: the chain halts if ${needed.join(' or ')} fails. Tolerating any one failure takes ${fewest} validators of equal power.`,
+    `Warning: the chain halts if ${indispensable.join(' or ')} fails. Tolerating any one failure takes ${validatorsMin} validators of equal power.`,
   ]
 }
 
-function lastingChoicesOf({ faultModel, protocol = 1, eraBlocks = 0 }: Genesis): string[] {
+function parameterNotes({ faultModel, protocol = 1, eraBlocks = 0 }: Genesis): string[] {
   const isFixed = faultModel === 'synchronous'
   // Raising the protocol takes every validator, and eras need version 2.
-  const later = (isUpgrade: boolean) =>
+  const laterText = (isUpgrade: boolean) =>
     isFixed ? '' : `, or later by a change request${isUpgrade ? ' that every validator signs' : ''}`
   const lines = [
     `Permanent: the chain id and the fault model (${faultModel})${isFixed ? ', and in this model the validators and all parameters' : ''}.`,
   ]
   if (protocol < protocolOfSpans)
     lines.push(
-      `Namespace summaries, which shorten the proofs of a quiet namespace, are off. Enable them with --set protocol=${protocolOfSpans}${later(true)}.`,
+      `Namespace summaries, which shorten the proofs of a quiet namespace, are off. Enable them with --set protocol=${protocolOfSpans}${laterText(true)}.`,
     )
   if (eraBlocks === 0)
     lines.push(
-      `Eras, which pruning requires, are off. Enable them with --set eraBlocks=N${later(protocol === 1)}.`,
+      `Eras, which pruning requires, are off. Enable them with --set eraBlocks=N${laterText(protocol === 1)}.`,
     )
   else
     lines.push(

@@ -55,7 +55,7 @@ export function withParameters(set: Parameters, values: Partial<Record<Parameter
   return { protocol, eraBlocks, limits }
 }
 
-/** The parameters of a new network: the defaults with these changes. Genesis checks the bounds of limits.
+/** Returns the parameters of a new network: the defaults with these changes. The genesis decoder checks the limits' bounds.
  *  @throws HomeError 'contradiction' */
 export function genesisParameters(wanted: readonly ParameterSetting[]): Parameters {
   const { protocol = defaultProtocol, eraBlocks = 0, ...limits } = resolveNames(wanted)
@@ -89,7 +89,7 @@ export function changedParameters(before: Parameters, after: Parameters): Change
   )
 }
 
-/** The mempool size needed to hold blocks and batches under these limits. */
+/** Returns the pool size that a node needs to hold blocks and batches under these limits. */
 export function poolBytesFor({ maxBatchBytes, maxBlockBytes }: ProtocolLimits): number {
   // The pool reserves fractions of its capacity for proposed blocks and for untrusted peers' batches; the factors are
   // derived from those fractions (`MempoolOptions`).

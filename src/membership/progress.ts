@@ -46,16 +46,16 @@ export function nextBlockTime(finalBlockTime: TimeMs, clock: TimeMs): TimeMs {
 export function progressOf(
   file: RequestFile,
   signatures: readonly SignatureFile[],
-  now: ChainContext,
+  chain: ChainContext,
 ): RequestProgress {
-  const current = signatures.filter((signature) => isCurrent(signature, now))
-  const collected = tallySignatures({ ...now, request: file, signatures: current })
-  const { power, needed, unsigned, unready } = collected
+  const unexpired = signatures.filter((signature) => isUnexpired(signature, chain))
+  const tally = tallySignatures({ ...chain, request: file, signatures: unexpired })
+  const { power, needed, unsigned, unready } = tally
   const { protocol, validators } = file.request
   const upgradeBlockers =
-    protocol === now.set.protocol ? [] : unsigned.filter((index) => validators[index]?.power)
+    protocol === chain.set.protocol ? [] : unsigned.filter((index) => validators[index]?.power)
   return {
-    ...collected,
+    ...tally,
     upgradeBlockers,
     isComplete: power >= needed && upgradeBlockers.length + unready.length === 0,
   }
@@ -71,7 +71,7 @@ export function awaitsKeysOf(
   return power >= needed && unready.some((index) => request.validators[index]?.peerId === waitingPeerId())
 }
 
-function isCurrent(signature: SignatureFile, { set, finalHeight, time }: ChainContext): boolean {
+function isUnexpired(signature: SignatureFile, { set, finalHeight, time }: ChainContext): boolean {
   if (signature.kind === 'approval') return true
   const { ready } = signature
   return ready.height > finalHeight - readyWindowOf(set) && Math.abs(ready.time - time) <= readyWindowMs

@@ -41,7 +41,7 @@ export function proposeChange({
     if (known !== undefined) change(index, { ...known, power })
   }
   for (const incoming of added) {
-    const index = indexOf(incoming, validators)
+    const index = registryIndexOf(incoming, validators)
     const known = validators[index]
     if ((known?.power ?? 0) > 0 && !changed.has(index))
       throw contradiction(
@@ -85,7 +85,7 @@ export function findValidator(validators: readonly Validator[], who: string): Va
 
 /** Returns an incoming validator's former index, or the next free one.
  *  @throws HomeError if only some of its keys are known. */
-function indexOf(incoming: Validator, validators: readonly Validator[]): ValidatorIndex {
+function registryIndexOf(incoming: Validator, validators: readonly Validator[]): ValidatorIndex {
   const keys = ['votingKey', 'vrfKey', 'nodeKey'] as const
   const index = validators.findIndex((known) => keys.some((key) => known[key] === incoming[key]))
   const known = validators[index]

@@ -36,7 +36,7 @@ export class Succession {
   /** Increases whenever an operator's status may have changed. */
   version = 0
   #newest: ValidatorSet
-  /** The validators with power, by the set's number. Only a quorum can add a set. */
+  /** The validators with voting power, by the set's number. It needs no bound, because only a quorum can add a set. */
   readonly #members = new Map<number, ReadonlySet<ValidatorIndex>>()
   /** For each change between two known sets, the outgoing validators and their successors. */
   readonly #departures = new Map<number, ReadonlyMap<ValidatorIndex, ValidatorIndex | undefined>>()
@@ -52,26 +52,26 @@ export class Succession {
     const { number, validators } = set
     if (number >= this.#newest.number) this.#newest = set
     this.#members.set(number, new Set([...validators.keys()].filter((index) => hasPower(validators, index))))
-    this.#compare(number)
-    this.#compare(number + 1)
+    this.#recordDepartures(number)
+    this.#recordDepartures(number + 1)
     this.#operators = undefined
     this.version += 1
   }
 
   /** The status of each registry entry's operator, by the entry's peer id. */
   get operators(): ReadonlyMap<PeerId, OperatorStatus> {
-    this.#operators ??= this.#trace()
+    this.#operators ??= this.#resolveOperators()
     return this.#operators
   }
 
-  /** The operator that left last, or may have; undefined if every change has kept them all. */
+  /** The operator that was removed last, counting those whose state is `unknown`; undefined if none has been removed. */
   get lastRemoval(): OperatorStatus | undefined {
     let last: OperatorStatus | undefined
     for (const operator of this.operators.values()) if (operator.leftIn > (last?.leftIn ?? 0)) last = operator
     return last
   }
 
-  #compare(number: number): void {
+  #recordDepartures(number: number): void {
     const [before, after] = [this.#members.get(number - 1), this.#members.get(number)]
     if (before === undefined || after === undefined) return
     const registryOf = (members: ReadonlySet<ValidatorIndex>) =>
@@ -81,8 +81,8 @@ export class Succession {
     this.#departures.set(number, new Map(outgoing.map((index) => [index, rotations.get(index)])))
   }
 
-  /** Walks back from the newest set. It stops at the first missing set, because any change may have happened there. */
-  #trace(): Map<PeerId, OperatorStatus> {
+  /** Derives each entry's operator by walking back from the newest set. It stops at the first missing set, because any change may have happened there. */
+  #resolveOperators(): Map<PeerId, OperatorStatus> {
     const { validators } = this.#newest
     const operators = validators.map((validator): OperatorStatus | undefined =>
       validator.power > 0 ? { validator, state: 'current', leftIn: 0, retiredIn: 0 } : undefined,
