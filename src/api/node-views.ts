@@ -169,6 +169,8 @@ export interface BackupView {
   /** Since then, or since backups were set up. */
   readonly ageMs: number
   readonly problem: string | null
+  /** Why the last backup removed no old snapshots, if that is no failure. */
+  readonly note?: string
 }
 
 export interface MemoryView {

@@ -2,6 +2,7 @@
 export { layoutOf } from './layout.ts'
 export { planInstall, planUninstall } from './plan.ts'
 export { serviceUser } from './plan-node.ts'
+export type { Password } from './restic.ts'
 export { restoreServer } from './restore-server.ts'
 export { runScheduledBackup } from './scheduled-backup.ts'
 export { describeStep, type Plan, takeStep } from './steps.ts'

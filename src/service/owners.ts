@@ -1,10 +1,11 @@
 // What root gives to the node's user. That user can replace anything in the home at any moment, so a check of a path
 // holds only while the node is stopped, or if the user owns no part of the path.
-import { lstatSync } from 'node:fs'
-import { basename, dirname, join } from 'node:path'
+import { lstatSync, realpathSync } from 'node:fs'
+import { basename, dirname, join, relative } from 'node:path'
+import { lastBackupPath } from '../home/backup/last-backup.ts'
 import { homePaths } from '../home/home-paths.ts'
 import { isMountPoint } from '../storage/whole-file.ts'
-import { ifThere, namesIn, statsOf } from './look.ts'
+import { ifThere, namesIn, statsOf } from './optional-files.ts'
 import { ServiceError, type System } from './system.ts'
 
 export interface Account {
@@ -22,6 +23,43 @@ export interface Store {
   /** Whether that directory holds nothing else. */
   readonly isAlone: boolean
   readonly isMounted: boolean
+}
+
+/** The signs that the home's directory also serves another purpose, as root's own home directory does. */
+export interface OtherUse {
+  /** The entries that are none of a node's files. */
+  readonly entries: readonly { readonly name: string; readonly isGiven: boolean }[]
+  /** Another user whose home directory it is. A shell or sshd would trust the files that the node creates there. */
+  readonly userName: string | undefined
+}
+
+/** @param inputs the files that the node's settings name, which may be in the home. */
+export async function otherUseOf(
+  system: System,
+  home: string,
+  user: Account,
+  inputs: readonly string[],
+): Promise<OtherUse> {
+  const known = [...Object.values(homePaths(home)), lastBackupPath(home), ...inputs]
+    .filter((path) => path.startsWith(`${home}/`))
+    .map((path) => relative(home, path).replace(/\/.*/s, ''))
+  const stems = [...known, 'database', 'signing-record', 'lost+found']
+  // A draft, a lock or a damaged file has the name of its original and a suffix, and a draft also has a leading dot.
+  const isOfNode = (name: string) =>
+    stems.some((stem) => `${name}.`.replace(/^\./, '').startsWith(`${stem}.`))
+  const entries = namesIn(home)
+    .filter((name) => !isOfNode(name))
+    .map((name) => ({
+      name,
+      isGiven: ifThere(() => lstatSync(join(home, name)).uid === user.ids?.uid) ?? true,
+    }))
+  const users = (await system.run(['getent', 'passwd'])).out.split('\n').map((line) => line.split(':'))
+  const [userName] =
+    users.find(
+      ([name, , , , , directory]) =>
+        name !== user.name && directory && ifThere(() => realpathSync(directory)) === home,
+    ) ?? []
+  return { entries, userName }
 }
 
 export async function accountOf(system: System, name: string): Promise<Account> {

@@ -1,30 +1,32 @@
 // The part of a plan that sets up encrypted backups: daily, and after each change of keys, accounts or lists.
 import { dirname } from 'node:path'
-import { type Draft, generatedNotice } from './draft.ts'
+import { type PlanBuilder, generatedNotice } from './plan-builder.ts'
+import { variablesIn, withVariable } from './environment-file.ts'
 import { units } from './layout.ts'
 import { execLines, isHidden } from './plan-node.ts'
+import type { Password } from './restic.ts'
 import { watchedPaths } from './scheduled-backup.ts'
 import type { Server } from './survey.ts'
 import { ServiceError, systemdPath } from './system.ts'
-import { directivesOf, unitPath, unitWord, variablesIn, withVariable } from './unit-syntax.ts'
+import { directivesOf, unitPath, unitWord } from './unit-syntax.ts'
 
-export interface BackupWish {
+export interface BackupOptions {
   /** By default, the one that is set up. */
   readonly repository?: string | undefined
   /** Of an existing repository. */
-  readonly password?: { readonly path: string; readonly text: string } | undefined
+  readonly password?: Password | undefined
 }
 
 /** @returns `unchanged` if a backup has reached this repository before. @throws ServiceError */
-export function planBackup(draft: Draft, wish: BackupWish): 'none' | 'unchanged' | 'untested' {
-  const { server } = draft
+export function planBackup(builder: PlanBuilder, options: BackupOptions): 'none' | 'unchanged' | 'untested' {
+  const { server } = builder
   const { layout, files, home, lastBackup } = server
   const before = files.get(layout.backupVariables) ?? ''
   const old = variablesIn(before)
-  if (wish.repository === undefined && !old.RESTIC_REPOSITORY && !old.RESTIC_REPOSITORY_FILE) {
-    if (wish.password !== undefined)
+  if (options.repository === undefined && !old.RESTIC_REPOSITORY && !old.RESTIC_REPOSITORY_FILE) {
+    if (options.password !== undefined)
       throw new ServiceError('--restic-password-file requires --restic-repository')
-    draft.notes.push(
+    builder.notes.push(
       'This node has no backups. Set them up with: diseq service install --restic-repository REPOSITORY',
     )
     return 'none'
@@ -33,42 +35,46 @@ export function planBackup(draft: Draft, wish: BackupWish): 'none' | 'unchanged'
     throw new ServiceError(
       'restic is not installed, and backups need it; on Debian or Ubuntu, run "apt-get install restic"',
     )
-  const identified = withVariable(adoptForgetting(draft, before), 'BACKUP_ID', old.BACKUP_ID || server.newId)
+  const identified = withVariable(
+    adoptForgetting(builder, before),
+    'BACKUP_ID',
+    old.BACKUP_ID || server.newId,
+  )
   const text =
-    wish.repository === undefined
+    options.repository === undefined
       ? identified
-      : withVariable(identified, 'RESTIC_REPOSITORY', wish.repository)
+      : withVariable(identified, 'RESTIC_REPOSITORY', options.repository)
   const variables = variablesIn(text)
   const isChanged = [
-    planRepository(draft, variables, wish),
-    draft.write(layout.backupVariables, text, { isSecret: true }),
+    planRepository(builder, variables, options),
+    builder.write(layout.backupVariables, text, { isSecret: true }),
   ]
 
   const copy = copyDirectoryOf(server)
   if (server.hasUsualCopy && (variables.BACKUP_DIR ?? copy) !== layout.backupCopy)
-    draft.notes.push(
+    builder.notes.push(
       `The backup's copy is now in ${variables.BACKUP_DIR ?? copy}. Delete the old one, ${layout.backupCopy}.`,
     )
-  draft.writeUnit(units.backup)
+  builder.writeUnit(units.backup)
   isChanged.push(
-    draft.write(layout.generated(units.backup), dropInOf(server, variables.RESTIC_REPOSITORY ?? '')),
+    builder.write(layout.generated(units.backup), dropInOf(server, variables.RESTIC_REPOSITORY ?? '')),
   )
-  draft.writeUnit(units.timer)
-  draft.write(layout.unit(units.changes), changesUnitOf(server))
+  builder.writeUnit(units.timer)
+  builder.write(layout.unit(units.changes), changesUnitOf(server))
   // From now on the node raises its alarm if the job never runs.
-  if (lastBackup === undefined) draft.steps.push({ kind: 'expect-backups', home })
+  if (lastBackup === undefined) builder.steps.push({ kind: 'expect-backups', home })
   const isProven = lastBackup?.hasSucceeded === true && lastBackup.failure === undefined
   return isProven && !isChanged.includes(true) ? 'unchanged' : 'untested'
 }
 
 /** An operator who has deleted `restic forget` from the unit of 0.7.0 wants every snapshot kept.
  *  @param variables the text of the backup's environment file. @returns its new text. */
-function adoptForgetting(draft: Draft, variables: string): string {
-  const { layout, files } = draft.server
+function adoptForgetting(builder: PlanBuilder, variables: string): string {
+  const { layout, files } = builder.server
   const runs = (command: string) =>
     directivesOf(files.get(layout.unit(units.backup))).some(({ value }) => value.includes(command))
   if (!runs('restic backup') || runs('restic forget')) return variables
-  draft.notes.push(
+  builder.notes.push(
     `As before, no snapshot is ever removed: ${layout.backupVariables} sets BACKUP_FORGET=off.`,
   )
   return withVariable(variables, 'BACKUP_FORGET', 'off')
@@ -76,11 +82,11 @@ function adoptForgetting(draft: Draft, variables: string): string {
 
 /** The repository is tried before a working one is replaced. @returns whether the password changes. */
 function planRepository(
-  draft: Draft,
+  builder: PlanBuilder,
   variables: Record<string, string>,
-  { repository, password }: BackupWish,
+  { repository, password }: BackupOptions,
 ): boolean {
-  const { layout, files } = draft.server
+  const { layout, files } = builder.server
   if (repository === undefined && password === undefined) return false
   const hasOwn = ['RESTIC_PASSWORD_FILE', 'RESTIC_PASSWORD_COMMAND'].find((name) => name in variables)
   if (hasOwn !== undefined && password !== undefined)
@@ -88,19 +94,21 @@ function planRepository(
       `${layout.backupVariables} sets ${hasOwn}; remove that line, or omit --restic-password-file`,
     )
   const isNew = password === undefined && hasOwn === undefined && !files.has(layout.password)
-  if (isNew) draft.steps.push({ kind: 'password', path: layout.password })
-  draft.steps.push({
+  if (isNew) builder.steps.push({ kind: 'password', path: layout.password })
+  builder.steps.push({
     kind: 'repository',
-    variables: { RESTIC_PASSWORD_FILE: password?.path ?? layout.password, ...variables },
+    variables: { RESTIC_PASSWORD_FILE: layout.password, ...variables },
+    password,
   })
   if (hasOwn === undefined)
-    draft.notes.push(
+    builder.notes.push(
       `Keep a copy of ${layout.password} on another machine: no backup can be restored without it.`,
     )
-  return (
-    isNew ||
-    (password !== undefined && draft.write(layout.password, password.text, { isSecret: true, isKept: true }))
-  )
+  const old = builder.server.password
+  if (password === undefined || (old !== undefined && Buffer.compare(old, password.bytes) === 0)) return isNew
+  if (old !== undefined) builder.steps.push({ kind: 'keep', path: layout.password })
+  builder.steps.push({ kind: 'password', path: layout.password, bytes: password.bytes })
+  return true
 }
 
 /** On the database's disk, the copy consists of hard links. */

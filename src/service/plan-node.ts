@@ -1,7 +1,7 @@
 // The part of a plan that runs the node: its user, the owners and modes of its files, and its units.
 import { dirname, join } from 'node:path'
 import { ServiceError } from './system.ts'
-import { type Draft, generatedNotice } from './draft.ts'
+import { type PlanBuilder, generatedNotice } from './plan-builder.ts'
 import { units } from './layout.ts'
 import { type Account, chownCommand } from './owners.ts'
 import type { Step } from './steps.ts'
@@ -45,38 +45,66 @@ export function execLines({ program }: Server, args: string): string[] {
 }
 
 /** @returns whether the node's units change. @throws ServiceError */
-export function planNode(draft: Draft): boolean {
-  const { server } = draft
+export function planNode(builder: PlanBuilder): boolean {
+  const { server } = builder
   const { layout, user, home } = server
-  draft.steps.push(...userSteps(user, home))
-  planOwners(draft)
-  const isChanged = [draft.writeUnit(units.node), draft.write(layout.generated(units.node), dropInOf(server))]
-  draft.write(layout.unit(units.clock), clockUnit)
+  requireOwnDirectory(builder)
+  builder.steps.push(...userSteps(user, home))
+  planOwners(builder)
+  const isChanged = [
+    builder.writeUnit(units.node),
+    builder.write(layout.generated(units.node), dropInOf(server)),
+  ]
+  builder.write(layout.unit(units.clock), clockUnit)
   return isChanged.includes(true)
 }
 
-function planOwners(draft: Draft): void {
-  const { home, user, stores, database, isDatabaseMountPoint } = draft.server
+/** The node's user gets the home's directory with everything in it. @throws ServiceError */
+function requireOwnDirectory({ server, notes }: PlanBuilder): void {
+  const { home, user, otherUse } = server
+  const remedy = `move the node's files to a directory of their own, such as ${server.layout.home}, and name that with --home`
+  const listOf = (entries: typeof otherUse.entries) =>
+    `${entries
+      .slice(0, 3)
+      .map(({ name }) => name)
+      .join(', ')}${entries.length > 3 ? ` and ${entries.length - 3} more` : ''}`
+  if (otherUse.userName !== undefined)
+    throw new ServiceError(
+      `${home}: the home directory of ${otherUse.userName} must not belong to the user ${user.name}; ${remedy}`,
+    )
+  const ofOthers = otherUse.entries.filter(({ isGiven }) => !isGiven)
+  if (ofOthers.length > 0)
+    throw new ServiceError(
+      `${home} holds ${listOf(ofOthers)}, which the user ${user.name} would get with it; move those away, or ${remedy}`,
+    )
+  if (otherUse.entries.length > 0)
+    notes.push(
+      `Warning: ${home} holds ${listOf(otherUse.entries)}, which the node does not use, but can read and change.`,
+    )
+}
+
+function planOwners(builder: PlanBuilder): void {
+  const { home, user, stores, database, isDatabaseMountPoint } = builder.server
   for (const { path, isMounted } of stores)
     if (!isMounted && path === database)
       throw new ServiceError(
         `${join(home, 'database')}: the symlink target ${path} does not exist; mount its disk`,
       )
-  // Until the stores are given, a symlink's owner shows who has chosen them.
-  draft.run(...chownCommand([home], database, user.name, ['!', '-type', 'l']))
+  // The symlinks keep their owners for now, because those show whether root or the node's user has chosen a store.
+  builder.run(...chownCommand([home], database, user.name, ['!', '-type', 'l']))
   const tooOpen = ['-perm', '/077', '-execdir']
   const chmod = ['chmod', 'go=', '{}', '+']
-  draft.run('find', '-H', home, '-maxdepth', '0', ...tooOpen, ...chmod)
+  builder.run('find', '-H', home, '-maxdepth', '0', ...tooOpen, ...chmod)
   // As the user, who can replace a key by a symlink to another user's file at any moment.
   const ownKeys = [join(home, 'keys'), '-user', user.name, '!', '-type', 'l']
-  draft.run('find', '-H', ...ownKeys, ...tooOpen, 'runuser', '-u', user.name, '--', ...chmod)
+  builder.run('find', '-H', ...ownKeys, ...tooOpen, 'runuser', '-u', user.name, '--', ...chmod)
   if (isDatabaseMountPoint)
-    draft.notes.push(
+    builder.notes.push(
       `Warning: ${database} is a mount point, so it cannot be repaired or restored; see docs/run/backup.md.`,
     )
   else
     for (const { path } of stores.filter(({ isAlone }) => !isAlone))
-      draft.notes.push(
+      builder.notes.push(
         `Warning: ${dirname(path)} holds other files too, so it keeps its owner. The user ${user.name} must be able to write there; or give ${path} a directory of its own.`,
       )
 }
@@ -89,29 +117,29 @@ function inputsOf({ home, accountsFile, variables }: Server): string[] {
 }
 
 /** Lets the node read its own files, and keeps the other secrets in the settings directory from it. */
-export function planSettings(draft: Draft, { hasNode }: { readonly hasNode: boolean }): void {
-  const { layout, user, access } = draft.server
+export function planSettings(builder: PlanBuilder, { hasNode }: { readonly hasNode: boolean }): void {
+  const { layout, user, access } = builder.server
   const { uid, gid } = user.ids ?? {}
   const allows = (file: Access, bit: number) =>
     ((file.mode >> (file.uid === uid ? 6 : file.gid === gid ? 3 : 0)) & bit) !== 0
   const folder = access.find(({ path }) => path === layout.settings)
   const isOpening = hasNode && (folder === undefined || !allows(folder, 1))
-  const inputs = hasNode ? inputsOf(draft.server) : []
+  const inputs = hasNode ? inputsOf(builder.server) : []
   for (const file of access.filter((each) => each !== folder)) {
     const { path, mode } = file
     if (inputs.includes(path)) {
       if (allows(file, 4)) continue
-      draft.run('chown', `root:${gid ?? user.name}`, path)
-      draft.run('chmod', '640', path)
+      builder.run('chown', `root:${gid ?? user.name}`, path)
+      builder.run('chmod', '640', path)
     } else if (dirname(path) === layout.settings && (mode & 0o077) !== 0) {
       // The mode of the directory was all that protected these.
       if (isOpening || [layout.password, layout.backupVariables].includes(path))
-        draft.run('chmod', 'go=', path)
+        builder.run('chmod', 'go=', path)
     }
   }
   if (folder === undefined || isOpening)
-    draft.steps.push({ kind: 'directory', path: layout.settings, mode: 0o750 })
-  if (isOpening) draft.run('chown', `root:${gid ?? user.name}`, layout.settings)
+    builder.steps.push({ kind: 'directory', path: layout.settings, mode: 0o750 })
+  if (isOpening) builder.run('chown', `root:${gid ?? user.name}`, layout.settings)
 }
 
 function dropInOf(server: Server): string {

@@ -1,8 +1,9 @@
 // What `diseq service install` and `uninstall` do, as pure functions from a survey of the server to a list of steps.
-import { Draft } from './draft.ts'
+import { PlanBuilder } from './plan-builder.ts'
+import { requireNoFault } from './environment-file.ts'
 import { units } from './layout.ts'
 import { pathsOfStores } from './owners.ts'
-import { type BackupWish, planBackup } from './plan-backup.ts'
+import { type BackupOptions, planBackup } from './plan-backup.ts'
 import { planMonitoring } from './plan-monitoring.ts'
 import { planNode, planSettings } from './plan-node.ts'
 import type { Plan, Step } from './steps.ts'
@@ -10,22 +11,22 @@ import type { Installed, Server } from './survey.ts'
 import { ServiceError } from './system.ts'
 import { unitPath } from './unit-syntax.ts'
 
-export interface Wish extends BackupWish {
+export interface InstallOptions extends BackupOptions {
   /** False if something else runs the node, such as Compose. */
   readonly hasNode: boolean
   readonly monitorToken?: string | undefined
 }
 
 /** A repeated installation restarts the node only if its program or its units have changed. @throws ServiceError */
-export function planInstall(server: Server, wish: Wish): Plan {
+export function planInstall(server: Server, options: InstallOptions): Plan {
   const { layout, files, home } = server
-  const draft = new Draft(server)
+  const builder = new PlanBuilder(server)
   const isBeside =
     !files.has(layout.unit(units.node)) &&
     [layout.profile, layout.unit(units.backup)].some((path) => files.has(path))
-  const hasNode = wish.hasNode && !isBeside
-  if (wish.hasNode && isBeside)
-    draft.notes.push(
+  const hasNode = options.hasNode && !isBeside
+  if (options.hasNode && isBeside)
+    builder.notes.push(
       'systemd does not run this node. To change that, stop it, and run "diseq service uninstall" first.',
     )
   if (hasNode && server.node === 'elsewhere')
@@ -33,33 +34,40 @@ export function planInstall(server: Server, wish: Wish): Plan {
       `${home}: its node is running outside systemd; stop it, or leave it there with --no-node`,
     )
 
-  const isChanged = hasNode && planNode(draft)
-  planSettings(draft, { hasNode })
-  draft.write(
+  for (const path of [...server.environmentFiles, layout.backupVariables])
+    requireNoFault(path, files.get(path))
+
+  const isChanged = hasNode && planNode(builder)
+  planSettings(builder, { hasNode })
+  builder.write(
     layout.profile,
     `# Written by "diseq service install".\nexport DISEQ_HOME="\${DISEQ_HOME:-${profilePath(home)}}"\n`,
   )
-  const backups = planBackup(draft, wish)
-  draft.run('systemctl', 'daemon-reload')
+  const backups = planBackup(builder, options)
+  builder.run('systemctl', 'daemon-reload')
+  const isStarting = isChanged || server.node !== 'running'
   if (hasNode) {
-    draft.run('systemctl', 'enable', units.node, units.clock)
-    if (isChanged || server.node !== 'running') {
+    builder.run('systemctl', 'enable', units.node, units.clock)
+    if (isStarting) {
       const paths = pathsOfStores(server.stores)
-      if (paths.length > 0) draft.steps.push({ kind: 'give-stores', home, userName: server.user.name, paths })
-      draft.run('systemctl', 'restart', units.node)
-      draft.steps.push({ kind: 'await-node', home })
+      if (paths.length > 0)
+        builder.steps.push({ kind: 'give-stores', home, userName: server.user.name, paths })
+      builder.run('systemctl', 'restart', units.node)
+      builder.steps.push({ kind: 'await-node', home })
     }
   }
-  planMonitoring(draft, wish.monitorToken)
+  planMonitoring(builder, options.monitorToken)
   if (backups !== 'none') {
-    draft.run('systemctl', 'enable', units.timer, units.changes)
-    draft.run('systemctl', 'restart', units.timer, units.changes)
+    builder.run('systemctl', 'enable', units.timer, units.changes)
+    builder.run('systemctl', 'restart', units.timer, units.changes)
   }
-  if (backups === 'untested') draft.steps.push({ kind: 'back-up' })
-  return { steps: draft.steps, notes: draft.notes }
+  if (backups === 'untested') builder.steps.push({ kind: 'back-up' })
+  // Last, so that a difference leaves no part of the installation undone.
+  if (hasNode) builder.steps.push({ kind: 'compare-settings', home, isJustStarted: isStarting })
+  return { steps: builder.steps, notes: builder.notes }
 }
 
-/** What a unit refuses, the shell would misread too. */
+/** Rejects the characters that are unsafe in a systemd unit, because they are also unsafe in the profile script. */
 function profilePath(home: string): string {
   unitPath(home)
   return home.replace(/[`}]/g, '\\$&')

@@ -6,13 +6,15 @@ import { type Restored, requireVacant, restore } from '../home/backup/restore.ts
 import { homePaths } from '../home/home-paths.ts'
 import { type CopyProgress, removeTree } from '../storage/index.ts'
 import { exists, makeFolderSync, replaceFileSync } from '../storage/whole-file.ts'
+import { variablesIn, withVariable } from './environment-file.ts'
 import { accountOf } from './owners.ts'
 import { serviceUser, userSteps } from './plan-node.ts'
-import { chooseSnapshot, describeSnapshot, fetchSnapshot, listSnapshots } from './restic.ts'
+import { type Password, Repository } from './restic.ts'
+import { settingsIn } from './snapshot-files.ts'
+import { chooseSnapshot, describeSnapshot, listSnapshots, withPeerTags } from './snapshots.ts'
 import { takeStep } from './steps.ts'
 import { surveyInstalled } from './survey.ts'
 import { ServiceError, type System, type Variables } from './system.ts'
-import { variablesIn, withVariable } from './unit-syntax.ts'
 
 interface Options {
   readonly system: System
@@ -20,7 +22,7 @@ interface Options {
   readonly env: Variables
   readonly home: string
   readonly repository: string
-  readonly passwordFile: string
+  readonly password: Password
   readonly snapshot?: string | undefined
   /** Gets the database, which the home then links to. */
   readonly databaseDir?: string | undefined
@@ -30,10 +32,13 @@ interface Options {
 
 /** @throws ServiceError, HomeError, StorageError or the system error, leaving nothing of the download. */
 export async function restoreServer(options: Options): Promise<Restored> {
-  const { system, env, home, repository, passwordFile, databaseDir, note, onProgress } = options
-  const variables = { ...env, RESTIC_REPOSITORY: repository, RESTIC_PASSWORD_FILE: passwordFile }
+  const { system, env, home, password, databaseDir, note, onProgress } = options
+  const variables = { ...env, RESTIC_REPOSITORY: options.repository, RESTIC_REPOSITORY_FILE: undefined }
+  const repository = new Repository({ system, variables, password, note })
   requireVacant(home, { hasDatabase: true })
-  const snapshot = chooseSnapshot(await listSnapshots(system, variables), options.snapshot)
+  const listed = await listSnapshots(repository)
+  const candidates = options.snapshot === undefined ? await withPeerTags(repository, listed) : listed
+  const snapshot = chooseSnapshot(candidates, options.snapshot)
   makeFolderSync(dirname(home))
   makeFolderSync(home, 0o700)
   if (databaseDir !== undefined) linkDatabase(home, databaseDir)
@@ -45,7 +50,8 @@ export async function restoreServer(options: Options): Promise<Restored> {
   mkdirSync(download, { mode: 0o700 })
   try {
     note(`Downloading snapshot ${describeSnapshot(snapshot)}.`)
-    await fetchSnapshot(system, variables, snapshot.id, download)
+    // A lost server may have left an exclusive lock, and nothing may delay its restore.
+    await repository.read(['restore', snapshot.id, '--target', download])
     const folders = [...foldersIn(download)]
     const directory = folders.find(isBackup)
     if (directory === undefined)
@@ -54,10 +60,10 @@ export async function restoreServer(options: Options): Promise<Restored> {
       )
     // Otherwise the keys would go to whoever has the user's former number on this machine.
     if (contentsIn(directory)?.source?.owner.name === serviceUser)
-      for (const step of userSteps(await accountOf(system, serviceUser), home)) await takeStep(step, system)
+      for (const step of userSteps(await accountOf(system, serviceUser), home))
+        await takeStep(step, system, note)
     // These first, because a restore cannot be repeated once the home has its database.
-    const settings = folders.find((path) => basename(path) === 'diseq' && basename(dirname(path)) === 'etc')
-    restoreSettings(settings, options)
+    restoreSettings(settingsIn(download, directory) ?? unindexedSettings(folders, note), options)
     return await restore({ directory, home, onProgress })
   } finally {
     removeTree(download)
@@ -83,33 +89,50 @@ function* foldersIn(directory: string): Generator<string, void> {
     if (entry.isDirectory()) yield* foldersIn(join(directory, entry.name))
 }
 
+/** The settings in a snapshot of 0.8.0 or earlier, as the path of each by its name. */
+function unindexedSettings(folders: readonly string[], note: Options['note']): Map<string, string> {
+  const from = folders.find((path) => basename(path) === 'diseq' && basename(dirname(path)) === 'etc')
+  const settings = new Map<string, string>()
+  if (from === undefined)
+    note('Warning: the snapshot lacks /etc/diseq. Recreate any settings that were there.')
+  else
+    for (const entry of readdirSync(from, { recursive: true, withFileTypes: true })) {
+      const path = join(entry.parentPath, entry.name)
+      const name = join('/', relative(from, path))
+      if (entry.isFile()) settings.set(name, path)
+      else if (entry.isSymbolicLink())
+        note(
+          `Warning: the snapshot lacks /etc/diseq${name}, which was a symlink. Recreate it before the start.`,
+        )
+    }
+  return settings
+}
+
 /** The server's own files stay. Only root may read the others, until `diseq service install` shares the node's. */
 function restoreSettings(
-  from: string | undefined,
-  { system, home, repository, passwordFile, note }: Options,
+  sources: ReadonlyMap<string, string>,
+  { system, home, repository, password, note }: Options,
 ): void {
   const { layout, variables, files } = surveyInstalled(system)
-  const { settings, backupVariables, password } = layout
+  const { settings, backupVariables } = layout
   const served = variables.DISEQ_HOME
   if (served !== undefined && resolve(served) !== home && exists(homePaths(served).genesis)) {
     note(`${settings} stays as it is, because this server's service runs ${served}.`)
     return
   }
-  const add = (path: string, source: string) => {
+  const add = (path: string, content: Uint8Array) => {
     makeFolderSync(dirname(path), 0o700)
-    if (!exists(path)) replaceFileSync(path, readFileSync(source), { mode: 0o600 })
+    if (!exists(path)) replaceFileSync(path, content, { mode: 0o600 })
   }
   makeFolderSync(dirname(settings))
   // The password and the address may have changed since the snapshot, and the given ones have just worked.
-  add(password, passwordFile)
-  for (const entry of from === undefined ? [] : readdirSync(from, { recursive: true, withFileTypes: true })) {
-    const source = join(entry.parentPath, entry.name)
-    if (entry.isFile()) add(join(settings, relative(from ?? '', source)), source)
-  }
+  add(layout.password, password.bytes)
+  // A file may have been deleted while the snapshot was taken.
+  for (const [name, source] of sources) if (exists(source)) add(join(settings, name), readFileSync(source))
   if (variablesIn(files.get(backupVariables)).RESTIC_REPOSITORY) return
   // The server's own file may hold only the repository's credentials.
-  const textOf = (path: string) => (exists(path) ? readFileSync(path, 'utf8') : '')
-  const { BACKUP_ID } = variablesIn(from && textOf(join(from, basename(backupVariables))))
+  const textOf = (path = '') => (exists(path) ? readFileSync(path, 'utf8') : '')
+  const { BACKUP_ID } = variablesIn(textOf(sources.get(`/${basename(backupVariables)}`)))
   const text = withVariable(textOf(backupVariables), 'RESTIC_REPOSITORY', repository)
   replaceFileSync(backupVariables, BACKUP_ID ? withVariable(text, 'BACKUP_ID', BACKUP_ID) : text, {
     mode: 0o600,

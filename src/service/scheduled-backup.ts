@@ -1,5 +1,6 @@
-// The job of the backup unit: a backup on the local disk, a snapshot of it in the repository, and the record of both.
-import { lstatSync, readdirSync, statSync } from 'node:fs'
+// The job of the backup unit: a backup on the local disk, a snapshot of it that has been read back from the repository,
+// and the record of both.
+import { lstatSync, readdirSync, readFileSync, realpathSync, statSync } from 'node:fs'
 import { dirname, isAbsolute, join } from 'node:path'
 import { backUp } from '../home/backup/backup.ts'
 import { settingNames } from '../home/backup/contents.ts'
@@ -8,9 +9,14 @@ import { accountsPathOf, loadSettings } from '../home/config.ts'
 import { homePaths } from '../home/home-paths.ts'
 import { peerIdOfHome } from '../home/keys.ts'
 import { filesOfCopy, Room } from '../storage/index.ts'
-import { exists } from '../storage/whole-file.ts'
+import { behindLinks, exists } from '../storage/whole-file.ts'
 import { toError } from '../util/errors.ts'
-import { forgetSnapshots, storeSnapshot } from './restic.ts'
+import { suggestion } from '../util/spelling.ts'
+import { firstFaultIn } from './environment-file.ts'
+import { ifThere } from './optional-files.ts'
+import { Repository } from './restic.ts'
+import { checkedParts, checkRepository, prepareFiles, verifySnapshot } from './snapshot-files.ts'
+import { removeOldSnapshots, storeSnapshot } from './snapshots.ts'
 import { ServiceError, type System, type Variables } from './system.ts'
 
 interface Job {
@@ -19,10 +25,10 @@ interface Job {
   readonly env: Variables
   readonly home: string
   readonly directory: string
-  /** Stored in the snapshot beside the backup. */
+  /** Stored in the snapshot beside the backup: the settings directory, and any further paths. */
   readonly others: readonly string[]
   readonly print: (text: string) => void
-  /** Words an error for the record. */
+  /** Returns the sentence that the record gives for an error. */
   readonly explain: (error: Error) => string
 }
 
@@ -45,10 +51,11 @@ export async function runScheduledBackup(job: Job): Promise<void> {
 }
 
 async function backUpOnce(job: Job): Promise<undefined> {
-  const { home, explain } = job
+  const { system, env, home, print, explain } = job
   const running = runningHere()
   const earlier = await readLastBackup(home)
-  let stored = { time: earlier?.time ?? running.since, hasSucceeded: earlier?.hasSucceeded ?? false }
+  const { time = running.since, hasSucceeded = false, checkedPart = 0 } = earlier ?? {}
+  let stored: LastBackup = { time, hasSucceeded, checkedPart }
   // The backup matters most when the home's disk is failing.
   const tryToRecord = (record: LastBackup) => {
     try {
@@ -59,39 +66,89 @@ async function backUpOnce(job: Job): Promise<undefined> {
   }
   tryToRecord({ ...earlier, ...stored, running })
   try {
-    const { time, number } = await storeBackup(job)
-    stored = { time, hasSucceeded: true }
+    if (!env.RESTIC_REPOSITORY && !env.RESTIC_REPOSITORY_FILE)
+      throw new ServiceError(
+        faultInVariables(job) ??
+          'RESTIC_REPOSITORY is not set; set it in /etc/diseq/backup.env, and run "systemctl start diseq-backup"',
+      )
+    const repository = new Repository({ system, variables: env, note: print })
+    const { files, source } = await copyHome(job)
+    const { snapshot, all, summary } = await storeSnapshot(repository, source, files.paths)
+    print(summary.trim())
+    // A part that fails is checked again, so the alarm stays until the damage is repaired.
+    const part = (checkedPart % checkedParts) + 1
+    await checkRepository(repository, part)
+    await verifySnapshot(repository, snapshot.id, files)
+    stored = { time: files.contents.time, hasSucceeded: true, checkedPart: part }
     tryToRecord({ ...stored, running })
-    await forgetSnapshots(job.system, job.env, number)
-    writeLastBackup(home, stored)
+
+    const [missing] = files.missing
+    if (missing !== undefined)
+      throw new ServiceError(`the snapshot is stored, but lacks ${missing}, which leads to no file`)
+    const note = isRemovalWanted(job)
+      ? await removeOldSnapshots(repository, source, { verified: snapshot, all })
+      : undefined
+    if (note !== undefined) print(`Note: ${note}.`)
+    writeLastBackup(home, { ...stored, ...(note !== undefined && { note }) })
   } catch (error) {
     tryToRecord({ ...stored, failure: explain(toError(error)) })
     throw error
   }
 }
 
-/** @returns the backup's time, and its snapshot's number. */
-async function storeBackup(job: Job): Promise<{ readonly time: number; readonly number: number }> {
-  const { system, env, home, directory, others, print } = job
-  requireOwnCopy(directory)
+/** Replaces the backup on the local disk. */
+async function copyHome({ env, home, directory: given, others, print }: Job) {
+  requireOwnCopy(given)
+  if (behindLinks(given) !== given && !exists(behindLinks(given)))
+    throw new ServiceError(
+      `${given}: the symlink target ${behindLinks(given)} does not exist; mount its disk`,
+    )
   const settings = loadSettings({ home, env })
-  const { time } = await backUp({
+  const contents = await backUp({
     home,
-    directory,
+    directory: given,
     settings,
     hasKeys: true,
     hasDatabase: true,
     onProgress: () => undefined,
     onWarning: print,
   })
+  const directory = realpathSync(given)
   requireRoom(env.RESTIC_REPOSITORY ?? '', home, directory)
-  const { number, summary } = await storeSnapshot(system, env, {
-    paths: [directory, ...others],
-    peerId: peerIdOfHome(directory),
-    formerPeerIds: settings.config.denylist,
-  })
-  print(summary.trim())
-  return { time, number }
+  const [id, formerPeerIds] = [env.BACKUP_ID || undefined, settings.config.denylist]
+  return {
+    files: prepareFiles(directory, contents, others),
+    source: { id, peerId: peerIdOfHome(directory), formerPeerIds },
+  }
+}
+
+/** The first line of the job's environment files that systemd has misread. */
+function faultInVariables({ others: [settings] }: Job): string | undefined {
+  return (settings === undefined ? [] : ['backup.env', 'diseq.env'].map((name) => join(settings, name)))
+    .map((path) =>
+      firstFaultIn(
+        path,
+        ifThere(() => readFileSync(path, 'utf8')),
+      ),
+    )
+    .find((fault) => fault !== undefined)
+}
+
+/** @throws ServiceError if a setting is not understood, because it may have been meant to keep every snapshot. */
+function isRemovalWanted(job: Job): boolean {
+  const { BACKUP_FORGET = 'on', ...others } = job.env
+  const isOff = /^(off|no|false|0)$/i.test(BACKUP_FORGET)
+  const misspelt = Object.keys(others).find((name) => /^backup.?for|forget/i.test(name))
+  const doubt =
+    faultInVariables(job) ??
+    (misspelt && !isOff
+      ? `${misspelt}: unknown variable${suggestion(misspelt, ['BACKUP_FORGET'])}`
+      : undefined) ??
+    (isOff || /^(on|yes|true|1)$/i.test(BACKUP_FORGET)
+      ? undefined
+      : `BACKUP_FORGET: expected on or off, got ${JSON.stringify(BACKUP_FORGET)}`)
+  if (doubt !== undefined) throw new ServiceError(`the snapshot is stored, but none was removed: ${doubt}`)
+  return !isOff
 }
 
 /** Beside the database, the node's user can put a directory in the copy's place, whose symlinks would choose what root

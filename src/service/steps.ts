@@ -5,11 +5,13 @@ import { dirname } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
 import { lastBackupPath, writeLastBackup } from '../home/backup/last-backup.ts'
 import { homePaths } from '../home/home-paths.ts'
+import { unappliedOptions } from '../home/running-settings.ts'
 import { exists, freeName, makeFolderSync, replaceFileSync } from '../storage/whole-file.ts'
 import { units } from './layout.ts'
 import { accountOf, chownCommand, pathsOfStores, storesOf } from './owners.ts'
-import { ensureRepository, withoutPassword } from './restic.ts'
-import { outputOf, ServiceError, type System, type Variables } from './system.ts'
+import { type Password, Repository, withoutPassword } from './restic.ts'
+import { surveyInstalled } from './survey.ts'
+import { outputOf, reportingWait, ServiceError, type System, type Variables } from './system.ts'
 
 export type Step =
   | { readonly kind: 'run'; readonly command: readonly string[] }
@@ -19,9 +21,10 @@ export type Step =
   /** Keeps a copy of a file that a later step replaces. */
   | { readonly kind: 'keep'; readonly path: string }
   | { readonly kind: 'remove'; readonly path: string }
-  | { readonly kind: 'password'; readonly path: string }
+  /** Without `bytes`, it generates one. */
+  | { readonly kind: 'password'; readonly path: string; readonly bytes?: Uint8Array }
   /** Creates the restic repository that these variables name, or checks that its password is right. */
-  | { readonly kind: 'repository'; readonly variables: Variables }
+  | { readonly kind: 'repository'; readonly variables: Variables; readonly password: Password | undefined }
   /** Stops the node, and gives its user the stores outside the home. `paths` are those that the survey has found. */
   | {
       readonly kind: 'give-stores'
@@ -30,6 +33,7 @@ export type Step =
       readonly paths: readonly string[]
     }
   | { readonly kind: 'await-node'; readonly home: string }
+  | { readonly kind: 'compare-settings'; readonly home: string; readonly isJustStarted: boolean }
   | { readonly kind: 'expect-backups'; readonly home: string }
   | { readonly kind: 'back-up' }
 
@@ -38,6 +42,8 @@ export interface Plan {
   /** What the operator must know or do. */
   readonly notes: readonly string[]
 }
+
+type Note = (text: string) => void
 
 /** A migration of the database can take longer, which is no failure. */
 const startTimeoutMs = 60_000
@@ -56,13 +62,15 @@ export function describeStep(step: Step, quote: (word: string) => string): strin
     case 'remove':
       return `remove ${step.path}`
     case 'password':
-      return `generate the password ${step.path}`
+      return `${step.bytes ? 'write' : 'generate the password'} ${step.path}`
     case 'repository':
       return `open or create the repository ${withoutPassword(step.variables.RESTIC_REPOSITORY ?? '')}`
     case 'give-stores':
       return `stop the node, and give ${step.paths.map(quote).join(' ')} to the user ${step.userName}`
     case 'await-node':
       return 'wait until the node runs'
+    case 'compare-settings':
+      return "compare the running node's settings with its files"
     case 'expect-backups':
       return `write ${lastBackupPath(step.home)}`
     case 'back-up':
@@ -70,11 +78,11 @@ export function describeStep(step: Step, quote: (word: string) => string): strin
   }
 }
 
-/** Every step can be repeated. @throws ServiceError or the system error. */
-export async function takeStep(step: Step, system: System): Promise<void> {
+/** Every step can be repeated. @param note reports long waits and warnings. @throws ServiceError or the system error. */
+export async function takeStep(step: Step, system: System, note: Note): Promise<void> {
   switch (step.kind) {
     case 'run':
-      return void outputOf(await system.run(step.command), `"${step.command.join(' ')}"`)
+      return run(step.command, system, note)
     case 'directory':
       makeFolderSync(step.path)
       return chmodSync(step.path, step.mode)
@@ -85,23 +93,33 @@ export async function takeStep(step: Step, system: System): Promise<void> {
     case 'remove':
       return remove(step.path)
     case 'password':
+      if (step.bytes) return write(step.path, step.bytes, 0o600)
       return replaceFileSync(step.path, `${randomBytes(24).toString('base64')}\n`, {
         mode: 0o600,
         isNew: true,
       })
     case 'repository':
-      return ensureRepository(system, step.variables)
+      return new Repository({ ...step, system, note }).openOrCreate()
     case 'give-stores':
-      return giveStores(step.home, step.userName, system)
+      return giveStores(step.home, step.userName, system, note)
     case 'await-node':
-      return awaitNode(step.home, system)
+      return reportingWait(awaitNode(step.home, system), () => `the node (${logOf(units.node)})`, note)
+    case 'compare-settings':
+      return compareSettings(step, system, note)
     case 'expect-backups':
       return writeLastBackup(step.home, { time: Date.now(), hasSucceeded: false })
-    case 'back-up':
+    case 'back-up': {
       // The earlier steps may have set off a job, which has the variables and the password of that moment.
-      if ((await system.run(['systemctl', 'restart', units.backup])).code !== 0)
+      const job = system.run(['systemctl', 'restart', units.backup])
+      if ((await reportingWait(job, () => `the backup (${logOf(units.backup)})`, note)).code !== 0)
         throw await failureOf(units.backup, 'the backup failed', system)
+    }
   }
+}
+
+async function run(command: readonly string[], system: System, note: Note): Promise<void> {
+  const name = `"${command.join(' ')}"`
+  outputOf(await reportingWait(system.run(command), () => name, note), name)
 }
 
 function write(path: string, content: string | Uint8Array, mode: number): void {
@@ -117,12 +135,12 @@ function remove(path: string): void {
   if (folder.endsWith('.service.d') && exists(folder) && readdirSync(folder).length === 0) rmdirSync(folder)
 }
 
-/** The survey saw the symlinks while the node could still change them. */
-async function giveStores(home: string, userName: string, system: System): Promise<void> {
-  await takeStep({ kind: 'run', command: ['systemctl', 'stop', units.node] }, system)
+/** Reads the symlinks again once the node has stopped, because it could change them after the survey. */
+async function giveStores(home: string, userName: string, system: System, note: Note): Promise<void> {
+  await run(['systemctl', 'stop', units.node], system, note)
   const paths = pathsOfStores(storesOf(home, await accountOf(system, userName)))
   const command = chownCommand([...paths, home], homePaths(home).database, userName)
-  await takeStep({ kind: 'run', command }, system)
+  await run(command, system, note)
 }
 
 /** systemd reports success as soon as the program has been executed. */
@@ -139,11 +157,32 @@ async function awaitNode(home: string, system: System): Promise<void> {
   }
 }
 
-/** With the last error that the unit's program has printed. */
+/** Catches every way in which systemd may read a unit differently from this program. @throws ServiceError */
+async function compareSettings(
+  { home, isJustStarted }: Extract<Step, { kind: 'compare-settings' }>,
+  system: System,
+  note: Note,
+): Promise<void> {
+  const options = unappliedOptions(home, surveyInstalled(system).variables)
+  if (options === undefined)
+    return note("The node's settings were not compared, because it is still starting.")
+  if (options.length === 0) return
+  const difference = `the node runs with other settings than its files give for ${options.join(', ')}`
+  if (!isJustStarted) return note(`A restart is due: ${difference}. Run "systemctl restart diseq".`)
+  throw new ServiceError(
+    `${difference}; look for a line that systemd ignores or overrides in "systemctl cat diseq", and restart the node`,
+  )
+}
+
+function logOf(unit: string): string {
+  return `see "journalctl -u ${unit}"`
+}
+
+/** Returns an error that quotes the last error of the unit's program. */
 async function failureOf(unit: string, what: string, system: System): Promise<ServiceError> {
   await system.run(['journalctl', '--sync'])
   const { out } = await system.run(['journalctl', '--unit', unit, '--lines', '12', '--output', 'cat'])
   const cause = out.split('\n').findLast((line) => line.startsWith('diseq: '))
   const colon = cause === undefined ? '' : cause.slice('diseq'.length)
-  return new ServiceError(`${what}${colon} (see "journalctl -u ${unit}")`)
+  return new ServiceError(`${what}${colon} (${logOf(unit)})`)
 }

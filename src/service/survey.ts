@@ -9,11 +9,20 @@ import { accountsPathOf, loadConfig } from '../home/config.ts'
 import { homePaths } from '../home/home-paths.ts'
 import { readTextFile } from '../home/text.ts'
 import { isMountPoint } from '../storage/whole-file.ts'
+import { variablesIn } from './environment-file.ts'
 import { type Layout, layoutOf, units } from './layout.ts'
-import { ifThere, namesIn, statsOf } from './look.ts'
-import { type Account, accountOf, isInReachOf, type Store, storesOf } from './owners.ts'
+import { ifThere, namesIn, statsOf } from './optional-files.ts'
+import {
+  type Account,
+  accountOf,
+  isInReachOf,
+  type OtherUse,
+  otherUseOf,
+  type Store,
+  storesOf,
+} from './owners.ts'
 import { findIn, type System, systemdPath } from './system.ts'
-import { type Directive, directivesOf, variablesIn, variablesOfUnit } from './unit-syntax.ts'
+import { type Directive, directivesOf, listOf, variablesOfUnit } from './unit-syntax.ts'
 
 export interface Access {
   readonly path: string
@@ -27,7 +36,9 @@ export interface Installed {
   readonly layout: Layout
   /** The text of those files of the layout that exist. */
   readonly files: ReadonlyMap<string, string>
-  /** Of the node's unit with its drop-ins, and of its environment file. */
+  /** The paths of the node's environment files, whose texts are in `files`. */
+  readonly environmentFiles: readonly string[]
+  /** Of the node's unit with its drop-ins, and of its environment files. */
   readonly variables: Readonly<Record<string, string>>
   readonly userName: string | undefined
 }
@@ -49,6 +60,9 @@ export interface Server extends Installed {
   readonly restic: string | undefined
   readonly hasPrometheus: boolean
   readonly home: string
+  readonly otherUse: OtherUse
+  /** The content of the repository's password file. */
+  readonly password: Uint8Array | undefined
   readonly database: string
   readonly stores: readonly Store[]
   readonly isDatabaseMountPoint: boolean
@@ -77,9 +91,12 @@ export function surveyInstalled(system: System): Installed {
     layout.generated(name),
     layout.adopted(name),
   ])
+  const directives = directivesWithDropIns(layout.unit(units.node))
+  const named = listOf(directives, 'EnvironmentFile').map((path) => join(system.root, path.replace(/^-/, '')))
+  const environmentFiles = directives.length === 0 ? [nodeVariables] : named
   const paths = [
     ...ofUnits,
-    nodeVariables,
+    ...environmentFiles,
     backupVariables,
     password,
     monitorToken,
@@ -89,11 +106,12 @@ export function surveyInstalled(system: System): Installed {
   const files = new Map(
     paths.flatMap((path) => ifThere(() => [[path, readFileSync(path, 'utf8')] as const]) ?? []),
   )
-  const directives = directivesWithDropIns(layout.unit(units.node))
+  const ofFiles = environmentFiles.map((path) => variablesIn(files.get(path)))
   return {
     layout,
     files,
-    variables: { ...variablesOfUnit(directives), ...variablesIn(files.get(nodeVariables)) },
+    environmentFiles,
+    variables: Object.assign(variablesOfUnit(directives), ...ofFiles),
     userName: directives.findLast(({ key }) => key === 'User')?.value,
   }
 }
@@ -132,6 +150,8 @@ export async function survey(system: System, home: string, userName: string): Pr
     restic: system.find('restic'),
     hasPrometheus: (await accountOf(system, 'prometheus')).ids !== undefined,
     home,
+    otherUse: await otherUseOf(system, home, user, [accountsFile, variables.DISEQ_PASSPHRASE_FILE ?? '']),
+    password: ifThere(() => readFileSync(layout.password)),
     database,
     stores,
     isDatabaseMountPoint: isMountPoint(database),
@@ -177,7 +197,7 @@ async function nodeState(system: System, home: string, files: readonly string[])
     : 'stopped'
 }
 
-/** Of a path that need not exist yet. */
+/** Returns the device that holds a path, or that would hold it once it is created. */
 function diskOf(path: string): number {
   return statsOf(path)?.dev ?? diskOf(dirname(path))
 }

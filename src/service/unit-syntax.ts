@@ -1,4 +1,4 @@
-// Reads and writes the values of systemd's units and environment files.
+// Reads and writes the directives of systemd's units.
 import { ServiceError } from './system.ts'
 
 export interface Directive {
@@ -15,7 +15,7 @@ export function directivesOf(text = ''): Directive[] {
     .replace(/\\\r?\n/g, ' ')
     .split('\n')) {
     section = /^\s*\[(.+)\]\s*$/.exec(line)?.[1] ?? section
-    const [, key, value = ''] = /^\s*(?:export\s+)?([\w.-]+)\s*=(.*)$/s.exec(line) ?? []
+    const [, key, value = ''] = /^\s*([\w.-]+)\s*=(.*)$/s.exec(line) ?? []
     if (key !== undefined) directives.push({ section, key, value: value.trim() })
   }
   return directives
@@ -27,28 +27,24 @@ export function textOfDirectives(directives: readonly Directive[]): string {
     .join('\n')
 }
 
-/** The variables of an environment file. */
-export function variablesIn(text?: string): Record<string, string> {
-  return Object.fromEntries(
-    directivesOf(text).map(({ key, value }) => [key, value.replace(/^(["'])(.*)\1$/, '$2')]),
-  )
+/** The values of a directive that adds to a list. An empty value resets the list. */
+export function listOf(directives: readonly Directive[], key: string): string[] {
+  const values = directives.filter((each) => each.key === key).map(({ value }) => value)
+  return values.slice(values.lastIndexOf('') + 1)
 }
 
 /** The variables that a unit's `Environment=` lines set. */
 export function variablesOfUnit(directives: readonly Directive[]): Record<string, string> {
-  const assignments = directives
-    .filter(({ key }) => key === 'Environment')
-    .flatMap(({ value }) => value.match(/(?:"[^"]*"|'[^']*'|[^\s"'])+/g) ?? [])
-  return variablesIn(assignments.map((word) => word.replace(/["']/g, '').replaceAll('%%', '%')).join('\n'))
-}
-
-/** An environment file with this variable set, and everything else as it was. @throws ServiceError */
-export function withVariable(text: string, name: string, value: string): string {
-  if (variablesIn(text)[name] === value) return text
-  if (/['\n]/.test(value))
-    throw new ServiceError(`${name}: a value cannot contain an apostrophe or a line break`)
-  const others = text.split('\n').filter((line) => line !== '' && variablesIn(line)[name] === undefined)
-  return [...others, `${name}=${/^[\w@%+=:,./-]*$/.test(value) ? value : `'${value}'`}`, ''].join('\n')
+  const words = listOf(directives, 'Environment').flatMap(
+    (value) => value.match(/(?:"[^"]*"|'[^']*'|[^\s"'])+/g) ?? [],
+  )
+  return Object.fromEntries(
+    words.flatMap((word) => {
+      const assignment = word.replace(/"([^"]*)"|'([^']*)'/g, '$1$2').replaceAll('%%', '%')
+      const [, name, value = ''] = /^(\w+)=(.*)$/.exec(assignment) ?? []
+      return name === undefined ? [] : [[name, value]]
+    }),
+  )
 }
 
 /** A path for a directive that takes exactly one. @throws ServiceError */

@@ -431,8 +431,15 @@ const status = objectOf(
         },
         ageMs: { ...integer, description: 'Since then, or since backups were set up.' },
         problem: { type: ['string', 'null'], description: 'Why DiseqBackupFailed is raised.' },
+        note: {
+          type: 'string',
+          description: 'Why the last backup removed no old snapshots, if that is no failure.',
+        },
       },
-      { description: 'Only on a node with scheduled backups. Requires the same right as memory.' },
+      {
+        optional: ['note'],
+        description: 'Only on a node with scheduled backups. Requires the same right as memory.',
+      },
     ),
     finalHeight: integer,
     finalBlockId: hexHash,

@@ -1,13 +1,15 @@
 // `diseq service`: runs a node under systemd, with backups and monitoring, and restores a lost server.
 import { existsSync, readFileSync, realpathSync } from 'node:fs'
-import { resolve } from 'node:path'
+import { isAbsolute, resolve } from 'node:path'
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { parseTokenFile } from '../../client/core/token-file.ts'
+import { lastBackupPath } from '../../home/backup/last-backup.ts'
 import { isThere, plainValue, readTextFile } from '../../home/text.ts'
 import {
   describeStep,
   type Installed,
   layoutOf,
+  type Password,
   type Plan,
   planInstall,
   planUninstall,
@@ -94,10 +96,8 @@ export function addServiceCommand(program: Command, context: Context, given?: Sy
     .argument('[others...]', 'more paths for the snapshot')
     .addOption(homeOption())
     .action((directory: string, others: string[], { home }: { readonly home: string }) => {
-      requireHome(home)
+      if (!isThere(lastBackupPath(home))) requireHome(home)
       const { env, print } = terminal
-      if (!env.RESTIC_REPOSITORY && !env.RESTIC_REPOSITORY_FILE)
-        throw new UsageError('RESTIC_REPOSITORY is not set; run "systemctl start diseq-backup" instead')
       return runScheduledBackup({ system, env, home, directory, others, print, explain: lineOf })
     })
 }
@@ -117,6 +117,13 @@ function repositoryOption(description: string): Option {
     if (path === '' || /^[^/]*:/.test(path))
       throw new InvalidArgumentError(
         'Expected a directory, or an address such as sftp:user@host:diseq or s3:host/bucket.',
+      )
+    // As in `host/diseq` or `//nas/share`, whose backups would otherwise stay on this server's disk.
+    const [first = '', ...rest] = folder(path).split('/')
+    const isHost = !isAbsolute(folder(path)) && rest.join('') !== '' && !existsSync(first)
+    if (path === repository && (isHost || /^(\/\/|\\\\)/.test(path)))
+      throw new InvalidArgumentError(
+        'For another machine, write an address such as sftp:user@host:diseq, or mount its share. For a local directory, write its absolute path.',
       )
     return resolve(folder(path))
   })
@@ -147,9 +154,11 @@ async function install(options: InstallOptions, context: Context, system: System
   const { resticRepository, resticPasswordFile, prometheusToken } = options
   requireSystem(system, options, context)
   const installed = surveyInstalled(system)
-  const home = homeOf(options, installed)
-  refuseBackup(home)
-  requireHome(home, '; run "diseq init" or "diseq service restore" first')
+  const named = homeOf(options, installed)
+  refuseBackup(named)
+  requireHome(named, '; run "diseq init" or "diseq service restore" first')
+  // The unit's sandbox and its mount dependencies need the real path.
+  const home = realpathSync(named)
   const server = await survey(system, home, installed.userName ?? serviceUser)
   const plan = planInstall(server, {
     hasNode: options.node,
@@ -173,12 +182,12 @@ function homeOf({ home }: Options, { layout, variables }: Installed): string {
   )
 }
 
-/** @throws UsageError */
-function passwordIn(file: string): { readonly path: string; readonly text: string } {
+/** Reads the file once, because it may be a pipe. @throws UsageError */
+function passwordIn(file: string): Password {
   if (!isThere(file)) throw new UsageError(`${file}: password file not found`)
-  const text = readFileSync(file, 'utf8')
-  if (text.trim() === '') throw new UsageError(`${file}: the password file is empty`)
-  return { path: resolve(file), text }
+  const bytes = readFileSync(file)
+  if (bytes.toString().trim() === '') throw new UsageError(`${file}: the password file is empty`)
+  return { path: resolve(file), bytes }
 }
 
 /** @throws UsageError */
@@ -205,7 +214,7 @@ async function carryOut(
   for (const [at, step] of steps.entries()) {
     const { step: line = '', text = '' } = shown[at] ?? {}
     if (!json) terminal.print(line)
-    if (!dryRun) await takeStep(step, system)
+    if (!dryRun) await takeStep(step, system, terminal.note)
     else if (!json && text !== '') terminal.print(text.trimEnd().replace(/^/gm, '    '))
   }
   if (json) terminal.print(JSON.stringify({ isDryRun: dryRun === true, steps: shown, notes }))
@@ -222,7 +231,7 @@ async function restoreFrom(options: RestoreOptions, context: Context, system: Sy
   const restored = await restoreServer({
     ...{ system, home, repository, snapshot, databaseDir },
     env: terminal.env,
-    passwordFile: passwordIn(options.resticPasswordFile).path,
+    password: passwordIn(options.resticPasswordFile),
     note: terminal.note,
     onProgress: showCopyProgress(terminal),
   })

@@ -2,11 +2,12 @@
 import { existsSync, rmSync } from 'node:fs'
 import type { Command } from 'commander'
 import type { Logger } from 'pino'
-import { loadSettings, reloadSettings } from '../../home/config.ts'
+import { loadSettings, reloadSettings, type Settings } from '../../home/config.ts'
 import { homePaths } from '../../home/home.ts'
 import { exposedKeyFiles } from '../../home/keys.ts'
 import { createLogger } from '../../node/log.ts'
 import type { RunningNode } from '../../node/node.ts'
+import { writeRunningSettings } from '../../home/running-settings.ts'
 import { replaceFileSync } from '../../storage/whole-file.ts'
 import { type CommonOptions, type Context, homeOption, newCommand } from '../command.ts'
 import { addConfigFlags, flagsGiven } from '../config-flags.ts'
@@ -69,7 +70,7 @@ async function runNode(options: Options, context: Context): Promise<void> {
       )
     isFirstStart = false
     try {
-      return await serve(node, options, { log, terminal })
+      return await serve(node, options, { log, terminal, settings })
     } finally {
       await node.stop()
     }
@@ -104,9 +105,14 @@ async function runNode(options: Options, context: Context): Promise<void> {
 async function serve(
   node: RunningNode,
   { home, json }: Options,
-  { log, terminal }: { readonly log: Logger; readonly terminal: Terminal },
+  {
+    log,
+    terminal,
+    settings,
+  }: { readonly log: Logger; readonly terminal: Terminal; readonly settings: Settings },
 ): Promise<Error | undefined> {
-  const { processId, address } = homePaths(home)
+  const { processId, address, runningSettings } = homePaths(home)
+  writeRunningSettings(home, settings)
   replaceFileSync(address, `${node.httpAddress}\n`)
   replaceFileSync(processId, `${process.pid}\n`)
   const forget = answerHeapRequests(home, log)
@@ -117,6 +123,6 @@ async function serve(
   )
   const error = await node.stopped
   forget()
-  for (const path of [processId, address]) rmSync(path, { force: true })
+  for (const path of [processId, address, runningSettings]) rmSync(path, { force: true })
   return error
 }

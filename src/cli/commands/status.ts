@@ -160,10 +160,10 @@ function growthRows(status: NodeStatus): Row[] {
   return rows
 }
 
-function backupText({ time, ageMs }: NonNullable<NodeStatus['backup']>): string {
+function backupText({ time, ageMs, note }: NonNullable<NodeStatus['backup']>): string {
   return time === null
     ? 'none has reached the repository yet'
-    : `${durationOf(ageMs)} ago (${formatTime(time)})`
+    : `${durationOf(ageMs)} ago (${formatTime(time)})${note === undefined ? '' : `; ${formatText(note)}`}`
 }
 
 function rowIf(isShown: boolean, label: string, value = ''): readonly Row[] {

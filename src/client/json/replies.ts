@@ -145,7 +145,12 @@ export interface NodeStatus {
   /** The last scheduled backup that reached its repository, if the node has such backups. Requires the same right as
    *  `memory`. */
   readonly backup?:
-    | { readonly time: number | null; readonly ageMs: number; readonly problem: string | null }
+    | {
+        readonly time: number | null
+        readonly ageMs: number
+        readonly problem: string | null
+        readonly note?: string
+      }
     | undefined
   /** Present only if the node is permissioned. */
   readonly allows?: { readonly validators: number; readonly listedPeers: number }

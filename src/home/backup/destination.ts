@@ -35,7 +35,10 @@ export function requireReplaceable(
     return
   }
   if (last.genesis !== next.genesis) throw refusal('it holds a backup of another chain')
-  if (last.source?.home === next.source?.home) return
+  // The operator may have moved the home to another disk since, and left a symlink.
+  const lastHome =
+    last.source && (exists(last.source.home) ? realpathSync(last.source.home) : last.source.home)
+  if (lastHome === next.source?.home) return
   throw refusal(
     last.source
       ? `it holds the keys of ${last.source.home}`

@@ -4,12 +4,15 @@ import {
   closeSync,
   fchmodSync,
   fsyncSync,
+  lstatSync,
   openSync,
   readlinkSync,
   renameSync,
+  rmdirSync,
   rmSync,
   writeFileSync,
 } from 'node:fs'
+import { lstat } from 'node:fs/promises'
 import { join } from 'node:path'
 import { readIfThere } from '../../storage/whole-file.ts'
 import { errorCode } from '../../util/errors.ts'
@@ -21,6 +24,10 @@ export interface LastBackup {
   readonly hasSucceeded: boolean
   /** Why the latest attempt failed. */
   readonly failure?: string
+  /** Why the latest backup removed no old snapshots, if that is no failure. */
+  readonly note?: string
+  /** The part of the repository's data that was last read and found intact. */
+  readonly checkedPart?: number
   /** Written before a job does anything, because one that is killed or hangs cannot report that. */
   readonly running?: Running
 }
@@ -36,6 +43,11 @@ const failureCharactersMax = 500
 
 export function lastBackupPath(home: string): string {
   return join(home, 'last-backup.json')
+}
+
+/** The backup unit creates this directory after any failure, even if this program could not be started. */
+function failureMarkerPath(home: string): string {
+  return `${lastBackupPath(home)}.failed`
 }
 
 export function runningHere(): Running {
@@ -63,12 +75,21 @@ function isGone({ pid, pidNamespace }: Running): boolean {
 /** Undefined if the home has no scheduled backups. An unreadable record and a job that has vanished count as failures. */
 export async function readLastBackup(home: string): Promise<LastBackup | undefined> {
   const first = await readRecord(home)
-  if (first?.running === undefined || !isGone(first.running)) return first
-  // The job may have finished since the first read.
+  if (first === undefined) return undefined
+  const isMarked = first.failure === undefined && (await isThere(failureMarkerPath(home)))
+  if (!isMarked && (first.running === undefined || !isGone(first.running))) return first
+  // A job may have started or finished since the first read.
   const record = await readRecord(home)
-  if (record?.running?.pid !== first.running.pid) return record
-  const { time, hasSucceeded } = record
-  return { time, hasSucceeded, failure: 'it was killed, or the machine went down' }
+  if (record === undefined || JSON.stringify(record) !== JSON.stringify(first)) return record
+  const { running, ...rest } = record
+  return { ...rest, failure: running ? 'it was killed, or the machine went down' : 'its job could not start' }
+}
+
+function isThere(path: string): Promise<boolean> {
+  return lstat(path).then(
+    () => true,
+    () => false,
+  )
 }
 
 async function readRecord(home: string): Promise<LastBackup | undefined> {
@@ -78,7 +99,7 @@ async function readRecord(home: string): Promise<LastBackup | undefined> {
     () => '',
   )
   if (text === undefined) return undefined
-  const { time, hasSucceeded, failure, running } = (isJson(text) && JSON.parse(text)) || {}
+  const { time, hasSucceeded, failure, note, checkedPart, running } = (isJson(text) && JSON.parse(text)) || {}
   if (!Number.isSafeInteger(time) || typeof hasSucceeded !== 'boolean')
     return { time: 0, hasSucceeded: false, failure: `${path} is unreadable or damaged` }
   const isRunning = [running?.since, running?.pid].every(Number.isSafeInteger)
@@ -86,6 +107,8 @@ async function readRecord(home: string): Promise<LastBackup | undefined> {
     time,
     hasSucceeded,
     ...(typeof failure === 'string' && { failure }),
+    ...(typeof note === 'string' && { note }),
+    ...(Number.isSafeInteger(checkedPart) && checkedPart >= 0 && { checkedPart }),
     ...(isRunning && { running }),
   }
 }
@@ -96,6 +119,8 @@ export function writeLastBackup(home: string, { failure, ...rest }: LastBackup):
   const path = lastBackupPath(home)
   const draft = `${path}.new`
   const text = `${JSON.stringify({ ...rest, failure: failure?.slice(0, failureCharactersMax) })}\n`
+  if (lstatSync(failureMarkerPath(home), { throwIfNoEntry: false })?.isDirectory())
+    rmdirSync(failureMarkerPath(home))
   rmSync(draft, { force: true })
   const descriptor = openSync(draft, 'wx')
   try {

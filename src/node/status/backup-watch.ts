@@ -45,6 +45,7 @@ export function backupViewOf(record: LastBackup, nowMs: number): BackupView {
     time: record.hasSucceeded ? record.time : null,
     ageMs: Math.max(0, ageMs),
     problem: problemOf(record, nowMs) ?? null,
+    ...(record.note !== undefined && { note: record.note }),
   }
 }
 

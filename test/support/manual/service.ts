@@ -12,11 +12,13 @@ const processId = 'var/lib/diseq/node.pid'
 const answer = (out = '') => Promise.resolve({ code: 0, out, err: '' })
 const system: System = {
   ...real,
-  run(command, variables) {
+  run(command, variables, listeners) {
     const line = command.join(' ')
     if (command[0] === 'restic' || line === 'systemctl restart diseq-backup.service')
-      return real.run(command, variables)
+      return real.run(command, variables, listeners)
     if (command[0] === 'getent') return answer(`${command[2]}:x:${process.getuid?.()}:${process.getgid?.()}:`)
+    // The machine gives its node ports that no file names, so the command must not compare the settings.
+    if (line === 'systemctl restart diseq.service') rmSync('var/lib/diseq/node.settings', { force: true })
     if (line === 'systemctl restart diseq.service' && !existsSync(processId)) {
       // The command waits for this file, but the machine starts the node only afterwards.
       writeFileSync(processId, '1\n')

@@ -5,6 +5,8 @@ import {
   existsSync,
   mkdirSync,
   readFileSync,
+  realpathSync,
+  rmSync,
   statfsSync,
   symlinkSync,
   truncateSync,
@@ -17,11 +19,13 @@ import { genesisToJson } from '../../../src/codec/index.ts'
 import { lastBackupPath, readLastBackup, writeLastBackup } from '../../../src/home/backup/last-backup.ts'
 import { homePaths } from '../../../src/home/home-paths.ts'
 import { peerIdOfHome, publicKeysOf, randomKeys } from '../../../src/home/keys.ts'
-import { chooseSnapshot } from '../../../src/service/restic.ts'
+import { Repository } from '../../../src/service/restic.ts'
 import { runScheduledBackup } from '../../../src/service/scheduled-backup.ts'
-import type { System } from '../../../src/service/system.ts'
+import { settingsIn } from '../../../src/service/snapshot-files.ts'
+import { chooseSnapshot } from '../../../src/service/snapshots.ts'
 import { replaceFileSync } from '../../../src/storage/whole-file.ts'
 import { makeEraHome } from '../../support/era-home.ts'
+import { FakeRestic } from '../../support/fake-restic.ts'
 import { tempDir } from '../../support/scope.ts'
 
 describe('the snapshot to restore', () => {
@@ -33,10 +37,15 @@ describe('the snapshot to restore', () => {
   })
 
   it("is the latest of one node, also after a change of its host's name or an adoption", () => {
-    assert.equal(
-      chooseSnapshot([of('c', 3, 'new', 'dan'), of('a', 1, 'old'), of('b', 2, 'old', 'dan')]).id,
-      'c',
-    )
+    const [old, ...adopted] = [of('a', 1, 'old'), of('b', 2, 'old', 'dan'), of('c', 3, 'new', 'dan')]
+    const withPeer = (peer: string) => (each: typeof old) => ({
+      ...each,
+      tags: [...each.tags, `peer=${peer}`],
+    })
+    assert.equal(chooseSnapshot([old, ...adopted].map(withPeer('D'))).id, 'c')
+    // The same host name is no evidence of the same node.
+    for (const other of [old, withPeer('A')(old)])
+      assert.throws(() => chooseSnapshot([other, ...adopted.map(withPeer('D'))]), /backups of 2 nodes/)
   })
 
   it('is the one that was made last, whatever the clock said', () => {
@@ -61,35 +70,72 @@ describe('the snapshot to restore', () => {
   })
 })
 
+const aLock = (ageMinutes: number, isExclusive = false) => ({
+  id: String(100 + ageMinutes).padStart(64, '0'),
+  time: Date.now() - ageMinutes * 60_000,
+  isExclusive,
+})
+
+describe('a repository', () => {
+  function aRepository() {
+    const [restic, notes] = [new FakeRestic(), [] as string[]]
+    const note = (text: string) => void notes.push(text)
+    return { restic, notes, repository: new Repository({ ...restic, variables: {}, note, lockPollMs: 0 }) }
+  }
+  const backup = ['backup', '--']
+
+  it('is waited for while its exclusive lock is refreshed, and unlocked once that has ended', async () => {
+    const { restic, notes, repository } = aRepository()
+    let refreshes = 0
+    restic.before = (subcommand) => {
+      if (subcommand === 'backup') restic.locks = [{ ...aLock(refreshes++, true), time: Date.now() }]
+      return undefined
+    }
+    await assert.rejects(repository.writeWhenUnlocked(backup), /already locked/)
+    assert.match(notes.join(), /Waiting for up to half an hour, because the repository is already locked/)
+    assert.doesNotMatch(restic.calls.join(), /unlock/)
+    restic.before = () => undefined
+    // The second was taken with a clock that is ahead.
+    for (const lock of [aLock(31, true), aLock(-60, true)]) {
+      restic.locks = [lock]
+      await repository.writeWhenUnlocked(backup)
+    }
+    assert.equal(restic.snapshots.length, 2)
+  })
+
+  it("reports ssh's and restic's cause, and no login banner", async () => {
+    const { restic, repository } = aRepository()
+    const fatal = 'Fatal: unable to open rest:http://anna:hush@host/\nIs there a repository?'
+    for (const last of [fatal, JSON.stringify({ message_type: 'exit_error', message: fatal })]) {
+      restic.before = () =>
+        `${'subprocess ssh: Welcome\n'.repeat(5)}subprocess ssh: Permission denied\n${last}\n`
+      await assert.rejects(repository.openOrCreate(), {
+        message:
+          'restic init failed: subprocess ssh: Permission denied; Fatal: unable to open rest:http://anna:***@host/',
+      })
+    }
+  })
+})
+
 describe('the backup job', () => {
   async function aJob(t: TestContext) {
-    const folder = tempDir(t)
+    const folder = realpathSync(tempDir(t))
     const home = join(folder, 'home')
     mkdirSync(home)
     const { chain } = await makeEraHome(home, { eraBlocks: 100_000, height: 2 })
     replaceFileSync(homePaths(home).genesis, genesisToJson(chain.genesis))
-    const calls: string[] = []
-    const snapshots: object[] = []
-    const run = (restic: (subcommand: string) => string | undefined = () => undefined, variables = {}) => {
-      const system: System = {
-        root: folder,
-        find: () => undefined,
-        async run(command) {
-          calls.push(command.join(' '))
-          const err = restic(command[1] ?? '')
-          return { code: err === undefined ? 0 : 1, out: JSON.stringify(snapshots), err: err ?? '' }
-        },
-      }
-      const job = {
-        system,
-        home,
-        directory: join(folder, 'copy'),
-        others: [],
-        env: { BACKUP_ID: 'abc', ...variables },
-      }
+    const [copy, settings] = [join(folder, 'copy'), join(folder, 'etc')]
+    mkdirSync(settings)
+    writeFileSync(join(settings, 'backup.env'), '# Settings\n')
+    const restic = new FakeRestic()
+    const run = (before: FakeRestic['before'] = () => undefined, variables = {}) => {
+      restic.before = before
+      const env = { RESTIC_REPOSITORY: 'sftp:host:diseq', BACKUP_ID: 'abc', ...variables }
+      const job = { system: restic.system, home, directory: copy, others: [settings], env }
       return runScheduledBackup({ ...job, print: () => undefined, explain: ({ message }) => message })
     }
-    return { folder, home, calls, snapshots, run }
+    const hasRemoved = () => restic.calls.splice(0).some((call) => call.startsWith('forget'))
+    return { folder, home, copy, settings, restic, calls: restic.calls, run, hasRemoved }
   }
 
   it('records a success only once the snapshot is stored, and keeps its time through a failure', async (t) => {
@@ -102,10 +148,10 @@ describe('the backup job', () => {
     const stored = await readLastBackup(home)
     assert.equal(stored?.hasSucceeded, true)
     assert.match(stored.failure ?? '', /^the snapshot is stored, but old ones remain .*BACKUP_FORGET=off/)
-    assert.match(calls.at(-1) ?? '', /^restic forget --tag diseq,node=abc /)
+    assert.match(calls.at(-1) ?? '', /^forget --tag diseq,node=abc /)
     await run(failing('forget'), { BACKUP_FORGET: 'off' })
     const good = await readLastBackup(home)
-    assert.deepEqual(Object.keys(good ?? {}), ['time', 'hasSucceeded'])
+    assert.deepEqual(Object.keys(good ?? {}), ['time', 'hasSucceeded', 'checkedPart'])
     await assert.rejects(run(failing('backup')))
     assert.deepEqual(await readLastBackup(home), { ...good, failure: 'restic backup failed: Fatal: no' })
   })
@@ -119,25 +165,121 @@ describe('the backup job', () => {
       seen.push(`${subcommand} ${running.pid === process.pid} ${failure}`)
       return undefined
     })
-    assert.deepEqual(seen.slice(-2), ['backup true earlier', 'forget true undefined'])
+    assert.deepEqual(seen.slice(-2), ['restore true earlier', 'forget true undefined'])
   })
 
   it("numbers its snapshots, keeps the new one, and leaves those of another node's keys alone", async (t) => {
-    const { home, calls, snapshots, run } = await aJob(t)
+    const { home, calls, restic, run } = await aJob(t)
     const stranger = publicKeysOf(randomKeys()).peerId
-    const add = (...tags: string[]) => snapshots.push({ id: 'a1', time: '2099-01-01', hostname: 'h', tags })
-    add('node=other', `peer=${stranger}`, 'number=70')
+    const add = (...tags: string[]) => restic.add(tags)
     add('node=abc', `peer=${peerIdOfHome(home)}`, 'number=7')
     await run()
     assert.match(calls.join('\n'), /backup .*,number=8 .*forget .* --keep-tag number=8 /s)
 
-    add('node=abc', `peer=${stranger}`, 'number=8')
+    add('node=abc', `peer=${stranger}`, 'number=9')
     calls.length = 0
     await assert.rejects(run(), /has this node's BACKUP_ID, but other keys/)
     assert.doesNotMatch(calls.join(), /backup|forget/)
     // As after a rotation.
     writeFileSync(homePaths(home).config, `denylist: [${stranger}]\n`)
     await run()
+  })
+
+  it('records no success and removes nothing, unless the snapshot reads back whole', async (t) => {
+    const { home, copy, settings, restic, run, hasRemoved } = await aJob(t)
+    const flip = (path: string) => (files: Map<string, Buffer>) => files.get(path)?.reverse()
+    const cases: [(files: Map<string, Buffer>) => unknown, RegExp][] = [
+      [(files) => files.clear(), /lacks all or part of \S+backup.json/],
+      [(files) => files.delete(join(copy, 'database/CURRENT')), /lacks all or part of \S+CURRENT/],
+      [(files) => files.set(join(copy, 'database/CURRENT'), Buffer.alloc(1)), /part of \S+CURRENT/],
+      [flip(join(copy, 'keys/node.seed')), /has a different \S+node.seed/],
+      [flip(join(settings, 'backup.env')), /has a different \S+backup.env/],
+    ]
+    for (const [damage, reason] of cases) {
+      const plant = (subcommand: string) =>
+        void (subcommand === 'ls' && damage(restic.snapshots.at(-1)?.files ?? assert.fail()))
+      await assert.rejects(run(plant), reason)
+      assert.deepEqual([(await readLastBackup(home))?.hasSucceeded, hasRemoved()], [false, false])
+    }
+  })
+
+  it('reads the next part of the repository without a lock, and stays at a damaged part', async (t) => {
+    const { home, calls, run } = await aJob(t)
+    writeLastBackup(home, { time: 1, hasSucceeded: true, checkedPart: 29 })
+    await run()
+    const damaged = (subcommand: string) => (subcommand === 'check' ? 'Fatal: errors' : undefined)
+    await assert.rejects(run(damaged), /restic check failed/)
+    await run()
+    assert.deepEqual(
+      calls.filter((call) => call.startsWith('check')),
+      [30, 1, 1, 1].map((part) => `check --no-lock --read-data-subset ${part}/30`),
+    )
+  })
+
+  it('stores what symlinks lead to, and reports one that leads to nothing', async (t) => {
+    const { folder, copy, settings, restic, run, hasRemoved } = await aJob(t)
+    const [large, variables] = [join(folder, 'large'), join(folder, 'node.env')]
+    symlinkSync(large, copy)
+    await assert.rejects(run(), /copy: the symlink target \S+ does not exist; mount its disk/)
+    mkdirSync(large)
+    symlinkSync(variables, join(settings, 'diseq.env'))
+    symlinkSync(settings, join(settings, 'cycle'))
+    await assert.rejects(run(), /stored, but lacks \S+diseq.env/)
+    assert.equal(hasRemoved(), false)
+    writeFileSync(variables, 'DISEQ_CLOSED=on\n')
+    await run()
+    const stored = restic.snapshots.at(-1)?.files
+    assert(stored?.has(join(large, 'keys/node.seed')) && stored.has(variables))
+    assert.equal(settingsIn('/download', large)?.get('/diseq.env'), join('/download', variables))
+  })
+
+  it('removes snapshots only with a setting that it has understood', async (t) => {
+    const { home, settings, run, hasRemoved } = await aJob(t)
+    for (const BACKUP_FORGET of ['OFF', 'false', 'no', '0', 'on']) {
+      await run(undefined, { BACKUP_FORGET })
+      assert.equal(hasRemoved(), BACKUP_FORGET === 'on')
+    }
+    for (const BACKUP_FORGET of ['off # append-only', 'never', ''])
+      await assert.rejects(run(undefined, { BACKUP_FORGET }), /none was removed: BACKUP_FORGET: expected/)
+    await assert.rejects(run(undefined, { BACKUP_FORGOT: 'off' }), /did you mean BACKUP_FORGET/)
+    writeFileSync(join(settings, 'backup.env'), 'export BACKUP_FORGET=off\n')
+    await assert.rejects(run(), /none was removed: \S+backup.env, line 1/)
+    assert.deepEqual([(await readLastBackup(home))?.hasSucceeded, hasRemoved()], [true, false])
+  })
+
+  it("removes nothing while the repository has another node's snapshot or a fresh lock, and says why", async (t) => {
+    const { home, restic, run, hasRemoved } = await aJob(t)
+    restic.add(['diseq'])
+    restic.add(['diseq', 'node=former', `peer=${peerIdOfHome(home)}`])
+    await run()
+    assert.deepEqual([hasRemoved(), (await readLastBackup(home))?.note], [true, undefined])
+
+    restic.locks = [29, 31].map((minutes) => aLock(minutes))
+    await run()
+    assert.equal(restic.locks.length, 2)
+    assert.match((await readLastBackup(home))?.note ?? '', /because the repository is already locked/)
+    restic.locks.shift()
+    await run()
+    assert.deepEqual([restic.locks, hasRemoved(), (await readLastBackup(home))?.note], [[], true, undefined])
+
+    restic.add(['diseq', 'node=other', 'peer=other'])
+    await run()
+    assert.equal(hasRemoved(), false)
+    assert.match((await readLastBackup(home))?.note ?? '', /another node shares the repository/)
+  })
+
+  it('records a missing variable, and a unit that could not start it', async (t) => {
+    const { home, run } = await aJob(t)
+    await assert.rejects(run(undefined, { RESTIC_REPOSITORY: '' }))
+    assert.match((await readLastBackup(home))?.failure ?? '', /RESTIC_REPOSITORY is not set/)
+    await run()
+    mkdirSync(join(home, 'last-backup.json.failed'))
+    assert.match((await readLastBackup(home))?.failure ?? '', /could not start/)
+    await run()
+    assert.equal((await readLastBackup(home))?.failure, undefined)
+    rmSync(homePaths(home).genesis)
+    await assert.rejects(run())
+    assert.match((await readLastBackup(home))?.failure ?? '', /genesis file not found/)
   })
 
   it("stores nothing in a repository that would fill the node's disk", async (t) => {
@@ -157,7 +299,10 @@ describe('the backup job', () => {
     assert.deepEqual(calls, [])
     assert.match((await readLastBackup(home))?.failure ?? '', /not enough space/)
     writeFileSync(join(snapshots, 'earlier'), '')
-    await run(undefined, local)
+    await assert.rejects(
+      run(() => 'Fatal: reached', local),
+      /reached/,
+    )
   })
 
   it("refuses a copy that the node's user has put in place", {
@@ -187,7 +332,7 @@ describe('the backup job', () => {
         if (subcommand === 'forget' && left-- > 0) appendFileSync(homePaths(home).config, '# changed\n')
         return undefined
       })
-      assert.equal(calls.filter((call) => call.startsWith('restic backup')).length, rounds)
+      assert.equal(calls.filter((call) => call.startsWith('backup')).length, rounds)
     }
   })
 })

@@ -6,6 +6,7 @@ import {
   mkdirSync,
   readdirSync,
   readFileSync,
+  realpathSync,
   rmSync,
   statSync,
   symlinkSync,
@@ -15,16 +16,18 @@ import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { addServiceCommand } from '../../../src/cli/commands/service.ts'
 import { TerminalCommand } from '../../../src/cli/terminal-command.ts'
+import { loadSettings } from '../../../src/home/config.ts'
+import { writeRunningSettings } from '../../../src/home/running-settings.ts'
 import { defaultTestnetOptions, makeTestnet } from '../../../src/home/testnet.ts'
 import { layoutOf, type System } from '../../../src/service/index.ts'
 import { hashesIn } from '../../support/backups.ts'
 import { tempDir } from '../../support/scope.ts'
 
 function aServer(t: TestContext) {
-  const root = tempDir(t)
+  const root = realpathSync(tempDir(t))
   makeTestnet(join(root, 'net'), { ...defaultTestnetOptions, validators: 2 }, Date.now())
   const home = join(root, 'net/node0')
-  const state = { commands: [] as string[], canStart: true, onStop: () => {} }
+  const state = { commands: [] as string[], canStart: true, onStop: () => {}, env: {}, users: '' }
   const system: System = {
     root,
     find: (program) => `/usr/bin/${program}`,
@@ -32,9 +35,14 @@ function aServer(t: TestContext) {
       const line = command.join(' ')
       state.commands.push(line)
       if (line === 'getent passwd diseq') return { code: 0, out: 'diseq:x:900:900', err: '' }
+      if (line === 'getent passwd') return { code: 0, out: state.users, err: '' }
       if (line === 'systemctl stop diseq.service') state.onStop()
       const processId = join(home, 'node.pid')
-      if (line === 'systemctl restart diseq.service' && state.canStart) writeFileSync(processId, '7\n')
+      if (line === 'systemctl restart diseq.service' && state.canStart) {
+        const env = { DISEQ_LOG_FORMAT: 'json', DISEQ_KEEP_GUARDS: 'on', ...state.env }
+        writeRunningSettings(home, loadSettings({ home, env }))
+        writeFileSync(processId, '7\n')
+      }
       const out = line.includes('MainPID') && existsSync(processId) ? '7\n' : ''
       return { code: 0, out: command[0] === 'journalctl' ? 'diseq: a bad option\nFailed.\n' : out, err: '' }
     },
@@ -167,12 +175,51 @@ test('it shares no other file as the accounts file, and tightens only keys of th
   }
 })
 
+test('it refuses a home that holds other things, or that is where a person logs in', async (t) => {
+  const { root, home, state, service } = aServer(t)
+  for (const name of ['config.yaml.bak', '.peers.json.7.1.new', 'lost+found'])
+    writeFileSync(join(home, name), '')
+  await service('install', '--home', home, '--dry-run')
+  mkdirSync(join(home, '.ssh'))
+  await assert.rejects(service('install', '--home', home), /holds .ssh, which the user diseq would get/)
+  rmSync(join(home, '.ssh'), { recursive: true })
+  state.users = `diseq:x:900:900::${home}:\nanna:x:1000:1000::${home}/:/bin/sh\n`
+  await assert.rejects(service('install', '--home', home), /the home directory of anna/)
+  assert.deepEqual(readdirSync(root), ['net'])
+  assert.doesNotMatch(state.commands.join(), /chown/)
+})
+
+test("it compares the node's settings with its files: an error after a start, and otherwise a due restart", async (t) => {
+  const { home, state, service, layout } = aServer(t)
+  mkdirSync(layout.settings, { recursive: true })
+  writeFileSync(layout.nodeVariables, 'DISEQ_CLOSED=on\n')
+  await assert.rejects(service('install', '--home', home), /other settings than its files give for .*closed/)
+  assert.match(await service('install'), /A restart is due: .*closed/)
+  rmSync(join(home, 'node.pid'))
+  state.env = { DISEQ_CLOSED: 'on' }
+  assert.doesNotMatch(await service('install'), /restart is due|not compared/)
+  writeFileSync(join(home, 'config.yaml'), 'maxPeers: 17\n')
+  assert.match(await service('install'), /A restart is due: .*maxPeers/)
+})
+
+test('it stores a password byte for byte', async (t) => {
+  const { root, home, service, layout } = aServer(t)
+  const [file, bytes] = [join(root, 'password'), Buffer.from('\ufeffgrün\r\n', 'utf16le')]
+  writeFileSync(file, bytes)
+  const install = () => service('install', '--home', home, ...withBackups, '--restic-password-file', file)
+  await install()
+  assert.deepEqual(readFileSync(layout.password), bytes)
+  assert.doesNotMatch(await install(), /keep a copy of/)
+})
+
 test('wrong input is refused before anything changes', async (t) => {
   const { root, home, service } = aServer(t)
   const empty = join(home, 'empty')
   writeFileSync(empty, '\n')
   const cases = [
     [['--restic-repository', 'root@backup.example:diseq'], /an address such as sftp:/],
+    [['--restic-repository', 'backup.example/diseq'], /For another machine/],
+    [['--restic-repository', '//nas/share'], /For another machine/],
     [[...withBackups, '--restic-password-file', empty], /password file is empty/],
     [[...withBackups, '--restic-password-file', `${empty}.not`], /password file not found/],
     [['--prometheus-token', empty], /expected one token/],

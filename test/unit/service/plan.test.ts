@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { describe, it } from 'node:test'
 import { layoutOf } from '../../../src/service/layout.ts'
-import { planInstall, planUninstall, type Wish } from '../../../src/service/plan.ts'
+import { planInstall, planUninstall, type InstallOptions } from '../../../src/service/plan.ts'
 import { describeStep, type Plan } from '../../../src/service/steps.ts'
 import type { Server } from '../../../src/service/survey.ts'
 
@@ -28,6 +28,9 @@ const fresh: Server = {
     isOnPath: true,
   },
   restic: '/usr/bin/restic',
+  environmentFiles: [layout.nodeVariables],
+  otherUse: { entries: [], userName: undefined },
+  password: undefined,
   hasPrometheus: true,
   home: '/var/lib/diseq',
   database: '/var/lib/diseq/database',
@@ -37,8 +40,8 @@ const fresh: Server = {
   lastBackup: undefined,
 }
 
-const plan = (server: Partial<Server> = {}, wish: Partial<Wish> = {}) =>
-  planInstall({ ...fresh, ...server }, { hasNode: true, ...wish })
+const plan = (server: Partial<Server> = {}, options: Partial<InstallOptions> = {}) =>
+  planInstall({ ...fresh, ...server }, { hasNode: true, ...options })
 const linesOf = ({ steps }: Plan) => steps.map((step) => describeStep(step, String)).join('\n')
 const filesOf = ({ steps }: Plan) =>
   new Map(steps.flatMap((step) => (step.kind === 'write' ? [[step.path, step.text] as const] : [])))
@@ -48,6 +51,7 @@ const withFiles = (files: Record<string, string>) => ({ files: new Map(Object.en
 function after(done: Plan): Partial<Server> {
   return {
     user,
+    password: Buffer.from('secret\n'),
     files: new Map([...filesOf(done), [layout.password, 'secret\n']]),
     access: [{ path: layout.settings, uid: 0, gid: 901, mode: 0o750 }],
     node: 'running',
@@ -80,7 +84,7 @@ describe('the plan of an installation', () => {
     const server = after(plan({}, { repository }))
     const next = plan(server, {
       repository: 'rest:https://anna:hush@host/',
-      password: { path: '/root/new', text: 'hush\n' },
+      password: { path: '/root/new', bytes: Buffer.from('hush\n') },
     })
     assert.match(
       linesOf(next),
@@ -232,6 +236,14 @@ describe('the plan of an installation', () => {
     )
     assert.equal(filesOf(monitored('  - job_name: diseq\n  - job_name: shop\n')).has(config), false)
     assert.throws(() => monitored('  - job_name: shop\n'), /has jobs of its own/)
+  })
+
+  it('is refused if systemd would drop a line of an environment file', () => {
+    for (const path of [layout.nodeVariables, layout.backupVariables])
+      assert.throws(
+        () => plan(withFiles({ [path]: '\nexport DISEQ_CLOSED=on\n' })),
+        /env, line 2: systemd ignores/,
+      )
   })
 
   it('names a missing program before it changes anything', () => {

@@ -10,16 +10,17 @@ const retiredLines = [
   'ExecStart=/usr/bin/env diseq backup ${BACKUP_DIR} --database',
   'ExecStart=/usr/bin/env restic backup --ignore-ctime --tag diseq ${BACKUP_DIR} /etc/diseq',
   // biome-ignore-end lint/suspicious/noTemplateCurlyInString: systemd expands them
+  'EnvironmentFile=/etc/diseq/backup.env',
   'ExecStart=/usr/bin/env restic unlock',
   'ExecStart=/usr/bin/env restic forget --tag diseq --keep-last 3 --keep-daily 7 --keep-weekly 4 --prune',
 ]
-/** A second line adds to these, so an edited one must first reset the shipped one. */
+/** In a drop-in, these directives add to the unit's. To replace the shipped value, the drop-in must first reset it. */
 const additiveKeys = ['ExecStart', 'OnCalendar', 'RestrictAddressFamilies', 'StateDirectory']
 
 export const generatedNotice =
   '# Written by "diseq service install". To override a setting, use "systemctl edit".\n'
 
-export class Draft implements Plan {
+export class PlanBuilder implements Plan {
   readonly steps: Step[] = []
   readonly notes: string[] = []
   readonly server: Server

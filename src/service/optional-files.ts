@@ -1,4 +1,4 @@
-// Looks at files that may be missing.
+// Reads files and directories that may be missing.
 import { readdirSync, type Stats, statSync } from 'node:fs'
 import { errorCode } from '../util/errors.ts'
 
@@ -10,7 +10,7 @@ export function statsOf(path: string): Stats | undefined {
   return ifThere(() => statSync(path))
 }
 
-/** A dry run needs no root, and takes what it may not read for missing. */
+/** Undefined if the file is missing. A forbidden file counts as missing, so that a dry run works without root. */
 export function ifThere<T>(read: () => T): T | undefined {
   try {
     return read()

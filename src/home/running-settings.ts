@@ -1,0 +1,30 @@
+// The settings that a running node has started with. `diseq service install` compares them with the node's files.
+import { replaceFileSync } from '../storage/whole-file.ts'
+import { isJson } from '../util/json.ts'
+import { loadSettings, type OptionKey, optionKeys, reloadSettings, type Settings } from './config.ts'
+import { homePaths } from './home-paths.ts'
+import { isThere, readTextFile } from './text.ts'
+
+/** A running node reloads these from config.yaml, so only their variables and flags need a restart. */
+const reloaded: readonly OptionKey[] = ['allowlist', 'denylist']
+
+export function writeRunningSettings(home: string, { config, layers }: Settings): void {
+  replaceFileSync(homePaths(home).runningSettings, `${JSON.stringify({ config, layers })}\n`, { mode: 0o600 })
+}
+
+/** The options that would change if the node restarted with these variables and its present flags. Undefined if it has
+ *  not finished starting. @throws HomeError if the settings are invalid. */
+export function unappliedOptions(
+  home: string,
+  env: Readonly<Record<string, string>>,
+): OptionKey[] | undefined {
+  const path = homePaths(home).runningSettings
+  const text = isThere(path) ? readTextFile(path) : ''
+  if (!isJson(text)) return undefined
+  const running: Pick<Settings, 'config' | 'layers'> = JSON.parse(text)
+  const { environment } = loadSettings({ home, env }).layers
+  const next = reloadSettings(home, { environment, flags: running.layers.flags })
+  const textOf = ({ config, layers }: typeof running, key: OptionKey) =>
+    JSON.stringify((reloaded.includes(key) ? layers.environment : config)[key])
+  return optionKeys.filter((key) => textOf(running, key) !== textOf(next, key))
+}

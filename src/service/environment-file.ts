@@ -1,0 +1,89 @@
+// Reads and writes the files of systemd's `EnvironmentFile=`. They look like shell scripts, but systemd silently drops a
+// line that it does not understand, such as `export DISEQ_CLOSED=on`.
+import { ServiceError } from './system.ts'
+
+interface Entry {
+  /** With its line break. A value in quotes may span several lines. */
+  readonly text: string
+  readonly variable?: readonly [name: string, value: string]
+  /** Why systemd would not read the entry as its author meant it. */
+  readonly fault?: string
+}
+
+const quoted = String.raw`[ \t]*(?:'[^']*'|"(?:[^"\\]|\\[^])*")`
+/** A value is any number of quoted parts, and then unquoted text, in which quotes and `#` have no meaning. */
+const assignment = new RegExp(
+  String.raw`^[ \t]*([A-Za-z_]\w*)[ \t]*=((?:${quoted})*)[ \t]*((?:[^\\\r\n]|\\[^])*)(?:\r\n?|\n|$)`,
+)
+
+function* entriesOf(file: string): Generator<Entry, void> {
+  for (let rest = file; rest !== ''; ) {
+    const entry = firstEntryOf(rest)
+    yield entry
+    rest = rest.slice(entry.text.length)
+  }
+}
+
+function firstEntryOf(file: string): Entry {
+  const [text, name, quotedParts = '', unquoted = ''] = assignment.exec(file) ?? []
+  if (text === undefined || name === undefined) {
+    const [line = file] = /^[^\r\n]*(?:\r\n?|\n)/.exec(file) ?? []
+    const fault = faultOfLine(line)
+    return { text: line, ...(fault !== undefined && { fault }) }
+  }
+  if (/^["']/.test(unquoted)) return { text, fault: 'a quote is not closed' }
+  if (/[^\P{Cc}\t\r\n]|\ufffd/u.test(text))
+    return { text, fault: 'systemd reads only UTF-8 text without control characters' }
+  const parts = Array.from(quotedParts.matchAll(new RegExp(quoted, 'g')), ([part]) => unquote(part.trim()))
+  const end = unquoted.replace(/\\(.)|[ \t]+$/gs, (_, escaped = '') => escaped.replace(/[\r\n]/, ''))
+  return { text, variable: [name, parts.join('') + end] }
+}
+
+function unquote(part: string): string {
+  const content = part.slice(1, -1)
+  return part.startsWith("'") ? content : content.replace(/\\(?:\n|(["\\`$]))/g, '$1')
+}
+
+/** Of a line that is no assignment. Undefined for a comment or an empty line. */
+function faultOfLine(line: string): string | undefined {
+  if (line.includes('\0')) return 'systemd reads only UTF-8 text without control characters'
+  if (line.startsWith('\ufeff'))
+    return 'systemd ignores a line after a byte order mark; save the file without one'
+  if (/^[ \t]*[#;].*\\[\r\n]/.test(line))
+    return 'systemd before version 254 continues a comment after a backslash; remove the backslash'
+  if (/^[ \t]*(?:[#;]|[\r\n]*$)/.test(line)) return undefined
+  return /^\s*export\s/.test(line)
+    ? 'systemd ignores a line that starts with "export"; remove that word'
+    : 'systemd ignores this line; write NAME=value'
+}
+
+/** The variables that systemd takes from an environment file. */
+export function variablesIn(file = ''): Record<string, string> {
+  return Object.fromEntries([...entriesOf(file)].flatMap(({ variable }) => (variable ? [variable] : [])))
+}
+
+/** Names the first line that systemd would misread, without quoting it, because it may hold a secret. */
+export function firstFaultIn(path: string, file = ''): string | undefined {
+  let line = 1
+  for (const { text, fault } of entriesOf(file)) {
+    if (fault !== undefined) return `${path}, line ${line}: ${fault}`
+    line += text.match(/\r\n?|\n/g)?.length ?? 0
+  }
+  return undefined
+}
+
+/** @throws ServiceError if systemd would misread a line of this environment file. */
+export function requireNoFault(path: string, file: string | undefined): void {
+  const fault = firstFaultIn(path, file)
+  if (fault !== undefined) throw new ServiceError(fault)
+}
+
+/** An environment file with this variable set, and everything else as it was. @throws ServiceError */
+export function withVariable(file: string, name: string, value: string): string {
+  if (variablesIn(file)[name] === value) return file
+  if (/['\r\n]/.test(value))
+    throw new ServiceError(`${name}: a value cannot contain an apostrophe or a line break`)
+  const others = [...entriesOf(file)].filter(({ variable }) => variable?.[0] !== name)
+  const kept = others.map(({ text }) => (/[\r\n]$/.test(text) ? text : `${text}\n`))
+  return `${kept.join('')}${name}=${/^[\w@%+=:,./-]*$/.test(value) ? value : `'${value}'`}\n`
+}

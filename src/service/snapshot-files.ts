@@ -1,0 +1,131 @@
+// Decides which files a snapshot must hold, and reads it back to see that it does. restic's exit code is no evidence:
+// given a symlink, it stores only the link, and succeeds.
+import { createReadStream, readdirSync, readFileSync, realpathSync } from 'node:fs'
+import { join } from 'node:path'
+import { createInterface } from 'node:readline'
+import { type Contents, contentsName, listName } from '../home/backup/contents.ts'
+import { replaceFileSync } from '../storage/whole-file.ts'
+import { isJson } from '../util/json.ts'
+import { ifThere, statsOf } from './optional-files.ts'
+import type { Repository } from './restic.ts'
+import { inPrivateDirectory, ServiceError } from './system.ts'
+
+/** In the backup's directory: the real path of each of the server's settings, by its name in /etc/diseq. */
+const settingsIndexName = 'settings.json'
+/** Each backup reads one part of the repository's data, so this many backups read all of it. */
+export const checkedParts = 30
+
+interface OtherFile {
+  /** Without symlinks. */
+  readonly path: string
+  readonly sizeBytes: number
+  readonly version: string
+  readonly isSetting: boolean
+}
+
+export interface SnapshotFiles {
+  /** The backup's directory, without symlinks. */
+  readonly directory: string
+  readonly contents: Contents
+  /** What restic is given. */
+  readonly paths: readonly string[]
+  readonly others: readonly OtherFile[]
+  /** Paths and symlinks that lead to nothing, as when a disk is not mounted. */
+  readonly missing: readonly string[]
+}
+
+/** Also writes the index of the settings. @param roots the settings directory, and then any further paths. */
+export function prepareFiles(directory: string, contents: Contents, roots: readonly string[]): SnapshotFiles {
+  const [paths, others, missing] = [[directory], [] as OtherFile[], [] as string[]]
+  const settings: Record<string, string> = {}
+  /** @param name in the settings directory. @param parents end a cycle of symlinks. */
+  const visit = (given: string, name: string | undefined, parents: readonly string[]) => {
+    const path = ifThere(() => realpathSync(given))
+    const stats = path === undefined ? undefined : statsOf(path)
+    if (path === undefined || stats === undefined) return void missing.push(given)
+    if (parents.includes(path) || !(stats.isFile() || stats.isDirectory())) return
+    if (!paths.some((each) => isInside(path, each))) paths.push(path)
+    if (stats.isFile()) {
+      others.push({ path, sizeBytes: stats.size, version: versionOf(path), isSetting: name !== undefined })
+      if (name !== undefined) settings[name] = path
+      return
+    }
+    for (const entry of readdirSync(path, { withFileTypes: true }))
+      if (name !== undefined) visit(join(path, entry.name), join(name, entry.name), [...parents, path])
+      else if (!entry.isSymbolicLink()) visit(join(path, entry.name), undefined, [])
+  }
+  for (const [at, root] of roots.entries()) visit(root, at === 0 ? '' : undefined, [directory])
+  replaceFileSync(join(directory, settingsIndexName), `${JSON.stringify(settings)}\n`, { mode: 0o600 })
+  return { directory, contents, paths, others, missing }
+}
+
+/** The settings in a downloaded snapshot, as the path of each by its name. Undefined for a snapshot of 0.8.0 or earlier. */
+export function settingsIn(download: string, backup: string): Map<string, string> | undefined {
+  const text = ifThere(() => readFileSync(join(backup, settingsIndexName), 'utf8'))
+  if (text === undefined) return undefined
+  // Joining to the root first removes any `..`.
+  const entries = Object.entries<string>(JSON.parse(text))
+  return new Map(entries.map(([name, path]) => [join('/', name), join(download, join('/', path))]))
+}
+
+/** Checks that the repository has every pack that a snapshot needs, and reads one part of its data.
+ *  @param part from 1 to `checkedParts`. @throws ServiceError */
+export async function checkRepository(repository: Repository, part: number): Promise<void> {
+  const check = () => repository.read(['check', '--read-data-subset', `${part}/${checkedParts}`])
+  // Without a lock, the files that another restic is replacing can look like damage, but only for a moment.
+  await check().catch(check)
+}
+
+/** Compares the presence and size of every file, and the bytes of the manifest, keys and settings. @throws ServiceError */
+export async function verifySnapshot(
+  repository: Repository,
+  id: string,
+  files: SnapshotFiles,
+): Promise<void> {
+  const { directory, contents, others } = files
+  const compared = [
+    ...[contentsName, settingsIndexName, ...Object.keys(contents.files)].map((name) => join(directory, name)),
+    ...others.filter(({ isSetting }) => isSetting).map(({ path }) => path),
+  ]
+  const refuseAny = (paths: Iterable<string>, fault: string) => {
+    // The job runs again after an edit of the settings, so the edited file may differ.
+    const isEdited = (path: string) =>
+      others.some((file) => file.path === path && file.version !== versionOf(path))
+    for (const path of paths)
+      if (!isEdited(path)) throw new ServiceError(`snapshot ${id.slice(0, 8)} ${fault} ${path}`)
+  }
+
+  const sizes = new Map([
+    ...compared.map((path) => [path, statsOf(path)?.size] as const),
+    ...others.map(({ path, sizeBytes }) => [path, sizeBytes] as const),
+  ])
+  for await (const line of createInterface(createReadStream(join(directory, listName)))) {
+    const [name = '', size] = line.split(' ')
+    sizes.set(join(directory, 'database', name), Number(size))
+  }
+  // Without the cache, the directories come from the repository too.
+  await repository.read(['ls', '--no-cache', '--json', id], (line) => {
+    const { type, path, size = 0 } = isJson(line) ? JSON.parse(line) : ({} as Record<string, never>)
+    if (type === 'file' && sizes.get(path) === size) sizes.delete(path)
+  })
+  refuseAny(sizes.keys(), 'lacks all or part of')
+
+  await inPrivateDirectory(async (target) => {
+    const included = compared.flatMap((path) => ['--include', path.replace(/[*?[\\]/g, '\\$&')])
+    await repository.read(['restore', id, '--target', target, ...included])
+    const bytesOf = (path: string) => ifThere(() => readFileSync(path, 'latin1'))
+    refuseAny(
+      compared.filter((path) => bytesOf(path) !== bytesOf(join(target, path))),
+      'has a different',
+    )
+  })
+}
+
+function versionOf(path: string): string {
+  const stats = statsOf(path)
+  return [stats?.ino, stats?.size, stats?.ctimeMs].join()
+}
+
+function isInside(path: string, directory: string): boolean {
+  return `${path}/`.startsWith(`${directory}/`)
+}

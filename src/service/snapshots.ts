@@ -1,0 +1,189 @@
+// Which node each snapshot in a repository belongs to, which one a restore takes, and which ones may be removed.
+import { mkdirSync, writeFileSync } from 'node:fs'
+import { dirname } from 'node:path'
+import { homePaths } from '../home/home-paths.ts'
+import { peerIdOfHome } from '../home/keys.ts'
+import { type Repository, RepositoryLocked } from './restic.ts'
+import { inPrivateDirectory, ServiceError } from './system.ts'
+
+export interface Snapshot {
+  readonly id: string
+  readonly time: string
+  readonly hostname: string
+  readonly tags: readonly string[]
+}
+
+/** The node whose job is running. */
+export interface BackupSource {
+  /** BACKUP_ID, which is missing where the unit was copied by hand. */
+  readonly id: string | undefined
+  readonly peerId: string
+  /** Includes those that the node had before a rotation of its keys. */
+  readonly formerPeerIds: readonly string[]
+}
+
+const tag = 'diseq'
+/** Names a node for life. Its peer id changes with its keys, and host names change or repeat. */
+const nodeTag = 'node='
+const peerTag = 'peer='
+/** Counts a node's snapshots. Their dates give no order, because a clock may have been wrong. */
+const numberTag = 'number='
+const retention = ['--keep-last', '3', '--keep-daily', '7', '--keep-weekly', '4']
+
+/** @throws ServiceError */
+export async function listSnapshots(repository: Repository): Promise<Snapshot[]> {
+  return JSON.parse((await repository.read(['snapshots', '--json', '--tag', tag])) || 'null') ?? []
+}
+
+/** @returns the new snapshot as the repository lists it, and restic's summary. @throws ServiceError */
+export async function storeSnapshot(
+  repository: Repository,
+  source: BackupSource,
+  paths: readonly string[],
+): Promise<{ readonly snapshot: Snapshot; readonly all: readonly Snapshot[]; readonly summary: string }> {
+  const number = nextNumber(await listSnapshots(repository), source)
+  const tags = [...new Set([tag, ownTagOf(source), peerTag + source.peerId, numberTag + number])]
+  // A new hard link changes a file's ctime, for which restic would read the whole database again.
+  const args = ['backup', '--ignore-ctime', '--tag', tags.join(), '--', ...paths]
+  const summary = await repository.writeWhenUnlocked(args)
+  const all = await listSnapshots(repository)
+  const snapshot = all.find((each) => nodeOf(each) === ownTagOf(source) && numberOf(each) === number)
+  if (snapshot === undefined)
+    throw new ServiceError('restic reported success, but the repository has no new snapshot')
+  return { snapshot, all, summary }
+}
+
+/** A copied backup.env gives two nodes one id, and each would then delete the other's snapshots. @throws ServiceError */
+function nextNumber(snapshots: readonly Snapshot[], source: BackupSource): number {
+  const last = latestOf(snapshots.filter((snapshot) => nodeOf(snapshot) === ownTagOf(source)))
+  if (last === undefined) return 1
+  if (!hasKeysOf(source, last))
+    throw new ServiceError(
+      `snapshot ${describeSnapshot(last)} has this node's BACKUP_ID, but other keys; if this node's are right, delete BACKUP_ID from /etc/diseq/backup.env, and run "diseq service install"`,
+    )
+  return numberOf(last) + 1
+}
+
+/** Applies the retention to this node's snapshots. Only a lock keeps `--prune` from deleting the data of another node's
+ *  upload, and another restic may remove that lock, so nothing is removed from a shared repository.
+ *  @param verified the snapshot that stays, whatever its date.
+ *  @returns why nothing was removed, if that is no failure. @throws ServiceError */
+export async function removeOldSnapshots(
+  repository: Repository,
+  source: BackupSource,
+  { verified, all }: { readonly verified: Snapshot; readonly all: readonly Snapshot[] },
+): Promise<string | undefined> {
+  const other = all.find((snapshot) => isOfAnotherNode(snapshot, source))
+  if (other !== undefined)
+    return `no snapshot is removed, because another node shares the repository: it has snapshot ${describeSnapshot(other)}`
+  const scope = ['--tag', `${tag},${ownTagOf(source)}`, '--group-by', '']
+  const kept = [...retention, '--keep-tag', numberTag + numberOf(verified)]
+  try {
+    await repository.write(['forget', ...scope, ...kept, '--prune'])
+    return undefined
+  } catch (error) {
+    if (error instanceof RepositoryLocked) return `no snapshot was removed, because ${error.message}`
+    throw new ServiceError(
+      `the snapshot is stored, but old ones remain (for an append-only repository, set BACKUP_FORGET=off in /etc/diseq/backup.env): ${(error as Error).message}`,
+    )
+  }
+}
+
+/** A snapshot of 0.7.0 names no node. A node that has got a new BACKUP_ID still has its keys. */
+function isOfAnotherNode(snapshot: Snapshot, source: BackupSource): boolean {
+  const [id, peerId] = [tagValue(snapshot, nodeTag), tagValue(snapshot, peerTag)]
+  if (id !== undefined) return id !== source.id && peerId !== source.peerId
+  return peerId !== undefined && !hasKeysOf(source, snapshot)
+}
+
+function hasKeysOf({ peerId, formerPeerIds }: BackupSource, snapshot: Snapshot): boolean {
+  return [peerId, ...formerPeerIds].includes(tagValue(snapshot, peerTag) ?? '')
+}
+
+/** Adds the peer tag to the snapshots of 0.7.0, which have none, by reading the node key in each. Their host name does not
+ *  identify a node. A snapshot whose key cannot be read stays as it is. */
+export async function withPeerTags(
+  repository: Repository,
+  snapshots: readonly Snapshot[],
+): Promise<Snapshot[]> {
+  const tagged: Snapshot[] = []
+  for (const snapshot of snapshots) {
+    const isKnown = [nodeTag, peerTag].some((prefix) => tagValue(snapshot, prefix) !== undefined)
+    const peerId = isKnown ? undefined : await peerIdIn(repository, snapshot).catch(() => undefined)
+    tagged.push(peerId === undefined ? snapshot : { ...snapshot, tags: [...snapshot.tags, peerTag + peerId] })
+  }
+  return tagged
+}
+
+async function peerIdIn(repository: Repository, { id }: Snapshot): Promise<string> {
+  let path = ''
+  await repository.read(['ls', id], (line) => {
+    if (line.endsWith('/keys/node.seed')) path ||= line
+  })
+  const seed = await repository.read(['dump', id, path])
+  return inPrivateDirectory(async (home) => {
+    const { nodeSeed } = homePaths(home)
+    mkdirSync(dirname(nodeSeed))
+    writeFileSync(nodeSeed, seed)
+    return peerIdOfHome(home)
+  })
+}
+
+/** The snapshot whose id starts with `wanted`, or else the latest one if all are of one node. @throws ServiceError */
+export function chooseSnapshot(snapshots: readonly Snapshot[], wanted?: string): Snapshot {
+  const latest = latestOfEachNode(snapshots)
+  const found =
+    wanted === undefined ? latest : snapshots.filter(({ id }) => id.startsWith(wanted.toLowerCase()))
+  const [only, other] = found
+  if (only !== undefined && other === undefined) return only
+  if (latest.length === 0)
+    throw new ServiceError('the repository holds no backup of a node; check its address')
+  const problem =
+    wanted === undefined
+      ? `the repository holds backups of ${latest.length} nodes`
+      : `${wanted}: not the id of one backup`
+  throw new ServiceError(`${problem}; choose with --snapshot: ${latest.map(describeSnapshot).join(', or ')}`)
+}
+
+export function describeSnapshot(snapshot: Snapshot): string {
+  const peerId = tagValue(snapshot, peerTag)
+  const time = `${new Date(snapshot.time).toISOString().slice(0, 16)}Z`
+  return `${snapshot.id.slice(0, 8)} (host ${snapshot.hostname}, ${peerId ? `peer ${peerId}, ` : ''}${time})`
+}
+
+/** Snapshots without a node tag are superseded by a later one that has such a tag and the same peer id. */
+function latestOfEachNode(snapshots: readonly Snapshot[]): Snapshot[] {
+  const latest = [...Map.groupBy(snapshots, nodeOf).values()].flatMap((own) => latestOf(own) ?? [])
+  const isSuperseded = (old: Snapshot) =>
+    snapshots.some(
+      (each) => each.tags.includes(nodeOf(old)) && nodeOf(each) !== nodeOf(old) && timeOf(each) > timeOf(old),
+    )
+  return latest.filter((snapshot) => !isSuperseded(snapshot))
+}
+
+function latestOf(ofOneNode: readonly Snapshot[]): Snapshot | undefined {
+  return ofOneNode.toSorted((a, b) => numberOf(a) - numberOf(b) || timeOf(a) - timeOf(b)).at(-1)
+}
+
+/** The tag that `nodeOf` returns for this node's snapshots. */
+function ownTagOf({ id, peerId }: BackupSource): string {
+  return id === undefined ? peerTag + peerId : nodeTag + id
+}
+
+/** The most reliable name that a snapshot has for its node. */
+function nodeOf({ tags, hostname }: Snapshot): string {
+  const tagWith = (prefix: string) => tags.find((each) => each.startsWith(prefix))
+  return tagWith(nodeTag) ?? tagWith(peerTag) ?? `host ${hostname}`
+}
+
+function numberOf(snapshot: Snapshot): number {
+  return Number(tagValue(snapshot, numberTag)) || 0
+}
+
+function timeOf({ time }: Snapshot): number {
+  return Date.parse(time)
+}
+
+function tagValue({ tags }: Snapshot, prefix: string): string | undefined {
+  return tags.find((each) => each.startsWith(prefix))?.slice(prefix.length)
+}

@@ -1,0 +1,71 @@
+// A stand-in for restic that keeps its snapshots in memory. test/full/disk/restic.test.ts runs the real one.
+import { lstatSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { dirname, join } from 'node:path'
+import type { System } from '../../src/service/system.ts'
+
+interface Snapshot {
+  readonly id: string
+  readonly time: string
+  readonly hostname: string
+  readonly tags: readonly string[]
+  readonly files: Map<string, Buffer>
+}
+
+export class FakeRestic {
+  readonly calls: string[] = []
+  readonly snapshots: Snapshot[] = []
+  locks: { id: string; time: number; isExclusive: boolean }[] = []
+  /** Runs before each command. It fails the command by returning its error output. */
+  before: (subcommand: string) => string | undefined = () => undefined
+
+  add(tags: readonly string[], files = new Map<string, Buffer>()): void {
+    const id = String(this.snapshots.length).padStart(8, 'a')
+    this.snapshots.push({ id, time: new Date().toISOString(), hostname: 'debian', tags, files })
+  }
+
+  readonly system: System = {
+    root: '/',
+    find: () => undefined,
+    run: async ([, subcommand = '', ...args], _variables, listeners) => {
+      this.calls.push([subcommand, ...args].join(' '))
+      const failure = this.before(subcommand)
+      const isLocked = this.locks.some(
+        ({ isExclusive }) => subcommand === 'forget' || (isExclusive && subcommand === 'backup'),
+      )
+      const err = failure ?? (isLocked ? 'repository is already locked by PID 7\n' : undefined)
+      if (err !== undefined) return { code: 1, out: '', err }
+      const lines = this.#answer(subcommand, args)
+      for (const line of lines) listeners?.onLine?.(line)
+      return { code: 0, out: lines.join('\n'), err: '' }
+    },
+  }
+
+  #answer(subcommand: string, args: readonly string[]): string[] {
+    const argumentOf = (flag: string) => args[args.indexOf(flag) + 1] ?? ''
+    const files = [...(this.snapshots.find(({ id }) => args.includes(id))?.files ?? [])]
+    if (subcommand === 'snapshots') return [JSON.stringify(this.snapshots)]
+    if (subcommand === 'list') return this.locks.map(({ id }) => id)
+    if (subcommand === 'cat')
+      return this.locks.flatMap(({ id, time }) =>
+        args.includes(id) ? JSON.stringify({ time: new Date(time) }) : [],
+      )
+    if (subcommand === 'ls')
+      return files.map(([path, { length }]) => JSON.stringify({ type: 'file', path, size: length }))
+    if (subcommand === 'unlock') this.locks = []
+    if (subcommand === 'backup')
+      this.add(argumentOf('--tag').split(','), new Map(args.slice(args.indexOf('--') + 1).flatMap(filesAt)))
+    if (subcommand === 'restore')
+      for (const [path, bytes] of files) {
+        mkdirSync(dirname(join(argumentOf('--target'), path)), { recursive: true })
+        writeFileSync(join(argumentOf('--target'), path), bytes)
+      }
+    return []
+  }
+}
+
+/** Like restic, it follows no symlink. */
+function filesAt(path: string): [string, Buffer][] {
+  const stats = lstatSync(path)
+  if (stats.isDirectory()) return readdirSync(path).flatMap((name) => filesAt(join(path, name)))
+  return stats.isFile() ? [[path, readFileSync(path)]] : []
+}
