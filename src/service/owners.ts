@@ -46,6 +46,7 @@ export async function otherUseOf(
   const stems = [...known, 'database', 'signing-record', 'lost+found']
   // A draft, a lock or a damaged file has the name of its original and a suffix, and a draft also has a leading dot.
   const isOfNode = (name: string) =>
+    name.startsWith('database-left-at-') ||
     stems.some((stem) => `${name}.`.replace(/^\./, '').startsWith(`${stem}.`))
   const entries = namesIn(home)
     .filter((name) => !isOfNode(name))

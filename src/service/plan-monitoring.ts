@@ -1,35 +1,70 @@
 // The part of a plan that lets the distribution's Prometheus scrape the node, and keeps its alert rules current.
-import { variablesIn, withVariable } from './environment-file.ts'
+import { createHash } from 'node:crypto'
+import { parseDocument } from 'yaml'
+import { requireNoFault, variablesIn, withVariable } from './environment-file.ts'
 import type { PlanBuilder } from './plan-builder.ts'
 import { ServiceError } from './system.ts'
+import { directivesOf, listOf } from './unit-syntax.ts'
 
-/** The jobs in the configuration that Debian ships. */
-const defaultJobs = ['prometheus', 'node']
+/** The checksums of alerts.yml in the releases up to 0.8.0. Later ones install it with its checksum in the last line. */
+const releasedAlerts = [
+  'ca7182435e958bbb',
+  '6ece06a28f6b5731',
+  'b4a01aabe9da57f2',
+  'eb2d9e8d5833feb6',
+  '54a3159c6688b0fe',
+  'ed7dfb305e2fda47',
+  'dd4b8e42c6d285cd',
+  'e870c04a4998fc2c',
+  '29216c3f76bbcf7f',
+]
+const listenFlag = '--web.listen-address'
 
 /** @param token of a monitoring account. Without it, only an earlier set-up is updated. @throws ServiceError */
 export function planMonitoring(builder: PlanBuilder, token: string | undefined): void {
-  const { layout, files, shipped, hasPrometheus } = builder.server
-  const { prometheus } = layout
-  if (token === undefined && !(hasPrometheus && files.has(prometheus.token))) return
+  const { layout, files, hasPrometheus } = builder.server
+  if (token === undefined && !(hasPrometheus && files.has(layout.prometheus.token))) return
   if (!hasPrometheus)
     throw new ServiceError(
       'Prometheus is not installed; on Debian or Ubuntu, run "apt-get install prometheus"',
     )
   const stepCount = builder.steps.length
-  builder.write(prometheus.alerts, shipped['prometheus/alerts.yml'] ?? '', { isKept: true })
-  if (token !== undefined) planScraping(builder, token)
+  planAlerts(builder)
+  if (token !== undefined) {
+    planScraping(builder, token)
+    planListening(builder)
+  }
   if (builder.steps.length > stepCount) builder.run('systemctl', 'restart', 'prometheus.service')
 }
 
-function planScraping(builder: PlanBuilder, token: string): void {
+function planAlerts(builder: PlanBuilder): void {
   const { layout, files, shipped } = builder.server
+  const { alerts } = layout.prometheus
+  const checksumOf = (text: string) => createHash('sha256').update(text).digest('hex').slice(0, 16)
+  const lastLineOf = (text: string) =>
+    `# "diseq service install" updates this file unless it is edited: ${checksumOf(text)}\n`
+  const rules = shipped['prometheus/alerts.yml'] ?? ''
+  const old = files.get(alerts) ?? rules
+  const oldRules = old.replace(/[^\n]*\n$/, '')
+  if (old === rules || old === oldRules + lastLineOf(oldRules) || releasedAlerts.includes(checksumOf(old)))
+    builder.write(alerts, rules + lastLineOf(rules))
+  else
+    builder.notes.push(
+      `Warning: ${alerts} has your own changes, so it lacks this release's rules. Move your rules to another file, delete this one, and repeat this command.`,
+    )
+}
+
+function planScraping(builder: PlanBuilder, token: string): void {
+  const { layout, files, shipped, prometheusPackage } = builder.server
   const { prometheus } = layout
   const config = files.get(prometheus.config) ?? ''
-  const jobs = Array.from(config.matchAll(/^[\s-]*job_name:\s*["']?([^\s"']+)/gm), ([, name = '']) => name)
-  if (!jobs.includes('diseq')) {
-    if (jobs.some((name) => !defaultJobs.includes(name)))
+  if (!hasJob(config)) {
+    if (
+      config.trim() !== '' &&
+      createHash('md5').update(config).digest('hex') !== prometheusPackage.configMd5
+    )
       throw new ServiceError(
-        `${prometheus.config} has jobs of its own; add the job and the rule file of the package's config/prometheus/local.yml to it, and repeat this command`,
+        `${prometheus.config} has your own settings; add the job and the rule file of the package's config/prometheus/local.yml to it, and repeat this command`,
       )
     builder.write(prometheus.config, shipped['prometheus/local.yml'] ?? '', { isKept: true })
   }
@@ -37,12 +72,30 @@ function planScraping(builder: PlanBuilder, token: string): void {
   builder.write(layout.monitorToken, `${token}\n`, { isSecret: true })
   builder.write(prometheus.token, `${token}\n`, { isSecret: true })
   builder.run('chown', 'prometheus', prometheus.token)
-  // Prometheus listens on every address by default, and would show a closed network's metrics to anyone.
-  const flags = files.get(prometheus.flags) ?? ''
-  const { ARGS = '' } = variablesIn(flags)
-  if (!ARGS.includes('--web.listen-address'))
-    builder.write(
-      prometheus.flags,
-      withVariable(flags, 'ARGS', `${ARGS} --web.listen-address=127.0.0.1:9090`.trim()),
+}
+
+function hasJob(config: string): boolean {
+  const jobs: unknown = parseDocument(config, { logLevel: 'silent' }).toJS()?.scrape_configs
+  return Array.isArray(jobs) && jobs.some((job) => job?.job_name === 'diseq')
+}
+
+/** Prometheus listens on every address by default, and would show a closed network's metrics to anyone. */
+function planListening(builder: PlanBuilder): void {
+  const { layout, files, prometheusPackage } = builder.server
+  const { flags: path } = layout.prometheus
+  const directives = directivesOf(prometheusPackage.unit)
+  const [command] = listOf(directives, 'ExecStart')
+  if (command?.includes(listenFlag)) return
+  const readsFlags = listOf(directives, 'EnvironmentFile').some((file) =>
+    path.endsWith(file.replace(/^-/, '')),
+  )
+  if (command !== undefined && !(readsFlags && /\s\$ARGS\b/.test(command)))
+    throw new ServiceError(
+      `prometheus.service does not take its flags from ${path}, so it would serve the node's metrics on every interface; add ${listenFlag}=127.0.0.1:9090 to its ExecStart=, and repeat this command`,
     )
+  const flags = files.get(path) ?? ''
+  requireNoFault(path, flags)
+  const { ARGS = '' } = variablesIn(flags)
+  if (!ARGS.includes(listenFlag))
+    builder.write(path, withVariable(flags, 'ARGS', `${ARGS} ${listenFlag}=127.0.0.1:9090`.trim()))
 }

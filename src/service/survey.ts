@@ -59,6 +59,12 @@ export interface Server extends Installed {
   }
   readonly restic: string | undefined
   readonly hasPrometheus: boolean
+  readonly prometheusPackage: {
+    /** Of prometheus.yml as the distribution ships it. Undefined if Prometheus is not from its package. */
+    readonly configMd5: string | undefined
+    /** The text of its unit and drop-ins. */
+    readonly unit: string
+  }
   readonly home: string
   readonly otherUse: OtherUse
   /** The content of the repository's password file. */
@@ -149,6 +155,7 @@ export async function survey(system: System, home: string, userName: string): Pr
     program,
     restic: system.find('restic'),
     hasPrometheus: (await accountOf(system, 'prometheus')).ids !== undefined,
+    prometheusPackage: await prometheusPackageOf(system),
     home,
     otherUse: await otherUseOf(system, home, user, [accountsFile, variables.DISEQ_PASSPHRASE_FILE ?? '']),
     password: ifThere(() => readFileSync(layout.password)),
@@ -169,6 +176,12 @@ export async function survey(system: System, home: string, userName: string): Pr
     ]),
     lastBackup: await readLastBackup(home),
   }
+}
+
+async function prometheusPackageOf(system: System): Promise<Server['prometheusPackage']> {
+  const status = await system.run(['dpkg-query', '--status', 'prometheus'])
+  const unit = await system.run(['systemctl', 'cat', 'prometheus.service'])
+  return { configMd5: /^ \/etc\/prometheus\/prometheus.yml (\w+)/m.exec(status.out)?.[1], unit: unit.out }
 }
 
 function programHere(): Server['program'] {

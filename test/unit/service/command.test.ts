@@ -76,7 +76,7 @@ test('a dry run prints the steps of the real one with their files, and changes n
   const planned = await service('install', '--home', home, ...withBackups, '--dry-run')
   assert.deepEqual([hashesIn(root), readdirSync(root)], [before, ['net']])
   assert.deepEqual(
-    state.commands.filter((line) => !/^(getent|systemctl show)/.test(line)),
+    state.commands.filter((line) => !/^(getent|systemctl (show|cat)|dpkg-query)/.test(line)),
     [],
   )
   assert.match(planned, /^ {4}ProtectSystem=strict$/m)

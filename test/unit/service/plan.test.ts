@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict'
+import { createHash } from 'node:crypto'
 import { readFileSync } from 'node:fs'
 import { describe, it } from 'node:test'
 import { layoutOf } from '../../../src/service/layout.ts'
@@ -18,6 +19,10 @@ const [nodeUnit, backupUnit] = [layout.unit('diseq.service'), layout.unit('diseq
 const user = { name: 'diseq', ids: { uid: 900, gid: 901 }, hasGroup: true }
 const repository = 'sftp:backup.example:diseq'
 
+const packagedConfig = 'scrape_configs:\n  - job_name: node\n'
+const packagedUnit =
+  '[Service]\nEnvironmentFile=/etc/default/prometheus\nExecStart=/usr/bin/prometheus $ARGS\n'
+
 const fresh: Server = {
   ...{ layout, shipped, files: new Map(), variables: {}, userName: undefined, newId: 'abc' },
   user: { name: 'diseq', ids: undefined, hasGroup: false },
@@ -32,6 +37,10 @@ const fresh: Server = {
   otherUse: { entries: [], userName: undefined },
   password: undefined,
   hasPrometheus: true,
+  prometheusPackage: {
+    configMd5: createHash('md5').update(packagedConfig).digest('hex'),
+    unit: packagedUnit,
+  },
   home: '/var/lib/diseq',
   database: '/var/lib/diseq/database',
   accountsFile: '/var/lib/diseq/accounts.yaml',
@@ -229,13 +238,38 @@ describe('the plan of an installation', () => {
     const { config, flags } = layout.prometheus
     const monitored = (text: string) =>
       plan(withFiles({ [config]: text, [flags]: '# Flags\nARGS=""\n' }), { monitorToken: 'token' })
-    const files = filesOf(monitored("  - job_name: 'prometheus'\n  - job_name: node\n"))
+    const files = filesOf(monitored(packagedConfig))
     assert.deepEqual(
       [files.has(config), files.get(flags)],
       [true, '# Flags\nARGS=--web.listen-address=127.0.0.1:9090\n'],
     )
-    assert.equal(filesOf(monitored('  - job_name: diseq\n  - job_name: shop\n')).has(config), false)
-    assert.throws(() => monitored('  - job_name: shop\n'), /has jobs of its own/)
+    assert.equal(
+      filesOf(monitored('scrape_configs: [{ job_name: diseq }, { job_name: shop }]')).has(config),
+      false,
+    )
+    for (const edit of ['rule_files: [company.yml]\n', '#  - job_name: diseq\n', '[\n'])
+      assert.throws(() => monitored(packagedConfig + edit), /has your own settings/)
+  })
+
+  it('refuses a Prometheus whose unit would leave it on every interface', () => {
+    const withUnit = (unit: string) =>
+      filesOf(plan({ prometheusPackage: { configMd5: undefined, unit } }, { monitorToken: 'token' }))
+    const own = '[Service]\nExecStart=\nExecStart=/opt/prometheus'
+    for (const unit of [own, `${own} $ARGS`, packagedUnit + own])
+      assert.throws(() => withUnit(unit), /metrics on every interface/)
+    assert.equal(withUnit(`${own} \\\n --web.listen-address=[::1]:9090`).has(layout.prometheus.flags), false)
+  })
+
+  it('updates the alert rules only if they are unedited', () => {
+    const { alerts, token } = layout.prometheus
+    const earlier = { ...shipped, 'prometheus/alerts.yml': 'groups: []\n' }
+    const installed = filesOf(plan({ shipped: earlier }, { monitorToken: 'token' })).get(alerts) ?? ''
+    const updated = (text: string) => plan(withFiles({ [alerts]: text, [token]: 'token\n' }))
+    assert.match(filesOf(updated(installed)).get(alerts) ?? '', /DiseqBackupFailed/)
+    for (const text of [`# Ours\n${installed}`, `${installed}# Ours\n`, 'groups: []\n']) {
+      assert.equal(filesOf(updated(text)).has(alerts), false)
+      assert.match(updated(text).notes.join(), /alerts.yml has your own changes/)
+    }
   })
 
   it('is refused if systemd would drop a line of an environment file', () => {
