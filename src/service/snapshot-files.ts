@@ -23,7 +23,7 @@ interface OtherFile {
   readonly isSetting: boolean
 }
 
-export interface SnapshotFiles {
+interface SnapshotFiles {
   /** The backup's directory, without symlinks. */
   readonly directory: string
   readonly contents: Contents

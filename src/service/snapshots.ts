@@ -6,7 +6,7 @@ import { peerIdOfHome } from '../home/keys.ts'
 import { type Repository, RepositoryLocked } from './restic.ts'
 import { inPrivateDirectory, ServiceError } from './system.ts'
 
-export interface Snapshot {
+interface Snapshot {
   readonly id: string
   readonly time: string
   readonly hostname: string
@@ -14,7 +14,7 @@ export interface Snapshot {
 }
 
 /** The node whose job is running. */
-export interface BackupSource {
+interface BackupSource {
   /** BACKUP_ID, which is missing where the unit was copied by hand. */
   readonly id: string | undefined
   readonly peerId: string
