@@ -30,11 +30,47 @@ interface FaultRules {
 
 /** Faults in chronological order. */
 export function drawFaults(rules: FaultRules): Fault[] {
-  const { random, groups, healMs, longer } = rules
+  const { random, groups, longer } = rules
   const makers = groups.flatMap((group) => faultMakers[group])
-  if (makers.length === 0) return []
   // From no faults to many.
-  const count = random.pick([0, 3, 8, 20]) * longer
+  return makers.length === 0 ? [] : draw(makers, random.pick([0, 3, 8, 20]) * longer, rules)
+}
+
+/** Faults of a remote signer and of the nodes that share it, in chronological order. Each is drawn independently of the
+ *  others, so they occur in every order and overlap. */
+export function drawSignerFaults(random: Random, healMs: number, nodes: readonly [number, number]): Fault[] {
+  const [validator] = nodes
+  const makers: MakeFault<Timing>[] = [
+    (rules) => ({ ...crash({ ...rules, nodes: 1 }), node: random.pick(nodes) }),
+    ({ atMs, forMs }) => ({ kind: 'signer-cut', atMs, forMs, node: random.pick(nodes) }),
+    ({ atMs, forMs }) => ({
+      kind: 'signer-crash',
+      atMs,
+      forMs: Math.ceil(forMs / 4),
+      node: validator,
+      moment: random.pick(['now', 'now', 'before-write', 'after-write']),
+      skip: random.between(0, 2),
+    }),
+    ({ atMs, forMs }) => ({
+      kind: 'stale-signer',
+      atMs,
+      forMs: Math.ceil(forMs / 4),
+      node: validator,
+      agoMs: random.pick([20, 100, 500, 3_000]),
+      isResumed: random.chance(0.2),
+    }),
+  ]
+  return draw(makers, random.pick([4, 8, 16]), { random, healMs, longer: 1 })
+}
+
+type Timing = Pick<FaultRules, 'random' | 'healMs' | 'longer'>
+
+function draw<Rules extends Timing>(
+  makers: readonly MakeFault<Rules>[],
+  count: number,
+  rules: Rules,
+): Fault[] {
+  const { random, healMs, longer } = rules
   const faults: Fault[] = []
   for (let made = 0; made < count; made++) {
     const atMs = random.between(0, Math.floor(healMs * 0.9))
@@ -46,11 +82,10 @@ export function drawFaults(rules: FaultRules): Fault[] {
   return faults.sort((a, b) => a.atMs - b.atMs)
 }
 
-type MakeFault = (
-  rules: FaultRules & { readonly atMs: number; readonly forMs: number },
-) => Fault | readonly Fault[] | undefined
+type Timed<Rules> = Rules & { readonly atMs: number; readonly forMs: number }
+type MakeFault<Rules = FaultRules> = (rules: Timed<Rules>) => Fault | readonly Fault[] | undefined
 
-const crash: MakeFault = ({ random, nodes, atMs, forMs }) => ({
+const crash = ({ random, nodes, atMs, forMs }: Timed<Pick<FaultRules, 'random' | 'nodes'>>): Fault => ({
   kind: 'crash',
   atMs,
   forMs,

@@ -1,5 +1,6 @@
 // Fault injection: starts and ends a scenario's faults, and tracks the nodes that count as Byzantine because of disk
 // damage.
+import { isDeepStrictEqual } from 'node:util'
 import { allOf, metaKeys } from '../storage/index.ts'
 import type { Checkpoint } from '../types/index.ts'
 import type { Report } from './checks/context.ts'
@@ -10,6 +11,7 @@ import { type DiskImage, emptyImage } from './world/disk.ts'
 import type { NetworkConditions } from './world/network-conditions.ts'
 import type { Random } from './world/random.ts'
 import type { Scheduler } from './world/scheduler.ts'
+import type { SimulatedSigner } from './world/shared-signer.ts'
 
 interface FaultOptions {
   readonly scheduler: Scheduler
@@ -85,6 +87,10 @@ export class FaultInjector {
       this.#nodeOf(fault) !== undefined
     ) {
       this.#scheduleStale(fault)
+      return
+    }
+    if (fault.kind === 'stale-signer') {
+      this.#scheduleStaleSigner(fault)
       return
     }
     scheduler.after(fault.atMs, () => {
@@ -210,6 +216,9 @@ export class FaultInjector {
           node.isCutFromSigner = false
         })
         return
+      case 'signer-crash':
+        if (node.signer !== undefined) this.#crashSigner(node.signer, fault)
+        return
       case 'flipped-bit':
         flipAndRead(node, this.#options).catch(this.#options.onFailed)
         return
@@ -223,6 +232,7 @@ export class FaultInjector {
         return
       case 'stale-database':
       case 'stale-record':
+      case 'stale-signer':
     }
   }
 
@@ -251,6 +261,42 @@ export class FaultInjector {
     this.#endAfter(forMs, () => {
       node.crashAtWrite = undefined
       if (!this.#gone.has(node)) node.start()
+    })
+  }
+
+  #crashSigner(signer: SimulatedSigner, fault: Extract<Fault, { kind: 'signer-crash' }>): void {
+    const { moment, skip, forMs } = fault
+    if (moment === 'now') signer.stop()
+    else signer.crashAtWrite = { moment: moment === 'before-write' ? 'before' : 'after', skip }
+    this.#endAfter(forMs, () => {
+      signer.crashAtWrite = undefined
+      signer.start()
+    })
+  }
+
+  /** Copies the signer's record, and restores the copy later. Its nodes keep running. */
+  #scheduleStaleSigner(fault: Extract<Fault, { kind: 'stale-signer' }>): void {
+    const { scheduler, trace, onRecordLost, onFailed } = this.#options
+    const node = this.#nodeOf(fault)
+    const signer = node?.signer
+    if (node === undefined || signer === undefined) return
+    let copy: Uint8Array | undefined
+    scheduler.after(Math.max(0, fault.atMs - fault.agoMs), () => {
+      copy = signer.record.content
+    })
+    scheduler.after(fault.atMs, () => {
+      if (this.#isHealed) return
+      this.#count(fault)
+      trace(`fault: ${JSON.stringify(fault)}`)
+      signer.stop()
+      if (!isDeepStrictEqual(copy, signer.record.content)) {
+        signer.restore(copy)
+        onRecordLost(node)
+      }
+      this.#endAfter(fault.forMs, () => {
+        if (fault.isResumed) signer.resume({ isDecided: false }).catch(onFailed)
+        else signer.start()
+      })
     })
   }
 

@@ -19,7 +19,7 @@ import { SimulatedDisk } from './world/disk.ts'
 import type { Guard } from './world/guard.ts'
 import { Hardware } from './world/hardware.ts'
 import type { Random } from './world/random.ts'
-import { SimulatedRecordFile } from './world/record-disk.ts'
+import { type ArmedCrash, isCrashDue, SimulatedRecordFile } from './world/record-disk.ts'
 import type { SimulatedSigner } from './world/shared-signer.ts'
 
 /** Events that a node reports to its run. */
@@ -63,8 +63,7 @@ export class SimulatedNode implements Machine {
   knownProtocol = protocolNumber
   /** Extra delay added to everything that the node waits for. */
   lagMs = 0
-  /** A crash armed for one of the next writes. */
-  crashAtWrite: { moment: 'before' | 'after'; skip: number; losesPower: boolean } | undefined
+  crashAtWrite: (ArmedCrash & { readonly losesPower: boolean }) | undefined
   /** The node refuses to sign, because its record is older than its database. */
   refusesToSign = false
   isCutFromSigner = false
@@ -250,11 +249,7 @@ export class SimulatedNode implements Machine {
 
   #onWrite(moment: 'before' | 'after'): boolean {
     const armed = this.crashAtWrite
-    if (armed === undefined || armed.moment !== moment) return false
-    if (armed.skip > 0) {
-      armed.skip -= 1
-      return false
-    }
+    if (armed === undefined || !isCrashDue(armed, moment)) return false
     this.crash({ losesPower: armed.losesPower })
     return true
   }

@@ -117,7 +117,8 @@ class Run {
       hasImmediateTries: scenario.hasImmediateTries === true,
       scheduler: this.#scheduler,
     }
-    this.#signers = new StandbySigners({ common: this.#common, seed, standbys, signers })
+    const violate = (check: string, text: string) => this.#violate(check, text)
+    this.#signers = new StandbySigners({ common: this.#common, seed, standbys, signers, violate })
     const trace = (text: string) => this.#trace(text)
     const conditions = new NetworkConditions({ seed, distance })
     this.#links = new Links({
@@ -139,7 +140,7 @@ class Run {
         isHonest: (validator) => !this.#isTainted(validator),
         isOverdue: scenario.isOverdue === true || scenario.hasFork === true,
         nowMs: () => this.#scheduler.nowMs,
-        report: (check, text) => this.#violate(check, text),
+        report: violate,
       },
       {
         log,
@@ -174,7 +175,7 @@ class Run {
       links: this.#links,
       nodes,
       submit: (node, message) => void this.#submit({ node: node.number, messages: [message] }),
-      violate: (check, text) => this.#violate(check, text),
+      violate,
     })
     for (const attacker of scenario.byzantine) this.#createByzantine(attacker)
     this.#faults = new FaultInjector({
@@ -189,7 +190,7 @@ class Run {
       },
       onRecordLost: (node) => this.#checks.onRecordLost(node.validator),
       onFailed: (error) => this.onUncaught(error),
-      violate: (check, text) => this.#violate(check, text),
+      violate,
     })
     const operators = {
       scenario,
@@ -197,7 +198,7 @@ class Run {
       nodes: () => nodes.filter((node) => !node.isByzantine && !this.#faults.isGone(node)),
       moveAside: (node: SimulatedNode) => this.#faults.loseDisk(node),
       sendLast: ({ number }: SimulatedNode) => this.#submit({ node: number, messages: [lastMessage] }),
-      violate: (check: string, text: string) => this.#violate(check, text),
+      violate,
     }
     if (scenario.operators !== undefined) this.#resuming = new Resuming(operators)
     if (scenario.hasFork === true) this.#fork = new ForkChoice(operators)

@@ -106,6 +106,23 @@ export type Fault =
     | { readonly kind: 'start-over'; readonly node: number; readonly forMs: number }
     /** The validator moves to another machine by exporting and importing its signing record. */
     | { readonly kind: 'move'; readonly node: number; readonly withDatabase: boolean; readonly forMs: number }
+    /** The node's signer is killed: now, or at the next write after `skip` others. */
+    | {
+        readonly kind: 'signer-crash'
+        readonly node: number
+        readonly moment: 'now' | 'before-write' | 'after-write'
+        readonly skip: number
+        readonly forMs: number
+      }
+    /** The node's signer is rolled back to a copy from `agoMs` earlier. With `isResumed`, the operator runs `diseq
+     *  signing resume` before starting it. */
+    | {
+        readonly kind: 'stale-signer'
+        readonly node: number
+        readonly agoMs: number
+        readonly isResumed: boolean
+        readonly forMs: number
+      }
     /** The node cannot reach its signer. */
     | { readonly kind: 'signer-cut'; readonly node: number; readonly forMs: number }
     /** A bit of a stored block flips, and a client reads that block. */

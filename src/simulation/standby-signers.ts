@@ -1,5 +1,6 @@
 // The remote signers of the validators that use one. A standby node shares the signer of its validator's primary node.
 import { signingInput } from '../crypto/native/index.ts'
+import type { Report } from './checks/context.ts'
 import type { Common } from './process.ts'
 import type { Scenario } from './scenario.ts'
 import { identityOf } from './schemes.ts'
@@ -12,6 +13,7 @@ interface StandbySignersOptions {
   readonly seed: number
   readonly standbys: NonNullable<Scenario['standbys']>
   readonly signers: NonNullable<Scenario['signers']>
+  readonly violate: Report
 }
 
 export class StandbySigners {
@@ -24,7 +26,7 @@ export class StandbySigners {
 
   /** Undefined for a validator that signs locally. */
   of(validator: number): SimulatedSigner | undefined {
-    const { standbys, signers, seed, common } = this.#options
+    const { standbys, signers, seed, common, violate } = this.#options
     if (!signers.includes(validator) && !standbys.some((standby) => standby.validator === validator))
       return undefined
     const known = this.#signers.get(validator)
@@ -39,6 +41,8 @@ export class StandbySigners {
       hardware: new Hardware(scheduler, common.hardware),
       random: Random.stream(seed, `signer ${validator}`),
       sign: (kind, bytes) => sign(signingInput({ kind, genesisHash: genesis.hash, bytes })),
+      onHaltLost: () =>
+        violate('durability', `a restart has ended the halt of validator ${validator}'s signer`),
     })
     this.#signers.set(validator, signer)
     return signer

@@ -28,6 +28,8 @@ const groupOfKind: Readonly<Record<FaultKind, string>> = {
   'lost-record': 'disk',
   'flipped-bit': 'disk',
   'signer-cut': 'network',
+  'signer-crash': 'crash',
+  'stale-signer': 'disk',
   move: 'operators',
   'start-over': 'operators',
   checkpoint: 'operators',

@@ -3,6 +3,7 @@
 // ordinary scenario, so validators, limits and protocol versions change at the same time.
 import { eraLeadBlocks } from '../../sequencing/index.ts'
 import type { FaultModel } from '../../types/index.ts'
+import { drawSignerFaults } from '../fault-schedule.ts'
 import { withRetention } from '../retention.ts'
 import type { Fault, Scenario } from '../scenario.ts'
 import { Random } from '../world/random.ts'
@@ -21,6 +22,8 @@ const rareShare = 0.15
 const deliveryShare = 0.15
 /** The fraction of seeds that have a height of about 100 views. */
 const manyViewsShare = 0.03
+/** The fraction of the remaining seeds in which a shared signer is restarted and restored. */
+const signerFaultsShare = 0.08
 
 /** @param wanted the caller's constraints. Scenarios that define their own network are not applied to constrained
  *  runs. */
@@ -36,6 +39,9 @@ export function withCombinedScenarios(
   const delivery = Random.stream(scenario.seed, 'delivery')
   if (isFree && delivery.chance(deliveryShare))
     return delivery.pick(Object.values(deliveryScenarios))(scenario, delivery)
+  const signer = Random.stream(scenario.seed, 'signer faults')
+  if (scenario.faultModel !== 'synchronous' && signer.chance(signerFaultsShare))
+    return withSignerFaults(scenario, signer)
   if (random.chance(combinedShare)) {
     if (scenario.faultModel === 'synchronous') return withStandby(scenario, random)
     const scenarios = [
@@ -96,6 +102,24 @@ const withStandby: CombinedScenario = (scenario, random) => {
         : faults.filter(isTransient),
     clockOffsetsMs: scenario.clockOffsetsMs.slice(0, nodes),
     submissions: scenario.submissions.map((each) => ({ ...each, node: each.node % nodes })),
+  }
+}
+
+/** Extends `withStandby`: the signer is killed and rolled back at random times, while its nodes crash and lose their
+ *  connections to it. Clients write to both nodes. */
+const withSignerFaults: CombinedScenario = (given, random) => {
+  const scenario = withStandby(given, random)
+  const [shared] = scenario.standbys ?? []
+  if (shared === undefined) return scenario
+  const { node: standby, validator } = shared
+  const faults = [...scenario.faults, ...drawSignerFaults(random, scenario.healMs, [validator, standby])]
+  return {
+    ...scenario,
+    operators: { mayDecide: true },
+    faults: faults.sort((a, b) => a.atMs - b.atMs),
+    submissions: scenario.submissions.map((each) =>
+      each.node === validator && random.chance(0.5) ? { ...each, node: standby } : each,
+    ),
   }
 }
 
@@ -353,6 +377,7 @@ const named = {
   'era borders': withEraBoundaries,
   'flipped bits': withFlippedBits,
   'loss in turn': withSuccessiveLosses,
+  'signer faults': withSignerFaults,
   'standby and repair': withStandbyRepair,
 }
 

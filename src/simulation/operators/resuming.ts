@@ -50,9 +50,7 @@ export class Resuming {
   async #poll(): Promise<void> {
     const { scenario, violate, sendLast } = this.#options
     const nodes = this.#options.nodes()
-    const stopped = nodes.find(
-      (node) => node.isHalted || node.refusesToSign || node.signing?.signerState === 'record-older',
-    )
+    const stopped = nodes.find(needsResume)
     if (stopped !== undefined) {
       if (!this.#mayStop(stopped))
         violate('operators', `node ${stopped.number} has stopped signing without cause`)
@@ -76,23 +74,29 @@ export class Resuming {
     this.#hasSent = true
   }
 
-  /** Whether a node's home is a stale copy, or it repaired its database before it had a signing record. */
+  /** Whether a node's home or signer is a stale copy, or it repaired its database before it had a signing record. */
   #mayStop(node: SimulatedNode): boolean {
     const hasRecord = (node.signer ?? node).record.content !== undefined
-    return this.#options.scenario.faults.some(
-      (fault) =>
-        (fault.kind === 'stale-database' || (fault.kind === 'damaged-database' && !hasRecord)) &&
-        fault.node === node.number,
+    return this.#options.scenario.faults.some((fault) =>
+      fault.kind === 'stale-signer'
+        ? node.signer !== undefined
+        : (fault.kind === 'stale-database' || (fault.kind === 'damaged-database' && !hasRecord)) &&
+          fault.node === node.number,
     )
   }
 
   async #resume(node: SimulatedNode, how: { readonly isDecided: boolean }): Promise<void> {
     this.#options.trace(`node ${node.number}: diseq signing resume${how.isDecided ? ' --now' : ''}`)
     node.crash({ losesPower: false })
-    node.signer?.stop()
     await (node.signer ?? node).resume(how)
     node.start()
   }
+}
+
+/** Whether a node's status advises `diseq signing resume`, or the manual does because its signer was restored. */
+function needsResume({ isHalted, refusesToSign, signing, signer }: SimulatedNode): boolean {
+  const isSignerStale = signing?.signerState === 'record-older' || signer?.isStaleUnnoticed === true
+  return isHalted || refusesToSign || isSignerStale
 }
 
 /** Whether a node's status advises `--now`. It does not once another node of the validator has ended the recovery. */

@@ -4,6 +4,17 @@ import { type RecordFile, StorageError } from '../../storage/index.ts'
 import type { DiskOptions } from './disk.ts'
 import { Hardware } from './hardware.ts'
 
+/** A crash that is set for one of a process's next writes: the first one after `skip` others. */
+export interface ArmedCrash {
+  readonly moment: 'before' | 'after'
+  skip: number
+}
+
+/** Counts a write, and returns whether the process crashes at this moment of it. */
+export function isCrashDue(armed: ArmedCrash | undefined, moment: ArmedCrash['moment']): boolean {
+  return armed?.moment === moment && armed.skip-- <= 0
+}
+
 export class SimulatedRecordFile {
   isFull = false
   readonly #options: DiskOptions

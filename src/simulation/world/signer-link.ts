@@ -2,7 +2,7 @@
 // unanswered requests, and polls the signer's state.
 import { assert } from '../../util/assert.ts'
 import type { SharedSigner } from '../../replica/index.ts'
-import { type Client, type SignerService, signerProtocol } from '../../signer/index.ts'
+import { type Client, type SignerService, type SignerState, signerProtocol } from '../../signer/index.ts'
 import { type RecoveryEnd, type SigningRequest, subjectOf } from '../../storage/index.ts'
 import type { Genesis, Height, SignedPayload } from '../../types/index.ts'
 import type { Random } from './random.ts'
@@ -15,6 +15,8 @@ interface SignerLinkOptions {
   readonly databaseNumber: () => number
   /** Undefined while the signer is unreachable. */
   readonly service: () => SignerService | undefined
+  /** Called with the state in each of the signer's replies. */
+  readonly onState: (state: SignerState) => void
 }
 
 interface Connection {
@@ -92,7 +94,7 @@ export class SignerLink implements SharedSigner {
     if (this.#isClosed) return
     this.#options.scheduler.after(pollIntervalMs, () => this.#poll())
     const connection = this.#connection
-    if (this.#isOpen(connection)) this.#state = connection.service.stateFor(connection.client)
+    if (this.#isOpen(connection)) this.#readState(connection)
     else void this.#connect()
   }
 
@@ -104,9 +106,10 @@ export class SignerLink implements SharedSigner {
     const client: Client = { name: 'a node', isKnown: false }
     const hello = { protocol: signerProtocol, genesis: genesis.hash, databaseNumber: databaseNumber() }
     const { entries } = await service.answer({ ask: 'hello', ...hello }, client)
-    if (this.#isClosed) return
+    if (this.#isClosed || service !== this.#options.service()) return
+    this.#leave()
     this.#connection = { service, client }
-    this.#state = service.stateFor(client)
+    this.#readState(this.#connection)
     this.#connected.resolve(entries)
     for (const send of this.#unanswered) void send()
   }
@@ -120,13 +123,19 @@ export class SignerLink implements SharedSigner {
       const answer = await question(connection)
       await this.#networkDelay()
       if (!this.#isOpen(connection)) return
-      this.#state = connection.service.stateFor(connection.client)
+      this.#readState(connection)
       this.#unanswered.delete(send)
       resolve(answer)
     }
     this.#unanswered.add(send)
     void send()
     return promise
+  }
+
+  #readState({ service, client }: Connection): void {
+    const state = service.stateFor(client)
+    this.#state = state
+    this.#options.onState(state)
   }
 
   /** A connection that has been seen broken never reopens. */
