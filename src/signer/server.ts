@@ -68,6 +68,8 @@ export class SignerServer {
     stream.on('error', () => undefined)
     writeLine(stream, { id: 0, error: reason })
     stream.end()
+    // A stream with unread data never sees the other side close.
+    stream.resume()
   }
 }
 

@@ -2,6 +2,7 @@
 // carries only its Ed25519 key, and compares the other side's key with the key configured for that side. No certificate
 // authority is involved.
 import { createPrivateKey, createPublicKey, type KeyObject, sign, X509Certificate } from 'node:crypto'
+import type { Socket } from 'node:net'
 import { connect, createServer, type Server, type TLSSocket } from 'node:tls'
 import { names } from '../names/index.ts'
 
@@ -12,6 +13,11 @@ const publicKeyBytes = 32
 /** Algorithm identifier of Ed25519, also used as the certificate's signature algorithm. */
 const ed25519 = sequence(Buffer.from('06032b6570', 'hex'))
 const noName = sequence()
+
+/** Anyone who can reach the port can open connections, so those that have not proven an allowed key are limited in
+ *  number, and are closed after this time whatever they send. */
+const unauthenticatedMax = 64
+const unauthenticatedMaxMs = 5_000
 
 /** A TLS key and its self-signed certificate. */
 export interface TlsIdentity {
@@ -75,27 +81,63 @@ export function serveTls(options: {
   readonly identity: TlsIdentity
   readonly allowed: ReadonlySet<string>
   readonly onNode: (socket: TLSSocket, key: string) => void
-  /** Called with the stream and key of any other client. The callback must end the stream. */
+  /** Called with the stream and key of any other client. The callback should end the stream, which is destroyed at the
+   *  deadline for unauthenticated connections in any case. */
   readonly onUntrustedPeer: (socket: TLSSocket, key: string | undefined) => void
 }): Server {
   const { identity, allowed, onNode, onUntrustedPeer } = options
   const { key, cert } = identity
-  return createServer(
-    {
-      key,
-      cert,
-      minVersion: 'TLSv1.3',
-      requestCert: true,
-      rejectUnauthorized: false,
-      handshakeTimeout: 5_000,
-    },
+  const unauthenticated = new UnauthenticatedConnections()
+  const server = createServer(
+    { key, cert, minVersion: 'TLSv1.3', requestCert: true, rejectUnauthorized: false },
     (socket) => {
       socket.setNoDelay()
       const found = keyOfPeer(socket)
-      if (found !== undefined && allowed.has(found)) onNode(socket, found)
-      else onUntrustedPeer(socket, found)
+      if (found === undefined || !allowed.has(found)) return onUntrustedPeer(socket, found)
+      unauthenticated.release(socket)
+      onNode(socket, found)
     },
   )
+  return server.on('connection', (socket: Socket) => unauthenticated.add(socket))
+}
+
+/** Enforces the limit and the deadline. Node's `handshakeTimeout` would not do: it only reports the timeout, and does not
+ *  cover a connection whose key was refused. */
+class UnauthenticatedConnections {
+  /** Oldest first. Keyed by their addresses, which are all that a TLS socket shares with its TCP socket in public. */
+  readonly #held = new Map<string, { socket: Socket; host: string | undefined; deadline: NodeJS.Timeout }>()
+
+  add(socket: Socket): void {
+    const id = addressesOf(socket)
+    this.#close(id)
+    const deadline = setTimeout(() => this.#close(id), unauthenticatedMaxMs).unref()
+    this.#held.set(id, { socket, host: socket.remoteAddress, deadline })
+    socket.on('close', () => this.#held.get(id)?.socket === socket && this.#close(id))
+    if (this.#held.size <= unauthenticatedMax) return
+    // Refusing the newest connection would let a flood lock out the nodes, so the busiest host loses its oldest one.
+    const byHost = Map.groupBy(this.#held, ([, { host }]) => host)
+    const [[oldest = id] = []] = [...byHost.values()].reduce((a, b) => (b.length > a.length ? b : a))
+    this.#close(oldest)
+  }
+
+  /** Exempts a connection that has proven an allowed key. */
+  release(socket: TLSSocket): void {
+    this.#forget(addressesOf(socket))
+  }
+
+  #close(id: string): void {
+    this.#held.get(id)?.socket.destroy()
+    this.#forget(id)
+  }
+
+  #forget(id: string): void {
+    clearTimeout(this.#held.get(id)?.deadline)
+    this.#held.delete(id)
+  }
+}
+
+function addressesOf({ localAddress, remoteAddress, remotePort }: Socket): string {
+  return `${localAddress} ${remoteAddress} ${remotePort}`
 }
 
 /** By this point, the TLS 1.3 handshake has proven that the peer holds the private key. */

@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict'
 import { generateKeyPairSync, X509Certificate } from 'node:crypto'
 import { once } from 'node:events'
-import type { AddressInfo } from 'node:net'
-import { test } from 'node:test'
+import { type AddressInfo, connect as connectTcp, type Socket } from 'node:net'
+import { type TestContext, test } from 'node:test'
 import { connect, createServer, type TLSSocket } from 'node:tls'
 import { connectTls, createTlsIdentity, serveTls } from '../../../src/signer/index.ts'
 
@@ -30,6 +30,60 @@ test('a signer serves only its nodes, and a node talks only to its signer', asyn
   assert.equal(await replyOn(as(outsider)), `untrusted ${outsider.publicKey}`)
   assert.equal(await replyOn(connect({ ...address, rejectUnauthorized: false })), 'untrusted undefined')
   await assert.rejects(replyOn(as(node, outsider.publicKey)), /a different signer responds/)
+})
+
+/** A signer that never closes a connection by itself. `held` has the TCP connections that are open on its side. */
+async function aListeningSigner(t: TestContext) {
+  const keep = (socket: TLSSocket) => socket.on('error', () => undefined).write('hello')
+  const allowed = new Set([node.publicKey])
+  const server = serveTls({ identity: signer, allowed, onNode: keep, onUntrustedPeer: keep })
+  const held = new Set<Socket>()
+  server.on('connection', (socket: Socket) => held.add(socket.on('close', () => held.delete(socket))))
+  t.after(() => {
+    server.close()
+    for (const socket of held) socket.destroy()
+  })
+  await once(server.listen(0, '127.0.0.1'), 'listening')
+  const address = { host: '127.0.0.1', port: (server.address() as AddressInfo).port }
+  const openTcp = async () => {
+    const socket = connectTcp(address).on('error', () => undefined)
+    await once(server, 'connection')
+    return socket.resume()
+  }
+  const openTls = async (identity: typeof node) => {
+    const socket = connectTls({ ...address, signerKey: signer.publicKey, identity })
+    await once(socket, 'data')
+    return socket.on('error', () => undefined)
+  }
+  return { held, openTcp, openTls }
+}
+
+const closing = (socket: Socket) => new Promise((resolve) => socket.once('close', resolve))
+
+test('a connection that has not proven a listed key is closed after five seconds, whatever it sends', async (t) => {
+  const { held, openTcp, openTls } = await aListeningSigner(t)
+  t.mock.timers.enable({ apis: ['setTimeout'] })
+  const [listed, refused] = [await openTls(node), await openTls(outsider)]
+  const [silent, slow] = [await openTcp(), await openTcp()]
+  t.mock.timers.tick(4_999)
+  refused.write('unread')
+  // The first byte of a TLS handshake.
+  slow.write(Uint8Array.of(0x16))
+  const openCount = () => [...held].filter(({ destroyed }) => !destroyed).length
+  assert.equal(openCount(), 4)
+  t.mock.timers.tick(1)
+  await Promise.all([refused, silent, slow].map(closing))
+  assert.deepEqual([openCount(), listed.destroyed], [1, false])
+})
+
+test('at most 64 unauthenticated connections are open, and they do not lock out a node', async (t) => {
+  const { held, openTcp, openTls } = await aListeningSigner(t)
+  t.mock.timers.enable({ apis: ['setTimeout'] })
+  const listed = await openTls(node)
+  for (let count = 0; count < 80; count += 1) await openTcp()
+  assert.equal([...held].filter(({ destroyed }) => !destroyed).length, 64 + 1)
+  await openTls(node)
+  assert.equal(listed.destroyed, false)
 })
 
 /** An identity with an ECDSA key. Its certificate is the outsider's with the key replaced: nothing verifies a
