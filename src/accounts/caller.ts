@@ -68,7 +68,7 @@ export class Caller {
   }
 
   /** Counts a refusal and explains it. @param action such as `read namespace "a"`. */
-  deny(action: Need | 'message' | { readonly writeTo: string | undefined }): Denial {
+  deny(action: Need | 'message' | 'operate' | { readonly writeTo: string | undefined }): Denial {
     const { account } = this
     const owner = this.#accounts.ownerStateOfToken(this.#tokenHash)
     // Clients retry this, whereas they give up on an invalid token.
@@ -94,6 +94,7 @@ export class Caller {
 
 function textOf(action: Parameters<Caller['deny']>[0]): string {
   if (action === 'write') return 'write through this node'
+  if (action === 'operate') return 'use this route, because it is read-only'
   if (action === 'chain') return 'read from this node'
   if (action === 'message') return "read this message's namespace"
   if (action === 'monitoring') return 'read this, because it requires "read: all" or "monitor: on"'

@@ -59,6 +59,13 @@ export function requireMessageRight({ caller }: FastifyRequest, namespace: strin
   if (!caller.allows({ namespace })) throw denied(caller, 'message')
 }
 
+/** For a route that submits no message, and so needs no right to write, but changes the node or lists its accounts.
+ *  @throws ApiError if the request has the token of a read-only account. */
+export async function refuseReadOnlyToken({ caller }: FastifyRequest): Promise<void> {
+  if (caller.hasHomeToken || caller.account?.isAnonymous !== false || caller.allows('write')) return
+  throw denied(caller, 'operate')
+}
+
 /** The error to send. A caller that may not write is told so, whatever else is wrong with its request. */
 export function deniedOr<E>(error: E, request: FastifyRequest): E | ApiError {
   const isWrite = request.routeOptions.config.shows === 'write'
@@ -68,7 +75,7 @@ export function deniedOr<E>(error: E, request: FastifyRequest): E | ApiError {
     : error
 }
 
-function denied(caller: Caller, need: Need | 'message'): ApiError {
+function denied(caller: Caller, need: Need | 'message' | 'operate'): ApiError {
   const { code, reason } = caller.deny(need)
   return new ApiError(code, reason)
 }

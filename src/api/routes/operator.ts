@@ -1,6 +1,8 @@
 // Operator routes: alarms with their remedies, unreachable peers, disk usage, access and the log level. Restricted to
-// clients on the node's machine, or with the token in its home.
+// clients on the node's machine, or with the token in its home. An SSH tunnel also ends on loopback, so a read-only
+// account may get here; it may only read the operator view.
 import type { FastifyInstance, FastifyRequest } from 'fastify'
+import { refuseReadOnlyToken } from '../access.ts'
 import { isLoopback } from '../client-address.ts'
 import { type ApiContext, readJsonBodies } from '../context.ts'
 import { ApiError } from '../errors.ts'
@@ -63,7 +65,7 @@ export function registerOperatorRoutes(scope: FastifyInstance, context: ApiConte
       200: json('`reads` and `writes` list namespaces, in which a final `*` matches any rest.', accessSchema),
     },
   }
-  scope.get('/v1/operator/access', { schema: access }, (_request, reply) =>
+  scope.get('/v1/operator/access', { schema: access, onRequest: refuseReadOnlyToken }, (_request, reply) =>
     sendJson(reply, JSON.stringify(ports.access())),
   )
 
@@ -87,7 +89,7 @@ export function registerOperatorRoutes(scope: FastifyInstance, context: ApiConte
   }
   scope.post<{ Body: { request: string; signature: string } }>(
     '/v1/operator/incoming',
-    { schema: incoming },
+    { schema: incoming, onRequest: refuseReadOnlyToken },
     async ({ body }, reply) => {
       const result = await ports.admitIncoming(
         Buffer.from(body.request, 'base64'),
@@ -107,7 +109,7 @@ export function registerOperatorRoutes(scope: FastifyInstance, context: ApiConte
   }
   scope.post<{ Body: { logLevel: (typeof logLevels)[number] } }>(
     '/v1/operator/log-level',
-    { schema: level },
+    { schema: level, onRequest: refuseReadOnlyToken },
     (request, reply) => {
       ports.setLogLevel(request.body.logLevel)
       return sendJson(reply, JSON.stringify({ logLevel: request.body.logLevel }))

@@ -10,6 +10,7 @@ import {
   signatureBytes,
 } from '../../codec/index.ts'
 import type { PublicKey, ValidatorIndex } from '../../types/index.ts'
+import { refuseReadOnlyToken } from '../access.ts'
 import type { ApiContext } from '../context.ts'
 import { ApiError } from '../errors.ts'
 import { debugSigned, jsonSigned } from '../original-text.ts'
@@ -27,6 +28,7 @@ const signedSchema = schemaOfShape(signedShape, { signature: signatureBytes, val
 /** Registers both routes in their own scope. */
 export function registerSignedRoutes(scope: FastifyInstance, context: ApiContext): void {
   takeJsonBodies(scope, context)
+  scope.addHook('onRequest', refuseReadOnlyToken)
   addSignedRoute(scope, context, {
     kind: 'commit',
     summary: 'Submit a signed pool commitment or vote',
