@@ -26,7 +26,9 @@ export interface ForksOptions {
 
 export class Forks {
   readonly #options: ForksOptions
+  /** The forks that are on disk, or whose write has failed. */
   #forks: readonly Fork[]
+  #isSaving = false
 
   constructor(options: ForksOptions) {
     this.#options = options
@@ -38,28 +40,45 @@ export class Forks {
     return this.#forks.find(({ followed }) => followed === undefined)
   }
 
+  /** Whether the node has halted for a fork, which may not be on disk yet. */
+  get isHalted(): boolean {
+    return this.#isSaving || this.open !== undefined
+  }
+
   /** Whether an operator chose another block of this height. */
   isLeft(height: Height, blockId: BlockId): boolean {
     const fork = this.#forks.find((known) => known.height === height)
     return fork?.followed !== undefined && fork.followed !== blockId
   }
 
-  /** Reports two verified finalizations of one height for different blocks. */
+  /** Reports two verified finalizations of one height for different blocks. The node halts at once, but announces the
+   *  fork only when it is on disk, so that a restart after the announcement cannot lose it. */
   report(first: Finalization, second: Finalization): void {
-    const { store, log, onFork, onFatal } = this.#options
+    const { store, onFork, onFatal } = this.#options
     const { height } = first
-    if (this.open !== undefined || this.#forks.some((known) => known.height === height)) return
-    this.#forks = [...this.#forks, { height, finalizations: [first, second] }]
+    if (this.isHalted || this.#forks.some((known) => known.height === height)) return
+    const forks = [...this.#forks, { height, finalizations: [first, second] } as const]
+    this.#isSaving = true
     mark('a node met two final blocks of one height')
+    onFork()
+    store
+      .save(forks)
+      .finally(() => {
+        this.#forks = forks
+        this.#isSaving = false
+        this.#announce(first, second)
+      })
+      .catch(onFatal)
+  }
+
+  #announce(first: Finalization, second: Finalization): void {
+    const { log, evidence } = this.#options
     const signedBoth = signersOfBoth(first, second)
     log.error(
-      { height, blocks: [first.blockId, second.blockId], signedBoth },
+      { height: first.height, blocks: [first.blockId, second.blockId], signedBoth },
       'fork detected: two blocks are final at one height, so this node has stopped signing and following the chain. Run "diseq fork" on its home',
     )
-    onFork()
-    store.save(this.#forks).catch(onFatal)
-    for (const validator of signedBoth)
-      this.#options.evidence.report([voteOf(first, validator), voteOf(second, validator)])
+    for (const validator of signedBoth) evidence.report([voteOf(first, validator), voteOf(second, validator)])
   }
 }
 

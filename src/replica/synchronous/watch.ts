@@ -110,7 +110,7 @@ export class Synchrony {
 
   /** Returns the statements that may be signed now: A1 is checked before each signature. */
   allowed<T extends Unsigned>(wanted: readonly T[]): readonly T[] {
-    if (this.fork !== undefined) return []
+    if (this.#forks.isHalted) return []
     return this.#away?.allowed(wanted) ?? wanted
   }
 

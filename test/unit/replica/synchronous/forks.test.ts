@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { setImmediate as turn } from 'node:timers/promises'
 import { Forks } from '../../../../src/replica/synchronous/forks.ts'
 
 const finalizationOf = (blockId: string, view: number, signers: number[], height = 7) => ({
@@ -32,12 +33,13 @@ function aNode(known = []) {
   return { forks, seen }
 }
 
-test('two final blocks of a height are kept, accuse who signed both, and stop the node once', () => {
+test('two final blocks of a height are kept, accuse who signed both, and stop the node once', async () => {
   const { forks, seen } = aNode()
   assert.equal(forks.open, undefined)
   forks.report(one, other)
   forks.report(other, one)
   forks.report(finalizationOf('C', 0, [0, 1], 9), finalizationOf('D', 0, [0, 1], 9))
+  await turn()
   const fork = { height: 7, finalizations: [one, other] }
   assert.deepEqual(forks.open, fork)
   assert.deepEqual(seen, {
@@ -57,7 +59,7 @@ test('two final blocks of a height are kept, accuse who signed both, and stop th
   })
 })
 
-test('a fork that an operator settled stays settled, and a later one stops the node again', () => {
+test('a fork that an operator settled stays settled, and a later one stops the node again', async () => {
   const settled = { height: 7, finalizations: [one, other], followed: 'B' }
   const { forks, seen } = aNode([settled])
   assert.equal(forks.open, undefined)
@@ -66,5 +68,15 @@ test('a fork that an operator settled stays settled, and a later one stops the n
   assert.equal(seen.halts, 0)
   forks.report(finalizationOf('C', 0, [0, 1], 9), finalizationOf('D', 0, [0, 1], 9))
   assert.equal(seen.halts, 1)
+  await turn()
   assert.equal(forks.open?.height, 9)
+})
+
+test('a fork halts the node at once, is announced only when it is on disk, and outlasts a restart', async () => {
+  const { forks, seen } = aNode()
+  forks.report(one, other)
+  assert.deepEqual([forks.isHalted, forks.open, seen.errors], [true, undefined, 0])
+  await turn()
+  assert.deepEqual([forks.isHalted, forks.open?.height, seen.errors], [true, 7, 1])
+  assert.equal(aNode(seen.saved[0]).forks.isHalted, true)
 })
