@@ -31,7 +31,7 @@ export async function checkSigningRecord({
 }: SigningCheck): Promise<string[]> {
   const file = await new NodeRecordFile(path).read()
   if (file === undefined) {
-    const reason = checkAgainstDatabase({ recordNumber: undefined, databaseNumber })?.reason
+    const reason = checkAgainstDatabase(undefined, databaseNumber)?.reason
     return reason === undefined ? [] : [`signing record: ${reason}`]
   }
   let record: ReturnType<typeof readRecord>
@@ -46,7 +46,7 @@ export async function checkSigningRecord({
     .filter((line) => !isSigned(network, votingKey, line))
     .map(({ number }) => `signing record: signature ${number} was not made by this home's voting key`)
   problems.push(...contradictionsIn(record.lines, network.genesis.faultModel))
-  const older = checkAgainstDatabase({ recordNumber: record.number, databaseNumber })
+  const older = checkAgainstDatabase(record, databaseNumber)
   return older === undefined ? problems : [...problems, `signing record: ${older.reason}`]
 }
 

@@ -73,8 +73,7 @@ export async function withSigningRecord<T>(
       return SigningRecord.open({ ...owner, file: asMissing, sign })
     })
     const databaseNumber = database === undefined ? 0 : readSigningNumber(database)
-    const recordNumber = record.isMissing ? undefined : record.number
-    const problem = checkAgainstDatabase({ recordNumber, databaseNumber })?.reason
+    const problem = checkAgainstDatabase(record, databaseNumber)?.reason
     return await action({ record, databaseNumber, problem })
   } finally {
     await giveBack(record, unlock)

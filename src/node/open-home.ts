@@ -111,11 +111,17 @@ export async function openHome(node: NodeContext): Promise<OpenHome> {
 
 /** Opens the keys and the signing record, or connects to the remote signer that holds them. */
 function openRole(
-  { home, config, log, metrics, stall, parts }: NodeContext,
+  { home, config, log, metrics, stall, parts, fail }: NodeContext,
   { path, ...known }: Pick<OpenHome, 'localIdentity' | 'store' | 'sets'> & { readonly path: string },
 ): Promise<Role> {
   if (config.signer !== undefined) {
-    return reachSigner({ ...known, address: config.signer, log, onOpen: (close) => parts.add(close) })
+    return reachSigner({
+      ...known,
+      address: config.signer,
+      log,
+      onOpen: (close) => parts.add(close),
+      onFatal: fail,
+    })
   }
   const file = timedFile(
     new NodeRecordFile(path),

@@ -5,7 +5,7 @@ import type { VerifiedFrame } from '../codec/index.ts'
 import { createState, hasQuorumCommitted } from '../consensus/index.ts'
 import { sha256 } from '../crypto/native/index.ts'
 import type { StateTrie } from '../trie/index.ts'
-import type { Batch, BlockId, Height, View } from '../types/index.ts'
+import type { Batch, BlockId, Finalization, Height, View } from '../types/index.ts'
 import { Attesting } from './attesting/attesting.ts'
 import { HeldBatches } from './blocks/held-batches.ts'
 import { BlockPace } from './blocks/block-pace.ts'
@@ -262,7 +262,13 @@ function createPeerParts(
   const links = new SetLinks({ trust, anchor, sets, head, inputs, transport, clock, log, onFatal })
   // After a fork, a finalization may be of the branch that the operators have abandoned (X1).
   const hasForked = (options.forks?.known.length ?? 0) > 0
-  const heightProofs = hasForked ? undefined : new HeightProofs({ ...options, links, heights, head })
+  const onProven = (certificate: Finalization): void => {
+    signing?.notice({ kind: 'certificate', certificate })
+    recovery?.noteLaterBlock()
+  }
+  const heightProofs = hasForked
+    ? undefined
+    : new HeightProofs({ ...options, links, heights, head, onProven })
   const answers = createPeerAnswers({
     genesis,
     core,

@@ -3,7 +3,7 @@
 import type { Duplex } from 'node:stream'
 import { type NameError, names, type Resolution, withResolution } from '../names/index.ts'
 import { type RecoveryEnd, type SigningRequest, subjectOf } from '../storage/index.ts'
-import type { Hash, SignedPayload } from '../types/index.ts'
+import type { Hash } from '../types/index.ts'
 import { BoundedMap } from '../util/bounded-map.ts'
 import type { Answer, Introduction, MethodCall, MethodName, MethodParams, SignerAnswer } from './methods.ts'
 import { readLines, readReply, type SignerState, signerProtocol, writeLine } from './wire.ts'
@@ -16,6 +16,9 @@ export interface SignerClientOptions {
   readonly genesisHash: Hash
   /** Sequence number of the last signature that the node's database knows of. */
   readonly databaseNumber: () => number
+  /** Called with the signer's sequence number at every reply. A node that stores it can expose an old copy of the
+   *  signer, even if another node requested the signatures. */
+  readonly onNumber?: (number: number) => void
   readonly log: {
     info(fields: object, text: string): void
     warn(fields: object, text: string): void
@@ -45,6 +48,8 @@ const defaultTimes = {
 
 /** Limit on outstanding requests. A node makes a few per height. */
 const askedMax = 4_096
+/** Limit on unanswered reports. The oldest are dropped, because the signer's record keeps only the latest heights. */
+const reportsMax = 256
 
 export class SignerClient {
   readonly #options: SignerClientOptions
@@ -52,6 +57,7 @@ export class SignerClient {
   readonly #asked = new BoundedMap<number, Waiting>(askedMax, ({ reject }) =>
     reject(new Error('too many requests are waiting for the signer')),
   )
+  readonly #reports = new BoundedMap<number, MethodCall<'seen'>>(reportsMax)
   #stream: Duplex | undefined
   #isEstablished = false
   #lastId = 0
@@ -95,10 +101,12 @@ export class SignerClient {
     return this.ask('sign', { requests }, height)
   }
 
-  /** Reports signatures by the validator's key that were seen on the network. Best effort: a report that is lost with
-   *  the connection is not resent, because the next signature seen triggers a new report. */
-  reportSeen(signed: readonly SignedPayload[], isEvidence: boolean): void {
-    this.#send(++this.#lastId, { ask: 'seen', signed, isEvidence })
+  /** Reports evidence that may forbid signing. The report is repeated after each reconnect until the signer has
+   *  answered it, because the node may never see that evidence again. */
+  reportSeen(report: MethodParams<'seen'>): void {
+    const [id, question] = [++this.#lastId, { ask: 'seen', ...report } as const]
+    this.#reports.set(id, question)
+    if (this.#isEstablished) this.#send(id, question)
   }
 
   async finishRecovery(end: RecoveryEnd): Promise<void> {
@@ -158,12 +166,15 @@ export class SignerClient {
     readLines(stream, (value) => {
       unanswered = 0
       const { id, state, answer, error } = readReply(value)
-      if (state !== undefined) this.#state = state
       if (!this.#isEstablished) {
         if (error !== undefined) throw new Error(error)
         this.#established(answer as Introduction)
-        return
       }
+      if (state !== undefined) {
+        this.#state = state
+        this.#options.onNumber?.(state.number)
+      }
+      this.#reports.delete(id)
       const asked = this.#asked.get(id)
       this.#asked.delete(id)
       if (error === undefined) asked?.resolve(answer)
@@ -196,6 +207,8 @@ export class SignerClient {
     this.#warnedAt = Number.NEGATIVE_INFINITY
     log.info({ votingKey: introduction.votingKey }, 'connected to the signer')
     this.#met.resolve(introduction)
+    // A report may forbid the signatures that are waiting, so it goes first.
+    for (const [id, report] of this.#reports) this.#send(id, report)
     for (const [id, waiting] of this.#asked) this.#put(id, waiting)
   }
 

@@ -54,10 +54,19 @@ export const methods = {
     isListOf(requests, isRequest),
   ),
   prove: row<{ readonly alpha: Uint8Array }, Uint8Array>(({ alpha }) => alpha instanceof Uint8Array),
-  /** Reports signatures by the validator's key that were seen on the network. With `isEvidence`, they are a conflicting
-   *  pair. */
-  seen: row<{ readonly signed: readonly SignedPayload[]; readonly isEvidence: boolean }, null>(
-    ({ signed, isEvidence }) => isListOf(signed, isPayload) && typeof isEvidence === 'boolean',
+  /** Reports evidence from the network that may forbid signing: signatures by the validator's key, which with
+   *  `isEvidence` are a conflicting pair, or the `finalHeight` of a block that the node lacks. Signers of release 0.8.0
+   *  and earlier ignore that height. */
+  seen: row<
+    {
+      readonly signed: readonly SignedPayload[]
+      readonly isEvidence: boolean
+      readonly finalHeight?: number
+    },
+    null
+  >(
+    ({ signed, isEvidence, finalHeight = 0 }) =>
+      isListOf(signed, isPayload) && typeof isEvidence === 'boolean' && isCount(finalHeight),
   ),
   'close-gap': row<RecoveryEnd, null>(
     ({ name, from, held = [], again = [] }) =>

@@ -53,6 +53,11 @@ export interface SignerServiceOptions extends Omit<Introduction, 'entries' | 'ca
  *  because a node may be faulty. */
 const discardAfterMs = 60_000
 
+const staleRecord =
+  'the signing record is missing or stale: a node knows of later signatures. Signing is disabled. Stop the signer, run "diseq signing resume" on its home, and restart it'
+const usedElsewhere =
+  'another process is signing with this validator\'s key, so signing has stopped. Make sure that only this signer has the key, then stop it, run "diseq signing resume" on its home, and restart it'
+
 /** A connected node. */
 export interface Client {
   readonly name: string
@@ -65,7 +70,6 @@ export class SignerService {
   readonly #elapsedMs: () => number
   /** When this process first saw each pool commitment in the record, keyed by signature number. */
   #knownSinceMs = new Map<number, number>()
-  #isRecordOld = false
   #lastServed = ''
 
   constructor(options: SignerServiceOptions) {
@@ -73,6 +77,8 @@ export class SignerService {
     this.#failover = options.failover ?? new Failover()
     this.#elapsedMs = options.elapsedMs ?? (() => performance.now())
     this.#noteCommitments()
+    const { halted } = options.record
+    if (halted !== undefined) options.log.error({}, halted === 'stale' ? staleRecord : usedElsewhere)
   }
 
   /** Call when a node has completed the handshake. */
@@ -101,6 +107,7 @@ export class SignerService {
     prove: async ({ alpha }) => this.#options.prove(alpha),
     seen: async (asked) => {
       await this.#checkSeen(asked)
+      if (asked.finalHeight !== undefined) await this.#options.record.postponeDecision(asked.finalHeight)
       return null
     },
     'close-gap': async (end) => {
@@ -132,15 +139,9 @@ export class SignerService {
       )
     if (hello.genesis !== genesisHash)
       throw new Error(`the signer belongs to another network, with genesis hash ${genesisHash}`)
-    await record.coverInRecovery(hello.databaseNumber)
-    if (hello.databaseNumber > record.number && !this.#isRecordOld) {
-      this.#isRecordOld = true
-      const about = { node: client.name, record: record.number, database: hello.databaseNumber }
-      log.error(
-        about,
-        'the signing record is missing or stale: a node knows of later signatures. Signing is disabled. Stop the signer, run "diseq signing resume" on its home, and restart it',
-      )
-    }
+    const about = { node: client.name, record: record.number, database: hello.databaseNumber }
+    const halt = await record.compareWithDatabase(hello.databaseNumber)
+    if (halt !== undefined) log.error({ ...about, ...halt }, staleRecord)
     if (!client.isKnown) log.info({ node: client.name }, 'node connected')
     client.isKnown = true
     return { votingKey, vrfKey, entries: record.entries().map(payloadOf), canOpen: true }
@@ -187,7 +188,7 @@ export class SignerService {
 
   async #sign(requests: readonly SigningRequest[], client: Client): Promise<SignerAnswer[]> {
     const { record, log } = this.#options
-    if (this.#isRecordOld) return requests.map(() => ({ refused: 'record-older' }))
+    if (record.halted === 'stale') return requests.map(() => ({ refused: 'record-older' }))
     const isThere = await this.#failover.turnOf(client, () =>
       requests.some((request) => record.isOpen(request)),
     )
@@ -224,22 +225,26 @@ export class SignerService {
    *  covers all of the validator's nodes, so another process must have made that signature. */
   async #checkSeen({ signed, isEvidence }: MethodParams<'seen'>): Promise<void> {
     const { record, isOwn, log } = this.#options
-    if (record.halted !== undefined) return
     const isContradiction = () => signed.every((each) => record.answersFor(subjectOf(each)?.height ?? -1))
     const isForeign = isEvidence ? isContradiction() : signed.some((each) => record.lacks(each))
     if (!isForeign || signed.length === 0 || !signed.every(isOwn)) return
-    log.error(
-      {},
-      'another process is signing with this validator\'s key, so signing has stopped. Make sure that only this signer has the key, then stop it, run "diseq signing resume" on its home, and restart it',
-    )
-    await record.halt('used-elsewhere')
+    const halt = await record.haltOnEvidence('used-elsewhere')
+    if (halt !== undefined) log.error(halt, usedElsewhere)
   }
 
   stateFor(client: Client): SignerState {
-    const { number, gap, halted, first: firstHeight, votedHeight } = this.#options.record
-    const isBehindAnother = this.#failover.isBehindAnother(client)
-    const isRecordOld = this.#isRecordOld
-    return { number, gap, halted, firstHeight, votedHeight, isBehindAnother, isRecordOld }
+    const { number, gap, halted, first: firstHeight, votedHeight, blockVoteHeight } = this.#options.record
+    const isRecordOld = halted === 'stale'
+    return {
+      number,
+      gap,
+      halted: isRecordOld ? undefined : halted,
+      firstHeight,
+      votedHeight,
+      blockVoteHeight,
+      isBehindAnother: this.#failover.isBehindAnother(client),
+      isRecordOld,
+    }
   }
 }
 

@@ -318,6 +318,7 @@ export class SimulatedProcess {
     const { votingKey } = identity
     const link = signer.connect({
       databaseNumber: () => store.signingNumber,
+      onNumber: (number) => void store.noteSigningNumber(number).catch((error: unknown) => this.#fail(error)),
       isCut: () => machine.isCutFromSigner,
     })
     this.#leaveSigner = () => link.close()
@@ -335,7 +336,8 @@ export class SimulatedProcess {
     const file = machine.record.open()
     const { hash: genesisHash, faultModel } = genesis
     const record = await SigningRecord.open({ file, genesisHash, faultModel, votingKey, sign })
-    const problem = checkAgainstDatabase({ recordNumber: record.number, databaseNumber: store.signingNumber })
+    await record.compareWithDatabase(store.signingNumber)
+    const problem = checkAgainstDatabase(record, store.signingNumber)
     onRecordRead(problem !== undefined)
     if (problem !== undefined) return undefined
     return new (machine.detectsDoppelganger ? Signing : ByzantineSigning)({ record, votingKey, sets, log })

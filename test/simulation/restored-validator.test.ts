@@ -71,3 +71,20 @@ for (const [name, faults] of Object.entries({ backup: restored(0), snapshot: sna
     assert.equal(violation?.check, 'liveness', violation?.text)
     assert.match(violation.text, /heights 1 \d{3}\)/)
   })
+
+for (const [name, script] of Object.entries<Script>({
+  backup: { faults: restored(0) },
+  'backup, with a remote signer': { faults: restored(0), signers: [0] },
+  snapshot: { faults: snapshot(0) },
+}))
+  test(`a validator that has seen the proof of a later block signs nothing after a restart without that peer: ${name}`, async () => {
+    const faults = [
+      ...(script.faults ?? []),
+      crash(1, restoreMs + 5_000, 60_000),
+      crash(0, restoreMs + 6_000, 400, { losesPower: true }),
+    ]
+    const changes = { ...script, faults, eraNodes: [1], healMs: 80_000, settleMs: 10_000 }
+    const { violation } = await run(scripted(network([1], changes, 8_000)))
+    assert.equal(violation?.check, 'liveness', violation?.text)
+    assert.match(violation.text, /heights 1 \d{3}\)/)
+  })

@@ -76,6 +76,7 @@ function rowsOf({
 function stateOf({ awaitsFloor, halted }: NonNullable<HomeView['record']>): string {
   if (halted === 'exported') return ', exported: the node will not start'
   if (halted === 'used-elsewhere') return ', stopped: another process signed with its key'
+  if (halted === 'stale') return ', stopped: the record is missing or stale'
   return awaitsFloor ? ', waiting for peers to report their heights' : ''
 }
 

@@ -67,7 +67,7 @@ export function createReceiptSigner({ genesis, keys }: LocalIdentity): ReceiptSi
   return { node: signer.publicKey, sign }
 }
 
-/** Why a validator's node will not sign until it is restarted. */
+/** Why a validator's node will not sign until its operator intervenes. */
 export type SigningProblem = NonNullable<ReturnType<typeof checkAgainstDatabase>>
 
 /** Enables signing at the heights where the node is a validator. For double-sign protection, the signing record must be
@@ -104,13 +104,10 @@ export async function openSigning(options: {
     sign,
   })
   if (record.halted === 'exported') throw exportedElsewhere(home)
-  await record.coverInRecovery(store.signingNumber)
-  const problem = checkAgainstDatabase({
-    recordNumber: record.isMissing ? undefined : record.number,
-    databaseNumber: store.signingNumber,
-  })
+  const halt = await record.compareWithDatabase(store.signingNumber)
+  const problem = checkAgainstDatabase(record, store.signingNumber)
   if (problem !== undefined) {
-    log.error({ code: problem.code, path }, problem.reason)
+    log.error({ code: problem.code, path, ...halt }, problem.reason)
     return { keys: own, attestingKey, open, problem }
   }
   if (record.halted !== undefined) log.error({ path }, usedElsewhere)

@@ -16,13 +16,15 @@ import { createNodeKeys, type LocalIdentity, type Role } from './own-keys.ts'
 export async function reachSigner(options: {
   readonly address: SignerAddress
   readonly localIdentity: LocalIdentity
-  readonly store: Pick<ChainStore, 'signingNumber'>
+  readonly store: Pick<ChainStore, 'signingNumber' | 'noteSigningNumber'>
   readonly sets: ValidatorSets
   readonly log: Log
   /** Registers the function that closes the connection. */
   readonly onOpen: (close: () => void) => void
+  /** Called if the database cannot be written. */
+  readonly onFatal: (error: unknown) => void
 }): Promise<Role> {
-  const { address, localIdentity, store, sets, log, onOpen } = options
+  const { address, localIdentity, store, sets, log, onOpen, onFatal } = options
   const { genesis, keys } = localIdentity
   if (genesis.faultModel === 'synchronous')
     throw new HomeError(
@@ -38,6 +40,7 @@ export async function reachSigner(options: {
     host: 'host' in address ? address.host : undefined,
     genesisHash: genesis.hash,
     databaseNumber: () => store.signingNumber,
+    onNumber: (number) => void store.noteSigningNumber(number).catch(onFatal),
     log,
   })
   onOpen(() => signer.close())

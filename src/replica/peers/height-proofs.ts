@@ -24,6 +24,9 @@ export interface HeightProofsOptions {
   readonly signing: { readonly gap: object | undefined } | undefined
   readonly clock: Pick<Clock, 'elapsedMs'>
   readonly log: Log
+  /** Called with each new proof. The proven height is kept only in memory, so whatever must outlast a restart goes into
+   *  the signing record from here. */
+  readonly onProven: (finalization: Finalization) => void
   readonly onFatal: (error: unknown) => void
 }
 
@@ -73,7 +76,7 @@ export class HeightProofs {
   }
 
   async #ask(peer: PeerId, height: Height): Promise<void> {
-    const { transport, verifier, sets, links, head, log } = this.#options
+    const { transport, verifier, sets, links, head, log, onProven } = this.#options
     // The validators may have changed since this node's last block.
     await links.followPeer(peer)
     for await (const { block, finalization } of transport.ask(peer, 'blocks', { from: height, count: 1 })) {
@@ -85,6 +88,7 @@ export class HeightProofs {
       const verified = verifier.verifyCertificateBy(finalization, rules)
       if (!verified.ok) throw new WrongAnswer(verified.detail)
       if (height <= head.state.height || !sets.proveFinal(height)) return
+      onProven(finalization)
       links.hold(finalization, rules.set.hash)
       mark('a node that was behind learned of a later block by its finalization')
       log.info({ peer, height }, 'a peer has proven a later block; catching up')

@@ -29,6 +29,7 @@ export interface SharedSigner {
     readonly halted: SigningHalt | undefined
     readonly firstHeight: Height
     readonly votedHeight?: Height
+    readonly blockVoteHeight?: Height
     readonly isBehindAnother: boolean
     readonly isRecordOld: boolean
   }
@@ -43,7 +44,11 @@ export interface SharedSigner {
       | { readonly refused: RefusalCode | 'record-older'; readonly signed?: SignedPayload }
     )[]
   >
-  reportSeen(signed: readonly SignedPayload[], isEvidence: boolean): void
+  reportSeen(report: {
+    readonly signed: readonly SignedPayload[]
+    readonly isEvidence: boolean
+    readonly finalHeight?: Height
+  }): void
   finishRecovery(end: RecoveryEnd): Promise<void>
   discardCommitment(signature: Uint8Array): Promise<void>
   settle(height: Height): void
@@ -71,10 +76,13 @@ export class SharedSigning implements AnySigning {
   readonly #known = new BoundedSet(knownMax)
   readonly #collected = new CollectedSignatures()
   #entries: readonly SignedPayload[]
+  /** The highest height at which this node has obtained a vote to notarize. It saved that block first (D1). */
+  #notarizedHeight: Height = 0
   readonly #watch = new DoppelgangerDetector({
     validator: () => this.#validator,
     onSigned: (signed) => this.#noticeSigned(signed),
-    onEvidence: ({ first, second }) => this.#options.signer.reportSeen([first, second], true),
+    onEvidence: ({ first, second }) =>
+      this.#options.signer.reportSeen({ signed: [first, second], isEvidence: true }),
   })
 
   constructor(options: SharedSigningOptions) {
@@ -100,6 +108,11 @@ export class SharedSigning implements AnySigning {
 
   get votedHeight(): Height {
     return this.#options.signer.state.votedHeight ?? 0
+  }
+
+  get unseenBlockHeight(): Height {
+    const { blockVoteHeight = 0 } = this.#options.signer.state
+    return blockVoteHeight > this.#notarizedHeight ? blockVoteHeight : 0
   }
 
   /** The key's index among all past and present validators. */
@@ -133,6 +146,10 @@ export class SharedSigning implements AnySigning {
       if (answer !== undefined && 'signature' in answer)
         this.#entries = [...this.#entries, { ...request, signature: answer.signature }]
     }
+  }
+
+  async postponeDecision(finalHeight: Height): Promise<void> {
+    this.#options.signer.reportSeen({ signed: [], isEvidence: false, finalHeight })
   }
 
   /** Discards a pool commitment whose batches are lost (protocol D11). The signer refuses during its first minute of
@@ -174,6 +191,8 @@ export class SharedSigning implements AnySigning {
       if (answer === undefined || request === undefined) return []
       if ('signature' in answer) {
         this.#remember(answer.signature)
+        if (request.kind === 'notarize')
+          this.#notarizedHeight = Math.max(this.#notarizedHeight, heightOfUnsigned(item))
         return [complete(item, { validator, bytes: request.bytes, signature: answer.signature })]
       }
       log.debug({ code: answer.refused, asked: subjectOf(request) }, 'the signer refused a signature')
@@ -194,7 +213,7 @@ export class SharedSigning implements AnySigning {
   #noticeSigned(signed: readonly SignedPayload[]): void {
     if (this.#collected.collect(this.gap, signed)) return
     const unknown = signed.filter(({ signature }) => this.#remember(signature))
-    if (unknown.length > 0) this.#options.signer.reportSeen(unknown, false)
+    if (unknown.length > 0) this.#options.signer.reportSeen({ signed: unknown, isEvidence: false })
   }
 
   /** Returns whether the signature is new to this node. */

@@ -41,6 +41,7 @@ export interface SigningRecoveryOptions {
     finishRecovery(
       end: RecoveryEnd & { readonly name: string; readonly saved?: readonly HeightFrame[] },
     ): Promise<void>
+    postponeDecision(finalHeight: Height): Promise<void>
   }
   readonly store: Pick<ChainStore, 'loadFrames'>
   readonly heights: Pick<PeerHeights, 'knownFinal' | 'claimed' | 'isFinalInEveryQuorum' | 'statusOf'>
@@ -105,6 +106,14 @@ export class SigningRecovery {
 
   stop(): void {
     this.#cancel()
+  }
+
+  /** No decision overrides a later block (D9). What this node knows of such a block is only in memory, so the record
+   *  must note it. Call when the known final height may have risen. */
+  noteLaterBlock(): void {
+    const { signing, heights, onFatal } = this.#options
+    if (signing.gap !== undefined && this.#isBehind && isDecidedAt(signing.gap, heights.knownFinal))
+      signing.postponeDecision(heights.knownFinal).catch(onFatal)
   }
 
   /** Validators whose replies this validator needs before it signs; empty once it may sign. */
@@ -194,6 +203,7 @@ export class SigningRecovery {
     const { signing, signingGate, clock, onChange } = this.#options
     const { gap } = signing
     this.#noteGrowth()
+    this.noteLaterBlock()
     if (gap?.name !== this.#gap) {
       // The signer lost its record, or another node has closed the gap.
       this.#gap = gap?.name

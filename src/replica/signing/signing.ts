@@ -41,6 +41,7 @@ export interface AnySigning
     | 'notice'
     | 'onFinal'
     | 'finishRecovery'
+    | 'postponeDecision'
     | 'discardCommitment'
     | 'entries'
     | 'earlier'
@@ -53,6 +54,9 @@ export interface AnySigning
   /** Remote signer only: the highest height at which this validator has voted. If another node requested that vote, the
    *  vote is missing from `entries`. */
   readonly votedHeight?: Height
+  /** Remote signer only: the height of the latest block that this validator has voted for, unless this node has checked
+   *  that block and requested the vote too; otherwise 0. */
+  readonly unseenBlockHeight?: Height
 }
 
 export interface RecoveryCompletion {
@@ -150,6 +154,11 @@ export class Signing {
     this.#earlierTo = this.#record.number
   }
 
+  /** Keeps the operator's decision about a gap from taking effect at or below this height, whose block is final. */
+  postponeDecision(finalHeight: Height): Promise<void> {
+    return this.#record.postponeDecision(finalHeight)
+  }
+
   /** Discards the pool commitment with this signature, so that another can be signed. */
   discardCommitment(signature: Uint8Array): Promise<void> {
     return this.#record.discardCommitment(signature)
@@ -202,13 +211,13 @@ export class Signing {
   }
 
   #halt({ kind, bytes }: SignedPayload): void {
-    if (this.#record.halted !== undefined) return
-    mark('a validator stopped, because another process signed with its key')
-    const about = { validator: this.#validator, seen: subjectOf({ kind, bytes }) }
-    this.#log.error(about, usedElsewhere)
-    this.#record.halt('used-elsewhere').catch((error: unknown) => {
-      // This process has stopped signing, but the halt may not survive a restart.
-      this.#log.error({ error }, 'cannot write the signing halt to the signing record')
+    void this.#record.haltOnEvidence('used-elsewhere').then((halt) => {
+      if (halt === undefined) return
+      mark('a validator stopped, because another process signed with its key')
+      this.#log.error(
+        { validator: this.#validator, seen: subjectOf({ kind, bytes }), ...halt },
+        usedElsewhere,
+      )
     })
   }
 

@@ -60,10 +60,7 @@ export class Resuming {
     this.#waitedTicks = waiting === undefined ? 0 : this.#waitedTicks + 1
     const undecided = nodes.find(asksForDecision) ?? (this.#waitedTicks > waitTicksMax ? waiting : undefined)
     // Only one operator decides; the others may then recover on their own.
-    if (
-      undecided !== undefined &&
-      !nodes.some(({ signing }) => signing === undefined || signing.gap?.isDecided)
-    ) {
+    if (undecided !== undefined && !nodes.some(mayHaveDecided)) {
       if (scenario.operators?.mayDecide !== true)
         violate('operators', `node ${undecided.number} asks for --now, which rule D9 does not need here`)
       return this.#resume(undecided, { isDecided: true })
@@ -102,6 +99,11 @@ function needsResume({ isHalted, refusesToSign, signing, signer }: SimulatedNode
 /** Whether a node's status advises `--now`. It does not once another node of the validator has ended the recovery. */
 function asksForDecision({ replica, signing }: SimulatedNode): boolean {
   return signing?.gap !== undefined && replica?.recovery?.needsDecision === true
+}
+
+/** Whether the operator has run `--now` for this node's open gap, or the node is down and may be about to show that. */
+function mayHaveDecided({ signing }: SimulatedNode): boolean {
+  return signing === undefined || signing.gap?.isDecided === true || signing.gap?.unsignedFrom !== undefined
 }
 
 /** Whether a validator has finished recovery, but the chain has not reached the first height that it may sign. */

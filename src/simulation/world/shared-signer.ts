@@ -51,7 +51,11 @@ export class SimulatedSigner {
    *
    *  An old copy of the record looks intact, so the protocol promises nothing if the first node to connect is as old as
    *  the copy (D6). Such a node therefore connects only after one that knows of later signatures. */
-  connect(node: { readonly databaseNumber: () => number; readonly isCut: () => boolean }): SignerLink {
+  connect(node: {
+    readonly databaseNumber: () => number
+    readonly onNumber: (number: number) => void
+    readonly isCut: () => boolean
+  }): SignerLink {
     const isHeldBack = () => this.isStaleUnnoticed && node.databaseNumber() <= this.#numberAtStart
     return new SignerLink({
       ...this.#options,
@@ -60,6 +64,7 @@ export class SimulatedSigner {
       onState: (state) => {
         this.isStaleUnnoticed = false
         this.#hasReportedHalt ||= isHalted(state)
+        node.onNumber(state.number)
       },
     })
   }

@@ -2,7 +2,13 @@
 // unanswered requests, and polls the signer's state.
 import { assert } from '../../util/assert.ts'
 import type { SharedSigner } from '../../replica/index.ts'
-import { type Client, type SignerService, type SignerState, signerProtocol } from '../../signer/index.ts'
+import {
+  type Client,
+  type MethodParams,
+  type SignerService,
+  type SignerState,
+  signerProtocol,
+} from '../../signer/index.ts'
 import { type RecoveryEnd, type SigningRequest, subjectOf } from '../../storage/index.ts'
 import type { Genesis, Height, SignedPayload } from '../../types/index.ts'
 import type { Random } from './random.ts'
@@ -62,12 +68,8 @@ export class SignerLink implements SharedSigner {
     )
   }
 
-  reportSeen(signed: readonly SignedPayload[], isEvidence: boolean): void {
-    const first = this.#connection
-    void this.#ask(async ({ service, client }) => {
-      // Not retried on a new connection.
-      if (client === first?.client) await service.answer({ ask: 'seen', signed, isEvidence }, client)
-    })
+  reportSeen(report: MethodParams<'seen'>): void {
+    void this.#ask(({ service, client }) => service.answer({ ask: 'seen', ...report }, client))
   }
 
   async finishRecovery(end: RecoveryEnd): Promise<void> {

@@ -33,8 +33,9 @@ export interface RecordedSignature {
 /** Why signing is disabled until an operator intervenes.
  *  - exported: the record was exported, so another node may be signing with the key.
  *  - used-elsewhere: the node saw a signature by the key that this record lacks, so another process is using the
- *  key. */
-export type SigningHalt = 'exported' | 'used-elsewhere'
+ *  key.
+ *  - stale: a database knew of a later signature than the record's last one, so the record is an old copy or was lost. */
+export type SigningHalt = 'exported' | 'used-elsewhere' | 'stale'
 
 /** A possible gap in the record: other nodes may hold signatures by the key that the record lacks. Signing is disabled
  *  until a recovery, which asks peers for those signatures, closes the gap (D3). */
@@ -43,8 +44,9 @@ export interface Gap {
   readonly name: string
   /** The operator has confirmed that the recovery may rely on the peers that are reachable. */
   readonly isDecided: boolean
-  /** The operator asserts that the key never signed at or above this height (`--from`). The gap counts as decided
-   *  (`isDecided`) once the chain reaches this height. */
+  /** The gap counts as decided (`isDecided`) once the node reaches this height. Either the operator asserts that the key
+   *  never signed at or above it (`--from`), or the node has learned since the decision that the block before it is
+   *  final. */
   readonly unsignedFrom?: Height | undefined
 }
 
@@ -152,10 +154,19 @@ export class SignedState {
 
   /** Highest height of a vote or proposal; 0 if none is kept. */
   get votedHeight(): Height {
-    let voted = 0
+    return this.#highest((kind) => kind !== 'pool-commitment')
+  }
+
+  /** Highest height of a vote for a block, as opposed to a vote to nullify a view; 0 if none is kept. */
+  get blockVoteHeight(): Height {
+    return this.#highest((kind) => kind === 'notarize' || kind === 'finalize')
+  }
+
+  #highest(isCounted: (kind: SignedKind) => boolean): Height {
+    let highest = 0
     for (const { subject } of this.#entries.values())
-      if (subject.kind !== 'pool-commitment') voted = Math.max(voted, subject.height)
-    return voted
+      if (isCounted(subject.kind)) highest = Math.max(highest, subject.height)
+    return highest
   }
 
   /** Disallows signing below `from`, where the record may be incomplete. */

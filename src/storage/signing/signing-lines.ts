@@ -29,6 +29,8 @@ export interface RecordContent {
   readonly number: number
   readonly gap: Gap | undefined
   readonly halted: SigningHalt | undefined
+  /** Defined if the record is halted as `stale`: the highest sequence number that a database knew of. */
+  readonly knownNumber?: number | undefined
 }
 
 interface Head {
@@ -41,7 +43,10 @@ interface Head {
   readonly from: Height
   readonly lateTo: Height
   readonly gap?: Gap
+  /** A stale record is written as `used-elsewhere` with a `knownNumber`. Earlier releases ignore that field, so they
+   *  still open the record, refuse to sign, and advise the same command. */
   readonly halted?: SigningHalt
+  readonly knownNumber?: number
 }
 
 interface EntryFields {
@@ -92,16 +97,16 @@ export function decodeRecord(
   const entries = fields.slice(1).map((value, at) => readEntry(value, (reason) => damaged(at + 2, reason)))
   if (entries.length < head.kept) throw damaged(lines.length + 1, 'truncated')
 
-  const { state, gap, halted } = contentOf(owner, head, entries.slice(0, head.kept))
+  const content = contentOf(owner, head, entries.slice(0, head.kept))
   let { number } = head
   for (const [at, entry] of entries.slice(head.kept).entries()) {
     const line = head.kept + at + 2
     number += 1
     if (entry.number !== number) throw damaged(line, `number ${entry.number} instead of ${number}`)
-    addChecked(state, entry, line)
+    addChecked(content.state, entry, line)
   }
   const tornBytes = file.length - end
-  return { state, number, gap, halted, tornBytes, isOld: !('from' in head), lines: entries }
+  return { ...content, number, tornBytes, isOld: !('from' in head), lines: entries }
 }
 
 /** JSON export for another machine. Omits the halt reason. */
@@ -138,10 +143,12 @@ export function readExport(owner: RecordOwner, text: string): RecordContent {
   )
 }
 
-function headOf(owner: RecordOwner, { state, number, gap, halted }: RecordContent, kept: number): Head {
+function headOf(owner: RecordOwner, content: RecordContent, kept: number): Head {
+  const { state, number, gap, halted, knownNumber = 0 } = content
   const { genesisHash: genesis, votingKey } = owner
   const { from, lateTo } = state
-  const stops = { ...(gap && { gap }), ...(halted && { halted }) }
+  const halt =
+    halted === 'stale' ? ({ halted: 'used-elsewhere', knownNumber } as const) : halted && { halted }
   return {
     record: recordName,
     version: recordVersion,
@@ -151,7 +158,8 @@ function headOf(owner: RecordOwner, { state, number, gap, halted }: RecordConten
     kept,
     from,
     lateTo,
-    ...stops,
+    ...(gap && { gap }),
+    ...halt,
   }
 }
 
@@ -164,7 +172,8 @@ function contentOf(
   const state = new SignedState(faultModel)
   for (const entry of kept) state.add(entry)
   state.signFrom(from, lateTo)
-  return { state, number: head.number, gap, halted }
+  const stale = 'knownNumber' in head && ({ halted: 'stale', knownNumber: head.knownNumber } as const)
+  return { state, number: head.number, gap, halted, ...stale }
 }
 
 /** Adds a line's signature. A line that violates the double-sign rules was not written by this code, so it is
@@ -227,10 +236,14 @@ function readHead(value: unknown, owner: RecordOwner, fail: (reason: string) => 
   return value as unknown as AnyHead
 }
 
-function isHead({ from, lateTo, gap, halted }: Record<string, unknown>): boolean {
+function isHead({ from, lateTo, gap, halted, knownNumber = 0 }: Record<string, unknown>): boolean {
   const { name, isDecided, unsignedFrom = 0 } = isObject(gap) ? gap : {}
   const isGap = typeof name === 'string' && typeof isDecided === 'boolean' && isInteger(unsignedFrom)
-  return isInteger(from) && isInteger(lateTo) && (gap === undefined || isGap) && isHalt(halted)
+  return (
+    [from, lateTo, knownNumber].every((each) => isInteger(each)) &&
+    (gap === undefined || isGap) &&
+    isHalt(halted)
+  )
 }
 
 function isOldHead({ voteHeight, commitmentHeight, signFrom, ...rest }: Record<string, unknown>): boolean {

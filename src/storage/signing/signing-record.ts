@@ -12,6 +12,7 @@
 // disabled until a **recovery** has asked peers for those signatures and closed the gap.
 import { randomBytes } from 'node:crypto'
 import type { Height, SignedKind, SignedPayload } from '../../types/index.ts'
+import { errorMessage } from '../../util/errors.ts'
 import { SerialQueue } from '../../util/serial-queue.ts'
 import type { RecordFile } from './record-file.ts'
 import {
@@ -25,6 +26,7 @@ import {
 } from './signing-lines.ts'
 import {
   type Gap,
+  isDecidedAt,
   type RecoveryDecision,
   type RecordedSignature,
   SignedState,
@@ -55,6 +57,12 @@ export interface RecoveryEnd {
   /** Statements to sign again: the key is known to have signed them, but the signatures were lost with the old
    *  record. */
   readonly again?: readonly SigningRequest[]
+}
+
+/** The result of a halt that evidence has caused, as fields for the log. */
+interface NewHalt {
+  /** Why the halt is not on disk. The process must then keep running, because a restart would let it sign again. */
+  readonly notSaved?: string
 }
 
 /** Opening a gap advances the sequence number to the next multiple of this constant, above any number that a database
@@ -91,7 +99,7 @@ export class SigningRecord {
   }
 
   /** Reads the record and discards a torn append. If there is no record, starts an empty one, which is written with the
-   *  first signature. Call `checkAgainstDatabase` before signing anything. Throws `StorageError`: `record-corrupted`,
+   *  first signature. Call `compareWithDatabase` before signing anything. Throws `StorageError`: `record-corrupted`,
    *  `record-of-another`, `format-too-new`, `read-failed`, `write-failed`. */
   static async open(options: SigningRecordOptions): Promise<SigningRecord> {
     const file = await options.file.read()
@@ -129,9 +137,15 @@ export class SigningRecord {
     return this.#content.gap
   }
 
-  /** Why signing is disabled until an operator intervenes. */
+  /** Why signing is disabled until an operator intervenes. A halt refuses signatures at once, but is reported here only
+   *  when its write has ended, so that nobody restarts the process on a verdict that the restart would lose. */
   get halted(): SigningHalt | undefined {
-    return this.#halted
+    return this.#failure === undefined ? this.#content.halted : this.#halted
+  }
+
+  /** The sequence number by which a database showed that the record is stale; undefined if none has. */
+  get knownNumber(): number | undefined {
+    return this.#content.knownNumber
   }
 
   /** Nothing is signed at lower heights. */
@@ -142,6 +156,11 @@ export class SigningRecord {
   /** Highest height of a vote or proposal; 0 if none is kept. */
   get votedHeight(): Height {
     return this.#content.state.votedHeight
+  }
+
+  /** Highest height of a vote for a block; 0 if none is kept. */
+  get blockVoteHeight(): Height {
+    return this.#content.state.blockVoteHeight
   }
 
   /** Signatures of the three highest heights, sorted by number. They are resent when their height starts. */
@@ -177,9 +196,21 @@ export class SigningRecord {
   }
 
   /** Disables signing until `startRecovery` or `importRecord`. Durable when it resolves. */
-  halt(reason: SigningHalt): Promise<void> {
+  halt(reason: SigningHalt, knownNumber?: number): Promise<void> {
     this.#halted = reason
-    return this.#inTurn(() => this.#replace({ ...this.#content, halted: reason }))
+    return this.#inTurn(() => this.#replace({ ...this.#content, halted: reason, knownNumber }))
+  }
+
+  /** Halts because of evidence that the record lacks signatures. Resolves when the write has ended, even if it failed,
+   *  or to undefined if the record was halted already. */
+  async haltOnEvidence(reason: SigningHalt, knownNumber?: number): Promise<NewHalt | undefined> {
+    if (this.#halted !== undefined) return undefined
+    try {
+      await this.halt(reason, knownNumber)
+      return {}
+    } catch (error) {
+      return { notSaved: `a restart would end this halt: ${errorMessage(error)}` }
+    }
   }
 
   /** Opens a gap. Call when an operator confirms that no other process still uses this key, and that this record may
@@ -187,19 +218,39 @@ export class SigningRecord {
    *  @param databaseNumber the database's signing number, if any. */
   startRecovery(databaseNumber = 0, decision = undecided): Promise<void> {
     return this.#inTurn(async () => {
-      const { state, number } = this.#content
-      const gaps = Math.floor(Math.max(number, databaseNumber) / numbersOfARecord)
+      const { state, number, knownNumber = 0 } = this.#content
+      const gaps = Math.floor(Math.max(number, knownNumber, databaseNumber) / numbersOfARecord)
       const gap = newGap(decision)
       await this.#goOn({ state, number: (gaps + 1) * numbersOfARecord, gap })
     })
   }
 
-  /** Call with the signing number of each database that is used with this record. If a gap is open, the record's number
-   *  is raised above the database's. That database may have been unavailable when the operator opened the gap. Its
-   *  higher number would make the record look stale, and the operator would have to confirm again. */
-  async coverInRecovery(databaseNumber: number): Promise<void> {
+  /** Call with the signing number of each database that is used with this record. A higher number than the record's
+   *  proves that the record is stale, and halts it. The halt outlasts that database, which may be lost or restored
+   *  next, or belong to a node that is offline when a remote signer restarts.
+   *
+   *  If a gap is open, the operator has already confirmed that the record may lack signatures, so the record's number is
+   *  raised above the database's instead.
+   *  @returns as `haltOnEvidence`; undefined if the record is not stale. */
+  async compareWithDatabase(databaseNumber: number): Promise<NewHalt | undefined> {
     const { gap, number } = this.#content
-    if (gap !== undefined && databaseNumber > number) await this.startRecovery(databaseNumber, gap)
+    if (databaseNumber <= number) return undefined
+    if (gap === undefined) return this.haltOnEvidence('stale', databaseNumber)
+    await this.startRecovery(databaseNumber, gap)
+    return undefined
+  }
+
+  /** Call with the height of a final block that the node lacks. The operator's decision about the open gap then counts
+   *  only above that height (protocol D9), even after a restart at which the peer that had the block is offline. */
+  postponeDecision(finalHeight: Height): Promise<void> {
+    return this.#inTurn(async () => {
+      const { gap } = this.#content
+      if (gap === undefined || !isDecidedAt(gap, finalHeight)) return
+      await this.#replace({
+        ...this.#content,
+        gap: { ...gap, isDecided: false, unsignedFrom: finalHeight + 1 },
+      })
+    })
   }
 
   /** Closes the gap and resumes signing. Durable when it resolves. Returns false and changes nothing if `name` is not
@@ -255,9 +306,10 @@ export class SigningRecord {
       state.signFrom(Math.max(state.from, own.state.from), Math.max(state.lateTo, own.state.lateTo))
       for (const entry of own.state.entries()) state.add(entry)
       const number = Math.max(own.number, imported.number)
-      const isWhole = number >= databaseNumber && own.halted !== 'used-elsewhere'
+      const needed = Math.max(databaseNumber, own.knownNumber ?? 0)
+      const isWhole = number >= needed && own.halted !== 'used-elsewhere'
       const gap = own.gap ?? imported.gap ?? (isWhole ? undefined : newGap(undecided))
-      await this.#goOn({ state, number: Math.max(number, databaseNumber), gap })
+      await this.#goOn({ state, number: Math.max(number, needed), gap })
     })
   }
 
@@ -342,7 +394,9 @@ export class SigningRecord {
     if (this.#isClosed) return Promise.reject(new SigningRefused({ kind: 'refused', code: 'closed' }))
     return this.#calls.run(() => {
       if (this.#failure !== undefined) {
-        throw new SigningRefused({ kind: 'refused', code: 'record-failed' }, { cause: this.#failure })
+        // `record-failed` stops the process, which would lose a halt that could not be written.
+        const code = this.#halted === undefined ? 'record-failed' : 'halted'
+        throw new SigningRefused({ kind: 'refused', code }, { cause: this.#failure })
       }
       return action()
     })
@@ -368,29 +422,28 @@ export function newRecordOf(owner: RecordOwner, number: number): Uint8Array {
 export function readRecord(
   owner: RecordOwner,
   file: Uint8Array,
-): { readonly number: number; readonly lines: readonly RecordedSignature[] } {
-  const { number, lines } = decodeRecord(owner, file)
-  return { number, lines }
+): Pick<RecordContent, 'number' | 'knownNumber'> & { readonly lines: readonly RecordedSignature[] } {
+  return decodeRecord(owner, file)
 }
 
-/** Detects a missing or stale record at startup. Returns the reason and what to do, or undefined if the record is at
- *  least as recent as the database.
- *  @param recordNumber the record's number; undefined if it is missing.
+/** Explains why a record is missing or stale, and what to do. Returns undefined if the record is at least as recent as
+ *  the database, and no database has shown it to be stale before.
+ *  @param record undefined if there is no file.
  *  @param databaseNumber `ChainStore.signingNumber`: 0 if nothing signed was saved. */
-export function checkAgainstDatabase({
-  recordNumber,
-  databaseNumber,
-}: {
-  readonly recordNumber: number | undefined
-  readonly databaseNumber: number
-}): { readonly code: 'record-missing' | 'record-older'; readonly reason: string } | undefined {
-  if ((recordNumber ?? 0) >= databaseNumber) return undefined
+export function checkAgainstDatabase(
+  record: Pick<RecordContent, 'number' | 'knownNumber'> | undefined,
+  databaseNumber: number,
+): { readonly code: 'record-missing' | 'record-older'; readonly reason: string } | undefined {
+  const { number = 0, knownNumber = 0 } = record ?? {}
+  const needed = Math.max(databaseNumber, knownNumber)
+  if (number >= needed) return undefined
   const goOn =
     'Signing is disabled. Make sure that no other process has the key, stop the node, run "diseq signing resume" on its home, and restart it; never restore a copy'
-  if (recordNumber === undefined) {
+  // A missing record is replaced by one without signatures, which holds only the halt.
+  if (number === 0) {
     const reason = `The signing record is missing, but the database shows earlier signatures. ${goOn}`
     return { code: 'record-missing', reason }
   }
-  const reason = `The signing record is stale: it ends at signature ${recordNumber}, but the database shows ${databaseNumber}. ${goOn}`
+  const reason = `The signing record is stale: it ends at signature ${number}, but the database shows ${needed}. ${goOn}`
   return { code: 'record-older', reason }
 }

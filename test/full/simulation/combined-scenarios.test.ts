@@ -32,6 +32,9 @@ for (const [name, mark] of [
 ] as const)
   test(`keeps every invariant in the seam "${name}"`, () => reaches(seam(name), mark))
 
+test('keeps every invariant while a shared signer is restarted and restored at random', () =>
+  passes(seam('signer faults')))
+
 test('a node that is cut off while it joins an era starts over', async () => {
   const scenario = seam('cut while joining')
   const others = scenario.faults.filter(({ kind }) => kind !== 'partition')

@@ -2,7 +2,7 @@
 // served first crashes again and again, also in the middle of a write.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { crash, passes, traffic } from '../../simulation/scripted.ts'
+import { crash, passes, sent, traffic } from '../../simulation/scripted.ts'
 
 const moments = ['now', 'before-write', 'after-write'] as const
 const everyMs = 6_000
@@ -51,3 +51,21 @@ test('two nodes that make the same block give it out with its signature only', (
     distance: { kind: 'uniform', minMs: 0.1, maxMs: 20 },
     submissions: traffic(300, 25, [1, 2, 3]),
   }))
+
+test('a signer that has found its record stale signs nothing for a lagging standby after its restart', async () => {
+  const { trace } = await passes({
+    powers: [1],
+    observers: 1,
+    standbys: [{ node: 1, validator: 0 }],
+    operators: { mayDecide: true },
+    faults: [
+      crash(1, 1_000, 7_000),
+      { kind: 'stale-signer', node: 0, atMs: 4_000, agoMs: 2_500, isResumed: false, forMs: 100 },
+      crash(0, 7_000, 5_000),
+      { kind: 'signer-crash', node: 0, atMs: 7_000, moment: 'now', skip: 0, forMs: 100 },
+    ],
+    submissions: [...traffic(10, 300, [0]), sent(10_000, 1)],
+    healMs: 15_000,
+  })
+  assert.match(trace.join('\n'), /diseq signing resume/)
+})

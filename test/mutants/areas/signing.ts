@@ -1,4 +1,4 @@
-// Double-sign protection, and recovery after a validator lost data (protocol D1 to D11).
+// Double-sign protection, and recovery after a validator lost data (protocol D1 to D14).
 import type { Mutant } from '../index.ts'
 
 const record = 'storage/signing/signing-record.ts'
@@ -12,6 +12,16 @@ const heedless = {
 }
 
 export default [
+  {
+    name: 'halt-only-in-memory',
+    patch: { file: record, from: 'await this.halt(reason, knownNumber)', to: 'this.#halted = reason' },
+    killedBy: 'stops signing after a restart too, whichever node connects first',
+  },
+  {
+    name: 'override-forgets-later-block',
+    patch: { file: record, from: '!isDecidedAt(gap, finalHeight)) return', to: 'finalHeight >= 0) return' },
+    killedBy: "a later block postpones the operator's override after a restart too",
+  },
   {
     name: 'next-commitment-replaces-this-one',
     patch: { file: 'consensus/collecting.ts', from: 'commitment.height > height &&', to: 'false &&' },
@@ -90,8 +100,8 @@ export default [
     patch: [
       {
         file: record,
-        from: 'if ((recordNumber ?? 0) >= databaseNumber) return undefined',
-        to: 'if (databaseNumber >= 0) return undefined',
+        from: 'if (number >= needed) return undefined',
+        to: 'if (needed >= 0) return undefined',
       },
       heedless,
     ],

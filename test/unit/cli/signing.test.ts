@@ -95,10 +95,10 @@ test('a gap covers the signatures of a database that comes into the home after i
   await run('signing', 'resume', '--now', '--yes', '--home', home)
   await withSigningRecord(home, async ({ record }) => {
     const databaseNumber = record.number + 5
-    await record.coverInRecovery(databaseNumber)
+    await record.compareWithDatabase(databaseNumber)
     assert.deepEqual([record.number > databaseNumber, record.gap?.isDecided], [true, true])
     await record.finishRecovery({ name: record.gap?.name ?? '', from: 1 })
-    await record.coverInRecovery(record.number + 5)
+    await record.compareWithDatabase(record.number + 5)
     assert.equal(record.gap, undefined, 'without a gap it is an old copy')
   })
 })

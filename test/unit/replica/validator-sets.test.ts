@@ -199,8 +199,7 @@ test('an unsupported protocol version is reported from its change request on, an
   assert.deepEqual([sets.knowsRulesOf(2), sets.knowsRulesOf(3), sets.isOutdated], [true, false, false])
   sets.advance(2, newer)
   assert.equal(sets.isOutdated, true)
-  assert.equal(
-    new ValidatorSets(genesis, { final: 2, stored: [{ from: 3, set: newer }], knownProtocol: 2 }).isOutdated,
-    false,
-  )
+  const isOutdatedAfterRestart = (knownProtocol: number) =>
+    new ValidatorSets(genesis, { final: 2, stored: [{ from: 3, set: newer }], knownProtocol }).isOutdated
+  assert.deepEqual([1, 2].map(isOutdatedAfterRestart), [true, false])
 })

@@ -45,6 +45,7 @@ async function aSigner(
 function aNode(signerOf: () => SignerServer | undefined, { databaseNumber = 0, genesis = genesisHash } = {}) {
   const streams: Duplex[] = []
   const warnings: object[] = []
+  const numbers: number[] = []
   const client = new SignerClient({
     connect: () => {
       const [own, other] = duplexPair()
@@ -56,13 +57,14 @@ function aNode(signerOf: () => SignerServer | undefined, { databaseNumber = 0, g
     },
     genesisHash: genesis,
     databaseNumber: () => databaseNumber,
+    onNumber: (number) => numbers.push(number),
     log: { info: silent, warn: (about) => warnings.push(about) },
     times: { retryMs: 1 },
   })
   const cut = () => {
     for (const stream of streams.splice(0)) stream.destroy()
   }
-  return { client, cut, warnings }
+  return { client, cut, warnings, numbers }
 }
 
 function end(t: TestContext, nodes: readonly ReturnType<typeof aNode>[]) {
@@ -189,16 +191,41 @@ test("the other node's signatures are no foreign ones; those that the record lac
   await Promise.all([first.client.met, second.client.met])
   await first.client.sign([notarize])
 
-  second.client.reportSeen([{ ...notarize, ...signed(notarize) }], false)
+  second.client.reportSeen({ signed: [{ ...notarize, ...signed(notarize) }], isEvidence: false })
   const foreign = aVote('notarize', 5, 0, blockY)
-  second.client.reportSeen([{ ...foreign, signature: new Uint8Array(64) }], false)
+  second.client.reportSeen({ signed: [{ ...foreign, signature: new Uint8Array(64) }], isEvidence: false })
   await second.client.ask('prove', { alpha: new Uint8Array() })
   assert.equal(record.halted, undefined, 'a forged signature proves nothing')
-  second.client.reportSeen([{ ...foreign, ...signed(foreign) }], false)
+  second.client.reportSeen({ signed: [{ ...foreign, ...signed(foreign) }], isEvidence: false })
   await second.client.ask('prove', { alpha: new Uint8Array() })
   assert.equal(record.halted, 'used-elsewhere')
   assert.match(errors[0] ?? '', /another process is signing/)
   assert.deepEqual(await first.client.sign([aVote('finalize', 5, 0)]), [{ refused: 'halted' }])
+})
+
+test('a report that the signer has not answered reaches it after its restart, before any request', async (t) => {
+  const file = new MemoryRecordFile()
+  let server: SignerServer | undefined = (await aSigner(file)).server
+  const node = aNode(() => server)
+  end(t, [node])
+  await node.client.met
+  server = undefined
+  node.cut()
+  const waiting = node.client.sign([aVote('notarize', 5, 0, blockY)])
+  node.client.reportSeen({ signed: [{ ...notarize, ...signed(notarize) }], isEvidence: false })
+  ;({ server } = await aSigner(file))
+  assert.deepEqual(await waiting, [{ refused: 'halted' }])
+})
+
+test("a standby learns the signer's number and heights from every reply", async (t) => {
+  const { server } = await aSigner()
+  const [active, standby] = [aNode(() => server), aNode(() => server)]
+  end(t, [active, standby])
+  await Promise.all([active.client.met, standby.client.met])
+  await active.client.sign([notarize, aVote('nullify', 6, 0)])
+  await standby.client.ask('state', {})
+  const { votedHeight, blockVoteHeight } = standby.client.state
+  assert.deepEqual([standby.numbers.at(-1), votedHeight, blockVoteHeight], [2, 6, 5])
 })
 
 test('nothing is signed with a record that is older than what a node has seen of it', async (t) => {

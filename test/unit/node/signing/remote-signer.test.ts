@@ -33,8 +33,10 @@ test('a node with an empty database follows the chain though its signer’s vali
   // As the node knows the chain, the validator has not joined yet.
   const sets = new ValidatorSets(genesis)
   Object.defineProperty(sets, 'indexOf', { value: () => undefined })
+  const store = { signingNumber: 0, noteSigningNumber: async () => undefined }
   const role = await reachSigner({
-    ...{ address: { path }, localIdentity: { genesis, keys: own }, store: { signingNumber: 0 }, sets, log },
+    ...{ address: { path }, localIdentity: { genesis, keys: own }, store, sets, log },
+    onFatal: assert.ifError,
     onOpen: (close) => defer(t, close),
   })
   assert.deepEqual(

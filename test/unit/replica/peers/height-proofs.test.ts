@@ -28,6 +28,7 @@ function aValidator({
   if (eraBlocks > 0) sets.prove(3, { ...sets.newest.set, number: 1, eraBlocks, firstEra: 1 })
   const heights = new PeerHeights(sets)
   const world = { nowMs: 0, asked: [] as string[], reports: [] as string[], held: [] as number[] }
+  const proven: number[] = []
   const connected = new Set<string>()
   const proofs = new HeightProofs({
     ...{ sets, heights, head: { state: { height: 0 } }, onFatal: assert.ifError },
@@ -45,6 +46,7 @@ function aValidator({
         if (final !== undefined) yield bend(final)
       },
     },
+    onProven: ({ height }) => proven.push(height),
     clock: { elapsedMs: () => world.nowMs },
     log: { debug: nothing, info: nothing, error: nothing },
   })
@@ -55,14 +57,14 @@ function aValidator({
     await turn()
     return heights.knownFinal
   }
-  return { sets, world, claim }
+  return { sets, world, proven, claim }
 }
 
 test("a peer's height counts once it sends that block's finalization, and signing starts above it", async () => {
-  const { sets, world, claim } = aValidator()
+  const { sets, world, proven, claim } = aValidator()
   assert.equal(await claim('boaster', 1_000), 0)
   assert.equal(await claim('follower', 8), 8)
-  assert.deepEqual([sets.provenFrom, world.held, world.reports], [9, [8], []])
+  assert.deepEqual([sets.provenFrom, world.held, proven, world.reports], [9, [8], [8], []])
 })
 
 test('a finalization that lacks a quorum, or is of another block, proves nothing and is reported', async () => {

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
+import { setImmediate as written } from 'node:timers/promises'
 import type { Frame } from '../../../../src/codec/index.ts'
 import type { FinalEvent } from '../../../../src/replica/index.ts'
 import { CollectedSignatures } from '../../../../src/replica/signing/doppelganger.ts'
@@ -135,6 +136,7 @@ describe('a validator whose key another process uses', () => {
       const { signing, errors } = await aValidator()
       signing.notice(frame)
       signing.notice(frame)
+      await written()
       assert.equal(signing.halted, 'used-elsewhere')
       assert.deepEqual(errors, [usedElsewhere])
       assert.deepEqual(
@@ -167,6 +169,7 @@ describe('a validator whose key another process uses', () => {
     it(`stops signing when block sync brings it in the ${part} of a block`, async () => {
       const { signing } = await aValidator()
       signing.onFinal({ messages: [], ...event } as FinalEvent)
+      await written()
       assert.equal(signing.halted, 'used-elsewhere')
     })
   }
@@ -218,6 +221,7 @@ describe('a validator whose key nobody else uses goes on signing', () => {
       signing.notice(frame)
       const restarted = new Signing({ record: await openRecord(file), votingKey, sets, log: console })
       restarted.notice(frame)
+      await written()
       assert.deepEqual([signing.halted, restarted.halted], [undefined, undefined])
     })
   }
@@ -227,6 +231,7 @@ describe('a validator whose key nobody else uses goes on signing', () => {
     await record.signAll([aVote('finalize', 5, 0), aVote('nullify', 6, 0)])
     for (const each of [certificate('finalization', 5), certificate('nullification', 6)])
       signing.notice({ kind: 'certificate', certificate: each })
+    await written()
     assert.equal(signing.halted, undefined)
   })
 
@@ -237,8 +242,10 @@ describe('a validator whose key nobody else uses goes on signing', () => {
     await record.finishRecovery({ name: record.gap?.name ?? '', from: 10 })
     signing.notice({ kind: 'pool-commitment', commitment: commitment(9) })
     signing.notice({ kind: 'evidence', evidence })
+    await written()
     assert.equal((await openRecord(file)).halted, undefined)
     signing.notice({ kind: 'pool-commitment', commitment: commitment(10) })
+    await written()
     assert.equal(signing.halted, 'used-elsewhere')
   })
 
@@ -276,6 +283,7 @@ describe('a validator whose key nobody else uses goes on signing', () => {
     const torn = new MemoryRecordFile(file.content?.slice(0, -5))
     const signing = new Signing({ record: await openRecord(torn), votingKey, sets, log: console })
     for (const height of [5, 6]) signing.notice({ kind: 'pool-commitment', commitment: commitment(height) })
+    await written()
     assert.equal(signing.halted, undefined)
   })
 })

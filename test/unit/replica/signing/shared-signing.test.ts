@@ -72,6 +72,16 @@ test("each statement gets its own signature, and a refused one the signer's earl
   }
 })
 
+test("the signer's latest block is unseen unless this node requested the vote for it", async () => {
+  const { signing, signer } = aNode()
+  await signing.signAll([notarize(5)])
+  const unseenAt = (blockVoteHeight?: number) => {
+    Object.assign(signer.state, { blockVoteHeight })
+    return signing.unseenBlockHeight
+  }
+  assert.deepEqual([undefined, 5, 6].map(unseenAt), [0, 0, 6])
+})
+
 test('an earlier commitment is sent every time, and an earlier proposal never, because its block is missing', async () => {
   for (const [request, kinds] of [
     [aPoolCommitment(5), ['pool-commitment']],
@@ -91,7 +101,9 @@ test('a signature that the signer did not give to this node is reported once, fr
   const { signing, calls } = aNode()
   await signing.signAll([notarize(5)])
   for (const item of [notarize(5), notarize(5, blockY), notarize(5, blockY)]) signing.notice(frameOf(item))
-  assert.deepEqual(calls.splice(0), [['reportSeen', [signed(aVote('notarize', 5, 0, blockY))], false]])
+  assert.deepEqual(calls.splice(0), [
+    ['reportSeen', { signed: [signed(aVote('notarize', 5, 0, blockY))], isEvidence: false }],
+  ])
 
   const finalize = signed(aVote('finalize', 6, 0))
   const signatures = [{ validator: self, signature: finalize.signature }]
@@ -103,12 +115,12 @@ test('a signature that the signer did not give to this node is reported once, fr
   })
   assert.deepEqual(calls.splice(0), [
     ['settle', 6],
-    ['reportSeen', [finalize], false],
+    ['reportSeen', { signed: [finalize], isEvidence: false }],
   ])
 
   const [first, second] = [blockX, blockY].map((blockId) => signed(aVote('notarize', 2, 0, blockId)))
   signing.notice({ kind: 'evidence', evidence: { validator: self, height: 2, first, second } })
-  assert.deepEqual(calls, [['reportSeen', [first, second], true]])
+  assert.deepEqual(calls, [['reportSeen', { signed: [first, second], isEvidence: true }]])
 })
 
 test('signatures that turn up in a gap close it, with those on disk, and a notarized own block is signed again', async () => {

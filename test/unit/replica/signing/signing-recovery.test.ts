@@ -21,6 +21,8 @@ function aValidator(powers: number[], gap?: Gap) {
     signerState: undefined as string | undefined,
     finishRecovery: ({ name, from }: { name: string; from: number }) =>
       new Promise<void>((end) => closings.push({ name, from, end })),
+    postponed: [] as number[],
+    postponeDecision: async (height: number) => void signing.postponed.push(height),
   }
   const world = {
     nowMs: 0,
@@ -91,6 +93,15 @@ test('a height from which the key never signed is a decision once the chain is t
   assert.deepEqual([recovery.needsDecision, closings.length], [false, 0])
   await poll(5_000)
   assert.equal(closings[0]?.from, 11)
+})
+
+test("a later block postpones the operator's decision in the record", async () => {
+  const { signing, world, poll } = aValidator([1], { name: 'a', isDecided: true })
+  await poll()
+  assert.deepEqual(signing.postponed, [])
+  world.knownFinal = 12
+  await poll()
+  assert.deepEqual(signing.postponed, [12])
 })
 
 test('peers that claim ever higher blocks under new ids cannot renew the wait for a proof', async () => {

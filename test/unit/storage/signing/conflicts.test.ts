@@ -175,7 +175,7 @@ describe('a record', () => {
     'a halt': (record) => record.halt('exported'),
     'a gap': (record) => record.startRecovery(),
     'the end of a gap': (record) => record.finishRecovery({ name: record.gap?.name ?? '', from: 6 }),
-    "a database's number in a gap": (record) => record.coverInRecovery(2 ** 40),
+    "a database's number in a gap": (record) => record.compareWithDatabase(2 ** 40),
     'a discarded commitment': (record) =>
       record.discardCommitment(signatureOf(commitment.kind, commitment.bytes)),
     'an import': (record) => record.importRecord(record.exportRecord(), 7),
@@ -209,7 +209,11 @@ describe('a record', () => {
       await assert.rejects(change(record), /no space left/)
       file.fails = false
       assert.equal(record.exportRecord(), before)
-      await assert.rejects(record.signAll([commitment]), refused('record-failed'))
+      // `record-failed` would stop the process, and the restart would lose the halt.
+      await assert.rejects(
+        record.signAll([commitment]),
+        refused(name === 'a halt' ? 'halted' : 'record-failed'),
+      )
     })
   }
 
@@ -330,13 +334,13 @@ describe('a record', () => {
 
   it('never lowers its number, and opens a gap only for a database that is ahead of it', async () => {
     const { record } = await aRecord('')
-    await record.coverInRecovery(9)
+    await record.compareWithDatabase(1)
     await record.importRecord(record.exportRecord(), 1)
     assert.deepEqual([record.number, record.gap], [1, undefined])
     for (const gaps of [1, 2]) {
       await record.startRecovery()
       const { gap } = record
-      for (const databaseNumber of [0, record.number]) await record.coverInRecovery(databaseNumber)
+      for (const databaseNumber of [0, record.number]) await record.compareWithDatabase(databaseNumber)
       assert.deepEqual([record.number, record.gap], [gaps * 2 ** 36, gap])
     }
   })

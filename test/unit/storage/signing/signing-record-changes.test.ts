@@ -105,7 +105,7 @@ describe('SigningRecord: a gap', () => {
     const name = record.gap?.name ?? ''
 
     await nowAndAfterRestart(file, record, async (opened) => {
-      assert.equal(checkAgainstDatabase({ recordNumber: opened.number, databaseNumber: 70 }), undefined)
+      assert.equal(checkAgainstDatabase(opened, 70), undefined)
       await assert.rejects(signatures(opened, aPoolCommitment(90)), refused('gap'))
       assert.equal(opened.lacks(aPoolCommitment(90)), false)
       assert.equal(await opened.finishRecovery({ name: 'another', from: 3 }), false)

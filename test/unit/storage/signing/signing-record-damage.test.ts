@@ -118,7 +118,7 @@ describe('SigningRecord: crashes and damage', () => {
 
     const old = await openRecord(copy)
     const check = (recordNumber: number | undefined, databaseNumber: number) =>
-      checkAgainstDatabase({ recordNumber, databaseNumber })
+      checkAgainstDatabase(recordNumber === undefined ? undefined : { number: recordNumber }, databaseNumber)
     assert.equal(check(old.number, number)?.code, 'record-older')
     assert.match(check(old.number, number)?.reason ?? '', /ends at signature 1.*shows 2/)
     assert.equal(check(undefined, number)?.code, 'record-missing')
