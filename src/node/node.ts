@@ -22,7 +22,7 @@ import { Parts } from './parts.ts'
 import { openServers } from './servers.ts'
 import { keepLastBlockRecent } from './standby-blocks.ts'
 import { DiskStall } from './status/disk-stall.ts'
-import { lostBlocksOf } from './status/lost-blocks.ts'
+import { LostBlocks } from './status/lost-blocks.ts'
 import { createViews } from './status/node-views.ts'
 
 /** If startup is aborted, the node gets this long to finish starting, so that it can shut down cleanly. */
@@ -146,7 +146,12 @@ class Node implements RunningNode {
     const { genesis, store, checkpoint, old, role, config, log } = home
     const parts = this.#parts
     if (old !== undefined) {
-      const hadHeight = lostBlocksOf({ replica, old, signing: role.signing }).height
+      const hadHeight = new LostBlocks({
+        replica,
+        old,
+        signing: role.signing,
+        elapsedMs: systemClock.elapsedMs,
+      }).heightAtStart
       const [path, hasPeer] = [home.paths.damagedDatabase, () => network.chainPeers().length > 0]
       parts.add(endRepairWhenDone(old, { path, store, replica, hadHeight, hasPeer, log }))
     }

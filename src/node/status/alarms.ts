@@ -62,6 +62,10 @@ export const remedies = {
     'wait, or start a peer that has the blocks. Then replace the disk: see "A damaged database" in docs/run/repair.md',
 } as const
 
+/** The remedy for a validator that lacks blocks which no peer has. The usual advice, to wait, would never help. */
+export const findBlocks =
+  'start a node that has the chain, or see "No other node has the blocks" in docs/run/backup.md'
+
 const alarmOfReadiness: Readonly<Record<string, keyof typeof remedies>> = {
   'catching-up': 'DiseqNodeBehind',
   'disk-stalled': 'DiseqDiskStalled',
@@ -144,16 +148,21 @@ export function alarmsOf(facts: AlarmFacts): readonly Alarm[] {
     if (alarms.some((alarm) => alarm.name === name && alarm.problem === problem)) return
     alarms.push({ name, problem, remedy })
   }
-  const isOwnFault = readiness.code === 'disk-stalled' || readiness.remedy !== undefined
-  if (waitingMs > stalledAfterMs && !isOwnFault)
+  const blocksRemedy = signing.code === 'blocks-missing' ? findBlocks : undefined
+  if (waitingMs > stalledAfterMs && !isOwnFault(facts))
     raise(
       'DiseqChainStalled',
       `messages are pending, but no block has been finalized for two minutes; waiting for ${facts.awaited}`,
     )
   if (!readiness.isReady)
-    raise(alarmOfReadiness[readiness.code ?? ''] ?? 'DiseqNoQuorum', readiness.reason ?? '', readiness.remedy)
+    raise(
+      alarmOfReadiness[readiness.code ?? ''] ?? 'DiseqNoQuorum',
+      readiness.reason ?? '',
+      readinessRemedyOf(facts),
+    )
   if (signing.code === 'used-elsewhere') raise('DiseqKeyUsedElsewhere', signing.reason)
-  else if (!signing.isSigning && !isReportedElsewhere(facts)) raise('DiseqNotSigning', signing.reason)
+  else if (!signing.isSigning && !isReportedElsewhere(facts))
+    raise('DiseqNotSigning', signing.reason, blocksRemedy)
   for (const { code, reason } of warnings) {
     const name = alarmOfWarning[code]
     if (name !== undefined) raise(name, reason)
@@ -180,6 +189,19 @@ export function alarmsOf(facts: AlarmFacts): readonly Alarm[] {
   const diskProblem = diskProblemOf(facts)
   if (diskProblem !== undefined) raise('DiseqDiskNearlyFull', diskProblem)
   return alarms
+}
+
+/** Whether this node's own problem explains why it sees no new blocks. */
+function isOwnFault({ readiness, signing }: AlarmFacts): boolean {
+  return (
+    readiness.code === 'disk-stalled' || readiness.remedy !== undefined || signing.code === 'blocks-missing'
+  )
+}
+
+/** Undefined if the alarm's usual remedy applies. */
+function readinessRemedyOf({ readiness, signing }: AlarmFacts): string | undefined {
+  const lacksBlocks = readiness.code === 'catching-up' && signing.code === 'blocks-missing'
+  return readiness.remedy ?? (lacksBlocks ? findBlocks : undefined)
 }
 
 /** A validator that waits for its peers lacks the same quorum or blocks as a node that is not ready. */

@@ -1,41 +1,85 @@
-// Whether the node lacks blocks that it has had, because its database is being rebuilt or lost its latest writes. It
-// may have told clients that their messages are final, so until the blocks are back it is not ready, and never reports
-// something as absent.
-import type { AnySigning, Replica } from '../../replica/index.ts'
+// Whether the node lacks blocks that it, or another node of its validator, has had: its database is being rebuilt or
+// has lost its latest writes, or it is a standby that missed them. Clients may have been told that the messages in those
+// blocks are final, so until the blocks arrive the node is not ready, and never reports something as absent.
+import type { SubmitRefusal } from '../../api/index.ts'
+import { type AnySigning, areQuorum, type Replica } from '../../replica/index.ts'
 import type { OldDatabase } from '../../storage/index.ts'
 import type { Height } from '../../types/index.ts'
 
-export interface LostBlocks {
-  /** The last block that the node may have had before this start. */
-  readonly height: Height
-  isRebuilding(): boolean
-  /** Undefined once the node has that block. */
-  reason(): string | undefined
+interface LostBlocksSources {
+  readonly replica: Pick<Replica, 'head' | 'sets' | 'validator' | 'bestKnownHeight'>
+  readonly old: Pick<OldDatabase, 'tip'> | undefined
+  readonly signing: Pick<AnySigning, 'entries' | 'gap' | 'votedHeight' | 'unseenBlockHeight'> | undefined
+  /** Monotonic time. */
+  readonly elapsedMs: () => number
 }
 
-export function lostBlocksOf({
-  replica: { head },
-  old,
-  signing,
-}: {
-  readonly replica: Pick<Replica, 'head'>
-  readonly old: Pick<OldDatabase, 'tip'> | undefined
-  readonly signing: Pick<AnySigning, 'entries'> | undefined
-}): LostBlocks {
-  const rebuilt = old?.tip.height ?? 0
-  // A validator votes only on top of a final block, and its own finalize vote may have completed a quorum.
-  const voted = (signing?.entries() ?? []).map(({ subject: { kind, height } }) =>
-    kind === 'finalize' ? height : kind === 'pool-commitment' ? 0 : height - 1,
-  )
-  const height = Math.max(rebuilt, ...voted)
-  const isRebuilding = () => head.state.height < rebuilt
-  return {
-    height,
-    isRebuilding,
-    reason: () => {
-      if (head.state.height >= height) return undefined
-      const cause = isRebuilding() ? 'rebuilding its database' : 'catching up with its own votes'
-      return `${cause}: it has ${head.state.height} of ${height} blocks`
-    },
+/** A standby hears of a block from the signer shortly before the block arrives, so it may lack one for this long. */
+const signerLeadMaxMs = 2_000
+
+export class LostBlocks {
+  /** The last block that the node may have had before this start. */
+  readonly heightAtStart: Height
+  readonly #sources: LostBlocksSources
+  /** The lowest height that the signer has reported and the node has not reached, and when it was first noticed. */
+  #awaited: { readonly height: Height; readonly sinceMs: number } | undefined
+
+  constructor(sources: LostBlocksSources) {
+    this.#sources = sources
+    // A validator votes only on top of a final block, and its own finalize vote may have completed a quorum.
+    const voted = (sources.signing?.entries() ?? []).map(({ subject: { kind, height } }) =>
+      kind === 'finalize' ? height : kind === 'pool-commitment' ? 0 : height - 1,
+    )
+    this.heightAtStart = Math.max(sources.old?.tip.height ?? 0, ...voted)
+  }
+
+  /** The last block that the node should have. */
+  get height(): Height {
+    return Math.max(this.heightAtStart, this.signerHeight)
+  }
+
+  /** The last block that the remote signer's latest reply shows to be decided, if the node has lagged behind the signer
+   *  for too long; otherwise 0. Read it about once per second, as the operator log does. */
+  get signerHeight(): Height {
+    const { replica, elapsedMs } = this.#sources
+    const [{ height }, decided, nowMs] = [replica.head.state, this.#decidedAtSigner, elapsedMs()]
+    if (this.#awaited !== undefined && Math.min(this.#awaited.height, decided) <= height)
+      this.#awaited = undefined
+    if (decided <= height) return 0
+    this.#awaited ??= { height: decided, sinceMs: nowMs }
+    return nowMs - this.#awaited.sinceMs >= signerLeadMaxMs ? decided : 0
+  }
+
+  /** A vote at height h proves that h - 1 is final. If the validator is a quorum by itself, its vote for a block decides
+   *  h too, except during a recovery, which may complete that block from the node's own database. */
+  get #decidedAtSigner(): Height {
+    const { replica, signing } = this.#sources
+    const { votedHeight = 0, unseenBlockHeight = 0, gap } = signing ?? {}
+    if (unseenBlockHeight === 0 || gap !== undefined) return votedHeight - 1
+    const { sets, validator } = replica
+    const isQuorum = validator !== undefined && areQuorum([sets.next, sets.newest], [validator])
+    return Math.max(votedHeight - 1, isQuorum ? unseenBlockHeight : 0)
+  }
+
+  /** Defined while the signer has signed blocks that no peer is known to have. The node could not sequence a message, or
+   *  tell whether it is final already. */
+  get refusal(): SubmitRefusal | undefined {
+    const { signerHeight } = this
+    if (signerHeight === 0 || signerHeight <= this.#sources.replica.bestKnownHeight) return undefined
+    const reason = `this node lacks block ${signerHeight}, which its validator has signed; send to another node`
+    return { kind: 'refused', code: 'no-validator', reasonCode: 'catching-up', reason }
+  }
+
+  isRebuilding(): boolean {
+    const { replica, old } = this.#sources
+    return replica.head.state.height < (old?.tip.height ?? 0)
+  }
+
+  /** Why the node is not ready; undefined once it has the blocks. */
+  reason(): string | undefined {
+    const [own, wanted] = [this.#sources.replica.head.state.height, this.height]
+    if (own >= wanted) return undefined
+    const cause = this.isRebuilding() ? 'rebuilding its database' : 'catching up with its own votes'
+    return `${cause}: it has ${own} of ${wanted} blocks`
   }
 }

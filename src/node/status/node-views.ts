@@ -28,7 +28,7 @@ import { BackupWatch } from './backup-watch.ts'
 import { ChainTimes } from './chain-times.ts'
 import { Disks } from './disk-forecast.ts'
 import { LagWatch } from './lag-watch.ts'
-import { lostBlocksOf } from './lost-blocks.ts'
+import { LostBlocks } from './lost-blocks.ts'
 import { membershipOf } from './membership-view.ts'
 import { watchForOperator } from './operator-watch.ts'
 import { PendingKeys } from './pending-keys.ts'
@@ -67,17 +67,7 @@ export function createViews(home: OpenHome, chain: OpenChain, servers: readonly 
     if (height >= replica.bestKnownHeight && replica.head.state.time >= startedAt)
       presence.noteVoters(finalization.signatures.map(({ validator }) => validator))
   })
-  const lost = lostBlocksOf({ replica, old: home.old, signing: role.signing })
-  const transport = createTransport(network)
-  const stranding = new Stranding({
-    replica,
-    transport,
-    history: config.history,
-    lost,
-    log,
-    clock: systemClock,
-  })
-  parts.add(stranding.start())
+  const { lost, stranding } = watchMissingBlocks(home, chain)
   const requests = requestPorts(home, chain)
   const view: ApiViewOptions = {
     genesis,
@@ -145,7 +135,10 @@ export function createViews(home: OpenHome, chain: OpenChain, servers: readonly 
   const ports: ApiPorts = {
     ...direct,
     submitMessages: async (...request) =>
-      stranding.refusal ?? writes.refusal ?? home.stall.unlessStalled(() => charged(...request)),
+      stranding.refusal ??
+      lost.refusal ??
+      writes.refusal ??
+      home.stall.unlessStalled(() => charged(...request)),
   }
   metrics.attach({
     accounts: chain.accounts,
@@ -158,6 +151,21 @@ export function createViews(home: OpenHome, chain: OpenChain, servers: readonly 
     writeFigures: () => budgets.writeBudget.figures(),
   })
   return { ports, budgets, watch: (httpAddress) => watchForOperator({ ...view, ports, log, httpAddress }) }
+}
+
+function watchMissingBlocks({ old, role, config, log, parts }: OpenHome, { replica, network }: OpenChain) {
+  const lost = new LostBlocks({ replica, old, signing: role.signing, elapsedMs: systemClock.elapsedMs })
+  const transport = createTransport(network)
+  const stranding = new Stranding({
+    replica,
+    transport,
+    history: config.history,
+    lost,
+    log,
+    clock: systemClock,
+  })
+  parts.add(stranding.start())
+  return { lost, stranding }
 }
 
 function createBudgets({ replica }: OpenChain): Budgets {

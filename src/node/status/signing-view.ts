@@ -6,6 +6,7 @@ import { type AnySigning, areQuorum, needsAll, othersOf, type Replica } from '..
 import { isDecidedAt } from '../../storage/index.ts'
 import type { Height, ValidatorIndex } from '../../types/index.ts'
 import type { SigningProblem } from '../signing/own-keys.ts'
+import { findBlocks } from './alarms.ts'
 import type { Attendance } from './attendance.ts'
 import type { LostBlocks } from './lost-blocks.ts'
 import type { Presence } from './presence.ts'
@@ -29,7 +30,7 @@ export interface SigningSources {
     | undefined
   /** Why `signing` is undefined for a validator. */
   readonly signingProblem: SigningProblem | undefined
-  readonly lost?: Pick<LostBlocks, 'isRebuilding'>
+  readonly lost?: Pick<LostBlocks, 'isRebuilding' | 'signerHeight'>
   readonly attendance: Pick<Attendance, 'missedInARow' | 'lastSignedBy'>
   readonly presence: Pick<Presence, 'offlineMs' | 'contactOf' | 'stuckAt' | 'laggingAt'>
 }
@@ -80,12 +81,8 @@ export function ownSigning(sources: SigningSources): SigningView {
   if (behind > 0) return not('catching-up', `it is ${behind} blocks behind`)
   if (sources.lost?.isRebuilding() === true) return not('catching-up', 'it is rebuilding its database')
   const { height } = replica.head.state
-  const signedHeight = finalByRecord(replica, signing, validator)
-  if (signedHeight > replica.bestKnownHeight)
-    return not(
-      'blocks-missing',
-      `it signed up to block ${signedHeight}, but its database ends at block ${height}; start a node that has the chain, or see "No other node has the blocks" in docs/run/backup.md`,
-    )
+  const missing = missingBlocksOf(sources, finalByRecord(replica, signing, validator))
+  if (missing !== undefined) return missing
   if (height + 1 < signing.firstHeight)
     return not(
       'awaits-height',
@@ -100,6 +97,17 @@ export function ownSigning(sources: SigningSources): SigningView {
     return not('away', 'it was paused or disconnected, and is checking with the other validators first')
   if (replica.head.state.convicted.has(validator)) return leadsNoMore
   return signing.signerState === 'stands-by' ? standsBy : does
+}
+
+/** The status of a validator that has signed later blocks than it or any of its peers has.
+ *  @param recorded the last block that the signing record showed to be decided. A remote signer may know of later ones. */
+function missingBlocksOf({ replica, lost }: SigningSources, recorded: Height): SigningView | undefined {
+  const signedHeight = Math.max(recorded, lost?.signerHeight ?? 0)
+  if (signedHeight <= replica.bestKnownHeight) return undefined
+  return not(
+    'blocks-missing',
+    `it signed up to block ${signedHeight}, but its database ends at block ${replica.head.state.height}; ${findBlocks}`,
+  )
 }
 
 /** Explains what it takes for the chain to reach the first height at which the signing record allows signing. The chain
@@ -124,13 +132,17 @@ function finalByRecord(
   signing: NonNullable<SigningSources['signing']>,
   validator: ValidatorIndex,
 ): Height {
-  const votes = signing.entries().filter(({ subject }) => subject.kind !== 'pool-commitment')
-  const voted = Math.max(0, ...votes.map(({ subject }) => subject.height))
+  const voted = votedHeightOf(signing)
   // Votes since startup do not count: their block is still being written to disk.
   const hasChosen = signing
     .earlier(voted)
     .some(({ subject: { kind } }) => kind === 'notarize' || kind === 'finalize')
   return hasChosen && areQuorum([sets.next, sets.newest], [validator]) ? voted : voted - 1
+}
+
+function votedHeightOf(signing: NonNullable<SigningSources['signing']>): Height {
+  const votes = signing.entries().filter(({ subject }) => subject.kind !== 'pool-commitment')
+  return Math.max(0, ...votes.map(({ subject }) => subject.height))
 }
 
 /** Why an incoming validator could not sign from its first height, which may be only three above its latest block
@@ -169,9 +181,10 @@ function obstacleOf(sources: SigningSources): SigningView | undefined {
 /** Status while a validator waits for its peers to report its previous signatures. It asks them after every start and
  *  after losing its signing record (protocol D6 to D9). */
 function waitOf(
-  { replica, presence }: SigningSources,
+  sources: SigningSources,
   signing: NonNullable<SigningSources['signing']>,
 ): SigningView | undefined {
+  const { replica, presence } = sources
   const { recovery, sets, head } = replica
   const { gap } = signing
   const awaited = recovery?.awaited ?? []
@@ -205,6 +218,15 @@ function waitOf(
       recovering.length === 0 ? asks : `${asks}, but ${too}; check again in two minutes`,
     )
   }
+  // An override cannot replace blocks that are known to exist.
+  const missing = missingBlocksOf(sources, votedHeightOf(signing) - 1)
+  if (missing !== undefined) return missing
+  const { unsignedFrom = 0 } = gap
+  if (unsignedFrom > head.state.height + 1)
+    return not(
+      'awaits-others',
+      `it resumes only after block ${unsignedFrom - 1}, but its database ends at block ${head.state.height}; ${findBlocks}`,
+    )
   const why =
     silent.length > 0
       ? `${namesOf(silent)} cannot report its previous signatures; if they will not return,`

@@ -198,7 +198,7 @@ export default [
     name: 'ready-without-own-blocks',
     patch: {
       file: 'node/status/lost-blocks.ts',
-      from: 'Math.max(rebuilt, ...voted)',
+      from: 'Math.max(sources.old?.tip.height ?? 0, ...voted)',
       to: 'Math.max(0, ...voted)',
     },
     killedBy: 'is not ready until it has the blocks of its damaged database',

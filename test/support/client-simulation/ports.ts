@@ -7,7 +7,7 @@ import { LagWatch } from '../../../src/node/status/lag-watch.ts'
 import { ProofMaker } from '../../../src/node/proofs/proof-maker.ts'
 import { Attendance } from '../../../src/node/status/attendance.ts'
 import { HeightLog } from '../../../src/node/status/height-log.ts'
-import { type LostBlocks, lostBlocksOf } from '../../../src/node/status/lost-blocks.ts'
+import { LostBlocks } from '../../../src/node/status/lost-blocks.ts'
 import { Presence } from '../../../src/node/status/presence.ts'
 import { Stranding } from '../../../src/node/status/stranding.ts'
 import type { Replica } from '../../../src/replica/index.ts'
@@ -41,7 +41,7 @@ export function portsOf(chain: Chain, node: SimulatedNode, peerId: PeerId): ApiP
   })
   const peers = watchPeers(chain, node, replica)
   const elapsedMs = () => performance.now()
-  const lost = lostBlocksOf({ replica, old: undefined, signing })
+  const lost = new LostBlocks({ replica, old: undefined, signing, elapsedMs })
   const stranding = watchStranding(chain, node, replica, lost)
   const sources = {
     genesis,

@@ -140,3 +140,14 @@ test('a burst of writes after a start raises no disk alarm, but steady growth do
     assert.ok(raised !== undefined && raised <= Math.max(10, minutesToFill / 10), `minute ${raised}`)
   }
 })
+
+test('a validator whose blocks no peer has is told to find them, not to wait', () => {
+  const alarms = alarmsOf({
+    ...well,
+    readiness: { isReady: false, code: 'catching-up', reason: 'it has 7 of 9 blocks' },
+    signing: { isSigning: false, code: 'blocks-missing', reason: 'it signed up to block 9' },
+    waitingMs: 120_001,
+  })
+  assert.ok(alarms.length > 0)
+  for (const { remedy } of alarms) assert.match(remedy, /^start a node that has the chain, or see/)
+})

@@ -1,12 +1,13 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { lostBlocksOf } from '../../../../src/node/status/lost-blocks.ts'
+import { LostBlocks } from '../../../../src/node/status/lost-blocks.ts'
+import { thresholdsOf } from '../../../../src/quorum/index.ts'
 
 function aNode(height: number, { oldTip, votes = [] }: { oldTip?: number; votes?: [string, number][] }) {
   const head = { state: { height } }
   const entries = () => votes.map(([kind, at]) => ({ subject: { kind, height: at } }))
   const old = oldTip === undefined ? undefined : { tip: { height: oldTip } }
-  return { head, lost: lostBlocksOf({ replica: { head }, old, signing: { entries } }) }
+  return { head, lost: new LostBlocks({ replica: { head }, old, signing: { entries }, elapsedMs: () => 0 }) }
 }
 
 test('a node is not ready until it has the blocks of its damaged database', () => {
@@ -26,4 +27,53 @@ test('a validator lacks the blocks below its votes, and one that it voted to fin
   assert.equal(reasonAfter('finalize', 7), undefined)
   assert.equal(reasonAfter('nullify', 9), 'catching up with its own votes: it has 7 of 8 blocks')
   assert.equal(reasonAfter('finalize', 8), 'catching up with its own votes: it has 7 of 8 blocks')
+})
+
+/** A running node with block 7, whose signer has voted for nothing yet. */
+function aStandby(powers: number[]) {
+  const rules = { powers, thresholds: thresholdsOf(powers, 'byzantine') }
+  const sets = { next: rules, newest: rules }
+  const replica = { head: { state: { height: 7 } }, bestKnownHeight: 7, validator: 0, sets }
+  const signing = { entries: () => [], votedHeight: 0, unseenBlockHeight: 0 }
+  let nowMs = 0
+  const lost = new LostBlocks({ replica, old: undefined, signing, elapsedMs: () => nowMs })
+  const reasonAfter = (afterMs: number) => {
+    nowMs += afterMs
+    return lost.reason()
+  }
+  return { replica, signing, lost, reasonAfter }
+}
+
+test('a running standby that lacks blocks which its signer has signed is not ready, and refuses writes if no peer has them', () => {
+  const { replica, signing, lost, reasonAfter } = aStandby([1, 1, 1, 1])
+  assert.equal(reasonAfter(60_000), undefined)
+  Object.assign(signing, { votedHeight: 10, unseenBlockHeight: 10 })
+  assert.deepEqual([reasonAfter(0), reasonAfter(1_999), lost.refusal], [undefined, undefined, undefined])
+  assert.equal(reasonAfter(1), 'catching up with its own votes: it has 7 of 9 blocks')
+  assert.match(lost.refusal?.reason ?? '', /lacks block 9/)
+  replica.bestKnownHeight = 9
+  assert.equal(lost.refusal, undefined)
+  replica.head.state.height = 9
+  assert.equal(reasonAfter(0), undefined)
+})
+
+test('a standby that follows a busy chain one block behind its signer stays ready', () => {
+  const { replica, signing, reasonAfter } = aStandby([1, 1, 1, 1])
+  for (let height = 8; height < 20; height += 1) {
+    replica.head.state.height = height
+    signing.votedHeight = height + 2
+    assert.equal(reasonAfter(1_000), undefined)
+  }
+})
+
+test("a sole validator's vote decides its block, so a standby lacks that block too", () => {
+  for (const [unseenBlockHeight, expected] of [
+    [8, 8],
+    [0, 0],
+  ]) {
+    const { signing, lost, reasonAfter } = aStandby([1])
+    Object.assign(signing, { votedHeight: 8, unseenBlockHeight })
+    for (const afterMs of [0, 2_000]) reasonAfter(afterMs)
+    assert.equal(lost.signerHeight, expected)
+  }
 })

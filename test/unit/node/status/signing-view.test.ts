@@ -263,6 +263,30 @@ test('a validator says that blocks which it signed are nowhere to be had', () =>
   assert.equal(codeOf([1, 1, 1], 'notarize', 11, 1), 'signing')
 })
 
+test('a running standby reports the blocks that only its signer knows of', () => {
+  const lost = { isRebuilding: () => false, signerHeight: 12 }
+  const { code, reason } = ownSigning(sources({ lost }))
+  assert.equal(code, 'blocks-missing')
+  assert.match(
+    reason,
+    /signed up to block 12, but its database ends at block 9; start a node that has the chain/,
+  )
+  assert.equal(ownSigning(sources({ lost, behind: 3 })).code, 'catching-up')
+})
+
+test('an override is not advised while blocks are known to be missing', () => {
+  const reasonOf = (gap: object, changes: object = {}) => {
+    const given = sources({ signing: { ...inOrder, gap: { name: 'a', ...gap } }, ...changes })
+    const recovery = { awaited: [], recovering: [], needsDecision: true }
+    return ownSigning({ ...given, replica: { ...given.replica, recovery } } as SigningSources).reason
+  }
+  assert.match(reasonOf({ unsignedFrom: 10 }), /resume --now/)
+  for (const reason of [reasonOf({ unsignedFrom: 13 }), reasonOf({}, { lost: { signerHeight: 12 } })]) {
+    assert.match(reason, /block 12, but its database ends at block 9; .*"No other node has the blocks"/)
+    assert.doesNotMatch(reason, /--now/)
+  }
+})
+
 test('a validator with a lost record names the way out when only absent validators have not answered', () => {
   const reasonOf = (awaited: number[], offlineMs: number, isDecided = false) => {
     const signing = { ...inOrder, gap: { name: 'a', isDecided } }
