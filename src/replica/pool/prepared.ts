@@ -14,6 +14,7 @@ import type {
 import type { Clock } from '../ports.ts'
 import { expiring } from './expiry.ts'
 import { type AdmissionContext, nextBlockOf } from './next-block.ts'
+import { looksLikeUnixTime } from '../../util/unix-time.ts'
 
 export type SubmitRefusal = {
   readonly kind: 'refused'
@@ -65,7 +66,6 @@ export interface Pending {
 
 /** Encoded size of a message's last height (protocol E3). */
 const lastHeightBytes = 8
-const yearMs = 365 * 24 * 3_600_000
 
 /** The messages of a signed batch, without reserved ones such as its trailer. */
 export function itemsOf({ messages, messageIds }: Batch): Pending[] {
@@ -129,7 +129,7 @@ function refusalOf(message: Message, index: number, options: CheckOptions): Subm
   }
   const { set, height } = head.state
   const { expiresAt = 0 } = message
-  if (expiresAt - height > yearMs / 1_000 && isUnixTime(expiresAt, options.clock.nowMs()))
+  if (looksLikeUnixTime(expiresAt, height, options.clock.nowMs()))
     return refused(
       'expired',
       `expiresAt ${expiresAt} is a time, but must be a block height: the next height is ${height + 1}`,
@@ -151,11 +151,6 @@ function refusalOf(message: Message, index: number, options: CheckOptions): Subm
     ...nextBlockOf(options),
   })
   return reason === undefined ? undefined : refused('reserved-namespace-invalid', reason, index)
-}
-
-/** Whether a number is within a year of now, in milliseconds or seconds. Without eras, such a height would never pass. */
-function isUnixTime(value: number, nowMs: number): boolean {
-  return [value, 1_000 * value].some((ms) => Math.abs(ms - nowMs) < yearMs)
 }
 
 /** Whether these messages fit in one batch, together with its trailer: a last message that names the batches that must

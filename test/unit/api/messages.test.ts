@@ -330,7 +330,7 @@ test('reports no message as pending or unknown while the node lacks blocks that 
   for (const id of [pending, '0'.repeat(64)]) assert.deepEqual(await statuses(id), [503, 503, 503])
 })
 
-test('an acknowledgement names the lowest block that may contain its messages, if the node knows', async (t) => {
+test('an acknowledgement names the lowest block that may contain its messages, also if the node may be behind', async (t) => {
   const { node, post } = callsTo(t)
   const minHeightIf = async (isNearTip, state) => {
     Object.assign(node, {
@@ -344,7 +344,7 @@ test('an acknowledgement names the lowest block that may contain its messages, i
   assert.equal(await minHeightIf(true, 'pending'), '51')
   assert.equal(await minHeightIf(true, 'final'), '7')
   assert.equal(await minHeightIf(false, 'final'), '7')
-  assert.equal(await minHeightIf(false, 'pending'), undefined)
+  assert.equal(await minHeightIf(false, 'pending'), '51')
 })
 
 test('a node that may be behind says so instead of reporting states', async (t) => {
@@ -373,6 +373,24 @@ test('a list, a group and lines all pass their age on, and a refusal names the o
   for (const since of ['0', '-1', 'now'])
     assert.equal((await post(`/v1/messages?since=${since}`, { data: '' })).statusCode, 400)
   assert.deepEqual(ages, [7, 7, 7])
+})
+
+test('a resend whose since is a Unix time is refused, and one that is only above the tip is not', async (t) => {
+  const { node, post } = callsTo(t)
+  const statusOf = async (since) => (await post(`/v1/messages?since=${since}`, { data: '' })).statusCode
+  const seconds = Math.floor(Date.now() / 1000)
+  const twoYearsAgo = seconds - 2 * 365 * 86_400
+  for (const time of [seconds, twoYearsAgo, `${seconds}000`, `${seconds}000000`, `${seconds}000000000`]) {
+    const reply = await post(`/v1/messages?since=${time}`, '{"data":""}\n', {
+      'content-type': 'application/x-ndjson',
+    })
+    assert.match(reply.json().detail, /is a time, but must be a block height/)
+    assert.deepEqual([reply.statusCode, await statusOf(time)], [400, 400])
+  }
+  for (const height of [node.tipHeight() + 2, 50_000_000, 1_000_000_000])
+    assert.equal(await statusOf(height), 202)
+  node.bestKnownHeight = () => seconds - 1_000
+  assert.equal(await statusOf(seconds), 202)
 })
 
 test('a node that may be behind refuses a wait without holding it', async (t) => {
