@@ -2,6 +2,7 @@
 
 import math
 import re
+import time
 from collections.abc import Awaitable, Callable, Sequence
 from contextlib import suppress
 from typing import Any, TypeVar
@@ -17,25 +18,51 @@ T = TypeVar('T')
 STILL_PENDING = 'has earlier messages of this client pending'
 # A node of release 0.7.0 or earlier cannot prune a message's id this soon.
 _RECENT_SECONDS = 5
+# An old height is safe, but a pruning node may refuse a repeat that names it.
+# This is far less than the two eras that every node keeps.
+_FRESH_SECONDS = 10
 
 
 class Destination:
     """A node at an address. A load balancer may have several there, and a restart makes a new one."""
 
-    def __init__(self, failover: Failover, node: Node, identity: str | None = None) -> None:
+    def __init__(self, failover: Failover, node: Node, identity: str | None, assumed_height: int) -> None:
         self._failover, self.node, self.failures = failover, node, node.failures
         self.identity = identity
         """Requests name it. None until a node has responded."""
         self._is_pinned = identity is not None
+        self._heights: dict[str | None, int] = {}
+        self._assumed_height = assumed_height
+        self._stated_at, self._may_have_eras = -math.inf, True
+
+    @property
+    def height(self) -> int:
+        """The lowest block in which this node could sequence a new message: its next height, as it last stated it.
+
+        A restore may have rolled the chain back since another node stated its height, so that is only a stopgap for a
+        node behind a proxy that allows only writes, until its first response.
+        """
+        return self._heights.get(self.identity, self._assumed_height)
+
+    @property
+    def is_height_stale(self) -> bool:
+        return self._may_have_eras and time.monotonic() >= self._stated_at + _FRESH_SECONDS
 
     async def identify(self) -> dict[str, Any]:
         """The status, if there is one. Any response shows the chain, and keeps messages away from another network."""
         request = Request('status', node_id=self.identity if self._is_pinned else None, is_urgent=True)
         response = await self._failover.respond(self.node, request)
+        # A proxy has no node. A write would get the same response, but could not be proven to have stored nothing.
+        if response.status in (502, 503, 504):
+            self.node.body_of(request, response)
         self.identity = request.node_id or identity_of(response)
+        status = {}
         with suppress(Error):
-            return self.node.body_of(request, response)
-        return {}
+            status = self.node.body_of(request, response)
+        if isinstance(status.get('finalHeight'), int):
+            self._heights[self.identity] = max(1, status['finalHeight'] + 1)
+        self._stated_at, self._may_have_eras = time.monotonic(), bool(status.get('eraBlocks') or not status)
+        return status
 
     async def at_any_node(self, action: Callable[[], Awaitable[T]]) -> T:
         """Until an acknowledgement pins a node, moves on to other nodes behind the address while they decline."""
@@ -53,24 +80,33 @@ class Destination:
         self.identity = min(refusals, key=lambda each: (refusals[each].status != 410, refusals[each]._min_since))
         raise refusals[self.identity]
 
-    async def post(
-        self, messages: Sequence[Message], since: int, is_group: bool, age: float | None
-    ) -> tuple[set[str], int]:
-        """The indexes of the duplicates, as text, and the acknowledgement's lowest height or 0. Raises Error.
+    async def post(self, messages: Sequence[Message], since: float, is_group: bool, age: float | None) -> set[str]:
+        """Returns the indexes of the duplicates, as text. Raises Error. Either way, `height` then bounds this copy.
 
-        No block below `since` contains the messages. `age` is the time since a node may have stored them, if any may.
+        If a node may have stored the messages before, that was `age` seconds ago, in no block below `since`.
         """
+        try:
+            return await self._post(messages, since, is_group, age)
+        except Error as error:
+            if not self.height < error._min_since <= since:
+                raise
+            # The messages are recent enough, and only the height that the client had for this node was too old.
+            self._heights[self.identity] = int(error._min_since)
+        return await self._post(messages, since, is_group, age)
+
+    async def _post(self, messages: Sequence[Message], since: float, is_group: bool, age: float | None) -> set[str]:
         node, query = self.node, {'group': 'true'} if is_group else {}
-        if '/' in (self.identity or '') or (self.identity is None and age is not None):
-            query['since'] = str(since)
+        if self.identity is None or '/' in self.identity:
+            query['since'] = str(min(since, self.height))
         elif age is not None and age > _RECENT_SECONDS:
             await self._require_all_ids()
-        listed = list(map(to_json, messages))
-        request = Request('messages', query, listed, self.identity, self._failover.genesis_hash, is_urgent=True)
+        request = Request('messages', query, list(map(to_json, messages)), self.identity, is_urgent=True)
         response = await self._failover.respond(node, request)
-        if response.status == 400 and 'since' in query and self.identity is None and identity_of(response):
-            self.identity = identity_of(response)
-            return await self.post(messages, since, is_group, age)
+        # A proxy that allows only writes has hidden the node's identity until now. An earlier release refuses `since`.
+        if self.identity is None and response.status in (400, 410) and b'urn:diseq:problem:' in response.body:
+            self.identity = identity_of(response) or ''
+            if response.status == 400:
+                return await self._post(messages, since, is_group, age)
         # A node refuses a group that is pending in another node's batch, but accepts it once that is final.
         if response.status == 409 and is_group and age is not None:
             raise busy(node.url, STILL_PENDING, 'busy')
@@ -81,9 +117,13 @@ class Destination:
         if body.get('ids') != [message.id for message in messages]:
             raise node.bad_reply('acknowledged other messages than it was sent')
         self.identity, self._is_pinned = identity_of(response), True
-        duplicates, min_height = body.get('duplicates'), response.headers.get('diseq-min-height', '')
-        indexes = set(map(str, duplicates)) if isinstance(duplicates, list) else set()
-        return indexes, int(min_height) if re.fullmatch('[0-9]{1,15}', min_height) else 0
+        if re.fullmatch('[1-9][0-9]{0,14}', stated := response.headers.get('diseq-min-height', '')):
+            self._heights[self.identity], self._stated_at = int(stated), time.monotonic()
+        # A lagging node of release 0.8.0 or earlier states nothing, so its status counts. Without an instance, that
+        # status could be from before a restore.
+        elif '/' not in (self.identity or '') or self.identity not in self._heights:
+            self._heights[self.identity] = 1
+        return set(map(str, body['duplicates'])) if isinstance(body.get('duplicates'), list) else set()
 
     async def _require_all_ids(self) -> None:
         """Nodes of release 0.7.0 and earlier refuse `since`, so one gets a repeat only if it can forget no id."""

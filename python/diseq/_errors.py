@@ -110,6 +110,11 @@ def busy(node: str, why: str, code: str) -> Error:
     return error
 
 
+def may_be_stored(error: Error) -> bool:
+    """Whether a node may have stored messages of the request that failed with this error."""
+    return isinstance(error, UnavailableError) and error.status != 429 and not error._is_undelivered
+
+
 def copy_of(error: Error) -> Error:
     """For one of several calls that failed together. Each describes its own messages, and has its own traceback."""
     own = copy.copy(error)

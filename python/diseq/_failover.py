@@ -48,6 +48,8 @@ class Patience:
 
     until: float
     for_quota_until: float = -math.inf
+    leave_busy_node_at: float = math.inf
+    """Halfway to the deadline, so that the other nodes have a turn."""
     failing_since: float = math.inf
 
 
@@ -68,7 +70,7 @@ class Failover:
         self.busy_timeout = busy_timeout
         self.genesis_hash = genesis_hash
         """Without a genesis file, that of the first node to respond."""
-        self._has_answered = False
+        self._answered: set[str] = set()
         self._reported: set[tuple[str | None, str]] = set()
         self._warned_at = -math.inf
         self._asked: dict[asyncio.Task[Any] | None, Node] = {}
@@ -76,7 +78,8 @@ class Failover:
 
     def patience(self, deadline: float = math.inf, quota_timeout: float = 0) -> Patience:
         now = time.monotonic()
-        return Patience(min(now + self.busy_timeout, deadline), min(now + quota_timeout, deadline))
+        halfway = (now + deadline) / 2 if len(self.nodes) > 1 else math.inf
+        return Patience(min(now + self.busy_timeout, deadline), min(now + quota_timeout, deadline), halfway)
 
     async def run(
         self, action: Callable[[Node], Awaitable[T]], *, last: Sequence[Node] = (), deadline: float = math.inf
@@ -102,14 +105,14 @@ class Failover:
             try:
                 result = await action(node)
             except Error as error:
-                if is_invalid(error):
+                if _is_invalid(error):
                     raise RoundError([error]) from None
                 errors.append(error)
                 # A node that lacks something is only behind.
                 if error.status == 404:
                     continue
                 log(logging.INFO, str(error))
-                if _is_short_pause(error, patience.until):
+                if _is_short_pause(error, min(patience.until, patience.leave_busy_node_at)):
                     break
                 self._demote(node)
             else:
@@ -170,7 +173,8 @@ class Failover:
             error = VerificationError(f'{node.url} {why}', code='other-chain', node=node.url)
             error._is_permanent = True
             raise error
-        self._has_answered = self._has_answered or (response.status < 300 and not is_probe)
+        if response.status < 300 and not is_probe:
+            self._answered.add(node.url)
         return response
 
     async def _respond_watched(self, node: Node, request: Request) -> Response:
@@ -256,10 +260,10 @@ class Failover:
 
     def _pauses_after(self, errors: Sequence[Error]) -> Iterator[float]:
         """When each node that is worth waiting for may have recovered."""
-        # An address that has never worked is probably wrong, and one node's refusal is probably that of all.
-        may_restart = self._has_answered and all(
-            isinstance(error, UnavailableError) or error.code == 'other-chain' for error in errors
-        )
+        # Addresses are probably wrong while none has ever worked. A node that refuses counts as if it were not listed.
+        known = self._answered - {error.node for error in errors if isinstance(error, RefusedError)}
+        # A node's "not found" is an answer, not a failure.
+        may_restart = known and all(error.status != 404 or error.code == 'bad-reply' for error in errors)
         for error in errors:
             if isinstance(error, BusyError) and error.code != 'no-validator':
                 yield error.retry_after
@@ -267,9 +271,10 @@ class Failover:
                 yield POLL_SECONDS
 
 
-def is_invalid(error: Error) -> bool:
-    """Whether every node would refuse the request, so that failover does not help."""
-    return isinstance(error, RefusedError) and not isinstance(error, DeniedError) and error.status not in (404, 410)
+def _is_invalid(error: Error) -> bool:
+    """Whether every node would refuse the request. A proxy's refusal has no code, and holds only for its address."""
+    is_of_node = isinstance(error, RefusedError) and error.code != ''
+    return is_of_node and not isinstance(error, DeniedError) and error.status not in (404, 410)
 
 
 def _is_down(error: Error) -> bool:

@@ -49,8 +49,6 @@ class Request:
     """The JSON of a POST."""
     node_id: str | None = None
     """As from `identity_of`. Any other node behind the address refuses the request with 412."""
-    genesis_hash: str | None = None
-    """A node of another chain refuses the request with 409. Release 0.4.0 does not."""
     timeout: float = math.inf
     """Applies if it is shorter than the client's."""
     is_urgent: bool = False
@@ -89,9 +87,10 @@ class Node(VerifierNode):
 
     async def respond(self, request: Request, genesis_hash: str | None) -> Response:
         """Any HTTP response; at a load balancer, of this chain and the named node if possible. Raises Error."""
+        exchange = partial(self._exchange, request, genesis_hash=genesis_hash)
         try:
             for _ in range(BALANCER_TRIES):
-                response = await self.repeated(partial(self._exchange, request), genesis_hash, not request.node_id)
+                response = await self.repeated(exchange, genesis_hash, not request.node_id)
                 # If the peer id is the same, the node has restarted.
                 if response.status != 412 or not request.node_id or self.id == request.node_id.partition('/')[0]:
                     break
@@ -117,7 +116,7 @@ class Node(VerifierNode):
     def bad_reply(self, why: str = 'does not respond like a DISEQ node') -> Error:
         return UnavailableError(f'{self.url} {why}', code='bad-reply', node=self.url)
 
-    async def _exchange(self, request: Request, attempt: Any = None) -> Response:
+    async def _exchange(self, request: Request, attempt: Any = None, genesis_hash: str | None = None) -> Response:
         body = None if request.body is None else json.dumps(request.body, separators=(',', ':')).encode()
         headers = {
             'accept': 'application/json',
@@ -128,7 +127,8 @@ class Node(VerifierNode):
             'user-agent': 'diseq-python',
             'authorization': self.authorization,
             'diseq-node': request.node_id,
-            'diseq-genesis-hash': request.genesis_hash,
+            # A node of another chain refuses a POST at once, instead of storing or holding it. Release 0.4.0 does not.
+            'diseq-genesis-hash': body and genesis_hash,
         }
         target = quote(f'{self._path}/v1/{request.path}', safe='/%?&=:+*')
         target += f'{"&" if "?" in target else "?"}{urlencode(request.query, doseq=True)}' if request.query else ''

@@ -15,16 +15,14 @@ from itertools import groupby
 from typing import Any, NamedTuple
 
 from ._destination import STILL_PENDING, Destination
-from ._errors import Error, RefusedError, UnavailableError, busy
-from ._failover import Failover, is_invalid
+from ._errors import DeniedError, Error, RefusedError, UnavailableError, busy, may_be_stored
+from ._failover import Failover
 from ._messages import Message, in_requests, size_of
 from ._node import Node
 from ._states import OPEN_STATES, States, states_of, survey
 
 _MAX_LOG_BYTES, _BYTES_PER_RECORD = 32 * 2**20, 400
 _MAX_EVICTED_NAMESPACES, _MAX_GIVEN_UP = 10_000, 100_000
-# An old height is safe, but a pruning node may refuse a repeat that has it.
-_HEIGHT_SECONDS = 10
 
 
 @dataclass
@@ -32,6 +30,7 @@ class FirstAttempt:
     """Of a request that a node may have stored without acknowledging it."""
 
     since: int
+    """No copy of it can be in a lower block. A repeat may lower it."""
     at: float
     was_only_busy: bool = True
     """Then it does not age, or a long wait for room at a node of an earlier release would fail by time alone."""
@@ -61,6 +60,7 @@ class _Log:
             if message.id not in self.records:
                 record = self.records[message.id] = _Record(message, group, since, size_of(message) + _BYTES_PER_RECORD)
                 self._size += record.size
+        self.lower_since(messages, since)
         while self._size > _MAX_LOG_BYTES:
             message_id, oldest = self.records.popitem(last=False)
             self._size -= oldest.size
@@ -69,11 +69,11 @@ class _Log:
             if len(self.evicted) > _MAX_EVICTED_NAMESPACES:
                 self.evicted.popitem(last=False)
 
-    def rewind(self, height: int) -> None:
-        """After a restore, the chain may continue below a message's `since`, and a resend may be final there."""
-        self.records.update(
-            {each: old._replace(since=height) for each, old in self.records.items() if old.since > height}
-        )
+    def lower_since(self, messages: Sequence[Message], height: int) -> None:
+        """Records a further copy of the messages. After a rollback, it may become final in an earlier block."""
+        for message in messages:
+            if (record := self.records.get(message.id)) and record.since > height:
+                self.records[message.id] = record._replace(since=height)
 
     def discard(self, message_id: str) -> None:
         if record := self.records.pop(message_id, None):
@@ -85,46 +85,35 @@ class Order:
 
     def __init__(self, failover: Failover) -> None:
         self._failover, self._log = failover, _Log()
-        self.height = 1
-        """No lower block can contain a message that is first sent now."""
         self.given_up: OrderedDict[str, None] = OrderedDict()
         """The last messages that were too old to resend."""
         self._caught_up_at: dict[Node, float] = {}
         # The oldest message that each address has refused as too old.
         self._refused: dict[Node, str] = {}
-        self._learned_at, self._may_have_eras = -math.inf, True
         # The node that has the whole log.
         self._holder: Destination | None = None
 
     async def prepare(self, node: Node) -> None:
         """Makes a node at this address the holder. One that has failed may have lost its messages."""
         if self._holder is None or (self._holder.node, self._holder.failures) != (node, node.failures):
-            destination = Destination(self._failover, node)
+            destination = Destination(self._failover, node, None, self.height)
             await self._catch_up(destination)
             self._holder = destination
-        elif self._may_have_eras and time.monotonic() >= self._learned_at + _HEIGHT_SECONDS:
-            await self._identify(self._holder)
+        elif self._holder.is_height_stale:
+            await self._holder.identify()
+
+    @property
+    def height(self) -> int:
+        """No lower block can contain the copy that the last `post` may have left at the holder."""
+        return self._holder.height if self._holder else 1
 
     async def post(self, messages: Sequence[Message], earlier: Sequence[FirstAttempt], *, is_group: bool) -> set[str]:
         """Sends one request to the holder. Returns the indexes of the duplicates, as text. Raises Error."""
-        holder, repeated_since = self._holder, min((each.since for each in earlier), default=0)
+        holder, since = self._holder, min((each.since for each in earlier), default=math.inf)
         assert holder is not None, 'a node gets new messages only after the earlier ones'
         age = max((0 if each.was_only_busy else time.monotonic() - each.at for each in earlier), default=None)
-
-        async def attempt() -> tuple[set[str], int]:
-            try:
-                return await holder.post(messages, repeated_since or self.height, is_group, age)
-            except Error as error:
-                # Only messages that no node can have stored may claim to be younger.
-                if earlier or not error._min_since:
-                    raise
-                self.height = int(error._min_since)
-            return await holder.post(messages, self.height, is_group, None)
-
-        duplicates, min_height = await holder.at_any_node(attempt)
-        self._log.add(messages, min_height or repeated_since or self.height, is_group=is_group)
-        if min_height:
-            self.height, self._learned_at = min_height, time.monotonic()
+        duplicates = await holder.at_any_node(lambda: holder.post(messages, since, is_group, age))
+        self._log.add(messages, int(min(since, holder.height)), is_group=is_group)
         return duplicates
 
     def note(self, states: States) -> None:
@@ -139,27 +128,19 @@ class Order:
     async def resend_lost(self, node: Node, identity: str | None, asked_at: float) -> None:
         """Catches up the very node that did not know a message. If it is ready, it also gets the next ones."""
         if self._caught_up_at.get(node, 0) < asked_at:
-            destination = Destination(self._failover, node, identity)
+            destination = Destination(self._failover, node, identity, self.height)
             if (await self._catch_up(destination)).get('isReady') is not False:
                 self._holder = destination
                 self._failover.prefer(node)
 
-    async def _identify(self, destination: Destination) -> dict[str, Any]:
-        status = await destination.identify()
-        self.height = max(_final_height_of(status) + 1, 1 if status.get('isReady') else self.height)
-        self._learned_at, self._may_have_eras = time.monotonic(), bool(status.get('eraBlocks') or not status)
-        return status
-
     async def _catch_up(self, to: Destination) -> dict[str, Any]:
         """Gives the node every message of the log that can still become final. Returns its status."""
-        status, records = await self._identify(to), self._log.records
+        status, records = await to.identify(), self._log.records
         await self._await_pending(to, list(self._log.evicted.values()))
         await self._look_up(to, list(records))
-        final_height = _final_height_of(status)
+        final_height = status['finalHeight'] if isinstance(status.get('finalHeight'), int) else 0
         expired = [each for each, record in records.items() if (record.message.expires_at or math.inf) <= final_height]
         self._abandon(to, expired, 'their expires_at has passed; look them up before you replace them')
-        if status.get('isReady'):
-            self._log.rewind(final_height + 1)
         try:
             for group, run in groupby(list(records.values()), lambda each: each.group):
                 messages = [each.message for each in run]
@@ -168,7 +149,7 @@ class Order:
                     await self._resend(to, request, is_group=is_whole)
         except RefusedError as error:
             # The refusal concerns earlier messages, so another node may still accept the new ones.
-            if is_invalid(error):
+            if not isinstance(error, DeniedError) and error.status != 410:
                 raise UnavailableError(str(error), code=error.code, node=to.node.url, status=error.status) from error
             raise
         self._caught_up_at[to.node] = time.monotonic()
@@ -180,8 +161,21 @@ class Order:
         if not due:
             return
         since, is_group = min(self._log.records[each.id].since for each in due), is_group and due == messages
+
+        async def post() -> None:
+            is_refused = False
+            try:
+                await to.post(due, since, is_group, math.inf)
+            except Error as error:
+                is_refused = not may_be_stored(error)
+                raise
+            finally:
+                # Also a request that is cancelled or left unanswered may have stored a copy.
+                if not is_refused:
+                    self._log.lower_since(due, to.height)
+
         try:
-            await to.at_any_node(lambda: to.post(due, since, is_group, math.inf))
+            await to.at_any_node(post)
         except Error as error:
             if error._min_since > since:
                 await self._give_up(to, error)
@@ -225,8 +219,3 @@ class Order:
             self.note(states)
             return states
         return {}
-
-
-def _final_height_of(status: dict[str, Any]) -> int:
-    height = status.get('finalHeight')
-    return height if isinstance(height, int) else 0

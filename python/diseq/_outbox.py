@@ -6,7 +6,7 @@ import time
 from dataclasses import dataclass
 from itertools import takewhile
 
-from ._errors import BusyError, Error, RefusedError, UnavailableError, aborted, copy_of, timed_out
+from ._errors import BusyError, Error, RefusedError, aborted, copy_of, may_be_stored, timed_out
 from ._failover import POLL_SECONDS, Failover, RoundError
 from ._messages import Message, Room, Sent, size_of
 from ._node import Node
@@ -24,7 +24,7 @@ _Parts = list[tuple[Submission, list[Message]]]
 
 @dataclass
 class _Parked:
-    """Imports that wait for the quota, and the later submissions that must not overtake them. All others go on."""
+    """Submissions that wait for a quota or for another node, and the later ones that must not overtake them."""
 
     submissions: list[Submission]
     namespaces: set[str | None]
@@ -201,13 +201,14 @@ class Outbox:
         try:
             duplicates = await self._order.post(messages, earlier, is_group=parts[0][0].is_group)
         except Error as error:
-            may_be_stored = isinstance(error, UnavailableError) and error.status != 429 and not error._is_undelivered
             for submission, part in parts:
                 submission.posted_count = 0
-                if may_be_stored:
+                if may_be_stored(error):
                     submission.delivered_count = max(submission.delivered_count, len(part))
-                    submission.first_attempt = submission.first_attempt or FirstAttempt(self._order.height, started_at)
-                    submission.first_attempt.was_only_busy &= isinstance(error, BusyError)
+                    first = submission.first_attempt or FirstAttempt(self._order.height, started_at)
+                    first.since = min(first.since, self._order.height)
+                    first.was_only_busy &= isinstance(error, BusyError)
+                    submission.first_attempt = first
             raise
         start = 0
         for submission, part in parts:
@@ -239,8 +240,8 @@ class Outbox:
     async def _recover(self, failure: RoundError) -> None:
         """Pauses until the next round. Meanwhile, each submission gives up when its own patience would run out."""
         error, parts = failure.most_telling, self._last_request
-        if isinstance(error, RefusedError) and error.status != 401 and parts:
-            return self._bisect(error, parts)
+        if parts and any(isinstance(each, RefusedError) and each.status != 401 for each in failure.errors):
+            return self._isolate(failure, parts)
         imports = {each: sum(map(size_of, part)) for each, part in parts if each.quota_timeout and not each.has_ended}
         if error.code == 'over-quota' and imports:
             largest = max(imports, key=imports.__getitem__)
@@ -289,15 +290,20 @@ class Outbox:
             for submission in parked.submissions:
                 self._push(submission)
 
-    def _bisect(self, error: Error, parts: _Parts) -> None:
+    def _isolate(self, failure: RoundError, parts: _Parts) -> None:
         """One message fails its whole request. Those before it are still sent, and so are other calls' after it."""
         first, messages = parts[0]
+        may_be_of_one = any(each.status in (403, 410, 413, 422) for each in failure.errors)
         if len(parts) > 1:
             for submission, _ in parts:
                 submission.max_submissions = len(parts) // 2
-        elif len(messages) > 1 and not first.is_group and error.status in (403, 410, 413, 422):
+        elif len(messages) > 1 and not first.is_group and may_be_of_one:
             first.max_messages = len(messages) // 2
+        # A node that is restarting may accept what this one has refused. Other namespaces need not wait for that.
+        elif not first.has_ended and (retry_at := self._failover.retry_time(failure, first.patience)):
+            self._park(first, failure, retry_at)
         else:
+            error = failure.most_telling
             if error._index_in_request is not None:
                 error.index = len(first.sent) + error._index_in_request
             self.end(first, error)

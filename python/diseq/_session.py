@@ -68,10 +68,10 @@ class Session:
                 break
         if due := next(filter(self.order.may_resend, lost), None):
             await self.outbox.resend_lost(node, states[due]['node'], asked_at)
-        # A message that some node still has pending may yet become final.
+        # A message that some node has pending, or that a node which is down may have, can yet become final.
         if given_up := [each for each in lost if each in self.order.given_up and not self.order.may_resend(each)]:
-            states |= {each: {'id': each, 'state': 'given-up'} for each in given_up}
-            states |= await survey(self._failover, given_up)
+            for each, state in (await survey(self._failover, given_up)).items():
+                states[each] = {'id': each, 'state': 'given-up'} if state['state'] == 'unknown' else state
         return states
 
 

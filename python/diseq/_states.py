@@ -44,11 +44,13 @@ async def states_of(
 
 
 async def survey(failover: Failover, ids: Sequence[str]) -> States:
-    """The states of the messages that any node knows. A settled state counts before a pending one."""
+    """Asks all nodes. A settled state counts before a pending one, and `unknown` only if every node says so."""
     asks = [asyncio.wait_for(states_of(failover, node, ids), _SURVEY_SECONDS) for node in failover.nodes]
     answers = [each for each in await asyncio.gather(*asks, return_exceptions=True) if isinstance(each, dict)]
-    known = [state for answer in answers for state in answer.values() if state['state'] != 'unknown']
-    return {each['id']: each for each in sorted(known, key=lambda each: each['state'] != 'pending')}
+    is_complete = len(answers) == len(asks)
+    states = [state for answer in answers for state in answer.values() if is_complete or state['state'] != 'unknown']
+    ranks = {'unknown': 0, 'pending': 1}
+    return {each['id']: each for each in sorted(states, key=lambda each: ranks.get(each['state'], 2))}
 
 
 @dataclass(eq=False)

@@ -301,7 +301,7 @@ export class VerifiedClient {
       { isGroup: false, waitTimeoutMs: undefined, stream: undefined },
       { number: 0, room: Infinity },
     )
-    const submission = { content: contentOf([call]), copyCount: 0, isGroup: false, withReceipt: true }
+    const submission = { content: contentOf([call]), isGroup: false, withReceipt: true }
     const { answer } = await within(
       this.#context,
       { signal, timeoutMs: requireDuration('timeoutMs', timeoutMs) },

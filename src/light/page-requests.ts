@@ -122,11 +122,12 @@ export class PageRequests {
     const { node } = context
     if (performance.now() - (this.#refusedAtMs.get(node) ?? -Infinity) >= olderNodeMs) {
       const paths = pathsOf(from, this.#to)
-      const query = `${hasMessages ? `&maxBytes=${this.#maxBytes}` : ''}${waitMs > 0 ? `&waitMs=${waitMs}` : ''}`
+      const query = hasMessages ? `&maxBytes=${this.#maxBytes}` : ''
       try {
-        return await requestJson(context, { ...paths, path: paths.path + query, waitMs })
+        return await requestJson(context, { ...paths, path: paths.path + query, waitMs: waitMs || undefined })
       } catch (error) {
-        if (!(error instanceof ClientError) || error.status !== 400 || query === '') throw error
+        if (!(error instanceof ClientError) || error.status !== 400 || (query === '' && waitMs === 0))
+          throw error
         this.#refusedAtMs.set(node, performance.now())
       }
     }

@@ -1,15 +1,7 @@
 // The verified pages of a namespace or a selection after a cursor (protocol N3 and N4). `readPage` alone knows which
 // proofs they are made of.
 import { hedgeMs } from '../client/core/endpoints.ts'
-import {
-  Busy,
-  ClientError,
-  isInvalid,
-  isPermanent,
-  isPruned,
-  TooOld,
-  worstOf,
-} from '../client/core/errors.ts'
+import { Busy, ClientError, isPermanent, isPruned, TooOld, worstOf } from '../client/core/errors.ts'
 import type { CallContext, OneNode } from '../client/core/options.ts'
 import { pausedMs, retry } from '../client/core/retries.ts'
 import { sleep } from '../client/core/signals.ts'
@@ -356,7 +348,7 @@ function giveUpOf({ now, endpoints }: CallContext): GiveUp {
     !((isPruned(error) || error instanceof TooOld) && endpoints.balancers.isBalanced(error.node))
   return (errors) => {
     const isHopeless = (error: ClientError) =>
-      isPermanent(error) || isInvalid(error) || error.code === 'bad-proof'
+      isPermanent(error) || error.code === 'refused' || error.code === 'bad-proof'
     sinceMs = errors.length > 0 && errors.every(isHopeless) ? (sinceMs ?? now()) : undefined
     const isOver = sinceMs !== undefined && (errors.every(isFinal) || now() - sinceMs >= invalidMaxMs)
     return isOver ? worstOf(errors) : undefined

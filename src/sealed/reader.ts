@@ -1,7 +1,7 @@
 // Reads auctions from proofs, so it trusts no node, and asks the validators to open their bids when the deadline has passed.
 import { workAround } from '../client/core/attempts.ts'
 import { requireDuration } from '../client/core/durations.ts'
-import { decisiveOf } from '../client/core/errors.ts'
+import { failuresOf } from '../client/core/errors.ts'
 import { type OptionNames, only, warnOfUnknown } from '../client/core/option-names.ts'
 import { clientOptionNames, callContextOf } from '../client/core/options.ts'
 import { withSignal, pause } from '../client/core/retries.ts'
@@ -262,7 +262,9 @@ async function* read(
   const startedAt = Date.now()
   let hasRead = false
   const isTransient = (error: unknown): boolean =>
-    hasRead && error instanceof ClientError && decisiveOf(error).code !== 'other-chain' && !isPruned(error)
+    hasRead &&
+    error instanceof ClientError &&
+    failuresOf(error).some((each) => each.code !== 'other-chain' && !isPruned(each))
   const light = new LightClient({
     ...only(options, clientOptionNames),
     checkpoint: start,

@@ -123,12 +123,53 @@ Ordering and failover:
       - set: { b: { fault: null } }
       - send: m1
 
-  - title: a refusal is reported without waiting for another node that is down
-    client: { nodes: [a, b], busyTimeoutMs: 600000 }
+  - title: a refusal is reported without waiting for a node that has never responded
+    client: { nodes: [b, a], busyTimeoutMs: 600000 }
+    steps:
+      - set: { a: { fault: down } }
+      - send: m1
+      - set: { b: { fault: denies } }
+      - { send: m2, gives: denied }
+
+  - title: a refusal is reported when the wait for a node that is down has ended
+    client: { nodes: [a, b], busyTimeoutMs: 1000 }
     steps:
       - send: m1
       - set: { a: { fault: down }, b: { fault: denies } }
       - { send: m2, gives: denied }
+
+  - title: a client outlasts a restart of its node, although a further node $name
+    client: { nodes: [a, b], busyTimeoutMs: 600000 }
+    each: &useless
+      is down: { fault: down }
+      denies access: { fault: denies }
+      fails internally: { fault: { status: 500, code: internal } }
+      has no quota: { fault: { status: 429, code: over-quota, retryAfter: 3600 } }
+      has pruned the blocks: { fault: { status: 410, code: pruned } }
+      is behind a proxy with a size limit: { fault: { status: 413, body: <html> } }
+      is of another chain: { isForeign: true }
+    steps:
+      - send: m1
+      - finalize: a
+      - set: { a: { fault: down }, b: $value }
+      - { on: a closes, time: 5, do: [set: { a: { fault: null } }] }
+      - send: m2
+      - expect: { a: { queue: [m2] } }
+
+  - title: a first message waits for a node that is catching up, although a further node $name
+    client: { nodes: [a, b], hasGenesis: true, busyTimeoutMs: 600000 }
+    each: *useless
+    steps:
+      - set: { a: { isBehind: true }, b: $value }
+      - { on: a refuses, time: 6, do: [set: { a: { isBehind: false } }] }
+      - send: m1
+      - expect: { a: { queue: [m1] } }
+
+  - title: a call with a deadline gets past a node that stays busy
+    client: { nodes: [b, a] }
+    steps:
+      - set: { b: { fault: *full } }
+      - { send: m1, timeoutMs: 16000 }
 
   - title: a client outlasts a restart of its only node, but does not wait for one that it never reached
     client: { nodes: [a] }
@@ -595,6 +636,17 @@ Starting and catching up:
       - set: { a: { height: 2 }, b: $value }
       - { read: { namespaces: [orders/*] }, stopsAt: lag 0, yields: [b1, b2], lags: [0], maxMs: 15000 }
 
+  - title: a running consumer soon reports that its node's chain was recreated
+    client: *reader
+    steps:
+      - set: { a: { height: 2 } }
+      - { read: { namespaces: [orders/*] }, as: consumer }
+      - until: { longPollCount: 1 }
+      - set: { a: { fault: down } }
+      - { on: a closes, do: [set: { a: { fault: null, id: new, isForeign: true, height: 0 } }] }
+      - until: { a: { isForeign: true } }
+      - { await: consumer, gives: other-chain, maxMs: 30000 }
+
 Mistyped options:
   - title: a consumer warns of a pattern with $name
     client: *reader
@@ -741,15 +793,29 @@ Exactly once:
       - send: m2
       - expect: { a: { sinces: [100] }, b: { requests: [m1, m2], sinces: [100, 701] } }
 
-  - title: a node that is not ready does not lower the client's height
-    client: { hasGenesis: true }
+  - title: a message that a node which is not ready acknowledges after a rollback is not resent once it is pruned, $name
+    client: { hasGenesis: true, nodes: [a] }
+    each: { with a stated height: 3, without one: null }
     steps:
-      - set: { a: { minHeight: 100 }, b: { status: *catchingUp } }
+      - set: { a: { minHeight: 400, status: { finalHeight: 399, eraBlocks: 8192 } } }
       - send: m1
       - finalize: a
-      - set: { a: { fault: denies } }
+      - wait: m1
+      - set: { a: { instance: reset, minHeight: $value, status: { isReady: false, reasonCode: no-validators, finalHeight: 2 } } }
       - send: m2
-      - expect: { b: { requests: [m2], sinces: [100] } }
+      - finalize: a
+      - set: { a: { instance: restarted, lacks: [m2], minSince: 100, minHeight: 500, status: { finalHeight: 499 } } }
+      - send: m3
+      - expect: { a: { requests: [m1, m2, m3] } }
+      - reports: [m2]
+
+  - title: even the first request names a height$name
+    client: { hasGenesis: true, nodes: [a] }
+    each: { '': { isWriteOnly: false, since: 100 }, ', behind a proxy that allows only writes': { isWriteOnly: true, since: 1 } }
+    steps:
+      - set: { a: { isWriteOnly: $value.isWriteOnly, status: { finalHeight: 99, eraBlocks: 8192 } } }
+      - send: m1
+      - expect: { a: { sinces: [$value.since] } }
 
   - title: a first attempt whose height is too old for the node is repeated there with a later one
     client: { hasGenesis: true, busyTimeoutMs: 0 }
@@ -790,7 +856,7 @@ Exactly once:
       - send: m1
       - finalize: a
       - pauseMs: 10100
-      - set: { a: { fault: loses-reply, status: *pruned }, b: { minSince: 20000 } }
+      - set: { a: { fault: loses-reply, status: *pruned }, b: { minSince: 20000, status: *pruned } }
       - send: m2
       - expect: { b: { requests: [m2], sinces: [40001] } }
 

@@ -4,7 +4,6 @@ import math
 import re
 import zlib
 from collections import namedtuple
-from functools import partial
 from time import monotonic
 from urllib.parse import unquote_to_bytes, urlencode
 
@@ -60,6 +59,8 @@ class Node:
         self.awaited_height = None
         # Whether that response had the header `diseq-not-ready`.
         self.was_not_ready = False
+        # Whether its last request got a response from a node of the reader's chain.
+        self.is_on_chain = False
         # The node that responded last, how often in a row, and whether another one did before.
         self.id, self.streak, self.has_changed = None, 0, False
 
@@ -128,7 +129,13 @@ class Node:
                 await sleep(POLL_SECONDS)
 
     async def request(self, path: str, query: dict, attempt=None, genesis_hash=None) -> Response:
-        return await self.repeated(partial(self.exchange, path, query, attempt), genesis_hash)
+        """After a failure, a node of another chain may be there, which would hold every long poll to its end (CL6)."""
+        at_once = {name: value for name, value in query.items() if name != 'waitMs'}
+        try:
+            return await self.repeated(lambda: self.exchange(path, query if self.is_on_chain else at_once, attempt), genesis_hash)
+        except Refused:
+            self.is_on_chain = False
+            raise
 
     async def repeated(self, exchange, genesis_hash, is_for_any_node=True) -> Response:
         """Repeats `exchange()` while another node behind the address may have a pruned block, or be on this chain."""
@@ -136,6 +143,7 @@ class Node:
             response = await self.admitted(exchange)
             node_id = response.headers.get('diseq-node')
             is_foreign = genesis_hash is not None and response.headers.get('diseq-genesis-hash', genesis_hash) != genesis_hash
+            self.is_on_chain = not is_foreign and response.status < 500
             if repeats and response.status == 200 and not is_foreign:
                 self.id, self.streak, self.has_changed = node_id, 1, True
             elif 'diseq-genesis-hash' in response.headers or response.status == 410:

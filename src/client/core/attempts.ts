@@ -1,6 +1,6 @@
 // The one place that decides whether a node's failure is reported (protocol CL5). An attempt returns its failure, and every
 // failure is reported unless the operation ends by throwing it.
-import { Cancelled, ClientError, decisiveOf } from './errors.ts'
+import { Cancelled, ClientError, failuresOf } from './errors.ts'
 import type { FailureReports } from './reports.ts'
 
 interface Reporting {
@@ -29,16 +29,15 @@ export class Attempts {
   add(error: ClientError): ClientError {
     // Neither the end of a call nor a request for another node says anything about this one.
     const isOfNode = !(error instanceof Cancelled) && error.status !== 412
-    if (isOfNode) this.#unreported.push(...new Set([error, decisiveOf(error)]))
+    if (isOfNode) this.#unreported.push(...failuresOf(error))
     return error
   }
 
   /** Reports the failures so far. Call it before a pause. @param thrown the error that the caller gets instead. */
   report(thrown?: unknown): void {
-    const told = thrown instanceof ClientError ? [thrown, decisiveOf(thrown)] : []
-    const isTold = ({ node, code }: ClientError) =>
-      told.some((each) => each.node === node && each.code === code)
-    for (const error of this.#unreported.splice(0)) if (!isTold(error)) this.#reports.noteFailure(error)
+    const isThrown = ({ node, code }: ClientError) =>
+      thrown instanceof ClientError && thrown.node === node && thrown.code === code
+    for (const error of this.#unreported.splice(0)) if (!isThrown(error)) this.#reports.noteFailure(error)
   }
 }
 

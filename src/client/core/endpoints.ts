@@ -3,9 +3,9 @@
 import { Balancers } from './balancers.ts'
 import type { LostTrials } from './downloads.ts'
 import { type Busy, cancelled, requireChain } from './errors.ts'
+import { NextHeights } from './next-heights.ts'
 import type { FailureReports } from './reports.ts'
 import { sleep, unlessAborted } from './signals.ts'
-import { Since } from './since.ts'
 
 /** A node that has not answered after this time is no longer the only one asked. */
 export const hedgeMs = 1_000
@@ -17,6 +17,10 @@ export class Endpoint {
   readonly origin: string
   /** The last node of the client's chain that has responded here. */
   nodeId: string | undefined
+  /** Whether a proxy has refused the status request before any node responded, so that the node may be of any release. */
+  isReleaseUnknown = false
+  /** Whether the last request got its response from a node of the client's chain. */
+  isOnChain = false
   heardAtMs = -Infinity
   /** The start of the oldest request since the last response. */
   askedAtMs: number | undefined
@@ -57,7 +61,7 @@ export class Endpoints {
   readonly balancers = new Balancers()
   readonly lostTrials: LostTrials = new Map()
   readonly reports: FailureReports
-  readonly since = new Since()
+  readonly nextHeights = new NextHeights()
   #genesisHash: string | undefined
   /** Whether a node has responded. One that is too old to name its chain leaves the client without one. */
   #hasMetNode = false
@@ -94,6 +98,7 @@ export class Endpoints {
   /** Records a response. @throws ClientError `other-chain` */
   responded(node: string, status: number, genesisHash: string | undefined): void {
     this.#genesisHash ??= genesisHash
+    this.of(node).isOnChain = status < 500 && (genesisHash ?? this.#genesisHash) === this.#genesisHash
     requireChain(node, genesisHash, this.#genesisHash, status)
     // That is a proxy's report that the node is gone.
     if (status === 502 || status === 504) return

@@ -144,20 +144,31 @@ export class TooOldToResend extends ClientError {
 /** A node's release lacks the route. Another node may have it. */
 export class TooOld extends ClientError {}
 
-/** A node is on another chain, and the others have failed in a way that may pass. It explains more than their errors if
- *  the call gives up, but theirs decides whether to retry. */
-class ForeignSpare extends ClientError {
-  readonly own: ClientError
+/** A 4xx response that is not a node's, such as a proxy's 413. It holds only for that address. */
+export class ProxyRefusal extends ClientError {}
 
-  constructor(foreign: ClientError, own: ClientError) {
-    super(foreign.code, foreign.message, foreign)
-    this.own = own
+/** Several nodes have failed. This error has the text and the fields of the one that explains most, but keeps them all,
+ *  because a retry is worthwhile if any of the nodes may recover. */
+class SeveralFailures extends ClientError {
+  readonly #all: readonly ClientError[]
+
+  constructor(shown: ClientError, all: readonly ClientError[]) {
+    super(shown.code, shown.message, shown)
+    this.#all = all
+  }
+
+  static failuresOf(error: ClientError): readonly ClientError[] {
+    return #all in error ? error.#all : [error]
   }
 }
 
-/** The error that says whether a retry may help. */
-export function decisiveOf(error: ClientError): ClientError {
-  return error instanceof ForeignSpare ? error.own : error
+/** Each node's own error behind an error that was thrown. Decide on a retry by these, so that a further node never makes a
+ *  call fail (protocol CL9). */
+export const { failuresOf } = SeveralFailures
+
+/** An error that looks like `shown`, and stands for all of `errors`. */
+export function combined(shown: ClientError, errors: readonly ClientError[]): ClientError {
+  return errors.length > 1 ? new SeveralFailures(shown, errors.flatMap(failuresOf)) : shown
 }
 
 /** Whether the error means that a node has pruned the requested blocks. Another node may have them. */
@@ -175,23 +186,25 @@ export function isWithheld(error: ClientError): boolean {
   return isPruned(error) || isDenied(error) || error instanceof TooOld
 }
 
-/** Whether asking this node again is pointless. */
+/** Whether it is pointless to ask any of the failed nodes again. */
 export function isPermanent(error: ClientError): boolean {
-  return !(error instanceof ForeignSpare) && (error.code === 'other-chain' || isWithheld(error))
+  return failuresOf(error).every((each) => each.code === 'other-chain' || isWithheld(each))
 }
 
 /** Whether every node would refuse the request, so that failover does not help. */
 export function isInvalid(error: unknown): boolean {
-  return error instanceof ClientError && error.code === 'refused' && !isWithheld(error)
+  const isOfRequest = (each: ClientError) =>
+    each.code === 'refused' && !isWithheld(each) && !(each instanceof ProxyRefusal)
+  return error instanceof ClientError && failuresOf(error).some(isOfRequest)
 }
 
 /** The error to report for several nodes. `other-chain` needs the user, so it takes precedence. A withheld block ranks
  *  last, because a node that failed may still serve it. */
 export function worstOf(errors: readonly ClientError[]): ClientError | undefined {
   const foreign = errors.find(({ code }) => code === 'other-chain')
-  const passing = errors.findLast((error) => !isPermanent(error))
-  if (foreign !== undefined && passing !== undefined) return new ForeignSpare(foreign, decisiveOf(passing))
-  return foreign ?? passing ?? errors.findLast(isPruned) ?? errors[0]
+  const shown =
+    foreign ?? errors.findLast((error) => !isPermanent(error)) ?? errors.findLast(isPruned) ?? errors[0]
+  return shown && combined(shown, errors)
 }
 
 /** @throws ClientError if a node is on another chain. Nodes too old to report their genesis hash are not checked. */

@@ -1,7 +1,7 @@
 // Sends one JSON request to one node and classifies the response. A proxy may be in front of the node, or another
 // service may be at its address, so only responses from the node itself are authoritative.
 import { ByteCollector } from '../../util/byte-collector.ts'
-import { CatchingUp, ClientError, DiskStalled, NoValidator, TooOldToResend } from './errors.ts'
+import { CatchingUp, ClientError, DiskStalled, NoValidator, ProxyRefusal, TooOldToResend } from './errors.ts'
 import type { OneNode } from './options.ts'
 import { chainHeader, nodeIdHeader, nodeIdOf, RoundTrip } from './round-trip.ts'
 import { isCrossOrigin, pageOrigin } from './unreachable.ts'
@@ -12,8 +12,8 @@ export interface Exchange {
   readonly json?: string | undefined
   /** Replaces the client's timeout. */
   readonly timeoutMs?: number
-  /** How long the node may hold the request, in addition to the timeout. */
-  readonly waitMs?: number
+  /** The query parameter `waitMs`: how long the node may hold the request, in addition to the timeout. */
+  readonly waitMs?: number | undefined
   /** Any other node behind the address refuses the POST with 412. */
   readonly nodeId?: string | undefined
 }
@@ -44,7 +44,14 @@ const problemPrefix = 'urn:diseq:problem:'
 
 /** @throws ClientError if there is no response, it cannot have come from a node, or that node is on another chain. */
 export async function exchange(context: OneNode, request: Exchange): Promise<ReceivedReply> {
-  const { path, json, timeoutMs = context.timeoutMs, waitMs = 0 } = request
+  const { json, timeoutMs = context.timeoutMs } = request
+  // A node of a recreated chain would hold a GET to its end before the response shows that chain, so a GET waits only where
+  // the last request has succeeded. A POST names its chain, and is refused at once (protocol CL6).
+  const mayWait = json !== undefined || context.endpoints.of(context.node).isOnChain
+  const waitMs = mayWait ? (request.waitMs ?? 0) : 0
+  const query =
+    request.waitMs === undefined ? '' : `${request.path.includes('?') ? '&' : '?'}waitMs=${waitMs}`
+  const path = request.path + query
   const patience = { timeoutMs: timeoutMs + waitMs, isHeld: waitMs > 0, uploadBytes: json?.length ?? 0 }
   const roundTrip = new RoundTrip(context, patience)
   try {
@@ -184,6 +191,9 @@ export function errorOfReply({
     return new (reasonCode === 'catching-up' ? CatchingUp : NoValidator)('failed', response, details)
   if (status === 503 || status === 429)
     return new ClientError('busy', `${node} is busy: ${sentence}`, details)
+  // JSON without its content type stays unparsed, and may be a node's.
+  const isOfProxy = problemDetail(body) === undefined && !String(body).startsWith('{')
+  if (status < 500 && isOfProxy) return new ProxyRefusal('refused', response, details)
   return new ClientError(
     code === 'other-chain' ? code : status >= 500 ? 'failed' : 'refused',
     response,

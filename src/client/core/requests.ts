@@ -109,11 +109,17 @@ export async function requestOnce(context: OneNode, { olderPath, ...request }: R
   )
   const { status } = reply
   if ((status >= 200 && status < 300) || isNotThere(reply)) return reply
-  if (status === 404 && olderPath !== undefined) return requestOnce(context, { ...request, path: olderPath })
+  if (status === 404 && olderPath !== undefined)
+    return requestOnce(context, { ...request, path: olderPath, waitMs: undefined })
   if (request.feature !== undefined && isNodesNotFound(reply))
     throw new TooOld('refused', `${context.node} is too old to prove ${request.feature}; upgrade it`, reply)
-  const error = errorOfReply({ ...reply, path: request.path })
-  throw error.code === 'busy' ? noteBusy(context, reply, error) : error
+  throw failureOf(context, reply, request.path)
+}
+
+/** The error for an unsuccessful response. If the node is busy, this also records the pause that it asks for. */
+export function failureOf(context: OneNode, reply: ReceivedReply, path: string): ClientError {
+  const error = errorOfReply({ ...reply, path })
+  return error.code === 'busy' ? noteBusy(context, reply, error) : error
 }
 
 /** A request that names a node wants only that node's response. Any other wants a node that can serve it. */

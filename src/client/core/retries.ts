@@ -8,7 +8,7 @@ import {
   cancelled,
   DiskStalled,
   deadlinePassed,
-  decisiveOf,
+  failuresOf,
   CatchingUp,
 } from './errors.ts'
 import type { CallContext } from './options.ts'
@@ -68,11 +68,12 @@ export async function pause(context: CallContext, ms: number): Promise<void> {
   await context.sleep(Math.min(ms, timeLeftMs(context)), context.signal)
 }
 
-/** Decides on a failed attempt: the pause before the next, or undefined to give up.
- *  @param leftMs of the loop's limit. */
-type Policy = (error: ClientError, leftMs: number) => number | undefined
+/** Given one node's error, returns the pause before the next attempt, or undefined if that node is not worth a retry.
+ *  @param leftMs the time that remains of the loop's limit.
+ *  @param all the errors of all nodes in this attempt. */
+type Policy = (error: ClientError, leftMs: number, all: readonly ClientError[]) => number | undefined
 
-/** Repeats an attempt for up to `limitMs` after its first failure.
+/** Repeats an attempt for up to `limitMs` after its first failure. If several nodes have failed, the shortest pause counts.
  *  @throws the last attempt's error, also at the call's deadline; ClientError `aborted`. */
 export function retry<T>(
   context: CallContext,
@@ -89,8 +90,9 @@ export function retry<T>(
       const nowMs = context.now()
       firstAtMs ??= nowMs
       const leftMs = limitMs - (nowMs - firstAtMs)
-      const pauseMs = pauseAfter(decisiveOf(result), leftMs)
-      if (pauseMs === undefined || pauseMs > leftMs) throw result
+      const all = failuresOf(result)
+      const pauseMs = Math.min(...all.flatMap((failure) => pauseAfter(failure, leftMs, all) ?? []))
+      if (pauseMs === Infinity || pauseMs > leftMs) throw result
       if (timeLeftMs(context) > 0) attempts.report()
       await pause(context, pauseMs)
       requireNotAborted(context)
@@ -139,14 +141,18 @@ export function isTransient({ code, status }: ClientError, hasAnswered: boolean)
   return code === 'unreachable' && hasAnswered
 }
 
-/** Repeats a writer's attempt for up to `busyTimeoutMs` while its nodes are down, if one has responded before. */
+/** Repeats a writer's attempt for up to `busyTimeoutMs` while its nodes are down, if one has responded before. A node that
+ *  refuses the request counts as if it were not listed: it neither ends the wait, nor justifies one (protocol CL9). */
 export function retryDuringRestart<T>(context: CallContext, attempt: () => Promise<T>): Promise<T> {
-  const { hasAnswered } = context.endpoints
-  return retry(context, attempt, (error) =>
-    isDown(error) && (hasAnswered || error instanceof DiskStalled || error instanceof CatchingUp)
+  const known = context.nodes.filter((node) => context.endpoints.of(node).heardAtMs > -Infinity)
+  return retry(context, attempt, (error, _, all) => {
+    const mayRestart = known.some(
+      (node) => !all.some((each) => each.node === node && each.code === 'refused'),
+    )
+    return isDown(error) && (mayRestart || error instanceof DiskStalled || error instanceof CatchingUp)
       ? pollMs
-      : undefined,
-  )
+      : undefined
+  })
 }
 
 /** A node that has just started reaches no validator at first (503), and a proxy reports it as gone (502, 504). */

@@ -145,6 +145,7 @@ export class RoundTrip {
       ? new ClientError('timeout', `${node} ${this.#silence.reason}`, { node, cause })
       : unreachable(node, cause)
     this.#endpoint.isConnected = false
+    this.#endpoint.isOnChain = false
     if (!isTimeout && !isReset(error)) return error
     this.#connections.retire()
     return this.#before.isConnected ? new DeadConnection(error.code, error.message, error) : error

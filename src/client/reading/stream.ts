@@ -3,7 +3,7 @@
 import type { Hash } from '../../types/index.ts'
 import { tolerate, workAround } from '../core/attempts.ts'
 import { Endpoints } from '../core/endpoints.ts'
-import { ClientError, decisiveOf, isInvalid, isPermanent, requireChain, worstOf } from '../core/errors.ts'
+import { ClientError, isInvalid, isPermanent, requireChain, worstOf } from '../core/errors.ts'
 import type { CallContext } from '../core/options.ts'
 import { unlessFrozen } from '../core/probes.ts'
 import { requestJson } from '../core/requests.ts'
@@ -89,8 +89,10 @@ class Follower {
     const errors = [...this.round.values()].filter((error) => error !== undefined)
     const worst = errors.length < new Set(this.#context.nodes).size ? undefined : worstOf(errors)
     if (worst === undefined || isPermanent(worst)) return worst
-    if (errors.every(({ code }) => code === 'bad-reply' || code === 'other-chain')) return worst
-    return this.#hasAnswered || (isPatient && isTransient(decisiveOf(worst), false)) ? undefined : worst
+    if (errors.every(({ code }) => ['bad-reply', 'other-chain', 'refused'].includes(code))) return worst
+    return this.#hasAnswered || (isPatient && errors.some((each) => isTransient(each, false)))
+      ? undefined
+      : worst
   }
 
   /** Yields one node's blocks, until its stream ends or another node is ahead. @returns that node's error, if any. */

@@ -3,6 +3,7 @@ import type { MessageId } from '../../types/index.ts'
 import { type ClientError, withOutcome } from '../core/errors.ts'
 import { checkMessage, idOf, mapMessages, messageToJson } from '../json/outgoing.ts'
 import type { MessageState, OutgoingMessage } from '../json/replies.ts'
+import { Copies } from './copies.ts'
 
 /** The calls of one `sendMany`. They keep their order across namespaces, and none follows one that failed. */
 export class Stream {
@@ -20,6 +21,8 @@ export interface CallOptions {
   readonly stream: Stream | undefined
   /** Aborts when the caller stops waiting. */
   readonly signal?: AbortSignal | undefined
+  /** When `signal` will abort at the latest, on the client's clock. */
+  readonly deadline?: number | undefined
   /** As in `SendOptions`. */
   readonly onOverQuota?: ((error: ClientError) => void) | undefined
   /** Not an option, but a program that passes it expects encryption, so `checkMessage` must see it. */
@@ -50,10 +53,10 @@ export class Call {
   readonly keys: readonly OrderKey[]
   readonly sizeBytes: number
   readonly accepted: Promise<Acceptance>
-  /** How many requests a node may have stored its messages for. */
-  copyCount = 0
-  /** The client's `since` and its clock at the first of those requests. */
-  first = { since: 0, atMs: 0 }
+  readonly copies = new Copies()
+  /** Whether it has waited in vain for a node that is down, as part of a request that was then bisected. Otherwise each part
+   *  would wait as long again. */
+  hasAwaitedRestart = false
   /** The ids that a node must acknowledge, once the messages are encoded. */
   ids: readonly (MessageId | undefined)[] = []
   /** A node's last error, if that was about one of this call's messages, and the message's index in the call. */
@@ -101,11 +104,6 @@ export class Call {
     return this.encode()
   }
 
-  noteAttempt(now: Call['first']): void {
-    if (this.copyCount === 0) this.first = now
-    this.copyCount += 1
-  }
-
   /** @param start the index of this call's first message in the request that has failed. */
   noteFailure({ message, index = -1 }: ClientError, start: number): void {
     const isOwn = index >= start && index < start + this.ids.length
@@ -127,7 +125,7 @@ export class Call {
   explain(error: unknown): unknown {
     // A node counts from the start of its request, which may be shared with other calls, or be a resend of earlier ones.
     const index = this.#refusal?.sentence === Object(error).message ? this.#refusal?.index : undefined
-    return withOutcome(error, { mayBecomeFinal: this.copyCount > 0, index })
+    return withOutcome(error, { mayBecomeFinal: this.copies.mayExist, index })
   }
 
   /** Without the list's brackets. @throws TypeError, RangeError if a message cannot be encoded. */

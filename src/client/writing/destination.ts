@@ -4,7 +4,7 @@
 // What a destination knows holds for a node, not for its address, which a load balancer may give to several. So once a node has
 // acknowledged something, each request names it. Any other refuses, and so does that node after a restart, in which it may
 // have lost messages. That ends the destination.
-import { ClientError, cancelled, isInvalid } from '../core/errors.ts'
+import { ClientError, cancelled, isWithheld } from '../core/errors.ts'
 import type { Reply } from '../core/exchange.ts'
 import type { OneNode } from '../core/options.ts'
 import { checksSince } from '../core/round-trip.ts'
@@ -91,7 +91,13 @@ export class Destination {
     try {
       await resend(context, { log: this.#log, sent, before, post })
     } catch (error) {
-      if (!(error instanceof ClientError) || !isInvalid(error) || error.status === 412) throw error
+      if (
+        !(error instanceof ClientError) ||
+        error.code !== 'refused' ||
+        isWithheld(error) ||
+        error.status === 412
+      )
+        throw error
       // The refusal concerns earlier messages, so another node may still accept the new ones.
       throw new ClientError('failed', error.message, { node: context.node, cause: error })
     }
@@ -114,7 +120,8 @@ export class Destination {
 
   async #post(context: OneNode, submission: Submission): Promise<Acknowledgement> {
     const { endpoints, node } = context
-    const needsHeight = endpoints.since.isStale && checksSince(endpoints.of(node).nodeId)
+    const nodeId = this.#nodeId ?? endpoints.of(node).nodeId
+    const needsHeight = checksSince(nodeId) && endpoints.nextHeights.isStale(nodeId)
     if (needsHeight || (!this.#isIdentified && isUnseen(context))) await readStatus(context)
     const acknowledgement = await this.#submit(context, submission)
     this.#isIdentified = true

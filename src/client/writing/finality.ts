@@ -173,10 +173,9 @@ export async function statesOf(
   ids: readonly MessageId[],
   { startAt = 0, waitMs }: Question,
 ): Promise<Pick<Reply, 'node' | 'nodeId' | 'notReady'> & { readonly states: readonly KnownState[] }> {
-  const path = `/v1/messages/states?waitMs=${waitMs}`
   try {
     const reply = await requestJson(context, {
-      path,
+      path: '/v1/messages/states',
       json: JSON.stringify({ ids }),
       startAt,
       waitMs,

@@ -4,19 +4,13 @@
 // submission, it gets every earlier acknowledged one that may still be pending. Each node then holds a prefix of the
 // same sequence, so it does not matter whose batches reach a block first.
 import type { MessageId } from '../../types/index.ts'
-import { attempting, tolerate, workAround } from '../core/attempts.ts'
-import {
-  Cancelled,
-  type ClientError,
-  isInvalid,
-  isPruned,
-  OverQuota,
-  TooOldToResend,
-} from '../core/errors.ts'
+import { attempting, tolerate } from '../core/attempts.ts'
+import { Busy, Cancelled, type ClientError, OverQuota, TooOldToResend } from '../core/errors.ts'
 import { forNode, type ClientOptions, type CallContext, type OneNode } from '../core/options.ts'
 import { unlessFrozen } from '../core/probes.ts'
-import { retry, retryDuringRestart, isDown } from '../core/retries.ts'
+import { retry, retryDuringRestart } from '../core/retries.ts'
 import { isSettled, overdueMs, type ResendHook, statesOf } from './finality.ts'
+import { answeredCopy, Copies, oldestOf, sinceOf } from './copies.ts'
 import { Destinations } from './destinations.ts'
 import { FirstRefusal } from './resend.ts'
 import { type Entry, SentLog } from './sent-log.ts'
@@ -34,6 +28,8 @@ interface Overdue {
   readonly entry: Entry
   readonly ids: readonly MessageId[]
   readonly onStates: Parameters<ResendHook>[2]
+  /** Whether this is the address that acknowledged the messages, and all others have failed. */
+  readonly isLastResort: boolean
 }
 
 /** `done`: the messages are settled, or another node has been given them. */
@@ -56,36 +52,29 @@ export class Outbox {
 
   /** Resolves once a node has acknowledged the messages. @throws ClientError for a refusal, or the last node's error. */
   async send<T>(context: CallContext, submission: Submission, read: Reader<T>): Promise<Sent<T>> {
-    /** Those of the last round. */
-    let errors: readonly ClientError[] = []
+    let last: WriteRound<T> | undefined
     const round = () =>
       attempting(context, (attempts) => {
         const plan = { submission, read, fanout: this.#fanout, isSpread: this.isSpread, end: this.#log.end }
-        const next = new WriteRound(this.#destinations, { ...plan, attempts })
-        errors = next.errors
-        return next.run(context)
+        last = new WriteRound(this.#destinations, { ...plan, attempts })
+        return last.run(context)
       })
-    // With `onOverQuota`, a submission that no node accepts waits for any node that only lacks quota.
     const pauseAfter = (error: ClientError) => {
-      if (!isInvalid(error) && errors.some((each) => each instanceof FirstRefusal)) return 0
-      const [first] = errors.filter((each) => each instanceof OverQuota).sort((a, b) => a.waitMs - b.waitMs)
-      if (isInvalid(error) || first === undefined || submission.onOverQuota === undefined) return undefined
-      submission.onOverQuota(first)
-      return first.waitMs
+      if (error instanceof FirstRefusal) return 0
+      if (!(error instanceof Busy)) return undefined
+      const overQuota = last?.errors.filter((each) => each instanceof OverQuota) ?? []
+      const [soonest] = overQuota.sort((a, b) => a.waitMs - b.waitMs)
+      if (error === soonest && submission.onOverQuota !== undefined) {
+        submission.onOverQuota(error)
+        return error.waitMs
+      }
+      const isQuotaSpent = error.status === 429 && error.askedMs > context.busyTimeoutMs
+      return last?.isCutShort && !isQuotaSpent ? error.waitMs : undefined
     }
-    try {
-      return this.#record(
-        await retry(context, () => retryDuringRestart(context, round), pauseAfter, Infinity),
-        submission,
-      )
-    } catch (error) {
-      // That some nodes are down explains less than that the others are of another network, or have pruned blocks.
-      const cause = isDown(error)
-        ? errors.find((each) => each.code === 'other-chain' || isPruned(each))
-        : undefined
-      if (cause !== undefined) workAround(context, error as ClientError)
-      throw cause ?? error
-    }
+    const hasAwaitedRestart = submission.content().calls.every((call) => call.hasAwaitedRestart)
+    const attempt = hasAwaitedRestart ? round : () => retryDuringRestart(context, round)
+    const accepted = await retry(context, attempt, pauseAfter, Infinity)
+    return this.#record(accepted, submission, context.now())
   }
 
   /** Call when a node reports a message as settled. It then needs no resend, and no report. */
@@ -103,15 +92,17 @@ export class Outbox {
     }
   }
 
-  #record<T>(all: readonly [Accepted<T>, ...Accepted<T>[]], { isGroup }: Submission): Sent<T> {
+  #record<T>(all: readonly [Accepted<T>, ...Accepted<T>[]], { isGroup }: Submission, nowMs: number): Sent<T> {
     const [first] = all
+    const since = sinceOf(oldestOf(first.calls), nowMs)
     const entry = this.#log.add({
       json: first.json,
       isGroup,
       ids: first.answer.ids,
       namespaces: first.calls.flatMap((call) => call.namespaces),
       holders: all.map(({ reply: { node, nodeId } }) => ({ node, nodeId })),
-      since: first.since,
+      // Any resend counts as old, so that a node which cannot check its age must show that it has every block.
+      copies: new Copies().add({ ...answeredCopy(since), unansweredAtMs: -Infinity }),
       refusers: new Set(),
     })
     for (const { destination, reply } of all) destination.add(entry, reply)
@@ -130,7 +121,10 @@ export class Outbox {
       const last = isLost || endpoints.balancers.mayBeBalanced(holder) ? [holder] : []
       const results: (Spread | ClientError)[] = []
       for (const node of [...endpoints.readOrder(others, round++), ...last]) {
-        const result = await tolerate(context, () => this.#spreadTo(context, node, { entry, ids, onStates }))
+        const isLastResort = node === holder && results.every((result) => typeof result !== 'string')
+        const result = await tolerate(context, () =>
+          this.#spreadTo(context, node, { entry, ids, onStates, isLastResort }),
+        )
         if (result === 'done') return true
         if (result instanceof Cancelled) throw result
         results.push(result)
@@ -143,8 +137,12 @@ export class Outbox {
   }
 
   /** Resends the entry to a node at this address that does not know it. */
-  async #spreadTo(context: CallContext, node: string, { entry, ids, onStates }: Overdue): Promise<Spread> {
-    const { balancers, writeOrder } = context.endpoints
+  async #spreadTo(
+    context: CallContext,
+    node: string,
+    { entry, ids, onStates, isLastResort }: Overdue,
+  ): Promise<Spread> {
+    const { balancers } = context.endpoints
     let found: Spread = 'unknown'
     for (
       let repeats = 0;
@@ -156,9 +154,9 @@ export class Outbox {
       if (states.every(isSettled)) return 'done'
       const unknown = states.filter(({ state }) => state === 'unknown')
       if (unknown.length === 0) found = 'pending'
-      // A node that has dropped the messages gets a second chance only if there is no other.
+      // A node that has dropped the messages gets a second chance, only if no other node has responded.
       const drops = entry.holders.filter((each) => each.node === node && each.nodeId === nodeId).length
-      if (unknown.length === 0 || drops > Number(writeOrder.length === 1)) continue
+      if (unknown.length === 0 || drops > Number(isLastResort)) continue
       await this.#moveTo(forNode(context, node), entry, nodeId)
       return unknown.every(({ id }) => (this.#log.fateOf(id) ?? 'settled') === 'settled') ? 'done' : found
     }

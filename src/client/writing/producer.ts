@@ -4,8 +4,9 @@
 // Calls normally go through the main queue, whatever their namespaces. Those that would hold up others get a side
 // queue for their namespaces, until it has drained: large calls, groups, and those of a request that a node has refused
 // or throttled.
-import { Cancelled, cancelled, ClientError, isPruned, OverQuota } from '../core/errors.ts'
+import { Cancelled, cancelled, ClientError, failuresOf, isPruned, OverQuota } from '../core/errors.ts'
 import type { CallContext } from '../core/options.ts'
+import { isDown } from '../core/retries.ts'
 import { onAbort } from '../core/signals.ts'
 import type { OutgoingMessage } from '../json/replies.ts'
 import { type Acceptance, Call, type CallOptions, type OrderKey } from './call.ts'
@@ -197,6 +198,7 @@ export class Producer {
       const half = calls.length >> 1
       // The second half waits in the queue, where a failure of the first may end it.
       queue.unshift(...calls.slice(half))
+      if (failuresOf(error).some(isDown)) for (const call of calls) call.hasAwaitedRestart = true
       await this.#sendInOrder(calls.slice(0, half), queue)
       if (queue[0] === calls[half]) await this.#sendInOrder(queue.splice(0, calls.length - half), queue)
       return
@@ -241,6 +243,7 @@ function isRefusal(error: unknown): boolean {
 }
 
 /** Whether one of several calls may have caused the error. */
-function mayBeOfOne(error: unknown, calls: readonly Call[]): boolean {
-  return calls.length > 1 && (isRefusal(error) || error instanceof OverQuota)
+function mayBeOfOne(error: unknown, calls: readonly Call[]): error is ClientError {
+  const failures = error instanceof ClientError && calls.length > 1 ? failuresOf(error) : []
+  return failures.some((each) => isRefusal(each) || each instanceof OverQuota)
 }

@@ -1,10 +1,10 @@
 // Resends acknowledged messages to another node, oldest first and merged into few requests (protocol O5).
 import type { MessageId } from '../../types/index.ts'
-import { assert } from '../../util/assert.ts'
 import { ClientError, isPruned, TooOldToResend } from '../core/errors.ts'
 import type { CallContext, OneNode } from '../core/options.ts'
 import { poll, within } from '../core/retries.ts'
 import { askAll } from '../core/survey.ts'
+import { oldestOf } from './copies.ts'
 import { lookUp, maxMessagesPerRequest } from './lookup.ts'
 import type { Entry, SentLog } from './sent-log.ts'
 import { readStatus } from './status.ts'
@@ -45,13 +45,11 @@ export async function resend(context: OneNode, resending: Resending): Promise<vo
   for (const id of all) if (!open.has(id)) log.close(id)
   const unsettled = sent.filter(({ ids }) => ids.some((id) => open.has(id)))
   if (unsettled.length === 0) return
-  const { finalHeight = 0, isReady } = await readStatus(context)
+  const { finalHeight = 0 } = await readStatus(context)
   const parts: Part[] = []
   const expired: Resent[] = []
   for (const entry of unsettled) {
     const { json, ids, isGroup } = entry
-    // A restore without any peer that has later blocks takes the chain back.
-    if (isReady) entry.since = Math.min(entry.since, finalHeight + 1)
     const messages = (JSON.parse(json) as { expiresAt?: number | null }[]).flatMap((message, at) => {
       const id = ids[at] as MessageId
       // If the application has sent a message twice, the first time counts.
@@ -95,15 +93,14 @@ async function submitPart(
   const messages = part.messages.filter(({ id }) => log.isOpen(id))
   if (messages.length === 0) return
   const json = `[${messages.map((each) => each.json).join()}]`
-  const content = { json, ids: messages.map(({ id }) => id), calls: [] }
-  const since = Math.min(...messages.map(({ entry }) => entry.since))
-  assert(since >= 1, 'a resend says how old it is')
+  const owners = [...new Set(messages.map(({ entry }) => entry))]
+  const content = { json, ids: messages.map(({ id }) => id), calls: [], owners }
   try {
-    await post({ content: () => content, isGroup, copyCount: 1, since })
+    await post({ content: () => content, isGroup })
   } catch (error) {
-    if (error instanceof TooOldToResend && error.minSince > since) {
+    if (error instanceof TooOldToResend && error.minSince > oldestOf(owners).height) {
       const later = rest.slice(rest.indexOf(messages[0] as Resent))
-      const old = later.filter(({ entry }) => entry.since < error.minSince)
+      const old = later.filter(({ entry }) => entry.copies.oldest.height < error.minSince)
       await giveUp(context, resending, old, tooOld)
       return submitPart(context, resending, { messages, isGroup })
     }

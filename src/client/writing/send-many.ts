@@ -50,7 +50,7 @@ const optionNames: OptionNames<SendOptions> = {
 /** Resolves the aliases of the two flags. @throws RangeError for an invalid timeout. */
 export function callOptionsOf(
   options: SendOptions & { readonly [streamKey]?: Stream; readonly opensAt?: unknown },
-  signal?: AbortSignal,
+  { signal, deadline }: Pick<CallOptions, 'signal' | 'deadline'> = {},
 ): CallOptions {
   const { wait, group, isFinalAwaited, isGroup, waitTimeoutMs = Infinity } = options
   const isWaitGiven = wait === true || wait === 'final'
@@ -65,6 +65,7 @@ export function callOptionsOf(
     isGroup: (isGroup ?? group) === true,
     stream: options[streamKey],
     signal,
+    deadline,
     onOverQuota: options.onOverQuota,
     opensAt: options.opensAt,
   }

@@ -1,6 +1,7 @@
 // A bounded log of the submissions that nodes have acknowledged, in that order, for resending after a failover.
 import type { MessageId } from '../../types/index.ts'
 import type { Reply } from '../core/exchange.ts'
+import type { Copies } from './copies.ts'
 
 /** The log's memory limit. The oldest entries are evicted first. */
 const logBytesMax = 32 * 1024 * 1024
@@ -18,8 +19,7 @@ export interface Entry {
   readonly ids: readonly MessageId[]
   /** Of each message. */
   readonly namespaces: readonly (string | undefined)[]
-  /** No earlier block contains one of them. At least 1. */
-  since: number
+  readonly copies: Copies
   /** The addresses that have refused it as too old. */
   readonly refusers: Set<string>
   /** The nodes that acknowledged it, initially or when it was resent as overdue. */
@@ -70,7 +70,7 @@ export class SentLog {
     const entry = { ...fields, at: this.#end++ }
     this.#entries.set(entry.at, entry)
     this.#sizeBytes += sizeOf(entry)
-    if (this.#closed.size > 0) for (const id of entry.ids) this.#closed.delete(id)
+    if (this.#closed.size > 0) this.#reopen(entry)
     while (this.#start < entry.at && (this.#sizeBytes > logBytesMax || !this.#entries.has(this.#start))) {
       const oldest = this.#entries.get(this.#start++)
       if (oldest !== undefined) this.#evict(oldest)
@@ -97,6 +97,15 @@ export class SentLog {
     if (this.#closed.set(id, fate).size <= (2 * this.#sizeBytes) / bytesPerId) return
     const logged = new Set(this.from(0).flatMap(({ ids }) => ids))
     for (const each of this.#closed.keys()) if (!logged.has(each)) this.#closed.delete(each)
+  }
+
+  /** The application has sent closed messages again, as it may after a rollback. Their older entries are then resent again
+   *  too, so those must account for the new copies. */
+  #reopen({ ids, copies }: Entry): void {
+    const reopened = new Set(ids.filter((id) => this.#closed.delete(id)))
+    if (reopened.size === 0) return
+    for (const older of this.#entries.values())
+      if (older.ids.some((id) => reopened.has(id))) older.copies.add(copies.oldest)
   }
 
   #evict(entry: Entry): void {

@@ -36,7 +36,6 @@ export async function sendCalls(
   const onOverQuota = wanted.find(({ options }) => options.onOverQuota)?.options.onOverQuota
   const submission = {
     content: contentOf(wanted),
-    copyCount: 0,
     isGroup: first.options.isGroup,
     onThrottled,
     onOverQuota,

@@ -9,8 +9,16 @@ import { pollMs, retry } from '../core/retries.ts'
 import { checksSince } from '../core/round-trip.ts'
 import { isUnsent } from '../core/unreachable.ts'
 import type { Call } from './call.ts'
+import {
+  answeredCopy,
+  type Copies,
+  type Copy,
+  mayBePruned,
+  oldestOf,
+  sinceOf,
+  unansweredCopy,
+} from './copies.ts'
 import { requireAllBlocks, requireFinalRefusal } from './earlier-nodes.ts'
-import { overdueMs } from './finality.ts'
 
 /** Maximum size of a merged request. nginx rejects more than 1 MiB by default. */
 export const mergedBytesMax = 1_000_000
@@ -23,6 +31,8 @@ interface Content {
   readonly ids: readonly (MessageId | undefined)[]
   /** The calls that they belong to; none for a resend. */
   readonly calls: readonly Call[]
+  /** The calls, or for a resend the log entries, that keep track of the messages' copies. */
+  readonly owners: readonly { readonly copies: Copies }[]
 }
 
 export interface Submission {
@@ -34,16 +44,12 @@ export interface Submission {
   readonly onOverQuota?: ((error: ClientError) => void) | undefined
   /** The content of the next attempt. */
   readonly content: () => Content
-  /** For a resend: no earlier block contains its messages. */
-  readonly since?: number
-  /** How many attempts a node may have accepted. */
-  copyCount: number
 }
 
 export interface Acknowledgement extends Content {
   readonly reply: Reply
-  /** No earlier block contains the messages. */
-  readonly since: number
+  /** Whether an earlier attempt was left unanswered. The node may then report the messages as duplicates of that one. */
+  readonly isRepeated: boolean
 }
 
 /** The content of a request for these calls. A retry leaves out those that have ended meanwhile.
@@ -56,7 +62,7 @@ export function contentOf(all: readonly Call[]): Submission['content'] {
     if (calls.length === 0) throw new Error('not sent, because its calls have ended')
     if (calls.length !== last?.calls.length) {
       const json = `[${texts.filter((text) => text !== undefined).join()}]`
-      last = { calls, json, ids: calls.flatMap(({ ids }) => ids) }
+      last = { calls, owners: calls, json, ids: calls.flatMap(({ ids }) => ids) }
     }
     return last
   }
@@ -74,17 +80,24 @@ export function submitTo(
   nodeId: string | undefined,
 ): Promise<Acknowledgement> {
   const { isGroup, onThrottled } = submission
+  const { endpoints, node } = context
+  const since = () => sinceOf(oldestOf(submission.content().owners), context.now())
   const attempt = async (): Promise<Acknowledgement> => {
-    const { since } = context.endpoints
-    const { height } = since
+    const height = endpoints.nextHeights.assumedFor(nodeId ?? endpoints.of(node).nodeId)
     try {
-      return await post(context, submission, nodeId)
+      return await post(context, submission, { nodeId, height })
     } catch (error) {
-      if (!(error instanceof TooOldToResend) || error.minSince <= height || mayBeStored(submission))
+      const endpoint = endpoints.of(node)
+      if (error instanceof ClientError && error.status === 400 && endpoint.isReleaseUnknown) {
+        // A node of release 0.7.0 or earlier refuses `since`.
+        endpoint.isReleaseUnknown = false
+        return post(context, submission, { nodeId, height })
+      }
+      if (!(error instanceof TooOldToResend) || error.minSince <= (height ?? 1) || error.minSince > since())
         throw error
-      // Only the client's height was stale.
-      since.note(Math.max(since.height, error.minSince))
-      return post(context, submission, nodeId)
+      // The messages are recent enough, and only the height that the client had for this node was too old.
+      endpoints.nextHeights.note(nodeId ?? endpoint.nodeId, error.minSince)
+      return post(context, submission, { nodeId, height: error.minSince })
     }
   }
   // A node may refuse a group (409) while the group is pending in another node's batch, but accepts it once that batch
@@ -93,74 +106,70 @@ export function submitTo(
     context,
     () => whileBusy(context, attempt, onThrottled),
     ({ code, status }) =>
-      isGroup && submission.copyCount > 0 && code === 'refused' && status === 409 ? pollMs : undefined,
+      isGroup && code === 'refused' && status === 409 && since() < Infinity ? pollMs : undefined,
   )
 }
 
-/** One attempt. Even a first one says how old it is, because it may be delayed for any time. @throws ClientError */
-async function post(
-  context: OneNode,
-  submission: Submission,
-  named: string | undefined,
-): Promise<Acknowledgement> {
+interface Target {
+  /** The only node that may take the request, if there is one. */
+  readonly nodeId: string | undefined
+  /** Its next height. Undefined if no node has stated one yet. */
+  readonly height: number | undefined
+}
+
+/** Makes one attempt, and records the copy that it may leave. Even a first attempt has `since`, because a proxy may delay it
+ *  until a later attempt has become final and been pruned. @throws ClientError */
+async function post(context: OneNode, submission: Submission, target: Target): Promise<Acknowledgement> {
   const { endpoints, node } = context
-  const isEarlier = !checksSince(named ?? endpoints.of(node).nodeId)
-  const isLate = isOverdue(submission, context.now())
-  const nodeId = isEarlier && isLate ? await requireAllBlocks(context, named) : named
-  const { json, ids, calls } = submission.content()
-  const now = { since: endpoints.since.height, atMs: context.now() }
-  submission.copyCount += 1
-  for (const call of calls) call.noteAttempt(now)
-  const firsts = [...calls.map(({ first }) => first.since), submission.since ?? Infinity]
-  const lowest = firsts.reduce((a, b) => Math.min(a, b))
-  const since = Math.max(1, lowest)
-  // A client that has heard no node yet knows no height.
-  const hasSince = checksSince(nodeId ?? endpoints.of(node).nodeId) && (lowest > 0 || isLate)
-  const path = pathOf(submission, hasSince ? since : undefined)
+  const endpoint = endpoints.of(node)
+  const isEarlier = !checksSince(target.nodeId ?? endpoint.nodeId)
+  const isOld = isEarlier && mayBePruned(oldestOf(submission.content().owners), context.now())
+  const nodeId = (isOld ? await requireAllBlocks(context, target.nodeId) : undefined) ?? target.nodeId
+  const content = submission.content()
+  const { json, ids, calls, owners } = content
+  const earlier = oldestOf(owners)
+  const copy = unansweredCopy(target.height, context.now())
+  const hasSince = checksSince(nodeId ?? endpoint.nodeId) || endpoint.isReleaseUnknown
+  const path = pathOf(
+    submission,
+    hasSince ? Math.min(sinceOf(earlier, context.now()), target.height ?? 1) : undefined,
+  )
+  let stored: Copy | undefined = copy
+  for (const { copies } of owners) copies.begin(copy)
   try {
-    const reply = await requestOnce(context, { path, json, nodeId: nodeId ?? named })
+    const reply = await requestOnce(context, { path, json, nodeId })
     // A receipt names its messages under a signature.
     if (!submission.withReceipt) requireIds(reply, ids)
-    endpoints.since.note(reply.minHeight)
-    return { json, ids, calls, reply, since: reply.minHeight ?? since }
+    endpoints.nextHeights.note(reply.nodeId, reply.minHeight)
+    stored = answeredCopy(acknowledgedHeight(context, reply))
+    return { ...content, reply, isRepeated: earlier.unansweredAtMs < Infinity }
   } catch (error) {
-    const isRefused = error instanceof ClientError && isCertainlyRefused(error)
-    if (isRefused) for (const call of calls) call.copyCount -= 1
-    noteFailure(calls, error)
-    if (isRefused || isNodeBusy(error)) submission.copyCount -= 1
-    if (isRefused && isEarlier) await requireFinalRefusal(context, error)
+    if (!(error instanceof ClientError)) throw error
+    if (error instanceof Busy && !error.isOfProxy) stored = answeredCopy(copy.height)
+    if (isCertainlyRefused(error)) stored = undefined
+    let start = 0
+    for (const call of calls) {
+      call.noteFailure(error, start)
+      start += call.ids.length
+    }
+    if (stored === undefined && isEarlier) await requireFinalRefusal(context, error)
     throw error
+  } finally {
+    for (const { copies } of owners) copies.end(copy, stored)
   }
 }
 
-/** Lets each call find out whether the error is about one of its messages. */
-function noteFailure(calls: readonly Call[], error: unknown): void {
-  if (!(error instanceof ClientError)) return
-  let start = 0
-  for (const call of calls) {
-    call.noteFailure(error, start)
-    start += call.ids.length
-  }
+/** The lowest block that can contain acknowledged messages. A lagging node of release 0.8.0 or earlier does not state it, so
+ *  its status counts instead. That needs an id which changes at a restart, or the status could be from before a restore. */
+function acknowledgedHeight({ endpoints }: OneNode, { nodeId, minHeight }: Reply): number {
+  const isStated = minHeight !== undefined || checksSince(nodeId)
+  return (isStated ? endpoints.nextHeights.statedBy(nodeId) : undefined) ?? 1
 }
 
 function pathOf({ isGroup, withReceipt }: Submission, since: number | undefined): string {
   const parts = [isGroup && 'group=true', withReceipt && 'receipt=true', since && `since=${since}`]
   const query = parts.filter(Boolean).join('&')
   return `/v1/messages${query && '?'}${query}`
-}
-
-function isNodeBusy(error: unknown): boolean {
-  return error instanceof Busy && !error.isOfProxy
-}
-
-function mayBeStored({ since, content }: Submission): boolean {
-  return since !== undefined || content().calls.some(({ copyCount }) => copyCount > 0)
-}
-
-/** Whether it is a resend, or an attempt was left unanswered a while ago. */
-function isOverdue({ since, content, copyCount: unanswered }: Submission, nowMs: number): boolean {
-  const isOld = ({ copyCount, first }: Call) => copyCount > 0 && nowMs - first.atMs > overdueMs
-  return since !== undefined || (unanswered > 0 && content().calls.some(isOld))
 }
 
 /** A cache or a proxy may repeat an earlier response, and store nothing. @throws ClientError */

@@ -2,10 +2,10 @@
 // node, until one has acknowledged it. No node is asked twice; the outbox decides whether another round follows.
 import type { MessageId } from '../../types/index.ts'
 import type { Attempts } from '../core/attempts.ts'
-import { Cancelled, ClientError, isInvalid } from '../core/errors.ts'
+import { Cancelled, ClientError, combined, isInvalid } from '../core/errors.ts'
 import type { CallContext, OneNode } from '../core/options.ts'
 import { unlessFrozen } from '../core/probes.ts'
-import { pause } from '../core/retries.ts'
+import { isDown, pause, pausedMs } from '../core/retries.ts'
 import { childOf } from '../core/signals.ts'
 import type { Destination } from './destination.ts'
 import type { Destinations } from './destinations.ts'
@@ -41,6 +41,8 @@ interface Plan<T> {
 export class WriteRound<T> {
   /** The errors of the nodes that have failed. */
   readonly errors: ClientError[] = []
+  /** Whether a call's deadline has shortened the wait for a busy node, which then deserves another round. */
+  isCutShort = false
   readonly #destinations: Destinations
   readonly #plan: Plan<T>
   readonly #accepted: Accepted<T>[] = []
@@ -54,7 +56,7 @@ export class WriteRound<T> {
     this.#plan = plan
   }
 
-  /** @throws the error that ended the round, or else the last node's. */
+  /** @throws the error that ended the round, or else one that stands for the errors of all nodes. */
   async run(call: CallContext): Promise<[Accepted<T>, ...Accepted<T>[]]> {
     const { endpoints } = call
     const { fanout, isSpread } = this.#plan
@@ -74,9 +76,11 @@ export class WriteRound<T> {
     copies?.abort()
     const { errors } = this
     const [first, ...others] = this.#accepted
-    if (first === undefined)
-      throw this.#fatal ?? errors.findLast(({ code }) => code !== 'other-chain') ?? errors[0]
-    return [first, ...others]
+    if (first !== undefined) return [first, ...others]
+    if (this.#fatal !== undefined) throw this.#fatal
+    // The call may now wait for a node that is down. Other namespaces, which the refusing node may accept, need not.
+    if (errors.some(isRefusal) && errors.some(isDown)) this.#plan.submission.onThrottled?.()
+    throw combined(mostInformative(errors), errors)
   }
 
   /** Takes untried nodes one after another. Rejects if it runs out of them before any has accepted. */
@@ -89,20 +93,37 @@ export class WriteRound<T> {
       this.#running.set(node, this.#destinations.of(node))
       // The last node is awaited even if it is frozen.
       const nodes = [node, ...context.nodes.filter((each) => !this.#tried.has(each))]
-      const deliver = () => unlessFrozen({ ...context, nodes }, node, (own) => this.#deliver(own))
+      const deliver = () =>
+        unlessFrozen({ ...context, nodes, busyTimeoutMs: this.#busyTimeoutMs(context) }, node, (own) =>
+          this.#deliver(own),
+        )
       try {
         this.#accepted.push(await endpoints.inTurn(node, context.signal, deliver))
       } catch (error) {
+        const isWaitingForNode = context.nodes.length > 1 && pausedMs(context, node) > 0
         const isOfNode = error instanceof ClientError && !(error instanceof Cancelled) && !isInvalid(error)
         if (isOfNode) this.errors.push(this.#plan.attempts.add(error))
         else this.#fatal ??= error
-        if (isOfNode || (error instanceof Cancelled && endpoints.of(node).isSuspect))
+        // A program whose calls are all aborted early must get past a frozen or busy node too.
+        if (isOfNode || (error instanceof Cancelled && (endpoints.of(node).isSuspect || isWaitingForNode)))
           this.#destinations.demote(node, this.#running.get(node))
       } finally {
         this.#running.delete(node)
       }
     }
     if (this.#accepted.length === 0) throw this.#fatal
+  }
+
+  /** A busy node gets at most half of the time until the next deadline of a call, so that the other nodes have a turn. */
+  #busyTimeoutMs({ nodes, now, busyTimeoutMs }: CallContext): number {
+    if (nodes.length === 1) return busyTimeoutMs
+    let limitMs = busyTimeoutMs
+    for (const { options } of this.#plan.submission.content().calls) {
+      const leftMs = (options.deadline ?? Infinity) - now()
+      if (leftMs > 0) limitMs = Math.min(limitMs, leftMs / 2)
+    }
+    this.isCutShort ||= limitMs < busyTimeoutMs
+    return limitMs
   }
 
   #deliver(context: OneNode): Promise<Accepted<T>> {
@@ -113,8 +134,21 @@ export class WriteRound<T> {
       return {
         ...acknowledgement,
         destination,
-        answer: read(acknowledgement, submission.copyCount > 1 || fanout > 1),
+        answer: read(acknowledgement, acknowledgement.isRepeated || fanout > 1),
       }
     })
   }
+}
+
+function isRefusal({ code }: ClientError): boolean {
+  return code === 'refused'
+}
+
+/** The error to show for a round. That a node is down explains least, because it says nothing about the request. */
+function mostInformative(errors: readonly ClientError[]): ClientError {
+  const rankOf = (error: ClientError) => {
+    if (isDown(error)) return error.status === 503 ? 1 : 0
+    return error.code === 'other-chain' ? 2 : isRefusal(error) ? 4 : 3
+  }
+  return errors.reduce((best, error) => (rankOf(error) >= rankOf(best) ? error : best))
 }

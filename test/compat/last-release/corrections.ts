@@ -12,4 +12,30 @@ export interface Correction {
   readonly isEndless?: true
 }
 
-export const corrections: readonly Correction[] = []
+export const corrections: readonly Correction[] = [
+  ...inEachClient({
+    title: 'a refusal is reported without waiting for another node that is down',
+    because: 'A node that denied the request ended the wait for another that was only restarting.',
+    isEndless: true,
+  }),
+  ...[
+    'a node that is not ready does not lower the client',
+    'a client that has been idle learns the height before it sends',
+  ].flatMap((title) =>
+    inEachClient({
+      title,
+      because:
+        '`since` was above the next height of the node that got the messages, so a resend could double them.',
+    }),
+  ),
+]
+
+/** A conformance case is one test for each client. */
+function inEachClient({ title, ...rest }: Omit<Correction, 'file'>): Correction[] {
+  const file = 'test/full/cpu/conformance.test.ts'
+  return ['TypeScript', 'Python Client', 'Python AsyncClient'].map((client) => ({
+    file,
+    title: `${client}: ${title}`,
+    ...rest,
+  }))
+}

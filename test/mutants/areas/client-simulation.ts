@@ -77,9 +77,9 @@ export default [
   {
     name: 'other-chain-hides-a-failure',
     patch: {
-      file: 'client/writing/outbox.ts',
-      from: 'if (cause !== undefined) workAround',
-      to: 'if (false) workAround',
+      file: 'client/core/attempts.ts',
+      from: 'thrown instanceof ClientError && thrown.node === node && thrown.code === code',
+      to: 'thrown instanceof ClientError',
     },
     killedBy: 'a simulated send that throws other-chain reports the failure',
   },

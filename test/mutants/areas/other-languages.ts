@@ -17,12 +17,12 @@ export default [
   },
   {
     name: 'python-ignores-load-balancer',
-    patch: { file: destination, from: 'query, listed, self.identity,', to: 'query, listed, None,' },
+    patch: { file: destination, from: 'messages)), self.identity,', to: 'messages)), None,' },
     killedBy: 'a node that replaces another behind a load balancer first gets what is not final',
   },
   {
     name: 'python-resend-hides-its-age',
-    patch: { file: destination, from: "query['since'] = str(since)", to: 'pass' },
+    patch: { file: destination, from: "query['since'] = str(min(since, self.height))", to: 'pass' },
     killedBy: 'a request whose response was lost an era ago fails its call',
   },
   {

@@ -43,7 +43,7 @@ export default [
   },
   {
     name: 'lost-response-repeated-eras-later',
-    patch: { file: 'client/writing/submission.ts', from: 'hasSince ? since', to: 'false ? since' },
+    patch: { file: 'client/writing/submission.ts', from: 'hasSince ? Math', to: 'false ? Math' },
     killedBy: 'a request whose response was lost an era ago',
   },
 ] satisfies Mutant[]

@@ -79,14 +79,14 @@ export default [
     name: 'refusal-fails-all-sharers',
     patch: {
       file: 'client/writing/producer.ts',
-      from: 'calls.length > 1 && (isRefusal(error) || ',
-      to: 'calls.length > 1 && (',
+      from: 'isRefusal(each) || ',
+      to: '',
     },
     killedBy: 'an invalid or forbidden message fails only its own call',
   },
   {
     name: 'quota-fails-all-sharers',
-    patch: { file: 'client/writing/producer.ts', from: ' || error instanceof OverQuota', to: '' },
+    patch: { file: 'client/writing/producer.ts', from: ' || each instanceof OverQuota', to: '' },
     killedBy: 'calls that the quota covers are accepted',
   },
   {
