@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { delivers } from '../../support/client-simulation/delivery/scripted.ts'
+import { runWithFurtherNode } from '../../support/client-simulation/further-node.ts'
 import { generateScenario } from '../../support/client-simulation/generate.ts'
 import { run } from '../../support/client-simulation/run.ts'
 import { passes, send } from '../../support/client-simulation/scripted.ts'
@@ -11,6 +12,17 @@ import { testSeed } from '../../support/seed.ts'
 test('a simulated client keeps every rule under random faults', async () => {
   for (let seed = testSeed; seed < testSeed + (isLong ? 1_000 : 24); seed++) {
     const { violation } = await run(generateScenario(seed))
+    assert.equal(
+      violation,
+      undefined,
+      `${violation?.text}\nnpm run simulate:client -- --seed ${seed} --trace`,
+    )
+  }
+})
+
+test('a further node never makes a simulated call fail', async () => {
+  for (let seed = testSeed; seed < testSeed + (isLong ? 400 : 12); seed++) {
+    const { violation } = await runWithFurtherNode(seed)
     assert.equal(
       violation,
       undefined,

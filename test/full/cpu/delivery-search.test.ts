@@ -148,6 +148,22 @@ test('a simulated resend to a restored sole validator does not double what was f
   assert.deepEqual([counts.restores, counts['state syncs']], [1, 1])
 })
 
+test('a simulated message that a follower takes after a rollback, before its validator is back, is final once', async () => {
+  const counts = await delivers({
+    chain: { followers: 1, pruningNodes: [0] },
+    balancer: { nodes: [0, 1], balancing: 'round-robin' },
+    // The new chain prunes the payment's block before it reaches the height of the abandoned one.
+    traffic: [...growth(110), { atMs: 40_000, blocks: 100, everyMs: 100 }],
+    rollback: { backupAtMs: 2_500, atMs: 15_000, downMs: [4_000, 500] },
+    faults: [fault('crash', 1, 52_000, 58_000)],
+    application: {
+      addresses: ['node1', 'node0'],
+      steps: [send(14_000, 'first', { isFinalAwaited: true }), send(17_000, 'payment'), send(53_000, 'next')],
+    },
+  })
+  assert.deepEqual([counts.rollbacks, counts['reported ids']], [1, 1])
+})
+
 test('a simulated pruning node that is restored, and knows that it is behind, acknowledges nothing', async () => {
   const counts = await delivers({
     chain: { followers: 1, pruningNodes: [0, 1], retention: [{ node: 1, ms: 3_600_000 }] },

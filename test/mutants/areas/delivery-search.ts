@@ -39,4 +39,31 @@ export default [
     patch: { file: 'node/status/write-ports.ts', from: 'usesStateSync && !isNearTip()', to: 'false' },
     killedBy: 'a node that may skip blocks acknowledges only near the tip',
   },
+  {
+    name: 'since-keeps-an-abandoned-height',
+    patch: {
+      file: 'client/core/next-heights.ts',
+      from: 'if (isValid) this.#latest = height',
+      to: 'this.#latest = height = Math.max(height || 1, this.#latest ?? 1)',
+    },
+    killedBy: 'a simulated message that a follower takes after a rollback',
+  },
+  {
+    name: 'since-may-be-a-time',
+    patch: {
+      file: 'api/routes/messages.ts',
+      from: '!looksLikeUnixTime(Number(text), ports.bestKnownHeight(), Date.now())',
+      to: 'true',
+    },
+    killedBy: 'a resend whose since is a Unix time is refused',
+  },
+  {
+    name: 'last-failure-decides-a-retry',
+    patch: {
+      file: 'client/core/retries.ts',
+      from: 'const all = failuresOf(result)',
+      to: 'const all = [result]',
+    },
+    killedBy: 'a client outlasts a restart of its node, although a further node',
+  },
 ] satisfies Mutant[]

@@ -56,6 +56,8 @@ export class Chain {
   readonly links: Links
   readonly conditions: NetworkConditions
   readonly log: Entry[] = []
+  /** The messages of the blocks that a rollback has abandoned, and the time of that rollback. */
+  abandoned = { entries: [] as Entry[], atMs: -Infinity }
   /** The texts of all messages that a node may have stored. */
   readonly stored = new Set<string>()
   readonly resets: Reset[] = []
@@ -166,6 +168,22 @@ export class Chain {
     await change()
     this.#held.delete(node)
     node.start()
+  }
+
+  /** Whether an operator is working on any node's home. */
+  get isBeingRepaired(): boolean {
+    return this.#held.size > 0
+  }
+
+  /** Abandons the blocks above a height. Call it while all nodes are down.
+   *  @returns the nodes that may have one of those blocks. */
+  rollBack(height: number): SimulatedNode[] {
+    const kept = this.log.filter((entry) => entry.height <= height)
+    this.abandoned = { entries: this.log.splice(kept.length), atMs: this.#context.clock.nowMs }
+    for (const each of this.#blockIds.keys()) if (each > height) this.#blockIds.delete(each)
+    this.#height = height
+    // A node may have written one more block than it has announced.
+    return this.nodes.filter(({ number }) => (this.#tips.get(number) ?? 0) >= height)
   }
 
   noteReset(node: number, cause: Reset['cause']): void {

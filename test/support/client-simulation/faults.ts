@@ -127,6 +127,10 @@ const addressFaults: Record<AddressFault, (address: Address, tools: Tools) => He
   },
   'rate-limited': (address, tools) => refuse(429, 'rate-limited', tools.random)(address, tools),
   'not-ready': (address, tools) => refuse(503, 'not-ready', tools.random)(address, tools),
+  denied: (address) => interfere(address, problem(403, 'forbidden')),
+  'internal-error': (address) => interfere(address, problem(500, 'internal')),
+  'proxy-413': (address) =>
+    interfere(address, (request, receiver, pass) => (request.body ? respond(receiver, 413) : pass(receiver))),
   'proxy-502': (address) => interfere(address, (_, receiver) => respond(receiver, 502)),
   'proxy-503': sometimes((_, receiver) => respond(receiver, 503)),
   redirect: (address, { scenario, random }) => {
@@ -172,7 +176,12 @@ function sometimes(interference: Interference): (address: Address, tools: Tools)
 }
 
 function refuse(status: number, code: string, random: Random): (address: Address, tools: Tools) => Heal {
-  const headers = { 'content-type': 'application/problem+json', 'retry-after': String(random.between(1, 4)) }
+  return sometimes(problem(status, code, { 'retry-after': String(random.between(1, 4)) }))
+}
+
+/** Responds with a node's problem document. */
+function problem(status: number, code: string, headers = {}): Interference {
   const body = JSON.stringify({ type: `urn:diseq:problem:${code}`, status, detail: code })
-  return sometimes((_, receiver) => respond(receiver, status, headers, body))
+  return (_, receiver) =>
+    respond(receiver, status, { 'content-type': 'application/problem+json', ...headers }, body)
 }

@@ -1,6 +1,7 @@
 // `npm run simulate:client -- --seed 1 --count 100`, or `-- --seed 7 --trace`.
 import { inspect } from 'node:util'
 import { readArguments } from './arguments.ts'
+import { runWithFurtherNode } from './further-node.ts'
 import { generateScenario } from './generate.ts'
 import { run } from './run.ts'
 
@@ -14,10 +15,11 @@ for (const seed of seeds) {
   const report = await run(scenario, options)
   totals.acknowledged += report.acknowledged
   totals.requests += report.requests
-  if (report.violation === undefined) recoveriesMs.push(report.recoveryMs)
+  const violation = report.violation ?? (await runWithFurtherNode(seed, options)).violation
+  if (violation === undefined) recoveriesMs.push(report.recoveryMs)
   else {
     totals.violations += 1
-    console.log(`seed ${seed}: ${report.violation.check}: ${report.violation.text}`)
+    console.log(`seed ${seed}: ${violation.check}: ${violation.text}`)
   }
 }
 recoveriesMs.sort((a, b) => a - b)

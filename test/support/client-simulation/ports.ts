@@ -52,7 +52,13 @@ export function portsOf(chain: Chain, node: SimulatedNode, peerId: PeerId): ApiP
     namespaces,
     proofs,
     poolMaxBytes: 64 * 1024 * 1024,
-    network: { peerId, peers, permissions: () => undefined, access: { isDenied: () => false } },
+    network: {
+      peerId,
+      peers,
+      permissions: () => undefined,
+      refusers: () => [],
+      access: { isDenied: () => false },
+    },
     statusOf: (peer: PeerId) => replica.statusOf(peer),
     presence: new Presence({
       connected: () =>

@@ -3,7 +3,7 @@
 import { checkFailover, checkOrder, checkPositions, checkStored } from './checks.ts'
 import { runAs } from './clock.ts'
 import { scheduleFaults } from './faults.ts'
-import type { Context } from './history.ts'
+import type { Context, Failure } from './history.ts'
 import { Reader } from './reader.ts'
 import type { Scenario } from './scenario.ts'
 import { type RunOptions, Simulation, type Violation } from './simulation.ts'
@@ -13,6 +13,8 @@ import { Writer } from './writer.ts'
 export interface Report {
   /** The first rule that was broken. */
   readonly violation: Violation | undefined
+  /** The calls that have failed for another reason than their deadline or signal. */
+  readonly failures: readonly Failure[]
   readonly acknowledged: number
   readonly requests: number
   /** From the end of the faults until every call had ended and every reader had caught up. */
@@ -38,7 +40,8 @@ export async function run(scenario: Scenario, options: RunOptions = {}): Promise
   })
   const acknowledged = writer.sent.filter(({ isAcknowledged }) => isAcknowledged)
   const requests = programs.reduce((sum, { network }) => sum + network.requestCount, 0)
-  return { violation, acknowledged: acknowledged.length, requests, recoveryMs }
+  const failures = [...writer.failures, ...reader.failures]
+  return { violation, failures, acknowledged: acknowledged.length, requests, recoveryMs }
 }
 
 interface Cast {

@@ -40,6 +40,16 @@ const checks: Record<string, Check> = {
   group,
 }
 
+/** The promises that hold even for messages whose outcome a rollback has undone. */
+const checksAfterRollback: readonly Check[] = [once, retry, position, group]
+
+/** Whether a rollback has abandoned a block with one of the messages, or the height from which their expiry was counted. What
+ *  the application was told about them until then need not be true of the new chain. */
+export function isUndone({ messages, sentAtMs, expiresAt }: Parcel, { abandoned }: Chain): boolean {
+  const wasFinal = abandoned.entries.some((entry) => messages.some(({ text }) => text === entry.text))
+  return wasFinal || (sentAtMs <= abandoned.atMs && expiresAt < Infinity)
+}
+
 export function checkApplication(application: Application, chain: Chain, witness: Witness): void {
   const fates = [...application.parcels.values()].flatMap((parcel) =>
     parcel.messages.map(({ id, text }, at) => ({
@@ -51,6 +61,7 @@ export function checkApplication(application: Application, chain: Chain, witness
   )
   for (const [name, check] of Object.entries(checks))
     for (const fate of fates) {
+      if (isUndone(fate.parcel, chain) && !checksAfterRollback.includes(check)) continue
       const problem = check(fate, { application, chain, witness, fates })
       if (problem === undefined) continue
       const blocks = fate.copies.map(({ height }) => `block ${height}`).join(' and ') || 'no block'
@@ -71,13 +82,14 @@ function retry({ copies: [first, second], posts }: Fate, { chain }: Evidence): s
   return posts.some(lacksBlock) ? undefined : 'but no node that got it had pruned or skipped the first'
 }
 
-function position({ parcel, at, copies }: Fate): string | undefined {
+function position({ parcel, at, text, copies }: Fate, { chain }: Evidence): string | undefined {
+  const everFinal = [...copies, ...chain.abandoned.entries.filter((entry) => entry.text === text)]
   const wrong = parcel.outcomes
     .map(({ states }) => states[at])
     .find(
       (told) =>
         told?.state === 'final' &&
-        !copies.some(({ height, index }) => height === told.height && index === told.index),
+        !everFinal.some(({ height, index }) => height === told.height && index === told.index),
     )
   return wrong && `but was reported at ${wrong.height}/${wrong.index}`
 }
@@ -113,9 +125,13 @@ function refusal({ parcel, at, posts }: Fate, { chain }: Evidence): string | und
 }
 
 /** A node that knows it is behind cannot say that the chain lacks a message. Nor can one without validators end a wait. */
-function absence({ id, parcel, at, copies: [first] }: Fate, { witness }: Evidence): string | undefined {
+function absence(
+  { id, parcel, at, copies: [first] }: Fate,
+  { chain, witness }: Evidence,
+): string | undefined {
   if (first === undefined) return undefined
   const wrong = parcel.outcomes
+    .filter(({ start }) => start.atMs > chain.abandoned.atMs)
     .filter(({ kind, index, start }) => kind !== 'send' && index === at && start.height >= first.height)
     .filter(({ states, error }) =>
       error === undefined ? states[at] === undefined : error.code === 'refused',

@@ -7,6 +7,7 @@ import type { Context } from '../history.ts'
 import type { AddressName } from '../scenario.ts'
 import type { World } from '../world.ts'
 import type { Application } from './application.ts'
+import { isUndone } from './checks.ts'
 import type { DeliveryScenario } from './scenario.ts'
 
 interface Run {
@@ -77,7 +78,8 @@ async function sendLast(application: Application, { world }: Run): Promise<void>
 
 /** An application that waits for an acknowledged message learns that it is final or has expired, or gets a report of it. */
 async function awaitMissing(application: Application, { world: { chain } }: Run): Promise<void> {
-  for (const { name, messages, acknowledgedAtMs, expiresAt } of [...application.parcels.values()])
+  const parcels = [...application.parcels.values()].filter((parcel) => !isUndone(parcel, chain))
+  for (const { name, messages, acknowledgedAtMs, expiresAt } of parcels)
     for (const [index, { id, text }] of acknowledgedAtMs === undefined ? [] : messages.entries()) {
       const isMissing = () =>
         chain.height < expiresAt &&

@@ -10,6 +10,7 @@ import {
   type DeliveryScenario,
   type Loss,
   plainWorld,
+  type Rollback,
   type Step,
   type Traffic,
   type WrongClock,
@@ -41,11 +42,14 @@ export function generateDelivery(seed: number): DeliveryScenario {
   const isRequested = hasEras && random.chance(0.2)
   // Only an era above `eraLeadBlocks` leaves a node with ids whose blocks it has pruned.
   const eraBlocks = random.chance(0.03) ? eraLeadBlocks + 8 : random.pick([8, 8, 8, 16])
-  const { traffic, ...timeline } = timelineOf(eraBlocks, random)
+  const isRolledBack = validators === 1 && hasEras && !isRequested && random.chance(0.3)
+  const prelude = isRolledBack ? rollbackOf(nodes, eraBlocks, random) : undefined
+  const { traffic, ...timeline } = timelineOf(eraBlocks, prelude, random)
   const addresses: AddressName[] = [...nodes.map((node) => `node${node}` as const), 'balancer']
   const frame = { random, ...timeline, eraBlocks, addresses }
+  // The backup of a loss could have abandoned blocks, which the manual says to delete.
   const losses = nodes
-    .filter((node) => random.chance(node === 0 ? 0.45 : 0.3))
+    .filter((node) => !isRolledBack && random.chance(node === 0 ? 0.45 : 0.3))
     .map((node) => lossOf(node, frame))
   const outages = nodes.flatMap((node) =>
     // The only validator is usually spared, so that the chain moves.
@@ -61,11 +65,12 @@ export function generateDelivery(seed: number): DeliveryScenario {
     })),
   ]
   const pruningShare = hasEras ? random.pick([0.5, 1, 1]) : 0
-  const pruningNodes = nodes.filter(() => random.chance(pruningShare))
+  // Only a follower that keeps every block takes messages before it has found its peers.
+  const pruningNodes = nodes.filter((node) => random.chance(isRolledBack && node > 0 ? 0.25 : pruningShare))
   const retention = pruningNodes
     .filter(() => random.chance(0.3))
     .map((node) => ({ node, ms: random.pick([1_000, 3_600_000]) }))
-  const setChanges = random.chance(0.15) ? [setChangeOf(nodes, validators, frame)] : []
+  const setChanges = !isRolledBack && random.chance(0.15) ? [setChangeOf(nodes, validators, frame)] : []
   // A change request needs clocks that agree within an hour (protocol S5).
   const offsetsMs = [8_000, 600_000, setChanges.length > 0 ? 600_000 : 86_400_000]
   return {
@@ -86,6 +91,7 @@ export function generateDelivery(seed: number): DeliveryScenario {
     faults: faults.sort((a, b) => a.atMs - b.atMs),
     traffic,
     losses,
+    rollback: prelude?.rollback,
     clocks: nodes.filter(() => random.chance(0.4)).map((node) => clockOf(node, offsetsMs, frame)),
     temper: random.pick(['literal', 'careful', 'careful', 'hasty'] as const),
     lastCut: random.chance(0.4)
@@ -94,7 +100,9 @@ export function generateDelivery(seed: number): DeliveryScenario {
           kind: random.pick(['partition', 'silent-partition'] as const),
         }
       : undefined,
-    applications: [...'klmnopqrst'].slice(0, applications).map((name) => applicationOf(name, frame)),
+    applications: [...'klmnopqrst']
+      .slice(0, isRolledBack ? 10 : applications)
+      .map((name) => applicationOf(name, frame)),
   }
 }
 
@@ -107,9 +115,37 @@ function shapeOf(random: Random) {
   return { validators: 1, followers: random.pick([1, 1, 2]), faultModel, applications: 4 }
 }
 
+/** The start of a timeline. */
+interface Prelude {
+  readonly rollback: Rollback
+  readonly traffic: readonly Traffic[]
+  readonly momentsMs: readonly number[]
+}
+
+/** A restored sole validator signs again this long after its start. */
+const recoveryMs = 17_000
+
+/** The chain grows after a backup, and is then rolled back to it. The nodes start again in a random order, and each start is a
+ *  moment, so that clients meet a node before its peers are back. */
+function rollbackOf(nodes: readonly number[], eraBlocks: number, random: Random): Prelude {
+  const traffic = { atMs: 3 * startMs, blocks: random.pick([0.5, 2, 4, 6]) * eraBlocks, everyMs: 120 }
+  const grownMs = traffic.atMs + traffic.blocks * traffic.everyMs
+  const backupAtMs = random.chance(0.7) ? traffic.atMs : random.between(traffic.atMs, grownMs)
+  const atMs = grownMs + random.pick([500, 2_500])
+  const gapMs = random.pick([500, 3_000, 3_000])
+  const downMs = random.shuffle(nodes).map((turn) => 500 + turn * gapMs)
+  const startsMs = downMs.map((ms) => atMs + ms + 1_000).sort((a, b) => a - b)
+  return {
+    rollback: { backupAtMs, atMs, downMs },
+    traffic: [traffic],
+    momentsMs: [grownMs, ...startsMs, Math.max(...startsMs) + recoveryMs],
+  }
+}
+
 /** Between two moments the chain is idle, or grows by part of an era, by more than one, or by all that a node keeps. */
 function timelineOf(
   eraBlocks: number,
+  prelude: Prelude | undefined,
   random: Random,
 ): Pick<Frame, 'momentsMs' | 'longestMs'> & { traffic: Traffic[] } {
   const others = Array.from(
@@ -120,18 +156,20 @@ function timelineOf(
   // At the slow pace, the blocks that a node keeps last as long as the shortest real era. The fast one is cheaper, and
   // breaks any rule that takes a short time for few blocks.
   const everyMs = random.pick([120, 120, 120, 650])
-  const traffic: Traffic[] = []
-  let atMs = 3 * startMs
-  const momentsMs = [atMs]
+  const traffic = [...(prelude?.traffic ?? [])]
+  const momentsMs = [...(prelude?.momentsMs ?? [3 * startMs])]
+  let atMs = Math.max(...momentsMs)
+  let longestMs: Frame['longestMs'] = [0, 0]
   for (const blocks of random.shuffle([longest, ...others])) {
+    const beforeMs = atMs
     // What is sent at a moment is mostly final before the many blocks start.
     atMs += random.pick(blocks === longest ? [0, 2_500, 8_000] : [0, 0, 6_000])
     traffic.push({ atMs, blocks, everyMs })
     atMs += blocks === 0 ? random.pick([1_000, 1_000, 8_000, 8_000, 45_000]) : blocks * everyMs
     momentsMs.push(atMs)
+    if (blocks === longest) longestMs = [beforeMs, atMs]
   }
-  const at = traffic.findIndex(({ blocks }) => blocks === longest)
-  return { traffic, momentsMs, longestMs: [momentsMs[at] ?? 0, momentsMs[at + 1] ?? 0] }
+  return { traffic, momentsMs, longestMs }
 }
 
 /** The backup is usually old, and the outage short. */

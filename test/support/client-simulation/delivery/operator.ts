@@ -14,7 +14,7 @@ import {
   keysOnly,
   restore,
 } from './homes.ts'
-import type { DeliveryScenario, Loss } from './scenario.ts'
+import type { DeliveryScenario, Loss, Rollback } from './scenario.ts'
 
 const lookMs = 2_000
 /** How long a careful operator watches a restored validator that gets no blocks. */
@@ -23,7 +23,7 @@ const patienceMs = 4_000
 const lastResortMs = 30_000
 
 export class Operator {
-  readonly counts = { restores: 0, overrides: 0 }
+  readonly counts = { restores: 0, rollbacks: 0, overrides: 0 }
   readonly #scenario: DeliveryScenario
   readonly #chain: Chain
   readonly #hosts: readonly Host[]
@@ -44,6 +44,7 @@ export class Operator {
 
   start(): void {
     for (const loss of this.#scenario.losses) this.#schedule(loss)
+    if (this.#scenario.rollback !== undefined) void this.#rollBack(this.#scenario.rollback)
     setInterval(() => {
       for (const host of this.#hosts) this.#look(host)
     }, lookMs)
@@ -63,6 +64,31 @@ export class Operator {
       node.crash({ losesPower: true })
     })
     clock.at(atMs + forMs, () => this.#chain.restart(node, () => this.#replace(node, backup)))
+  }
+
+  /** "No other node has the blocks" in the manual. */
+  async #rollBack({ backupAtMs, atMs, downMs }: Rollback): Promise<void> {
+    const [chain, { clock, trace }] = [this.#chain, this.#context]
+    const validator = chain.nodes[0] as SimulatedNode
+    await clock.sleep(backupAtMs - clock.nowMs)
+    const backup = validator.replica === undefined ? keysOnly : await backUp(validator)
+    await clock.sleep(atMs - clock.nowMs)
+    while (chain.isBeingRepaired) await clock.sleep(100)
+    const height = backup.checkpoint?.height ?? 0
+    trace('OPERATOR', `rolls the chain back from block ${chain.height} to block ${height}`)
+    this.counts.rollbacks += 1
+    for (const node of chain.nodes) node.crash({ losesPower: false })
+    const ahead = chain.rollBack(height)
+    for (const node of chain.nodes)
+      void chain.restart(node, async () => {
+        if (node === validator || ahead.includes(node)) {
+          chain.noteReset(node.number, node === validator ? 'restore' : 'lost disk')
+          node.history.checkpoint = undefined
+          deleteDatabase(node)
+        }
+        if (node === validator) await restore(node, backup).then(() => node.resume({ isDecided: true }))
+        await clock.sleep(downMs[node.number] ?? 0)
+      })
   }
 
   /** The disk survives if the manual promises nothing without it: no other node has the last block, or another validator

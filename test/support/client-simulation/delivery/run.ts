@@ -20,6 +20,7 @@ export interface DeliveryReport {
       | 'blocks'
       | 'state syncs'
       | 'restores'
+      | 'rollbacks'
       | 'overrides'
       | 'acknowledged messages'
       | 'reported ids'
@@ -83,8 +84,9 @@ function scheduleClock(
 }
 
 /** A clock may stay wrong. */
-function endOf({ faults, losses, traffic, applications }: DeliveryScenario): number {
+function endOf({ faults, losses, rollback, traffic, applications }: DeliveryScenario): number {
   return Math.max(
+    rollback === undefined ? 0 : rollback.atMs + Math.max(...rollback.downMs),
     ...[...faults, ...losses].map(({ atMs, forMs }) => atMs + forMs),
     ...traffic.map(({ atMs, blocks, everyMs }) => atMs + blocks * everyMs),
     ...applications.flatMap(({ steps }) => steps.map(({ atMs }) => atMs)),

@@ -38,6 +38,15 @@ export interface Loss {
   readonly backupAtMs?: number
 }
 
+/** The sole validator is restored from the backup of `backupAtMs`, and the operators abandon all later blocks. They stop every
+ *  node at `atMs`, and delete the database of each follower that has such a block. */
+export interface Rollback {
+  readonly backupAtMs: number
+  readonly atMs: number
+  /** How long each node stays down, so that they can start in any order. */
+  readonly downMs: readonly number[]
+}
+
 /** A node's wall clock is wrong for `forMs`. */
 export interface WrongClock {
   readonly node: number
@@ -53,6 +62,7 @@ export type Temper = 'literal' | 'careful' | 'hasty'
 export interface DeliveryScenario extends WorldPlan {
   readonly traffic: readonly Traffic[]
   readonly losses: readonly Loss[]
+  readonly rollback?: Rollback | undefined
   readonly clocks: readonly WrongClock[]
   readonly temper: Temper
   /** After all other faults, this node stays cut off until each application has had one more message finalized. */
