@@ -32,7 +32,7 @@ export function registerProbes(scope: FastifyInstance, { ports }: ApiContext): v
   scope.get('/health/ready', { schema: ready, config }, (_request, reply) => {
     const readiness = ports.readiness()
     if (!readiness.isReady) throw new ApiError('not-ready', readiness.reason)
-    const missed = ports.missedDuty?.()
+    const missed = ports.validatorNameProblem?.()
     if (missed !== undefined) throw new ApiError('not-ready', missed)
     return sendJson(reply, '{"status":"ready"}')
   })

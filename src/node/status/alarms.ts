@@ -1,7 +1,9 @@
 // The alarms in docs/run/monitoring.md that can be evaluated from a snapshot of a running node. Those that need time series
 // exist only as Prometheus rules. The remedies match that page, which a test verifies.
 import type { DelaysView, MemoryView, WarningView } from '../../api/index.ts'
-import { durationOf } from '../../codec/index.ts'
+import { type AttesterList, durationOf } from '../../codec/index.ts'
+import { indispensable } from '../../quorum/index.ts'
+import type { PeerId, Validator } from '../../types/index.ts'
 
 export interface Alarm {
   /** The name in docs/run/monitoring.md and config/prometheus/alerts.yml. */
@@ -91,11 +93,11 @@ const alarmOfWarning: Record<WarningView['code'], keyof typeof remedies | undefi
   'open-peer': 'DiseqPeerOpen',
   'reload-failed': 'DiseqReloadFailed',
   'restart-required': 'DiseqRestartRequired',
-  // A flag may override the file on purpose.
+  // No alarm, because a flag may override the file on purpose.
   'setting-ignored': undefined,
   'validator-without-accounts': 'DiseqValidatorOpen',
   'writes-not-accepted': 'DiseqWritesNotAccepted',
-  // It may be intended, as on a public network.
+  // No alarm, because this may be intended, as on a public network.
   'accounts-bypassed': undefined,
   // A customer may take days to switch to its new token. A leaked one is revoked at once, by `rotate --revoke`.
   'old-tokens-valid': undefined,
@@ -222,4 +224,24 @@ function slownessOf({ name, proposalMs, voteMs, turns, missedTurns }: SlowValida
   const [proposal, vote] = [proposalMs, voteMs].map((ms) => (ms === null ? 'unknown' : durationOf(ms)))
   const missed = missedTurns === 0 ? '' : `, missed turns ${missedTurns} of ${turns}`
   return `${name} is slow: proposal delay ${proposal}, vote delay ${vote}${missed}`
+}
+
+/** Describes an attester list that is weaker than the chain: after the loss of one validator, contracts could never be
+ *  updated again. Undefined if the list has spare power, or if every validator attests and so nothing can be done.
+ *  @param attests whether a node says that it attests; a validator stays listed after it turns that off. */
+export function attesterProblem(
+  { attesters, threshold }: Pick<AttesterList, 'attesters' | 'threshold'>,
+  validators: readonly Validator[],
+  attests: (peer: PeerId) => boolean | undefined,
+): string | undefined {
+  const signing = attesters.filter(({ validator }) => {
+    const current = validators[validator]
+    return current !== undefined && current.power > 0 && attests(current.peerId) !== false
+  })
+  const missing = validators.flatMap(({ name, power }, index) =>
+    power === 0 || signing.some(({ validator }) => validator === index) ? [] : name || `validator ${index}`,
+  )
+  const hasSpare = signing.length > 0 && indispensable(signing, threshold).length === 0
+  if (hasSpare || missing.length === 0) return undefined
+  return `the attester list has no spare power, so one lost validator can strand contracts; not attesting: ${missing.join(', ')}`
 }

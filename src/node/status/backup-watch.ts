@@ -4,9 +4,9 @@ import { type LastBackup, readLastBackup } from '../../home/backup/last-backup.t
 import { durationOf } from '../../util/duration-text.ts'
 
 const pollMs = 1_000
-/** Daily backups start up to 28 hours apart, and may take hours. */
+/** The age at which the last backup is overdue. Daily backups start up to 28 hours apart, and may take hours. */
 const overdueMs = 36 * 3_600_000
-/** Only the first backup of a large chain should take longer. */
+/** A backup that runs longer than this is reported. Only the first backup of a large chain should need that long. */
 const hungMs = 3 * 3_600_000
 const clockSlackMs = 3_600_000
 
@@ -18,7 +18,7 @@ export class BackupWatch {
     this.#home = home
   }
 
-  /** Returns the function that stops it. One read at a time, so that a stalled disk piles up none. */
+  /** Starts polling, and returns the function that stops it. Reads never overlap, so they cannot pile up on a stalled disk. */
   start(): () => void {
     let timer: NodeJS.Timeout | undefined
     let isStopped = false

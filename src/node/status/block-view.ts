@@ -7,9 +7,8 @@ import type { BlockId, Genesis, Height, MessageId } from '../../types/index.ts'
 import { type Pace, unpaced } from '../../util/steps.ts'
 import type { HeightLog } from './height-log.ts'
 import type { LostBlocks } from './lost-blocks.ts'
-import { namespacePorts } from './namespace-view.ts'
+import { namespacePorts, usagePorts } from './namespace-view.ts'
 import type { ProofMaker } from '../proofs/proof-maker.ts'
-import { usagePorts } from './usage-view.ts'
 
 interface BlockOptions {
   readonly genesis: Genesis

@@ -6,7 +6,8 @@ import type { Clock } from '../../replica/ports.ts'
 
 type Place = 'the database' | 'the signing record'
 
-/** A write of this age is a stall. That leaves a client two seconds to be at another node within five. */
+/** The disk counts as stalled when a write has taken this long. A client should fail over within five seconds, and this
+ *  leaves it two of them. */
 const stallMs = 3_000
 const tickMs = 250
 

@@ -10,12 +10,10 @@ import type {
 import type { Network } from '../../network/index.ts'
 import type { Replica } from '../../replica/index.ts'
 import type { ValidatorIndex } from '../../types/index.ts'
-import { type Alarm, alarmsOf } from './alarms.ts'
-import { attesterProblem } from './attester-spare.ts'
-import { awaitedOf } from './awaited.ts'
+import { type Alarm, alarmsOf, attesterProblem } from './alarms.ts'
+import { awaitedOf, healthOf } from './health.ts'
 import type { BackupWatch } from './backup-watch.ts'
 import type { Disks } from './disk-forecast.ts'
-import { healthOf } from './health.ts'
 import type { HeightLog } from './height-log.ts'
 import type { Presence } from './presence.ts'
 
@@ -105,7 +103,7 @@ export function alarmsAt(sources: HealthSources, findings: Findings): readonly A
   })
 }
 
-/** Only a node that attests keeps its lists current. */
+/** Checks the attester list, but only on a validator that attests, because other nodes do not keep that list current. */
 function attesterProblemAt({ replica, network }: HealthSources): string | undefined {
   const list = replica.attesting.lists.latest
   if (list === undefined || network.attests !== true || replica.validator === undefined) return undefined

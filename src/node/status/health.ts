@@ -2,7 +2,8 @@
 // explorer and the log all show this text.
 import type { HealthView, Readiness, WarningView } from '../../api/index.ts'
 import { durationOf } from '../../codec/index.ts'
-import type { Height } from '../../types/index.ts'
+import { type CoreState, leaderOf } from '../../consensus/index.ts'
+import type { Height, ValidatorIndex } from '../../types/index.ts'
 import type { Contact } from './presence.ts'
 
 export interface HealthFacts {
@@ -30,7 +31,7 @@ export interface HealthFacts {
     readonly contact?: Contact['kind']
   }[]
   readonly quorum: number
-  /** Whether they may all have been replaced without this node's knowledge, as after a restore. */
+  /** Whether the validators may all have been replaced without this node's knowledge, as after a restore. */
   readonly mayBeOutdated?: boolean
   /** Time to finality of recent blocks: milliseconds from the first commitment until the block is on disk. */
   readonly timesToFinal: readonly number[]
@@ -41,8 +42,9 @@ export interface HealthFacts {
   readonly awaited: string
 }
 
-/** Stall threshold. Blocks take less, even under load and after a failed view. */
-const standsStillAfterMs = 10_000
+/** The chain counts as stalled if pending messages get no block for this long. Blocks take less, even under load and after
+ *  a failed view. */
+const stalledAfterMs = 10_000
 
 export function healthOf(facts: HealthFacts): HealthView {
   const { state, sentence } = availabilityOf(facts)
@@ -90,13 +92,13 @@ function availabilityOf(facts: HealthFacts): HealthView {
   if (!readiness.isReady) return { state: 'behind', sentence: `This node is not ready: ${readiness.reason}.` }
   const missing = [
     ...(offline.length === 0 ? [] : [`${describeAbsent(offline)}.`]),
-    ...(silent.length === 0 ? [] : [silenceOf(silent)]),
+    ...(silent.length === 0 ? [] : [describeNotSigning(silent)]),
   ]
-  if (waitingMs > standsStillAfterMs) {
+  if (waitingMs > stalledAfterMs) {
     const since = `Stalled: messages are pending, but no block has been finalized for ${durationOf(waitingMs)}.`
     return { state: 'halted', sentence: [since, `Waiting for ${facts.awaited}.`, ...missing].join(' ') }
   }
-  const pace = paceOf(facts)
+  const pace = describeProgress(facts)
   // The synchronous model is safe only while the delay bound holds.
   if (facts.warnings.some(({ code }) => code === 'delays-above-bound')) {
     const late = "Delays exceed this network's bound; do not rely on new blocks until they recover."
@@ -126,9 +128,9 @@ function availabilityOf(facts: HealthFacts): HealthView {
   return { state: 'weak', sentence: [pace, ...missing, describeTolerance(validators, spare)].join(' ') }
 }
 
-function paceOf({ finalHeight, timesToFinal, lastBlockAgeMs, waitingMs }: HealthFacts): string {
+function describeProgress({ finalHeight, timesToFinal, lastBlockAgeMs, waitingMs }: HealthFacts): string {
   if (finalHeight === 0) return 'No blocks yet; the first message creates one.'
-  if (waitingMs === 0 && lastBlockAgeMs > standsStillAfterMs)
+  if (waitingMs === 0 && lastBlockAgeMs > stalledAfterMs)
     return `Idle. Last block ${durationOf(lastBlockAgeMs)} ago.`
   const sorted = [...timesToFinal].sort((a, b) => a - b)
   const median = sorted[Math.floor(sorted.length / 2)]
@@ -152,7 +154,7 @@ function describeOffline(offline: HealthFacts['validators']): string {
   return `${namesOf(offline)} are offline`
 }
 
-function silenceOf(silent: HealthFacts['validators']): string {
+function describeNotSigning(silent: HealthFacts['validators']): string {
   if (silent.some(({ contact = 'connected' }) => contact !== 'connected'))
     return `Signatures from ${namesOf(silent)} are missing.`
   const [are, their] = silent.length === 1 ? ['is', 'its'] : ['are', 'their']
@@ -170,7 +172,7 @@ function describeTolerance(validators: HealthFacts['validators'], spare: number)
   return count === 1 ? 'The chain tolerates 1 more failure.' : `The chain tolerates ${count} more failures.`
 }
 
-export function namesOf(validators: readonly { readonly name: string }[]): string {
+function namesOf(validators: readonly { readonly name: string }[]): string {
   const names = validators.slice(0, 3).map(({ name }) => name)
   if (validators.length > 3) return `${names.join(', ')} and ${validators.length - 3} more`
   return names.length < 2 ? names.join('') : `${names.slice(0, -1).join(', ')} and ${names.at(-1)}`
@@ -178,4 +180,47 @@ export function namesOf(validators: readonly { readonly name: string }[]): strin
 
 function powerOf(validators: readonly { readonly power: number }[]): number {
   return validators.reduce((sum, { power }) => sum + power, 0)
+}
+
+interface AwaitedFacts {
+  readonly core: Pick<CoreState, 'view' | 'views' | 'commitments' | 'finalization'> & {
+    readonly context: Pick<CoreState['context'], 'leaders'>
+  }
+  /** By index. */
+  readonly validators: readonly { readonly name: string; readonly power: number }[]
+  readonly quorum: number
+  /** Batches that this node is fetching. */
+  readonly wantedBatches: number
+}
+
+type Signers = Pick<ReadonlyMap<ValidatorIndex, unknown>, 'has'>
+
+/** Says what consensus at the current height is waiting for, as a phrase that follows "waiting for". */
+export function awaitedOf(facts: AwaitedFacts): string {
+  const { core, wantedBatches } = facts
+  const batches = `${wantedBatches} ${wantedBatches === 1 ? 'batch' : 'batches'} from peers`
+  if (core.finalization !== undefined)
+    return wantedBatches > 0 ? batches : 'the final block to be fetched and stored'
+  const step = awaitedStepOf(facts)
+  return wantedBatches > 0 ? `${step}, and for ${batches}` : step
+}
+
+function awaitedStepOf({ core, validators, quorum }: AwaitedFacts): string {
+  const missing = (what: string, signers: Signers): string | undefined => {
+    const absent = validators.filter(({ power }, index) => power > 0 && !signers.has(index))
+    const power = validators.reduce((sum, { power }, index) => sum + (signers.has(index) ? power : 0), 0)
+    return power < quorum ? `${what} from ${namesOf(absent)}` : undefined
+  }
+  const view = core.views.get(core.view)
+  const votes = (signers: Signers): string =>
+    `${missing('votes', signers) ?? 'a quorum of matching votes'} in view ${core.view}`
+  // A proposal carries its own commitments.
+  const commitments = view?.proposal === undefined ? missing('pool commitments', core.commitments) : undefined
+  if (commitments !== undefined) return commitments
+  if (view?.timedOut === true) return votes(view.nullifies)
+  if (view?.notarization !== undefined) return votes(view.finalizes)
+  if (view?.proposal !== undefined) return votes(view.notarizes)
+  const { leaders } = core.context
+  const leader = leaders.length === 0 ? undefined : validators[leaderOf(leaders, core.view)]
+  return `a proposal${leader === undefined ? '' : ` from ${leader.name}`} in view ${core.view}`
 }

@@ -1,7 +1,8 @@
-// Reports the height at which this node joins or leaves the validator set, and when an outgoing validator can be shut
-// down (protocol S12).
-import type { MembershipView } from '../../api/index.ts'
+// Reports on validator sets: the set at a height, the height at which this node joins or leaves, and when an outgoing
+// validator can be shut down (protocol S12).
+import type { MembershipView, ValidatorSetView } from '../../api/index.ts'
 import type { Replica } from '../../replica/index.ts'
+import type { ChainStore } from '../../storage/index.ts'
 import type { Height } from '../../types/index.ts'
 
 export interface MembershipSources {
@@ -47,4 +48,15 @@ function reasonOf({ from, power, needed, waiting, mayStop }: NonNullable<Replica
   if (waiting > 0)
     return `${left}; keep it running until the messages it accepted are final, and send new ones to other nodes`
   return `${left}, unless newer blocks change that; keep it running until it has caught up`
+}
+
+/** The validator set at a height, and from which height this node can verify that the set was in force. */
+export async function validatorSetView(
+  store: Pick<ChainStore, 'genesisSet' | 'readSets' | 'readServedSets'>,
+  height: Height,
+): Promise<ValidatorSetView> {
+  const served = (await store.readServedSets()).findLast(({ from }) => from <= height)
+  if (served === undefined) return { from: 1, verifiedFrom: 1, set: store.genesisSet }
+  const tied = (await store.readSets()).find(({ set }) => set.hash === served.set.hash)
+  return { ...served, verifiedFrom: tied?.from ?? null }
 }

@@ -1,5 +1,6 @@
-// Serves namespaces as logs for the API: positions come from the index, messages from their blocks.
-import type { LogMessage, LogQuery, NamespacePort } from '../../api/index.ts'
+// Implements the API's ports on the namespace index: namespaces as logs, and their usage. Positions come from the index,
+// messages from their blocks.
+import type { LogMessage, LogQuery, NamespacePort, UsagePort, UsageQuery } from '../../api/index.ts'
 import { messageIdOf } from '../../codec/index.ts'
 import { sha256 } from '../../crypto/native/index.ts'
 import {
@@ -7,10 +8,12 @@ import {
   comparePositions,
   corrupted,
   findPositions,
+  findUsage,
   lastPosition,
   listNamespaces,
   type MessagePosition,
   type NamespaceIndex,
+  sumOf,
 } from '../../storage/index.ts'
 import type { Height, TimeMs } from '../../types/index.ts'
 import { type Pace, unpaced } from '../../util/steps.ts'
@@ -98,7 +101,7 @@ async function messagesAt({ store }: Sources, positions: readonly MessagePositio
 }
 
 /** Binary search over the increasing block times. Includes the last pruned block, whose header is retained. */
-export async function heightAt({ store, tipHeight }: Sources, time: TimeMs): Promise<Height> {
+async function heightAt({ store, tipHeight }: Sources, time: TimeMs): Promise<Height> {
   let [low, high] = [Math.max(1, store.firstHeight - 1), tipHeight() + 1]
   while (low < high) {
     const middle = Math.floor((low + high) / 2)
@@ -107,4 +110,33 @@ export async function heightAt({ store, tipHeight }: Sources, time: TimeMs): Pro
     else high = middle
   }
   return low
+}
+
+/** Serves usage: turns a period into a range of blocks, and looks that up in the index. */
+export function usagePorts(sources: Sources): UsagePort {
+  const { index, tipHeight } = sources
+  return {
+    countedHeight: () => index.totalsHeight,
+    usage: (query, pace) =>
+      index.queryTotals(async (view) => {
+        const tip = tipHeight()
+        const { first, last } = await blocksOf({ ...sources, tipHeight: () => tip }, query)
+        // The block after the period counts too, because its time is what ends the period.
+        if (view.height < Math.min(tip, last + 1)) return undefined
+        const range = { from: Math.max(first, view.firstHeight), to: Math.min(last, tip) }
+        const { namespaces, next } = await findUsage(view, { ...query, ...range }, pace)
+        const gaps = { isPruned: first < view.firstHeight, isOpen: last > tip }
+        return { namespaces, total: sumOf(namespaces), next, ...range, ...gaps }
+      }),
+  }
+}
+
+/** The first and last block of a period. `last` is above the tip if later blocks may belong to it. */
+async function blocksOf(
+  sources: Sources,
+  { from = 1, to = Infinity, since, until }: UsageQuery,
+): Promise<{ first: Height; last: Height }> {
+  const start = since === undefined ? 1 : await heightAt(sources, since)
+  const end = until === undefined ? Infinity : await heightAt(sources, until)
+  return { first: Math.max(from, start), last: Math.min(to, end > sources.tipHeight() ? Infinity : end - 1) }
 }

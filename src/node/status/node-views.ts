@@ -27,11 +27,11 @@ import { type ApiViewOptions, apiView } from './api-view.ts'
 import { BackupWatch } from './backup-watch.ts'
 import { ChainTimes } from './chain-times.ts'
 import { Disks } from './disk-forecast.ts'
-import { LagWatch } from './lag-watch.ts'
+import { LagWatch, releaseProblem } from './sync-status.ts'
 import { LostBlocks } from './lost-blocks.ts'
 import { membershipOf } from './membership-view.ts'
-import { watchForOperator } from './operator-watch.ts'
-import { PendingKeys } from './pending-keys.ts'
+import { watchForOperator } from './operator-log.ts'
+import { PendingKeys } from './trie-view.ts'
 import {
   accountWarnings,
   closedWarnings,
@@ -40,7 +40,6 @@ import {
   permissionWarnings,
 } from './permissions-view.ts'
 import { ProofMaker } from '../proofs/proof-maker.ts'
-import { releaseProblem } from './readiness.ts'
 import { Stranding } from './stranding.ts'
 import { unownedWarnings } from './unowned.ts'
 

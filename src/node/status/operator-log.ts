@@ -1,11 +1,14 @@
 // The operator log (level info and above): validator connections, readiness, alarms, clock skew, stalled heights with
 // the missing validators, and a per-minute summary of finalized messages. It polls once per second, is read-only, and
 // logs only changes.
-
-import type { AlarmView, HealthView } from '../../api/index.ts'
+import type { AlarmView, ApiPorts, HealthView } from '../../api/index.ts'
+import { isHeightStarted } from '../../consensus/index.ts'
+import type { Network } from '../../network/index.ts'
+import type { Replica } from '../../replica/index.ts'
 import type { Clock, Log } from '../../replica/ports.ts'
-import type { Height, ValidatorIndex, View } from '../../types/index.ts'
+import type { Genesis, Height, ValidatorIndex, View } from '../../types/index.ts'
 import { verdictOf } from '../../util/verdict.ts'
+import { systemClock } from '../clock.ts'
 
 /** A snapshot of the node's state. */
 export interface NodeSnapshot {
@@ -41,11 +44,12 @@ const pollIntervalMs = 1_000
 /** Polls for which a problem must persist before it is logged. Brief ones are normal: nodes start at different times,
  *  and a block in progress briefly puts a node behind. */
 const unreadyAfterPolls = 10
-/** Well above the timeouts of a height's first views. */
+/** A height that takes this long is logged as stalled. That is well above the timeouts of its first views. */
 const stuckAfterMs = 15_000
 const summaryMs = 60_000
 
-/** Warnings that are logged again when their text changes. That of the others may hold a measurement. */
+/** Warnings that are logged again when their text changes. The others may contain a measurement, and would then be
+ *  logged at every poll. */
 const listingCodes = [
   'reload-failed',
   'restart-required',
@@ -221,7 +225,7 @@ export class OperatorLog {
     const { log } = this.#options
     if (this.#blocks === 0) return
     const { finalHeight, readiness } = this.#options.snapshot()
-    // The reason has the progress of a sync.
+    // The reason includes the progress of a sync.
     if (this.#isReady === false && !readiness.isReady)
       log.info({ height: finalHeight }, `still not ready: ${readiness.reason}`)
     log.info(
@@ -241,5 +245,62 @@ export class OperatorLog {
   #name(validator: ValidatorIndex): string {
     const name = this.#options.nameOf(validator)
     return name === '' ? String(validator) : `${validator} ${name}`
+  }
+}
+
+interface WatchedNode {
+  readonly genesis: Genesis
+  readonly replica: Replica
+  readonly network: Network
+  readonly ports: Pick<ApiPorts, 'readiness' | 'status' | 'validators'>
+  readonly warnings: () => NodeSnapshot['warnings']
+  readonly membership: () => NodeSnapshot['membership']
+  readonly version: string
+  readonly httpAddress: string
+  readonly log: Log
+}
+
+/** Logs the node's identity and starts the operator log. Returns a function that stops it. */
+export function watchForOperator(node: WatchedNode): () => void {
+  const { genesis, replica, version, httpAddress, log } = node
+  const { validator } = replica
+  const about = { version, chain: genesis.chainId, genesis: genesis.hash, http: httpAddress }
+  if (validator === undefined) log.info(about, 'running as a follower (non-voting)')
+  else log.info({ ...about, validator }, 'running as a validator')
+  const operatorLog = new OperatorLog({
+    log,
+    clock: systemClock,
+    nameOf: (index) => replica.sets.newest.set.validators[index]?.name ?? '',
+    snapshot: () => snapshotOf(node),
+  })
+  const end = replica.onFinal(({ messageIds, final }) =>
+    operatorLog.onFinal({ messageCount: messageIds.length, failedViews: final.finalization.view }),
+  )
+  operatorLog.start()
+  return () => {
+    end()
+    operatorLog.stop()
+  }
+}
+
+function snapshotOf({ replica, network, ports, warnings, membership }: WatchedNode): NodeSnapshot {
+  const { core, head, mempool } = replica
+  const others = [...replica.sets.next.powers.entries()].flatMap(([index, power]) =>
+    power > 0 && index !== replica.validator ? [index] : [],
+  )
+  const { health, alarms } = ports.status()
+  const { validators } = ports.validators()
+  return {
+    readiness: ports.readiness(),
+    health,
+    alarms,
+    absent: others.filter((index) => validators[index]?.signing.code === 'absent'),
+    warnings: warnings(),
+    membership: membership(),
+    connected: network.peers().flatMap((peer) => peer.validator ?? []),
+    finalHeight: head.state.height,
+    view: core.view,
+    isUnderWay: mempool.held().size > 0 || isHeightStarted(core),
+    unheard: others.filter((index) => !core.heardFrom.has(index)),
   }
 }

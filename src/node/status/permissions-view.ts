@@ -12,7 +12,8 @@ interface Sources {
 
 /** Maximum number of peers named in one warning. */
 const namedMax = 3
-/** It names no refused peer, because anybody can be one, and anybody can read the readiness. */
+/** This advice does not suggest a peer that the node has refused, because any outsider can be such a peer, and any client
+ *  can read the advice. */
 const allowAdvice =
   'get a current validator\'s peer id from its operator and run "diseq access allow ID"; if it does not connect, add its address to bootstrap'
 
@@ -31,7 +32,7 @@ export function guardsView(guards: Guards | undefined): StatusView['guards'] {
   )
 }
 
-/** @param isReady a node that is not gets the same advice with its readiness. */
+/** @param isReady whether the node is ready. If it is not, its readiness already carries the same advice. */
 export function permissionWarnings({ network, sets }: Sources, isReady = () => true): WarningView[] {
   const permissions = network.permissions()
   if (permissions === undefined) return []

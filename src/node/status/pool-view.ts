@@ -28,7 +28,7 @@ export function poolPorts(options: PoolOptions): Pick<ApiPorts, 'pool' | 'wholeP
   }
 }
 
-/** Messages that arrive between steps are not listed. */
+/** Lists the pending messages in steps, so that other work can run. Messages that arrive between steps are not listed. */
 function* poolSteps({ replica, poolMaxBytes }: PoolOptions, limit: number): Steps<PoolView> {
   const { mempool, core, expectedWaitMs } = replica
   const listers = new Map<BatchId, ValidatorIndex[]>()

@@ -24,7 +24,7 @@ export type Contact =
   /** @param since the final height at which the connection began. */
   | { readonly kind: 'connected'; readonly since: Height }
   | { readonly kind: 'through-others'; readonly since?: Height }
-  /** Occurs only on a follower. */
+  /** Neither connected nor relayed. Only a follower reports this: a validator counts such a peer as offline. */
   | { readonly kind: 'unseen' }
 
 const pollMs = 1_000
@@ -50,7 +50,8 @@ export class Presence {
   #connected: ReadonlyMap<ValidatorIndex, Height> = new Map()
   /** Validators that are heard from and behind this node, and since when each has been at its height. */
   #behind = new Map<ValidatorIndex, { readonly height: Height; readonly sinceMs: number }>()
-  /** For each of those, a height that this node had at some time, and that the validator has not come near since. */
+  /** For each validator in `#behind`: a height that this node had at `sinceMs`, and that the validator has not come near
+   *  since. */
   #lagging = new Map<ValidatorIndex, { readonly target: Height; readonly sinceMs: number }>()
   #polledAt = Number.NEGATIVE_INFINITY
   #timer: NodeJS.Timeout | undefined
@@ -138,7 +139,7 @@ export class Presence {
   /** Call with the voters of each new block, unless it predates this process or came from block sync. */
   noteVoters(voters: Iterable<ValidatorIndex>): void {
     for (const validator of voters) {
-      // Its claim may just be old: a standby sends no heartbeats.
+      // A validator that votes is not behind. Its reported height may just be old, because a standby sends no heartbeats.
       this.#behind.delete(validator)
       this.#lagging.delete(validator)
       if (this.#connected.has(validator) || this.#freshBeatOf(validator) !== undefined) continue

@@ -4,13 +4,13 @@ import type { SigningView } from '../../api/index.ts'
 import { durationOf } from '../../codec/index.ts'
 import { type AnySigning, areQuorum, needsAll, othersOf, type Replica } from '../../replica/index.ts'
 import { isDecidedAt } from '../../storage/index.ts'
-import type { Height, ValidatorIndex } from '../../types/index.ts'
+import type { Height, Validator, ValidatorIndex } from '../../types/index.ts'
 import type { SigningProblem } from '../signing/own-keys.ts'
 import { findBlocks } from './alarms.ts'
 import type { Attendance } from './attendance.ts'
 import type { LostBlocks } from './lost-blocks.ts'
 import type { Presence } from './presence.ts'
-import { blocksBehind, forkedAt, releaseProblem } from './readiness.ts'
+import { blocksBehind, forkedAt, releaseProblem } from './sync-status.ts'
 
 export interface SigningSources {
   readonly replica: Pick<
@@ -46,18 +46,18 @@ const missedBlocksMin = 4
 /** An online validator connects within this time after startup. */
 const longOfflineMs = 10_000
 
-const does: SigningView = { isSigning: true, code: 'signing', reason: 'signing' }
+const active: SigningView = { isSigning: true, code: 'signing', reason: 'signing' }
 const follows: SigningView = {
   isSigning: false,
   code: 'follows',
   reason: 'this node is a follower, not a validator',
 }
-const standsBy: SigningView = {
+const standby: SigningView = {
   isSigning: true,
   code: 'stands-by',
   reason: 'standby: its signer is serving another node',
 }
-const leadsNoMore: SigningView = {
+const convicted: SigningView = {
   isSigning: true,
   code: 'convicted',
   reason: 'signing, but last in the leader order: the chain holds evidence that it double-signed',
@@ -72,31 +72,34 @@ export function ownSigning(sources: SigningSources): SigningView {
     if (obstacle !== undefined) return { ...follows, obstacle: obstacle.reason, obstacleCode: obstacle.code }
     return late === undefined ? follows : { ...follows, obstacle: late, obstacleCode: 'awaits-height' }
   }
-  if (obstacle !== undefined || signing === undefined) return obstacle ?? does
+  if (obstacle !== undefined || signing === undefined) return obstacle ?? active
   const { fork, away } = replica.synchrony ?? {}
-  if (fork !== undefined) return not('forked', forkedAt(fork.height))
+  if (fork !== undefined) return notSigning('forked', forkedAt(fork.height))
   const outdated = releaseProblem(replica.sets)
-  if (outdated !== undefined && replica.sets.isOutdated) return not('outdated', outdated.reason)
+  if (outdated !== undefined && replica.sets.isOutdated) return notSigning('outdated', outdated.reason)
   const behind = blocksBehind(replica)
-  if (behind > 0) return not('catching-up', `it is ${behind} blocks behind`)
-  if (sources.lost?.isRebuilding() === true) return not('catching-up', 'it is rebuilding its database')
+  if (behind > 0) return notSigning('catching-up', `it is ${behind} blocks behind`)
+  if (sources.lost?.isRebuilding() === true) return notSigning('catching-up', 'it is rebuilding its database')
   const { height } = replica.head.state
   const missing = missingBlocksOf(sources, finalByRecord(replica, signing, validator))
   if (missing !== undefined) return missing
   if (height + 1 < signing.firstHeight)
-    return not(
+    return notSigning(
       'awaits-height',
-      `it starts signing at block ${signing.firstHeight}, and ${wayToFirst(sources, validator)}`,
+      `it starts signing at block ${signing.firstHeight}, and ${firstHeightAdviceOf(sources, validator)}`,
     )
   if (replica.lacksOwnBatches)
-    return not(
+    return notSigning(
       'awaits-others',
       'it is fetching lost messages from its own pool commitment, and will continue without them after a minute',
     )
   if (away?.reason !== undefined)
-    return not('away', 'it was paused or disconnected, and is checking with the other validators first')
-  if (replica.head.state.convicted.has(validator)) return leadsNoMore
-  return signing.signerState === 'stands-by' ? standsBy : does
+    return notSigning(
+      'away',
+      'it was paused or disconnected, and is checking with the other validators first',
+    )
+  if (replica.head.state.convicted.has(validator)) return convicted
+  return signing.signerState === 'stands-by' ? standby : active
 }
 
 /** The status of a validator that has signed later blocks than it or any of its peers has.
@@ -104,7 +107,7 @@ export function ownSigning(sources: SigningSources): SigningView {
 function missingBlocksOf({ replica, lost }: SigningSources, recorded: Height): SigningView | undefined {
   const signedHeight = Math.max(recorded, lost?.signerHeight ?? 0)
   if (signedHeight <= replica.bestKnownHeight) return undefined
-  return not(
+  return notSigning(
     'blocks-missing',
     `it signed up to block ${signedHeight}, but its database ends at block ${replica.head.state.height}; ${findBlocks}`,
   )
@@ -113,7 +116,7 @@ function missingBlocksOf({ replica, lost }: SigningSources, recorded: Height): S
 /** Explains what it takes for the chain to reach the first height at which the signing record allows signing. The chain
  *  may never get there: an earlier release set that height even if this validator was needed for a quorum, and other
  *  validators can fail or leave in the meantime. */
-function wayToFirst({ replica, presence, signing }: SigningSources, self: ValidatorIndex): string {
+function firstHeightAdviceOf({ replica, presence, signing }: SigningSources, self: ValidatorIndex): string {
   const rules = [replica.sets.next, replica.sets.newest]
   const running = othersOf(rules, self).filter(
     (each) => !isLongOffline(presence, each) && replica.firstHeightOf(each) === undefined,
@@ -161,26 +164,26 @@ function obstacleOf(sources: SigningSources): SigningView | undefined {
   const remedy = remedyOf(signing)
   if (signing === undefined) {
     return signingProblem?.code === 'record-older'
-      ? not('record-older', `its signing record is stale; ${remedy}`)
-      : not('record-missing', `its signing record is missing; ${remedy}`)
+      ? notSigning('record-older', `its signing record is stale; ${remedy}`)
+      : notSigning('record-missing', `its signing record is missing; ${remedy}`)
   }
   if (signing.signerState === 'signer-away')
-    return not(
+    return notSigning(
       'signer-away',
       'its signer is unreachable; check that "diseq signer" is running, and see the log',
     )
   if (signing.signerState === 'record-older')
-    return not('record-older', `its signer's record is missing or stale; ${remedy}`)
+    return notSigning('record-older', `its signer's record is missing or stale; ${remedy}`)
   if (signing.halted !== undefined) {
     const first = 'another process may be using its key; make sure that only this one has it'
-    return not('used-elsewhere', `${first}, then ${remedy}`)
+    return notSigning('used-elsewhere', `${first}, then ${remedy}`)
   }
-  return waitOf(sources, signing)
+  return recoveryStatusOf(sources, signing)
 }
 
 /** Status while a validator waits for its peers to report its previous signatures. It asks them after every start and
  *  after losing its signing record (protocol D6 to D9). */
-function waitOf(
+function recoveryStatusOf(
   sources: SigningSources,
   signing: NonNullable<SigningSources['signing']>,
 ): SigningView | undefined {
@@ -195,9 +198,9 @@ function waitOf(
     )
   const others = awaited.length === 0 ? 'the other validators' : namesOf(awaited)
   const asks = `it is asking ${others} for its previous signatures`
-  if (gap === undefined) return not('awaits-others', asks)
+  if (gap === undefined) return notSigning('awaits-others', asks)
   const later = laterBlockOf(replica)
-  if (later !== undefined) return not('awaits-others', later)
+  if (later !== undefined) return notSigning('awaits-others', later)
   // A node that reaches no one has a different problem, and must not be advised to proceed alone.
   const hasAnswers = () =>
     awaited.length + 1 < sets.newest.set.validators.filter(({ power }) => power > 0).length
@@ -211,9 +214,10 @@ function waitOf(
   const too = `${namesOf(recovering)} ${recovering.length === 1 ? 'is' : 'are'} recovering too`
   if (recovery?.needsDecision !== true && !awaitsAbsent) {
     if (recovery?.isSole === true)
-      return not('awaits-others', 'it is looking for peers with later blocks, which may take a minute')
-    if (isDecided || awaited.length === 0) return not('awaits-others', `${asks}, which may take a minute`)
-    return not(
+      return notSigning('awaits-others', 'it is looking for peers with later blocks, which may take a minute')
+    if (isDecided || awaited.length === 0)
+      return notSigning('awaits-others', `${asks}, which may take a minute`)
+    return notSigning(
       'awaits-others',
       recovering.length === 0 ? asks : `${asks}, but ${too}; check again in two minutes`,
     )
@@ -223,7 +227,7 @@ function waitOf(
   if (missing !== undefined) return missing
   const { unsignedFrom = 0 } = gap
   if (unsignedFrom > head.state.height + 1)
-    return not(
+    return notSigning(
       'awaits-others',
       `it resumes only after block ${unsignedFrom - 1}, but its database ends at block ${head.state.height}; ${findBlocks}`,
     )
@@ -234,7 +238,7 @@ function waitOf(
         ? `${too}, so one of you must go first; if`
         : 'no other validator can report its previous signatures; if'
   const known = `no node has a block after ${head.state.height} and no other process is using this key`
-  return not(
+  return notSigning(
     'awaits-others',
     `its signing record was lost, and ${why} ${known}, ${remedyOf(signing, ' --now')}`,
   )
@@ -254,43 +258,44 @@ function laterBlockOf({ bestKnownHeight, head, recovery }: SigningSources['repli
 export function signingOf(validator: ValidatorIndex, sources: SigningSources): SigningView {
   if (validator === sources.validator) return ownSigning(sources)
   const { replica, attendance, presence } = sources
-  if (replica.sets.next.powers[validator] === 0) return not('follows', 'it is no longer a validator')
+  if (replica.sets.next.powers[validator] === 0) return notSigning('follows', 'it is no longer a validator')
   const offlineMs = presence.offlineMs(validator)
   if (offlineMs !== undefined)
     return { isSigning: false, code: 'absent', reason: `offline for ${durationOf(offlineMs)}` }
   const forkHeight = replica.forkHeightOf(validator)
   if (forkHeight !== undefined)
-    return not('forked', `its block ${forkHeight} differs from this node's; contact its operator`)
+    return notSigning('forked', `its block ${forkHeight} differs from this node's; contact its operator`)
   const stuckAt = presence.stuckAt(validator)
-  if (stuckAt !== undefined) return not('catching-up', `it is stuck at block ${stuckAt}; see its own status`)
+  if (stuckAt !== undefined)
+    return notSigning('catching-up', `it is stuck at block ${stuckAt}; see its own status`)
   const laggingAt = presence.laggingAt(validator)
   if (laggingAt !== undefined)
-    return not('catching-up', `it is behind, at block ${laggingAt}; see its own status`)
+    return notSigning('catching-up', `it is behind, at block ${laggingAt}; see its own status`)
   const first = replica.firstHeightOf(validator)
-  if (first !== undefined) return not('awaits-height', `it starts signing at block ${first}`)
+  if (first !== undefined) return notSigning('awaits-height', `it starts signing at block ${first}`)
   // A reply is current only while this node keeps asking for one.
   const { recovery } = replica
   if (recovery?.awaited.includes(validator) && recovery.recovering.includes(validator))
-    return not('awaits-others', 'it is recovering its previous signatures; see its own status')
+    return notSigning('awaits-others', 'it is recovering its previous signatures; see its own status')
   const missed = attendance.missedInARow(validator)
   const isNew = attendance.lastSignedBy(validator) === undefined
   const contact = presence.contactOf(validator)
   // Blocks missed while offline say nothing about a validator that has reconnected.
   const since = contact.kind === 'unseen' ? undefined : contact.since
-  const chances = since === undefined ? missed : replica.head.state.height - since
+  const blocksWhileOnline = since === undefined ? missed : replica.head.state.height - since
   const isMissing = isNew || missed >= absentAfterBlocks
-  if (isMissing && Math.min(missed, chances) >= missedBlocksMin)
-    return not('absent', `its signature is missing from the last ${missed} blocks`)
+  if (isMissing && Math.min(missed, blocksWhileOnline) >= missedBlocksMin)
+    return notSigning('absent', `its signature is missing from the last ${missed} blocks`)
   if (contact.kind === 'unseen') return unknown('not connected to this node, and no recent votes seen')
   if (isMissing) return unknown('online; too few blocks so far to tell whether it is signing')
-  return replica.head.state.convicted.has(validator) ? leadsNoMore : does
+  return replica.head.state.convicted.has(validator) ? convicted : active
 }
 
 function unknown(reason: string): SigningView {
   return { isSigning: false, code: 'unknown', reason }
 }
 
-function not(code: SigningView['code'], why: string): SigningView {
+function notSigning(code: SigningView['code'], why: string): SigningView {
   return { isSigning: false, code, reason: `not signing: ${why}` }
 }
 
@@ -300,6 +305,26 @@ function isLongOffline(presence: SigningSources['presence'], validator: Validato
 
 /** The command must run on the home that holds the record: the remote signer's, if there is one. */
 function remedyOf(signing: SigningSources['signing'], flags = ''): string {
-  const keeper = signing !== undefined && 'signerState' in signing ? 'the signer' : 'this node'
-  return `stop ${keeper}, run "diseq signing resume${flags}" on its home, and restart it`
+  const recordHolder = signing !== undefined && 'signerState' in signing ? 'the signer' : 'this node'
+  return `stop ${recordHolder}, run "diseq signing resume${flags}" on its home, and restart it`
+}
+
+interface ValidatorNameSources {
+  readonly validators: readonly Pick<Validator, 'name' | 'power'>[]
+  /** This node's index. */
+  readonly validator: ValidatorIndex | undefined
+  readonly signing: Pick<SigningView, 'isSigning' | 'reason'>
+}
+
+/** Implements the option `validatorName`: a node that stands in for a validator is ready only while it signs for it.
+ *  Returns why the node does not sign for the validator of this name; undefined if it does, or there is no such validator. */
+export function validatorNameProblem(
+  name: string,
+  { validators, validator, signing }: ValidatorNameSources,
+): string | undefined {
+  const named = validators.flatMap((each, index) => (each.name === name && each.power > 0 ? index : []))
+  if (name === '' || named.length === 0) return undefined
+  if (validator === undefined || !named.includes(validator))
+    return `${name} is a validator, but this node does not have its keys; restore them, or replace the validator`
+  return signing.isSigning ? undefined : `${name} is a validator, but does not vote: ${signing.reason}`
 }

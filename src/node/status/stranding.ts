@@ -1,13 +1,13 @@
-// Detects that the node is stranded: it cannot catch up, because its peers have pruned its next block. Peers only name
-// the cause. That the node is behind follows from `bestKnownHeight`, and that it gets no blocks from its own height, so
-// no peer can make a healthy node refuse writes.
+// Detects that the node is stranded: it cannot catch up, because its peers have pruned its next block. The peers are asked
+// only after the node has found by itself that it is behind (`bestKnownHeight`) and that its height does not rise, so no
+// peer can make a healthy node refuse writes.
 import type { Readiness, SubmitRefusal } from '../../api/index.ts'
 import type { NodeConfig } from '../../home/options.ts'
 import { areQuorum, behindMax, othersOf, type Replica } from '../../replica/index.ts'
 import type { Clock, Log, Transport } from '../../replica/ports.ts'
 import { isErasBehind } from '../../sequencing/index.ts'
 import type { Height } from '../../types/index.ts'
-import { LagWatch } from './lag-watch.ts'
+import { LagWatch } from './sync-status.ts'
 import type { LostBlocks } from './lost-blocks.ts'
 
 interface StrandingOptions {
@@ -20,13 +20,13 @@ interface StrandingOptions {
 }
 
 const checkMs = 3_000
-/** Gives a new node time to find an archive node. */
-const patienceMs = 10_000
+/** How long the next block must be overdue before the peers are asked. A new node needs time to find an archive node. */
+const overdueMs = 10_000
 
 export class Stranding {
   readonly #options: StrandingOptions
   readonly #lag: LagWatch
-  /** The block that the peers have pruned. Losing those peers changes nothing about it. */
+  /** The height of the block that the peers have pruned. It stays set if those peers disconnect. */
   #pruned: Height | undefined
   #isAsking = false
 
@@ -41,11 +41,12 @@ export class Stranding {
     return () => clearInterval(timer)
   }
 
-  /** If blocks are overdue, asks the peers that are ahead for their first block. One that does not answer may have all. */
+  /** If blocks are overdue, asks the peers that are ahead for their first block. The node counts as stranded only if all
+   *  of them answer, because a silent one may have the block. */
   async check(): Promise<void> {
     const { replica, transport } = this.#options
     const [{ height }, best] = [replica.head.state, replica.bestKnownHeight]
-    if (this.#lag.stuckMs(height, this.#needsPeers ? best : height) < patienceMs || this.#isAsking) return
+    if (this.#lag.stuckMs(height, this.#needsPeers ? best : height) < overdueMs || this.#isAsking) return
     const ahead = transport
       .peers()
       .filter(({ peerId }) => (replica.statusOf(peerId)?.finalHeight ?? 0) > height)

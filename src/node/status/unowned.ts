@@ -24,7 +24,7 @@ export function unownedEntries({ network, sets, accounts, confirmed }: Sources):
   )
   const peers = [...listed]
     .filter((peer) => access.ownerOf(peer) === undefined && !access.isDenied(peer))
-    // A validator needs no entry, so its own grants nothing yet.
+    // A current validator has access without an entry, so its entry needs no confirmation until it leaves.
     .filter((peer) => peer !== network.peerId && !sets.validatorPeers.newest.has(peer))
     .map(
       (id) =>
@@ -46,7 +46,8 @@ export function unownedEntries({ network, sets, accounts, confirmed }: Sources):
   }))
 }
 
-/** An alarm on a closed node. On one that is only permissioned, accounts may have nothing to do with the validators. */
+/** Warns of unconfirmed entries. The warning raises an alarm only on a closed node: on one that is merely permissioned,
+ *  accounts may have nothing to do with the validators. */
 export function unownedWarnings(sources: Sources): WarningView[] {
   const { network, sets } = sources
   if (!network.guards.isPermissioned || sets.newest.set.number === 0) return []

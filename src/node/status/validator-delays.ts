@@ -92,7 +92,7 @@ export class ValidatorDelays {
   onHeartbeat({ validator, finalHeight }: { validator: ValidatorIndex; finalHeight: Height }): void {
     const height = finalHeight + 1
     const { proposedAtMs, voters } = this.#rounds.get(height) ?? {}
-    // The chain has not moved on, so the fault may lie with others.
+    // If the chain has not moved on either, the delay may be another validator's fault.
     if (proposedAtMs === undefined || voters?.has(validator) || !this.#rounds.has(height + 1)) return
     const takenAtMs = this.#options.elapsedMs()
     const ms = takenAtMs - proposedAtMs
@@ -150,7 +150,8 @@ export class ValidatorDelays {
   }
 }
 
-/** A missed turn counts as endless. Nobody is slow in a network that is slow as a whole. */
+/** The validators whose median delay is far above the others'. A missed turn counts as an infinite delay. The comparison is
+ *  relative, so nobody is reported in a network that is slow as a whole. */
 function slowAmong(samples: ReadonlyMap<ValidatorIndex, readonly Sample[]>): ValidatorIndex[] {
   const costOf = ({ ms = 0, isMissed }: Sample) => (isMissed ? Number.POSITIVE_INFINITY : ms)
   const medians = [...samples].map(([validator, own]) => ({

@@ -1,9 +1,9 @@
-// What a node tells writers, given its standing (protocol CL7).
+// Implements the API's ports for writers. A node that may be behind refuses what it cannot judge (protocol CL7).
 import { type ApiPorts, isLoopback, type Submission, type SubmitRefusal } from '../../api/index.ts'
 import type { Replica } from '../../replica/index.ts'
 import type { Message } from '../../types/index.ts'
 import { atCurrentRate } from '../../util/rate-text.ts'
-import { nearMaxOf, type Standing } from './standing.ts'
+import { nearTipMaxOf, type SyncStatus } from './sync-status.ts'
 
 interface WriteSources {
   readonly replica: Pick<Replica, 'sets' | 'head' | 'bestKnownHeight' | 'mempool' | 'submit'>
@@ -14,20 +14,21 @@ interface WriteSources {
   readonly elapsedMs: () => number
 }
 
-/** Listing the peers for every acknowledgement would cost 5% of a busy node's CPU time, so they count as online for this long. */
+/** How long the finding that the node is near the tip is cached. Listing the peers for every acknowledgement would cost 5%
+ *  of a busy node's CPU time. */
 const nearTipMs = 1_000
 
 export function writePorts(
   sources: WriteSources,
-  standing: () => Standing,
+  syncStatus: () => SyncStatus,
 ): Required<Pick<ApiPorts, 'submitMessages' | 'vouchesFor' | 'isNearTip'>> {
   const { replica, usesStateSync, elapsedMs } = sources
   let nearTipAtMs = Number.NEGATIVE_INFINITY
   const isNearTip = (): boolean => {
-    if (replica.bestKnownHeight > nearMaxOf(replica.head.state.height, replica.sets.newest.set.eraBlocks))
+    if (replica.bestKnownHeight > nearTipMaxOf(replica.head.state.height, replica.sets.newest.set.eraBlocks))
       return false
     const nowMs = elapsedMs()
-    if (nowMs - nearTipAtMs >= nearTipMs && standing().isNearTip) nearTipAtMs = nowMs
+    if (nowMs - nearTipAtMs >= nearTipMs && syncStatus().isNearTip) nearTipAtMs = nowMs
     return nowMs - nearTipAtMs < nearTipMs
   }
   return {
@@ -37,21 +38,25 @@ export function writePorts(
       if (usesStateSync && !isNearTip())
         return mayBeBehind('it would drop the messages if it had to skip blocks')
       const client = isLoopback(address) ? undefined : address
-      const submission = withEraTime(await replica.submit(messages, { isGroup, since, client }), sources)
-      if (submission.kind !== 'refused' || !mayBeOverturned(submission, messages, replica, standing))
+      const submission = withLifetimeDuration(
+        await replica.submit(messages, { isGroup, since, client }),
+        sources,
+      )
+      if (submission.kind !== 'refused' || !mayBeValidAtTip(submission, messages, replica, syncStatus))
         return submission
       return { ...submission, ...mayBeBehind(`by its own blocks, ${submission.reason}`) }
     },
-    // Clients of release 0.7.0 and earlier resend what is not settled here, also to nodes that cannot check its age.
+    // Whether clients may rely on these message states. Those of release 0.7.0 and earlier resend a message that is reported
+    // as unknown, even to a node that has pruned its block, so a wrong answer could make it final twice.
     vouchesFor: (ids, states) => {
       if (!usesStateSync && replica.sets.newest.set.eraBlocks === 0) return true
       const hasUnknown = states.some(({ state }) => state === 'unknown')
-      if (hasUnknown && isBehind(standing())) return false
+      if (hasUnknown && isBehind(syncStatus())) return false
       if (!usesStateSync) return true
       const isOfPeer = ids.some(
         (id, at) => states[at]?.state === 'pending' && !replica.mempool.pinnedHasMessage(id),
       )
-      return !(hasUnknown || isOfPeer) || standing().isNearTip
+      return !(hasUnknown || isOfPeer) || syncStatus().isNearTip
     },
   }
 }
@@ -62,29 +67,28 @@ function mayBeBehind(detail: string): SubmitRefusal {
   return { kind: 'refused', code: 'no-validator', reasonCode: 'catching-up', reason }
 }
 
-/** Whether blocks that the node lacks may make the message valid. */
-function mayBeOverturned(
+/** Whether the refused message may be valid after all, because of blocks that this node lacks. */
+function mayBeValidAtTip(
   { code, index = 0 }: SubmitRefusal,
   messages: readonly Message[],
   { head, bestKnownHeight }: WriteSources['replica'],
-  standing: () => Standing,
+  syncStatus: () => SyncStatus,
 ): boolean {
-  if (code === 'too-large' || code === 'reserved-namespace-invalid') return isBehind(standing())
+  if (code === 'too-large' || code === 'reserved-namespace-invalid') return isBehind(syncStatus())
   const { expiresAt = 0 } = messages[index] ?? {}
   const { set, height } = head.state
   if (code !== 'expired' || expiresAt <= height || set.eraBlocks === 0) return false
-  const now = standing()
+  const now = syncStatus()
   return isBehind(now) || !now.isNearTip || expiresAt <= bestKnownHeight + set.eraBlocks
 }
 
-function isBehind({ readiness }: Standing): boolean {
+function isBehind({ readiness }: SyncStatus): boolean {
   return !readiness.isReady && readiness.isBehind === true
 }
 
-/** Adds an era's duration to a refusal that ends in its length. */
-function withEraTime(submission: Submission, { replica, growth }: WriteSources): Submission {
-  if (submission.kind !== 'refused' || submission.code !== 'expired') return submission
-  const { eraBlocks } = replica.head.state.set
-  if (!submission.reason.endsWith(` ${eraBlocks} blocks`)) return submission
-  return { ...submission, reason: submission.reason + atCurrentRate(eraBlocks, growth?.().blocksPerDay) }
+/** If a message expires too far ahead, adds to the refusal how long the permitted number of blocks takes. */
+function withLifetimeDuration(submission: Submission, { growth }: WriteSources): Submission {
+  if (submission.kind !== 'refused' || submission.lifetimeBlocks === undefined) return submission
+  const duration = atCurrentRate(submission.lifetimeBlocks, growth?.().blocksPerDay)
+  return { ...submission, reason: submission.reason + duration }
 }

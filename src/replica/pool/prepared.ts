@@ -34,6 +34,8 @@ export type SubmitRefusal = {
   readonly stored?: readonly number[]
   /** For a resend that is too old: the lowest `since` that the node accepts. */
   readonly minSince?: Height
+  /** For a message that expires too far ahead: the limit on its lifetime. */
+  readonly lifetimeBlocks?: number
 }
 export interface Accepted {
   readonly kind: 'accepted'
@@ -140,7 +142,10 @@ function refusalOf(message: Message, index: number, options: CheckOptions): Subm
       expiresAt > height
         ? `expiresAt ${expiresAt} is too far ahead: the next height is ${height + 1}, and messages must expire in less than ${set.eraBlocks} blocks`
         : `expiresAt ${expiresAt} has passed: the next height is ${height + 1}`
-    return refused('expired', reason, index)
+    return {
+      ...refused('expired', reason, index),
+      ...(expiresAt > height && { lifetimeBlocks: set.eraBlocks }),
+    }
   }
   if (!isReserved(message)) return undefined
   const isConvicted = (validator: number) => head.state.convicted.has(validator)

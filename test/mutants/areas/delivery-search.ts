@@ -20,7 +20,7 @@ export default [
     name: 'lagging-node-refuses-a-valid-message',
     patch: {
       file: 'node/status/write-ports.ts',
-      from: '!mayBeOverturned(submission, messages, replica, standing)',
+      from: '!mayBeValidAtTip(submission, messages, replica, syncStatus)',
       to: 'true',
     },
     killedBy: 'a refusal that later blocks may overturn',

@@ -182,7 +182,7 @@ export default [
   {
     name: 'cut-off-validator-ready',
     patch: {
-      file: 'node/status/readiness.ts',
+      file: 'node/status/sync-status.ts',
       from: 'away?.isCutOff === true',
       to: 'away?.isCutOff === null',
     },
@@ -190,7 +190,7 @@ export default [
   },
   {
     name: 'relayed-validators-not-heard',
-    patch: { file: 'node/status/readiness.ts', from: ', ...presence.relayed()]', to: ']' },
+    patch: { file: 'node/status/sync-status.ts', from: ', ...presence.relayed()]', to: ']' },
     killedBy: 'validators that are heard through peers count',
   },
   {

@@ -38,8 +38,8 @@ export default [
   },
   {
     name: 'recovering-validator-is-its-own-witness',
-    patch: { file: 'node/status/standing.ts', from: ' || isRecovering ?', to: ' ?' },
-    killedBy: 'the standing follows from the facts',
+    patch: { file: 'node/status/sync-status.ts', from: ' || isRecovering ?', to: ' ?' },
+    killedBy: 'the sync status follows from the facts',
   },
   {
     name: 'lost-response-repeated-eras-later',

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { attesterProblem } from '../../../../src/node/status/attester-spare.ts'
+import { attesterProblem } from '../../../../src/node/status/alarms.ts'
 
 /** The validators that the alarm names. */
 function named(powers, listed, threshold, turnedOff) {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { awaitedOf } from '../../../../src/node/status/awaited.ts'
+import { awaitedOf } from '../../../../src/node/status/health.ts'
 import { waitingMsOf } from '../../../../src/node/status/health-facts.ts'
 
 const from = (...indexes: number[]) => new Map(indexes.map((index) => [index, {}]))

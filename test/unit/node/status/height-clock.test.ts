@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { type CoreState, createState, type Input, type Output } from '../../../../src/consensus/index.ts'
-import { HeightClock } from '../../../../src/node/status/height-clock.ts'
+import { HeightClock } from '../../../../src/node/status/height-log.ts'
 import { thresholdsOf } from '../../../../src/quorum/index.ts'
 
 const powers = [1, 1, 1, 1]

@@ -1,9 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { rulesOfSet, setOfGenesis } from '../../../../src/codec/index.ts'
-import { LagWatch } from '../../../../src/node/status/lag-watch.ts'
-import { factsOf } from '../../../../src/node/status/readiness.ts'
-import { standingOf } from '../../../../src/node/status/standing.ts'
+import { factsOf, LagWatch, syncStatusOf } from '../../../../src/node/status/sync-status.ts'
 import { genesisOf } from '../../../support/set-changes.ts'
 
 const rules = rulesOfSet(setOfGenesis(genesisOf([1, 1, 1, 1])), 'byzantine')
@@ -53,7 +51,7 @@ function readiness(
     lag,
     validator,
   }
-  const found = standingOf(factsOf(sources as unknown as Parameters<typeof factsOf>[0])).readiness
+  const found = syncStatusOf(factsOf(sources as unknown as Parameters<typeof factsOf>[0])).readiness
   return found.isReady ? 'ready' : found.code
 }
 

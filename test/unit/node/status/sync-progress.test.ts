@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { SyncProgress } from '../../../../src/node/status/sync-progress.ts'
+import { SyncProgress } from '../../../../src/node/status/sync-status.ts'
 
 test('a node that catches up reports the time left for the headers, and then for the blocks', () => {
   const replica = {

@@ -126,3 +126,10 @@ test('a retry is answered although reading its positions takes longer than a blo
   }
   assert.deepEqual((await submissions.submit([final, aMessage('new')])).duplicates, [0])
 })
+
+test('only the refusal of an expiresAt that is too far ahead has the limit on lifetimes', async () => {
+  const { submissions } = await aNodeAt(5, [aMessage('a')])
+  const limitFor = async (expiresAt) =>
+    (await submissions.submit([aMessage('b', { expiresAt })])).lifetimeBlocks
+  assert.deepEqual([await limitFor(5), await limitFor(1_000)], [undefined, eraBlocks])
+})

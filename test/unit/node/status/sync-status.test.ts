@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { standingOf } from '../../../../src/node/status/standing.ts'
+import { syncStatusOf } from '../../../../src/node/status/sync-status.ts'
 import { writePorts } from '../../../../src/node/status/write-ports.ts'
 
 /** A node at height 1,000, with eras of 400 blocks. `claims` has the heights of the online validators from 0 on. */
@@ -31,7 +31,8 @@ function portsOf(node, { answer = { kind: 'accepted' }, elapsedMs = () => 0 } = 
     submit: async () => answer,
   }
   const { usesStateSync = true } = node
-  return writePorts({ replica, usesStateSync, elapsedMs }, () => standingOf(factsOf(node)))
+  const growth = () => ({ blocksPerDay: 86_400 })
+  return writePorts({ replica, usesStateSync, elapsedMs, growth }, () => syncStatusOf(factsOf(node)))
 }
 
 const current = { claims: [1_000, 1_000] }
@@ -40,7 +41,7 @@ const farBehind = { claims: [1_101, 1_101], best: 1_101 }
 const sole = { count: 1, validator: 0 }
 const local = { address: '127.0.0.1' }
 
-test('the standing follows from the facts', () => {
+test('the sync status follows from the facts', () => {
   for (const [node, wanted] of [
     [{}, 'no-validators'],
     [{ claims: [1_000] }, 'ready'],
@@ -63,7 +64,7 @@ test('the standing follows from the facts', () => {
       [{ ...farBehind, fault }, `${fault}, behind`],
     ]),
   ]) {
-    const { readiness, isNearTip } = standingOf(factsOf(node))
+    const { readiness, isNearTip } = syncStatusOf(factsOf(node))
     const found = [readiness.code ?? 'ready', readiness.isBehind && 'behind', isNearTip && 'near']
     assert.equal(found.filter(Boolean).join(', '), wanted, JSON.stringify(node))
   }
@@ -138,4 +139,13 @@ test('a node stops acknowledging as soon as it knows that it is far behind', () 
   assert.equal(isNearTip(), true)
   node.best = 1_101
   assert.equal(isNearTip(), false)
+})
+
+test('the refusal of an expiry that is too far ahead says how long the limit is', async () => {
+  const reasonOf = async (fields) => {
+    const answer = { kind: 'refused', code: 'expired', reason: 'under 40 blocks', ...fields }
+    return (await portsOf(sole, { answer }).submitMessages([{ expiresAt: 9_000 }], local)).reason
+  }
+  assert.equal(await reasonOf({ lifetimeBlocks: 40 }), 'under 40 blocks (about 40 s at the current rate)')
+  assert.equal(await reasonOf({}), 'under 40 blocks')
 })

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { missedDuty } from '../../../../src/node/status/duty.ts'
+import { validatorNameProblem } from '../../../../src/node/status/signing-view.ts'
 
 const validators = [
   { name: 'diseq-0', power: 0 },
@@ -11,17 +11,20 @@ const validators = [
 const signing = { isSigning: true, reason: 'signing' }
 
 test('a node that is named after a validator misses its duty unless it signs with the current keys', () => {
-  assert.equal(missedDuty('diseq-0', { validators, validator: 3, signing }), undefined)
+  assert.equal(validatorNameProblem('diseq-0', { validators, validator: 3, signing }), undefined)
   for (const validator of [undefined, 0, 2])
-    assert.match(missedDuty('diseq-0', { validators, validator, signing }) ?? '', /does not have its keys/)
+    assert.match(
+      validatorNameProblem('diseq-0', { validators, validator, signing }) ?? '',
+      /does not have its keys/,
+    )
   const recovering = { isSigning: false, reason: 'its record was lost' }
   assert.match(
-    missedDuty('diseq-0', { validators, validator: 3, signing: recovering }) ?? '',
+    validatorNameProblem('diseq-0', { validators, validator: 3, signing: recovering }) ?? '',
     /record was lost/,
   )
 })
 
 test('a node without a name, or named after no current validator, has no duty', () => {
   for (const name of ['', 'diseq-1', 'diseq-4'])
-    assert.equal(missedDuty(name, { validators, validator: undefined, signing }), undefined)
+    assert.equal(validatorNameProblem(name, { validators, validator: undefined, signing }), undefined)
 })
