@@ -12,6 +12,8 @@ export interface Context {
   readonly terminal: Terminal
   /** The process's exit code, unless the command throws. */
   exitCode: number
+  /** Runs once the command has ended and its error is reported. */
+  afterCommand?: () => void
 }
 
 export interface CommonOptions {

@@ -1,6 +1,6 @@
 // The credentials of a command. They are taken from its URLs, options and environment before it runs, and attached by
 // the process's fetch, so that no command ever holds a secret that it could print.
-import { readFileSync, statSync } from 'node:fs'
+import { statSync } from 'node:fs'
 import { type Command, Option } from 'commander'
 import {
   type NodeAddress,
@@ -13,6 +13,7 @@ import {
 import { FailureReports } from '../client/core/reports.ts'
 import { parseTokenFile } from '../client/core/token-file.ts'
 import { homePaths } from '../home/home-paths.ts'
+import { withRightsFor } from '../home/root-access.ts'
 import { isThere, plainValue, readFile, readTextFile } from '../home/text.ts'
 import { UsageError } from './errors.ts'
 import { shellWord } from './format.ts'
@@ -70,8 +71,8 @@ function takeToken(url: string, first: string, reread: () => string | undefined)
  *  new one at each start, which is sent only if the node still has the same address. */
 export function takeTokenOfHome(home: string, url: string): void {
   const paths = homePaths(home)
-  const addressOf = () => (isThere(paths.address) ? readFileSync(paths.address, 'utf8') : undefined)
-  const read = () => readFileSync(paths.token, 'utf8')
+  const addressOf = () => (isThere(paths.address) ? readTextFile(paths.address) : undefined)
+  const read = () => readTextFile(paths.token)
   try {
     const address = addressOf()
     takeToken(url, read(), () => (addressOf() === address ? read() : undefined))
@@ -149,7 +150,11 @@ export async function loadCredentials(
     if (token !== '' && known.has(prefix))
       throw new UsageError(`${url}: pass either a token or a password, not both`)
     // A pipe can be read only once.
-    if (tokenFile === undefined || known.has(prefix) || !statSync(tokenFile).isFile())
+    if (
+      tokenFile === undefined ||
+      known.has(prefix) ||
+      !withRightsFor(tokenFile, () => statSync(tokenFile)).isFile()
+    )
       takeCredentials({ url, token })
     else
       takeToken(url, token, () => {

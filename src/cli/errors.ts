@@ -4,6 +4,7 @@ import { CredentialsDropped } from '../client/core/errors.ts'
 import { CommanderError } from 'commander'
 import { ClientError } from '../client/index.ts'
 import { HomeError } from '../home/home.ts'
+import { isRestricted } from '../home/root-access.ts'
 
 /** Incorrect usage: exit code 2. */
 export class UsageError extends Error {}
@@ -115,7 +116,9 @@ function systemLine({
       return `${location}: no such file or directory`
     case 'EACCES':
     case 'EPERM':
-      return `${location}: permission denied; use another directory, or run as its owner`
+      return path !== undefined && isRestricted(path)
+        ? `${location}: permission denied for the home's owner, as whom root works in a home; check who owns this file, and where a symlink leads`
+        : `${location}: permission denied; use another directory, or run as its owner`
     case 'EISDIR':
       return `${location}: expected a file, but found a directory`
     case 'ENOTDIR':

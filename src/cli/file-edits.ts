@@ -1,6 +1,7 @@
 // Edits files of settings that a running node reloads.
-import { chownSync, rmSync, statSync, writeFileSync } from 'node:fs'
+import { lchownSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { setTimeout as pause } from 'node:timers/promises'
+import { withRightsToEdit } from '../home/root-access.ts'
 import { behindLinks, replaceFileSync } from '../storage/whole-file.ts'
 import { Failure } from './errors.ts'
 
@@ -21,12 +22,12 @@ export async function whileLocked<T>(
 ): Promise<T> {
   const lock = `${behindLinks(path)}.lock`
   try {
-    if (!(await until(() => tryLock(lock))))
+    if (!(await until(() => withRightsToEdit(path, (target) => tryLock(`${target}.lock`)))))
       throw new Failure(`${lock}: another command is changing ${subject}; if none is, delete this file`)
     try {
       return action()
     } finally {
-      rmSync(lock)
+      withRightsToEdit(path, (target) => rmSync(`${target}.lock`))
     }
   } catch (error) {
     if (!['EROFS', 'EBUSY'].includes((error as NodeJS.ErrnoException).code ?? '')) throw error
@@ -53,8 +54,10 @@ function tryLock(path: string): boolean {
 }
 
 export function rewrite(path: string, text: string): void {
-  const before = statSync(path, { throwIfNoEntry: false })
-  replaceFileSync(path, text, { mode: before?.mode ?? 0o666 })
-  // The node may be allowed to read the file only as its owner or by its group.
-  if (before !== undefined && process.geteuid?.() === 0) chownSync(path, before.uid, before.gid)
+  withRightsToEdit(path, (target) => {
+    const before = statSync(target, { throwIfNoEntry: false })
+    replaceFileSync(target, text, { mode: before?.mode ?? 0o666 })
+    // The node may be allowed to read the file only as its owner or by its group.
+    if (before !== undefined && process.geteuid?.() === 0) lchownSync(target, before.uid, before.gid)
+  })
 }

@@ -1,11 +1,15 @@
 // Checks that a directory is a node's home, and otherwise suggests the home that was probably meant.
 import { existsSync, readdirSync, statSync } from 'node:fs'
 import { dirname, join } from 'node:path'
+import { ClientError } from '../client/index.ts'
 import { isBackup } from '../home/backup/contents.ts'
 import { homePaths } from '../home/home.ts'
+import { quietly } from '../home/root-access.ts'
 import { isThere, readTextFile } from '../home/text.ts'
+import { folder } from './command.ts'
 import { UsageError } from './errors.ts'
 import { shellWord } from './format.ts'
+import type { Terminal } from './terminal.ts'
 
 /** A signer would sign there without its record, and opening the database makes a backup unfit to restore.
  *  @throws UsageError */
@@ -26,15 +30,23 @@ export function requireHome(home: string, remedy = ''): void {
   throw new UsageError(`${home}: not a node's home${hint}`)
 }
 
+/** If DISEQ_HOME is mistyped, a command finds neither its node nor that node's token. @returns a clause for its error. */
+export function homeVariableHint(error: unknown, { DISEQ_HOME }: Terminal['env']): string {
+  const isLost = error instanceof ClientError && (error.status === 401 || error.code === 'unreachable')
+  // Every login shell of a server has the variable, but only root and the node's user can look inside the home.
+  const isWrong = isLost && DISEQ_HOME && quietly(() => isHome(folder(DISEQ_HOME), isThere)) === false
+  return isWrong ? `; note that DISEQ_HOME names ${DISEQ_HOME}, which is not a node's home` : ''
+}
+
 /** The home that contains this file, or the first home inside this directory. */
 function intendedHome(path: string): string | undefined {
   const there = statSync(path, { throwIfNoEntry: false })
   if (there === undefined) return undefined
-  if (!there.isDirectory()) return [dirname(path)].find((folder) => isHome(folder))
+  if (!there.isDirectory()) return [dirname(path)].find((each) => isHome(each))
   return readdirSync(path)
     .sort()
     .map((name) => join(path, name))
-    .find((folder) => isHome(folder))
+    .find((each) => isHome(each))
 }
 
 /** A genesis file is not enough: many directories have one, such as the one where a home is about to be created. */

@@ -1,11 +1,12 @@
 // Commands with `--home` talk to that home's node, unless `--node` names another.
-import { existsSync, readFileSync } from 'node:fs'
+import { existsSync } from 'node:fs'
 import { networkInterfaces } from 'node:os'
 import { type Command, Option } from 'commander'
 import { Client, ClientError } from '../client/index.ts'
 import { formatHostPort, loadConfig } from '../home/config.ts'
 import { homePaths } from '../home/home-paths.ts'
 import { peerIdOfHome } from '../home/keys.ts'
+import { readTextFile } from '../home/text.ts'
 import { folder } from './command.ts'
 import { authorizationOf, needsAccount, takeTokenOfHome } from './credentials.ts'
 import { Failure } from './errors.ts'
@@ -53,7 +54,7 @@ export function defaultToNodeOfHome(command: Command, home: string): void {
  *  @param env empty by default, because a node runs with its service's environment, not this shell's. */
 export function addressOfHome(home: string, env: Readonly<Record<string, string | undefined>> = {}): string {
   const { address } = homePaths(home)
-  const recorded = existsSync(address) ? readFileSync(address, 'utf8').trim() : ''
+  const recorded = existsSync(address) ? readTextFile(address).trim() : ''
   const url = URL.canParse(recorded) ? recorded : `http://${formatHostPort(loadConfig({ home, env }).http)}`
   return url.replace('//0.0.0.0:', '//127.0.0.1:').replace('//[::]:', () => `//${dualStackLoopback()}:`)
 }

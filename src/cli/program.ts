@@ -12,8 +12,8 @@ import {
 import { exitCodes, explain, UsageError } from './errors.ts'
 import { formatOutput, formatText } from './format.ts'
 import { helpWidthOf } from './help.ts'
-import { refuseBackup } from './home-folder.ts'
-import { keepOwner } from './home-owner.ts'
+import { homeVariableHint, refuseBackup } from './home-folder.ts'
+import { restrictRootFor } from './home-owner.ts'
 import { Silence } from './silence.ts'
 import type { Terminal } from './terminal.ts'
 import { TerminalCommand } from './terminal-command.ts'
@@ -100,11 +100,13 @@ export async function runCli(args: readonly string[], terminal: Terminal): Promi
         ? mistakeIn(error, call.words, call.command)
         : undefined
     const { exitCode, line } = explain(mistake === undefined ? error : new UsageError(mistake))
+    const hint = homeVariableHint(error, terminal.env)
     const shown = (text = '') => withoutSecrets(text, [...args, terminal.env.DISEQ_NODE])
-    if (line !== undefined) terminal.note(`diseq: ${formatText(shown(line))}`)
+    if (line !== undefined) terminal.note(`diseq: ${formatText(shown(line + hint))}`)
     if (isDebugging(args) && error instanceof Error) terminal.note(shown(error.stack))
     return exitCode
   } finally {
+    context.afterCommand?.()
     silence.end()
     forgetCredentials()
   }
@@ -136,9 +138,7 @@ export async function makeProgram(context: Context, called?: string): Promise<Co
       terminal.note(`Note: ${flag} is given more than once; the last value is used.`)
     const home: unknown = command.getOptionValue('home')
     if (typeof home === 'string' && command.name() !== 'restore') refuseBackup(home)
-    // A backup creates no file of the home, and a restore and an installation choose the owner themselves.
-    if (typeof home === 'string' && !['backup', 'restore', 'install'].includes(command.name()))
-      terminal.onExit?.(keepOwner(home))
+    context.afterCommand = restrictRootFor(command, terminal)
     if (typeof home === 'string' && needsAccount(command))
       (await import('./home-node.ts')).defaultToNodeOfHome(command, home)
     const addTokenOfHome =

@@ -4,6 +4,7 @@ import { homedir } from 'node:os'
 import { join } from 'node:path'
 import { decodeText, withPlainLineEnds } from '../codec/index.ts'
 import { HomeError } from './home-error.ts'
+import { withRightsFor } from './root-access.ts'
 
 export {
   decodeAs,
@@ -27,17 +28,18 @@ export function readTextFile(path: string): string {
  *  @throws the OS error if permission is denied, which `existsSync` reports as absence. */
 export function isThere(path: string): boolean {
   try {
-    return lstatSync(path, { throwIfNoEntry: false }) !== undefined
+    return withRightsFor(path, () => lstatSync(path, { throwIfNoEntry: false })) !== undefined
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === 'ENOTDIR') return false
     throw error
   }
 }
 
-/** Adds the path to errors, because the OS error for a directory omits it. */
-export function readFile(path: string): Uint8Array {
+/** Commands read a home's files and their own arguments through this function, which applies root-access.ts. It adds the
+ *  path to errors, because the OS error for a directory omits it. */
+export function readFile(path: string): Buffer {
   try {
-    return readFileSync(path)
+    return withRightsFor(path, () => readFileSync(path))
   } catch (error) {
     throw Object.assign(error as NodeJS.ErrnoException, { path })
   }

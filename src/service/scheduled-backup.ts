@@ -3,11 +3,12 @@
 import { lstatSync, readdirSync, readFileSync, realpathSync, statSync } from 'node:fs'
 import { dirname, isAbsolute, join } from 'node:path'
 import { backUp } from '../home/backup/backup.ts'
-import { settingNames } from '../home/backup/contents.ts'
+import { type Contents, settingNames } from '../home/backup/contents.ts'
 import { type LastBackup, readLastBackup, runningHere, writeLastBackup } from '../home/backup/last-backup.ts'
-import { accountsPathOf, loadSettings } from '../home/config.ts'
+import { accountsPathOf, loadSettings, type Settings } from '../home/config.ts'
 import { homePaths } from '../home/home-paths.ts'
 import { peerIdOfHome } from '../home/keys.ts'
+import { restrictRoot } from '../home/root-access.ts'
 import { filesOfCopy, Room } from '../storage/index.ts'
 import { behindLinks, exists } from '../storage/whole-file.ts'
 import { toError } from '../util/errors.ts'
@@ -103,16 +104,16 @@ async function copyHome({ env, home, directory: given, others, print }: Job) {
     throw new ServiceError(
       `${given}: the symlink target ${behindLinks(given)} does not exist; mount its disk`,
     )
-  const settings = loadSettings({ home, env })
-  const contents = await backUp({
-    home,
-    directory: given,
-    settings,
-    hasKeys: true,
-    hasDatabase: true,
-    onProgress: () => undefined,
-    onWarning: print,
-  })
+  const release = restrictRoot(home, 'reads', [env.DISEQ_ACCOUNTS_FILE ?? ''], given)
+  let settings: Settings
+  let contents: Contents
+  try {
+    settings = loadSettings({ home, env })
+    const options = { hasKeys: true, hasDatabase: true, onProgress: () => undefined, onWarning: print }
+    contents = await backUp({ home, directory: given, settings, ...options })
+  } finally {
+    release()
+  }
   const directory = realpathSync(given)
   requireRoom(env.RESTIC_REPOSITORY ?? '', home, directory)
   const [id, formerPeerIds] = [env.BACKUP_ID || undefined, settings.config.denylist]

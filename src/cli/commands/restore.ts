@@ -21,9 +21,8 @@ export function addRestoreCommand(program: Command, { terminal }: Context): void
       const { time, database = null } = contents
       const { revived, lines } = await revivedAccess(home)
       if (json) {
-        terminal.print(
-          JSON.stringify({ home, directory, time, database, isRecovering, hasNewKeys, kept, revived }),
-        )
+        const result = { home, directory, time, database, isRecovering, hasNewKeys, kept, revived }
+        terminal.print(JSON.stringify({ ...result, missingAccountsFile: restored.missingAccountsFile }))
         return
       }
       const chain = database ? `with the chain up to block ${database.height}` : 'without a database'
@@ -40,10 +39,12 @@ export function addRestoreCommand(program: Command, { terminal }: Context): void
 
 export function* notesOn(
   home: string,
-  { contents, owner, isRecovering, hasNewKeys, kept }: Restored,
+  { contents, owner, isRecovering, hasNewKeys, kept, missingAccountsFile }: Restored,
 ): Generator<string> {
   if (owner !== undefined) yield `The home belongs to user ${owner.name ?? owner.uid}.`
   if (kept.length > 0) yield `Kept instead of the backup's: ${kept.join(', ')}.`
+  if (missingAccountsFile !== undefined)
+    yield `The settings name ${missingAccountsFile} as the accounts file. If that is right, move the home's accounts.yaml there before the start.`
   if (hasNewKeys) yield `Generated new keys. The node's peer id is ${peerIdOfHome(home)}.`
   const program = isSignerHome(home) ? 'signer' : 'node'
   if (contents.source === undefined)

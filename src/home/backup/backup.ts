@@ -1,5 +1,5 @@
 // `diseq backup`: copies what a node needs to come back, whether or not it is running. The home is only read.
-import { createWriteStream, mkdirSync, readFileSync, realpathSync, statSync } from 'node:fs'
+import { createWriteStream, mkdirSync, realpathSync, statSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { pipeline } from 'node:stream/promises'
 import type { CheckpointJson } from '../../proofs/index.ts'
@@ -22,7 +22,7 @@ import { readGenesisFile } from '../genesis.ts'
 import { HomeError } from '../home-error.ts'
 import { homePaths } from '../home-paths.ts'
 import { peerIdOfHome, requireIntactKeys } from '../keys.ts'
-import { isThere } from '../text.ts'
+import { isThere, readFile } from '../text.ts'
 import {
   backupType,
   type Contents,
@@ -99,7 +99,8 @@ function requireWhole({ home, directory, settings, hasKeys, hasDatabase }: Backu
       'contradiction',
       `${damagedDatabase}: the database is being rebuilt; back it up afterwards`,
     )
-  if (!exists(join(database, 'CURRENT')))
+  // Unlike `exists`, this fails if root was led to a database that the home's owner may not read.
+  if (!isThere(join(database, 'CURRENT')))
     throw new HomeError(
       'missing',
       `${database}: no database; start the node, mount its disk, or omit --database`,
@@ -132,7 +133,7 @@ function requireNoLostBlocks(directory: string, next: Contents['database']): voi
 function copyIfThere(from: string, to: string): void {
   if (!isThere(from)) return
   mkdirSync(dirname(to), { recursive: true, mode: 0o700 })
-  replaceFileSync(to, readFileSync(from), { mode: 0o600 })
+  replaceFileSync(to, readFile(from), { mode: 0o600 })
 }
 
 async function addDatabase(

@@ -1,5 +1,5 @@
-// Who owns a home, so that root can restore it for the user who runs the node.
-import { lchownSync, readFileSync, statSync } from 'node:fs'
+// Who owns a home, so that root can act as the user who runs the node, and restore the home for that user.
+import { lchownSync, lstatSync, readFileSync, statSync } from 'node:fs'
 import { exists } from '../../storage/whole-file.ts'
 import { homePaths } from '../home-paths.ts'
 
@@ -18,10 +18,15 @@ function users(): Owner[] {
 }
 
 export function ownerOf(home: string): Owner {
-  // Mounted secrets may belong to root, and so may a volume's top directory.
-  const owners = [homePaths(home).keys, home].filter(exists).map((path) => statSync(path))
+  const { keys } = homePaths(home)
+  // Mounted secrets may belong to root, and so may a volume's top directory. A symlink's own user comes first, because
+  // that user has chosen its target.
+  const owners = [
+    ...(exists(keys) ? [lstatSync(keys), statSync(keys)] : []),
+    ...(exists(home) ? [statSync(home)] : []),
+  ]
   const { uid = 0, gid = 0 } = owners.find((each) => each.uid !== 0) ?? {}
-  return { ...users().find((user) => user.uid === uid), uid, gid }
+  return users().find((user) => user.uid === uid) ?? { uid, gid }
 }
 
 /** To whom root gives a restored home: its present owner, or if that is root, its former one. Undefined if the files

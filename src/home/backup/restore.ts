@@ -2,7 +2,7 @@
 //
 // An interrupted restore can be repeated, and never leaves a home that is unsafe to start: the signing record and the
 // guards come before the keys, and the database comes last, in one rename.
-import { lstatSync, mkdirSync, readdirSync, readFileSync, renameSync } from 'node:fs'
+import { lstatSync, mkdirSync, readdirSync, readFileSync, renameSync, statSync } from 'node:fs'
 import { dirname, join, resolve, sep } from 'node:path'
 import { publicKeyOf } from '../../crypto/native/index.ts'
 import {
@@ -31,6 +31,7 @@ import { readGenesisFile } from '../genesis.ts'
 import { HomeError } from '../home-error.ts'
 import { homePaths } from '../home-paths.ts'
 import { hasKeys, peerIdOfHome, randomKeys, readVotingKeys, writeKeys } from '../keys.ts'
+import { isInSettingsDirectory } from '../root-access.ts'
 import { readTextFile } from '../text.ts'
 import {
   type Contents,
@@ -57,6 +58,8 @@ export interface Restored {
   readonly kept: readonly string[]
   /** Whether the home had a database, and got only a checkpoint and peers. */
   readonly isUpdate: boolean
+  /** The accounts file that the settings name, if the operator must still copy the home's accounts.yaml there. */
+  readonly missingAccountsFile: string | undefined
 }
 
 /** @throws HomeError, StorageError or the system error. */
@@ -98,7 +101,10 @@ export async function restore(
       renameSync(draft, database)
       await syncDirectory(dirname(database))
     }
-    return { contents, owner, isRecovering: votingKey !== undefined, hasNewKeys, kept, isUpdate }
+    const missingAccountsFile =
+      'accounts.yaml' in contents.files ? accountsTarget(home, owner).wanted : undefined
+    const isRecovering = votingKey !== undefined
+    return { contents, owner, isRecovering, hasNewKeys, kept, isUpdate, missingAccountsFile }
   } catch (error) {
     removeTree(draft)
     giveHome(restoring)
@@ -205,7 +211,7 @@ async function restoreFiles({ directory, home, contents, owner }: Restoring): Pr
   for (const name of settingNames) add(name)
   if ('accounts.yaml' in contents.files) {
     readAccountsFile(readTextFile(from.accounts), from.accounts)
-    const path = resolve(accountsPathOf(home, loadConfig({ home, env: {} })))
+    const path = accountsTarget(home, owner).path
     makeFolderSync(dirname(path))
     // The node's user chose this path, so outside the home it gets only the right to read.
     const isInside = path.startsWith(resolve(home) + sep)
@@ -216,6 +222,18 @@ async function restoreFiles({ directory, home, contents, owner }: Restoring): Pr
   mkdirSync(to.keys, { recursive: true, mode: 0o700 })
   for (const name of keyNames) add(name)
   return kept
+}
+
+/** Where a restore puts the accounts. The node's user can name any path in config.yaml, such as a script that root runs
+ *  at login, so root creates the file only in the home, in /etc/diseq or in a directory of that user.
+ *  @returns also the path that the settings name, if that is another. */
+function accountsTarget(home: string, owner: Owner | undefined): { path: string; wanted?: string } {
+  const path = resolve(accountsPathOf(home, loadConfig({ home, env: {} })))
+  if (owner === undefined || exists(path) || path.startsWith(resolve(home) + sep)) return { path }
+  const isOwners = statSync(dirname(path), { throwIfNoEntry: false })?.uid === owner.uid
+  return isOwners || isInSettingsDirectory(path)
+    ? { path }
+    : { path: resolve(homePaths(home).accounts), wanted: path }
 }
 
 /** Without a record, a node would take its blocks' ages from their times, which a wrong clock may have written. So the

@@ -3,7 +3,7 @@
 //
 // Most files never change, and are linked or copied in rounds, each of which takes only what is new. Once few are left,
 // these are all opened, and the logs' lengths fix the moment. The rest of the copy may then take any time.
-import { closeSync, fstatSync, linkSync, mkdirSync, openSync, rmSync, statSync } from 'node:fs'
+import { closeSync, fstatSync, linkSync, mkdirSync, rmSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { errorCode } from '../../util/errors.ts'
 import { pathOf } from '../leveldb/inspection.ts'
@@ -11,7 +11,7 @@ import { poolLane } from '../values/references.ts'
 import { exists, replaceFileSync } from '../whole-file.ts'
 import { copyFile, isSame, shareFile } from './file-copies.ts'
 import { eachName } from './large-folders.ts'
-import { attemptsMax, damaged, LiveFiles, tooBusy } from './live-files.ts'
+import { attemptsMax, damaged, LiveFiles, openToCopy, tooBusy } from './live-files.ts'
 import type { Room } from './room.ts'
 
 export const databaseFolders = ['', 'values', 'pages']
@@ -125,7 +125,7 @@ class DatabaseCopy {
     const { from, to, earlier } = this.#options
     const name = nameOf(file)
     const [path, held] = [join(from, name), this.#live.held.get(name)]
-    const descriptor = held ?? openSync(path, 'r')
+    const descriptor = held ?? openToCopy(path)
     try {
       const { size, mtimeMs } = fstatSync(descriptor)
       if (

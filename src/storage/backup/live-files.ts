@@ -1,6 +1,6 @@
 // Finds out which of LevelDB's files make up a database, from outside the process that may be writing it. Nothing is
 // locked or changed. An open descriptor keeps a file readable after the node has deleted it.
-import { closeSync, fstatSync, openSync, readFileSync, readSync, statSync } from 'node:fs'
+import { closeSync, constants, fstatSync, openSync, readFileSync, readSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { errorCode } from '../../util/errors.ts'
 import { atOnce } from '../../util/steps.ts'
@@ -26,6 +26,11 @@ export function tooBusy(directory: string): StorageError {
     'read-failed',
     `${directory} changes faster than it can be copied; use a faster disk`,
   )
+}
+
+/** Follows no symlink, because root may be copying a database in which another user can plant one. */
+export function openToCopy(path: string): number {
+  return openSync(path, constants.O_RDONLY | constants.O_NOFOLLOW)
 }
 
 export function readAt(descriptor: number, start = 0, end = fstatSync(descriptor).size): Buffer {
@@ -98,7 +103,7 @@ export class LiveFiles {
 
   /** @returns the file's descriptor, which is valid until `release`. */
   hold(name: string): number {
-    const descriptor = this.held.get(name) ?? openSync(join(this.#directory, name), 'r')
+    const descriptor = this.held.get(name) ?? openToCopy(join(this.#directory, name))
     this.held.set(name, descriptor)
     return descriptor
   }

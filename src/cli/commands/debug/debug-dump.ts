@@ -10,6 +10,7 @@ import { accountsPathOf, loadSettings } from '../../../home/config.ts'
 import { homePaths } from '../../../home/home.ts'
 import { peerIdOfHome } from '../../../home/keys.ts'
 import { environmentNameOf, optionKeys } from '../../../home/options.ts'
+import { withRightsForOutput } from '../../../home/root-access.ts'
 import { memoryLimitBytes } from '../../../node/memory-limit.ts'
 import { softwareVersion } from '../../../node/version.ts'
 import { makeFolderSync, replaceFileSync } from '../../../storage/whole-file.ts'
@@ -60,9 +61,9 @@ export async function makeDump(options: DumpOptions): Promise<Dump> {
   const paths = homePaths(home)
   const files: string[] = []
   const missing: string[] = []
-  makeFolderSync(folder, 0o700)
+  withRightsForOutput(folder, () => makeFolderSync(folder, 0o700))
   const write = (name: string, content: string | Uint8Array): void => {
-    replaceFileSync(join(folder, name), content, { mode: 0o600 })
+    withRightsForOutput(folder, () => replaceFileSync(join(folder, name), content, { mode: 0o600 }))
     files.push(name)
   }
   write('machine.json', `${JSON.stringify(await machine(home), null, 2)}\n`)
