@@ -1,7 +1,14 @@
 // The settings that a running node has started with. `diseq service install` compares them with the node's files.
 import { replaceFileSync } from '../storage/whole-file.ts'
 import { isJson } from '../util/json.ts'
-import { loadSettings, type OptionKey, optionKeys, reloadSettings, type Settings } from './config.ts'
+import {
+  accountsPathOf,
+  loadSettings,
+  type OptionKey,
+  optionKeys,
+  reloadSettings,
+  type Settings,
+} from './config.ts'
 import { homePaths } from './home-paths.ts'
 import { isThere, readTextFile } from './text.ts'
 
@@ -26,5 +33,8 @@ export function unappliedOptions(
   const next = reloadSettings(home, { environment, flags: running.layers.flags })
   const textOf = ({ config, layers }: typeof running, key: OptionKey) =>
     JSON.stringify((reloaded.includes(key) ? layers.environment : config)[key])
-  return optionKeys.filter((key) => textOf(running, key) !== textOf(next, key))
+  // A node that has accounts does all that `requireAccounts` asks, and turns it on in guards.yaml by itself.
+  const isApplied = (key: OptionKey) =>
+    key === 'requireAccounts' && isThere(accountsPathOf(home, running.config))
+  return optionKeys.filter((key) => !isApplied(key) && textOf(running, key) !== textOf(next, key))
 }

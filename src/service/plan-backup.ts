@@ -137,8 +137,9 @@ function dropInOf(server: Server, repository: string): string {
   return `${generatedNotice}${lines.join('\n')}\n`
 }
 
-function changesUnitOf({ layout, home, accountsFile }: Server): string {
-  const paths = [...watchedPaths(home, accountsFile), layout.settings]
+function changesUnitOf({ layout, home, accountsFile, linkedSettings }: Server): string {
+  // A watch on a directory misses changes behind its symlinks.
+  const paths = [...watchedPaths(home, accountsFile), layout.settings, ...linkedSettings]
   return `${generatedNotice}[Unit]
 Description=DISEQ backup after a change of keys, accounts or lists
 

@@ -118,7 +118,7 @@ function inputsOf({ home, accountsFile, variables }: Server): string[] {
 
 /** Lets the node read its own files, and keeps the other secrets in the settings directory from it. */
 export function planSettings(builder: PlanBuilder, { hasNode }: { readonly hasNode: boolean }): void {
-  const { layout, user, access } = builder.server
+  const { layout, user, access, linkedSettings } = builder.server
   const { uid, gid } = user.ids ?? {}
   const allows = (file: Access, bit: number) =>
     ((file.mode >> (file.uid === uid ? 6 : file.gid === gid ? 3 : 0)) & bit) !== 0
@@ -132,8 +132,11 @@ export function planSettings(builder: PlanBuilder, { hasNode }: { readonly hasNo
       builder.run('chown', `root:${gid ?? user.name}`, path)
       builder.run('chmod', '640', path)
     } else if (dirname(path) === layout.settings && (mode & 0o077) !== 0) {
-      // The mode of the directory was all that protected these.
-      if (isOpening || [layout.password, layout.backupVariables].includes(path))
+      // The mode of the directory was all that protected these. A symlink may lead to another program's file.
+      if (
+        (isOpening && !linkedSettings.includes(path)) ||
+        [layout.password, layout.backupVariables].includes(path)
+      )
         builder.run('chmod', 'go=', path)
     }
   }

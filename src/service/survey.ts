@@ -1,6 +1,6 @@
 // Collects what a plan needs to know of the server and the home. It changes nothing.
 import { randomBytes } from 'node:crypto'
-import { readFileSync, realpathSync } from 'node:fs'
+import { lstatSync, readFileSync, realpathSync } from 'node:fs'
 import { dirname, extname, join, resolve } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { readAccountsFile } from '../home/accounts-file.ts'
@@ -76,6 +76,8 @@ export interface Server extends Installed {
   readonly isCopyBesideDatabase: boolean
   readonly hasUsualCopy: boolean
   readonly accountsFile: string
+  /** The symlinks in the settings directory. */
+  readonly linkedSettings: readonly string[]
   /** Of the settings directory, the files in it, and the other files that the node reads and cannot replace. */
   readonly access: readonly Access[]
   /** `outdated`: it has run since before its program or its units changed. `elsewhere`: systemd does not run it. */
@@ -165,6 +167,7 @@ export async function survey(system: System, home: string, userName: string): Pr
     isCopyBesideDatabase: diskOf(layout.backupCopy) === diskOf(database),
     hasUsualCopy: namesIn(layout.backupCopy).length > 0,
     accountsFile,
+    linkedSettings: inSettings.filter((path) => ifThere(() => lstatSync(path).isSymbolicLink())),
     access: [...new Set([layout.settings, ...inSettings, ...inputs])].flatMap((path) => {
       const { uid, gid = 0, mode = 0 } = statsOf(path) ?? {}
       return uid === undefined ? [] : { path, uid, gid, mode: mode & 0o777 }

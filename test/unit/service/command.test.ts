@@ -202,6 +202,15 @@ test("it compares the node's settings with its files: an error after a start, an
   assert.match(await service('install'), /A restart is due: .*maxPeers/)
 })
 
+test('a node that has turned on requireAccounts by itself needs no restart', async (t) => {
+  const { home, service } = aServer(t)
+  await service('install', '--home', home)
+  writeFileSync(join(home, 'guards.yaml'), 'requireAccounts: on\n')
+  assert.match(await service('install'), /A restart is due: .*requireAccounts/)
+  writeFileSync(join(home, 'accounts.yaml'), 'accounts: {}\n')
+  assert.doesNotMatch(await service('install'), /restart is due/)
+})
+
 test('it stores a password byte for byte', async (t) => {
   const { root, home, service, layout } = aServer(t)
   const [file, bytes] = [join(root, 'password'), Buffer.from('\ufeffgrün\r\n', 'utf16le')]

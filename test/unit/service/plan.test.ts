@@ -36,6 +36,7 @@ const fresh: Server = {
   environmentFiles: [layout.nodeVariables],
   otherUse: { entries: [], userName: undefined },
   password: undefined,
+  linkedSettings: [],
   hasPrometheus: true,
   prometheusPackage: {
     configMd5: createHash('md5').update(packagedConfig).digest('hex'),
@@ -163,6 +164,16 @@ describe('the plan of an installation', () => {
       linesOf(plan({ user, accountsFile, access })),
       /chown root:901 \S+accounts.yaml\nrun chmod 640 \S+accounts.yaml\nrun chmod go= \S+password\nrun chmod go= \S+app.token\n.*\/etc\/diseq with mode 750\nrun chown root:901 \/etc\/diseq$/m,
     )
+  })
+
+  it('watches a symlinked setting, and leaves the mode of its target alone', () => {
+    const path = '/etc/diseq/ca.pem'
+    const linked = plan(
+      { linkedSettings: [path], access: [{ path, uid: 0, gid: 0, mode: 0o644 }] },
+      { repository },
+    )
+    assert.match(filesOf(linked).get(layout.unit('diseq-backup.path')) ?? '', /^PathChanged=\S+ca.pem$/m)
+    assert.doesNotMatch(linesOf(linked), /ca.pem/)
   })
 
   it('runs a program or a home that the sandbox would hide', () => {
