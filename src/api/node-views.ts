@@ -2,9 +2,11 @@
 import type {
   BlockId,
   FaultModel,
-  Hash,
   Height,
+  NodeStatus,
   PeerId,
+  PeerReply,
+  SigningStatus,
   TimeMs,
   ValidatorIndex,
   View,
@@ -33,60 +35,31 @@ export const signingCodeMeanings = {
 
 export const signingCodes = Object.keys(signingCodeMeanings) as (keyof typeof signingCodeMeanings)[]
 
-/** Whether a validator is signing, and if not, why. */
-export interface SigningView {
-  readonly isSigning: boolean
+export interface SigningView extends SigningStatus {
   readonly code: (typeof signingCodes)[number]
-  /** Human-readable form of the code: "signing", "not signing: …", "offline for 40 s". */
-  readonly reason: string
-  /** Why a follower could not sign if it became a validator now. */
-  readonly obstacle?: string
   readonly obstacleCode?: (typeof signingCodes)[number]
 }
 
-/** How a node keeps outsiders out. A field is absent if the node's release does not announce it. */
-export interface GuardsView {
-  readonly permissioned: boolean
-  readonly accounts?: boolean | undefined
-  readonly closed?: boolean | undefined
-}
-
-export interface PeerView {
-  readonly peerId: PeerId
-  readonly address: string
+export interface PeerView extends PeerReply {
   readonly direction: 'inbound' | 'outbound'
-  /** The peer's validator index, if it is a validator. */
-  readonly validator: ValidatorIndex | null
-  /** Its final height, if it has reported one. */
-  readonly finalHeight: Height | null
   /** Round-trip time of the latest ping or request; null before the first. */
   readonly latencyMs: number | null
-  /** Undefined until the peer has announced them. */
-  readonly guards?: GuardsView | undefined
-  readonly attests?: boolean | undefined
 }
 
-/** The network's health, as seen by this node. */
-export interface HealthView {
-  /** `weak`: fault tolerance is reduced. `halted`: no block can be finalized. `behind`: this node is not ready. */
-  readonly state: 'well' | 'weak' | 'halted' | 'behind'
-  /** Human-readable summary: finality, offline validators and remaining fault tolerance. */
-  readonly sentence: string
-}
+type StatusField<Name extends keyof NodeStatus> = NonNullable<NodeStatus[Name]>
 
-/** An alarm from docs/run/monitoring.md that needs the operator's attention. */
-export interface AlarmView {
-  readonly name: string
-  readonly problem: string
-  readonly remedy: string
-}
+export type AlarmView = StatusField<'alarms'>[number]
+export type BackupView = StatusField<'backup'>
+export type GuardsView = StatusField<'guards'>
+export type HealthView = StatusField<'health'>
+export type MembershipView = StatusField<'membership'>
+export type MemoryView = StatusField<'memory'>
+export type SynchronyView = StatusField<'synchrony'>
+/** How fast the chain grows, and how much of it the node keeps. */
+export type GrowthView = Pick<NodeStatus, 'firstBlockTime' | 'blocksPerDay' | 'history' | 'disk' | 'backup'>
 
 /** An open change request that needs a command from this node's operator. */
-export interface AwaitingRequestView {
-  readonly id: string
-  readonly summary: string
-  /** The names of the validators that have signed it, as a short text. */
-  readonly signedBy: string
+export interface AwaitingRequestView extends Required<StatusField<'changeRequests'>[number]> {
   /** `switch-keys`: the request lacks only this home's new keys, which its node does not use yet. */
   readonly action: 'sign' | 'switch-keys' | 'submit'
 }
@@ -107,91 +80,17 @@ export interface ChangeRequestsView {
   }[]
 }
 
-export interface StatusView extends GrowthView {
-  readonly health: HealthView
-  readonly alarms: readonly AlarmView[]
-  readonly chainId: string
-  readonly genesisHash: Hash
-  /** Version of this software. */
-  readonly version: string
-  /** The latest protocol version that this release supports. */
-  readonly protocol: number
+/** The fields that only earlier releases omit. */
+type AlwaysPresent = 'health' | 'alarms' | 'protocol' | 'rules' | 'eraBlocks' | 'firstHeight' | 'permissioned'
+
+/** This release's status, except for its readiness and its pool, which the route adds. */
+export interface StatusView
+  extends Omit<NodeStatus, AlwaysPresent | 'isReady' | 'reason' | 'reasonCode' | 'pool'>,
+    Required<Pick<NodeStatus, AlwaysPresent>> {
   readonly faultModel: FaultModel
-  /** The protocol version in effect at the next height. */
-  readonly rules: number
-  /** Blocks per era; 0 if the chain has no eras. */
-  readonly eraBlocks: number
-  readonly peerId: PeerId
-  /** This node's index in the validator set; null for a follower. */
-  readonly validator: ValidatorIndex | null
-  /** Height of the first block that this node has in full. */
-  readonly firstHeight: Height
-  readonly finalHeight: Height
-  readonly finalBlockId: BlockId
-  readonly finalBlockTime: TimeMs
-  /** 32 zero bytes for the empty trie. */
-  readonly stateRoot: Hash
-  /** Current height and view. */
-  readonly height: Height
-  readonly view: View
-  readonly peerCount: number
-  readonly memory?: MemoryView | undefined
-  readonly permissioned: boolean
-  readonly guards?: GuardsView | undefined
-  readonly attests?: boolean | undefined
-  readonly usesStateSync?: boolean
-  /** Only on a permissioned node. */
-  readonly allows?: { readonly validators: number; readonly listedPeers: number }
-  readonly startedAt: TimeMs
   readonly signing: SigningView
-  /** Undefined if the node remains a validator, or never was one. */
-  readonly membership?: MembershipView
-  /** Absent if there are none. */
   readonly changeRequests?: readonly AwaitingRequestView[]
-  /** Problems that need the operator's attention. */
   readonly warnings: readonly WarningView[]
-  readonly synchrony?: SynchronyView
-}
-
-/** How fast the chain grows, and how much of it the node keeps. */
-export interface GrowthView {
-  readonly firstBlockTime?: TimeMs | undefined
-  readonly blocksPerDay?: number | undefined
-  readonly history?: string
-  readonly disk?: (OperatorView['disk'] & { readonly growthBytesPerDay: number | null }) | undefined
-  readonly backup?: BackupView | undefined
-}
-
-/** The scheduled backups of the node's home. */
-export interface BackupView {
-  /** Of the last backup that reached its repository; null before the first. */
-  readonly time: TimeMs | null
-  /** Since then, or since backups were set up. */
-  readonly ageMs: number
-  readonly problem: string | null
-  /** Why the last backup removed no old snapshots, if that is no failure. */
-  readonly note?: string
-}
-
-export interface MemoryView {
-  /** Resident memory without mapped files. */
-  readonly usedBytes: number
-  /** The container's limit, or else the machine's memory. */
-  readonly limitBytes: number
-}
-
-/** Delay statistics for the last ten minutes; synchronous model only. */
-export interface SynchronyView {
-  /** D: the genesis file's bound on delays between honest validators. */
-  readonly deltaMs: number
-  /** Voting power of this validator plus those that respond within D. */
-  readonly reachedPower: number
-  /** Longest round trip to any validator. */
-  readonly longestDelayMs: number
-  /** Longest pause of this node's process. */
-  readonly longestPauseMs: number
-  /** Times this validator has paused voting since startup, after a stall or loss of connectivity. */
-  readonly timesAway: number
 }
 
 /** How long a validator has lately taken, as another validator sees it. */
@@ -205,17 +104,6 @@ export interface DelaysView {
   /** Its latest turns as the first leader of a height, and how many of them ended before its proposal arrived. */
   readonly turns: number
   readonly missedTurns: number
-}
-
-/** An incoming or outgoing validator. */
-export interface MembershipView {
-  readonly state: 'joins' | 'leaves' | 'left'
-  /** First height of its new state. */
-  readonly from: Height
-  /** Whether it is safe to stop this node. */
-  readonly mayStop: boolean
-  /** Human-readable form: "becomes a validator at height 9". */
-  readonly reason: string
 }
 
 export const warningCodes = [

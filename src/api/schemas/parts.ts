@@ -4,9 +4,10 @@ import { patterns } from './patterns.ts'
 export type Schema = Readonly<Record<string, unknown>>
 export type TypedSchema = Schema & { readonly type: string }
 
-/** An object with exactly these fields. `optional`: fields that may be absent. */
-export function objectOf(
-  properties: Readonly<Record<string, Schema>>,
+/** An object with exactly these fields. `optional`: fields that may be absent. Pass the type of a reply to have the
+ *  compiler compare the fields, because the serializer silently drops those that a schema lacks. */
+export function objectOf<Reply = Schema>(
+  properties: NoInfer<Readonly<Record<keyof Reply, Schema>>>,
   options: { readonly optional?: readonly string[]; readonly description?: string } = {},
 ): Schema {
   const { optional = [], description } = options

@@ -12,7 +12,6 @@ export interface LiveView extends Omit<ProgressView, 'phaseMs' | 'connected'> {
 
 export interface ValidatorReply extends client.ValidatorReply {
   readonly lastSignedHeight?: number | null
-  readonly version?: string | null
   readonly delays?: DelaysView
 }
 
@@ -36,16 +35,6 @@ export interface OrderReply {
 export type NamespaceList = Pick<client.NamespaceList, 'namespaces' | 'next'>
 export type NamespaceSummary = NamespaceList['namespaces'][number]
 
-export interface NamespacePage {
-  readonly messages: readonly {
-    readonly height: number
-    readonly index: number
-    readonly id: string
-    readonly time: number
-    readonly namespace: string
-    readonly data: string
-    readonly timestamp: number
-  }[]
-  readonly next: string | null
-  readonly isEnd: boolean
+export interface NamespacePage extends Pick<client.LogPage, 'next' | 'isEnd'> {
+  readonly messages: readonly (Omit<client.LogMessage, 'data'> & { readonly data: string })[]
 }
