@@ -19,19 +19,24 @@ const files: readonly (readonly [path: string, file: string, contentType: string
   ['/page/style.css', 'style.css', 'text/css; charset=utf-8'],
 ]
 
-/** Content Security Policy: no inline code and no resources from other origins. Only connections may be cross-origin,
- *  so that the explorer can query other nodes that the user enters. */
-export const pagePolicy = [
-  "default-src 'none'",
-  "script-src 'self'",
-  "worker-src 'self'",
-  "style-src 'self'",
-  "img-src 'self' data:",
-  'connect-src http: https:',
-  "base-uri 'none'",
-  "form-action 'none'",
-  "frame-ancestors 'none'",
-].join('; ')
+/** Content Security Policy: no resources from other origins, and no inline code except the scripts of `html`. Only
+ *  connections may be cross-origin, so that the explorer can query other nodes that the user enters. */
+export function policyOf(html: string): string {
+  const hashes = [...html.matchAll(/<script>(.*?)<\/script>/gs)].map(
+    ([, script = '']) => ` 'sha256-${createHash('sha256').update(script).digest('base64')}'`,
+  )
+  return [
+    "default-src 'none'",
+    `script-src 'self'${hashes.join('')}`,
+    "worker-src 'self'",
+    "style-src 'self'",
+    "img-src 'self' data:",
+    'connect-src http: https:',
+    "base-uri 'none'",
+    "form-action 'none'",
+    "frame-ancestors 'none'",
+  ].join('; ')
+}
 
 /** Returns the files by URL path; undefined if the explorer was not built. */
 export function readPage(folder: string): ReadonlyMap<string, PageFile> | undefined {

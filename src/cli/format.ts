@@ -1,4 +1,5 @@
 // Formats values for terminal output.
+import { escapeControls, escapeInvisible, isPrintable } from '../util/visible-text.ts'
 
 /** Rows with their columns aligned. */
 export function table(rows: readonly (readonly string[])[]): string {
@@ -39,19 +40,13 @@ export function plural(count: number, noun: string): string {
   return `${count} ${noun}${count === 1 ? '' : 's'}`
 }
 
-/** Escapes control characters, line separators and bidi marks in untrusted text, which could otherwise forge lines or
- *  move the cursor. */
-export function formatText(text: string): string {
-  return text.replace(
-    /[\p{Cc}\p{Zl}\p{Zp}\u200e\u200f\u202a-\u202e\u2066-\u2069]/gu,
-    (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`,
-  )
-}
+/** Formats untrusted text, which could otherwise forge lines, move the cursor or hide characters. */
+export const formatText = escapeInvisible
 
-/** Like `formatText`, but keeps line feeds and tabs. Also needed for JSON, which leaves many of these characters
+/** Escapes the control characters in any output, except line feeds and tabs. Also needed for JSON, which leaves many of them
  *  unescaped. It stays valid: they occur only in strings, where the escapes are equivalent. */
 export function formatOutput(text: string): string {
-  return text.replace(/[^\n\t]+/g, formatText)
+  return text.replace(/[^\n\t]+/g, escapeControls)
 }
 
 /** Shell-quotes a word, for commands that users copy. */
@@ -81,7 +76,7 @@ export function formatRaw(data: Uint8Array): string {
 function printableText(data: Uint8Array): string | undefined {
   try {
     const text = new TextDecoder('utf-8', { fatal: true }).decode(data)
-    return /\p{Cc}/u.test(text.replace(/[\t\n\r]/g, '')) ? undefined : text
+    return isPrintable(text) ? text : undefined
   } catch {
     // Not UTF-8.
     return undefined

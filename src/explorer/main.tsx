@@ -4,17 +4,17 @@ import { render } from 'preact'
 import { useEffect, useRef, useState } from 'preact/hooks'
 import { countOf, isInput, Link, Page, Placeholder, Verdict } from './components/common.tsx'
 import { CopyAs } from './components/copy-as.tsx'
+import { Notices } from './components/notices.tsx'
 import { Search } from './components/search.tsx'
 import { ShortcutsDialog, showShortcuts, useShortcuts } from './components/shortcuts.tsx'
 import { ownNode } from './data/api.ts'
 import {
   account,
   failure,
+  finalHeight,
   genesis,
   isConfined,
   isPinBroken,
-  isReachable,
-  live,
   startFeed,
   status,
   verifiedCount,
@@ -53,7 +53,7 @@ function routeFor(route: Route): Route {
 function View({ route }: { route: Route }) {
   const key = hrefOf(route)
   // What a view may request depends on the account, which is loaded with the status.
-  if (status.value === undefined && isReachable.value) return <Placeholder loaded={{}} />
+  if (status.value === undefined) return <Placeholder loaded={{}} />
   if (isConfined.value && !confinedViews.includes(route.view))
     return (
       <Page title={titleOf(route)}>
@@ -79,7 +79,7 @@ function View({ route }: { route: Route }) {
     case 'message':
       return <MessageView key={key} {...route} />
     case 'namespaces':
-      return <NamespacesView {...route} />
+      return <NamespacesView key={key} {...route} />
     case 'namespace':
       return <NamespaceView key={key} {...route} />
     case 'senders':
@@ -158,12 +158,7 @@ function App() {
             This node failed verification. <Link to={{ view: 'verification' }}>Details</Link>
           </Verdict>
         )}
-        {status.value?.isReady === false && (
-          <p class="empty">
-            This node is not ready, so pages and searches cover only the blocks up to{' '}
-            {status.value.finalHeight}.
-          </p>
-        )}
+        <Notices showsHealth={route.view === 'overview' && status.value !== undefined} />
         <View route={route} />
         {failure.value === undefined && (
           <CopyAs key={hrefOf(route)} commands={readCommands(route, ownNode)} />
@@ -214,7 +209,7 @@ function VerificationBadge() {
     ? ['bad', '✗', 'Verification failed']
     : count > 0
       ? ['good', '✓', `${countOf(count, 'block')} verified`]
-      : ['neutral', '…', live.value?.finalHeight === 0 ? 'No blocks yet' : 'Verifying']
+      : ['neutral', '…', status.value && finalHeight.value === 0 ? 'No blocks yet' : 'Verifying']
   return (
     <Link to={{ view: 'verification' }} class={`badge verified ${tone}`}>
       {symbol} <span>{text}</span>

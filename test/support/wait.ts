@@ -4,7 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { defer, type TestScope } from './scope.ts'
 
 /** Only a failing test waits this long, so the deadline allows for a machine that is many times overloaded. */
-const deadlineMs = 180_000
+export const deadlineMs = 180_000
 const pollMinMs = 5
 const pollMaxMs = 250
 

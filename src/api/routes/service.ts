@@ -3,7 +3,7 @@ import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify'
 import { acceptsGzip } from '../compression.ts'
 import type { ApiContext } from '../context.ts'
 import { ApiError } from '../errors.ts'
-import { type PageFile, pagePolicy } from '../page.ts'
+import { type PageFile, policyOf } from '../page.ts'
 import { json, noContent, problems } from '../schemas/routes.ts'
 import { objectOf } from '../schemas/shared.ts'
 import { isTagKnown, plainProblems, revalidate, sendJson } from './replies.ts'
@@ -87,14 +87,15 @@ export function registerPage(scope: FastifyInstance, { options }: ApiContext): v
     scope.get('/', { schema, config }, (_request, reply) =>
       reply
         .header('content-type', 'text/html; charset=utf-8')
-        .header('content-security-policy', pagePolicy)
+        .header('content-security-policy', policyOf(plainPage))
         .send(plainPage),
     )
     return
   }
+  const policy = policyOf(String(page.get('/')?.bytes))
   for (const [path, file] of page) {
     scope.get(path, { schema: { ...schema, hide: path !== '/' }, config }, (request, reply) =>
-      sendFile(request, reply, file),
+      sendFile(request, reply.header('content-security-policy', policy), file),
     )
   }
 }
@@ -104,7 +105,6 @@ function sendFile(request: FastifyRequest, reply: FastifyReply, file: PageFile):
     .header('etag', `"${file.tag}"`)
     .header('cache-control', revalidate)
     .header('vary', 'accept-encoding')
-    .header('content-security-policy', pagePolicy)
     .header('x-content-type-options', 'nosniff')
     .header('referrer-policy', 'no-referrer')
   if (isTagKnown(request.headers['if-none-match'], `"${file.tag}"`)) return reply.code(304).send()

@@ -5,7 +5,9 @@ import { validatorNames } from './common.tsx'
 import { useAsync } from './hooks.ts'
 
 export function Attesters({ id, height }: { id: string; height: number }) {
-  const { value } = useAsync(() => getJson<AttestationsReply>(`/v1/attestations/${height}`), [height])
+  const { value } = useAsync(() => getJson<AttestationsReply>(`/v1/attestations/${height}`), [height], {
+    isSettled: (reply) => reply?.silent.length === 0,
+  })
   const signed = value?.attestations.filter(({ power }) => power > 0) ?? []
   // Most networks do not attest.
   if (value === undefined || signed.length === 0) return null

@@ -1,7 +1,7 @@
-import { signal } from '@preact/signals'
 import { useEffect, useRef, useState } from 'preact/hooks'
 import { errorMessage } from '../../util/errors.ts'
-import { nodeNow } from '../data/clock.ts'
+import { escapeInvisible } from '../../util/visible-text.ts'
+import { nodeNow, tick } from '../data/clock.ts'
 
 /** Empty while loading. */
 export interface AsyncState<T> {
@@ -12,15 +12,18 @@ export interface AsyncState<T> {
 interface AsyncOptions<T> {
   /** Keeps the previous value on screen while new inputs load. */
   readonly keepsPrevious?: boolean
-  /** The delay until the next poll; undefined stops polling. */
-  readonly pollMs?: (value: T | undefined) => number | undefined
+  /** The time between two loads. */
+  readonly pollMs?: number | ((value: T | undefined) => number)
+  /** Whether this value can never change, which stops the polling. */
+  readonly isSettled?: (value: T) => boolean
 }
 
-/** The result of `load`, which runs again whenever `inputs` change. */
+/** The result of `load`, which runs when `inputs` change and then periodically. Polling is the default, and continues
+ *  after an error, so that no view keeps an outdated answer. */
 export function useAsync<T>(
   load: () => Promise<T>,
   inputs: readonly unknown[],
-  { keepsPrevious = false, pollMs }: AsyncOptions<T> = {},
+  { keepsPrevious = false, pollMs = 5_000, isSettled }: AsyncOptions<T> = {},
 ): AsyncState<T> {
   const [state, setState] = useState<AsyncState<T>>({})
   useEffect(() => {
@@ -29,12 +32,16 @@ export function useAsync<T>(
     const run = async (): Promise<void> => {
       const next: AsyncState<T> = await load().then(
         (value) => ({ value }),
-        (error: unknown) => ({ error: errorMessage(error) }),
+        (error: unknown) => ({ error: escapeInvisible(errorMessage(error)) }),
       )
       if (!isCurrent) return
       setState(next)
-      const delayMs = pollMs?.(next.value)
-      if (delayMs !== undefined) timer = setTimeout(() => void run(), delayMs)
+      if ('value' in next && isSettled?.(next.value as T)) return
+      timer = setTimeout(runIfVisible, typeof pollMs === 'number' ? pollMs : pollMs(next.value))
+    }
+    const runIfVisible = (): void => {
+      if (document.hidden) timer = setTimeout(runIfVisible, 1_000)
+      else void run()
     }
     if (!keepsPrevious) setState({})
     void run()
@@ -46,10 +53,6 @@ export function useAsync<T>(
   return state
 }
 
-/** One timer for all components, so that ages change together. */
-const tick = signal(0)
-setInterval(() => tick.value++, 1_000)
-
 /** The node's time. The calling component re-renders every second. */
 export function useNow(): number {
   void tick.value
@@ -58,8 +61,8 @@ export function useNow(): number {
 
 const freezeMs = 5_000
 
-/** The latest value, frozen while the user points at, focuses or scrolls its element: a moving link cannot be clicked.
- *  Undefined means not loaded yet. Spread `holder` onto the element. */
+/** The latest value, frozen while the user points at its element, scrolls it or has the keyboard's focus in it: a moving
+ *  link cannot be clicked. Undefined means not loaded yet. Spread `holder` onto the element, which is then marked as paused. */
 export function useFrozenWhileInUse<T>(latest: T | undefined) {
   const holder = useRef<HTMLElement | null>(null)
   const shown = useRef<T | undefined>(undefined)
@@ -68,7 +71,7 @@ export function useFrozenWhileInUse<T>(latest: T | undefined) {
   const { current: element } = holder
   const isInUse =
     performance.now() - pointedAt.current < freezeMs ||
-    (element !== null && (element.scrollLeft > 0 || element.contains(document.activeElement)))
+    (element !== null && (element.scrollLeft > 0 || element.querySelector(':focus-visible') !== null))
   if (!isInUse || shown.current === undefined) shown.current = latest
   const ref = (element: HTMLElement | null): void => {
     holder.current = element
@@ -76,5 +79,5 @@ export function useFrozenWhileInUse<T>(latest: T | undefined) {
   const onPointerMove = (): void => {
     pointedAt.current = performance.now()
   }
-  return { value: shown.current, holder: { ref, onPointerMove } }
+  return { value: shown.current, holder: { ref, onPointerMove, 'data-paused': isInUse || undefined } }
 }

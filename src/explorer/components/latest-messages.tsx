@@ -2,9 +2,10 @@
 // left out: the row of their sealed message shows the result.
 import { signal } from '@preact/signals'
 import { isOpeningTraffic } from '../../codec/index.ts'
+import { NodeError } from '../data/api.ts'
 import { loadBlock } from '../data/blocks.ts'
-import { blocks, live, rememberNamespaces } from '../data/feed.ts'
-import { Card, Link } from './common.tsx'
+import { blocks, finalHeight, rememberNamespaces } from '../data/feed.ts'
+import { Card, Link, Verdict } from './common.tsx'
 import { useAsync, useFrozenWhileInUse } from './hooks.ts'
 import { type MessageRow, MessageTable } from './message-table.tsx'
 
@@ -22,16 +23,18 @@ export const latestMessages = signal<readonly MessageRow[] | undefined>(undefine
 let latestHeight = 0
 
 export function LatestMessages() {
-  useAsync(refresh, [], { pollMs: (delayMs) => delayMs ?? refreshMs })
+  const { error } = useAsync(refresh, [], { pollMs: (delayMs) => delayMs ?? refreshMs })
   const { value: messages, holder } = useFrozenWhileInUse(latestMessages.value)
   return (
     <Card title="Latest messages" aside={<Link to={{ view: 'namespaces' }}>Browse by namespace</Link>}>
       <div {...holder}>
-        {messages?.length === 0 ? (
+        {error !== undefined ? (
+          <Verdict ok={false}>{error}</Verdict>
+        ) : messages?.length === 0 ? (
           <p class="empty">The latest blocks only open earlier sealed messages.</p>
         ) : messages !== undefined ? (
           <MessageTable messages={messages} omit="Id" />
-        ) : live.value?.finalHeight === 0 ? (
+        ) : finalHeight.value === 0 ? (
           <p class="empty">
             No messages yet. <Link to={{ view: 'send' }}>Send the first one</Link>, or run{' '}
             <code>diseq send 'hello'</code>.
@@ -51,14 +54,15 @@ async function refresh(): Promise<number> {
   if (fresh.length === 0) return known.length === 0 ? startupMs : refreshMs
   const messages: MessageRow[] = []
   let isLarge = false
-  for (const { height, time, messageCount } of fresh.slice(-rowsMax).toReversed()) {
+  for (const { height, messageCount } of fresh.slice(-rowsMax).toReversed()) {
     if (messages.length >= rowsMax) break
     const found = await loadBlock(
       height,
       Array.from({ length: rowsMax }, (_, at) => messageCount - 1 - at),
     )
-    const own = found?.block.messages.filter(({ data }) => !isOpeningTraffic(data)) ?? []
-    messages.push(...own.map((each) => ({ height, time, ...each })).toReversed())
+    if (found === undefined) throw new NodeError(`The node does not return block ${height}.`)
+    const own = found.block.messages.filter(({ data }) => !isOpeningTraffic(data))
+    messages.push(...own.map((each) => ({ ...each, height, time: found.block.time })).toReversed())
     isLarge ||= messageCount > largeMessages
   }
   rememberNamespaces(messages.map(({ namespace }) => namespace))

@@ -18,7 +18,7 @@ export function useContent(message: MessageAt): Content | undefined {
   const needsWorker = isStructured(message)
   const load = async () =>
     needsWorker ? verify({ kind: 'content', message, height: message.height }) : undefined
-  const { value, error } = useAsync(load, [message.id])
+  const { value, error } = useAsync(load, [message.id], { isSettled: () => true })
   return needsWorker && error === undefined ? value : { data: message.data }
 }
 
@@ -137,7 +137,8 @@ function useOpening({ message, opensAt }: SealedProps): {
     [id, time],
   )
   const { value: opening, error } = useAsync<FoundOpening | undefined>(load, [load], {
-    pollMs: (value) => (value === undefined || value.verdict === 'pending' ? 1_000 : undefined),
+    pollMs: 1_000,
+    isSettled: (value) => value?.verdict !== 'pending',
   })
   const now = useNow()
   const state = (tone: Tone, label: string, text: string) => ({ tone, label, text, opening })

@@ -1,6 +1,6 @@
 // The search box. `/` and ⌘K focus it.
 import { useEffect, useRef, useState } from 'preact/hooks'
-import { live, namespaces, validators } from '../data/feed.ts'
+import { finalHeight, namespaces, validators } from '../data/feed.ts'
 import { resolveLookup } from '../data/lookup.ts'
 import { previewOf } from '../logic/message-text.ts'
 import { hrefOf } from '../logic/routes.ts'
@@ -98,8 +98,8 @@ export function Search() {
         ))}
       </div>
       <p id="search-help" class="popup" hidden={!isOpen || suggestions.length > 0}>
-        Search by block height, block or message id, namespace, validator name, time (<code>14:05</code>,{' '}
-        <code>2026-12-18T10:00Z</code>), or a message’s exact text or hex.
+        Search by block height, block or message id, namespace (<code>orders/*</code>), validator name, time (
+        <code>14:05</code>, <code>2026-12-18T10:00Z</code>), or a message’s exact text or hex.
       </p>
       {isOpen && notice !== undefined && (
         <p class="popup" role="alert">
@@ -115,6 +115,6 @@ function currentSuggestions(typed: string): readonly Suggestion[] {
     validators: validators.value?.validators ?? [],
     namespaces: namespaces.value,
     messages: (latestMessages.peek() ?? []).map(({ id, data }) => ({ id, text: previewOf(data, 'auto') })),
-    finalHeight: live.peek()?.finalHeight ?? 0,
+    finalHeight: finalHeight.peek(),
   })
 }

@@ -4,7 +4,7 @@ import { signal } from '@preact/signals'
 import { useLayoutEffect } from 'preact/hooks'
 import { readPreference, writePreference } from '../preferences.ts'
 import type { Route } from '../logic/routes.ts'
-import { hasBlock, live } from '../data/feed.ts'
+import { finalHeight, hasBlock } from '../data/feed.ts'
 import { isInput } from './common.tsx'
 
 const preference = 'single keys'
@@ -29,7 +29,7 @@ export function useShortcuts(route: Route): void {
       if (key === '?' && areSingleKeyShortcutsOn.value) showShortcuts()
       if (!key.startsWith('Arrow') || scrollsSideways(target)) return
       const step = key === 'ArrowLeft' ? -1 : key === 'ArrowRight' ? 1 : 0
-      if (route.view === 'overview' && step < 0) location.hash = `#/block/${live.value?.finalHeight ?? 0}`
+      if (route.view === 'overview' && step < 0) location.hash = `#/block/${finalHeight.value}`
       else if (route.view === 'block' && step !== 0 && hasBlock(route.height + step))
         location.hash = `#/block/${route.height + step}`
     }

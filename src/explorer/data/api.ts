@@ -1,7 +1,9 @@
 // HTTP requests to the node that serves the explorer, and to nodes that the user compares it with.
 import { Client } from '../../client/index.ts'
 import { Shortfall } from '../../client/reading/latest.ts'
+import { escapeInvisible } from '../../util/visible-text.ts'
 import { syncClock } from './clock.ts'
+import { reloadIfChanged } from './reload.ts'
 
 /** No trailing slash. A proxy may serve the node under a path prefix. */
 export const ownNode = new URL('.', location.href.replace(/[?#].*$/, '')).href.replace(/\/$/, '')
@@ -24,16 +26,22 @@ export class NodeError extends Error {
   override readonly name = 'NodeError'
 }
 
+type Reviver = (key: string, value: unknown) => unknown
+
 const timeoutMs = 15_000
-/** Genesis hash of the chain on screen. */
-let shownGenesis: string | null = null
 
 /** Undefined on `not-found`. @throws NodeError */
-export async function getJson<T>(path: string, node = ownNode): Promise<T | undefined> {
+export async function getJson<T>(path: string, node = ownNode, reviver?: Reviver): Promise<T | undefined> {
   const text = await getText(path, node)
-  const value = text === undefined ? undefined : parsed(text)
+  const value = text === undefined ? undefined : parsed(text, reviver)
   if (text === undefined || value !== undefined) return value as T | undefined
   throw new NodeError(`${node} did not respond like a DISEQ node.`)
+}
+
+/** Like `getJson`, for a response that is only displayed. Its strings may quote names and versions that other nodes have
+ *  chosen, so their invisible characters are escaped. */
+export function getReport<T>(path: string, node = ownNode): Promise<T | undefined> {
+  return getJson<T>(path, node, (_, value) => (typeof value === 'string' ? escapeInvisible(value) : value))
 }
 
 /** Returns the raw body, so that the worker can parse large responses. */
@@ -44,30 +52,29 @@ export async function getText(path: string, node = ownNode): Promise<string | un
     response = await fetch(`${node}${path}`, { signal: AbortSignal.timeout(timeoutMs), ...fresh })
     text = await response.text()
   } catch {
-    const other = node === ownNode ? '' : `, or its corsOrigins option does not allow ${location.origin}`
-    throw new NodeError(`${node} is unreachable${other}.`)
+    if (node === ownNode) throw new NodeError('The node is unreachable.')
+    throw new NodeError(
+      `${node} is unreachable, or its corsOrigins option does not allow ${location.origin}.`,
+    )
   }
   if (node === ownNode) {
     syncClock(response.headers.get('date'))
-    reloadIfChainChanged(response.headers.get('diseq-genesis-hash'))
+    const genesisHash = response.headers.get('diseq-genesis-hash')
+    if (genesisHash !== null) await reloadIfChanged('genesis hash', genesisHash)
   }
   if (response.ok) return text
   const { detail, code } = (parsed(text) ?? {}) as { detail?: unknown; code?: unknown }
   if (response.status === 404 && code === 'not-found') return undefined
-  throw new NodeError(`${node} responded: ${typeof detail === 'string' ? detail : response.status}`)
+  throw new NodeError(
+    `${node} responded: ${typeof detail === 'string' ? escapeInvisible(detail) : `status ${response.status}.`}`,
+  )
 }
 
 /** Undefined for invalid JSON. */
-function parsed(text: string): unknown {
+function parsed(text: string, reviver?: Reviver): unknown {
   try {
-    return JSON.parse(text)
+    return JSON.parse(text, reviver)
   } catch {
     return undefined
   }
-}
-
-/** Reloads the page if the node now serves a different chain, which invalidates all state. */
-function reloadIfChainChanged(genesisHash: string | null): void {
-  shownGenesis ??= genesisHash
-  if (genesisHash !== null && genesisHash !== shownGenesis) location.reload()
 }

@@ -11,8 +11,9 @@ import type { HeightSummary, OrderReply, ValidatorsReply } from './replies.ts'
 /** Undefined if there is no final block at this height. */
 export async function loadBlock(height: number, selection: Selection): Promise<VerifiedBlock | undefined> {
   const [text, proof] = await Promise.all([getText(`/v1/blocks/${height}`), proofOf(height)])
-  if (text === undefined) return undefined
-  const result = await verify({ kind: 'block', text, proof, selection })
+  // A block may become final between the two responses.
+  if (text === undefined || (proof === undefined && height > 0)) return undefined
+  const result = await verify({ kind: 'block', height, text, proof, selection })
   if (!result.ok) reportFailure({ height, reason: describeRejection(result), proof: { block: text, proof } })
   return result
 }
@@ -26,7 +27,7 @@ export async function loadOrder(height: number): Promise<VerifiedOrder | undefin
   ])
   if (order === undefined || proof === undefined) return undefined
   if (set === undefined) return { ok: false, reason: 'the node did not return its validator set' }
-  return verify({ kind: 'order', order, proof, set })
+  return verify({ kind: 'order', order: { ...order, height }, proof, set })
 }
 
 /** The header and its finalization; undefined for genesis. */

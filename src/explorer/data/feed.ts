@@ -1,12 +1,14 @@
 // The explorer's live state: what the node reports, and what has been verified. Views read these signals; only this
-// file writes them.
+// file writes them. Polling the status keeps them current. The live stream makes updates faster, but nothing relies on it.
 import { computed, signal } from '@preact/signals'
 import { sleep } from '../../client/core/signals.ts'
 import type { AccountReply, NodeStatus } from '../../client/index.ts'
 import type { TrustedBlock } from '../../proofs/index.ts'
 import { readPreference, writePreference } from '../preferences.ts'
 import { describeRejection } from '../logic/rejection.ts'
-import { getJson, NodeError, ownNode } from './api.ts'
+import { getJson, getReport, NodeError, ownNode } from './api.ts'
+import { tick } from './clock.ts'
+import { kept, reloadIfChanged } from './reload.ts'
 import type { GenesisInfo } from './worker.ts'
 import { verify, newestSetFrom } from './verifier.ts'
 import type { HeightSummary, LiveView, ValidatorsReply } from './replies.ts'
@@ -22,6 +24,8 @@ const gapMax = 1_000
 const fetchPauseMs = 250
 const retryMs = 1_000
 const statusMs = 5_000
+/** Data of this age is outdated. One slow or lost poll does not reach it. */
+const staleMs = 12_000
 
 export interface Failure {
   readonly height: number
@@ -31,12 +35,12 @@ export interface Failure {
   readonly proof: unknown
 }
 
+/** Undefined while the live stream does not work. */
 export const live = signal<LiveView | undefined>(undefined)
 export const status = signal<NodeStatus | undefined>(undefined)
 export const account = signal<AccountReply | undefined>(undefined)
 export const validators = signal<ValidatorsReply | undefined>(undefined)
 export const genesis = signal<GenesisInfo | undefined>(undefined)
-export const isReachable = signal(true)
 /** Verified blocks, ascending by height. */
 export const blocks = signal<readonly HeightSummary[]>([])
 export const verifiedCount = signal(0)
@@ -55,7 +59,27 @@ export const isPinBroken = computed(
 /** Whether the user's account may not read everything. It then gets no live view and no blocks. */
 export const isConfined = computed(() => account.value !== undefined && account.value.read !== 'all')
 
-export const finalHeight = computed(() => (isConfined.value ? status.value : live.value)?.finalHeight ?? 0)
+export const finalHeight = computed(() =>
+  Math.max(status.value?.finalHeight ?? 0, live.value?.finalHeight ?? 0),
+)
+
+/** When the page asked for the status that it shows. */
+const statusAt = signal(Date.now())
+/** Why the latest request for the status has failed. */
+const statusError = signal<string | undefined>(undefined)
+/** Since when the page has been waiting for the genesis or for the next blocks; undefined if it has them all. */
+const waitingSince = signal<number | undefined>(Date.now())
+
+/** Says why the page does not show the node's current state; undefined if it does. */
+export const staleness = computed(() => {
+  const isOld = (time: number) => Math.abs(tick.value - time) > staleMs
+  const shown = status.value === undefined ? '' : ' Showing its last known state.'
+  if (statusError.value !== undefined)
+    return { state: 'unreachable', sentence: statusError.value + shown } as const
+  if (isOld(statusAt.value)) return { state: 'stale', sentence: `Waiting for the node.${shown}` } as const
+  if (waitingSince.value === undefined || !isOld(waitingSince.value)) return undefined
+  return { state: 'stale', sentence: 'The node does not return its latest blocks. Retrying.' } as const
+})
 
 /** The node's earliest block; older ones may have been pruned. */
 export const firstHeight = computed(() => status.value?.firstHeight ?? 1)
@@ -67,26 +91,31 @@ export function hasBlock(height: number): boolean {
 
 let tip: TrustedBlock | undefined
 let isFetching = false
-/** Undefined while the tab is hidden. */
-let source: EventSource | undefined
+let stream: EventSource | undefined
+/** The number of events since the stream was opened, and since the last poll. */
+let events = { total: 0, recent: 0 }
+/** The numbers of the last status request that was sent, and of the last whose result was used. */
+const statusRequests = { sent: 0, used: 0 }
 
 export function startFeed(): void {
   newestSetFrom.subscribe((from) => {
     if (from > 1) void refreshStatus()
   })
-  setInterval(() => void refreshStatus(), statusMs)
-  void Promise.all([trustNode(), refreshStatus()]).then(([isTrusted]) => {
-    if (!isTrusted) return
-    document.addEventListener('visibilitychange', () => {
-      watch()
-      void refreshStatus()
-    })
-    isConfined.subscribe(watch)
+  const poll = (): void => {
+    void refreshStatus()
+    watch()
+  }
+  setInterval(poll, statusMs)
+  document.addEventListener('visibilitychange', poll)
+  void Promise.all([trustNode(), refreshStatus()]).then(() => {
+    waitingSince.value = undefined
+    watch()
+    for (const cause of [finalHeight, isConfined]) cause.subscribe(() => void fetchBlocks())
   })
 }
 
-/** Loads the node's genesis, which is the root of trust, and the user's pinned hash. False if the genesis is invalid. */
-async function trustNode(): Promise<boolean> {
+/** Loads the node's genesis, which is the root of trust, and the user's pinned hash. */
+async function trustNode(): Promise<void> {
   for (;;) {
     try {
       const text = JSON.stringify(await getJson<unknown>('/v1/genesis'))
@@ -97,14 +126,13 @@ async function trustNode(): Promise<boolean> {
           reason: `the genesis is invalid: ${describeRejection(answer)}`,
           proof: text,
         })
-        return false
+        return
       }
       genesis.value = answer.info
       pinnedGenesis.value = readPreference(pinKey(answer.info.chainId))
-      return true
+      return
     } catch (error) {
       if (!(error instanceof NodeError)) throw error
-      isReachable.value = false
       await sleep(retryMs)
     }
   }
@@ -119,31 +147,30 @@ function pinKey(chainId: string): string {
   return `genesis of ${chainId}`
 }
 
-/** Follows the node while the tab is visible. Browsers allow six connections per origin, so streams in hidden tabs would
- *  block new tabs. */
+/** Opens the live stream, or replaces one that has been silent since the last poll. A stream that a proxy no longer forwards
+ *  looks like that of an idle node, because `EventSource` hides keep-alives, but every new stream starts with an event.
+ *  A hidden tab has no stream: browsers allow six connections per origin, so it could block new tabs. */
 function watch(): void {
-  if (document.hidden || isConfined.peek()) {
-    source?.close()
-    source = undefined
+  const isWanted = !document.hidden && status.value !== undefined && !isConfined.value
+  if (isWanted && events.recent > 0) {
+    events.recent = 0
     return
   }
-  if (source !== undefined) return
-  const opened = new EventSource(`${ownNode}/v1/live`)
-  source = opened
-  opened.addEventListener('live', ({ data }: MessageEvent<string>) => {
-    isReachable.value = true
+  stream?.close()
+  if (events.total === 0) live.value = undefined
+  events = { total: 0, recent: 0 }
+  if (!isWanted) return
+  stream = new EventSource(`${ownNode}/v1/live`)
+  stream.addEventListener('live', ({ data }: MessageEvent<string>) => {
+    events = { total: events.total + 1, recent: events.recent + 1 }
     const view = JSON.parse(data) as LiveView
     // A validator came online or went offline, which changes the health summary.
     if (String(view.online) !== String(live.value?.online)) void refreshStatus()
     live.value = view
-    void fetchBlocks()
   })
-  opened.addEventListener('error', () => {
-    isReachable.value = false
-    // EventSource does not reconnect after a proxy's 502.
-    if (opened.readyState !== EventSource.CLOSED) return
-    source = undefined
-    setTimeout(watch, retryMs)
+  stream.addEventListener('error', () => {
+    live.value = undefined
+    void refreshStatus()
   })
 }
 
@@ -151,13 +178,19 @@ function watch(): void {
 async function fetchBlocks(): Promise<void> {
   if (isFetching) return
   isFetching = true
+  const verifiedHeight = () => tip?.height ?? 0
   try {
-    while (failure.value === undefined && (live.value?.finalHeight ?? 0) > (tip?.height ?? 0)) {
+    while (failure.value === undefined && !isConfined.value && finalHeight.value > verifiedHeight()) {
+      const before = verifiedHeight()
+      waitingSince.value ??= Date.now()
       // Retry here, because an idle chain sends no event that would trigger it.
-      await sleep((await succeeds(fetchPage(live.value?.finalHeight ?? 0))) ? fetchPauseMs : retryMs)
+      const hasSucceeded = await succeeds(fetchPage(finalHeight.value))
+      if (verifiedHeight() > before) waitingSince.value = undefined
+      await sleep(hasSucceeded ? fetchPauseMs : retryMs)
     }
   } finally {
     isFetching = false
+    waitingSince.value = undefined
   }
 }
 
@@ -203,6 +236,7 @@ async function fetchPage(latest: number): Promise<void> {
   const last = headers.at(-1)
   if (last === undefined) return
   tip = last as TrustedBlock
+  kept.tip = { genesisHash: genesis.value?.hash, height: last.height, id: last.id }
   verifiedCount.value += headers.length
   const shown = reply.heights.filter(({ height }) => idOf.has(height))
   const before = isGap ? [] : blocks.value
@@ -216,20 +250,32 @@ export function reportFailure(found: Failure): void {
 
 async function refreshStatus(): Promise<void> {
   if (document.hidden && status.value !== undefined) return
-  try {
-    const [state, set, own] = await Promise.all([
-      getJson<NodeStatus>('/v1/status'),
-      getJson<ValidatorsReply>('/v1/validators'),
-      getJson<AccountReply>('/v1/account'),
-    ])
-    account.value = own
-    status.value = state
-    validators.value = set
-    isReachable.value = true
-  } catch (error) {
-    if (!(error instanceof NodeError)) throw error
-    isReachable.value = false
-  }
+  const [number, askedAt] = [++statusRequests.sent, Date.now()]
+  const result = await loadStatus().catch((error: unknown) => {
+    if (error instanceof NodeError) return error
+    throw error
+  })
+  // Requests overlap, and one that hangs ends after those that followed it.
+  if (number < statusRequests.used) return
+  statusRequests.used = number
+  statusError.value = result instanceof NodeError ? result.message : undefined
+  if (result instanceof NodeError) return
+  account.value = result.own
+  status.value = result.state
+  validators.value = result.set
+  statusAt.value = askedAt
+}
+
+async function loadStatus() {
+  const [state, set, own] = await Promise.all([
+    getReport<NodeStatus>('/v1/status'),
+    getReport<ValidatorsReply>('/v1/validators'),
+    getJson<AccountReply>('/v1/account'),
+  ])
+  if (state === undefined) throw new NodeError('The node does not return its status.')
+  // Several nodes may share the address, and each has its own start time.
+  await reloadIfChanged(`start of ${state.peerId}`, state.startedAt)
+  return { state, set, own }
 }
 
 export function rememberNamespaces(found: readonly (string | undefined)[]): void {

@@ -3,12 +3,13 @@ import { ClientError } from '../../client/index.ts'
 import { bytesToHex } from '../../codec/index.ts'
 import { sha256 } from '../../crypto/portable/index.ts'
 import type { ProvenKey, Verdict } from '../../proofs/index.ts'
+import { keyOfData } from '../../trie/verify.ts'
 import { bytesOfInput } from '../logic/message-text.ts'
 import type { Route } from '../logic/routes.ts'
 import { encodingOf, type Lookup } from '../logic/search.ts'
 import { client, getJson, ignoreLag } from './api.ts'
 import { loadSummaries } from './blocks.ts'
-import { firstHeight, live, namespaces } from './feed.ts'
+import { finalHeight, firstHeight, namespaces } from './feed.ts'
 import { findNamespace } from './namespaces.ts'
 import { verify } from './verifier.ts'
 
@@ -33,7 +34,7 @@ async function findByText(text: string): Promise<Route | string> {
     return { view: 'namespace', namespace }
   // Text such as "2024" is also valid hex.
   const candidates = new Map(
-    [bytesOfInput(text), encode(text)].map((data) => [bytesToHex(sha256(data)), data]),
+    [bytesOfInput(text), encode(text)].map((data) => [bytesToHex(keyOfData(data)), data]),
   )
   for (const [key, data] of candidates) {
     for (const name of [undefined, ...namespaces.value.slice(-20)]) {
@@ -64,7 +65,7 @@ export async function loadTrieProof(key: string) {
 
 /** Binary search: block times increase with height. */
 async function findByTime(time: number): Promise<Route | string> {
-  let [low, high] = [firstHeight.value, live.value?.finalHeight ?? 0]
+  let [low, high] = [firstHeight.value, finalHeight.value]
   if (high === 0) return 'There are no blocks yet.'
   while (low < high) {
     const middle = Math.floor((low + high) / 2)

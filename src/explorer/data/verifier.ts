@@ -22,6 +22,12 @@ function getWorker(): Worker {
     if (error === undefined) pending?.resolve(result)
     else pending?.reject(new NodeError(`The node's response is malformed (${error}).`))
   })
+  // The worker's script has not loaded. The next job starts another worker.
+  worker.addEventListener('error', () => {
+    worker = undefined
+    for (const pending of waiting.values()) pending.reject(new NodeError('The verifier did not load.'))
+    waiting.clear()
+  })
   return worker
 }
 

@@ -43,6 +43,7 @@ export type Job =
   | ({ readonly kind: 'opening' } & OpeningJob)
   | {
       readonly kind: 'block'
+      readonly height: number
       readonly text: string
       readonly proof: unknown
       readonly selection: Selection

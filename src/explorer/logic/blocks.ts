@@ -17,18 +17,19 @@ export interface ShownBlock {
 export type VerifiedBlock = ({ readonly ok: true } & ShownBlock) | (Rejection & ShownBlock)
 
 /** @param text the node's `Block` response, unparsed.
- *  @param proof the header and its finalization; undefined for genesis, which has neither.
+ *  @param proof the header of the block at `height`, and its finalization. Genesis has neither.
  *  @param isShown selects the messages to return, by index. */
 export function verifyBlock(
   trust: Trust,
   {
+    height,
     text,
     proof,
     isShown,
-  }: { readonly text: string; readonly proof: unknown; readonly isShown: (index: number) => boolean },
+  }: { height: number; text: string; proof: unknown; isShown: (index: number) => boolean },
 ): VerifiedBlock {
   const block = blockOf(text)
-  const rejection = proof === undefined ? undefined : rejectionOf(trust, block, proof)
+  const rejection = height === 0 ? undefined : rejectionOf(trust, block, { height, proof })
   const shown = {
     block: { ...block, messages: block.messages.filter((_, index) => isShown(index)) },
     messageCount: block.messages.length,
@@ -38,14 +39,23 @@ export function verifyBlock(
 
 function blockOf(text: string): BlockReply {
   const { messages, ...block } = JSON.parse(text) as BlockReply
-  return { ...block, messages: messages.map((each) => ({ ...each, data: fromBase64(`${each.data}`) })) }
+  return {
+    ...block,
+    messages: messages.map((each, index) => ({ ...each, index, data: fromBase64(`${each.data}`) })),
+  }
 }
 
-function rejectionOf(trust: Trust, block: BlockReply, proof: unknown): Rejection | undefined {
-  const verdict = verifyHeaders({ trust, proof, from: block.height, to: block.height })
+function rejectionOf(
+  trust: Trust,
+  block: BlockReply,
+  { height, proof }: { height: number; proof: unknown },
+): Rejection | undefined {
+  const verdict = verifyHeaders({ trust, proof, from: height, to: height })
   if (!verdict.ok) return verdict
   const [proven] = verdict.headers
   if (proven?.id !== block.id) return { ok: false, reason: 'the proof is for a different block' }
+  if (proven.header.time !== block.time)
+    return { ok: false, reason: 'the time does not match the signed header' }
   const ids = block.messages.map(idOf)
   const doIdsMatch = ids.every((id, index) => id !== undefined && id === block.messages[index]?.id)
   if (doIdsMatch && sequenceRoot(ids as MessageId[], sha256) === proven.header.sequenceRoot) return undefined

@@ -1,6 +1,7 @@
 // Formats message data for display. The data is untrusted, so the result is always plain text, truncated if long.
 import { bytesToHex } from '../../codec/index.ts'
 import { hexToBytes } from '../../util/hex.ts'
+import { escapeInvisible, isPrintable } from '../../util/visible-text.ts'
 import { describeTransaction } from './ethereum.ts'
 import { formatJson } from './json-text.ts'
 
@@ -24,8 +25,8 @@ export function formatData(data: Uint8Array, format: Format, maxBytes: number): 
     if (transaction !== undefined) return { format: 'ethereum', text: transaction, hiddenBytes: 0 }
   }
   const read = format === 'hex' ? undefined : textOf(shown, hiddenBytes > 0)
-  // Bidirectional overrides can disguise text, so they are escaped.
-  const text = read?.replaceAll('\u202d', '\\u{202d}').replaceAll('\u202e', '\\u{202e}')
+  // Tabs and line breaks are visible as they are. A carriage return on its own is not.
+  const text = read?.replaceAll(/(?:[^\t\n\r]|\r(?!\n))+/g, escapeInvisible)
   if (text === undefined) return { format: 'hex', text: bytesToHex(shown), hiddenBytes }
   if (format !== 'text' && hiddenBytes === 0) {
     const json = formatJson(text)
@@ -51,20 +52,12 @@ function textOf(bytes: Uint8Array, isTruncated: boolean): string | undefined {
   for (let end = bytes.length; end >= Math.max(0, bytes.length - (isTruncated ? 3 : 0)); end -= 1) {
     try {
       const text = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true }).decode(bytes.subarray(0, end))
-      return hasControlCharacters(text) ? undefined : text
+      return isPrintable(text) ? text : undefined
     } catch {
       // Retry with one byte less.
     }
   }
   return undefined
-}
-
-function hasControlCharacters(text: string): boolean {
-  for (const character of text) {
-    const code = character.codePointAt(0) ?? 0
-    if ((code < 0x20 && code !== 0x09 && code !== 0x0a && code !== 0x0d) || code === 0x7f) return true
-  }
-  return false
 }
 
 /** Parses user input as hex (0x is optional), or else as UTF-8 text. */

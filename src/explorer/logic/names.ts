@@ -1,8 +1,8 @@
 // Formats the names of namespaces and validators, which are untrusted and may contain any character.
+import { escaped, escapeInvisible } from '../../util/visible-text.ts'
 
-/** Invisible and bidirectional control characters. ZWJ and ZWNJ are allowed after non-ASCII text, because Persian, Indic
- *  scripts and emoji need them. */
-const invisible = /(?!(?<=\P{ASCII})[\u200c\u200d])[\p{C}\p{Zl}\p{Zp}]|(?! )\p{Zs}/gu
+/** These characters are drawn, but all alike: unassigned and private ones as a box, and other spaces like the ordinary one. */
+const indistinct = /[\p{Cn}\p{Co}\p{Cs}]|(?! )\p{Zs}/gu
 const wholeLengthMax = 24
 const rightToLeft = /[\u0590-\u08ff\ufb1d-\ufdff\ufe70-\ufefc\u{10800}-\u{10fff}\u{1e800}-\u{1efff}]/u
 
@@ -18,8 +18,8 @@ export function shortName(name: string): string {
 /** Makes distinct names look distinct: escapes invisible characters, and shows leading, trailing and repeated spaces as ␣.
  *  Right-to-left names are isolated from the surrounding text. */
 export function visibleName(name: string): string {
-  const text = name
-    .replaceAll(invisible, (character) => `\\u{${character.codePointAt(0)?.toString(16)}}`)
+  const text = escapeInvisible(name)
+    .replaceAll(indistinct, escaped)
     .replaceAll(/^ | $|(?<= ) /g, '␣')
   return rightToLeft.test(text) ? `\u2068${text}\u2069` : text
 }

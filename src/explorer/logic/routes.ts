@@ -21,7 +21,7 @@ export type Route =
   | { readonly view: 'key'; readonly key: string }
   | { readonly view: 'validators'; readonly to?: number }
   | { readonly view: 'blocks'; readonly to?: number }
-  | { readonly view: 'namespaces'; readonly after?: string }
+  | { readonly view: 'namespaces'; readonly prefix?: string; readonly after?: string }
   | { readonly view: 'account'; readonly after?: string }
   | { readonly view: 'senders' }
   | { readonly view: 'send' }
@@ -79,6 +79,7 @@ export function parseRoute(hash: string): Route {
       }
     }
     case 'namespaces':
+      return { view, ...optional('prefix', params.get('prefix')), ...optional('after', params.get('after')) }
     case 'account':
       return { view, ...optional('after', params.get('after')) }
     case 'blocks':
@@ -116,8 +117,9 @@ export function hrefOf(route: Route): string {
     case 'namespace':
       return `#/namespace/${encodeURIComponent(route.namespace)}${queryOf({ sender: route.sender, start: route.start })}`
     case 'namespaces':
+      return `#/namespaces${queryOf({ prefix: route.prefix, after: route.after })}`
     case 'account':
-      return `#/${route.view}${queryOf({ after: route.after })}`
+      return `#/account${queryOf({ after: route.after })}`
     case 'completeness':
       return `#/namespace/${encodeURIComponent(route.namespace)}${queryOf({ from: route.from, to: route.to })}`
     case 'blocks':

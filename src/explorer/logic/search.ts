@@ -58,6 +58,8 @@ export function suggestionsFor(typed: string, context: SearchContext): readonly 
   const namespaces = context.namespaces.filter(matches).toSorted((a, b) => a.length - b.length)
   for (const namespace of namespaces.slice(0, matchesMax))
     add('Namespace', visibleName(namespace), { view: 'namespace', namespace })
+  if (text.endsWith('*'))
+    add('Namespace', `All that match ${visibleName(text)}`, { view: 'namespaces', prefix: text.slice(0, -1) })
   for (const view of views)
     if (view.startsWith(lower)) add('View', view.charAt(0).toUpperCase() + view.slice(1), { view })
   for (const { index, name } of context.validators)

@@ -54,9 +54,7 @@ function UsageCard({ after }: { after: string | undefined }) {
     ...periodOf(month),
     ...(after !== undefined && { after }),
   })
-  const loaded = useAsync(() => getJson<UsagePage>(`/v1/usage?${query}`), [String(query)], {
-    pollMs: () => 5_000,
-  })
+  const loaded = useAsync(() => getJson<UsagePage>(`/v1/usage?${query}`), [String(query)])
   const page = loaded.value
   const next = page?.next ?? null
   const choice = (

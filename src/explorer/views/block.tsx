@@ -25,7 +25,11 @@ import { timeToFinality } from '../logic/stats.ts'
 
 export function BlockView({ height }: { height: number }) {
   const [rows, setRows] = useState(firstRows)
-  const loaded = useAsync(() => load(height, rows), [height, rows], { keepsPrevious: true })
+  const loaded = useAsync(() => load(height, rows), [height, rows], {
+    keepsPrevious: true,
+    pollMs: 1_000,
+    isSettled: (block) => block !== undefined,
+  })
   const { value } = loaded
   const actions = (
     <>
@@ -60,7 +64,7 @@ export function BlockView({ height }: { height: number }) {
           >
             {value.messageCount > 0 && (
               <MessageTable
-                messages={value.block.messages.map((each) => ({ height, time: value.block.time, ...each }))}
+                messages={value.block.messages.map((each) => ({ ...each, height, time: value.block.time }))}
                 total={value.messageCount}
                 onMore={setRows}
                 omit="Age"

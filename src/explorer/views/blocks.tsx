@@ -14,7 +14,7 @@ import {
 import { useAsync, useFrozenWhileInUse, useNow } from '../components/hooks.ts'
 import { PhaseBar, PhaseLegend } from '../components/strip.tsx'
 import { loadSummaries } from '../data/blocks.ts'
-import { blocks, firstHeight, hasBlock, live } from '../data/feed.ts'
+import { blocks, finalHeight, firstHeight, hasBlock } from '../data/feed.ts'
 import { timeToFinality } from '../logic/stats.ts'
 
 const pageSize = 25
@@ -24,6 +24,7 @@ export function BlocksView({ to }: { to?: number }) {
   const loaded = useAsync(
     async () => (to === undefined || to < from ? [] : loadSummaries(from, to - from + 1)),
     [from, to],
+    { isSettled: (summaries) => summaries.at(-1)?.height === to },
   )
   const latest = to === undefined ? blocks.value.slice(-pageSize) : (loaded.value ?? [])
   const { value: rows = [], holder } = useFrozenWhileInUse(latest.length === 0 ? undefined : latest)
@@ -38,7 +39,7 @@ export function BlocksView({ to }: { to?: number }) {
       <LinkButton to={older > 0 && hasBlock(older) && { view: 'blocks', to: older }}>Older →</LinkButton>
     </>
   )
-  const isLoading = to === undefined && live.value?.finalHeight !== 0
+  const isLoading = to === undefined && finalHeight.value > 0
   return (
     <Page
       title="Blocks"

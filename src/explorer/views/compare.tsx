@@ -4,7 +4,7 @@ import type { NodeStatus } from '../../client/index.ts'
 import { linksUpTo, withLinks } from '../../proofs/attach-sets.ts'
 import type { FinalHeaderJson, HeaderChainJson } from '../../proofs/index.ts'
 import { hrefOf } from '../logic/routes.ts'
-import { getJson, ownNode } from '../data/api.ts'
+import { getJson, getReport, ownNode } from '../data/api.ts'
 import { verify } from '../data/verifier.ts'
 import { Card, Download, Facts, Hash, Page, Placeholder, Verdict } from '../components/common.tsx'
 import { useAsync } from '../components/hooks.ts'
@@ -28,7 +28,14 @@ export function CompareView({ other }: { other: string | undefined }) {
       <Card>
         <form class="inline" onSubmit={submit}>
           <label>
-            Address <input name="address" required placeholder="http://127.0.0.1:8081" value={other ?? ''} />
+            Address{' '}
+            <input
+              key={other}
+              name="address"
+              required
+              placeholder="http://127.0.0.1:8081"
+              defaultValue={other}
+            />
           </label>
           <button type="submit" class="primary">
             Compare
@@ -41,7 +48,7 @@ export function CompareView({ other }: { other: string | undefined }) {
 }
 
 function Comparison({ other }: { other: string }) {
-  const loaded = useAsync(() => compare(other), [other])
+  const loaded = useAsync(() => compare(other), [other], { isSettled: ({ fork }) => fork !== undefined })
   const { value } = loaded
   if (value === undefined) return <Placeholder loaded={loaded} />
   return (
@@ -65,8 +72,8 @@ function Comparison({ other }: { other: string }) {
 
 async function compare(other: string) {
   const [own, theirs] = await Promise.all([
-    getJson<NodeStatus>('/v1/status'),
-    getJson<NodeStatus>('/v1/status', other),
+    getReport<NodeStatus>('/v1/status'),
+    getReport<NodeStatus>('/v1/status', other),
   ])
   if (own === undefined || theirs === undefined) throw new Error(`${other} is not a DISEQ node.`)
   if (own.genesisHash !== theirs.genesisHash)

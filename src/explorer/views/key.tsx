@@ -6,12 +6,15 @@ import { loadTrieProof } from '../data/lookup.ts'
 import { describeRejection } from '../logic/rejection.ts'
 
 export function KeyView({ id }: { id: string }) {
-  const loaded = useAsync(() => loadTrieProof(id), [id])
+  const loaded = useAsync(() => loadTrieProof(id), [id], {
+    // Data stays in the trie for ever, but absent data may be sent later.
+    isSettled: (found) => found?.verdict.ok === true && found.verdict.data !== undefined,
+  })
   const { proof, verdict } = loaded.value ?? {}
   return (
     <Page
       title="Trie key"
-      lead="The state trie stores the data of each message under its SHA-256 hash."
+      lead="The state trie stores the data of each message under a key that is derived from it. The key is not the data’s plain SHA-256 hash; to look up data, search for its text."
       actions={
         verdict?.ok && (
           <Download name="trie-proof.json" value={proof}>

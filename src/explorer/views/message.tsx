@@ -2,6 +2,7 @@
 import type { MessageState } from '../../client/index.ts'
 import type { FinalityProofJson, Verdict as ProofVerdict, Proven } from '../../proofs/index.ts'
 import { atCurrentRate } from '../../util/rate-text.ts'
+import { escapeInvisible } from '../../util/visible-text.ts'
 import { Attesters } from '../components/attesters.tsx'
 import {
   BlockLink,
@@ -20,7 +21,7 @@ import {
 } from '../components/common.tsx'
 import { useAsync } from '../components/hooks.ts'
 import { ContentDetails } from '../components/message-content.tsx'
-import { client } from '../data/api.ts'
+import { client, NodeError } from '../data/api.ts'
 import { loadOrder } from '../data/blocks.ts'
 import { isConfined, live, status } from '../data/feed.ts'
 import { verify } from '../data/verifier.ts'
@@ -32,7 +33,8 @@ type ProvenMessage = Proven & { readonly kind: 'finality' }
 
 export function MessageView({ id }: { id: string }) {
   const loaded = useAsync(() => load(id), [id], {
-    pollMs: (value) => (value === undefined ? 1_000 : value.state.state === 'pending' ? 300 : undefined),
+    pollMs: (value) => (value?.state.state === 'pending' ? 300 : 1_000),
+    isSettled: (value) => value?.verdict?.ok === true,
   })
   const { state, proof, verdict } = loaded.value ?? {}
   return (
@@ -73,7 +75,7 @@ function NotFinal({ state, reason }: MessageState) {
           </li>
         ) : (
           <li class="bad">
-            {state === 'expired' ? 'Expired' : 'Rejected'}: {reason ?? 'no reason given'}
+            {state === 'expired' ? 'Expired' : 'Rejected'}: {escapeInvisible(reason ?? 'no reason given')}
           </li>
         )}
       </ol>
@@ -102,8 +104,8 @@ function Final({ id, path, proven }: { id: string; path: readonly string[]; prov
                 ],
                 ['Namespace', <NamespaceLink namespace={message.namespace} />],
                 ['Block time', <Time at={time} />],
-                ['Client timestamp', message.timestamp || undefined],
-                ['Expiry height', expiryText(message.expiresAt, height)],
+                ['Nonce', message.timestamp || undefined],
+                ['Expiry', expiryText(message.expiresAt, height)],
               ]}
             />
           </Card>
@@ -133,7 +135,9 @@ function Final({ id, path, proven }: { id: string; path: readonly string[]; prov
 }
 
 function Timeline({ id, height, index }: { id: string; height: number; index: number }) {
-  const order = useAsync(async () => (isConfined.value ? undefined : loadOrder(height)), [height]).value
+  const order = useAsync(async () => (isConfined.value ? undefined : loadOrder(height)), [height], {
+    isSettled: (order) => order !== undefined,
+  }).value
   const batch = order?.ok ? batchOfMessage(order.batches, index) : undefined
   return (
     <Card
@@ -170,7 +174,9 @@ function Timeline({ id, height, index }: { id: string; height: number; index: nu
 async function load(id: string) {
   const state = await client.message(id)
   if (state?.state !== 'final') return state && { state, proof: undefined, verdict: undefined }
-  const proof = (await client.proof(id)) as FinalityProofJson
+  const proof = (await client.proof(id)) as FinalityProofJson | undefined
+  if (proof === undefined)
+    throw new NodeError('The node calls this message final, but does not return its proof.')
   return {
     state,
     proof,
@@ -193,7 +199,9 @@ function preciseTime(ms: number): string {
 }
 
 function expiryText(expiresAt: number | undefined, height: number): string | undefined {
-  if (expiresAt === undefined || expiresAt <= height) return expiresAt?.toLocaleString()
+  if (expiresAt === undefined) return undefined
+  const block = `block ${expiresAt.toLocaleString()}`
+  if (expiresAt <= height) return block
   const time = atCurrentRate(expiresAt - height, status.value?.blocksPerDay)
-  return `${expiresAt.toLocaleString()}, ${countOf(expiresAt - height, 'block')} later${time}`
+  return `${block}, which is ${countOf(expiresAt - height, 'block')} later${time}`
 }

@@ -31,7 +31,7 @@ export function NamespaceView(route: NamespaceRoute) {
       ? undefined
       : { senders: senders.value ?? new Map(), name: sender === '*' ? undefined : sender }
   const load = useMemo(() => watchNamespace(namespace, { start, filter }), [filter && senders.value])
-  const loaded = useAsync(load, [load], { pollMs: () => (start === undefined ? 5_000 : undefined) })
+  const loaded = useAsync(load, [load])
   const { value: { summary, page } = {}, holder } = useFrozenWhileInUse(loaded.value)
   const newest = page?.messages[0]
   // A span proof can afford to go on to the latest block, which shows that no newer message is hidden either.
@@ -126,6 +126,7 @@ export function CompletenessView({
   const loaded = useAsync(
     () => loadNamespaceProof(namespace, { from, to: Math.max(1, to) }),
     [namespace, from, to],
+    { isSettled: (found) => found !== undefined },
   )
   const { proof, kind, verdict } = loaded.value ?? {}
   const heights = verdict?.ok ? verdict.headers.map(({ header }) => header.height) : []

@@ -12,16 +12,15 @@ import {
 import { useAsync } from '../components/hooks.ts'
 import { listNamespaces } from '../data/namespaces.ts'
 
-export function NamespacesView({ after }: { after?: string }) {
-  const [prefix, setPrefix] = useState('')
-  const query = {
-    limit: '100',
-    ...(prefix === '' ? {} : { prefix }),
-    ...(after === undefined ? {} : { after }),
-  }
-  const loaded = useAsync(() => listNamespaces(query), [prefix, after], {
+export function NamespacesView({ after, prefix: linked = '' }: { after?: string; prefix?: string }) {
+  const [typed, setTyped] = useState(linked)
+  // A pattern such as `orders/*` means the same as its prefix.
+  const prefix = typed.replace(/\*$/, '')
+  const filter = prefix === '' ? {} : { prefix }
+  // A new filter starts at its first page.
+  const start = after === undefined || typed !== linked ? {} : { after }
+  const loaded = useAsync(() => listNamespaces({ limit: '100', ...filter, ...start }), [typed], {
     keepsPrevious: true,
-    pollMs: () => 5_000,
   })
   const { namespaces = [], next = null } = loaded.value ?? {}
   const most = Math.max(...namespaces.map(({ messageCount }) => messageCount))
@@ -32,10 +31,11 @@ export function NamespacesView({ after }: { after?: string }) {
         aria-label="Filter by prefix"
         placeholder="Filter by prefix"
         maxLength={64}
-        onInput={(event) => setPrefix(event.currentTarget.value)}
+        value={typed}
+        onInput={(event) => setTyped(event.currentTarget.value)}
       />
-      <LinkButton to={after !== undefined && { view: 'namespaces' }}>← First</LinkButton>
-      <LinkButton to={next !== null && { view: 'namespaces', after: next }}>Next →</LinkButton>
+      <LinkButton to={after !== undefined && { view: 'namespaces', ...filter }}>← First</LinkButton>
+      <LinkButton to={next !== null && { view: 'namespaces', ...filter, after: next }}>Next →</LinkButton>
     </>
   )
   return (

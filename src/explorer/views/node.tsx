@@ -19,11 +19,10 @@ import {
   Verdict,
 } from '../components/common.tsx'
 import { useAsync, useNow } from '../components/hooks.ts'
-import { getJson, ownNode } from '../data/api.ts'
+import { getReport, ownNode } from '../data/api.ts'
 import { status } from '../data/feed.ts'
 import type { OperatorView, PeerView } from '../data/replies.ts'
 
-const polling = { pollMs: () => 5_000, keepsPrevious: true }
 const levels = ['trace', 'debug', 'info', 'warn', 'error', 'fatal', 'silent'] as const
 /** The node serves `/v1/operator` only to its own machine. */
 const isLocal = /^(localhost|127\.|\[::1\])/.test(location.hostname)
@@ -31,12 +30,7 @@ const isLocal = /^(localhost|127\.|\[::1\])/.test(location.hostname)
 export function NodeView() {
   const now = useNow()
   const node = status.value
-  if (node === undefined)
-    return (
-      <Page title="Node">
-        <Placeholder loaded={{}} />
-      </Page>
-    )
+  if (node === undefined) return null
   return (
     <Page
       title="Node"
@@ -97,7 +91,7 @@ function Storage(node: NodeStatus) {
 }
 
 function Peers() {
-  const loaded = useAsync(() => getJson<{ peers: readonly PeerView[] }>('/v1/peers'), [], polling)
+  const loaded = useAsync(() => getReport<{ peers: readonly PeerView[] }>('/v1/peers'), [])
   const peers = (loaded.value?.peers ?? []).toSorted(
     (a, b) => (a.validator ?? Infinity) - (b.validator ?? Infinity) || 0,
   )
@@ -129,7 +123,7 @@ function Peers() {
 
 function Operations() {
   const [changes, setChanges] = useState(0)
-  const loaded = useAsync(() => getJson<OperatorView>('/v1/operator'), [changes], polling)
+  const loaded = useAsync(() => getReport<OperatorView>('/v1/operator'), [changes], { keepsPrevious: true })
   const setLevel = async (logLevel: string): Promise<void> => {
     await fetch(`${ownNode}/v1/operator/log-level`, {
       method: 'POST',

@@ -29,7 +29,10 @@ export function OrderView({
   first?: number
   second?: number
 }) {
-  const loaded = useAsync(() => load(height, first, second), [height, first, second])
+  const loaded = useAsync(() => load(height, first, second), [height, first, second], {
+    pollMs: 1_000,
+    isSettled: ({ order }) => order !== undefined,
+  })
   const { order, indexes = [], messages = [] } = loaded.value ?? {}
   return (
     <Page
@@ -156,7 +159,7 @@ async function load(height: number, first: number, second: number | undefined) {
   return {
     order,
     indexes,
-    messages: found?.block.messages.map((each) => ({ height, time: found.block.time, ...each })) ?? [],
+    messages: found?.block.messages.map((each) => ({ ...each, height, time: found.block.time })) ?? [],
   }
 }
 

@@ -10,9 +10,10 @@ import {
   blocks,
   type Failure,
   failure,
-  isReachable,
+  finalHeight,
   live,
   rememberNamespaces,
+  staleness,
   status,
   validators,
 } from '../data/feed.ts'
@@ -43,7 +44,7 @@ export function OverviewView() {
 }
 
 function Alarms() {
-  const alarms = isReachable.value ? (status.value?.alarms ?? []) : []
+  const alarms = staleness.value?.state === 'unreachable' ? [] : (status.value?.alarms ?? [])
   if (alarms.length === 0) return null
   return (
     <div>
@@ -62,23 +63,24 @@ function Totals() {
   const set = validators.value
   const active = set?.validators.filter(isActive) ?? []
   const online = active.filter(({ index }) => view?.online.includes(index))
-  const list = useAsync(loadNamespaces, [], { pollMs: () => 10_000 }).value
+  const list = useAsync(loadNamespaces, [], { pollMs: 10_000 }).value
   const more = list?.next === null ? '' : '+'
   const total = list?.namespaces.reduce((sum, { messageCount }) => sum + messageCount, 0)
+  const pool = (view ?? status.value)?.pool
   const rate = throughput(blocks.value, now)
   return (
     <Stats
       items={[
-        ['Block height', view?.finalHeight.toLocaleString(), 'latest final block'],
-        ['Throughput', view && formatRate(rate.messages), 'messages/s'],
-        ['Block rate', view && formatRate(rate.blocks), 'blocks/s'],
+        ['Block height', finalHeight.value.toLocaleString(), 'latest final block'],
+        ['Throughput', formatRate(rate.messages), 'messages/s'],
+        ['Block rate', formatRate(rate.blocks), 'blocks/s'],
         [
           'Namespaces',
           list && `${list.namespaces.length}${more}`,
           total === undefined ? '' : `${more && 'over '}${countOf(total, 'message')}`,
         ],
         ['Validators', view && set && `${online.length} / ${active.length}`, 'online'],
-        ['Pending', view?.pool.messageCount.toLocaleString(), `${sizeOf(view?.pool.sizeBytes ?? 0)} in pool`],
+        ['Pending', pool?.messageCount.toLocaleString(), `${sizeOf(pool?.sizeBytes ?? 0)} in pool`],
       ]}
     />
   )
@@ -115,20 +117,21 @@ const healthLabels = {
   halted: 'Halted',
   behind: 'Not ready',
   unreachable: 'Offline',
-} as const
-const unreachable = {
-  state: 'unreachable',
-  sentence: 'The node is unreachable. Showing its last known state.',
+  stale: 'Outdated',
 } as const
 
 function Health() {
   const node = status.value
-  const health = isReachable.value ? node?.health && verdictOf(node.health, node.alarms) : unreachable
+  const health = staleness.value ?? (node?.health && verdictOf(node.health, node.alarms))
   const label = health && healthLabels[health.state]
   return (
     <div class="health" role="status">
       <h1>
-        {health && <span class={`badge ${health.state === 'alarm' ? 'weak' : health.state}`}>{label}</span>}{' '}
+        {health && (
+          <span class={`badge ${['alarm', 'stale'].includes(health.state) ? 'weak' : health.state}`}>
+            {label}
+          </span>
+        )}{' '}
         {health?.sentence.replace(`${label}: `, '') ?? 'Connecting…'}
       </h1>
     </div>

@@ -14,7 +14,7 @@ import {
 import { useAsync, useNow } from '../components/hooks.ts'
 import { ContentPreview } from '../components/message-content.tsx'
 import { client } from '../data/api.ts'
-import { live, status } from '../data/feed.ts'
+import { finalHeight, live, status } from '../data/feed.ts'
 
 const shownMax = 100
 /** Messages can be large, and the table shows only one line of each. */
@@ -22,15 +22,15 @@ const shownBytesMax = 500_000
 
 /** Number of messages to request, based on their mean size. */
 function currentLimit(): number {
-  const { messageCount = 0, sizeBytes = 0 } = live.value?.pool ?? {}
+  const { messageCount = 0, sizeBytes = 0 } = (live.value ?? status.value)?.pool ?? {}
   return Math.min(shownMax, Math.ceil((shownBytesMax * messageCount) / Math.max(1, sizeBytes)) || shownMax)
 }
 
 export function PoolView() {
   const now = useNow()
-  const loaded = useAsync(() => client.pool(currentLimit()), [], { pollMs: () => 1_000 })
+  const loaded = useAsync(() => client.pool(currentLimit()), [], { pollMs: 1_000 })
   const pool = loaded.value
-  const height = live.value?.height
+  const height = finalHeight.value + 1
   const maxBytes = status.value?.pool.maxBytes
   const waitMs = pool?.expectedWaitMs
   return (
@@ -47,11 +47,8 @@ export function PoolView() {
         ]}
       />
       <Card title="Pending messages">
-        {pool === undefined || height === undefined || pool.messages.length === 0 ? (
-          <Placeholder
-            loaded={height === undefined && pool !== undefined ? {} : loaded}
-            empty="The pool is empty."
-          />
+        {pool === undefined || pool.messages.length === 0 ? (
+          <Placeholder loaded={loaded} empty="The pool is empty." />
         ) : (
           <Table label="Pending messages" columns={['Message', 'Namespace', 'Listed by?', '>Waiting']}>
             {pool.messages.map(({ receivedAt, listedBy = [], ...message }) => (

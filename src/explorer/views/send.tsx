@@ -1,15 +1,22 @@
 // Submits a message and opens its view, which tracks it until it is final.
-import { useState } from 'preact/hooks'
+import { useEffect, useState } from 'preact/hooks'
 import { errorMessage } from '../../util/errors.ts'
 import { Card, Page, Verdict } from '../components/common.tsx'
 import { CopyAs } from '../components/copy-as.tsx'
 import { client, ownNode } from '../data/api.ts'
+import { kept } from '../data/reload.ts'
 import { sendCommands } from '../logic/commands.ts'
 import { hrefOf } from '../logic/routes.ts'
 
 export function SendView() {
-  const [text, setText] = useState('')
-  const [namespace, setNamespace] = useState('')
+  const [text, setText] = useState(kept.draft?.text ?? '')
+  const [namespace, setNamespace] = useState(kept.draft?.namespace ?? '')
+  useEffect(() => {
+    kept.draft = { text, namespace }
+    return () => {
+      kept.draft = undefined
+    }
+  }, [text, namespace])
   const [error, setError] = useState<string>()
   const [isSending, setSending] = useState(false)
   const send = async (event: SubmitEvent): Promise<void> => {
@@ -37,7 +44,13 @@ export function SendView() {
         <form class="send" onSubmit={(event) => void send(event)}>
           <label>
             Message
-            <textarea name="text" rows={5} required onInput={(event) => setText(event.currentTarget.value)} />
+            <textarea
+              name="text"
+              rows={5}
+              required
+              value={text}
+              onInput={(event) => setText(event.currentTarget.value)}
+            />
           </label>
           <label>
             Namespace (optional)
@@ -45,6 +58,7 @@ export function SendView() {
               name="namespace"
               maxLength={64}
               autocomplete="off"
+              value={namespace}
               onInput={(event) => setNamespace(event.currentTarget.value)}
             />
           </label>

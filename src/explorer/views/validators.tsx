@@ -17,7 +17,7 @@ import {
 import { useAsync } from '../components/hooks.ts'
 import { client, ignoreLag } from '../data/api.ts'
 import { loadSummaries } from '../data/blocks.ts'
-import { firstHeight, live, status, validators } from '../data/feed.ts'
+import { finalHeight, firstHeight, live, status, validators } from '../data/feed.ts'
 import type { HeightSummary, ValidatorReply } from '../data/replies.ts'
 import { verify } from '../data/verifier.ts'
 import { describeRejection } from '../logic/rejection.ts'
@@ -25,10 +25,7 @@ import { describeRejection } from '../logic/rejection.ts'
 const heightsShown = 100
 
 export function ValidatorsView({ to }: { to?: number }) {
-  const loaded = useAsync(() => load(to ?? live.value?.finalHeight ?? 0), [to, live.value === undefined], {
-    pollMs: () => 5_000,
-    keepsPrevious: true,
-  })
+  const loaded = useAsync(() => load(to ?? finalHeight.value), [to], { keepsPrevious: true })
   const set = validators.value
   if (set === undefined || loaded.value === undefined)
     return (
@@ -38,7 +35,7 @@ export function ValidatorsView({ to }: { to?: number }) {
     )
   const { heights, sets, evidence } = loaded.value
   const active = set.validators.filter(isActive)
-  const isOnline = (index: number) => live.value?.online.includes(index) === true
+  const isOnline = (index: number) => live.value?.online.includes(index)
   const deltaMs = status.value?.synchrony?.deltaMs
   const tolerance = `${set.faultModel === 'crash' ? 'crashed' : 'Byzantine'} power${deltaMs === undefined ? '' : `, if delays stay below ${durationOf(deltaMs)}`}`
   return (
@@ -48,7 +45,7 @@ export function ValidatorsView({ to }: { to?: number }) {
         items={[
           [
             'Online',
-            `${active.filter(({ index }) => isOnline(index)).length} / ${active.length}`,
+            live.value && `${active.filter(({ index }) => isOnline(index)).length} / ${active.length}`,
             'validators',
           ],
           ['Quorum', `${set.quorum} of ${set.powerTotal}`, 'voting power'],
@@ -129,8 +126,10 @@ function Status({
   isOnline,
 }: {
   validator: ValidatorReply
-  isOnline: boolean
+  /** Undefined without the live stream. */
+  isOnline: boolean | undefined
 }) {
+  if (isOnline === undefined) return <>–</>
   // Recent blocks still carry the signatures of a validator that has just gone offline.
   if (!isOnline) return <Badge tone="bad">offline</Badge>
   if (delays?.isSlow === true)

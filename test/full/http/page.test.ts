@@ -144,6 +144,29 @@ test('the explorer', { skip: noBrowser }, async (t) => {
     await page.close()
   })
 
+  await t.test(
+    'a block is not called verified without its proof, or with another time or height',
+    async (t) => {
+      const get = async (path) => (await fetch(`${node}${path}`)).json()
+      const [block, proof] = await Promise.all([get('/v1/blocks/2'), get('/v1/headers?from=2&limit=1')])
+      const lies = [
+        { '/v1/blocks/': (honest) => ({ ...honest, time: honest.time + 1 }) },
+        { '/v1/blocks/': () => block, '/v1/headers?from=1&limit=1': () => proof },
+      ]
+      for (const lie of lies) {
+        const page = await open('#/block/1', { address: await aLyingNode(t, node, lie) })
+        await seen(page, 'Verification failed: ')
+        await page.close()
+      }
+      const page = await browser.newPage()
+      const deny = (route) => route.fulfill({ status: 404, json: { code: 'not-found' } })
+      await page.route('**/v1/headers?from=1&limit=1', deny)
+      await page.goto(`${node}/#/block/1`)
+      await seen(page, 'This block is not final yet.')
+      await page.close()
+    },
+  )
+
   await t.test('a valid proof of another message, key or namespace is rejected', async (t) => {
     const [first, second] = await send({ data: bytes('first') }, { data: bytes('second') })
     const get = async (path) => (await fetch(`${node}${path}`)).json()
@@ -197,6 +220,7 @@ test('the explorer', { skip: noBrowser }, async (t) => {
     const [{ height }] = await send({ data: bytes('meanwhile'), namespace: 'page' })
     await page.getByRole('link', { name: `✓ ${height} blocks verified` }).waitFor()
     assert.ok(!(await first.textContent()).startsWith(`#${height}`))
+    await page.locator('.strip[data-paused]').waitFor()
     await first.blur()
     await page.locator('.strip a', { hasText: `#${height}` }).waitFor()
     await page.close()
@@ -240,19 +264,6 @@ test('the explorer', { skip: noBrowser }, async (t) => {
     await page.reload()
     await seen(page, /You pinned a different genesis/)
     await page.evaluate('localStorage.clear()')
-    await page.close()
-  })
-
-  await t.test('an open page starts again when another network runs at its address', async () => {
-    const page = await open()
-    await page.getByRole('link', { name: /blocks verified/ }).waitFor()
-    const asOther = async (route) => {
-      const response = await route.fetch()
-      const headers = { ...response.headers(), 'diseq-genesis-hash': 'ab'.repeat(32) }
-      await route.fulfill({ response, headers })
-    }
-    await page.route('**/v1/status', asOther, { times: 1 })
-    await page.waitForEvent('load')
     await page.close()
   })
 
@@ -308,9 +319,15 @@ test('the explorer', { skip: noBrowser }, async (t) => {
       await search('1', '#/block/1')
       await search(id.toUpperCase(), `#/message/${id}`)
       await search('page', '#/namespace/page')
+      await search('org/*', '#/namespaces?prefix=org%2F')
       await search('node2', '#/validators')
       await search('find me', `#/message/${id}`)
-      await page.getByRole('combobox').fill('never sent')
+      // Its id depends on its nonce, so only the trie finds a message that is no longer on the overview.
+      await send({ data: bytes('with a nonce'), timestamp: 7 })
+      await page.getByRole('combobox', { name: 'Search' }).fill('with a nonce')
+      await page.getByRole('option', { name: 'with exactly this text' }).click()
+      await seen(page, /^Present$/)
+      await page.getByRole('combobox', { name: 'Search' }).fill('never sent')
       await page.keyboard.press('Enter')
       await page.getByRole('alert').getByText('No results.').waitFor()
       await page.close()
@@ -402,6 +419,18 @@ test('the explorer', { skip: noBrowser }, async (t) => {
     await page.close()
   })
 
+  await t.test('a message’s page shows direction marks, its nonce and its expiry', async () => {
+    const expiresAt = (await client.status()).finalHeight + 100
+    const [{ id }] = await send({ data: bytes('pay \u20671\u200f9\u2069 euros'), timestamp: 7, expiresAt })
+    const page = await open(`#/message/${id}`)
+    assert.equal(await page.locator('pre').textContent(), 'pay \\u20671\\u200f9\\u2069 euros')
+    assert.match(
+      await page.locator('.facts', { hasText: 'Nonce' }).textContent(),
+      /Nonce7Expiryblock \d+, which is \d+ blocks later/,
+    )
+    await page.close()
+  })
+
   await t.test('no message makes a phone’s page wider, or has a link that cannot be seen', async () => {
     const texts = [
       'שלום \u202e txt.exe \u2067',
@@ -429,6 +458,9 @@ test('the explorer', { skip: noBrowser }, async (t) => {
     await seen(page, 'The pool is empty.')
     await page.goto(`${node}/#/compare`)
     await page.getByLabel('Address').fill(other.replace('http://', ''))
+    // The address must survive the updates that a new block causes.
+    const [{ height }] = await send({ data: bytes('while typing') })
+    await page.getByRole('link', { name: `✓ ${height} blocks verified` }).waitFor()
     await page.getByRole('button', { name: 'Compare' }).click()
     await seen(page, /Both nodes have the same chain up to block \d+/)
     await page.close()

@@ -2,6 +2,7 @@
 import { existsSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { defer, type TestScope } from '../scope.ts'
+import { deadlineMs } from '../wait.ts'
 
 const { chromium } = createRequire(import.meta.url)('playwright-core')
 
@@ -31,5 +32,14 @@ export const noBrowser = executablePath === undefined ? 'there is no Chromium' :
 export async function aBrowser(test: TestScope) {
   const browser = await chromium.launch({ executablePath, args: browserArgs })
   defer(test, () => browser.close())
+  // Playwright's own deadline of 30 s is too short for an overloaded machine.
+  for (const method of ['newPage', 'newContext']) {
+    const create = browser[method].bind(browser)
+    browser[method] = async (options?: object) => {
+      const created = await create(options)
+      created.setDefaultTimeout(deadlineMs)
+      return created
+    }
+  }
   return browser
 }

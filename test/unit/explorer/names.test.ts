@@ -3,9 +3,9 @@ import { test } from 'node:test'
 import { shortName, visibleName } from '../../../src/explorer/logic/names.ts'
 
 test('names that differ only in what nobody sees look different', () => {
-  assert.equal(visibleName('a\u200bb'), 'a\\u{200b}b')
-  assert.equal(visibleName('bank\u202egnp'), 'bank\\u{202e}gnp')
-  assert.equal(visibleName('a\nb\u00a0c\u0000'), 'a\\u{a}b\\u{a0}c\\u{0}')
+  assert.equal(visibleName('a\u200bb'), 'a\\u200bb')
+  assert.equal(visibleName('bank\u202egnp'), 'bank\\u202egnp')
+  assert.equal(visibleName('a\nb\u00a0c\u0000'), 'a\\u000ab\\u00a0c\\u0000')
   assert.equal(visibleName(' a  b '), '␣a ␣b␣')
   assert.equal(visibleName(' '), '␣')
 })

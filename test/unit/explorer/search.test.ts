@@ -36,6 +36,13 @@ test('text matches the latest messages, and is never assumed to be a namespace',
   assert.deepEqual(groupsOf('buy 20'), ['Search'])
 })
 
+test('a pattern leads to the namespaces with its prefix', () => {
+  assert.deepEqual(suggestionsFor('shipments/*', known)[0].target, {
+    view: 'namespaces',
+    prefix: 'shipments/',
+  })
+})
+
 test('reads dates, and times of today', () => {
   assert.equal(suggestionsFor('2026-12-18T10:00Z', known)[0].target.time, Date.UTC(2026, 11, 18, 10))
   assert.equal(groupsOf('14:05')[0], 'Time')

@@ -1,0 +1,27 @@
+// Reloads the page when its node has restarted. The node may now have another chain, an earlier state of the same chain, or
+// a new version of the explorer, and a reload is the one way to drop everything that was learned before.
+
+/** What survives such a reload. */
+interface Kept {
+  /** The message that the user is writing. */
+  draft?: { readonly text: string; readonly namespace: string } | undefined
+  /** The latest block that the page has verified. */
+  tip?: { readonly genesisHash: string | undefined; readonly height: number; readonly id: string }
+}
+
+export const kept: Kept = history.state ?? {}
+export const tipBeforeReload = kept.tip
+// A reload by the user starts afresh.
+history.replaceState(null, '')
+
+const firstSeen = new Map<string, unknown>()
+
+/** Reloads the page if a fact differs from its first value. The promise then never settles, so that no caller mixes the
+ *  new response with the old state. */
+export async function reloadIfChanged(fact: string, value: unknown): Promise<void> {
+  if (!firstSeen.has(fact)) firstSeen.set(fact, value)
+  if (firstSeen.get(fact) === value) return
+  history.replaceState(kept, '')
+  location.reload()
+  await new Promise(() => undefined)
+}
