@@ -3,14 +3,14 @@
 
 /** An address counts as one node's again after this many consecutive responses of that node. */
 const streakMax = 32
-/** Until this many, a first node does not show that there is no other. */
+/** With fewer responses than this from one node, the address may still be a load balancer that has not yet chosen another. */
 const streakMin = 4
 /** How often a request is repeated. Other clients take turns too, so the next node is as good as random. A 404 is the
  *  usual response to a poll, and a later poll makes up for it. */
 const repeatsMax = { pruned: 16, behind: 16, foreign: 16, absent: 2, 'other-node': 16 } as const
 
-/** What another node at the same address may do better. */
-export type Lack = keyof typeof repeatsMax
+/** Why a request is worth repeating at the same address, where another node may be able to serve it. */
+export type RepeatReason = keyof typeof repeatsMax
 
 export class Balancers {
   readonly #addresses = new Map<string, { nodeId: string | undefined; streak: number; hasChanged: boolean }>()
@@ -23,7 +23,7 @@ export class Balancers {
     else this.#addresses.set(address, { nodeId, streak: 1, hasChanged: known !== undefined })
   }
 
-  /** Records that an address has served what it had just lacked. */
+  /** Records that a repeat has succeeded where the first request failed, which shows a load balancer. */
   contradicted(address: string, nodeId: string | undefined): void {
     this.#addresses.set(address, { nodeId: withoutInstance(nodeId), streak: 1, hasChanged: true })
   }
@@ -40,7 +40,7 @@ export class Balancers {
   }
 
   /** Whether to send a request to the same address again, after it has been repeated so often. */
-  isWorthRepeating(address: string, outcome: Lack, repeats: number): boolean {
+  isWorthRepeating(address: string, outcome: RepeatReason, repeats: number): boolean {
     const { nodeId, streak = 0 } = this.#addresses.get(address) ?? {}
     const isWorthFindingOut =
       outcome === 'pruned' || outcome === 'behind' || (outcome === 'foreign' && nodeId !== undefined)
@@ -50,7 +50,7 @@ export class Balancers {
   }
 }
 
-/** A restart does not make a node a load balancer. */
+/** The part of a node's id that survives a restart, so that a restarted node is not taken for a load balancer. */
 export function withoutInstance(nodeId: string | undefined): string | undefined {
   return nodeId?.split('/')[0]
 }

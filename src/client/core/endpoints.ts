@@ -7,7 +7,7 @@ import { NextHeights } from './next-heights.ts'
 import type { FailureReports } from './reports.ts'
 import { sleep, unlessAborted } from './signals.ts'
 
-/** A node that has not answered after this time is no longer the only one asked. */
+/** If a node has not answered a read within this time, the next node is asked too. */
 export const hedgeMs = 1_000
 /** How long a failure, a suspicion or a preference counts. */
 const memoryMs = 30_000
@@ -100,7 +100,7 @@ export class Endpoints {
     this.#genesisHash ??= genesisHash
     this.of(node).isOnChain = status < 500 && (genesisHash ?? this.#genesisHash) === this.#genesisHash
     requireChain(node, genesisHash, this.#genesisHash, status)
-    // That is a proxy's report that the node is gone.
+    // These statuses come from a proxy that cannot reach the node, so they are no sign of life.
     if (status === 502 || status === 504) return
     this.of(node).heard()
     if (status >= 300 && status !== 404) return
@@ -147,13 +147,13 @@ export class Endpoints {
     return [...rotated].sort((a, b) => failed.indexOf(a) - failed.indexOf(b))
   }
 
-  /** Reads start at this node. */
+  /** Makes later reads start at this node. */
   prefer(node: string): void {
     this.#preferred = { node, atMs: performance.now() }
     this.#failedAtMs.delete(node)
   }
 
-  /** Reads go to this node last. */
+  /** Records a failure, so that later reads go to this node last. */
   failed(node: string): void {
     this.#failedAtMs.delete(node)
     this.#failedAtMs.set(node, performance.now())

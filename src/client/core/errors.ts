@@ -127,7 +127,7 @@ export class DiskStalled extends ClientError {}
 /** A node has stored nothing, because it reaches no validator or may be behind. Another node may accept the request. */
 export class NoValidator extends ClientError {}
 
-/** The same, and this node will accept it once it has caught up. */
+/** A node has stored nothing because it is behind. It will accept the request once it has caught up. */
 export class CatchingUp extends NoValidator {}
 
 /** A node cannot tell whether messages that were sent before this height are final. */

@@ -24,9 +24,9 @@ export interface Reply {
   readonly node: string
   /** The node's genesis hash; undefined if the node is too old to send it. */
   readonly genesisHash: string | undefined
-  /** As `nodeIdOf` gives it. */
+  /** The id of the node that has responded; see `nodeIdOf`. */
   readonly nodeId?: string | undefined
-  /** Of an acknowledgement: the lowest block that may contain one of its messages, if the node says. */
+  /** The header `diseq-min-height` of an acknowledgement: the lowest block that may contain one of its messages. */
   readonly minHeight?: number | undefined
   /** The node's reason code, if it is not ready and the response may lack what later blocks have (protocol CL7). */
   readonly notReady?: string | undefined
@@ -52,8 +52,8 @@ export async function exchange(context: OneNode, request: Exchange): Promise<Rec
   const query =
     request.waitMs === undefined ? '' : `${request.path.includes('?') ? '&' : '?'}waitMs=${waitMs}`
   const path = request.path + query
-  const patience = { timeoutMs: timeoutMs + waitMs, isHeld: waitMs > 0, uploadBytes: json?.length ?? 0 }
-  const roundTrip = new RoundTrip(context, patience)
+  const limits = { timeoutMs: timeoutMs + waitMs, isHeld: waitMs > 0, uploadBytes: json?.length ?? 0 }
+  const roundTrip = new RoundTrip(context, limits)
   try {
     const response = await roundTrip.start(
       path,
@@ -140,7 +140,7 @@ export function isNodesNotFound({ status, body }: Pick<Reply, 'status' | 'body'>
 }
 
 interface Problem {
-  /** Only a node's own error has one; a proxy's does not. */
+  /** The problem code. Only a node's own error has one; a proxy's does not. */
   readonly code?: string
   /** The message that caused the error, by its index in the request. */
   readonly index?: number

@@ -40,7 +40,7 @@ export class FailureReports {
   #isDue(error: ClientError): boolean {
     const { node, code, status } = error
     if (isLasting(error)) {
-      // A node of another chain responds with any status.
+      // A node of another chain responds with varying statuses, but is reported only once.
       const key = `${node} ${code === 'other-chain' ? code : `${code} ${status}`}`
       return !this.#lasting.has(key) && this.#lasting.add(key).has(key)
     }
@@ -62,7 +62,7 @@ function isLasting(error: ClientError): boolean {
   )
 }
 
-/** The text may quote a node, which must not control a terminal. */
+/** Prints a warning. Its text may quote a node's response, so control characters must not reach the terminal. */
 export function warn({ message }: ClientError): void {
   console.warn(`diseq: ${message.replace(/\p{C}/gu, ' ')}`)
 }

@@ -1,7 +1,7 @@
 // HTTP requests with failover and retries: asks the next node if one does not respond, and backs off while one is
 // busy. Requests are idempotent, because identical messages have the same id.
 import { attempting } from './attempts.ts'
-import { type Lack, withoutInstance } from './balancers.ts'
+import { type RepeatReason, withoutInstance } from './balancers.ts'
 import {
   Busy,
   ClientError,
@@ -60,7 +60,7 @@ export async function requestJson(options: CallContext, request: Request): Promi
     patience: request.waitMs ? (node, signal) => untilFrozen(options, node, signal) : undefined,
     onFailure: requireValid,
   })
-  const best = mostTelling(inconclusive)
+  const best = mostInformativeReply(inconclusive)
   // If a node has pruned the block, the block exists and a 404 would be misleading.
   const reply = answer ?? (best?.status === 404 && errors.some(isPruned) ? undefined : best)
   if (reply !== undefined) return reply
@@ -73,7 +73,7 @@ function isInconclusive(reply: Reply): boolean {
 }
 
 /** Content comes before a 404. Then comes a ready node, and then one that knows of blocks that it lacks. */
-export function mostTelling(replies: readonly Reply[]): Reply | undefined {
+export function mostInformativeReply(replies: readonly Reply[]): Reply | undefined {
   const rankOf = ({ notReady }: Reply) => (notReady === undefined ? 0 : notReady === 'catching-up' ? 1 : 2)
   return replies.toSorted((a, b) => a.status - b.status || rankOf(a) - rankOf(b))[0]
 }
@@ -105,7 +105,7 @@ export async function requestOnce(context: OneNode, { olderPath, ...request }: R
   const reply = await fromAnyNode(
     context,
     () => exchange(context, request),
-    (each) => lackOf(each, request),
+    (each) => repeatReasonOf(each, request),
   )
   const { status } = reply
   if ((status >= 200 && status < 300) || isNotThere(reply)) return reply
@@ -123,7 +123,7 @@ export function failureOf(context: OneNode, reply: ReceivedReply, path: string):
 }
 
 /** A request that names a node wants only that node's response. Any other wants a node that can serve it. */
-function lackOf(reply: Reply, { path, nodeId, isElsewhereAsked }: Request): Lack | undefined {
+function repeatReasonOf(reply: Reply, { path, nodeId, isElsewhereAsked }: Request): RepeatReason | undefined {
   const { code, reasonCode } = problemOf(reply.body)
   const isOfOther = reply.status === 412 && withoutInstance(reply.nodeId) !== withoutInstance(nodeId)
   if (nodeId !== undefined) return isOfOther ? 'other-node' : undefined
@@ -150,11 +150,12 @@ function noteBusy(
 }
 
 /** Repeats a request if another node behind the same address may have what this one lacks: the chain, or whatever
- *  `findLack` finds missing. */
+ *  `findRepeatReason` finds missing. */
 export function fromAnyNode<R extends Pick<Reply, 'status' | 'nodeId'>>(
   context: OneNode,
   send: () => Promise<R>,
-  findLack: (reply: R) => Lack | undefined = (reply) => (isPruned(reply) ? 'pruned' : undefined),
+  findRepeatReason: (reply: R) => RepeatReason | undefined = (reply) =>
+    isPruned(reply) ? 'pruned' : undefined,
 ): Promise<R> {
   const { node } = context
   const { balancers } = context.endpoints
@@ -168,8 +169,8 @@ export function fromAnyNode<R extends Pick<Reply, 'status' | 'nodeId'>>(
         throw reply
       }
       if (repeats > 0 && reply.status === 200) balancers.contradicted(node, reply.nodeId)
-      const lack = findLack(reply)
-      if (!lack || !balancers.isWorthRepeating(node, lack, repeats)) return reply
+      const reason = findRepeatReason(reply)
+      if (!reason || !balancers.isWorthRepeating(node, reason, repeats)) return reply
     }
   })
 }

@@ -25,7 +25,7 @@ export function checksSince(nodeId: string | undefined): boolean {
 /** A node that has left requests unanswered for this long may be frozen. */
 export const suspicionMs = 600
 
-interface Patience extends SilenceLimit {
+interface RequestLimits extends SilenceLimit {
   /** Whether the node may hold its response until it has something to send. */
   readonly isHeld: boolean
 }
@@ -43,15 +43,15 @@ export class RoundTrip {
   #isSilent = false
 
   /** Call `close` afterwards. */
-  constructor(context: OneNode, patience: Patience) {
+  constructor(context: OneNode, limits: RequestLimits) {
     const endpoint = context.endpoints.of(context.node)
     this.#context = context
     this.#endpoint = endpoint
-    this.#isHeld = patience.isHeld
+    this.#isHeld = limits.isHeld
     this.#before = { heardAtMs: endpoint.heardAtMs, isConnected: endpoint.isConnected }
     this.#connections = Connections.to(endpoint.origin)
-    if (!patience.isHeld && !context.signal?.aborted) endpoint.askedAtMs ??= performance.now()
-    this.#silence = new Silence(patience, () => {
+    if (!limits.isHeld && !context.signal?.aborted) endpoint.askedAtMs ??= performance.now()
+    this.#silence = new Silence(limits, () => {
       this.#isSilent = true
       this.#controller.abort()
     })

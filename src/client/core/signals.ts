@@ -4,7 +4,7 @@ import { timerMaxMs } from './durations.ts'
 type Signal = AbortSignal | undefined
 
 /** A program may share one signal among thousands of calls. A platform searches its list of listeners at each change, and
- *  warns of a leak, so a signal gets only one. */
+ *  warns of a leak if it is long. So each signal gets one listener, which calls all of these. */
 const listenersOf = new WeakMap<AbortSignal, Set<() => void>>()
 
 /** Calls `listener` when the signal aborts, or now if it has. @returns a function that removes the listener. */

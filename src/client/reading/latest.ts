@@ -5,7 +5,7 @@ import { hedgeMs } from '../core/endpoints.ts'
 import { ClientError, worstOf } from '../core/errors.ts'
 import { bodyOf, problemDetail, type Reply } from '../core/exchange.ts'
 import type { CallContext, OneNode } from '../core/options.ts'
-import { mostTelling, requestJson } from '../core/requests.ts'
+import { mostInformativeReply, requestJson } from '../core/requests.ts'
 import { pollMs, retry } from '../core/retries.ts'
 import { sleep } from '../core/signals.ts'
 import { askAll, type Survey } from '../core/survey.ts'
@@ -60,7 +60,7 @@ export function catchingUp(reports: readonly Report[]): Shortfall | undefined {
  *  `catchingUp`, a node that merely reaches no validator may answer.
  *  @throws Shortfall if no node is ready, and one knows that it is behind. */
 export function requireCaughtUp(replies: readonly Reply[]): void {
-  const best = mostTelling(replies)
+  const best = mostInformativeReply(replies)
   if (best?.notReady !== 'catching-up') return
   const detail = problemDetail(best.body) ?? 'it is catching up'
   throw new Shortfall(best.node, `is behind: ${detail}`, 'certain')

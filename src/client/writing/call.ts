@@ -5,20 +5,20 @@ import { checkMessage, idOf, mapMessages, messageToJson } from '../json/outgoing
 import type { MessageState, OutgoingMessage } from '../json/replies.ts'
 import { Copies } from './copies.ts'
 
-/** The calls of one `sendMany`. They keep their order across namespaces, and none follows one that failed. */
-export class Stream {
-  /** No call with a higher number is sent. */
+/** The calls of one `sendMany`. They keep their order across namespaces, and none is sent after one has failed. */
+export class CallSequence {
+  /** The number of the first call that has failed. No later call is sent. */
   lastCall = Number.POSITIVE_INFINITY
 }
 
 /** Calls that have a key in common are sent in order. */
-export type OrderKey = string | undefined | Stream
+export type OrderKey = string | undefined | CallSequence
 
 export interface CallOptions {
   readonly isGroup: boolean
-  /** How long to wait for finality; undefined if the caller does not. */
+  /** How long to wait for finality; undefined if the caller waits only for the acknowledgement. */
   readonly waitTimeoutMs: number | undefined
-  readonly stream: Stream | undefined
+  readonly stream: CallSequence | undefined
   /** Aborts when the caller stops waiting. */
   readonly signal?: AbortSignal | undefined
   /** When `signal` will abort at the latest, on the client's clock. */
@@ -128,7 +128,7 @@ export class Call {
     return withOutcome(error, { mayBecomeFinal: this.copies.mayExist, index })
   }
 
-  /** Without the list's brackets. @throws TypeError, RangeError if a message cannot be encoded. */
+  /** Returns the messages as JSON without the list's brackets, and records their ids. @throws TypeError, RangeError if a message cannot be encoded. */
   #jsonOf(messages: readonly OutgoingMessage[]): string {
     const json = JSON.stringify(messages.map(messageToJson)).slice(1, -1)
     this.ids = messages.map(idOf)

@@ -20,11 +20,11 @@ export interface DestinationStart {
   readonly nodeId?: string | undefined
 }
 
-/** A response shows the node's chain for this long. */
+/** For this long after a response, the client assumes that the address still leads to the same chain. */
 const identifiedMs = 1_000
 
 export class Destination {
-  /** On the client's clock. */
+  /** When the address last failed, on the client's clock. */
   readonly failedAtMs: number
   readonly #log: SentLog
   readonly #isOrdered: boolean
@@ -144,7 +144,8 @@ export class Destination {
   }
 }
 
-/** A node of release 0.4.0 ignores the chain that a request names, so it must show its own first (protocol CL1). */
+/** Whether the address has no recent response that shows its chain. A node of release 0.4.0 ignores the chain that a request
+ *  names, so the client must read its status before it posts there (protocol CL1). */
 function isUnseen({ endpoints, node }: OneNode): boolean {
   return (
     endpoints.genesisHash !== undefined && performance.now() - endpoints.of(node).heardAtMs >= identifiedMs

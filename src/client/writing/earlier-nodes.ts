@@ -4,7 +4,8 @@ import type { OneNode } from '../core/options.ts'
 import { checksSince } from '../core/round-trip.ts'
 import { readStatus, type Status } from './status.ts'
 
-/** @returns the only node that may get the resend. @throws ClientError */
+/** Checks by its status that a node keeps every block, and so would recognize a duplicate of any age.
+ *  @returns that node's id, which the resend must name. @throws ClientError */
 export async function requireAllBlocks(
   context: OneNode,
   nodeId: string | undefined,
@@ -15,7 +16,7 @@ export async function requireAllBlocks(
   if (!isNamed(status))
     throw new ClientError('refused', `${node} leads to another node`, { node, status: 412 })
   if (checksSince(status.nodeId)) return status.nodeId
-  // One that lags may not have heard of eras yet.
+  // A lagging node may report no eras although the chain has enabled them, so its status counts only if it is current.
   if (status.eraBlocks || status.usesStateSync !== false) requireCurrent(node, status)
   if (!keepsAllBlocks(status)) throw new TooOldToResend(node, Infinity)
   return status.nodeId
@@ -26,7 +27,7 @@ function keepsAllBlocks({ eraBlocks = 0, firstHeight = 1, usesStateSync }: Statu
 }
 
 /** Nodes of release 0.6.0 and earlier refuse an `expiresAt` as too far ahead even while they are behind, and say so only in
- *  words. @throws ClientError if this one may be. */
+ *  words. @throws ClientError if this node may be behind, so that the client tries another. */
 export async function requireFinalRefusal(context: OneNode, { status, message }: ClientError): Promise<void> {
   if (status === 422 && message.includes('is too far ahead'))
     requireCurrent(context.node, await readStatus(context))

@@ -30,7 +30,7 @@ export type ResendHook = (
   isLost?: boolean,
 ) => Promise<boolean>
 
-/** The address that has acknowledged messages, and the way to another. */
+/** The address that has acknowledged messages, and the function that resends them to another. */
 export interface Holder {
   readonly node: string
   readonly resendHook: ResendHook
@@ -163,7 +163,7 @@ export async function untilFinal(
   }
 }
 
-interface Question {
+interface StatesQuery {
   readonly startAt?: number
   readonly waitMs: number
 }
@@ -171,7 +171,7 @@ interface Question {
 export async function statesOf(
   context: CallContext,
   ids: readonly MessageId[],
-  { startAt = 0, waitMs }: Question,
+  { startAt = 0, waitMs }: StatesQuery,
 ): Promise<Pick<Reply, 'node' | 'nodeId' | 'notReady'> & { readonly states: readonly KnownState[] }> {
   try {
     const reply = await requestJson(context, {

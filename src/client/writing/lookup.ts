@@ -11,12 +11,12 @@ export const maxMessagesPerRequest = 10_000
 /** The states of the messages that are not settled. */
 type Lookup = Map<MessageId, 'pending' | 'unknown'>
 
-/** @throws ClientError */
+/** Asks one node for the states of the messages, and returns those that are not settled. @throws ClientError */
 export async function lookUp(context: OneNode, ids: readonly MessageId[]): Promise<Lookup> {
   const open: Lookup = new Map(ids.map((id) => [id, 'unknown']))
   for (let at = 0; at < ids.length; at += maxMessagesPerRequest) {
     const some = ids.slice(at, at + maxMessagesPerRequest)
-    const { states = [] } = (await statesOf(context, some, { waitMs: 0 }).catch(unlessClosed)) ?? {}
+    const { states = [] } = (await statesOf(context, some, { waitMs: 0 }).catch(ignoreProxyRefusal)) ?? {}
     for (const [index, { id = some[index] as MessageId, state }] of states.entries())
       if (state === 'pending' || state === 'unknown') open.set(id, state)
       else open.delete(id)
@@ -25,7 +25,7 @@ export async function lookUp(context: OneNode, ids: readonly MessageId[]): Promi
 }
 
 /** Ignores the error of a proxy that allows only writes. */
-function unlessClosed(error: unknown): undefined {
+function ignoreProxyRefusal(error: unknown): undefined {
   if (error instanceof ClientError && (error.code === 'refused' || error.code === 'bad-reply'))
     return undefined
   throw error

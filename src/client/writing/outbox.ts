@@ -16,7 +16,7 @@ import { FirstRefusal } from './resend.ts'
 import { type Entry, SentLog } from './sent-log.ts'
 import { readStatus } from './status.ts'
 import type { Submission } from './submission.ts'
-import { type Accepted, type Reader, WriteRound } from './write-round.ts'
+import { type Accepted, type AcknowledgementParser, WriteRound } from './write-round.ts'
 
 interface Sent<T> extends Accepted<T> {
   readonly resendHook: ResendHook
@@ -32,8 +32,9 @@ interface Overdue {
   readonly isLastResort: boolean
 }
 
-/** `done`: the messages are settled, or another node has been given them. */
-type Spread = 'done' | 'pending' | 'unknown'
+/** The result of offering overdue messages to a node. `done`: they are settled, or the node has now been given them. Otherwise,
+ *  their state at that node. */
+type ResendResult = 'done' | 'pending' | 'unknown'
 
 export class Outbox {
   readonly isSpread: boolean
@@ -50,8 +51,12 @@ export class Outbox {
     this.#fanout = Math.min(fanout, context.endpoints.writeOrder.length)
   }
 
-  /** Resolves once a node has acknowledged the messages. @throws ClientError for a refusal, or the last node's error. */
-  async send<T>(context: CallContext, submission: Submission, read: Reader<T>): Promise<Sent<T>> {
+  /** Resolves once a node has acknowledged the messages. @throws ClientError if no node accepts them. */
+  async send<T>(
+    context: CallContext,
+    submission: Submission,
+    read: AcknowledgementParser<T>,
+  ): Promise<Sent<T>> {
     let last: WriteRound<T> | undefined
     const round = () =>
       attempting(context, (attempts) => {
@@ -119,7 +124,7 @@ export class Outbox {
       const holder = entry.holders[0]?.node ?? ''
       const others = endpoints.writeOrder.filter((node) => node !== holder)
       const last = isLost || endpoints.balancers.mayBeBalanced(holder) ? [holder] : []
-      const results: (Spread | ClientError)[] = []
+      const results: (ResendResult | ClientError)[] = []
       for (const node of [...endpoints.readOrder(others, round++), ...last]) {
         const isLastResort = node === holder && results.every((result) => typeof result !== 'string')
         const result = await tolerate(context, () =>
@@ -130,7 +135,7 @@ export class Outbox {
         results.push(result)
       }
       const isGone = isLost && results.every((result) => result === 'unknown')
-      if (isGone && ids.some((id) => this.#log.fateOf(id) === 'too-old'))
+      if (isGone && ids.some((id) => this.#log.closeReasonOf(id) === 'too-old'))
         throw new TooOldToResend(holder, Infinity)
       return results.some((result) => result === 'pending' || result instanceof FirstRefusal)
     }
@@ -141,9 +146,9 @@ export class Outbox {
     context: CallContext,
     node: string,
     { entry, ids, onStates, isLastResort }: Overdue,
-  ): Promise<Spread> {
+  ): Promise<ResendResult> {
     const { balancers } = context.endpoints
-    let found: Spread = 'unknown'
+    let found: ResendResult = 'unknown'
     for (
       let repeats = 0;
       repeats === 0 || balancers.isWorthRepeating(node, 'other-node', repeats);
@@ -158,7 +163,9 @@ export class Outbox {
       const drops = entry.holders.filter((each) => each.node === node && each.nodeId === nodeId).length
       if (unknown.length === 0 || drops > Number(isLastResort)) continue
       await this.#moveTo(forNode(context, node), entry, nodeId)
-      return unknown.every(({ id }) => (this.#log.fateOf(id) ?? 'settled') === 'settled') ? 'done' : found
+      return unknown.every(({ id }) => (this.#log.closeReasonOf(id) ?? 'settled') === 'settled')
+        ? 'done'
+        : found
     }
     return found
   }

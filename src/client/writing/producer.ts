@@ -46,7 +46,7 @@ export class Producer {
   /** @throws as `Call`, or ClientError. */
   async send(messages: readonly OutgoingMessage[], options: CallOptions): Promise<Acceptance> {
     const number = this.#callCount++
-    // A stream has its own window, and its source may reuse buffers.
+    // `sendMany` limits its own memory, and its source may reuse buffers, so its messages are always copied.
     const room = options.stream === undefined ? bufferBytesMax - this.#bufferBytes : Infinity
     let call: Call
     try {
@@ -116,7 +116,7 @@ export class Producer {
         goOn()
       }
       const onFailure = async (error: unknown) => {
-        const isSplit = place === 'main' && (error instanceof Throttled || mayBeOfOne(error, calls))
+        const isSplit = place === 'main' && (error instanceof Throttled || mayBeCausedByOne(error, calls))
         const queue = place === 'main' ? this.#main : []
         place = 'ended'
         if (isSplit) for (const call of calls) this.#moveAside(call)
@@ -186,15 +186,15 @@ export class Producer {
     }
   }
 
-  /** Bisects a request that is refused or exceeds the quota, so that each call gets its own result. A failure of the nodes
-   *  would also befall the calls that have waited as long, one request after another.
+  /** Bisects a request that is refused or exceeds the quota, so that each call gets its own result. If the nodes have failed
+   *  instead, the calls that were queued before the request fail with it, or each would wait for the same timeout in turn.
    *  @param startedAt the number of calls when the request started. */
   async #onFailure(
     error: unknown,
     calls: readonly Call[],
     { queue, startedAt }: { readonly queue: Call[]; readonly startedAt: number },
   ): Promise<void> {
-    if (mayBeOfOne(error, calls)) {
+    if (mayBeCausedByOne(error, calls)) {
       const half = calls.length >> 1
       // The second half waits in the queue, where a failure of the first may end it.
       queue.unshift(...calls.slice(half))
@@ -203,9 +203,9 @@ export class Producer {
       if (queue[0] === calls[half]) await this.#sendInOrder(queue.splice(0, calls.length - half), queue)
       return
     }
-    const isOfNodes =
+    const isNodeFailure =
       error instanceof ClientError && !isRefusal(error) && !isPruned(error) && !(error instanceof Cancelled)
-    const waited = isOfNodes ? queue.findLastIndex(({ number }) => number < startedAt) + 1 : 0
+    const waited = isNodeFailure ? queue.findLastIndex(({ number }) => number < startedAt) + 1 : 0
     for (const call of [...calls, ...queue.splice(0, waited)]) call.reject(error)
   }
 }
@@ -229,7 +229,8 @@ class Merge {
   }
 }
 
-/** A node refuses an empty list, and must do so for that call. */
+/** Whether a call may share a request. A group needs its own, and so does an empty list, so that the node's refusal of it
+ *  reaches that call. */
 function mayShare({ options, namespaces }: Call): boolean {
   return !options.isGroup && namespaces.length > 0
 }
@@ -243,7 +244,7 @@ function isRefusal(error: unknown): boolean {
 }
 
 /** Whether one of several calls may have caused the error. */
-function mayBeOfOne(error: unknown, calls: readonly Call[]): error is ClientError {
+function mayBeCausedByOne(error: unknown, calls: readonly Call[]): error is ClientError {
   const failures = error instanceof ClientError && calls.length > 1 ? failuresOf(error) : []
   return failures.some((each) => isRefusal(each) || each instanceof OverQuota)
 }

@@ -10,7 +10,7 @@ import type { Entry, SentLog } from './sent-log.ts'
 import { readStatus } from './status.ts'
 import { mergedBytesMax, type Submission } from './submission.ts'
 
-interface Resending {
+interface ResendPlan {
   readonly log: Pick<SentLog, 'isOpen' | 'close'>
   readonly sent: readonly Entry[]
   /** Older messages that cannot be resent. Any that are pending at the node are awaited first. */
@@ -32,12 +32,13 @@ interface Part {
 
 const tooOld = 'they may be final in blocks that it has pruned; look them up at an archive node'
 
-/** A node finds messages too old that another may still take. It counts as failed once, and then they are reported. */
+/** A node's first refusal of messages as too old. It makes the client fail over, because another node may still have their
+ *  blocks. After the node's second refusal, the client reports the messages instead. */
 export class FirstRefusal extends TooOldToResend {}
 
 /** Resolves once the node has acknowledged all messages in `sent` that are not settled, or they have been reported (CL8).
  *  @throws ClientError */
-export async function resend(context: OneNode, resending: Resending): Promise<void> {
+export async function resend(context: OneNode, resending: ResendPlan): Promise<void> {
   const { log, sent, before } = resending
   await untilNonePending(context, before)
   const all = [...new Set(sent.flatMap(({ ids }) => ids))].filter((id) => log.isOpen(id))
@@ -86,7 +87,7 @@ function append(parts: Part[], message: Resent): void {
  *  is isolated and reported. This also handles a node or proxy with a lower size limit. */
 async function submitPart(
   context: OneNode,
-  resending: Resending & { readonly rest: readonly Resent[] },
+  resending: ResendPlan & { readonly rest: readonly Resent[] },
   { isGroup, ...part }: Pick<Part, 'messages' | 'isGroup'>,
 ): Promise<void> {
   const { log, post, rest } = resending
@@ -118,7 +119,7 @@ async function submitPart(
  *  which later ones must not overtake. @throws FirstRefusal if another node should get its turn; ClientError */
 async function giveUp(
   context: OneNode,
-  { log }: Resending,
+  { log }: ResendPlan,
   messages: readonly Resent[],
   why: string,
 ): Promise<void> {

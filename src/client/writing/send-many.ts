@@ -5,7 +5,7 @@ import { cancelled, type ClientError, withOutcome } from '../core/errors.ts'
 import { type OptionNames, warnOfUnknown } from '../core/option-names.ts'
 import { childOf, unlessAborted } from '../core/signals.ts'
 import type { MessageState, OutgoingMessage } from '../json/replies.ts'
-import { type CallOptions, sizeOf, Stream } from './call.ts'
+import { type CallOptions, sizeOf, CallSequence } from './call.ts'
 import { listOf, mergedBytesMax } from './submission.ts'
 
 export interface SendOptions {
@@ -49,7 +49,7 @@ const optionNames: OptionNames<SendOptions> = {
 
 /** Resolves the aliases of the two flags. @throws RangeError for an invalid timeout. */
 export function callOptionsOf(
-  options: SendOptions & { readonly [streamKey]?: Stream; readonly opensAt?: unknown },
+  options: SendOptions & { readonly [streamKey]?: CallSequence; readonly opensAt?: unknown },
   { signal, deadline }: Pick<CallOptions, 'signal' | 'deadline'> = {},
 ): CallOptions {
   const { wait, group, isFinalAwaited, isGroup, waitTimeoutMs = Infinity } = options
@@ -101,7 +101,7 @@ export async function* sendMany(
   const isAwaited = callOptionsOf(options).waitTimeoutMs !== undefined
   const spread = isAwaited ? windowPerNode.spreadAwaited : windowPerNode.spread
   const underWayMax = client.nodeCount * (isSpread ? spread : windowPerNode.ordered)
-  const stream = new Stream()
+  const stream = new CallSequence()
   // The arrays that have been read ahead end with the call.
   const call = childOf(options.signal)
   const onOverQuota = (error: ClientError) => {

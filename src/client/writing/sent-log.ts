@@ -17,7 +17,7 @@ export interface Entry {
   readonly json: string
   readonly isGroup: boolean
   readonly ids: readonly MessageId[]
-  /** Of each message. */
+  /** The namespace of each message. */
   readonly namespaces: readonly (string | undefined)[]
   readonly copies: Copies
   /** The addresses that have refused it as too old. */
@@ -26,13 +26,13 @@ export interface Entry {
   readonly holders: Pick<Reply, 'node' | 'nodeId'>[]
 }
 
-/** Why a message needs no more resends. The application has been told of one that is not settled. */
-type Fate = 'settled' | 'refused' | 'too-old'
+/** Why a message needs no more resends. Unless it is settled, the client has reported its id to the application. */
+type CloseReason = 'settled' | 'refused' | 'too-old'
 
 export class SentLog {
   readonly #entries = new Map<number, Entry>()
   readonly #evicted = new Map<string | undefined, MessageId>()
-  readonly #closed = new Map<MessageId, Fate>()
+  readonly #closed = new Map<MessageId, CloseReason>()
   #start = 0
   #end = 0
   #sizeBytes = 0
@@ -88,13 +88,13 @@ export class SentLog {
     return !this.#closed.has(id)
   }
 
-  fateOf(id: MessageId): Fate | undefined {
+  closeReasonOf(id: MessageId): CloseReason | undefined {
     return this.#closed.get(id)
   }
 
   /** Call when a message is settled, or has been reported to the application. */
-  close(id: MessageId, fate: Fate = 'settled'): void {
-    if (this.#closed.set(id, fate).size <= (2 * this.#sizeBytes) / bytesPerId) return
+  close(id: MessageId, reason: CloseReason = 'settled'): void {
+    if (this.#closed.set(id, reason).size <= (2 * this.#sizeBytes) / bytesPerId) return
     const logged = new Set(this.from(0).flatMap(({ ids }) => ids))
     for (const each of this.#closed.keys()) if (!logged.has(each)) this.#closed.delete(each)
   }

@@ -15,7 +15,7 @@ import { type Acknowledgement, contentOf } from './submission.ts'
 interface Part {
   readonly call: Call
   readonly ids: readonly MessageId[]
-  /** Index of the first in the request. */
+  /** The index of the call's first message in the request. */
   readonly start: number
 }
 
@@ -113,7 +113,7 @@ function statesOf(
   const all = wait(parts, { timeoutMs, isWait: true })
   return parts.map((part) => {
     const { call, ids } = part
-    // Only another call's messages may be late or lost.
+    // The shared wait may have failed only because of another call's messages, so each call is judged by its own.
     const alone = (error: unknown) => {
       if (ids.every((id) => settled.has(id))) return undefined
       const isOfOne = error instanceof ClientError && (error.code === 'refused' || isPruned(error))

@@ -20,8 +20,8 @@ export async function readStatus(context: OneNode, isWanted = (_: Status): boole
     if (reply.status >= 502 && reply.status <= 504) throw failureOf(context, reply, path)
     return reply
   }
-  const findLack = (reply: Reply) => (isWanted(statusOf(reply)) ? undefined : 'other-node')
-  const reply = await whileBusy(context, () => fromAnyNode(context, read, findLack))
+  const findRepeatReason = (reply: Reply) => (isWanted(statusOf(reply)) ? undefined : 'other-node')
+  const reply = await whileBusy(context, () => fromAnyNode(context, read, findRepeatReason))
   const status = statusOf(reply)
   endpoint.isReleaseUnknown = endpoint.nodeId === undefined && reply.status !== 200
   nextHeights.note(reply.nodeId ?? endpoint.nodeId, (status.finalHeight ?? Number.NaN) + 1)

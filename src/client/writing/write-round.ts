@@ -18,19 +18,19 @@ const copyPauseMs = 10_000
 
 /** Validates a node's response. @param isRepeated the node may already have the messages through another attempt, so its
  *  `duplicates` are meaningless. @throws ClientError, which counts as a failure of that node. */
-export type Reader<T> = (
+export type AcknowledgementParser<T> = (
   acknowledgement: Acknowledgement,
   isRepeated: boolean,
 ) => T & { readonly ids: readonly MessageId[] }
 
 export interface Accepted<T> extends Acknowledgement {
-  readonly answer: ReturnType<Reader<T>>
+  readonly answer: ReturnType<AcknowledgementParser<T>>
   readonly destination: Destination
 }
 
 interface Plan<T> {
   readonly submission: Submission
-  readonly read: Reader<T>
+  readonly read: AcknowledgementParser<T>
   readonly fanout: number
   readonly isSpread: boolean
   /** A node first gets the entries of the log before this position. */
