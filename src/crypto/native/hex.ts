@@ -15,3 +15,14 @@ export function fromHex(hex: string): Uint8Array {
   if (!lowerCaseHex.test(hex)) throw new RangeError('expected lower-case hex, two digits for each byte')
   return new Uint8Array(Buffer.from(hex, 'hex'))
 }
+
+/** Decodes ids of 64 hex digits into one new array, each at the start of a row of `rowBytes` bytes.
+ *  @throws RangeError for a malformed id. */
+export function packIds(ids: readonly string[], rowBytes = 32): Uint8Array {
+  const bytes = Buffer.from(new ArrayBuffer(rowBytes * ids.length))
+  ids.forEach((id, at) => {
+    if (id.length !== 64 || bytes.write(id, rowBytes * at, 'hex') !== 32)
+      throw new RangeError('an id has 64 hex digits')
+  })
+  return new Uint8Array(bytes.buffer)
+}

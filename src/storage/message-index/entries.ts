@@ -1,6 +1,7 @@
 // The entry of the message index, the same in its log and in its runs:
 //
 // message id 32 · height u40 · index u24, big-endian
+import { packIds } from '../../crypto/native/index.ts'
 import type { Height, MessageId } from '../../types/index.ts'
 import type { MessagePosition } from '../records.ts'
 
@@ -22,33 +23,31 @@ export function countOf(entries: Entries): number {
   return entries.byteLength / entryBytes
 }
 
-/** @throws RangeError unless every id has 64 hex digits. */
-export function decodeIds(ids: readonly MessageId[]): Entries {
-  const bytes = Buffer.from(ids.join(''), 'hex')
-  if (bytes.length !== ids.length * idBytes) throw new RangeError('an id has 64 hex digits')
-  return viewOf(bytes)
-}
-
 export interface Entry extends MessagePosition {
   readonly id: MessageId
 }
 
 export function encodeEntries(list: readonly Entry[]): Entries {
-  const decoded = decodeIds(list.map(({ id }) => id))
-  const entries = new DataView(new ArrayBuffer(list.length * entryBytes))
-  list.forEach(({ height, index }, at) => {
-    const start = at * entryBytes
-    for (let word = 0; word < idBytes; word += 4)
-      entries.setInt32(start + word, decoded.getInt32(at * idBytes + word))
-    entries.setUint32(start + idBytes, Math.floor(height / 2 ** 8))
-    entries.setUint32(start + idBytes + 4, (height % 2 ** 8) * 2 ** 24 + index)
-  })
-  return entries
+  return entriesOf(
+    list.map(({ id }) => id),
+    (at) => list[at] as Entry,
+  )
 }
 
 /** Entries for a block's message ids, given in sequence order. */
 export function entriesOfBlock(height: Height, ids: readonly MessageId[]): Entries {
-  return encodeEntries(ids.map((id, index) => ({ id, height, index })))
+  return entriesOf(ids, (index) => ({ height, index }))
+}
+
+/** @throws RangeError unless every id has 64 hex digits. */
+function entriesOf(ids: readonly MessageId[], positionOf: (at: number) => MessagePosition): Entries {
+  const entries = viewOf(packIds(ids, entryBytes))
+  for (let at = 0; at < ids.length; at += 1) {
+    const { height, index } = positionOf(at)
+    entries.setUint32(at * entryBytes + idBytes, Math.floor(height / 2 ** 8))
+    entries.setUint32(at * entryBytes + idBytes + 4, (height % 2 ** 8) * 2 ** 24 + index)
+  }
+  return entries
 }
 
 export function joinEntries(pieces: readonly Entries[]): Entries {

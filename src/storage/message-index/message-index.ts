@@ -9,6 +9,7 @@
 //
 // There is no background task. Each change, its share of merging and deletion, and the new manifest are part of the
 // caller's atomic write, so the index is consistent with the chain after any crash.
+import { packIds } from '../../crypto/native/index.ts'
 import type { Height, MessageId } from '../../types/index.ts'
 import { type Scan, wholeScan } from '../../util/progress.ts'
 import { type CheckedStore, checked } from '../checked-store.ts'
@@ -20,7 +21,6 @@ import type { MessagePosition } from '../records.ts'
 import {
   bytesOf,
   countOf,
-  decodeIds,
   type Entries,
   entryBytes,
   heightAt,
@@ -175,7 +175,7 @@ export class MessageIndex {
     upTo: Height = Number.MAX_SAFE_INTEGER,
     { repairs = true, from = 0 } = {},
   ): Promise<(MessagePosition | undefined)[]> {
-    const wanted = decodeIds(ids)
+    const wanted = viewOf(packIds(ids))
     const positions: (MessagePosition | undefined)[] = ids.map(() => undefined)
     const onFound = (idAt: number, entries: Entries, at: number) => {
       const height = heightAt(entries, at)

@@ -2,6 +2,7 @@
 // The summary stays in memory:
 //
 // prefix of each page's first id · Bloom filter (filter.ts)
+import { hashOrder } from '../../util/hash-order.ts'
 import type { WriteOperation } from '../key-value.ts'
 import { bytesOf, countOf, type Entries, entryBytes, prefixAt, prefixBytes, viewOf } from './entries.ts'
 import { addToFilter, filterBytes } from './filter.ts'
@@ -97,9 +98,12 @@ export class RunWriter {
 
 /** The entries' byte offsets, in the order of their prefixes. */
 export function sortedOffsets(entries: Entries): Uint32Array {
-  const prefixes = new Float64Array(countOf(entries)).map((_, at) => prefixAt(entries, at * entryBytes))
-  const order = new Uint32Array(prefixes.length).map((_, at) => at)
-  return order.sort((a, b) => (prefixes[a] ?? 0) - (prefixes[b] ?? 0)).map((at) => at * entryBytes)
+  const order = hashOrder(
+    countOf(entries),
+    (at) => entries.getUint32(at * entryBytes),
+    (a, b) => prefixAt(entries, a * entryBytes) - prefixAt(entries, b * entryBytes),
+  )
+  return order.map((at) => at * entryBytes)
 }
 
 /** Sorts the entries of a full log into a run. */
