@@ -4,7 +4,7 @@
 
 import { parseArgs } from 'node:util'
 import { sha256 } from '../src/crypto/native/hash.ts'
-import { createBranchHasher, insertGroup, LeafGroup, StoredTrie, TriePages } from '../src/trie/index.ts'
+import { insertGroup, LeafGroup, StoredTrie, TriePages } from '../src/trie/index.ts'
 import { MemoryPageLog } from '../test/support/memory-store.ts'
 import './steal-time.ts'
 
@@ -30,14 +30,14 @@ async function measure({ leafCount, groupSize }: { leafCount: number; groupSize:
     return log.get(id)
   }
   const source = { get, from: (id: number) => log.from(id) }
-  const pages = new TriePages({ source, hash: sha256, hashBranches: createBranchHasher() })
+  const pages = new TriePages({ source, hash: sha256 })
   const trie = new StoredTrie({ pages, checkpoint: undefined, pastMax: 64 })
   let writtenBytes = 0
   let [totalMs, lastTenthMs, leavesMs] = [0, 0, 0]
   for (let from = 0, height = 1; from < leafCount; from += groupSize, height += 1) {
     const messages = Array.from({ length: groupSize }, (_, index) => dataOf(from + index))
     const startMs = cpuMs()
-    const group = LeafGroup.ofBlock(height, messages, sha256)
+    const group = LeafGroup.ofBlock(height, messages)
     leavesMs += cpuMs() - startMs
     const inserted = insertGroup(trie.root, group, pages)
     const writes = trie.append({ height, inserted })

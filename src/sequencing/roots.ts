@@ -71,6 +71,9 @@ export interface NamespaceTree {
   readonly leaves: readonly NamespaceLeaf[]
 }
 
+/** A faster `namespaceRoot`, if the caller has one. */
+type RootOfPairs = (ids: readonly MessageId[], indexes: readonly number[]) => Hash
+
 /** Builds the namespaces tree from a block's messages, given in block order, and the leaves of the spans that it
  *  closes. */
 export function namespaceTree(...block: Parameters<typeof namespaceTreeInSteps>): NamespaceTree {
@@ -81,8 +84,9 @@ export function* namespaceTreeInSteps(
   messages: readonly SequencedMessage[],
   sha256: Sha256,
   spanLeaves: readonly NamespaceLeaf[] = [],
+  rootOf?: RootOfPairs,
 ): Steps<NamespaceTree> {
-  const leaves = (yield* namespaceLeaves(messages, sha256))
+  const leaves = (yield* namespaceLeaves(messages, sha256, rootOf))
     .concat(spanLeaves)
     .sort((a, b) => compareNamespaces(a.namespace, b.namespace))
   const bytesOf = (leaf: NamespaceLeaf): Uint8Array =>
@@ -94,6 +98,7 @@ export function* namespaceTreeInSteps(
 export function* namespaceLeaves(
   messages: readonly SequencedMessage[],
   sha256: Sha256,
+  rootOf?: RootOfPairs,
 ): Steps<NamespaceLeaf[]> {
   const pairsOf = new Map<string, NamespacePair[]>()
   let next = 0
@@ -105,7 +110,11 @@ export function* namespaceLeaves(
   }
   const leaves: NamespaceLeaf[] = []
   for (const [namespace, pairs] of pairsOf) {
-    leaves.push({ namespace, pairs, root: yield* rootOfPairs(pairs, sha256) })
+    const root = rootOf?.(
+      pairs.map(({ id }) => id),
+      pairs.map(({ index }) => index),
+    )
+    leaves.push({ namespace, pairs, root: root ?? (yield* rootOfPairs(pairs, sha256)) })
     yield
   }
   return leaves

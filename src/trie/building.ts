@@ -1,21 +1,14 @@
 // Builds trie pages from entries and rehashes their changed branches. Hashing proceeds in rounds of mutually
 // independent branches, so each round can be hashed in bulk.
 
-import { firstDifferenceAt, HASH_BYTES } from './encoding.ts'
+import type { AddMessage } from '../crypto/native/index.ts'
+import { copyHash } from '../util/bytes.ts'
+import { BRANCH_BYTES, firstDifferenceAt, HASH_BYTES, writeBranch } from './encoding.ts'
 import { type Entry, Page, PageRef, type Slab } from './page.ts'
-import {
-  branchOffset,
-  copyBytes,
-  copyHash,
-  ENTRY_BYTES,
-  hashOffset,
-  PAGE_ENTRIES_MAX,
-  setGap,
-} from './page-layout.ts'
+import { branchOffset, copyBytes, ENTRY_BYTES, hashOffset, PAGE_ENTRIES_MAX, setGap } from './page-layout.ts'
 import { packEntry, packLeaf } from './page-packing.ts'
 import type { PageSlots } from './page-slots.ts'
 import { pageCostBytes, type TriePages } from './pages.ts'
-import type { BranchTasks } from './ports.ts'
 import type { TrieSide } from './root.ts'
 import type { SlabRow } from './slab.ts'
 
@@ -96,7 +89,7 @@ export class PageBuilder {
   /** Hashes all pending branches. Call it after the last page, and earlier if many are pending. */
   hash(): void {
     for (const round of this.#rounds) {
-      if (round.count > 0) this.pages.hashBranches(round)
+      if (round.count > 0) this.pages.hashMany((add) => round.hashBranches(add))
       round.clear()
     }
     const { count, leftIn, leftAt, outIn, outAt } = this.#copies
@@ -277,8 +270,9 @@ export class PageBuilder {
   }
 }
 
-/** Hashing tasks as reusable column arrays. As objects, they would make up a seventh of a block's garbage. */
-class Round implements BranchTasks {
+/** Branches of which none is a child of another: each one's bit, the locations of its children's hashes, and where its
+ *  own belongs. The columns are reused, because objects would make up a seventh of a block's garbage. */
+class Round {
   count = 0
   readonly bits: number[] = []
   readonly leftIn: Uint8Array[] = []
@@ -303,6 +297,17 @@ class Round implements BranchTasks {
     this.bits[at] = bit
     this.rightIn[at] = rightIn
     this.rightAt[at] = rightAt
+  }
+
+  hashBranches(add: AddMessage): void {
+    for (let at = 0; at < this.count; at += 1) {
+      const leftIn = this.leftIn[at]
+      const rightIn = this.rightIn[at]
+      const outIn = this.outIn[at]
+      if (leftIn === undefined || rightIn === undefined || outIn === undefined) continue
+      const input = add(BRANCH_BYTES, outIn, this.outAt[at] ?? 0)
+      writeBranch(input, this.bits[at] ?? 0, leftIn, this.leftAt[at] ?? 0, rightIn, this.rightAt[at] ?? 0)
+    }
   }
 
   /** The buffers stay referenced until new tasks overwrite them or the builder is dropped. */

@@ -10,6 +10,7 @@
 //
 // No two kinds share a length, so one kind of node can never be passed off as another.
 
+import { copyHash, writeU32 } from '../util/bytes.ts'
 import type { Hasher } from './ports.ts'
 
 export const HASH_BYTES = 32
@@ -19,11 +20,13 @@ const PRESENT = 1
 const LENGTH_BYTES = 8
 /** 01 · length · 32 bytes. */
 const CHILD_BYTES = 1 + LENGTH_BYTES + HASH_BYTES
-const BRANCH_BYTES = LENGTH_BYTES + 1 + 1 + 2 * CHILD_BYTES
+export const BRANCH_BYTES = LENGTH_BYTES + 1 + 1 + 2 * CHILD_BYTES
 const BRANCH_LEFT = LENGTH_BYTES + 1 + 1
-/** No prefix, no key, no hash; the data follows. */
+const BRANCH_RIGHT = BRANCH_LEFT + CHILD_BYTES
+/** The key's bits follow the empty prefix and their length. */
 const LEAF_KEY = 1 + LENGTH_BYTES
-const LEAF_DATA = LEAF_KEY + KEY_BITS + 2 + LENGTH_BYTES
+/** 00 · length of the key · 00 · 01 · length of the data. */
+const LEAF_FIELDS_BYTES = LEAF_KEY + 2 + LENGTH_BYTES
 
 /** A message's leaf in the trie: its 32-byte key and its hash. */
 export interface TrieLeaf {
@@ -33,97 +36,82 @@ export interface TrieLeaf {
 
 /** Key of a message: the hash of its leaf with an empty key. Timestamp and namespace do not matter. */
 export function keyOf(data: Uint8Array, hash: Hasher): Uint8Array {
-  return hash(withEmptyKey(leafBytes(data)))
+  return hash(encodeLeaf(undefined, data))
 }
 
 /** Key and leaf hash of a message's data. */
 export function leafOf(data: Uint8Array, hash: Hasher): TrieLeaf {
-  return hashLeaf(leafBytes(data), hash)
+  const key = keyOf(data, hash)
+  return { key, leafHash: hash(encodeLeaf(key, data)) }
 }
 
-/** Computes `leafOf` for many messages, reusing one buffer. */
-export class LeafHashing {
-  readonly #hash: Hasher
-  #bytes = leafBytes(new Uint8Array(1024))
-
-  constructor(hash: Hasher) {
-    this.#hash = hash
-  }
-
-  leafOf(data: Uint8Array): TrieLeaf {
-    const end = LEAF_DATA + data.length
-    if (end > this.#bytes.length) this.#bytes = leafBytes(new Uint8Array(2 * data.length))
-    const bytes = this.#bytes.subarray(0, end)
-    // Clears the key and length left by the previous message.
-    bytes.fill(0, 0, LEAF_KEY + KEY_BITS)
-    writeLength(bytes, LEAF_DATA - LENGTH_BYTES, data.length)
-    bytes.set(data, LEAF_DATA)
-    return hashLeaf(bytes, this.#hash)
-  }
-}
-
-/** @param bytes output of `leafBytes`. */
-function hashLeaf(bytes: Uint8Array, hash: Hasher): TrieLeaf {
-  const key = hash(withEmptyKey(bytes))
-  return { key, leafHash: hash(withKey(bytes, key)) }
-}
-
-/** The bytes hashed for the leaf of `data` at the 32-byte `key`. */
-export function encodeLeaf(key: Uint8Array, data: Uint8Array): Uint8Array {
-  return withKey(leafBytes(data), key)
-}
-
-/** Bytes of a leaf whose key is still empty. */
-function leafBytes(data: Uint8Array): Uint8Array {
-  const bytes = new Uint8Array(LEAF_DATA + data.length)
-  bytes[LEAF_DATA - LENGTH_BYTES - 1] = PRESENT
-  writeLength(bytes, LEAF_DATA - LENGTH_BYTES, data.length)
-  bytes.set(data, LEAF_DATA)
+/** The bytes hashed for the leaf of `data` at the 32-byte `key`, or with an empty key. */
+export function encodeLeaf(key: Uint8Array | undefined, data: Uint8Array): Uint8Array {
+  const bytes = new Uint8Array(leafSize(data, key))
+  writeLeaf(bytes, data, key)
   return bytes
 }
 
-/** Hash input for the same leaf with an empty key. Before a key is written, this is the leaf's encoding minus 256
- *  leading zeros, so one buffer serves both hashes. */
-function withEmptyKey(bytes: Uint8Array): Uint8Array {
-  return bytes.subarray(KEY_BITS)
+/** Size of the leaf of `data`, with a key or with an empty one. */
+export function leafSize(data: Uint8Array, key: Uint8Array | undefined): number {
+  return LEAF_FIELDS_BYTES + (key === undefined ? 0 : KEY_BITS) + data.length
 }
 
-function withKey(bytes: Uint8Array, key: Uint8Array): Uint8Array {
-  writeLength(bytes, 1, KEY_BITS)
-  for (let bit = 0; bit < KEY_BITS; bit += 1) bytes[LEAF_KEY + bit] = bitOf(key, bit)
-  return bytes
+/** Like `encodeLeaf`, into the start of `bytes`, for the key at `keyAt` in `keys`. */
+export function writeLeaf(
+  bytes: Uint8Array,
+  data: Uint8Array,
+  keys: Uint8Array | undefined,
+  keyAt = 0,
+): void {
+  bytes[0] = 0
+  writeLength(bytes, 1, keys === undefined ? 0 : KEY_BITS)
+  let at = LEAF_KEY
+  for (let byte = 0; keys !== undefined && byte < HASH_BYTES; byte += 1, at += 8) {
+    const value = keys[keyAt + byte] ?? 0
+    // Unrolled, because an inner loop over the bits would take as long as hashing the leaf.
+    bytes[at] = value >> 7
+    bytes[at + 1] = (value >> 6) & 1
+    bytes[at + 2] = (value >> 5) & 1
+    bytes[at + 3] = (value >> 4) & 1
+    bytes[at + 4] = (value >> 3) & 1
+    bytes[at + 5] = (value >> 2) & 1
+    bytes[at + 6] = (value >> 1) & 1
+    bytes[at + 7] = value & 1
+  }
+  bytes[at] = 0
+  bytes[at + 1] = PRESENT
+  writeLength(bytes, at + 2, data.length)
+  bytes.set(data, at + 2 + LENGTH_BYTES)
 }
 
 /** The bytes hashed for a branch at `bit` (1 to 255) with two children of 32 bytes. */
 export function encodeBranch(bit: number, left: Uint8Array, right: Uint8Array): Uint8Array {
-  return fillBranch(newBranchBytes(), bit, left, right)
-}
-
-/** Allocates a buffer for `fillBranch`, prefilled with the bytes common to all branches. */
-export function newBranchBytes(): Uint8Array {
   const bytes = new Uint8Array(BRANCH_BYTES)
+  writeBranch(bytes, bit, left, 0, right, 0)
+  return bytes
+}
+
+/** Like `encodeBranch`, into the start of `bytes`, for children at offsets in larger buffers. */
+export function writeBranch(
+  bytes: Uint8Array,
+  bit: number,
+  leftIn: Uint8Array,
+  leftAt: number,
+  rightIn: Uint8Array,
+  rightAt: number,
+): void {
   writeLength(bytes, 0, 1)
-  for (const childAt of [BRANCH_LEFT, BRANCH_LEFT + CHILD_BYTES]) {
-    bytes[childAt] = PRESENT
-    writeLength(bytes, childAt + 1, HASH_BYTES)
-  }
-  return bytes
-}
-
-/** Offsets of the children's hashes in a branch's bytes. */
-export const BRANCH_LEFT_AT = BRANCH_LEFT + 1 + LENGTH_BYTES
-export const BRANCH_RIGHT_AT = BRANCH_LEFT_AT + CHILD_BYTES
-
-export function setBranchBit(bytes: Uint8Array, bit: number): void {
   bytes[LENGTH_BYTES] = bit
+  bytes[LENGTH_BYTES + 1] = 0
+  writeChild(bytes, BRANCH_LEFT, leftIn, leftAt)
+  writeChild(bytes, BRANCH_RIGHT, rightIn, rightAt)
 }
 
-/** Writes a branch into a buffer from `newBranchBytes` and returns it, so that an insertion can reuse one buffer. */
-export function fillBranch(bytes: Uint8Array, bit: number, left: Uint8Array, right: Uint8Array): Uint8Array {
-  setBranchBit(bytes, bit)
-  bytes.set(left, BRANCH_LEFT_AT)
-  bytes.set(right, BRANCH_RIGHT_AT)
-  return bytes
+function writeChild(bytes: Uint8Array, at: number, hashIn: Uint8Array, hashAt: number): void {
+  bytes[at] = PRESENT
+  writeLength(bytes, at + 1, HASH_BYTES)
+  copyHash(hashIn, hashAt, bytes, at + 1 + LENGTH_BYTES)
 }
 
 /** The bytes hashed for the root. The empty trie has no root hash, so its root is never encoded. */
@@ -131,11 +119,7 @@ export function encodeRoot(left: Uint8Array | null, right: Uint8Array | null): U
   const bytes = new Uint8Array(1 + (left === null ? 1 : CHILD_BYTES) + (right === null ? 1 : CHILD_BYTES))
   let at = 1
   for (const child of [left, right]) {
-    if (child !== null) {
-      bytes[at] = PRESENT
-      writeLength(bytes, at + 1, HASH_BYTES)
-      bytes.set(child, at + 1 + LENGTH_BYTES)
-    }
+    if (child !== null) writeChild(bytes, at, child, 0)
     at += child === null ? 1 : CHILD_BYTES
   }
   return bytes
@@ -171,6 +155,7 @@ function writeLength(bytes: Uint8Array, at: number, length: number): void {
   bytes[at + 1] = (length >>> 8) & 0xff
   bytes[at + 2] = (length >>> 16) & 0xff
   bytes[at + 3] = length >>> 24
+  writeU32(bytes, at + 4, 0)
 }
 
 /** Bit `index` of a key (0 to 255), or of concatenated keys. Bit 0 is the most significant bit of byte 0. */

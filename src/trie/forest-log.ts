@@ -8,7 +8,7 @@
 // A restart reads the descriptors, and the leaves after the newest one. To repair any of this, the log gains another
 // copy: of a closed trie's pages if they were rebuilt, and of all descriptors and leaves.
 
-import { equalBytes } from '../util/bytes.ts'
+import { copyHash, equalBytes, readU32, writeU32 } from '../util/bytes.ts'
 import {
   decodeCheckpoint,
   encodeCheckpoint,
@@ -24,7 +24,7 @@ import { LeafGroup, type NewLeaf } from './leaf-group.ts'
 import { listLeaves, type PagedTrie } from './leaves.ts'
 import { dirtyPages, packPages, packRecords } from './log-pieces.ts'
 import type { Entry, Page } from './page.ts'
-import { copyHash, PAGE_ENTRIES_MAX, readU32, readU48, writeU32, writeU48 } from './page-layout.ts'
+import { PAGE_ENTRIES_MAX, readU48, writeU48 } from './page-layout.ts'
 import type { TriePages } from './pages.ts'
 import { PAGE_CAPACITY_BYTES, type PagePiece, type PageRange } from './ports.ts'
 import { EMPTY_TRIE, type TrieRoot, topOf } from './root.ts'

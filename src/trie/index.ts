@@ -1,7 +1,6 @@
 // The Merkle trie of message data, as used by a node. Browsers and clients import only ./verify.ts.
 
 export { auditTrie } from './audit.ts'
-export { createBranchHasher } from './branch-lanes.ts'
 export {
   type Checkpoint,
   decodeCheckpoint,

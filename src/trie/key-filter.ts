@@ -2,8 +2,8 @@
 // one block. Keys are SHA-256 hashes, so their own bytes select the bits. Grinding keys to fill a block only causes
 // false positives.
 
+import { readU32 } from '../util/bytes.ts'
 import type { Entry } from './page.ts'
-import { readU32 } from './page-layout.ts'
 
 export const FILTER_BLOCK_BYTES = 256
 /** With these, about one lookup in 300 is a false positive. */

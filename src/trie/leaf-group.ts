@@ -1,10 +1,14 @@
 // A block's leaves, stored as column arrays. They all stay live until the last branch above them is hashed, so as
 // individual objects they would fill the garbage collector's young generation and be promoted to the old one.
 
-import { atOnce, endsStep, type Steps } from '../util/steps.ts'
-import { HASH_BYTES, LeafHashing } from './encoding.ts'
-import { copyHash } from './page-layout.ts'
-import type { Hasher, LeafReference } from './ports.ts'
+import { sha256Many } from '../crypto/native/index.ts'
+import { copyHash, readU32 } from '../util/bytes.ts'
+import { hashOrder } from '../util/hash-order.ts'
+import { atOnce, type Steps } from '../util/steps.ts'
+import { HASH_BYTES, leafSize, writeLeaf } from './encoding.ts'
+import type { LeafReference } from './ports.ts'
+
+const leavesPerStep = 32
 
 export interface NewLeaf {
   readonly key: Uint8Array
@@ -29,23 +33,33 @@ export class LeafGroup {
   }
 
   /** Builds the leaves for a block's messages, given in block order. */
-  static ofBlock(height: number, data: readonly Uint8Array[], hash: Hasher): LeafGroup {
-    return atOnce(LeafGroup.ofBlockInSteps(height, data, hash))
+  static ofBlock(height: number, data: readonly Uint8Array[]): LeafGroup {
+    return atOnce(LeafGroup.ofBlockInSteps(height, data))
   }
 
-  static *ofBlockInSteps(height: number, data: readonly Uint8Array[], hash: Hasher): Steps<LeafGroup> {
+  static *ofBlockInSteps(height: number, data: readonly Uint8Array[]): Steps<LeafGroup> {
     const group = new LeafGroup(data.length)
-    const hashing = new LeafHashing(hash)
     group.#heights.fill(height)
-    let index = 0
-    for (const bytes of data) {
-      const { key, leafHash } = hashing.leafOf(bytes)
-      copyHash(key, 0, group.keys, index * HASH_BYTES)
-      copyHash(leafHash, 0, group.hashes, index * HASH_BYTES)
-      group.#indexes[index] = index
-      if (endsStep(index++)) yield
+    for (let first = 0; first < data.length; first += leavesPerStep) {
+      if (first > 0) yield
+      group.#addMessages(first, data.slice(first, first + leavesPerStep))
     }
     return group
+  }
+
+  /** Computes the keys first, because each leaf contains its key. */
+  #addMessages(first: number, data: readonly Uint8Array[]): void {
+    const hashLeaves = (keys: Uint8Array | undefined, out: Uint8Array) =>
+      sha256Many((add) => {
+        let start = first * HASH_BYTES
+        for (const bytes of data) {
+          writeLeaf(add(leafSize(bytes, keys), out, start), bytes, keys, start)
+          start += HASH_BYTES
+        }
+      })
+    hashLeaves(undefined, this.keys)
+    hashLeaves(this.keys, this.hashes)
+    for (let at = first; at < first + data.length; at += 1) this.#indexes[at] = at
   }
 
   /** @throws RangeError for a key or leaf hash that is not 32 bytes. */
@@ -78,9 +92,8 @@ export class LeafGroup {
 
   /** Returns a copy sorted by key. For duplicate keys the first leaf wins. */
   sorted(): LeafGroup {
-    const ranks = Float64Array.from({ length: this.count }, (_, at) => this.#rank(at))
-    const order = Uint32Array.from({ length: this.count }, (_, at) => at)
-    order.sort((a, b) => (ranks[a] ?? 0) - (ranks[b] ?? 0) || this.#compare(a, b) || a - b)
+    const prefixOf = (at: number) => readU32(this.keys, at * HASH_BYTES)
+    const order = hashOrder(this.count, prefixOf, (a, b) => this.#compare(a, b))
     const chosen = order.filter((at, slot) => slot === 0 || this.#compare(order[slot - 1] ?? 0, at) !== 0)
     const sorted = new LeafGroup(chosen.length)
     for (let slot = 0; slot < chosen.length; slot += 1) {
@@ -91,13 +104,6 @@ export class LeafGroup {
       sorted.#indexes[slot] = this.#indexes[at] ?? 0
     }
     return sorted
-  }
-
-  /** First six bytes of a key as a number, which compares faster than bytes and differs for nearly all keys. */
-  #rank(at: number): number {
-    let rank = 0
-    for (let byte = 0; byte < 6; byte += 1) rank = rank * 256 + (this.keys[at * HASH_BYTES + byte] ?? 0)
-    return rank
   }
 
   #compare(a: number, b: number): number {

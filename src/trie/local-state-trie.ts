@@ -3,7 +3,6 @@
 import { BoundedMap } from '../util/bounded-map.ts'
 import { equalBytes } from '../util/bytes.ts'
 import { paced, unpaced } from '../util/steps.ts'
-import { createBranchHasher } from './branch-lanes.ts'
 import { type Checkpoint, decodeForestCheckpoint, emptyCheckpoint } from './checkpoint.ts'
 import { inClosedTrie, type TrieFailure } from './errors.ts'
 import { appendHead, createHead, type ForestNode, forestTop } from './forest.ts'
@@ -102,7 +101,7 @@ export class LocalStateTrie implements RepairableTrie {
   constructor(options: LocalStateTrieOptions) {
     const { source, hash, checkpoint, pastMax, cachedBytesMax, rule = defaultCheckpointRule } = options
     const cache = cachedBytesMax === undefined ? {} : { cachedBytesMax }
-    const pages = new TriePages({ source, hash, hashBranches: createBranchHasher(), ...cache })
+    const pages = new TriePages({ source, hash, ...cache })
     this.#rule = rule
     this.#pastMax = pastMax
     this.#fullLeaves = options.fullTrieLeaves ?? fullTrieLeaves
@@ -143,7 +142,7 @@ export class LocalStateTrie implements RepairableTrie {
   ): Promise<ExecutedTrie | undefined> {
     const height = base + 1
     const { hash } = this.#latest.pages
-    const leaves = await paced(LeafGroup.ofBlockInSteps(height, data, hash), pace)
+    const leaves = await paced(LeafGroup.ofBlockInSteps(height, data), pace)
     // There must be no await from here on, because an append frees pages.
     const before = this.#after(base)
     if (before === undefined) return undefined
@@ -235,7 +234,7 @@ export class LocalStateTrie implements RepairableTrie {
     // A new era has deleted the trie.
     if (closed === undefined || rebuilding === undefined) return true
     const { trie } = rebuilding
-    const inserted = insertGroup(trie.root, LeafGroup.ofBlock(height, data, trie.pages.hash), trie.pages)
+    const inserted = insertGroup(trie.root, LeafGroup.ofBlock(height, data), trie.pages)
     trie.append({ height, inserted })
     rebuilding.leaves += inserted.added
     const due = height < closed.last ? trie.root : readClosedTrie(closed, trie.pages).root

@@ -1,5 +1,6 @@
 // Byte layout of a page's entries: field offsets and integer encoding. page.ts describes the fields.
 
+import { readU32, writeU32 } from '../util/bytes.ts'
 import { firstDifferenceAt, HASH_BYTES } from './encoding.ts'
 
 export const PAGE_ENTRIES_MAX = 16
@@ -36,28 +37,6 @@ export function copyBytes(
   sizeBytes: number,
 ): void {
   Buffer.prototype.copy.call(from, to, toAt, fromAt, fromAt + sizeBytes)
-}
-
-export function copyHash(from: Uint8Array, fromAt: number, to: Uint8Array, toAt: number): void {
-  // A loop, because `set` and `copyWithin` need a view and cost several times as much for 32 bytes.
-  for (let byte = 0; byte < HASH_BYTES; byte += 1) to[toAt + byte] = from[fromAt + byte] ?? 0
-}
-
-export function readU32(bytes: Uint8Array, at: number): number {
-  return (
-    (((bytes[at] ?? 0) << 24) |
-      ((bytes[at + 1] ?? 0) << 16) |
-      ((bytes[at + 2] ?? 0) << 8) |
-      (bytes[at + 3] ?? 0)) >>>
-    0
-  )
-}
-
-export function writeU32(bytes: Uint8Array, at: number, value: number): void {
-  bytes[at] = value >>> 24
-  bytes[at + 1] = value >>> 16
-  bytes[at + 2] = value >>> 8
-  bytes[at + 3] = value
 }
 
 /** For heights and page numbers. At 1,000 per second, 2^48 values last eight thousand years. */

@@ -1,20 +1,10 @@
 // Serializes entries and pages in the layout shared by memory and disk (page-layout.ts).
 
+import { copyHash, writeU32 } from '../util/bytes.ts'
 import { HASH_BYTES, KEY_BITS } from './encoding.ts'
 import type { LeafGroup } from './leaf-group.ts'
 import type { Entry, Page } from './page.ts'
-import {
-  BIT,
-  BRANCH,
-  copyBytes,
-  copyHash,
-  ENTRY_BYTES,
-  HASH,
-  INDEX,
-  NEWEST,
-  writeU32,
-  writeU48,
-} from './page-layout.ts'
+import { BIT, BRANCH, copyBytes, ENTRY_BYTES, HASH, INDEX, NEWEST, writeU48 } from './page-layout.ts'
 import { PAGE_LENGTH_BYTES } from './ports.ts'
 
 /** Writes an entry at `start`, with its hash if that is known. Call `setGap` too. */

@@ -12,6 +12,7 @@
 // A page's own bit is the first at which the leaves below it differ. They all share the bits before that one, so the
 // key of any of them serves as the page's key.
 
+import { readU32 } from '../util/bytes.ts'
 import { bitOf, HASH_BYTES, KEY_BITS } from './encoding.ts'
 import {
   BIT,
@@ -24,7 +25,6 @@ import {
   INDEX,
   NEWEST,
   PAGE_ENTRIES_MAX,
-  readU32,
   readU48,
 } from './page-layout.ts'
 import { PAGE_CAPACITY_BYTES } from './ports.ts'

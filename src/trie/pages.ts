@@ -1,11 +1,11 @@
 // The trie's page cache. Pages are loaded on first use, and clean pages are evicted when they exceed the memory limit.
 // Tries are immutable: the content behind a `TrieRoot` never changes, only which part of it is in memory.
 
-import { fillBranch, HASH_BYTES, newBranchBytes } from './encoding.ts'
+import { sha256Many } from '../crypto/native/index.ts'
 import { TrieError } from './errors.ts'
 import { decodePage, type Page, type PageRef, type Slab } from './page.ts'
-import { copyHash, ENTRY_BYTES } from './page-layout.ts'
-import type { BranchHasher, BranchTasks, Hasher, StoredPage, TriePageSource } from './ports.ts'
+import { ENTRY_BYTES } from './page-layout.ts'
+import type { Hasher, StoredPage, TriePageSource } from './ports.ts'
 import { SlabAllocator, type SlabRow } from './slab.ts'
 
 const DEFAULT_CACHED_BYTES_MAX = 32 * 1024 * 1024
@@ -15,8 +15,8 @@ const PAGE_OVERHEAD_BYTES = 400
 export interface TriePagesOptions {
   readonly source: TriePageSource
   readonly hash: Hasher
-  /** Hashes many branches at once, if that is faster than `hash` one by one. */
-  readonly hashBranches?: BranchHasher
+  /** Hashes branches. Only tests set it. */
+  readonly hashMany?: typeof sha256Many
   /** Memory limit for clean pages; 32 MiB by default. At least one page is kept, whatever its size. */
   readonly cachedBytesMax?: number
 }
@@ -30,7 +30,7 @@ export function pageCostBytes(page: Page): number {
 export class TriePages {
   readonly #options: TriePagesOptions
   readonly hash: Hasher
-  readonly hashBranches: BranchHasher
+  readonly hashMany: typeof sha256Many
   readonly #source: TriePageSource
   readonly #cachedBytesMax: number
   /** Clean pages, in a ring for CLOCK eviction: a page used since the hand last passed gets a second chance. This
@@ -49,7 +49,7 @@ export class TriePages {
     this.#source = source
     this.#cachedBytesMax = cachedBytesMax
     this.hash = hash
-    this.hashBranches = options.hashBranches ?? oneByOne(hash)
+    this.hashMany = options.hashMany ?? sha256Many
   }
 
   /** Returns an empty cache over the same store. */
@@ -209,24 +209,4 @@ function fromSource<T>(id: number, read: () => T): T {
 
 function hasPagesBelow({ page }: PageRef): boolean {
   return page?.below.some((ref) => ref?.page !== undefined) === true
-}
-
-function oneByOne(hash: Hasher): BranchHasher {
-  const bytes = newBranchBytes()
-  return ({ count, bits, leftIn, leftAt, rightIn, rightAt, outIn, outAt }: BranchTasks) => {
-    for (let at = 0; at < count; at += 1) {
-      const [left, right, out] = [
-        childOf(leftIn[at], leftAt[at]),
-        childOf(rightIn[at], rightAt[at]),
-        outIn[at],
-      ]
-      if (out === undefined) continue
-      fillBranch(bytes, bits[at] ?? 0, left, right)
-      copyHash(hash(bytes), 0, out, outAt[at] ?? 0)
-    }
-  }
-}
-
-function childOf(bytes: Uint8Array = new Uint8Array(), at = 0): Uint8Array {
-  return bytes.subarray(at, at + HASH_BYTES)
 }

@@ -3,23 +3,6 @@
 /** SHA-256. Must return a new array and must not retain its argument, which the caller overwrites. */
 export type Hasher = (bytes: Uint8Array) => Uint8Array
 
-/** Branches to hash, as column arrays: each one's bit (1 to 255), the locations of its children's hashes, and where to
- *  write its own. */
-export interface BranchTasks {
-  /** Number of rows. Columns may be longer; the excess is ignored. */
-  readonly count: number
-  readonly bits: readonly number[]
-  readonly leftIn: readonly Uint8Array[]
-  readonly leftAt: readonly number[]
-  readonly rightIn: readonly Uint8Array[]
-  readonly rightAt: readonly number[]
-  readonly outIn: readonly Uint8Array[]
-  readonly outAt: readonly number[]
-}
-
-/** Hashes branches, none of which is a child of another. */
-export type BranchHasher = (tasks: BranchTasks) => void
-
 /** Identifies the message that first added a leaf. The leaf's data is read from that message, never copied. */
 export interface LeafReference {
   /** Height of the block, an integer below 2^48. */

@@ -1,12 +1,27 @@
-// Four-way SIMD SHA-256, for many short messages of equal length, such as trie branches. Each call to Node's hash has
-// over a microsecond of overhead; this module avoids it and hashes four messages at once. The WebAssembly is generated
-// here, instruction by instruction, from the rounds of FIPS 180-4, so no compiler or trusted binary is needed. There
-// is no gain at 350 bytes or more, because Node's hash uses the CPU's SHA instructions.
+// Four-way SIMD SHA-256, for many short messages such as trie nodes. Each call to Node's hash has up to a microsecond
+// of overhead; this module avoids it and hashes four messages at once. The WebAssembly is generated here, instruction by
+// instruction, from the rounds of FIPS 180-4, so no compiler or trusted binary is needed.
+import { writeU32 } from '../../util/bytes.ts'
+import { sha256 } from './hash.ts'
 
-export const LANES = 4
+/** Adds a message whose digest belongs at `outAt` in `out`. Returns a buffer, at whose start the caller must write
+ *  exactly `sizeBytes` bytes before it adds another. */
+export type AddMessage = (sizeBytes: number, out: Uint8Array, outAt: number) => Uint8Array
+
+const LANES = 4
 const BLOCK_BYTES = 64
-const DIGEST_BYTES = 32
 const VECTOR_BYTES = 16
+/** Longer messages go to Node's hash, which is faster for them on a CPU with SHA instructions. */
+const LANE_BLOCKS = 10
+const LANE_BYTES = LANE_BLOCKS * BLOCK_BYTES
+/** The shortest padding is one byte and the length as a u64 (FIPS 180-4, 5.1.1). */
+const PADDING_BYTES = 9
+
+// The module's memory holds the 64 round constants as vectors, each lane's padded message, and the state before the
+// first block and after each. A state is eight vectors, and each vector has one word of every lane.
+const INPUTS_AT = 64 * VECTOR_BYTES
+const STATES_AT = INPUTS_AT + LANES * LANE_BYTES
+const STATE_BYTES = 8 * VECTOR_BYTES
 
 /** FIPS 180-4, 4.2.2 and 5.3.3: the first 32 fractional bits of the cube roots and square roots of primes. */
 const ROUND_CONSTANTS = primes(64).map((prime) => fractionBits(Math.cbrt(prime), prime, 3))
@@ -16,61 +31,127 @@ const INITIAL_STATE = primes(8).map((prime) => fractionBits(Math.sqrt(prime), pr
 interface WebAssemblyApi {
   readonly Memory: new (size: { initial: number }) => { readonly buffer: ArrayBuffer }
   readonly Module: new (bytes: Uint8Array<ArrayBuffer>) => object
-  readonly Instance: new (module: object, imports: object) => { readonly exports: Record<string, unknown> }
+  readonly Instance: new (
+    module: object,
+    imports: object,
+  ) => { readonly exports: { compress(block: number): void } }
 }
 
-/** Hashes four messages of the same number of blocks, padded by the caller (`padInto`). */
-export interface Sha256Lanes {
-  /** Input buffer of each lane (0 to 3): `blocks` × 64 bytes. Hashing leaves it unchanged. */
-  readonly inputs: readonly Uint8Array[]
-  /** Digests after `run`: 32 bytes for each lane, one after another. */
-  readonly digests: Uint8Array
-  run(): void
-}
+/** Created on first use, because generating the code would delay the start of every command. */
+let hasher: LaneHasher | undefined
 
-/** Compiled modules by number of blocks, shared by all callers. */
-const modules = new Map<number, object>()
-
-/** @param blocks number of 64-byte blocks per message, 1 to 64. */
-export function createSha256Lanes(blocks: number): Sha256Lanes {
-  if (!Number.isInteger(blocks) || blocks < 1 || blocks > 64) {
-    throw new RangeError(`a message has 1 to 64 blocks here, not ${blocks}`)
-  }
-  const laneBytes = blocks * BLOCK_BYTES
-  const inputsAt = ROUND_CONSTANTS.length * VECTOR_BYTES
-  const digestsAt = inputsAt + LANES * laneBytes
-  const wasm: WebAssemblyApi = Reflect.get(globalThis, 'WebAssembly')
-  const memory = new wasm.Memory({ initial: 1 })
-  const view = new DataView(memory.buffer)
-  for (const [round, constant] of ROUND_CONSTANTS.entries()) {
-    for (let lane = 0; lane < LANES; lane += 1)
-      view.setUint32(round * VECTOR_BYTES + 4 * lane, constant, true)
-  }
-  let module = modules.get(blocks)
-  if (module === undefined) {
-    module = new wasm.Module(moduleBytes({ inputsAt, laneBytes, digestsAt, blocks }))
-    modules.set(blocks, module)
-  }
-  const { run } = new wasm.Instance(module, { e: { m: memory } }).exports
-  if (typeof run !== 'function') throw new TypeError('the module has no function to run')
-  const part = (at: number, length: number) => new Uint8Array(memory.buffer, at, length)
-  return {
-    inputs: Array.from({ length: LANES }, (_, lane) => part(inputsAt + lane * laneBytes, laneBytes)),
-    digests: part(digestsAt, LANES * DIGEST_BYTES),
-    run: () => run(),
+/** Hashes the messages that `addAll` adds. Their digests are complete only when this function returns, so no message
+ *  may depend on another's digest. Calls must not be nested. */
+export function sha256Many(addAll: (add: AddMessage) => void): void {
+  hasher ??= new LaneHasher()
+  try {
+    addAll(hasher.add)
+  } finally {
+    hasher.flush()
   }
 }
 
-/** Number of blocks in a message of `messageBytes` bytes, including padding. */
-export function blocksOf(messageBytes: number): number {
-  return Math.ceil((messageBytes + 9) / BLOCK_BYTES)
+/** The buffer for a message, and the destination of its digest. */
+interface Lane {
+  readonly input: Uint8Array
+  sizeBytes: number
+  out: Uint8Array
+  outAt: number
 }
 
-/** Pads the message at the beginning of `input` (FIPS 180-4, 5.1.1). */
-export function padInto(input: Uint8Array, messageBytes: number): void {
-  input.fill(0, messageBytes)
-  input[messageBytes] = 0x80
-  new DataView(input.buffer, input.byteOffset).setUint32(input.length - 4, messageBytes * 8)
+const NO_BYTES = new Uint8Array()
+
+class LaneHasher {
+  readonly #memory: DataView
+  readonly #compress: (block: number) => void
+  readonly #lanes: readonly Lane[]
+  #count = 0
+  /** The last message, if it is too long for a lane. */
+  #long: Lane | undefined
+  /** The buffer that long messages share until the next flush. */
+  #longBytes = NO_BYTES
+
+  constructor() {
+    const wasm: WebAssemblyApi = Reflect.get(globalThis, 'WebAssembly')
+    const memory = new wasm.Memory({ initial: 1 })
+    const { exports } = new wasm.Instance(new wasm.Module(moduleBytes()), { e: { m: memory } })
+    this.#compress = exports.compress
+    this.#memory = new DataView(memory.buffer)
+    this.#setVectors(0, ROUND_CONSTANTS)
+    this.#setVectors(STATES_AT, INITIAL_STATE)
+    this.#lanes = Array.from({ length: LANES }, (_, lane) => {
+      const input = new Uint8Array(memory.buffer, INPUTS_AT + lane * LANE_BYTES, LANE_BYTES)
+      return { input, sizeBytes: -1, out: NO_BYTES, outAt: 0 }
+    })
+  }
+
+  readonly add: AddMessage = (sizeBytes, out, outAt) => {
+    if (this.#count === LANES) this.#hashLanes()
+    if (this.#long !== undefined) this.#hashLong()
+    const lane = this.#lanes[this.#count]
+    if (lane === undefined || sizeBytes + PADDING_BYTES > LANE_BYTES) {
+      if (this.#longBytes.length < sizeBytes) this.#longBytes = Buffer.allocUnsafe(sizeBytes)
+      this.#long = { input: this.#longBytes.subarray(0, sizeBytes), sizeBytes, out, outAt }
+      return this.#long.input
+    }
+    // The padding of the lane's previous message is still intact.
+    if (lane.sizeBytes !== sizeBytes) pad(lane.input, sizeBytes)
+    lane.sizeBytes = sizeBytes
+    lane.out = out
+    lane.outAt = outAt
+    this.#count += 1
+    return lane.input
+  }
+
+  flush(): void {
+    this.#hashLanes()
+    this.#hashLong()
+    this.#longBytes = NO_BYTES
+  }
+
+  /** All lanes run for as many blocks as the longest message has. A digest is the state after its own last block. */
+  #hashLanes(): void {
+    let doneBlocks = 0
+    for (let at = 0; at < this.#count; at += 1) {
+      const { sizeBytes, out, outAt } = this.#lanes[at] as Lane
+      const blocks = blocksOf(sizeBytes)
+      for (; doneBlocks < blocks; doneBlocks += 1) this.#compress(doneBlocks)
+      for (let word = 0; word < 8; word += 1) {
+        const value = this.#memory.getInt32(
+          STATES_AT + blocks * STATE_BYTES + word * VECTOR_BYTES + 4 * at,
+          true,
+        )
+        writeU32(out, outAt + 4 * word, value)
+      }
+    }
+    this.#count = 0
+  }
+
+  #hashLong(): void {
+    this.#long?.out.set(sha256(this.#long.input), this.#long.outAt)
+    this.#long = undefined
+  }
+
+  /** Writes each word as a vector with that word in every lane. */
+  #setVectors(start: number, words: readonly number[]): void {
+    for (const [at, word] of words.entries())
+      for (let lane = 0; lane < LANES; lane += 1)
+        this.#memory.setUint32(start + at * VECTOR_BYTES + 4 * lane, word, true)
+  }
+}
+
+/** Number of blocks in a message, including its padding. */
+function blocksOf(sizeBytes: number): number {
+  return Math.ceil((sizeBytes + PADDING_BYTES) / BLOCK_BYTES)
+}
+
+/** Writes the padding that follows a message in its lane. The length in bits fits in the last two bytes. */
+function pad(input: Uint8Array, sizeBytes: number): void {
+  const end = blocksOf(sizeBytes) * BLOCK_BYTES
+  input.fill(0, sizeBytes, end)
+  input[sizeBytes] = 0x80
+  input[end - 2] = (8 * sizeBytes) >> 8
+  input[end - 1] = 8 * sizeBytes
 }
 
 function primes(count: number): number[] {
@@ -90,21 +171,14 @@ function fractionBits(root: number, prime: number, degree: number): number {
   return Number(exact & 0xffffffffn)
 }
 
-// Memory layout of the module. Instruction names follow the WebAssembly specification.
+// The module's code. Instruction names follow the WebAssembly specification.
 
-interface Layout {
-  readonly inputsAt: number
-  readonly laneBytes: number
-  readonly digestsAt: number
-  readonly blocks: number
-}
-
+const I32 = 0x7f
 const V128 = 0x7b
 const OPCODES = {
   'v128.load': [0xfd, 0x00],
   'v128.store': [0xfd, 0x0b],
   'i8x16.shuffle': [0xfd, 0x0d],
-  'i32x4.splat': [0xfd, 0x11],
   'v128.xor': [0xfd, 0x51],
   'v128.or': [0xfd, 0x50],
   'v128.bitselect': [0xfd, 0x52],
@@ -113,8 +187,8 @@ const OPCODES = {
   'i32x4.add': [0xfd, 0xae, 0x01],
   'local.get': [0x20],
   'local.set': [0x21],
-  'local.tee': [0x22],
   'i32.const': [0x41],
+  'i32.mul': [0x6c],
   end: [0x0b],
 } as const
 
@@ -138,9 +212,14 @@ class Code {
     return this.op('i32.const', ...signed(value))
   }
 
-  /** The vector at an address. Alignment is only a hint, and addresses here are not aligned. */
+  /** The number of the block times `strideBytes`. */
+  blockOffset(strideBytes: number): this {
+    return this.get(BLOCK).constant(strideBytes).op('i32.mul')
+  }
+
+  /** The vector at `address` plus the offset that is on the stack. */
   load(address: number): this {
-    return this.constant(0).op('v128.load', 0, ...unsigned(address))
+    return this.op('v128.load', 0, ...unsigned(address))
   }
 
   /** Rotates the local to the right by `count` bits. */
@@ -161,33 +240,27 @@ class Code {
   }
 }
 
-// Locals: the state, the state before the block, and the last sixteen words of the message schedule, each for four
-// lanes.
-const STATE = 0
-const BEFORE = 8
-const SCHEDULE = 16
-const SCRATCH = 32
-const LOCAL_COUNT = 37
+// Locals: the parameter, the state, and the last sixteen words of the message schedule, each for four lanes.
+const BLOCK = 0
+const STATE = 1
+const SCHEDULE = 9
+const SCRATCH = 25
+const LOCAL_COUNT = 28
 
-function moduleBytes(layout: Layout): Uint8Array<ArrayBuffer> {
+/** A module whose function `compress(block)` computes the state after that block from the state before it. */
+function moduleBytes(): Uint8Array<ArrayBuffer> {
   const body = new Code()
-  for (const [at, word] of INITIAL_STATE.entries())
-    body
-      .constant(word | 0)
-      .op('i32x4.splat')
-      .set(STATE + at)
-  for (let block = 0; block < layout.blocks; block += 1) {
-    for (let at = 0; at < 8; at += 1) body.get(STATE + at).set(BEFORE + at)
-    loadWords(body, layout, block)
-    for (let round = 0; round < ROUND_CONSTANTS.length; round += 1) addRound(body, round)
-    for (let at = 0; at < 8; at += 1)
-      body
-        .get(BEFORE + at)
-        .get(STATE + at)
-        .op('i32x4.add')
-        .set(STATE + at)
+  const wordBefore = (word: number) => body.blockOffset(STATE_BYTES).load(STATES_AT + word * VECTOR_BYTES)
+  for (let word = 0; word < 8; word += 1) wordBefore(word).set(STATE + word)
+  loadWords(body)
+  for (let round = 0; round < ROUND_CONSTANTS.length; round += 1) addRound(body, round)
+  for (let word = 0; word < 8; word += 1) {
+    body.blockOffset(STATE_BYTES)
+    wordBefore(word)
+      .get(STATE + word)
+      .op('i32x4.add')
+    body.op('v128.store', 0, ...unsigned(STATES_AT + STATE_BYTES + word * VECTOR_BYTES))
   }
-  storeDigests(body, layout)
   body.op('end')
 
   const locals = [1, ...unsigned(LOCAL_COUNT), V128]
@@ -195,10 +268,10 @@ function moduleBytes(layout: Layout): Uint8Array<ArrayBuffer> {
   const name = (text: string) => [text.length, ...new TextEncoder().encode(text)]
   return Uint8Array.from([
     ...[0x00, 0x61, 0x73, 0x6d, 1, 0, 0, 0],
-    ...section(1, [1, 0x60, 0, 0]),
+    ...section(1, [1, 0x60, 1, I32, 0]),
     ...section(2, [1, ...name('e'), ...name('m'), 0x02, 0, 1]),
     ...section(3, [1, 0]),
-    ...section(7, [1, ...name('run'), 0x00, 0]),
+    ...section(7, [1, ...name('compress'), 0x00, 0]),
     ...section(10, [1, ...unsigned(code.length), ...code]),
   ])
 }
@@ -207,11 +280,11 @@ function moduleBytes(layout: Layout): Uint8Array<ArrayBuffer> {
 const SWAPPED = [3, 2, 1, 0, 7, 6, 5, 4, 11, 10, 9, 8, 15, 14, 13, 12]
 
 /** Loads a block's sixteen words, transposing from one vector per lane to one vector per word. */
-function loadWords(body: Code, { inputsAt, laneBytes }: Layout, block: number): void {
+function loadWords(body: Code): void {
   for (let quarter = 0; quarter < 4; quarter += 1) {
     for (let lane = 0; lane < LANES; lane += 1) {
-      const address = inputsAt + lane * laneBytes + block * BLOCK_BYTES + quarter * VECTOR_BYTES
-      body.load(address).load(address)
+      const address = INPUTS_AT + lane * LANE_BYTES + quarter * VECTOR_BYTES
+      body.blockOffset(BLOCK_BYTES).load(address).blockOffset(BLOCK_BYTES).load(address)
       body.op('i8x16.shuffle', ...SWAPPED).set(SCRATCH + lane)
     }
     transpose(
@@ -252,7 +325,10 @@ function addRound(body: Code, round: number): void {
   const own = SCHEDULE + (round & 15)
   // T1 = h + Σ1(e) + Ch(e, f, g) + K + W
   body.get(h).get(own).op('i32x4.add')
-  body.load(round * VECTOR_BYTES).op('i32x4.add')
+  body
+    .constant(0)
+    .load(round * VECTOR_BYTES)
+    .op('i32x4.add')
   body.sigma(e, [6, 11, 25], false).op('i32x4.add')
   body.get(f).get(g).get(e).op('v128.bitselect').op('i32x4.add')
   body.set(SCRATCH)
@@ -260,25 +336,6 @@ function addRound(body: Code, round: number): void {
   body.get(d).get(SCRATCH).op('i32x4.add').set(d)
   body.get(SCRATCH).sigma(a, [2, 13, 22], false).op('i32x4.add')
   body.get(c).get(b).get(a).get(b).op('v128.xor').op('v128.bitselect').op('i32x4.add').set(h)
-}
-
-function storeDigests(body: Code, { digestsAt }: Layout): void {
-  for (const half of [0, 1]) {
-    for (let word = 0; word < 4; word += 1) {
-      const local = STATE + 4 * half + word
-      body
-        .get(local)
-        .get(local)
-        .op('i8x16.shuffle', ...SWAPPED)
-        .set(SCRATCH + word)
-    }
-    transpose(body, [SCHEDULE, SCHEDULE + 1, SCHEDULE + 2, SCHEDULE + 3])
-    for (let lane = 0; lane < LANES; lane += 1) {
-      const address = digestsAt + lane * DIGEST_BYTES + half * VECTOR_BYTES
-      body.constant(0).get(SCHEDULE + lane)
-      body.op('v128.store', 0, ...unsigned(address))
-    }
-  }
 }
 
 function section(id: number, content: readonly number[]): number[] {

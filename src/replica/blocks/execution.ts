@@ -2,7 +2,7 @@
 // of pending batches). The leader runs this derivation to build a block; every voter and block sync rerun it to
 // validate the block. No header field is trusted (protocol §3.3 to §3.5). Does not modify the store or the pool.
 import { type ChainState, trieRulesAt } from '../../chain/index.ts'
-import { bytesToHex, decodingLimits, isListable, rulesOf, type Sha256 } from '../../codec/index.ts'
+import { decodingLimits, isListable, rulesOf, type Sha256 } from '../../codec/index.ts'
 import { beaconOf, merkleRootOfIds, vrfInput } from '../../crypto/native/index.ts'
 import {
   blockTime,
@@ -223,7 +223,7 @@ export class BlockExecution {
     const { content } = selection
     const pace = this.#options.newPace?.() ?? unpaced
     const namespaces = await paced(
-      namespaceTreeInSteps(content.messages, sha256, chain.summaries.leaves),
+      namespaceTreeInSteps(content.messages, sha256, chain.summaries.leaves, merkleRootOfIds),
       pace,
     )
     const state = await trie.execute(
@@ -249,7 +249,7 @@ export class BlockExecution {
       validatorsHash: set.hash,
       nextValidatorsHash: nextSet.hash,
       sha256,
-      sequenceRootOf: (ids) => bytesToHex(merkleRootOfIds(ids)) as Hash,
+      sequenceRootOf: merkleRootOfIds,
     })
     return { kind: 'executed', ...made, content, beacon, state }
   }

@@ -1,7 +1,7 @@
 // Sends one peer a request whose response is verified locally. An unresponsive peer is skipped, and one that responds
 // incorrectly is reported. Peer selection and retries are up to the caller.
 import type { FinalBlock, HeaderWithIds, SetRules } from '../../codec/index.ts'
-import { merkleRootOfIds, sha256, toHex } from '../../crypto/native/index.ts'
+import { merkleRootOfIds, sha256 } from '../../crypto/native/index.ts'
 import { InvariantBroken } from '../../util/assert.ts'
 import { batchesHash } from '../../sequencing/index.ts'
 import { StorageError } from '../../storage/index.ts'
@@ -89,6 +89,6 @@ export function isWhole({ block, batches }: FinalBlock): boolean {
 /** @throws WrongAnswer if the batch and message ids do not match the header. */
 export function requireIds({ batchIds, messageIds }: HeaderWithIds, header: Header): void {
   if (batchesHash(batchIds, sha256) !== header.batchesHash) throw new WrongAnswer('other batches')
-  if (messageIds.length !== header.messageCount || toHex(merkleRootOfIds(messageIds)) !== header.sequenceRoot)
+  if (messageIds.length !== header.messageCount || merkleRootOfIds(messageIds) !== header.sequenceRoot)
     throw new WrongAnswer('other messages')
 }

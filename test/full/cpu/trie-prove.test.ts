@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
+import { sha256Many } from '../../../src/crypto/native/index.ts'
 import {
-  createBranchHasher,
   EMPTY_TRIE,
   keyOf,
   leafOf,
@@ -166,14 +166,16 @@ describe('proofs of random tries', () => {
   it('the oldest root that can be asked for is noted still while the next block is being written', () => {
     const pastMax = 2
     let hashed = 0
-    const hashBranches = createBranchHasher()
     const pages = new TriePages({
       source: new MemorySource(),
       hash: sha256,
-      hashBranches: (tasks) => {
-        hashed += tasks.count
-        hashBranches(tasks)
-      },
+      hashMany: (addAll) =>
+        sha256Many((add) =>
+          addAll((...message) => {
+            hashed += 1
+            return add(...message)
+          }),
+        ),
     })
     const stored = new StoredTrie({ pages, checkpoint: undefined, pastMax })
     const roots = [stateRootOf(EMPTY_TRIE)]

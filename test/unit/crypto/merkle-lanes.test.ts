@@ -2,15 +2,18 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { sha256, sha256Hex } from '../../../src/crypto/native/hash.ts'
 import { merkleRootOfIds } from '../../../src/crypto/native/merkle-lanes.ts'
-import { merkleRoot } from '../../../src/sequencing/merkle.ts'
+import { namespaceRoot, sequenceRoot } from '../../../src/sequencing/roots.ts'
+import type { MessageId } from '../../../src/types/index.ts'
 
 describe('the root of ids, four hashes at a time', () => {
   it('is that of one hash after another, for every number of leaves', () => {
     const ids = Array.from({ length: 300 }, (_, index) => sha256Hex(Uint8Array.of(index >> 8, index)))
     for (let count = 0; count <= ids.length; count += 1) {
-      const some = ids.slice(0, count)
-      const leaves = some.map((id) => new Uint8Array(Buffer.from(id, 'hex')))
-      assert.deepEqual(merkleRootOfIds(some), merkleRoot(leaves, sha256), `${count} leaves`)
+      const some = ids.slice(0, count) as string[] as MessageId[]
+      assert.equal(merkleRootOfIds(some), sequenceRoot(some, sha256), `${count} ids`)
+      const pairs = some.map((id, at) => ({ id, index: at * 14_000_001 }))
+      const indexes = pairs.map(({ index }) => index)
+      assert.equal(merkleRootOfIds(some, indexes), namespaceRoot(pairs, sha256), `${count} pairs`)
     }
   })
 

@@ -1,51 +1,46 @@
 import assert from 'node:assert/strict'
+import { createHash } from 'node:crypto'
 import { describe, it } from 'node:test'
-import { sha256 } from '../../../src/crypto/native/hash.ts'
-import { blocksOf, createSha256Lanes, LANES, padInto } from '../../../src/crypto/native/sha256-lanes.ts'
+import { sha256Many } from '../../../src/crypto/native/sha256-lanes.ts'
 import { fc } from '../../support/fast-check.ts'
 
-describe('four hashes at a time', () => {
-  it('are those of one at a time, at every end of a block and of its padding', () => {
-    for (const length of [
-      0, 1, 3, 31, 54, 55, 56, 57, 63, 64, 65, 91, 92, 93, 118, 119, 120, 128, 183, 247,
-    ]) {
-      const lanes = createSha256Lanes(blocksOf(length))
-      const message = fc.uint8Array({ minLength: length, maxLength: length })
-      fc.assert(
-        fc.property(fc.tuple(message, message, message, message), (messages) => {
-          for (const [lane, each] of messages.entries()) {
-            const input = lanes.inputs[lane] ?? assert.fail('there are four lanes')
-            input.set(each)
-            padInto(input, length)
-          }
-          lanes.run()
-          const digests = messages.map((_, lane) => lanes.digests.slice(32 * lane, 32 * lane + 32))
-          assert.deepEqual(digests, messages.map(sha256))
-        }),
-        { numRuns: 3 },
-      )
-    }
+const messageOf = (sizeBytes: number, seed: number) =>
+  Uint8Array.from({ length: sizeBytes }, (_, at) => Math.imul(seed + at, 0x9e3779b1) >>> 24)
+
+function assertDigests(messages: readonly Uint8Array[]): void {
+  // One byte between the digests shows a write outside of them.
+  const out = Buffer.alloc(33 * messages.length, 7)
+  sha256Many((add) => {
+    for (const [at, message] of messages.entries()) add(message.length, out, 33 * at).set(message)
+  })
+  const expected = messages.map((message) => `${createHash('sha256').update(message).digest('hex')}07`)
+  assert.equal(out.toString('hex'), expected.join(''))
+}
+
+describe('many hashes at a time', () => {
+  it('are those of one at a time, for every size up to beyond a lane, ascending and descending', () => {
+    const messages = Array.from({ length: 800 }, (_, size) => messageOf(size, size))
+    assertDigests(messages)
+    assertDigests(messages.toReversed())
   })
 
-  it('need no more than what changed to be written again', () => {
-    const lanes = createSha256Lanes(2)
-    const message = new Uint8Array(92)
-    for (const input of lanes.inputs) padInto(input, 92)
-    for (let round = 0; round < 5; round += 1) {
-      message[60] = round
-      for (const input of lanes.inputs) input[60] = round
-      lanes.run()
-      for (let lane = 0; lane < LANES; lane += 1) {
-        assert.deepEqual(lanes.digests.slice(32 * lane, 32 * lane + 32), sha256(message))
-      }
-    }
+  it('are those of one at a time, for any number and mix of sizes', () => {
+    const size = fc.oneof(fc.nat(700), fc.constantFrom(0, 55, 56, 92, 631, 632), fc.nat(20_000))
+    const message = fc.tuple(size, fc.nat()).map(([sizeBytes, seed]) => messageOf(sizeBytes, seed))
+    fc.assert(fc.property(fc.array(message, { maxLength: 20, size: 'max' }), assertDigests))
   })
 
-  it('refuses a number of blocks that it has no room for', () => {
-    for (const blocks of [0, 65, 1.5]) assert.throws(() => createSha256Lanes(blocks), RangeError)
-  })
-
-  it('knows how many blocks padding makes of a message', () => {
-    assert.deepEqual([0, 55, 56, 64, 92, 119, 120].map(blocksOf), [1, 1, 2, 2, 2, 2, 3])
+  it('write nothing later for a caller that has thrown', () => {
+    const out = new Uint8Array(64)
+    assert.throws(() =>
+      sha256Many((add) => {
+        add(1, out, 0)
+        add(5_000, out, 32)
+        throw new RangeError()
+      }),
+    )
+    out.fill(0)
+    assertDigests([messageOf(1, 1)])
+    assert.deepEqual(out, new Uint8Array(64))
   })
 })

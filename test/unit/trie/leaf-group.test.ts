@@ -8,19 +8,20 @@ const key32 = fc.uint8Array({ minLength: HASH_BYTES, maxLength: HASH_BYTES })
 
 describe('a group of leaves', () => {
   it('of a block has the key and hash of each of its messages, however large the ones before were', () => {
-    // Sizes around the initial room and beyond it.
+    // Sizes around the longest leaf and the longest key input that fit a lane, and beyond them.
     const size = fc.oneof(
       fc.integer({ min: 0, max: 40 }),
-      fc.integer({ min: 1020, max: 1030 }),
+      fc.integer({ min: 354, max: 358 }),
+      fc.integer({ min: 610, max: 614 }),
       fc.constant(5_000),
     )
-    const data = size.chain((bytes) => fc.uint8Array({ minLength: bytes, maxLength: bytes }))
+    const data = fc.tuple(size, key32).map(([bytes, pattern]) => new Uint8Array(Buffer.alloc(bytes, pattern)))
     fc.assert(
       fc.property(
-        fc.array(data, { maxLength: 12 }),
+        fc.array(data, { maxLength: 70, size: 'max' }),
         fc.integer({ min: 1, max: 2 ** 40 }),
         (messages, height) => {
-          const group = LeafGroup.ofBlock(height, messages, sha256)
+          const group = LeafGroup.ofBlock(height, messages)
           assert.equal(group.count, messages.length)
           for (const [at, message] of messages.entries()) {
             const { key, leafHash } = leafOf(message, sha256)

@@ -3,7 +3,6 @@
 import { hash as nodeHash } from 'node:crypto'
 import {
   type CheckpointRule,
-  createBranchHasher,
   type Inserted,
   type LeafReference,
   leafOf,
@@ -67,9 +66,6 @@ export const eagerRule: CheckpointRule = {
   slackBytes: 0,
 }
 
-/** The nodes' branch hasher. Other tests do without it. */
-const hashBranches = createBranchHasher()
-
 /** Every message gets its own height, counted from 1. A group is the block of its last message. */
 export class MemoryTrie {
   readonly source: MemorySource
@@ -85,7 +81,7 @@ export class MemoryTrie {
     rule,
   }: { cachedBytesMax?: number; source?: MemorySource; pastMax?: number; rule?: CheckpointRule } = {}) {
     this.source = source
-    this.pages = new TriePages({ source, hash: sha256, hashBranches, cachedBytesMax })
+    this.pages = new TriePages({ source, hash: sha256, cachedBytesMax })
     const { checkpoint } = source
     this.stored = new StoredTrie({
       pages: this.pages,
