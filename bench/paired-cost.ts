@@ -1,8 +1,8 @@
 // Compares the CPU time of two builds inside one network, where both see the same blocks and the same noise:
 // `node bench/paired-cost.ts --baseline CHECKOUT [--candidate .] [--rate 20,600] [--warm-up 25] [--duration 20]
-// [--at-most RATIO]`. Both checkouts must be built. Two validators run each build, and a second network swaps their
-// places. The ratio is good to about 2%, where separate runs differ by 15%. Each message is a request of its own,
-// except with the rate `max`, which sends arrays of 100 as fast as the nodes accept them. `--size` is in bytes.
+// [--era-blocks 0] [--at-most RATIO]`. Both checkouts must be built. Two validators run each build, and a second network
+// swaps their places. The ratio is good to about 2%, where separate runs differ by 15%. Each message is a request of its
+// own, except with the rate `max`, which sends arrays of 100 as fast as the nodes accept them. `--size` is in bytes.
 // Work that a build causes for its peers, as by sending more frames, falls on both sides: count that in the simulator.
 import { existsSync } from 'node:fs'
 import { join, resolve } from 'node:path'
@@ -21,6 +21,7 @@ const { values } = parseArgs({
     size: text('200'),
     'warm-up': text('25'),
     duration: text('20'),
+    'era-blocks': text('0'),
     'at-most': text('Infinity'),
   },
 })
@@ -55,6 +56,7 @@ function ratioOf(figures: StageFigures, isCandidate: (index: number) => boolean)
 async function measure(isCandidate: (index: number) => boolean): Promise<number[]> {
   const network = await BenchNetwork.start({
     validators: 4,
+    eraBlocks: Number(values['era-blocks']),
     profileTo: undefined,
     env: process.env,
     mainOf: (index) => (isCandidate(index) ? candidate : baseline),

@@ -22,6 +22,11 @@ const withLaunch = '--peers cometbft,launch'
 
 export const setups: Readonly<Record<string, Setup>> = {
   max: { title: 'arrays', options: `${full} ${withLaunch},nats,etcd --sync 300`, loads: ['full load'] },
+  sole: {
+    title: 'one validator, two cores',
+    options: `${full} --peers cometbft --validators 1`,
+    loads: ['full load'],
+  },
   shared: { ...twice, title: 'single messages', options: `${twice.options} ${withLaunch} --sync 300` },
   regions: { title: 'regions', options: `${distant} --warm-up 12 ${withLaunch}`, loads: ['20/s'] },
   'regions-busy': {

@@ -25,6 +25,8 @@ export interface TestnetOptions {
   readonly deltaMs?: number
   /** The protocol version in genesis, if not the default. */
   readonly protocol?: number
+  /** The length of an era in genesis; none by default. */
+  readonly eraBlocks?: number
   /** Name or address of each node, if each has its own machine or container. All nodes then use the base ports. */
   readonly hosts?: readonly string[]
   /** Bootstrap peers to use instead of the network's own nodes. */
@@ -143,7 +145,7 @@ export function portsOf(options: TestnetOptions): number[] {
 }
 
 function writeHomes(folder: string, options: TestnetOptions, time: TimeMs): void {
-  const { chain, faultModel, deltaMs, protocol, validators, permissioned } = options
+  const { chain, faultModel, deltaMs, protocol, eraBlocks = 0, validators, permissioned } = options
   const keys = Array.from({ length: validators }, () => randomKeys())
   const records = keys.map((nodeKeys, index) => {
     const record = validatorRecordOf(nodeKeys, { name: `node${index}`, power: 1 })
@@ -154,6 +156,7 @@ function writeHomes(folder: string, options: TestnetOptions, time: TimeMs): void
     records,
     faultModel,
     time,
+    eraBlocks,
     ...(deltaMs === undefined ? {} : { deltaMs }),
     ...(protocol === undefined ? {} : { protocol }),
   })
