@@ -7,7 +7,7 @@ import { TopicValidatorResult } from '@libp2p/gossipsub'
 import type { Connection } from '@libp2p/interface'
 import { multiaddr } from '@multiformats/multiaddr'
 import { decodeFinalBlock, decodingLimits, encodeBlocksRequest, encodeFrame } from '../../src/codec/index.ts'
-import { sha256, sha256Hex } from '../../src/crypto/native/index.ts'
+import { sha256, sha256OfAll } from '../../src/crypto/native/index.ts'
 import { gossipChannels, topicOf } from '../../src/network/frames/topics.ts'
 import { gossipOptions } from '../../src/network/gossip/gossip-options.ts'
 import { createNode, type Libp2pNode } from '../../src/network/transport/libp2p.ts'
@@ -95,7 +95,7 @@ function linkOf(
 async function chainOf(node: Libp2pNode): Promise<Chain> {
   const signedFrames: Uint8Array[] = []
   const link = linkOf(node, plan.addresses[0] ?? '', (record) => {
-    const final = decodeFinalBlock(record, { ...decodingLimits(genesis), sha256, sha256Hex })
+    const final = decodeFinalBlock(record, { ...decodingLimits(genesis), sha256, sha256OfAll })
     if (!final.ok) throw new Error(final.reason)
     signedFrames.push(encodeFrame({ kind: 'certificate', certificate: final.value.finalization }))
   })

@@ -2,7 +2,7 @@
 // verifies every signature in them and recomputes every header. `diseq check` then compares the two databases.
 import { decodingLimits, type FinalBlock, type FrameContext } from '../codec/index.ts'
 import { leaderOf } from '../consensus/index.ts'
-import { sha256, sha256Hex, verifySignature } from '../crypto/native/index.ts'
+import { sha256, sha256Hex, sha256OfAll, verifySignature } from '../crypto/native/index.ts'
 import { Mempool } from '../mempool/index.ts'
 import { FrameVerifier } from '../network/frames/verify.ts'
 import {
@@ -41,7 +41,7 @@ export function networkOf(genesis: Genesis, sets = new ValidatorSets(genesis)): 
     verifier: new FrameVerifier({
       genesis,
       sets,
-      crypto: { sha256, sha256Hex, verifySignature },
+      crypto: { sha256, sha256Hex, sha256OfAll, verifySignature },
       convicts: ({ first, second }) => conflictOf(first, second, genesis.faultModel) !== undefined,
     }),
     verifySigned: createSignedVerifier(genesis, nativeSchemes),

@@ -28,7 +28,7 @@ import {
   encodeVote,
 } from './consensus.ts'
 import { hashBytes, maxConfigurableBytes, signatureBytes } from './limits.ts'
-import { decodeBatch, decodePoolCommitment, type Sha256, type Sha256Hex } from './message.ts'
+import { decodeBatch, decodePoolCommitment, type Sha256, type Sha256OfAll } from './message.ts'
 import { type ByteReader, type Decoded, DecodeError, decodeAll, unwrap } from './reader.ts'
 import { ByteWriter } from './writer.ts'
 
@@ -61,8 +61,8 @@ export interface FrameContext {
   /** Maximum entries in a pool commitment (`decodingLimits`). */
   readonly entriesMax: number
   readonly sha256: Sha256
-  /** Computed from `sha256` if absent. */
-  readonly sha256Hex?: Sha256Hex
+  /** Computes a batch's message ids faster than `sha256`, which is used without it. */
+  readonly sha256OfAll?: Sha256OfAll | undefined
 }
 
 export function encodeFrame(frame: Frame): Uint8Array {

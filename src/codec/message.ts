@@ -12,15 +12,21 @@ import type {
   SetPlan,
   ValidatorIndex,
 } from '../types/index.ts'
+import { writeU32 } from '../util/bytes.ts'
 import { bytesToHex } from '../util/hex.ts'
 import { commitmentEntryBytes, maxNamespaceBytes, minMessageBytes } from './limits.ts'
 import { ByteReader, type Decoded, DecodeError, decodeAll } from './reader.ts'
-import { ByteWriter } from './writer.ts'
+import { ByteWriter, checkUnsigned } from './writer.ts'
 
 /** SHA-256. The caller passes the fastest one of its platform. */
 export type Sha256 = (bytes: Uint8Array) => Uint8Array
-/** SHA-256 in lower-case hex, if the platform computes that faster than bytes. */
-export type Sha256Hex = (bytes: Uint8Array) => string
+/** SHA-256 of many items in lower-case hex, for a platform that is faster that way. `write` puts an item's `sizeOf`
+ *  bytes at the start of a buffer. */
+export type Sha256OfAll = <T>(
+  items: readonly T[],
+  sizeOf: (item: T) => number,
+  write: (item: T, bytes: Uint8Array) => void,
+) => string[]
 
 /** Namespaces with this prefix belong to the protocol (protocol §3.7). */
 export const reservedPrefix = 'diseq/'
@@ -28,8 +34,8 @@ export const reservedPrefix = 'diseq/'
 const flagNamespace = 1
 const flagExpiresAt = 2
 const flagLastHeight = 4
-/** Maximum encoding overhead of a message: with a namespace, expiresAt and lastHeight. */
-const maxFieldsBytes = minMessageBytes + 1 + maxNamespaceBytes + 16
+const heightBytes = 8
+const utf8 = new TextEncoder()
 /** First byte of the signed bytes, by kind. The signature covers the kind too. */
 export const bodyTags = { 'pool-commitment': 1, notarize: 2, nullify: 3, finalize: 4, proposal: 5 } as const
 
@@ -41,9 +47,9 @@ export function isReserved(message: Pick<Message, 'namespace'>): boolean {
 /** Canonical encoding of a message as submitted, without `lastHeight`.
  *  @throws RangeError if a field is out of bounds or the namespace is malformed. */
 export function encodeMessage(message: Message): Uint8Array {
-  const writer = new ByteWriter(message.data.length + 96)
-  writeMessage(writer, message, undefined)
-  return writer.finish()
+  const bytes = new Uint8Array(messageSize(message))
+  putMessage(message, bytes)
+  return bytes
 }
 
 /** SHA-256 of a message's encoding. */
@@ -51,9 +57,20 @@ export function messageIdOf(message: Message, sha256: Sha256): MessageId {
   return bytesToHex(sha256(encodeMessage(message))) as MessageId
 }
 
-/** Encoded size of a message in a batch. */
-function sizeInBatch(message: Message): number {
-  return encodeMessage(message).length + (message.lastHeight === undefined ? 0 : 8)
+/** `messageIdOf` for each message. */
+export function messageIdsOf(messages: readonly Message[], sha256OfAll: Sha256OfAll): MessageId[] {
+  return sha256OfAll(messages, messageSize, putMessage) as MessageId[]
+}
+
+/** Size of the result of `encodeMessage`. */
+export function messageSize({ namespace, data, expiresAt }: Message): number {
+  const namespaceBytes = namespace === undefined ? 0 : 1 + utf8Size(namespace)
+  return minMessageBytes + namespaceBytes + (expiresAt === undefined ? 0 : heightBytes) + data.length
+}
+
+/** Encoded size of a message in a batch, where it also has its `lastHeight`. */
+export function sizeInBatch(message: Message): number {
+  return messageSize(message) + (message.lastHeight === undefined ? 0 : heightBytes)
 }
 
 /** Decodes a message as submitted by its client. */
@@ -93,65 +110,74 @@ export function encodeBatchBody(
 /** Writes the number of messages, and each as it appears in a batch. */
 export function writeMessages(writer: ByteWriter, messages: readonly Message[]): void {
   writer.u32(messages.length)
-  for (const message of messages) writeMessage(writer, message, message.lastHeight)
+  for (const message of messages)
+    writer.fill(sizeInBatch(message), (bytes, at) => putMessage(message, bytes, at, message.lastHeight))
 }
 
 /** Reads what `writeMessages` wrote. Their number is limited only by the bytes. */
 export function readMessages(
   reader: ByteReader,
   limits: ProtocolLimits,
-  hashHex: Sha256Hex,
+  sha256OfAll: Sha256OfAll,
 ): SequencedMessage[] {
   const size = { count: reader.u32(), maxCount: Number.POSITIVE_INFINITY, itemBytes: minMessageBytes }
-  return reader.list(size, () => readWithId(reader, limits, hashHex))
+  return withIds(
+    reader.list(size, () => readMessage(reader, limits)),
+    sha256OfAll,
+  )
 }
 
 /** Decodes a batch from its signed bytes. Keeps the signature without checking it.
- *  @param signed includes the id if the caller has already hashed the bytes. */
+ *  @param signed includes the batch's id, or those of its messages, if the caller has already computed them. */
 export function decodeBatch(
-  signed: { bytes: Uint8Array; signature: Uint8Array; id?: BatchId | undefined },
-  context: { limits: ProtocolLimits; sha256: Sha256; sha256Hex?: Sha256Hex },
+  signed: {
+    bytes: Uint8Array
+    signature: Uint8Array
+    id?: BatchId | undefined
+    messageIds?: readonly MessageId[]
+  },
+  {
+    limits,
+    sha256,
+    sha256OfAll,
+  }: { limits: ProtocolLimits; sha256: Sha256; sha256OfAll?: Sha256OfAll | undefined },
 ): Decoded<Batch> {
-  const { limits, sha256 } = context
-  const hashHex = context.sha256Hex ?? ((hashed: Uint8Array) => bytesToHex(sha256(hashed)))
   const { bytes, signature } = signed
   if (bytes.length > limits.maxBatchBytes) return { ok: false, reason: 'batch too large' }
   return decodeAll(bytes, (reader) => {
     const author = reader.hex<Batch['author']>(32)
     const count = reader.u32()
     if (count === 0) throw new DecodeError('a batch without messages')
-    const messageIds: MessageId[] = []
-    const messages = reader.list(
-      { count, maxCount: limits.maxBatchMessages, itemBytes: minMessageBytes },
-      () => {
-        const { id, message } = readWithId(reader, limits, hashHex)
-        messageIds.push(id)
-        return message
-      },
-    )
+    const size = { count, maxCount: limits.maxBatchMessages, itemBytes: minMessageBytes }
+    const messages = reader.list(size, () => readMessage(reader, limits))
     // Validating a reserved message takes signature checks, and without this limit a batch could hold thousands.
     if (messages.filter(isReserved).length > 1)
       throw new DecodeError('more than one reserved message in a batch')
-    const id = signed.id ?? (hashHex(bytes) as BatchId)
+    const id = signed.id ?? (bytesToHex(sha256(bytes)) as BatchId)
+    const messageIds =
+      signed.messageIds ??
+      (sha256OfAll ? messageIdsOf(messages, sha256OfAll) : messages.map((each) => messageIdOf(each, sha256)))
     return { id, author, messages, messageIds, bytes, signature }
   })
 }
 
-/** Decodes the messages of a batch one at a time. Its bytes must be known to be valid, as by their hash. */
+/** Decodes the messages of a batch, a few kilobytes at a time. Its bytes must be known to be valid, as by their hash. */
 export function* messagesOfBatch(
   bytes: Uint8Array,
-  { limits, sha256Hex }: { limits: ProtocolLimits; sha256Hex: Sha256Hex },
+  { limits, sha256OfAll }: { limits: ProtocolLimits; sha256OfAll: Sha256OfAll },
 ): Generator<SequencedMessage, void> {
   const reader = new ByteReader(bytes)
   reader.raw(32)
-  for (let left = reader.u32(); left > 0; left -= 1) yield readWithId(reader, limits, sha256Hex)
+  for (let left = reader.u32(); left > 0; ) {
+    const messages: Message[] = []
+    for (const end = reader.offset + 4_096; left > 0 && reader.offset < end; left -= 1)
+      messages.push(readMessage(reader, limits))
+    yield* withIds(messages, sha256OfAll)
+  }
 }
 
-function readWithId(reader: ByteReader, limits: ProtocolLimits, hashHex: Sha256Hex): SequencedMessage {
-  const start = reader.offset
-  const message = readMessage(reader, limits)
-  const own = message.lastHeight === undefined ? reader.since(start) : encodeMessage(message)
-  return { id: hashHex(own) as MessageId, message }
+function withIds(messages: readonly Message[], sha256OfAll: Sha256OfAll): SequencedMessage[] {
+  return messageIdsOf(messages, sha256OfAll).map((id, at) => ({ id, message: messages[at] as Message }))
 }
 
 /** Whether a set's validators may list a batch: it is within the set's limits, and uses eras only if the set has them.
@@ -163,11 +189,7 @@ export function isListable(
   const { maxMessageBytes, maxBatchBytes, maxBatchMessages } = limits
   if (eraBlocks === 0 && messages.some(({ lastHeight }) => lastHeight !== undefined)) return false
   if (bytes.length > maxBatchBytes || messages.length > maxBatchMessages) return false
-  if (bytes.length <= maxMessageBytes) return true
-  return messages.every(
-    (message) =>
-      message.data.length + maxFieldsBytes <= maxMessageBytes || sizeInBatch(message) <= maxMessageBytes,
-  )
+  return bytes.length <= maxMessageBytes || messages.every((each) => sizeInBatch(each) <= maxMessageBytes)
 }
 
 /** The bytes that a validator signs as its pool commitment. Entries must be strictly ascending by batch id. */
@@ -205,30 +227,52 @@ export function decodePoolCommitment(
   })
 }
 
-function writeMessage(writer: ByteWriter, message: Message, lastHeight: Height | undefined): void {
+/** Writes a message into `bytes`, which must have room for it. */
+function putMessage(message: Message, bytes: Uint8Array, start = 0, lastHeight?: Height): void {
   const { namespace, data, timestamp, expiresAt } = message
-  const flags =
+  bytes[start] =
     (namespace === undefined ? 0 : flagNamespace) |
     (expiresAt === undefined ? 0 : flagExpiresAt) |
     (lastHeight === undefined ? 0 : flagLastHeight)
-  writer.u8(flags).u32(timestamp)
-  if (namespace !== undefined) writer.raw(namespaceField(namespace))
-  if (expiresAt !== undefined) writer.u64(expiresAt)
-  if (lastHeight !== undefined) writer.u64(lastHeight)
-  writer.bytes(data)
+  let at = putU32(timestamp, bytes, start + 1)
+  if (namespace !== undefined) at = putNamespace(namespace, bytes, at)
+  if (expiresAt !== undefined) at = putHeight(expiresAt, bytes, at)
+  if (lastHeight !== undefined) at = putHeight(lastHeight, bytes, at)
+  bytes.set(data, putU32(data.length, bytes, at))
 }
 
-/** Consecutive messages mostly share their namespace, and encoding it takes longer than the rest of a message. */
-let lastField: { readonly namespace: string; readonly bytes: Uint8Array } | undefined
+/** Returns the offset after the field, as the next two functions do. */
+function putU32(value: number, bytes: Uint8Array, at: number): number {
+  checkUnsigned(value, 0xffff_ffff)
+  writeU32(bytes, at, value)
+  return at + 4
+}
 
-function namespaceField(namespace: string): Uint8Array {
-  if (lastField?.namespace === namespace) return lastField.bytes
+function putHeight(height: Height, bytes: Uint8Array, at: number): number {
+  checkUnsigned(height, Number.MAX_SAFE_INTEGER)
+  return putU32(height >>> 0, bytes, putU32(Math.floor(height / 2 ** 32), bytes, at))
+}
+
+function putNamespace(namespace: string, bytes: Uint8Array, at: number): number {
   if (namespace.length === 0 || !namespace.isWellFormed())
     throw new RangeError('namespace is not 1 to 64 bytes of UTF-8')
-  const text = new TextEncoder().encode(namespace)
-  if (text.length > maxNamespaceBytes) throw new RangeError('namespace is over 64 bytes')
-  lastField = { namespace, bytes: Uint8Array.of(text.length, ...text) }
-  return lastField.bytes
+  const size = utf8Size(namespace)
+  if (size > maxNamespaceBytes) throw new RangeError('namespace is over 64 bytes')
+  bytes[at] = size
+  // Most names are ASCII, for which calling the encoder would take longer than the rest of a message.
+  if (size > namespace.length) bytes.set(utf8.encode(namespace), at + 1)
+  else for (let index = 0; index < size; index += 1) bytes[at + 1 + index] = namespace.charCodeAt(index)
+  return at + 1 + size
+}
+
+/** Size of a well-formed text in UTF-8. Each half of a surrogate pair stands for two bytes. */
+function utf8Size(text: string): number {
+  let size = text.length
+  for (let at = 0; at < text.length; at += 1) {
+    const code = text.charCodeAt(at)
+    if (code >= 0x80) size += code < 0x800 || (code >= 0xd800 && code < 0xe000) ? 1 : 2
+  }
+  return size
 }
 
 function readMessage(reader: ByteReader, limits: ProtocolLimits): Message {

@@ -71,11 +71,6 @@ export class ByteReader {
     return this.#bytes.subarray(at, at + sizeBytes)
   }
 
-  /** The bytes consumed since offset `start`. */
-  since(start: number): Uint8Array {
-    return this.#bytes.subarray(start, this.#at)
-  }
-
   /** The next bytes in hex, as a branded id or key. */
   hex<T extends string>(sizeBytes: number): T {
     return bytesToHex(this.raw(sizeBytes)) as T

@@ -38,6 +38,8 @@ export type SealedAnswer = SharesOrComplaint & {
 
 /** The format that the data's prefix indicates. Unwrap a signed message first. */
 export function sealedKindOf(data: Uint8Array): SealedKind | undefined {
+  // Validators check every final message, and nearly all differ from the tags in their first letter.
+  if (data[1] !== tags.sealed[1]) return undefined
   return kinds.find((kind) => tags[kind].every((byte, at) => data[at] === byte))
 }
 

@@ -1,5 +1,5 @@
 // Writer for the canonical encoding: fixed-width big-endian integers and length-prefixed variable fields.
-import { hexToBytes } from '../util/hex.ts'
+import { writeHex } from '../util/hex.ts'
 
 const utf8 = new TextEncoder()
 
@@ -63,10 +63,17 @@ export class ByteWriter {
     return this
   }
 
+  /** Has `write` put exactly `sizeBytes` bytes at an offset of the writer's buffer. */
+  fill(sizeBytes: number, write: (bytes: Uint8Array, at: number) => void): this {
+    const at = this.#grow(sizeBytes)
+    write(this.#scratch.bytes, at)
+    return this
+  }
+
   /** Hex digits as raw bytes. @throws RangeError unless they are exactly `sizeBytes`. */
   hex(text: string, sizeBytes: number): this {
     if (text.length !== 2 * sizeBytes) throw new RangeError(`expected ${sizeBytes} bytes of hex`)
-    return this.raw(hexToBytes(text))
+    return this.fill(sizeBytes, (bytes, at) => writeHex(text, bytes, at))
   }
 
   /** u32 length and the bytes. */
@@ -119,7 +126,8 @@ function alreadyFinished(): RangeError {
 /** Sentinel that replaces a finished writer's buffer. */
 const finished: Scratch = { bytes: new Uint8Array(0), view: new DataView(new ArrayBuffer(0)) }
 
-function checkUnsigned(value: number, max: number): void {
+/** @throws RangeError unless the value is an integer from 0 to `max`. */
+export function checkUnsigned(value: number, max: number): void {
   if (!Number.isInteger(value) || value < 0 || value > max) {
     throw new RangeError(`${value} is not an integer from 0 to ${max}`)
   }

@@ -3,7 +3,7 @@
 // include it. The chain must include it only once. It first tries a lifetime one block longer, which every node must
 // reject.
 import { decodeBatch, encodeBatchBody, encodeFrame } from '../codec/index.ts'
-import { sha256, sha256Hex, signingInput } from '../crypto/native/index.ts'
+import { sha256, signingInput } from '../crypto/native/index.ts'
 import type { Height, Message } from '../types/index.ts'
 import type { Report } from './checks/context.ts'
 import type { SimulatedNode } from './node.ts'
@@ -85,7 +85,7 @@ export class DedupProbe {
     const signature = schemes
       .secretsOf(identity, 'node')
       .sign(signingInput({ kind: 'batch', genesisHash, bytes }))
-    const batch = decodeBatch({ bytes, signature }, { limits, sha256, sha256Hex })
+    const batch = decodeBatch({ bytes, signature }, { limits, sha256 })
     if (!batch.ok) throw new Error(batch.reason)
     const frame = encodeFrame({ kind: 'batch', batch: batch.value })
     for (const to of links.othersOf(from)) links.send(from, to, frame)

@@ -1,5 +1,5 @@
 // The frame verifier of a simulated process, which uses the validator sets known to that process.
-import { sha256, sha256Hex } from '../crypto/native/index.ts'
+import { sha256, sha256Hex, sha256OfAll } from '../crypto/native/index.ts'
 import { FrameVerifier, type FrameVerifierOptions } from '../network/frames/verify.ts'
 import { conflictOf } from '../sequencing/index.ts'
 import type { SimulatedSchemes } from './schemes.ts'
@@ -13,7 +13,7 @@ export function createVerifier({
 }): FrameVerifier {
   return new FrameVerifier({
     ...options,
-    crypto: { sha256, sha256Hex, verifySignature: schemes.verifySignature },
+    crypto: { sha256, sha256Hex, sha256OfAll, verifySignature: schemes.verifySignature },
     convicts: ({ first, second }) => conflictOf(first, second, options.genesis.faultModel) !== undefined,
   })
 }

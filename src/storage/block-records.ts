@@ -13,10 +13,10 @@ import {
   encodeFinalBlock,
   type FinalBlock,
   maxConfigurableBytes,
-  minMessageBytes,
+  sizeInBatch,
 } from '../codec/index.ts'
 import { sha256Hex } from '../crypto/native/index.ts'
-import type { Batch, BlockId, Height, Message, MessageId, SequencedMessage } from '../types/index.ts'
+import type { Batch, BlockId, Height, MessageId, SequencedMessage } from '../types/index.ts'
 import { assert } from '../util/assert.ts'
 import { putChecksummed } from './checksummed.ts'
 import { corrupted } from './errors.ts'
@@ -215,7 +215,7 @@ function sequenceOf(
       const id = messageIds[at]
       if (message === undefined || id === undefined) continue
       const start = end
-      end += messageBytes(message)
+      end += sizeInBatch(message)
       const skip = skipped[nextSkipped]
       if (skip?.batch === position && skip.message === at) {
         nextSkipped += 1
@@ -228,12 +228,4 @@ function sequenceOf(
   }
   assert(nextSkipped === skipped.length, 'skips messages that the block does not have, or out of order')
   return { spans: spans.finish(), ids }
-}
-
-/** Encoded size of a message in bytes. Computed from the fields, because re-encoding would cost more than all other
- *  work here. `sequenceOf` checks the sum against each batch's size. */
-function messageBytes({ namespace, data, expiresAt, lastHeight }: Message): number {
-  const namespaceBytes = namespace === undefined ? 0 : 1 + Buffer.byteLength(namespace)
-  const heightsBytes = (expiresAt === undefined ? 0 : 8) + (lastHeight === undefined ? 0 : 8)
-  return minMessageBytes + namespaceBytes + heightsBytes + data.length
 }

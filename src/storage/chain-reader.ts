@@ -7,7 +7,7 @@ import {
   messagesOfBatch,
   setOfGenesis,
 } from '../codec/index.ts'
-import { sha256Hex } from '../crypto/native/index.ts'
+import { sha256Hex, sha256OfAll } from '../crypto/native/index.ts'
 import type { LeafReference, TriePageSource } from '../trie/ports.ts'
 import type {
   Batch,
@@ -131,7 +131,7 @@ export class ChainReader extends HeaderReader {
     for (const [position, { id, bytes }] of stored.entries()) {
       const countBefore = messages.length
       let at = 0
-      for (const sequenced of messagesOfBatch(bytes, { limits: this.context.limits, sha256Hex })) {
+      for (const sequenced of messagesOfBatch(bytes, { limits: this.context.limits, sha256OfAll })) {
         const skip = skipped[nextSkipped]
         if (skip?.batch === position && skip.message === at) nextSkipped += 1
         else messages.push(sequenced)

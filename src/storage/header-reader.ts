@@ -7,7 +7,7 @@ import {
   encodeHeaderWithIds,
   type FrameContext,
 } from '../codec/index.ts'
-import { sha256, sha256Hex } from '../crypto/native/index.ts'
+import { sha256, sha256Hex, sha256OfAll } from '../crypto/native/index.ts'
 import type { Block, BlockId, Finalization, Genesis, Header, Height } from '../types/index.ts'
 import { headerBytesOf, headPiecesOf } from './block-records.ts'
 import { type CheckedStore, checked } from './checked-store.ts'
@@ -28,7 +28,7 @@ export class HeaderReader {
 
   constructor(store: KeyValueStore, genesis: Genesis) {
     this.store = checked(store)
-    this.context = { ...decodingLimits(genesis), sha256, sha256Hex }
+    this.context = { ...decodingLimits(genesis), sha256, sha256OfAll }
   }
 
   /** A block's finalization (height ≥ 1), without reading its batches; undefined if there is none yet. */

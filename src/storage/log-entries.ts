@@ -1,7 +1,7 @@
 // The entries of the submission log: messages that this node has acknowledged, and that are in no saved batch yet
 // (protocol O6).
 import { ByteWriter, decodeAll, readMessages, writeMessages } from '../codec/index.ts'
-import { sha256Hex } from '../crypto/native/index.ts'
+import { sha256OfAll } from '../crypto/native/index.ts'
 import type { ProtocolLimits, SequencedMessage, TimeMs } from '../types/index.ts'
 import { putChecksummed, stripChecksum } from './checksummed.ts'
 import { corrupted } from './errors.ts'
@@ -36,7 +36,7 @@ export function openLogEntry(key: Uint8Array, checksummed: Uint8Array, limits: P
   const decoded = decodeAll(stripChecksum('log entry', key, checksummed), (reader) => ({
     number: numberOfKey(key),
     receivedAt: reader.u64(),
-    messages: readMessages(reader, limits, sha256Hex),
+    messages: readMessages(reader, limits, sha256OfAll),
   }))
   if (!decoded.ok) throw corrupted('log entry', decoded.reason)
   return decoded.value

@@ -30,13 +30,18 @@ function piecesOf(codes: readonly number[]): string {
 export function hexToBytes(text: string): Uint8Array {
   if (text.length % 2 !== 0) throw new RangeError('hex needs an even number of digits')
   const bytes = new Uint8Array(text.length / 2)
-  for (let at = 0; at < bytes.length; at++) {
-    const high = digitValue[text.charCodeAt(2 * at)] ?? -1
-    const low = digitValue[text.charCodeAt(2 * at + 1)] ?? -1
-    if (high < 0 || low < 0) throw new RangeError('not lower-case hex')
-    bytes[at] = high * 16 + low
-  }
+  writeHex(text, bytes, 0)
   return bytes
+}
+
+/** Like `hexToBytes`, into `bytes` from `start` on. */
+export function writeHex(text: string, bytes: Uint8Array, start: number): void {
+  for (let at = 0; at < text.length; at += 2) {
+    const high = digitValue[text.charCodeAt(at)] ?? -1
+    const low = digitValue[text.charCodeAt(at + 1)] ?? -1
+    if (high < 0 || low < 0) throw new RangeError('not lower-case hex')
+    bytes[start + (at >> 1)] = high * 16 + low
+  }
 }
 
 /** Whether `text` is exactly `sizeBytes` bytes in lower-case hex. */

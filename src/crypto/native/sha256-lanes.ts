@@ -10,6 +10,7 @@ export type AddMessage = (sizeBytes: number, out: Uint8Array, outAt: number) => 
 
 const LANES = 4
 const BLOCK_BYTES = 64
+const DIGEST_BYTES = 32
 const VECTOR_BYTES = 16
 /** Longer messages go to Node's hash, which is faster for them on a CPU with SHA instructions. */
 const LANE_BLOCKS = 10
@@ -49,6 +50,19 @@ export function sha256Many(addAll: (add: AddMessage) => void): void {
   } finally {
     hasher.flush()
   }
+}
+
+/** The digests of many items in lower-case hex. `write` puts an item's `sizeOf` bytes at the start of a buffer. */
+export function sha256OfAll<T>(
+  items: readonly T[],
+  sizeOf: (item: T) => number,
+  write: (item: T, bytes: Uint8Array) => void,
+): string[] {
+  const digests = Buffer.allocUnsafe(items.length * DIGEST_BYTES)
+  sha256Many((add) =>
+    items.forEach((item, at) => void write(item, add(sizeOf(item), digests, at * DIGEST_BYTES))),
+  )
+  return items.map((_, at) => digests.toString('hex', at * DIGEST_BYTES, (at + 1) * DIGEST_BYTES))
 }
 
 /** The buffer for a message, and the destination of its digest. */

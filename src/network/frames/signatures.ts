@@ -1,6 +1,6 @@
 // Verifies signatures and caches the valid ones, so that none is verified twice. Votes reappear inside certificates,
 // and pool commitments inside proposals.
-import { signatureBytes } from '../../codec/index.ts'
+import { type Sha256OfAll, signatureBytes } from '../../codec/index.ts'
 import { type SigningKind, signingInput } from '../../crypto/domain.ts'
 import type { Hash, PublicKey } from '../../types/index.ts'
 import { type Fault, fault } from './faults.ts'
@@ -11,6 +11,8 @@ export interface VerifierCrypto {
   /** SHA-256. */
   readonly sha256: (bytes: Uint8Array) => Uint8Array
   readonly sha256Hex: (bytes: Uint8Array) => Hash
+  /** Computes a batch's message ids faster than `sha256` does. */
+  readonly sha256OfAll?: Sha256OfAll
   /** Ed25519 with the validation rule of protocol §2. Returns false for malformed signatures and keys; never throws. */
   readonly verifySignature: (signed: {
     readonly publicKey: PublicKey

@@ -108,7 +108,7 @@ export class FrameVerifier {
     this.#genesis = genesis
     this.#crypto = crypto
     this.#sets = sets
-    this.#context = { ...decodingLimits(genesis), sha256: crypto.sha256, sha256Hex: crypto.sha256Hex }
+    this.#context = { ...decodingLimits(genesis), sha256: crypto.sha256, sha256OfAll: crypto.sha256OfAll }
     this.#convicts = convicts ?? (() => true)
     this.#signatures = new SignatureChecks({ genesisHash: genesis.hash, crypto, good })
   }

@@ -6,13 +6,23 @@ import {
   decodeBatch,
   decodingLimits,
   encodeBatchBody,
+  messageIdOf,
   predecessorsOf,
   releaseOf,
   trailerOf,
 } from '../../codec/index.ts'
-import { sha256, sha256Hex } from '../../crypto/native/index.ts'
+import { sha256 } from '../../crypto/native/index.ts'
 import type { AddResult, Mempool } from '../../mempool/index.ts'
-import type { Batch, BatchId, Genesis, Height, Message, ProtocolLimits, TimeMs } from '../../types/index.ts'
+import type {
+  Batch,
+  BatchId,
+  Genesis,
+  Height,
+  Message,
+  ProtocolLimits,
+  SequencedMessage,
+  TimeMs,
+} from '../../types/index.ts'
 import type { ChainHead } from '../blocks/chain-head.ts'
 import type { Clock, Keys, Transport } from '../ports.ts'
 import { Backlog } from './backlog.ts'
@@ -136,10 +146,9 @@ export class OwnBatches {
   add(items: readonly Pending[], { acceptedAt, replaces, withinMs = 0 }: Addition = {}): AddResult {
     const { lease, mempool, admission } = this.#options
     const leased = lease.apply(items)
-    const messages = leased.map(({ message }) => message)
-    const after = mempool.tailsOf(messages)
-    if (after.length > 0 && fitsBatch(leased, this.#limits, after.length)) messages.push(trailerOf(after))
-    const batch = this.#sign(messages)
+    const after = mempool.tailsOf(leased.map(({ message }) => message))
+    const hasTrailer = after.length > 0 && fitsBatch(leased, this.#limits, after.length)
+    const batch = this.#sign(hasTrailer ? [...leased, withId(trailerOf(after))] : leased)
     const result = admission.addOwn(batch, acceptedAt)
     if (result.kind === 'refused') return result
     if (replaces === undefined) this.shares.add(batch, leased)
@@ -151,7 +160,7 @@ export class OwnBatches {
   /** A batch of messages from the last run, to be restored with the saved pool. They keep their last heights, and the
    *  pool withholds the batch until its predecessors are gone. */
   signSaved(items: readonly Pending[]): Batch {
-    return this.#sign(items.map(({ message }) => message))
+    return this.#sign(items)
   }
 
   /** Call when a block is final and its batches have left the pool. */
@@ -228,16 +237,26 @@ export class OwnBatches {
     this.#nonce += 1
     const ids = batches.map(({ id }) => id)
     const release = releaseOf(ids, { nonce: this.#nonce, maxMessageBytes: this.#limits.maxMessageBytes })
-    this.#options.transport.publish({ kind: 'batch', batch: this.#sign([release]) })
+    this.#options.transport.publish({ kind: 'batch', batch: this.#sign([withId(release)]) })
   }
 
-  #sign(messages: readonly Message[]): Batch {
+  #sign(items: readonly SequencedMessage[]): Batch {
     const { keys, genesis } = this.#options
     // While a damaged database is rebuilt, pending messages may be within limits that its chain has not reached yet.
     const { limits } = decodingLimits(genesis)
-    const bytes = encodeBatchBody(keys.nodeKey, messages, limits)
-    const decoded = decodeBatch({ bytes, signature: keys.signBatch(bytes) }, { limits, sha256, sha256Hex })
+    const bytes = encodeBatchBody(
+      keys.nodeKey,
+      items.map(({ message }) => message),
+      limits,
+    )
+    const signed = { bytes, signature: keys.signBatch(bytes), messageIds: items.map(({ id }) => id) }
+    // Decoded messages are views of the batch, so the buffers of their requests can be freed.
+    const decoded = decodeBatch(signed, { limits, sha256 })
     if (!decoded.ok) throw new Error(`its own batch does not decode: ${decoded.reason}`)
     return decoded.value
   }
+}
+
+function withId(message: Message): SequencedMessage {
+  return { id: messageIdOf(message, sha256), message }
 }

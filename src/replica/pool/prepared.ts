@@ -1,7 +1,7 @@
 // Validates submitted messages before batching: fields, size, expiry, reserved namespaces, and the constraints on
 // groups (messages that a block includes atomically). `Submissions` runs these checks for every client request.
-import { batchOverheadBytes, encodeMessage, trailerBytes } from '../../codec/index.ts'
-import { sha256Hex } from '../../crypto/native/index.ts'
+import { batchOverheadBytes, messageIdsOf, sizeInBatch, trailerBytes } from '../../codec/index.ts'
+import { sha256OfAll } from '../../crypto/native/index.ts'
 import { checkReservedMessage, isInItsTime, isReserved } from '../../sequencing/index.ts'
 import type {
   Batch,
@@ -79,15 +79,11 @@ export function itemsOf({ messages, messageIds }: Batch): Pending[] {
 }
 
 export function pendingOf({ id, message }: SequencedMessage): Pending {
-  return { id, message, sizeBytes: sizeOf(message, encodeMessage(message)) }
+  return { id, message, sizeBytes: sizeInBatch(message) }
 }
 
 export function sizeOfAll(items: readonly Pending[]): number {
   return items.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0)
-}
-
-function sizeOf({ lastHeight }: Message, encoded: Uint8Array): number {
-  return encoded.length + (lastHeight === undefined ? 0 : lastHeightBytes)
 }
 
 /** A message's size once it has a last height. Enabling eras adds one to every pending message. */
@@ -109,19 +105,18 @@ export function prepare(
 ): Pending[] | SubmitRefusal {
   const { set, height } = options.head.state
   const { maxMessageBytes } = set.limits
-  const prepared: Pending[] = []
-  for (const [index, message] of expiring(messages, { plan: set, nextHeight: height + 1 }).entries()) {
-    const isHeld = areHeld[index] === true
-    const refusal = isHeld ? undefined : refusalOf(message, index, options)
+  const leased = expiring(messages, { plan: set, nextHeight: height + 1 })
+  for (const [index, message] of leased.entries()) {
+    if (areHeld[index] === true) continue
+    const refusal = refusalOf(message, index, options)
     if (refusal !== undefined) return refusal
-    const bytes = encodeMessage(message)
-    const sizeBytes = sizeOf(message, bytes)
-    if (sizeBytes > maxMessageBytes && !isHeld)
+    if (sizeInBatch(message) > maxMessageBytes)
       return refused('too-large', `a message may be at most ${maxMessageBytes} bytes when encoded`, index)
-    const id = sha256Hex(bytes) as string as MessageId
-    prepared.push(isHeld ? { id, message, sizeBytes, isHeld } : { id, message, sizeBytes })
   }
-  return prepared
+  return messageIdsOf(leased, sha256OfAll).map((id, index) => {
+    const item = pendingOf({ id, message: leased[index] as Message })
+    return areHeld[index] === true ? { ...item, isHeld: true } : item
+  })
 }
 
 function refusalOf(message: Message, index: number, options: CheckOptions): SubmitRefusal | undefined {

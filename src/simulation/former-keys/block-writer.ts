@@ -108,7 +108,7 @@ export class BlockWriter {
     const bytes = encodeBatchBody(author.nodeKey, [message], set.limits)
     const input = signingInput({ kind: 'batch', genesisHash: genesis.hash, bytes })
     const signature = schemes.secretsOf(author, 'node').sign(input)
-    const batch = decodeBatch({ bytes, signature }, { limits: set.limits, sha256, sha256Hex })
+    const batch = decodeBatch({ bytes, signature }, { limits: set.limits, sha256 })
     assert(batch.ok, 'a batch does not decode')
     return batch.value
   }

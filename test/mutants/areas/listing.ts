@@ -6,8 +6,8 @@ export default [
     name: 'no-trailer',
     patch: {
       file: 'replica/pool/own-batches.ts',
-      from: 'messages.push(trailerOf(after))',
-      to: 'trailerOf(after)',
+      from: 'hasTrailer ? [...leased, withId(trailerOf(after))] : leased',
+      to: 'leased',
     },
     killedBy: 'a batch names the newest pending batch of each of its namespaces',
   },

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import {
+  ByteWriter,
   bytesToHex,
   decodeBatch,
   decodeBatchMessage,
@@ -14,9 +15,12 @@ import {
   highestLimits,
   isListable,
   messageIdOf,
+  messagesOfBatch,
+  sizeInBatch,
 } from '../../../src/codec/index.ts'
-import { sha256 } from '../../../src/crypto/native/index.ts'
+import { sha256, sha256Hex, sha256OfAll } from '../../../src/crypto/native/index.ts'
 import type { BatchId, Message } from '../../../src/types/index.ts'
+import { fc } from '../../support/fast-check.ts'
 
 const author = 'ab'.repeat(32)
 const signature = new Uint8Array(64)
@@ -77,6 +81,65 @@ test('a message of a chain with eras has a last height in its batch, which its i
   const isTaken = (eraBlocks: number) =>
     batch.ok && isListable({ limits: defaultLimits, eraBlocks }, batch.value)
   assert.deepEqual([isTaken(0), isTaken(9)], [false, true])
+})
+
+/** A message's encoding, written one field after another. */
+function fieldByField({ namespace, data, timestamp, expiresAt }: Message, lastHeight?: number): Uint8Array {
+  const flagOf = (field: unknown, flag: number) => (field === undefined ? 0 : flag)
+  const writer = new ByteWriter()
+    .u8(flagOf(namespace, 1) | flagOf(expiresAt, 2) | flagOf(lastHeight, 4))
+    .u32(timestamp)
+  if (namespace !== undefined) writer.text(namespace)
+  if (expiresAt !== undefined) writer.u64(expiresAt)
+  if (lastHeight !== undefined) writer.u64(lastHeight)
+  return writer.bytes(data).finish()
+}
+
+test('the bytes, sizes and ids of a batch are those of its messages, encoded and hashed one at a time', () => {
+  // The first and last character of each length in UTF-8, and those around the surrogates.
+  const edges = [0x01, 0x7f, 0x80, 0x7ff, 0x800, 0xd7ff, 0xe000, 0xffff, 0x10000, 0x10ffff]
+  const unit = fc.constantFrom('a', ...edges.map((code) => String.fromCodePoint(code)))
+  const size = fc.oneof(fc.nat(700), fc.constant(5_000))
+  const message = fc.record(
+    {
+      data: fc
+        .tuple(size, fc.nat(255))
+        .map(([length, first]) => Uint8Array.from({ length }, (_, at) => first + at)),
+      timestamp: fc.nat(0xffff_ffff),
+      namespace: fc.string({ unit, minLength: 1, maxLength: 16 }),
+      expiresAt: fc.maxSafeNat(),
+      lastHeight: fc.maxSafeNat(),
+    },
+    { requiredKeys: ['data', 'timestamp'], noNullPrototype: true },
+  )
+  fc.assert(
+    fc.property(fc.array(message, { minLength: 1, maxLength: 20, size: 'max' }), (messages) => {
+      const encoded = messages.map((each) => fieldByField(each, each.lastHeight))
+      const ids = messages.map((each) => sha256Hex(fieldByField(each)))
+      const bytes = encodeBatchBody(author, messages, defaultLimits)
+      assert.equal(bytesToHex(bytes.subarray(36)), encoded.map(bytesToHex).join(''))
+      assert.deepEqual(
+        messages.map(sizeInBatch),
+        encoded.map(({ length }) => length),
+      )
+      for (const hashing of [context, { ...context, sha256OfAll }]) {
+        const batch = decodeBatch({ bytes, signature }, hashing)
+        assert.deepEqual(batch.ok && batch.value.messageIds, ids)
+      }
+      assert.deepEqual(
+        [...messagesOfBatch(bytes, { limits: defaultLimits, sha256OfAll })],
+        messages.map((each, at) => ({ id: ids[at], message: each })),
+      )
+    }),
+  )
+})
+
+test('a field out of bounds is not encoded', () => {
+  const namespaces = ['', '\ud800', 'a'.repeat(65), 'é'.repeat(33)].map((namespace) => ({ namespace }))
+  const timestamps = [-1, 0.5, 2 ** 32].map((timestamp) => ({ timestamp }))
+  const expiries = [-1, 0.5, 2 ** 53].map((expiresAt) => ({ expiresAt }))
+  for (const field of [...namespaces, ...timestamps, ...expiries])
+    assert.throws(() => encodeMessage({ ...plain, ...field }), RangeError, JSON.stringify(field))
 })
 
 test('a batch is within the limits of a set up to each of them', () => {
