@@ -17,7 +17,7 @@ export interface BackupOptions {
   readonly password?: Password | undefined
 }
 
-/** @returns `unchanged` if a backup has reached this repository before. @throws ServiceError */
+/** @returns `unchanged` if a backup has been read back from this repository before. @throws ServiceError */
 export function planBackup(builder: PlanBuilder, options: BackupOptions): 'none' | 'unchanged' | 'untested' {
   const { server } = builder
   const { layout, files, home, lastBackup } = server
@@ -63,7 +63,8 @@ export function planBackup(builder: PlanBuilder, options: BackupOptions): 'none'
   builder.write(layout.unit(units.changes), changesUnitOf(server))
   // From now on the node raises its alarm if the job never runs.
   if (lastBackup === undefined) builder.steps.push({ kind: 'expect-backups', home })
-  const isProven = lastBackup?.hasSucceeded === true && lastBackup.failure === undefined
+  // Release 0.8.0 recorded a success without reading anything back.
+  const isProven = (lastBackup?.checkedPart ?? 0) > 0 && lastBackup?.failure === undefined
   return isProven && !isChanged.includes(true) ? 'unchanged' : 'untested'
 }
 

@@ -65,7 +65,7 @@ function after(done: Plan): Partial<Server> {
     files: new Map([...filesOf(done), [layout.password, 'secret\n']]),
     access: [{ path: layout.settings, uid: 0, gid: 901, mode: 0o750 }],
     node: 'running',
-    lastBackup: { time: 1, hasSucceeded: true },
+    lastBackup: { time: 1, hasSucceeded: true, checkedPart: 1 },
   }
 }
 
@@ -84,10 +84,12 @@ describe('the plan of an installation', () => {
     const server = after(plan({}, { repository, monitorToken: 'token' }))
     assert.doesNotMatch(linesOf(plan(server)), /write|restart (diseq|prometheus).service|back up|password/)
     assert.match(linesOf(plan({ ...server, node: 'outdated' })), /restart diseq.service/)
-    assert.match(
-      linesOf(plan({ ...server, lastBackup: { time: 1, hasSucceeded: true, failure: 'full' } })),
-      /back up now/,
-    )
+    // The second is the record of release 0.8.0, which verified nothing.
+    for (const rest of [{ checkedPart: 1, failure: 'full' }, {}])
+      assert.match(
+        linesOf(plan({ ...server, lastBackup: { time: 1, hasSucceeded: true, ...rest } })),
+        /back up now/,
+      )
   })
 
   it('tries a repository before it replaces the working one, and never loses a password or shows a secret', () => {
