@@ -113,10 +113,7 @@ async function run(scope: TestScope): Promise<Verdict[]> {
   problems.push(...watch.problems)
   const oldest = Math.min(...(await Promise.all(nodes.map(firstHeightOf))))
   return [
-    judgeHeap(
-      samples.find(({ height }) => height >= warmUpBlocks),
-      samples.at(-1),
-    ),
+    judgeHeap(samples.filter(({ height }) => height >= warmUpBlocks)),
     ...watch.verdicts(nodes.indexOf(undisturbed)),
     judgeMessages(stages),
     { result: oldest > 1 ? 'pass' : 'none', text: `every node has pruned at least ${oldest - 1} blocks` },

@@ -44,6 +44,7 @@ export const parts = {
   explorer: ['full/http/page-application', 'full/http/page-customer'],
   mutants: ['mutants/mutants'],
   network: [
+    'full/bad-input/container',
     'full/bad-input/overload',
     'full/bad-input/slow-peers',
     'full/bad-input/spam',

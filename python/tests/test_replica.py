@@ -9,7 +9,6 @@ import shutil
 import sqlite3
 import tempfile
 import threading
-import time
 import unittest
 from collections.abc import AsyncIterator, Iterator
 from concurrent.futures import ThreadPoolExecutor
@@ -395,14 +394,15 @@ class Replicas(unittest.TestCase):
         for mode in 'WAL', 'DELETE':
             log, db, holder = Log(), self.open(self.file + mode), self.open(self.file + mode)
             db.execute(f'PRAGMA journal_mode = {mode}')
+            # A request that waited for SQLite's timeout instead would hang the test.
+            db.execute(f'PRAGMA busy_timeout = {2**31 - 1}')
             replica = self.start(log, db)
             replica.caught_up()
             holder.execute('BEGIN EXCLUSIVE')
             log.add(Message(b'a', 'app'))
             with ThreadPoolExecutor() as pool:
-                started, waiting = time.monotonic(), pool.submit(submit, replica, 'b', 'b')
+                waiting = pool.submit(submit, replica, 'b', 'b')
                 self.assert_fails('timeout', submit, replica, 'c', 'c', 0.05)
-                self.assertLess(time.monotonic() - started, 5)
                 holder.commit()
                 self.assertEqual(waiting.result(), 2)
 

@@ -19,6 +19,7 @@ import { aLocalNetwork } from '../support/local-network.ts'
 import { NodeHttp } from '../support/node-http.ts'
 import { diseq, Operators } from '../support/operators.ts'
 import { type NodeProcess, TestNetwork } from '../support/processes.ts'
+import { exceptSlowness } from '../support/slowness.ts'
 import { waitFor } from '../support/wait.ts'
 
 const [ownBlobs, otherBlobs] = [blobNamespace('acme'), blobNamespace('bolt')]
@@ -277,7 +278,7 @@ test('a change of the accounts closes what has lost its right, and a damaged fil
   await Promise.all([kept.end, uploadCut, socketClosed, assert.rejects(stream.next(), isDenied)])
 
   const alarmsOf = async (name: string) =>
-    (await clientOf(url, name).status()).alarms?.map((alarm) => alarm.name)
+    exceptSlowness((await clientOf(url, name).status()).alarms).map((alarm) => alarm.name)
   for (const damage of [() => writeFileSync(paths.accounts, ''), () => rmSync(paths.accounts)]) {
     await setAccounts(home, file)
     assert.deepEqual(await alarmsOf('admin'), [])

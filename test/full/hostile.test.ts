@@ -3,9 +3,10 @@
 import { test } from 'node:test'
 import { whatIsMissing } from '../hostile/namespaces.ts'
 import { assertSurvivesFaults } from '../hostile/testing.ts'
+import { isLong } from '../support/extent.ts'
 
 const skip = whatIsMissing() ?? false
 
 test('a network survives a minute of faults: nothing is lost, duplicated or double-signed', { skip }, (t) =>
-  assertSurvivesFaults(t, { ground: 'namespaces', file: 'two-sites.json' }),
+  assertSurvivesFaults(t, { ground: 'namespaces', file: 'two-sites.json', isMeasured: isLong }),
 )

@@ -5,6 +5,7 @@ import { test } from 'node:test'
 import { fileURLToPath } from 'node:url'
 import { tempDir } from '../support/scope.ts'
 import { runProgram, spawn } from '../support/spawn.ts'
+import { waitFor } from '../support/wait.ts'
 
 const program = fileURLToPath(new URL('../support/programs/system-names.ts', import.meta.url))
 const isolated = ['--map-root-user', '--mount', '--net']
@@ -15,10 +16,9 @@ test('names resolve as the system says, with name servers down too, and lookups 
 }, async (t) => {
   const child = spawn(t, 'unshare', [...isolated, process.execPath, program, tempDir(t)])
   await child.waitForOutput(/done/)
-  const doneAt = performance.now()
+  // The lookups in progress outlast this wait.
+  await waitFor('the program has exited', () => !child.isRunning)
   assert.equal(await child.ended, 0)
-  // The lookups in progress have 16 s to go.
-  assert.ok(performance.now() - doneAt < 8_000)
 })
 
 test('a process that may not start children looks names up itself', async (t) => {

@@ -11,6 +11,7 @@ import { diseq, Operators } from '../support/operators.ts'
 import { type NodeProcess, TestNetwork } from '../support/processes.ts'
 import { tempDir } from '../support/scope.ts'
 import { SignerProcess } from '../support/signer-process.ts'
+import { exceptSlowness } from '../support/slowness.ts'
 import { childEnvironment, runProgram } from '../support/spawn.ts'
 import { waitFor } from '../support/wait.ts'
 
@@ -105,7 +106,8 @@ test('a sole validator with a dedicated signer rotates its keys, and loses no me
 
   await startWith(dedicate(t, next), next)
   assert.ok((await network.finalize('after', next)).height > first.height)
-  const { validator, alarms = [] } = await statusOf(next)
-  assert.deepEqual([validator, alarms.filter(({ name }) => name !== 'DiseqDiskNearlyFull')], [1, []])
+  const { validator, alarms } = await statusOf(next)
+  const faults = exceptSlowness(alarms).filter(({ name }) => name !== 'DiseqDiskNearlyFull')
+  assert.deepEqual([validator, faults], [1, []])
   await next.stop()
 })

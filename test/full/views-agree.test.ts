@@ -65,5 +65,5 @@ test('all views agree on who is away when validators are killed, move and leave'
   await last.stop()
   await agreeOn([])
   const { health } = await first.json<Status>('/v1/status')
-  assert.match(health.sentence, /All validators online; one failure halts the chain\.$/)
+  assert.match(health.sentence, /All validators online; one failure halts the chain\./)
 })

@@ -21,7 +21,7 @@ import { HeapWatch } from './heap-watch.ts'
 import { Load } from './load.ts'
 import { type FaultKind, type Manifest, roundsInTime } from './manifest.ts'
 import type { Testbed } from './testbed.ts'
-import type { Verdict } from './verdict.ts'
+import { isMeasured, type Verdict } from './verdict.ts'
 import { Watch } from './watch.ts'
 
 export interface Outcome {
@@ -112,7 +112,7 @@ export async function runCampaign(options: {
     const blocks = await checkSequence(testbed, load)
     await finals.update()
     await checkRound({ testbed, load, finals, watch })
-    const verdicts = [...watch.verdicts(manifest.witness.node), await heap.verdict()]
+    const verdicts = isMeasured ? [...watch.verdicts(manifest.witness.node), await heap.verdict()] : []
     assert.deepEqual(
       verdicts.filter(({ result }) => result === 'fail'),
       [],

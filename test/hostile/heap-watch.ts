@@ -45,7 +45,7 @@ export class HeapWatch {
   }
 
   async verdict(): Promise<Verdict> {
-    const { result, text } = judgeHeap(this.#first, this.#first && (await sampleHeap(this.#node)))
+    const { result, text } = judgeHeap(this.#first ? [this.#first, await sampleHeap(this.#node)] : [])
     return { result, text: `${this.#node.name}: ${text}` }
   }
 }

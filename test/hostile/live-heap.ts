@@ -13,7 +13,7 @@ export interface HeapSample extends HeapSize {
 
 /** A process loads modules and sizes its tables during its first blocks. Take the first sample after these. */
 export const warmUpBlocks = 300
-/** Between two samples. Over fewer, a single table that doubles would look like a leak. */
+/** From the first sample to the last. Over fewer, a single table that doubles would look like a leak. */
 export const judgedBlocksMin = 1_500
 /** Half of the smallest leak that has to be found. */
 export const growthMaxBytesPerBlock = 500
@@ -31,7 +31,9 @@ export async function sampleHeap(
   return { pid: node.pid, height, ...sizeOfHeap(JSON.parse(text)) }
 }
 
-export function judgeHeap(first: HeapSample | undefined, last: HeapSample | undefined): Verdict {
+/** Judges the slope of the samples, which are in the order of their heights. */
+export function judgeHeap(samples: readonly HeapSample[]): Verdict {
+  const [first, last] = [samples[0], samples.at(-1)]
   if (first === undefined || last === undefined)
     return {
       result: 'none',
@@ -44,16 +46,26 @@ export function judgeHeap(first: HeapSample | undefined, last: HeapSample | unde
       result: 'none',
       text: `the heap samples are ${blocks} blocks apart, and need ${judgedBlocksMin}`,
     }
-  const perBlock = (bytes: number) => Math.round(bytes / blocks)
-  const growth = perBlock(last.unboundedBytes - first.unboundedBytes)
+  const growth = slopeOf(samples, ({ unboundedBytes }) => unboundedBytes)
   const text = `outside bounded caches, the live heap grew by ${growth} bytes per block over ${blocks} blocks`
   if (growth <= growthMaxBytesPerBlock) return { result: 'pass', text }
-  const largest = [...last.byHolder]
-    .map(([holder, bytes]) => ({ holder, bytes: perBlock(bytes - (first.byHolder.get(holder) ?? 0)) }))
+  const largest = [...last.byHolder.keys()]
+    .map((holder) => ({ holder, bytes: slopeOf(samples, ({ byHolder }) => byHolder.get(holder) ?? 0) }))
     .sort((a, b) => b.bytes - a.bytes)
     .slice(0, holdersNamed)
   return {
     result: 'fail',
     text: `${text}: ${largest.map(({ holder, bytes }) => `${bytes} in ${holder}`).join(', ')}`,
   }
+}
+
+/** Bytes per block: the median of the slopes between all pairs of samples (the Theil–Sen estimator). With five or more
+ *  samples, one that caught a temporary buffer can neither fake a leak nor hide one. */
+function slopeOf(samples: readonly HeapSample[], bytesOf: (sample: HeapSample) => number): number {
+  const slopes = samples.flatMap((from) =>
+    samples
+      .filter(({ height }) => height > from.height)
+      .map((to) => (bytesOf(to) - bytesOf(from)) / (to.height - from.height)),
+  )
+  return Math.round(slopes.sort((a, b) => a - b)[slopes.length >> 1] ?? Number.NaN)
 }

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import type { TestContext } from 'node:test'
 import { fileURLToPath } from 'node:url'
-import { runProgram } from '../support/spawn.ts'
+import { childEnvironment, runProgram } from '../support/spawn.ts'
 import type { Outcome } from './campaign.ts'
 import { describeVerdict, noVerdictExitCode } from './verdict.ts'
 
@@ -14,14 +14,15 @@ type Plan = { readonly file: string } | { readonly seed: number; readonly minute
 /** A run from a seed has to be long enough for every check. The fixed plans are too short to judge leaks, and say so. */
 export async function assertSurvivesFaults(
   t: TestContext,
-  { ground, ...plan }: { readonly ground: 'namespaces' | 'compose' } & Plan,
+  { ground, isMeasured = true, ...plan }: { ground: 'namespaces' | 'compose'; isMeasured?: boolean } & Plan,
 ): Promise<void> {
   const source =
     'file' in plan
       ? ['--manifest', fileURLToPath(new URL(`./plans/${plan.file}`, import.meta.url))]
       : ['--seed', String(plan.seed), '--minutes', String(plan.minutes)]
   const args = [...source, '--ground', ground]
-  const { code, out, err } = await runProgram(t, process.execPath, [program, ...args])
+  const env = { ...childEnvironment, HOSTILE_MEASURED: String(isMeasured) }
+  const { code, out, err } = await runProgram(t, process.execPath, [program, ...args], { env })
   const isExcused = 'file' in plan && code === noVerdictExitCode
   assert.ok(
     code === 0 || isExcused,

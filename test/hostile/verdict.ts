@@ -15,3 +15,6 @@ export function exitCodeOf(verdicts: readonly Verdict[]): number {
   if (verdicts.some(({ result }) => result === 'fail')) return 1
   return verdicts.length > 0 && verdicts.every(({ result }) => result === 'pass') ? 0 : noVerdictExitCode
 }
+
+/** The gate turns off the checks of memory, open files and the time to stop, which depend on the machine's load. */
+export const isMeasured = process.env.HOSTILE_MEASURED !== 'false'

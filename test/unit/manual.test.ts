@@ -1,6 +1,7 @@
 // The rules by which tests follow the manual (test/support/manual).
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { headlinesOf } from '../../src/cli/commands/status.ts'
 import { missingLines } from '../support/manual/output.ts'
 import { stepsOf } from '../support/manual/steps.ts'
 
@@ -25,6 +26,19 @@ test('output is that of the page but for ids, times, sizes and heights', () => {
   ]
   for (const [shown = '', printed = ''] of different)
     assert.deepEqual(missingLines([shown], printed), [shown], shown)
+})
+
+test('a slow validator does not change the expected status, but any other alarm does', () => {
+  const slow = { name: 'DiseqValidatorSlow', problem: 'ben is slow: vote delay 1.2 s', remedy: 'ask' }
+  const lacks = (line: string, state: string, sentence: string, ...alarms: object[]) => {
+    const printed = headlinesOf({ health: { state, sentence }, alarms, validator: null } as never)
+    return missingLines([line], `${printed.join('\n')}\nchain  orders`).length > 0
+  }
+  const [well, weak] = ['Finality 41 ms. All validators online.', 'Finality 41 ms. dan is offline.']
+  assert.ok(!lacks(well, 'well', `${well} ben is slow.`, slow))
+  assert.ok(!lacks(weak, 'weak', `${weak} ben is slow.`, slow))
+  assert.ok(lacks(well, 'weak', `${weak} ben is slow.`, slow))
+  assert.ok(lacks(well, 'well', `${well} ben is slow.`, slow, { ...slow, name: 'DiseqPeerOpen' }))
 })
 
 test('lines of the page stand in its order, with any others between them', () => {

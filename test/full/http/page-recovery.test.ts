@@ -85,6 +85,7 @@ test('the explorer recovers', { skip: noBrowser, concurrency: 4 }, async (t) => 
     const page = await open(scope, proxy.address)
     await page.locator('.strip a').first().waitFor()
     await seen(page, 'Healthy')
+    await seen(page, /(Finality|Idle).* All validators online\./)
     await seen(page, '1 / 1')
     return { proxy, page }
   }

@@ -12,6 +12,7 @@ import { softwareVersion } from '../../../src/node/version.ts'
 import { aLyingNode } from '../../support/bad-input/lying-node.ts'
 import { aLocalNetwork, startLocalNode } from '../../support/local-network.ts'
 import { aBrowser, noBrowser } from '../../support/programs/browser.ts'
+import { exceptSlowness } from '../../support/slowness.ts'
 import { waitFor } from '../../support/wait.ts'
 
 const axe = readFileSync(createRequire(import.meta.url).resolve('axe-core/axe.min.js'), 'utf8')
@@ -89,14 +90,13 @@ test('the explorer', { skip: noBrowser }, async (t) => {
     },
   )
 
-  await t.test('blocks are verified as they arrive, and the overview shows health and totals', async () => {
+  await t.test('blocks are verified as they arrive, and the overview shows totals', async () => {
     const page = await open()
     await send({ data: bytes('one more'), namespace: 'page' })
     await page.getByRole('link', { name: /✓ [2-9] blocks verified/ }).waitFor()
     await statOf(page, 'Validators').getByText('4 / 4').waitFor()
     await page.reload()
     await statOf(page, 'Namespaces').getByText('2 messages').waitFor()
-    await seen(page, 'Healthy')
     const gap = await page
       .locator('a.block .quiet')
       .first()
@@ -106,7 +106,6 @@ test('the explorer', { skip: noBrowser }, async (t) => {
         return age.getBoundingClientRect().left - finality.getBoundingClientRect().right
       })
     assert(gap >= 8, `a card's times are ${gap} pixels apart`)
-    await seen(page, /(Finality|Idle).* All validators online\./)
     await page.close()
   })
 
@@ -584,10 +583,8 @@ test('the explorer', { skip: noBrowser }, async (t) => {
     'a dead validator is named; without a quorum the page says that nothing becomes final',
     async () => {
       const page = await open()
-      // On a busy machine, a validator may really have been slow during the earlier steps.
-      const { alarms = [] } = await client.status()
-      for (const { name, problem } of alarms) assert.equal(name, 'DiseqValidatorSlow', problem)
-      await seen(page, /All validators online|The chain is running, but/)
+      assert.deepEqual(exceptSlowness((await client.status()).alarms), [])
+      await statOf(page, 'Validators').getByText('4 / 4').waitFor()
       const pending = await sign('pending')
       await network.stop(3)
       await seen(page, /node3 has been offline for .* One more failure halts the chain\./)

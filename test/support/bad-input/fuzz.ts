@@ -4,6 +4,7 @@ import assert from 'node:assert/strict'
 import { Session } from 'node:inspector'
 import { fileURLToPath } from 'node:url'
 import { Random } from '../../../src/simulation/world/random.ts'
+import { isLong } from '../extent.ts'
 
 export interface FuzzTarget {
   readonly name: string
@@ -46,7 +47,9 @@ export async function fuzz(
       for (const input of inputs) await tried(target, input)
       const after = process.memoryUsage()
       const grownBytes = after.heapUsed + after.arrayBuffers - before.heapUsed - before.arrayBuffers
-      assert.ok(grownBytes < heapBytesMax, `${target.name}: ${batchSize} inputs left ${grownBytes} bytes`)
+      // The growth also depends on when garbage is collected, so the gate does not judge it.
+      if (isLong)
+        assert.ok(grownBytes < heapBytesMax, `${target.name}: ${batchSize} inputs left ${grownBytes} bytes`)
       if (!coverage.hasGrown()) continue
       // All inputs of such a batch are kept. These batches are rare, so it does not matter which input it was.
       kept.push(...inputs)

@@ -1,5 +1,6 @@
 // Compares what a page of the manual shows with what its commands printed. Values that differ from run to run, such as
 // hashes, times and heights, match any other.
+import { withoutSlowness } from '../slowness.ts'
 
 /** Each has to match the text that stands in the page too. */
 const varying = [
@@ -23,7 +24,7 @@ const anyVarying = new RegExp(varying.map((pattern) => `(${pattern})`).join('|')
 
 /** The lines that the output lacks. They may stand between others, and have to stand in this order. */
 export function missingLines(shown: readonly string[], printed: string): string[] {
-  const lines = printed.split('\n')
+  const lines = withoutSlowness(printed).split('\n')
   let from = 0
   return shown.filter((line) => {
     if (line.trim() === '…') return false

@@ -27,7 +27,8 @@ execFileSync('ip', ['link', 'set', 'lo', 'up'])
 const records = { 'anna.corp.test': '192.0.2.1', 'ben.corp.test': '192.0.2.2', 'carl.corp.test': '192.0.2.3' }
 const first = await startNameServer('127.0.0.2', records)
 const second = await startNameServer('127.0.0.3', records)
-replaceFile('resolv.conf', 'search corp.test\nnameserver 127.0.0.2\nnameserver 127.0.0.3\n')
+const resolver = 'search corp.test\nnameserver 127.0.0.2\nnameserver 127.0.0.3\n'
+replaceFile('resolv.conf', resolver)
 // Other modules, such as systemd-resolved's, would ask a daemon outside the namespace.
 if (existsSync('/etc/nsswitch.conf')) replaceFile('nsswitch.conf', 'hosts: files dns\n')
 replaceFile('hosts', '192.0.2.9 listed\n')
@@ -44,7 +45,9 @@ assert.equal(await untilResolved('ben'), '192.0.2.2')
 first.state = 'silent'
 assert.equal(await untilResolved('carl'), '192.0.2.3')
 
+// Each lookup now takes at least five minutes.
 second.state = 'silent'
+writeFileSync('/etc/resolv.conf', `${resolver}options timeout:30 attempts:5\n`)
 const failures = Array.from({ length: 8 }, (_, at) => assert.rejects(addressOf(`peer${at}`), /name servers/))
 assert.equal(await addressOf('listed'), '192.0.2.9')
 assert.equal(await addressOf('anna'), '192.0.2.1')

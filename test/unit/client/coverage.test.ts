@@ -99,13 +99,14 @@ test('a read fails if the only node that has the last blocks goes down', async (
   assert.match(await read({ ...over('lagging', 'healthy'), fetch: dying }), /but block 6 is final/)
 })
 
-test('a second node that hangs delays only the first of several reads', async () => {
+test('a second node that hangs delays only the first of several reads', async (t) => {
   const hanging = freezing(fetch, new Set(['http://frozen']))
-  const client = new Client({ nodes: ['http://healthy', 'http://frozen'], fetch: hanging })
+  const client = new Client({ ...over('healthy', 'frozen'), fetch: hanging })
   await client.readPage('log')
-  const startedAt = performance.now()
+  // Only short timers fire from now on, so a read that waited longer would never end.
+  const start = setTimeout
+  t.mock.method(globalThis, 'setTimeout', (action, ms) => start(ms <= 100 ? action : () => {}, ms))
   for (let count = 0; count < 5; count++) assert.equal((await client.readPage('log')).messages.length, 6)
-  assert.ok(performance.now() - startedAt < 4_000)
 })
 
 test('the latest block of a consumer is one that a node proves', async (t) => {

@@ -1,4 +1,4 @@
-// test/full/leaks.test.ts plants a leak in a real node.
+// test/soak/leaks.test.ts plants a leak in a real node.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { type HeapSnapshot, sizeOfHeap } from '../../hostile/heap-snapshot.ts'
@@ -76,15 +76,25 @@ function aSample(height: number, unboundedBytes: number, pid = 1): HeapSample {
 
 test('growth up to the limit passes, and more fails with the name of what grew', () => {
   const grownBy = (perBlock: number) =>
-    judgeHeap(aSample(0, 0), aSample(judgedBlocksMin, perBlock * judgedBlocksMin))
+    judgeHeap([aSample(0, 0), aSample(judgedBlocksMin, perBlock * judgedBlocksMin)])
   assert.equal(grownBy(growthMaxBytesPerBlock).result, 'pass')
   assert.equal(grownBy(growthMaxBytesPerBlock + 1).result, 'fail')
   assert.match(grownBy(1_000).text, /: 1000 in Block$/)
 })
 
+test('a temporary buffer in any one of five samples neither fakes a leak nor hides one', () => {
+  const heights = [0, 500, 1_000, 1_500, 2_000]
+  for (const caught of heights) {
+    const grownBy = (perBlock: number) =>
+      judgeHeap(heights.map((height) => aSample(height, perBlock * height + (height === caught ? 2e7 : 0))))
+    assert.deepEqual([grownBy(0).result, grownBy(1_000).result], ['pass', 'fail'])
+  }
+})
+
 test('too few blocks, a restart or a missing sample give no verdict', () => {
-  const lasts = [aSample(judgedBlocksMin - 1, 0), aSample(judgedBlocksMin, 0, 2), undefined]
-  for (const last of lasts) assert.equal(judgeHeap(aSample(0, 0), last).result, 'none')
+  const others = [[aSample(judgedBlocksMin - 1, 0)], [aSample(judgedBlocksMin, 0, 2)], []]
+  for (const other of others) assert.equal(judgeHeap([aSample(0, 0), ...other]).result, 'none')
+  assert.equal(judgeHeap([]).result, 'none')
 })
 
 test('the warm-up starts again with each process, and a run that ends before it gives no verdict', async () => {

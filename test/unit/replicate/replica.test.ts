@@ -420,6 +420,9 @@ test('a replica waits for an open iterator of better-sqlite3', async (t) => {
   assert.equal(lines(), 'a b')
 })
 
+/** The other writer is on the same thread, so a statement that waited for it would hang the test. */
+const waitForEver = `PRAGMA busy_timeout = ${2 ** 31 - 1}`
+
 test('a request waits for another writer without blocking the thread', async (t) => {
   for (const mode of ['WAL', 'DELETE']) {
     const [log, file] = [logOf(), aFile(t)]
@@ -427,14 +430,12 @@ test('a request waits for another writer without blocking the thread', async (t)
     db.exec(`PRAGMA journal_mode = ${mode}`)
     using holder = new DatabaseSync(file)
     holder.exec('BEGIN EXCLUSIVE')
-    const startMs = performance.now()
+    db.exec(waitForEver)
     const waiting = submit('b', 'b')
     log.add('a')
     await assert.rejects(submit('c', 'c', 20), { code: 'timeout', message: /database is locked/ })
-    const waitedMs = performance.now() - startMs
     holder.exec('COMMIT')
     assert.deepEqual(await waiting, { text: 'b', count: 2 })
-    assert.ok(waitedMs < Number(db.prepare('PRAGMA busy_timeout').get()?.timeout))
   }
 })
 
@@ -486,13 +487,12 @@ test('an imported request with a far expiry finds its outcome before and after t
 
 test('pruning waits for another writer without blocking the thread, and close waits for it', async (t) => {
   const file = aFile(t)
-  const { replica } = start(t, logOf('a', 'b'), file)
+  const { db, replica } = start(t, logOf('a', 'b'), file)
   await replica.caughtUp()
   using holder = new DatabaseSync(file)
   holder.exec('BEGIN IMMEDIATE')
-  const startMs = performance.now()
+  db.exec(waitForEver)
   const pruning = replica.prune(new Date())
-  assert.ok(performance.now() - startMs < 5_000)
   holder.exec('COMMIT')
   await replica.close()
   assert.equal(replica.digest(1).number, 2)

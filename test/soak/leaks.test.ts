@@ -2,12 +2,15 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { patchOf } from '../hostile/bugs.ts'
-import { judgedBlocksMin, judgeHeap, sampleHeap, warmUpBlocks } from '../hostile/live-heap.ts'
+import { judgeHeap, sampleHeap, warmUpBlocks } from '../hostile/live-heap.ts'
 import { describeVerdict } from '../hostile/verdict.ts'
 import { patchedEnvironment } from '../mutants/patch.ts'
 import { heightOf } from '../support/chains.ts'
 import { waitForHeight } from '../support/cluster.ts'
 import { TestNetwork } from '../support/processes.ts'
+
+const sampleCount = 7
+const blocksPerSample = 500
 
 test('the leak check finds 1 KB per block in one node, and nothing in its peer', async (t) => {
   const network = await TestNetwork.running(t, {
@@ -27,10 +30,10 @@ test('the leak check finds 1 KB per block in one node, and nothing in its peer',
     await waitForHeight(nodes, height)
     return Promise.all(nodes.map(sampleHeap))
   }
-  const first = await sampleAfter(warmUpBlocks)
-  const last = await sampleAfter(judgedBlocksMin)
+  const samples = [await sampleAfter(warmUpBlocks)]
+  while (samples.length < sampleCount) samples.push(await sampleAfter(blocksPerSample))
 
-  const verdicts = nodes.map((_, index) => judgeHeap(first[index], last[index]))
+  const verdicts = nodes.map((_, index) => judgeHeap(samples.map((ofNodes) => ofNodes[index])))
   const lines = verdicts.map(describeVerdict)
   for (const line of lines) t.diagnostic(line)
   assert.deepEqual(
