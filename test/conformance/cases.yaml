@@ -156,6 +156,16 @@ Ordering and failover:
       - send: m2
       - expect: { a: { queue: [m2] } }
 
+  - title: a client returns to a node that was frozen, if a further node refuses the request
+    client: { nodes: [a, b], busyTimeoutMs: 600000 }
+    steps:
+      - send: m1
+      - finalize: a
+      - set: { a: { fault: frozen }, b: { fault: { status: 413, body: <html> } } }
+      - { on: b refuses, do: [set: { a: { fault: null } }] }
+      - send: m2
+      - expect: { a: { queue: [m2] } }
+
   - title: a first message waits for a node that is catching up, although a further node $name
     client: { nodes: [a, b], hasGenesis: true, busyTimeoutMs: 600000 }
     each: *useless

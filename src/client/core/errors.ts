@@ -88,6 +88,9 @@ export function cancelled(node: string, { reason }: AbortSignal): Cancelled {
 /** Silence or a reset at an address that has just worked. Only that connection may be dead. */
 export class DeadConnection extends ClientError {}
 
+/** The client has left a silent node before its timeout, because another node responds. It may still recover. */
+export class Frozen extends ClientError {}
+
 const retryAfterMaxMs = 30_000
 
 /** A node's 503 or 429. */

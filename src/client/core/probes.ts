@@ -3,7 +3,7 @@
 // to the probe, but will have no new block.
 import { tolerate } from './attempts.ts'
 import type { Endpoint } from './endpoints.ts'
-import { ClientError } from './errors.ts'
+import { ClientError, Frozen } from './errors.ts'
 import { exchange, isDiskStalled } from './exchange.ts'
 import { forNode, type CallContext, type OneNode } from './options.ts'
 import { SharedWork } from './shared-work.ts'
@@ -29,7 +29,7 @@ export function unlessFrozen<T>(
   return new Promise<T>((resolve, reject) => {
     ask(forNode(context, node, watch.signal)).then(resolve, reject)
     void untilFrozen(context, node, watch.signal).then((isFrozen) => {
-      if (isFrozen) reject(new ClientError('timeout', `${node} has stopped responding`, { node }))
+      if (isFrozen) reject(new Frozen('timeout', `${node} has stopped responding`, { node }))
     })
   }).finally(() => watch.abort())
 }

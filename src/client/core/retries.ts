@@ -9,6 +9,7 @@ import {
   DiskStalled,
   deadlinePassed,
   failuresOf,
+  Frozen,
   CatchingUp,
 } from './errors.ts'
 import type { CallContext } from './options.ts'
@@ -158,6 +159,7 @@ export function retryDuringRestart<T>(context: CallContext, attempt: () => Promi
 /** A node that has just started reaches no validator at first (503), and a proxy reports it as gone (502, 504). */
 export function isDown(error: unknown): boolean {
   if (!(error instanceof ClientError)) return false
+  if (error instanceof Frozen) return true
   return (
     error.code === 'unreachable' || (error.code === 'failed' && [502, 503, 504].includes(error.status ?? 0))
   )
