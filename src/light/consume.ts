@@ -1,5 +1,6 @@
 // The verified consumer (protocol N1 to N6): a namespace as a sequence of numbered items, each with its own cursor.
 import { ClientError, isPruned } from '../client/core/errors.ts'
+import { guarded } from '../client/core/iteration.ts'
 import { type OptionNames, warnOfUnknown } from '../client/core/option-names.ts'
 import { warn } from '../client/core/reports.ts'
 import { timeOf } from '../client/reading/stream-options.ts'
@@ -35,7 +36,7 @@ export interface ConsumeOptions extends FollowerOptions {
   readonly to?: number | 'latest' | undefined
   /** A list of senders, as text, bytes or from `parseSenders`. All other messages become `skipped` items. */
   readonly senders?: Senders | string | Uint8Array | undefined
-  /** Ends the iteration without an error. */
+  /** Ends the iteration without an error, also before `to`. */
   readonly signal?: AbortSignal | undefined
   /** Called before the items of each page with the validator sets proven so far, for `isOutgrown`. */
   readonly onTrust?: (trust: Trust) => void
@@ -156,7 +157,11 @@ const optionNames: OptionNames<ConsumeOptions & SelectionOptions> = {
  *  @throws RangeError for an invalid option or cursor; PrunedError; ForkError; ClientError if every node is on another
  *  chain, denies access, is too old for `namespaces`, or sends only invalid proofs for 30 s; with `to: 'latest'`, also
  *  if none responds, or all are behind the cursor or the checkpoint. */
-export async function* consume(options: ConsumeOptions | SelectionOptions): AsyncGenerator<Item, void> {
+export function consume(options: ConsumeOptions | SelectionOptions): AsyncGenerator<Item, void> {
+  return guarded(readItems(options), options)
+}
+
+async function* readItems(options: ConsumeOptions | SelectionOptions): AsyncGenerator<Item, void> {
   const { trust, from = 1, to = Infinity, signal } = options
   warnOfUnknown('consume', options, optionNames)
   const subject = subjectOf(options)

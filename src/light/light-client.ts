@@ -1,6 +1,7 @@
 // A light client: follows a network from genesis or a trusted checkpoint, using only finalized headers. It trusts no
 // node, keeps a few kilobytes of state, and works with any node that responds.
 import { isPermanent, worstOf } from '../client/core/errors.ts'
+import { guarded } from '../client/core/iteration.ts'
 import { warnOfUnknown } from '../client/core/option-names.ts'
 import { forNode, type OneNode } from '../client/core/options.ts'
 import { type Cancellable, withSignal, requireNotAborted } from '../client/core/retries.ts'
@@ -93,13 +94,13 @@ export class LightClient {
    *  while nodes are unreachable.
    *  @throws ForkError; ClientError `other-chain` if all nodes are on another chain */
   followHeaders(signal?: AbortSignal): AsyncGenerator<ProvenHeader> {
-    return this.#follow((context) => this.#headers(context), signal)
+    return guarded(this.#follow((context) => this.#headers(context), signal))
   }
 
   /** Yields every block after the tip with all its messages in a namespace, including blocks that have none.
    *  @throws as `followHeaders` */
   followNamespace(namespace: string, signal?: AbortSignal): AsyncGenerator<NamespaceBlock> {
-    return this.#follow((context) => this.#blocks(context, namespace), signal)
+    return guarded(this.#follow((context) => this.#blocks(context, namespace), signal))
   }
 
   /** Asks every node for the latest verified block, or its own latest. @throws ForkError if a node has a different

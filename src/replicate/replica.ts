@@ -1,6 +1,7 @@
 // A running replica: it feeds the consumer's pages to the store, and lets callers wait for what the store holds.
 /// <reference lib="esnext.disposable" preserve="true" />
 import { ClientError } from '../client/core/errors.ts'
+import { guarded } from '../client/core/iteration.ts'
 import { warnOfUnknown } from '../client/core/option-names.ts'
 import { sleep } from '../client/core/signals.ts'
 import type { CallLimits, Connection, Entry } from '../connect/index.ts'
@@ -112,7 +113,7 @@ export class Replica<Result = Outcome> {
     warnOfUnknown('outcomes', others, {})
     if (!Number.isSafeInteger(after) || after < 0)
       throw new RangeError(`after: expected a message's number, got ${String(after)}`)
-    return this.#outcomesAfter(after, signal)
+    return guarded(this.#outcomesAfter(after, signal))
   }
 
   /** The running digest after a message, by default the last; or after the nearest one that is retained. */

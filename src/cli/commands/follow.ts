@@ -18,7 +18,7 @@ import {
   noteIdleOptions,
   timeOrDateOption,
 } from '../command.ts'
-import { UsageError } from '../errors.ts'
+import { Failure, UsageError } from '../errors.ts'
 import { formatClock, formatNamespace, formatRaw, formatText, formatTime } from '../format.ts'
 import { readTrust } from '../genesis-trust.ts'
 import { addHomeOfNode } from '../home-node.ts'
@@ -160,6 +160,8 @@ async function follow(options: Options, { terminal }: Context): Promise<void> {
     endNotes()
     filter.noteSkipped(terminal)
   }
+  // A script must not take part of a range for all of it, as after `timeout 10 diseq follow --to latest`.
+  if (signal.aborted && options.to !== undefined) throw new Failure('stopped before the end of the range')
 }
 
 /** @throws UsageError */

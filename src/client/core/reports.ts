@@ -63,6 +63,6 @@ function isLasting(error: ClientError): boolean {
 }
 
 /** Prints a warning. Its text may quote a node's response, so control characters must not reach the terminal. */
-export function warn({ message }: ClientError): void {
+export function warn({ message }: Pick<Error, 'message'>): void {
   console.warn(`diseq: ${message.replace(/\p{C}/gu, ' ')}`)
 }

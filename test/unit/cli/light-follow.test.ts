@@ -15,7 +15,11 @@ const file = (name: string) => join(scratch, name)
 writeFileSync(file('genesis'), chain.genesisText)
 writeFileSync(file('senders'), sendersText)
 
-async function follow(t: TestContext, args: string[], { isWritten = true, namespace = 'log' } = {}) {
+async function follow(
+  t: TestContext,
+  args: string[],
+  { isWritten = true, namespace = 'log', stopped = new Promise<string>(() => undefined) } = {},
+) {
   const mocked = t.mock.method(globalThis, 'fetch', fetch)
   const [out, err] = [[], []]
   const light = ['follow', '--light', '--genesis', file('genesis'), '--namespace', namespace, '--json']
@@ -26,7 +30,7 @@ async function follow(t: TestContext, args: string[], { isWritten = true, namesp
     note: (line) => err.push(line),
     progress: () => undefined,
     async *input() {},
-    untilStopped: () => ({ signal: new Promise(() => undefined), forced: new Promise(() => undefined) }),
+    untilStopped: () => ({ signal: stopped, forced: new Promise(() => undefined) }),
   })
   mocked.mock.restore()
   return { code, out, err: err.join('\n'), places: out.map(({ height, index }) => `${height}/${index}`) }
@@ -41,6 +45,12 @@ test('a cursor file resumes within a block, and a checkpoint file repeats a part
   for (const count of ['1', '2', '1', '9', '9'])
     places.push((await follow(t, ['--checkpoint', file('k'), '--count', count])).places.join())
   assert.deepEqual(places, ['1/0', '1/0,1/2', '3/0', '3/0,3/1,3/2,5/0', ''])
+})
+
+test('a range that a signal cuts short is a failure', async (t) => {
+  const { code, err } = await follow(t, ['--to', '8'], { stopped: Promise.resolve('SIGTERM') })
+  assert.match(err, /stopped before the end of the range/)
+  assert.equal(code, 1)
 })
 
 test('a namespace without messages gets a note, but a cursor without new ones does not', async (t) => {

@@ -196,13 +196,11 @@ async function saveLastBlock(
   let { checkpoint } = last
   if (to <= checkpoint.height || to < last.from) return
   const cursor = { ...last, next: { height: to, index: 0 } }
+  // With `AbortSignal.timeout`, the consumer would add a warning to the note below.
+  const patience = new AbortController()
+  setTimeout(() => patience.abort(), lastBlockTimeoutMs).unref()
   try {
-    for await (const item of consume({
-      ...reader,
-      cursor,
-      to,
-      signal: AbortSignal.timeout(lastBlockTimeoutMs),
-    }))
+    for await (const item of consume({ ...reader, cursor, to, signal: patience.signal }))
       checkpoint = item.cursor.checkpoint
   } catch (error) {
     if (!(error instanceof ClientError)) throw error
