@@ -35,7 +35,7 @@ export interface Round {
 /** A message of the auction's namespace that is not a bid. Calls and answers are not reported. */
 export interface SkippedMessage extends NamespaceMessage {
   readonly height: number
-  /** `too-early`: more than `windowMs` before its deadline. `duplicate`: a replay of a bid. `unlisted`: `senders` refused its key. */
+  /** `too-early`: before its round's window. `duplicate`: a replay of a bid. `unlisted`: `senders` refused its key. */
   readonly reason:
     | 'not-sealed'
     | 'other-deadline'
@@ -57,8 +57,10 @@ export interface SkippedMessage extends NamespaceMessage {
 }
 
 export interface AuctionRules {
-  /** Whether bids for this deadline count in a block of this time. */
-  readonly counts: (opensAt: TimeMs, blockTime: TimeMs) => boolean
+  /** Whether bids for this deadline count. */
+  readonly counts: (opensAt: TimeMs) => boolean
+  /** In rounds: how long before its deadline a round's window starts. */
+  readonly windowMs?: number
   readonly senders?: ((key: string, height: number) => boolean) | undefined
   readonly onSkip?: ((skipped: SkippedMessage) => void) | undefined
 }
@@ -70,7 +72,7 @@ interface Callable {
 
 interface HeldBid extends Callable {
   readonly origin: Omit<Bid, keyof Outcome>
-  readonly message: Message
+  readonly message: NamespaceMessage['message']
   readonly sizeBytes: number
   readonly tally: Tally
   readonly auction: Auction
@@ -86,6 +88,12 @@ interface Auction extends Callable {
   dueAtMs?: number
 }
 
+/** A bid also counts in this many blocks before the first one that reaches its window (Z8). A block may be dated long
+ *  before its messages were sent, because a returning validator signs its commitments for two heights in advance (K3),
+ *  and with one Byzantine time these can make up the median. Every honest commitment for the second block after a bid is
+ *  signed when the bid is final, so that block's time is no earlier than the slowest honest clock was then. */
+export const blocksBeforeWindow = 2
+
 const callAgainMs = 5_000
 /** Limits of one request. As base64 it stays below the 1 MiB that proxies allow by default. */
 const callsMax = 256
@@ -98,6 +106,8 @@ export class Auctions {
   readonly #rules: AuctionRules
   readonly #auctions = new Map<TimeMs, Auction>()
   readonly #bids = new Map<MessageId, HeldBid>()
+  /** The bids of the last blocks whose window no block has reached yet, in chain order. */
+  readonly #early: HeldBid[] = []
   #heldBytes = 0
   /** The time of the last block that was added. */
   #time: TimeMs
@@ -126,11 +136,23 @@ export class Auctions {
     return auction
   }
 
-  /** Processes a later block. Blocks without messages may be left out.
+  /** A block that has been left out before this one, but whose time decides whether a bid counts. */
+  heightNeededBefore(block: Pick<SpanBlock, 'height' | 'time'>): number | undefined {
+    const bid = this.#early.find((each) => this.#isInWindow(each.auction.opensAt, block.time))
+    const height = (bid?.origin.height ?? Infinity) + blocksBeforeWindow
+    return height < block.height ? height : undefined
+  }
+
+  /** Processes a later block. Blocks without messages may be left out, except that of `heightNeededBefore`.
    *  @param trust must include the block's validator set.
    *  @throws RangeError if too many bids are held. */
   add(trust: Trust & SealingTrust, block: SpanBlock, nowMs: number): void {
     this.#time = block.time
+    for (const bid of this.#early.splice(0)) {
+      if (this.#isInWindow(bid.auction.opensAt, block.time)) continue
+      if (block.height < bid.origin.height + blocksBeforeWindow) this.#early.push(bid)
+      else this.#dropEarly(bid)
+    }
     for (const each of block.messages) {
       const { data } = each.message
       const answer = decodeAnswer(data)
@@ -156,10 +178,7 @@ export class Auctions {
     const [auction] = this.#inOrder()
     if (auction === undefined || auction.opensAt > this.#time) return undefined
     this.#auctions.delete(auction.opensAt)
-    for (const { origin, sizeBytes } of auction.bids) {
-      this.#bids.delete(origin.id)
-      this.#heldBytes -= sizeBytes + bookkeepingBytes
-    }
+    for (const bid of auction.bids) this.#release(bid)
     return roundOf(auction)
   }
 
@@ -205,8 +224,7 @@ export class Auctions {
   ): SkippedMessage['reason'] | undefined {
     const { counts, senders } = this.#rules
     const { height, time } = block
-    // A deadline that would count in a later block is right, and the bid only came too early.
-    if (!counts(opensAt, time)) return counts(opensAt, opensAt) ? 'too-early' : 'other-deadline'
+    if (!counts(opensAt)) return 'other-deadline'
     // In a chain with eras anybody can replay an unsigned bid. It still counts once.
     if (this.#bids.has(id)) return 'duplicate'
     // A signed message needs a valid signature, which `tallyOf` checks below, and a valid expiry, checked here.
@@ -232,7 +250,27 @@ export class Auctions {
     const bid = { origin, message, sizeBytes, auction, tally }
     auction.bids.push(bid)
     this.#bids.set(id, bid)
+    if (!this.#isInWindow(opensAt, time)) this.#early.push(bid)
     return undefined
+  }
+
+  #isInWindow(opensAt: TimeMs, time: TimeMs): boolean {
+    return opensAt - time <= (this.#rules.windowMs ?? Infinity)
+  }
+
+  #dropEarly(bid: HeldBid): void {
+    const { auction, message, origin } = bid
+    const { opensAt, bids } = auction
+    bids.splice(bids.indexOf(bid), 1)
+    if (bids.length === 0) this.#auctions.delete(opensAt)
+    this.#release(bid)
+    const { id, height, index } = origin
+    this.#rules.onSkip?.({ id, height, index, message, opensAt, reason: 'too-early' })
+  }
+
+  #release({ origin, sizeBytes }: HeldBid): void {
+    this.#bids.delete(origin.id)
+    this.#heldBytes -= sizeBytes + bookkeepingBytes
   }
 
   #noteCall(trust: Trust, called: Message | undefined, nowMs: number): void {

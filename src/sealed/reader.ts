@@ -2,8 +2,10 @@
 import { workAround } from '../client/core/attempts.ts'
 import { requireDuration } from '../client/core/durations.ts'
 import { failuresOf } from '../client/core/errors.ts'
+import { guarded } from '../client/core/iteration.ts'
 import { type OptionNames, only, warnOfUnknown } from '../client/core/option-names.ts'
 import { clientOptionNames, callContextOf } from '../client/core/options.ts'
+import { warn } from '../client/core/reports.ts'
 import { withSignal, pause } from '../client/core/retries.ts'
 import {
   Client,
@@ -16,8 +18,10 @@ import {
 } from '../client/index.ts'
 import { latestOf } from '../client/reading/latest.ts'
 import { isHexOf } from '../codec/index.ts'
+import { startOf as positionAt } from '../light/cursor.ts'
 import { type Anchor, anchorBefore, anchorOf, provenLatest } from '../light/heights.ts'
 import { LightClient } from '../light/index.ts'
+import { stepsAfter } from '../light/pages.ts'
 import {
   asSpans,
   genesisBlock,
@@ -31,7 +35,7 @@ import {
   verifySpans,
 } from '../proofs/index.ts'
 import { type Announcement, announcementOf } from './announcement.ts'
-import { type AuctionRules, Auctions, type Bid, type Round, type SkippedMessage } from './auctions.ts'
+import { Auctions, type Bid, blocksBeforeWindow, type Round, type SkippedMessage } from './auctions.ts'
 import { type Failures, type PendingError, pendingOf } from './pending.ts'
 import { peekSealed, type X25519 } from './scheme.ts'
 import { committeeAt, requireTime } from './seal.ts'
@@ -48,9 +52,9 @@ export interface SealedReaderOptions extends ClientOptions {
   /** Time after a deadline at which undecided bids cause a `PendingError`; by default no limit. */
   readonly waitTimeoutMs?: number
   /** Stops the reader. */
-  readonly signal?: AbortSignal
+  readonly signal?: AbortSignal | undefined
   /** Called when a node fails after the first successful read. The reader tries the others, and keeps trying. */
-  readonly onFailure?: (error: ClientError) => void
+  readonly onFailure?: ((error: ClientError) => void) | undefined
   /** A native X25519. Opening a bid takes one multiplication for each validator. */
   readonly x25519?: X25519
 }
@@ -65,7 +69,8 @@ export interface AuctionOptions extends SealedReaderOptions {
 export interface RoundsOptions extends SealedReaderOptions {
   /** Length of a round. Deadlines are its multiples. */
   readonly everyMs: number
-  /** A bid counts only in a block at most this long before its deadline; by default 10 rounds. All readers must use the same. */
+  /** A bid counts from the first block that is at most this long before its deadline, and in the two blocks before that
+   *  one; by default 10 rounds. All readers must use the same. */
   readonly windowMs?: number
   /** Only rounds with a later deadline; by default the current time. To resume, pass the last round's `opensAt`. */
   readonly after?: number
@@ -179,7 +184,11 @@ function firstAnnouncementIn(
 
 /** Yields each round that has bids, in order, until `signal` aborts. It reads every block once. A round has the same bids for every
  *  reader, wherever it started. @throws as `openAuction` */
-export async function* followRounds(options: RoundsOptions): AsyncGenerator<Round> {
+export function followRounds(options: RoundsOptions): AsyncGenerator<Round> {
+  return guarded(readRounds(options))
+}
+
+async function* readRounds(options: RoundsOptions): AsyncGenerator<Round> {
   warnOfUnknown('followRounds', options, {
     ...optionNames,
     everyMs: true,
@@ -194,18 +203,31 @@ export async function* followRounds(options: RoundsOptions): AsyncGenerator<Roun
     if (!Number.isSafeInteger(ms) || ms < 1)
       throw new RangeError(`${name}: expected a positive integer, got ${ms}`)
   const firstOpensAt = (Math.floor(requireTime('after', after) / everyMs) + 1) * everyMs
-  const { trust, block: start } = await blockBefore(options, firstOpensAt - windowMs)
-  // Without the window, a bid sent long ahead would count only for the readers that were already running.
-  const counts: AuctionRules['counts'] = (opensAt, time) =>
-    opensAt % everyMs === 0 && opensAt > after && opensAt - time <= windowMs
+  const { trust, block: start, from } = await startOfRounds(options, firstOpensAt - windowMs)
+  const counts = (opensAt: number) => opensAt % everyMs === 0 && opensAt > after
+  const report = options.onSkip ?? earlyBidWarning()
   // Earlier rounds were read before, so their bids are not missing.
-  const onSkip = (skipped: SkippedMessage) =>
-    (skipped.opensAt ?? Infinity) > after && options.onSkip?.(skipped)
-  const auctions = new Auctions({ counts, senders, onSkip }, start.time)
+  const onSkip = (skipped: SkippedMessage) => (skipped.opensAt ?? Infinity) > after && report(skipped)
+  // Without the window, a bid sent long ahead would count only for the readers that were already running.
+  const auctions = new Auctions({ counts, windowMs, senders, onSkip }, start.time)
+  if (from <= start.height) await addUpToCheckpoint(auctions, options, { from, to: start.height })
   yield* read(
     { ...options, trust },
     { auctions, start, idleMs: Math.min(everyMs / 4, pollMaxMs), onPending: options.onPending },
   )
+}
+
+/** Warns once, because a slow clock would otherwise void honest bids without a trace. */
+function earlyBidWarning(): (skipped: SkippedMessage) => void {
+  let hasWarned = false
+  return ({ reason, height, index }) => {
+    if (reason !== 'too-early' || hasWarned) return
+    hasWarned = true
+    const remedy = "if it was sent in time, check the validators' clocks, or raise windowMs"
+    warn({
+      message: `the bid at ${height}/${index} is too early for its round; ${remedy}. onSkip reports all such bids`,
+    })
+  }
 }
 
 /** The bids of an auction, offline, from consecutive span or namespace proofs (text or parsed) that start at its first height.
@@ -275,17 +297,25 @@ async function* read(
   const caller = new Client({ ...clientOptionsOf(options), isSpread: options.fanout === undefined })
   const errors: ClientError[] = []
   const failures: Failures = {}
-  const nextBlocks = async (): Promise<readonly SpanBlock[]> => {
+  const verified = new VerifiedClient(clientOptionsOf(options))
+  /** The rest of a page that a failed request has interrupted. */
+  const unread: SpanBlock[] = []
+  /** Resolves to whether there was a page. */
+  const addPage = async (): Promise<boolean> => {
     try {
-      const blocks = await light.nextMessages(namespace, { signal })
+      if (unread.length === 0)
+        for (const block of await light.nextMessages(namespace, { signal })) unread.push(block)
       hasRead = true
+      const hasPage = unread.length > 0
+      const trust = { ...light.trust, x25519 }
+      while (unread.length > 0) auctions.add(trust, await takeNext(unread, auctions, verified, signal), now())
       failures.read = undefined
-      return blocks
+      return hasPage
     } catch (error) {
       if (!signal?.aborted && !isTransient(error)) throw error
       failures.read = error as ClientError
       errors.push(failures.read)
-      return []
+      return false
     }
   }
   const noteFailure = (error: unknown): void => {
@@ -308,18 +338,16 @@ async function* read(
   }
   for (;;) {
     const before = light.tip.height
-    const blocks = await nextBlocks()
+    const hasPage = await addPage()
     if (signal?.aborted) return
-    const trust = { ...light.trust, x25519 }
-    for (const block of blocks) auctions.add(trust, block, now())
     // The timeout is judged as of this read, because bids may open while the program handles a round.
     const readAtMs = now()
     for (let round = auctions.takeComplete(); round !== undefined; round = auctions.takeComplete())
       yield round
     // The validators' answers may be in the next page, so read it before sending calls. Even a short page may not be
     // the last, because nodes shorten pages of large blocks.
-    if (light.tip.height - before >= pageBlocks || (blocks.length > 0 && light.tip.time < startedAt)) continue
-    const maxMessageBytes = trust.sets.at(-1)?.set.limits.maxMessageBytes ?? 0
+    if (light.tip.height - before >= pageBlocks || (hasPage && light.tip.time < startedAt)) continue
+    const maxMessageBytes = light.trust.sets.at(-1)?.set.limits.maxMessageBytes ?? 0
     const calls = auctions.takeCalls({ wallMs: Date.now(), nowMs: now(), maxMessageBytes })
     // The chain skips duplicate messages, so an identical call sent before the deadline would suppress this one. Taking
     // the timestamp from the latest block id prevents that, because nobody can predict the id.
@@ -334,6 +362,20 @@ async function* read(
     for (const error of errors.splice(0)) workAround(http, error)
     await pause(http, Math.max(1, Math.min(waitMs, Math.max(idleMs, pollMinMs))))
   }
+}
+
+/** Takes the next block of a page, unless the auctions first need the time of one that the page has left out. */
+async function takeNext(
+  page: SpanBlock[],
+  auctions: Auctions,
+  client: VerifiedClient,
+  signal: AbortSignal | undefined,
+): Promise<SpanBlock> {
+  const height = auctions.heightNeededBefore(page[0] as SpanBlock)
+  if (height === undefined) return page.shift() as SpanBlock
+  const block = await blockAt(client, height, signal)
+  if (block !== undefined) return { ...block, messages: [] }
+  throw new ClientError('busy', `no node proves block ${height}`, { node: client.nodes[0] ?? '' })
 }
 
 /** The proven block before an auction's first. */
@@ -364,13 +406,34 @@ async function blockAt(
   return block && trustedBlockOf(client.trust, block)
 }
 
-/** A proven block from before `time`. */
-async function blockBefore(options: SealedReaderOptions, time: number): Promise<Anchor> {
+/** The first height at which a bid can count if its window starts at `time` or later, and a proven block before that
+ *  height. That block is the trusted checkpoint if there is no later one, even if it is not before that height. */
+async function startOfRounds(
+  options: SealedReaderOptions,
+  time: number,
+): Promise<Anchor & { readonly from: number }> {
   const first = anchorOf(options.trust)
   if (first.block.height > 0 && first.block.time >= time)
     throw new RangeError('after: bids of the first round may be older than the trusted checkpoint')
   const http = withSignal(callContextOf(clientOptionsOf(options)), options)
-  return anchorBefore(http, first, { from: 0, since: time }).catch((error: unknown) =>
-    options.signal?.aborted ? first : Promise.reject(error),
-  )
+  try {
+    const { trust, block } = await anchorBefore(http, first, { from: 0, since: time })
+    const from = Math.max(1, block.height + 1 - blocksBeforeWindow)
+    return { ...(await anchorBefore(http, { trust, block: first.block }, { from, since: 0 })), from }
+  } catch (error) {
+    if (options.signal?.aborted) return { ...first, from: Infinity }
+    throw error
+  }
+}
+
+/** Adds the last blocks up to the trusted checkpoint, as the consumer reads them: they count only if they lead to it. */
+async function addUpToCheckpoint(
+  auctions: Auctions,
+  options: SealedReaderOptions,
+  { from, to }: { readonly from: number; readonly to: number },
+): Promise<void> {
+  const { trust, namespace, signal, x25519 } = options
+  const reader = { ...only(options, clientOptionNames), signal, to }
+  for await (const { page } of stepsAfter(positionAt(trust, { namespace }, from), reader, false))
+    if (page !== undefined) for (const block of page.blocks) auctions.add({ ...page.trust, x25519 }, block, 0)
 }

@@ -30,8 +30,8 @@ const entries: Readonly<Record<string, RegExp>> = {
   api: /^(budget\/(client|long-work|read-budget|write-budget|write-queue)|compact-request|idle-time|node-views|pieces|staleness|waiting)\.ts$/,
   client:
     /^(core\/.*|json\/(outgoing|paths|replies)|reading\/(attesting|latest|stream-options)|signing\/.*|verifying\/(fetch-proof|known-sets))\.ts$/,
-  light: /^(cursor|delivery|heights|options|typos)\.ts$/,
-  sealed: /^(scheme|tally)\.ts$/,
+  light: /^(cursor|delivery|heights|options|pages|typos)\.ts$/,
+  sealed: /^(bidding|scheme|tally)\.ts$/,
   consensus: /^synchronous\/later-heights\.ts$/,
   crypto: /^((native|portable)\/(index|hash|hex)|portable\/ethereum|domain)\.ts$/,
   trie: /^(verify|stored-trie)\.ts$/,
