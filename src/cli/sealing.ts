@@ -1,8 +1,13 @@
-// Loads the trust root for `diseq send --opens-at` and `diseq open`.
+// What `diseq send` and `diseq open` share for sealed messages: the trust root, and the seller's announcement.
 import { nativeCrypto } from '../home/senders.ts'
 import type { Trust } from '../proofs/index.ts'
-import { UsageError } from './errors.ts'
+import { type Announcement, type SealedReaderOptions, findAnnouncement } from '../sealed/index.ts'
+import { hashOf } from './command.ts'
+import { Failure, UsageError } from './errors.ts'
+import { formatText, plural } from './format.ts'
 import { addSets, readTrust } from './genesis-trust.ts'
+import { absenceHint } from './read-nodes.ts'
+import type { Terminal } from './terminal.ts'
 
 export function loadSealingTrust({
   genesis,
@@ -13,6 +18,24 @@ export function loadSealingTrust({
 }): Trust & typeof nativeCrypto {
   // If the node supplied the validator set, it could substitute its own keys and decrypt the message.
   if (genesis === undefined)
-    throw new UsageError('--opens-at requires --genesis, because the message is encrypted for its validators')
+    throw new UsageError('sealing requires --genesis, because the message is encrypted for its validators')
   return { ...addSets(readTrust(genesis), checkpoint === undefined ? [] : [checkpoint]), ...nativeCrypto }
+}
+
+/** Finds the announcement of `--seller`, and reports its terms. @throws Failure if there is none. */
+export async function readAnnouncement(
+  reader: SealedReaderOptions & { readonly nodes: readonly string[] },
+  // A default that followed the checkpoint would let readers with different checkpoints find different announcements.
+  { seller, from = 1 }: { readonly seller: string; readonly from?: number | undefined },
+  terminal: Terminal,
+): Promise<Announcement> {
+  const found = await findAnnouncement({ ...reader, seller: hashOf(seller, '--seller'), from })
+  if (found === undefined)
+    throw new Failure(
+      `this seller has no valid announcement in the namespace "${formatText(reader.namespace)}" from block ${from} on${await absenceHint(reader.nodes)}`,
+    )
+  const { height, opensAt, bidders } = found
+  const who = bidders === undefined ? 'anyone may bid' : plural(bidders.size, 'bidder key')
+  terminal.note(`Announced in block ${height}: deadline ${new Date(opensAt).toISOString()}, ${who}.`)
+  return found
 }

@@ -12,7 +12,6 @@ import { decodeEnvelope } from '../../home/senders.ts'
 import {
   type AuctionOptions,
   type Bid,
-  findAnnouncement,
   openAuction,
   PendingError,
   type SkippedMessage,
@@ -21,7 +20,6 @@ import {
   type CommonOptions,
   type Context,
   defaultNode,
-  hashOf,
   integerOption,
   newCommand,
   nodeAddress,
@@ -30,8 +28,7 @@ import {
 import { Failure, UsageError } from '../errors.ts'
 import { formatData, formatText, plural } from '../format.ts'
 import { addHomeOfNode } from '../home-node.ts'
-import { absenceHint } from '../read-nodes.ts'
-import { loadSealingTrust } from '../sealing.ts'
+import { loadSealingTrust, readAnnouncement } from '../sealing.ts'
 import { noteSkipped, readSenders } from '../senders.ts'
 import type { Terminal } from '../terminal.ts'
 
@@ -152,23 +149,14 @@ async function open(options: Options, { terminal }: Context): Promise<void> {
 
 /** The auction's terms, from the options or else from the seller's announcement. */
 async function termsOf(options: Options, reader: Reader, terminal: Terminal): Promise<Terms> {
-  const { opensAt, from, senders } = options
-  if (options.seller === undefined) {
+  const { seller, opensAt, from, senders } = options
+  if (seller === undefined) {
     if (opensAt === undefined || from === undefined)
       throw new UsageError('pass --seller, or both --opens-at and --from')
     return { opensAt, from, senders: senders === undefined ? undefined : readSenders(senders) }
   }
-  const seller = hashOf(options.seller, '--seller')
-  // A default that followed the checkpoint would let readers with different checkpoints find different announcements.
-  const found = await findAnnouncement({ ...reader, seller, from: from ?? 1 })
-  if (found === undefined)
-    throw new Failure(
-      `this seller has no valid announcement in the namespace "${formatText(options.namespace)}" from block ${from ?? 1} on${await absenceHint(reader.nodes)}`,
-    )
-  const { height, bidders } = found
-  const who = bidders === undefined ? 'anyone may bid' : plural(bidders.size, 'bidder key')
-  terminal.note(`Announced in block ${height}: deadline ${isoOf(found.opensAt)}, ${who}.`)
-  return { opensAt: found.opensAt, from: height + 1, senders: bidders }
+  const found = await readAnnouncement(reader, { seller, from }, terminal)
+  return { opensAt: found.opensAt, from: found.height + 1, senders: found.bidders }
 }
 
 const skipWords: Record<Exclude<SkippedMessage['reason'], SkipReason>, string> = {

@@ -1,6 +1,6 @@
 // `diseq send`: submits messages from the arguments, or one from each line of standard input.
 import { randomInt } from 'node:crypto'
-import type { Command } from 'commander'
+import { type Command, Option } from 'commander'
 import type { ClientError, MessageState, OutgoingMessage } from '../../client/index.ts'
 import {
   type CommonOptions,
@@ -36,6 +36,8 @@ interface Options extends CommonOptions {
   readonly expiresAt?: number
   readonly sign?: string
   readonly opensAt?: number
+  readonly seller?: string
+  readonly from?: number
   readonly genesis?: string
   readonly checkpoint?: string
 }
@@ -47,8 +49,9 @@ const u32Max = 0xffff_ffff
 export function addSendCommand(program: Command, context: Context): void {
   const command = addHomeOfNode(newCommand(program, 'send', 'submit messages, and print their ids'))
   noteIdleOptions(command, context, {
-    waitTimeout: ['wait'],
-    checkpoint: ['opensAt'],
+    waitTimeout: ['wait', 'seller'],
+    checkpoint: ['opensAt', 'seller'],
+    from: ['seller'],
   })
   command
     .argument(
@@ -100,10 +103,24 @@ export function addSendCommand(program: Command, context: Context): void {
       'seal each message until this time, such as 2030-03-01T12:00Z; "diseq open" reads them afterwards',
       timeOption,
     )
-    .option('--checkpoint <file>', 'with --opens-at: take the validators from this trusted checkpoint')
+    .addOption(
+      new Option(
+        '--seller <key>',
+        'bid in the auction that this public key announced: seal each message until its deadline, and fail unless it counts; implies --wait',
+      ).implies({ wait: true }),
+    )
+    .option(
+      '--from <height>',
+      'with --seller: first block in which the announcement counts, as for "diseq open" (default: 1)',
+      integerOption({ min: 0, max: Number.MAX_SAFE_INTEGER }),
+    )
+    .option(
+      '--checkpoint <file>',
+      'with --opens-at or --seller: take the validators from this trusted checkpoint',
+    )
     .option(
       '--genesis <file>',
-      'send only to the network of this trusted genesis file; required by --sign and --opens-at',
+      'send only to the network of this trusted genesis file; required by --sign, --opens-at and --seller',
     )
     .action((data: readonly string[], options: Options) => send(data, options, context))
 }
@@ -111,7 +128,7 @@ export function addSendCommand(program: Command, context: Context): void {
 async function send(data: readonly string[], options: Options, context: Context): Promise<void> {
   const { terminal } = context
   const nodes = [options.node ?? defaultNode(terminal.env)].flat()
-  const { fanout = 1, sign, opensAt } = options
+  const { fanout = 1, sign } = options
   if (fanout > new Set(nodes).size)
     throw new UsageError(`--fanout ${fanout}: pass at least ${fanout} distinct addresses with --node`)
   const genesisHash = options.genesis === undefined ? undefined : readTrust(options.genesis).genesis.hash
@@ -123,9 +140,9 @@ async function send(data: readonly string[], options: Options, context: Context)
     toMessage,
   )
   const sealing =
-    opensAt === undefined
+    (options.opensAt ?? options.seller) === undefined
       ? undefined
-      : new (await import('./send/sealing.ts')).Sealing({ ...options, nodes, opensAt })
+      : await (await import('./send/sealing.ts')).sealingOf({ ...options, nodes }, terminal)
   const groups =
     sealing?.groups(unsigned) ??
     (sign === undefined

@@ -102,7 +102,7 @@ export default [
   },
   {
     name: 'rounds-without-window',
-    patch: { file: 'sealed/reader.ts', from: ' && opensAt - time <= windowMs', to: '' },
+    patch: { file: 'sealed/reader.ts', from: 'counts, windowMs,', to: 'counts,' },
     killedBy: 'rounds follow each other',
   },
   {
@@ -121,5 +121,33 @@ export default [
     name: 'blames-uncalled-validators',
     patch: { file: 'sealed/auctions.ts', from: 'bid.isCalled && ', to: '' },
     killedBy: 'a reader whose call is refused',
+  },
+  {
+    name: 'one-block-before-window',
+    patch: { file: 'sealed/auctions.ts', from: 'blocksBeforeWindow = 2', to: 'blocksBeforeWindow = 1' },
+    killedBy: 'a bid counts in the two blocks before its window',
+  },
+  {
+    name: 'rounds-start-at-window',
+    patch: {
+      file: 'sealed/reader.ts',
+      from: 'block.height + 1 - blocksBeforeWindow',
+      to: 'block.height + 1',
+    },
+    killedBy: 'a bid counts in the two blocks before its window',
+  },
+  {
+    name: 'window-ignores-left-out-blocks',
+    patch: {
+      file: 'sealed/auctions.ts',
+      from: 'height < block.height ? height : undefined',
+      to: 'undefined',
+    },
+    killedBy: 'a reader fetches the deciding header',
+  },
+  {
+    name: 'bid-is-not-confirmed',
+    patch: { file: 'sealed/bidding.ts', from: 'if (rejection !== undefined) throw rejection', to: '' },
+    killedBy: 'a bid that becomes final without counting',
   },
 ] satisfies Mutant[]

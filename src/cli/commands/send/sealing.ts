@@ -1,41 +1,59 @@
-// `diseq send --opens-at`: seals each group of messages just before it is sent, and checks afterwards that they count.
+// `diseq send --opens-at` and `--seller`: seals each group of messages just before it is sent, and checks afterwards
+// that they count.
 import { type MessageState, type OutgoingMessage, VerifiedClient } from '../../../client/index.ts'
 import { nativeCrypto } from '../../../home/senders.ts'
-import { type Placement, placementOf, seal } from '../../../sealed/index.ts'
+import { rejectionOf, requireAdmission, type Terms } from '../../../sealed/bidding.ts'
+import { BidError, seal } from '../../../sealed/index.ts'
 import { Failure, UsageError } from '../../errors.ts'
-import { loadSealingTrust } from '../../sealing.ts'
+import { loadSealingTrust, readAnnouncement } from '../../sealing.ts'
+import type { Terminal } from '../../terminal.ts'
 import { RejectedMessage } from './input-position.ts'
 import { type SigningOptions, signingOf } from './signing.ts'
 
 interface SealingOptions extends Omit<SigningOptions, 'sign'> {
-  readonly opensAt: number
+  readonly opensAt?: number
+  readonly seller?: string
+  readonly from?: number
   readonly namespace?: string
   readonly checkpoint?: string
   readonly sign?: string
 }
 
-const causes: Readonly<Record<Placement, string | undefined>> = {
-  placed: undefined,
-  late: 'became final after its deadline, so it does not count, and anybody can open it',
-  'other-validators': 'does not count, because the validator set changed in the meantime: send it again',
-  invalid: "does not count, because it is not a valid sealed message for its block's validators",
+type Signing = ReturnType<typeof signingOf>
+
+/** Takes the terms from `--opens-at`, or from the announcement of `--seller`.
+ *  @throws UsageError; Failure if the announced auction would ignore the messages. */
+export async function sealingOf(options: SealingOptions, terminal: Terminal): Promise<Sealing> {
+  const { nodes, namespace, opensAt = Infinity, seller, from, sign } = options
+  if (opensAt <= Date.now()) throw new UsageError(`--opens-at: ${new Date(opensAt).toISOString()} has passed`)
+  if (namespace === undefined)
+    throw new UsageError('sealing requires --namespace, because bids are opened by namespace')
+  const trust = loadSealingTrust(options)
+  const client = new VerifiedClient({ nodes, trust })
+  const signing = sign === undefined ? undefined : signingOf({ ...options, sign })
+  if (seller === undefined) return new Sealing(client, { opensAt, bidders: undefined }, signing)
+  try {
+    const terms = await readAnnouncement({ nodes, trust, namespace }, { seller, from }, terminal)
+    if (opensAt !== Infinity && opensAt !== terms.opensAt)
+      throw new Failure(`--opens-at: ${new Date(opensAt).toISOString()} is not the announced deadline`)
+    await requireAdmission(terms, signing?.sender, { nodes, trust })
+    return new Sealing(client, terms, signing)
+  } catch (error) {
+    if (!(error instanceof BidError || error instanceof RangeError)) throw error
+    const hint = error instanceof BidError && error.code === 'not-signed' ? ' (--sign)' : ''
+    throw new Failure(`${error.message}${hint}; nothing was sent`)
+  }
 }
 
-export class Sealing {
-  readonly #opensAt: number
+class Sealing {
   readonly #client: VerifiedClient
-  readonly #signing: ReturnType<typeof signingOf> | undefined
+  readonly #terms: Terms
+  readonly #signing: Signing | undefined
 
-  /** @throws UsageError */
-  constructor(options: SealingOptions) {
-    const { nodes, sign } = options
-    this.#opensAt = options.opensAt
-    if (this.#opensAt <= Date.now())
-      throw new UsageError(`--opens-at: ${new Date(this.#opensAt).toISOString()} has passed`)
-    if (options.namespace === undefined)
-      throw new UsageError('--opens-at requires --namespace, because bids are opened by namespace')
-    this.#client = new VerifiedClient({ nodes, trust: loadSealingTrust(options) })
-    this.#signing = sign === undefined ? undefined : signingOf({ ...options, sign })
+  constructor(client: VerifiedClient, terms: Terms, signing: Signing | undefined) {
+    this.#client = client
+    this.#terms = terms
+    this.#signing = signing
   }
 
   async *groups(
@@ -44,13 +62,13 @@ export class Sealing {
     for await (const group of groups) {
       const trust = { ...(await this.#client.updateTrust()), ...nativeCrypto }
       const expiry = this.#signing && { expiresAt: await this.#signing.expiry() }
-      const terms = { trust, opensAt: this.#opensAt, sender: this.#signing?.sender }
+      const terms = { trust, opensAt: this.#terms.opensAt, sender: this.#signing?.sender }
       const sealed: OutgoingMessage[] = []
       try {
         for (const message of group) sealed.push(await seal({ ...terms, message: { ...message, ...expiry } }))
       } catch (error) {
         if (!(error instanceof RangeError)) throw error
-        throw new RejectedMessage(new UsageError(`--opens-at: ${error.message}`))
+        throw new RejectedMessage(new UsageError(`cannot seal: ${error.message}`))
       } finally {
         if (sealed.length > 0) yield sealed
       }
@@ -58,14 +76,10 @@ export class Sealing {
   }
 
   /** Checks from its proof whether a final sealed message counts, and explains why if it does not. */
-  async check({ id }: MessageState): Promise<{ placement: Placement; problem: string | undefined }> {
+  async check({ id }: MessageState): Promise<{ placement: string; problem: string | undefined }> {
     const proven = await this.#client.message(id)
     if (proven === undefined) throw new Failure(`no node proves that message ${id} is final`)
-    const placement = placementOf({
-      trust: this.#client.trust,
-      message: proven.message,
-      header: proven.block.header,
-    })
-    return { placement, problem: causes[placement] && `message ${id} ${causes[placement]}` }
+    const rejection = rejectionOf(this.#client.trust, this.#terms, proven)
+    return { placement: rejection?.code ?? 'placed', problem: rejection?.message }
   }
 }

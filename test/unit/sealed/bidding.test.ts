@@ -1,0 +1,147 @@
+// `placeBid` and `diseq send --seller`: a bid that they confirm counts for every reader, and any other fails.
+import assert from 'node:assert/strict'
+import { type TestContext, test } from 'node:test'
+import { senderOfSeed, signMessage } from '../../../src/client/index.ts'
+import { genesisToJson } from '../../../src/codec/index.ts'
+import { readSenderKey } from '../../../src/home/senders.ts'
+import { type BidOptions, openAuction, placeBid } from '../../../src/sealed/index.ts'
+import { aMessage } from '../../support/chain-builder.ts'
+import { diseq, Operators } from '../../support/operators.ts'
+import { powerChange } from '../../support/power-change.ts'
+import { World } from './world.ts'
+
+const keyOf = (seed: number) => senderOfSeed(new Uint8Array(32).fill(seed))
+const [seller, alice, mallory] = [keyOf(1), keyOf(2), keyOf(3)]
+const opensAt = Date.parse('2130-03-01T12:00:00.250Z')
+
+/** A chain whose block 1 has the announcement. Each write becomes final at once, after `world.beforeBid`. */
+async function announced(bidders: string, deadline = opensAt) {
+  const world = await World.make()
+  const data = Buffer.from(`auction deadline ${new Date(deadline).toISOString()}\n${bidders}`)
+  const message = { namespace: 'lot', data, timestamp: 0, expiresAt: 4_096 }
+  const { trust, nodes, fetch: served = assert.fail } = world.reader()
+  await world.block(await signMessage({ trust, sender: seller, message }))
+  const auction = {
+    world,
+    writeCount: 0,
+    beforeBid: async (): Promise<unknown> => undefined,
+    fetch: (async (url, init) => {
+      const isWrite = init?.method === 'POST' && !String(url).includes('states')
+      if (isWrite) {
+        auction.writeCount += 1
+        await auction.beforeBid()
+      }
+      const reply = await served(url, init)
+      if (isWrite) await world.block()
+      return reply
+    }) as typeof served,
+    bid: (options: Partial<BidOptions> = {}) =>
+      placeBid({
+        ...{ trust, nodes, fetch: auction.fetch, namespace: 'lot', seller: seller.publicKey },
+        ...{ sender: alice, data: '120', ...options },
+      }),
+  }
+  return auction
+}
+
+test('a confirmed bid is opened by readers, at the position that it reports', async () => {
+  const { world, bid } = await announced('anyone')
+  const placed = [await bid(), await bid({ sender: undefined, data: Buffer.from('95') })]
+  world.timeMs = opensAt
+  await world.block(aMessage('the deadline has passed'))
+  const bids = await openAuction({ ...world.reader(), opensAt, from: 2 })
+  assert.deepEqual(
+    bids.map(({ id, height, index }) => ({ id, height, index, opensAt })),
+    placed,
+  )
+  assert.deepEqual(
+    bids.map((each) => [each.sender, each.verdict === 'opened' && Buffer.from(each.content).toString()]),
+    [
+      [alice.publicKey, '120'],
+      [undefined, '95'],
+    ],
+  )
+})
+
+test('a bid that the auction would ignore is not sent', async () => {
+  const listed = `${alice.publicKey} alice`
+  const rows: [string, Partial<BidOptions>, string, number?][] = [
+    [listed, { sender: undefined }, 'not-signed'],
+    [listed, { sender: mallory }, 'unlisted'],
+    [`version 2\n${listed} to=1`, {}, 'unlisted'],
+    [`version 2\n${listed} from=3`, {}, 'unlisted'],
+    [listed, { seller: mallory.publicKey }, 'no-announcement'],
+    [listed, { from: 2 }, 'no-announcement'],
+    [listed, {}, 'late', Date.now() - 1],
+  ]
+  for (const [bidders, options, code, deadline] of rows) {
+    const auction = await announced(bidders, deadline)
+    await assert.rejects(auction.bid(options), { name: 'BidError', code, id: undefined })
+    assert.equal(auction.writeCount, 0)
+  }
+})
+
+test('a bid that becomes final without counting is an error', async () => {
+  const rows: Record<string, (world: World) => Promise<unknown>> = {
+    late: async (world) => (world.timeMs = opensAt),
+    unlisted: (world) => world.block(aMessage('the last block of her key')),
+    'other-validators': async (world) => {
+      await world.block(powerChange(world.chain.builder, [2, 1, 1, 1]))
+      await world.block(aMessage('the last block of the old set'))
+    },
+  }
+  for (const [code, happen] of Object.entries(rows)) {
+    const auction = await announced(`version 2\n${alice.publicKey} alice to=${code === 'unlisted' ? 2 : 9}`)
+    auction.beforeBid = () => happen(auction.world)
+    await assert.rejects(auction.bid(), { name: 'BidError', code, id: /^[\da-f]{64}$/ })
+  }
+})
+
+test('a bid whose fate is unknown is told apart from one that no node has stored', async () => {
+  const { world, bid } = await announced('anyone')
+  const { fetch = assert.fail } = world.reader()
+  await assert.rejects(bid({ fetch, waitTimeoutMs: 0 }), { code: 'unconfirmed', id: /^[\da-f]{64}$/ })
+  const readOnly: typeof fetch = async (url, init) =>
+    init?.method === 'POST' ? new Response('read only', { status: 403 }) : fetch(url, init)
+  await assert.rejects(bid({ fetch: readOnly }), { name: 'ClientError', mayBecomeFinal: false })
+})
+
+async function commandFor(t: TestContext) {
+  const files = new Operators(t)
+  const [bob, dave] = [files.path('bob.key'), files.path('dave.key')]
+  for (const path of [bob, dave]) await diseq(['sender-key', path])
+  const auction = await announced(`${readSenderKey(bob).publicKey} bob`)
+  const { world } = auction
+  t.mock.method(globalThis, 'fetch', auction.fetch)
+  // The fake node does not know its chain's messages. Each bid is alone in the latest block.
+  world.node.messageStates = async (ids) =>
+    ids.map(() => ({ state: 'final', height: world.blocks.length, index: 0 }))
+  const genesis = files.file('genesis.json', genesisToJson(world.chain.builder.genesis))
+  const flags = ['--node', 'http://node', '--genesis', genesis, '--namespace', 'lot']
+  const send = (...args: string[]) => diseq(['send', ...flags, '--seller', seller.publicKey, ...args, '135'])
+  return { auction, bob, dave, send }
+}
+
+test('send --seller sends nothing that the announced auction would ignore', async (t) => {
+  const { auction, bob, dave, send } = await commandFor(t)
+  const rows: [string[], RegExp][] = [
+    [['--sign', bob, '--opens-at', '2130-03-01T12:00:00Z'], /is not the announced deadline/],
+    [[], /must be signed \(--sign\); nothing was sent/],
+    [['--sign', dave], /does not list the key [\da-f]{64}; nothing was sent/],
+    [['--sign', bob, '--from', '2'], /no valid announcement .* from block 2 on/],
+  ]
+  for (const [args, cause] of rows) {
+    const { code, err } = await send(...args)
+    assert.match(err, cause)
+    assert.deepEqual([code, auction.writeCount], [1, 0])
+  }
+})
+
+test('send --seller exits with 0 only for a bid that counts', async (t) => {
+  const { auction, bob, send } = await commandFor(t)
+  const counted = await send('--sign', bob, '--json')
+  assert.deepEqual([counted.code, JSON.parse(counted.out).placement], [0, 'placed'], counted.err)
+  auction.beforeBid = async () => (auction.world.timeMs = opensAt)
+  const late = await send('--sign', bob, '--json')
+  assert.deepEqual([late.code, JSON.parse(late.out).placement], [1, 'late'], late.err)
+})
