@@ -2,6 +2,7 @@
 import { parseNode } from '../client/core/credentials.ts'
 import { requireDuration, timerMaxMs } from '../client/core/durations.ts'
 import { cancelled, deadlinePassed } from '../client/core/errors.ts'
+import { guarded } from '../client/core/iteration.ts'
 import { type OptionNames, only, warnOfUnknown } from '../client/core/option-names.ts'
 import { clientOptionNames } from '../client/core/options.ts'
 import { childOf } from '../client/core/signals.ts'
@@ -141,7 +142,11 @@ class NodeConnection implements Omit<Connection, 'send' | 'sendMany' | 'checkDel
     return isList ? deliveries : (deliveries[0] as Delivery)
   }
 
-  async *consume(options: ConsumerOptions): AsyncGenerator<ConsumedItem, void> {
+  consume(options: ConsumerOptions): AsyncGenerator<ConsumedItem, void> {
+    return guarded(this.#consume(options))
+  }
+
+  async *#consume(options: ConsumerOptions): AsyncGenerator<ConsumedItem, void> {
     requireAtMostOne(options, ['sendersFile', 'senders'])
     const { sendersFile, ...range } = options
     const senders = sendersFile === undefined ? range.senders : sendersIn(sendersFile)

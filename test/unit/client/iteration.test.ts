@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import { Client } from '../../../src/client/index.ts'
+import { connect } from '../../../src/connect/index.ts'
 import { consume, LightClient } from '../../../src/light/index.ts'
 import { followRounds } from '../../../src/sealed/index.ts'
 import { aMessage } from '../../support/chain-builder.ts'
@@ -21,6 +22,7 @@ function warningsOf(t: TestContext): () => string[] {
 test('after an error, an iterator throws it again instead of ending', async () => {
   const iterators: Record<string, AsyncGenerator<unknown>> = {
     consume: consume({ ...denying, namespace: 'log' }),
+    connection: (await connect(denying)).consume({ namespace: 'log' }),
     read: new Client(denying).read('log'),
     stream: new Client(denying).stream(),
     sendMany: new Client(denying).sendMany([[aMessage('a')]]),
@@ -56,9 +58,10 @@ test('a timeout that ends a range gets a warning, unlike an abort or a timeout w
   assert.deepEqual(warnings(), [])
   for (const items of [
     consume({ ...log, to: 'latest', signal: timedOut }),
+    (await connect(working)).consume({ namespace: 'log', to: 7, signal: timedOut }),
     new Client(working).read('log', { signal: timedOut }),
     new Client(working).stream({ to: 7, signal: timedOut }),
   ])
     assert.deepEqual(await Array.fromAsync<unknown>(items), [])
-  assert.equal(warnings().filter((text) => /timeout ended the iteration/.test(text)).length, 3)
+  assert.equal(warnings().filter((text) => /timeout ended the iteration/.test(text)).length, 4)
 })
