@@ -42,6 +42,68 @@ test('on Kubernetes', { skip }, async (t) => {
   )
 })
 
+// These pods only sleep, so the test needs no image of its own.
+test('restart works with the real kubectl, and with adapted manifests', {
+  skip: lackForSandbox(),
+}, async (t) => {
+  const cluster = await Sandbox.up(t, 'kubernetes')
+  const restart = `"${process.execPath}" "${root}/src/cli/main.ts" kubernetes restart`
+  const apply = (apiVersion: string, kind: string, spec: object) =>
+    cluster.run(
+      `kubectl apply -f - <<< '${JSON.stringify({ apiVersion, kind, metadata: { name: 'diseq' }, spec })}'`,
+    )
+  const applyBudget = (selector: object) =>
+    apply('policy/v1', 'PodDisruptionBudget', { maxUnavailable: 1, selector })
+  const applyPods = (version: string) =>
+    apply('apps/v1', 'StatefulSet', {
+      replicas: 3,
+      ordinals: { start: 1 },
+      podManagementPolicy: 'Parallel',
+      updateStrategy: { type: 'OnDelete' },
+      selector: { matchLabels: { app: 'diseq' } },
+      template: {
+        metadata: { labels: { app: 'diseq', version } },
+        spec: { containers: [{ name: 'node', image: 'localhost/pause:1' }] },
+      },
+    })
+  const versions = () => cluster.run("kubectl get pods -o 'jsonpath={.items[*].metadata.labels.version}'")
+  await applyPods('a')
+  await cluster.until(allReady.replace(' diseq-0', ''))
+
+  await t.test("another application's budget is not enough", async () => {
+    await applyBudget({ matchExpressions: [{ key: 'app', operator: 'In', values: ['other'] }] })
+    assert.match((await cluster.try(restart)).output, /no PodDisruptionBudget covers/)
+  })
+
+  await t.test('an upgrade may change a label, and the ordinals need not start at 0', async () => {
+    await applyBudget({ matchExpressions: [{ key: 'app', operator: 'In', values: ['diseq'] }] })
+    await applyPods('b')
+    assert.equal(await cluster.run(`${restart} --timeout 120`), 'Restarted 3 pods; all are ready.')
+    assert.equal(await versions(), 'b b b')
+  })
+
+  await t.test('it waits while the budget refuses an eviction', async () => {
+    await cluster.run(`kubectl patch pdb diseq -p '{"spec":{"maxUnavailable":0}}'`)
+    await cluster.until(budgetIs(0))
+    assert.match((await cluster.try(`${restart} --timeout 1`)).output, /gave up .* does not let diseq-1 stop/)
+  })
+
+  await t.test("a pod's service account needs only the permissions that the manual lists", async () => {
+    await applyBudget({ matchLabels: { app: 'diseq' } })
+    await applyPods('c')
+    // The sandbox has a /run of its own.
+    await cluster.run(`grant() {
+        kubectl create role "$1" --verb "$1" --resource "$2"
+        kubectl create rolebinding "$1" --role "$1" --serviceaccount default:default
+      }
+      grant get statefulsets; grant list pods,poddisruptionbudgets; grant create pods/eviction
+      mkdir -p /run/secrets/kubernetes.io/serviceaccount; cd "$_"
+      kubectl create token default > token; cp "$(dirname "$KUBECONFIG")/api.crt" ca.crt; echo default > namespace
+      KUBECONFIG=/dev/null KUBERNETES_SERVICE_HOST=10.96.0.1 KUBERNETES_SERVICE_PORT=443 ${restart} --timeout 120`)
+    assert.equal(await versions(), 'c c c')
+  })
+})
+
 async function aCluster(t: TestContext): Promise<Sandbox> {
   const [engine, prefix] = await Promise.all([Sandbox.up(t, 'docker'), installTarball(t)])
   await loadBaseImage(t, engine)

@@ -14,24 +14,32 @@ interface RestartOptions {
 }
 
 /** The fields of Kubernetes' objects that are read here. */
+type Labels = Readonly<Record<string, string>>
 interface Metadata {
   readonly name: string
   readonly namespace: string
   readonly uid: string
+  readonly labels?: Labels
   readonly deletionTimestamp?: string
 }
-type Labels = Readonly<Record<string, string>>
 interface PodObject {
   readonly metadata: Metadata
   readonly status?: { readonly conditions?: readonly { readonly type: string; readonly status: string }[] }
 }
-interface Selecting {
-  readonly spec: { readonly selector?: { readonly matchLabels?: Labels } }
+interface Selector {
+  readonly matchLabels?: Labels
+  readonly matchExpressions?: readonly {
+    readonly key: string
+    readonly operator: 'In' | 'NotIn' | 'Exists' | 'DoesNotExist'
+    readonly values?: readonly string[]
+  }[]
 }
 interface SetObject {
   readonly spec: {
     readonly replicas: number
-    readonly template: { readonly metadata: { readonly labels: Labels } }
+    readonly ordinals?: { readonly start?: number }
+    readonly selector: Selector
+    readonly template: Pick<PodObject, 'metadata'>
   }
 }
 
@@ -39,26 +47,31 @@ interface SetObject {
 export async function restartPods(options: RestartOptions): Promise<string[]> {
   const { kubectl, statefulSet, note } = options
   const { spec } = await get<SetObject>(kubectl, 'statefulset', statefulSet)
-  const { labels } = spec.template.metadata
-  await requireBudget(kubectl, labels)
-  const selector = Object.entries(labels).map(([key, value]) => `${key}=${value}`)
-  const names = Array.from({ length: spec.replicas }, (_, index) => `${statefulSet}-${index}`)
+  const first = spec.ordinals?.start ?? 0
+  const names = Array.from({ length: spec.replicas }, (_, index) => `${statefulSet}-${first + index}`)
+  // Unlike the template's labels, the selector cannot change, so it also matches the pods of an earlier template.
+  const selector = Object.entries(spec.selector.matchLabels ?? {}).map(([key, value]) => `${key}=${value}`)
   const list = async () => {
     const { items } = await get<{ items: PodObject[] }>(kubectl, 'pods', `--selector=${selector}`)
-    return new Map(items.map((pod) => [pod.metadata.name, pod]))
+    const own = items.filter((pod) => names.includes(pod.metadata.name))
+    return new Map(own.map((pod) => [pod.metadata.name, pod]))
   }
-  // A pod that a mistaken setting has broken comes first, because it has spent the budget.
   const before = await list()
+  await requireBudget(kubectl, [spec.template, ...before.values()])
+  // A pod that a mistaken setting has broken comes first, because it has spent the budget.
   names.sort((a, b) => Number(isReady(before.get(a))) - Number(isReady(before.get(b))))
   for (const name of names) {
     const old = before.get(name)?.metadata
     note(`Restarting ${name}.`)
     await waitFor(options, async () => {
-      const pod = (await list()).get(name)
-      if (old !== undefined && pod?.metadata.uid === old.uid) return evict(kubectl, pod.metadata)
-      return isReady(pod) ? undefined : `${name} is not ready; see "kubectl logs ${name} --all-containers"`
+      const pods = await list()
+      const pod = pods.get(name)
+      if (old === undefined || pod?.metadata.uid !== old.uid) return unreadyOf(pods, [name])
+      // The budget alone is not enough: it may miss some pods, as it does if its selector has a version label.
+      return (isReady(pod) && unreadyOf(pods, names)) || evict(kubectl, pod.metadata)
     })
   }
+  await waitFor(options, async () => unreadyOf(await list(), names))
   return names
 }
 
@@ -66,15 +79,29 @@ async function get<T>(kubectl: Kubectl, ...args: string[]): Promise<T> {
   return JSON.parse(await kubectl(['get', ...args, '--output=json']))
 }
 
-async function requireBudget(kubectl: Kubectl, labels: Labels): Promise<void> {
-  const { items } = await get<{ items: Selecting[] }>(kubectl, 'poddisruptionbudgets')
-  const covers = ({ spec: { selector } }: Selecting) =>
-    selector !== undefined &&
-    Object.entries(selector.matchLabels ?? {}).every(([key, value]) => labels[key] === value)
-  if (!items.some(covers))
+async function requireBudget(kubectl: Kubectl, pods: readonly PodObject[]): Promise<void> {
+  const { items } = await get<{ items: { spec: { selector?: Selector } }[] }>(kubectl, 'poddisruptionbudgets')
+  const selectors = items.flatMap(({ spec }) => spec.selector ?? [])
+  if (!selectors.some((selector) => pods.some(({ metadata }) => selects(selector, metadata.labels))))
     throw new Failure(
       'no PodDisruptionBudget covers these pods, so a restart could halt the chain; apply the manifest',
     )
+}
+
+function selects({ matchLabels = {}, matchExpressions = [] }: Selector, labels: Labels = {}): boolean {
+  return (
+    Object.entries(matchLabels).every(([key, value]) => labels[key] === value) &&
+    matchExpressions.every(({ key, operator, values = [] }) => {
+      const [exists, isIn] = [Object.hasOwn(labels, key), values.some((value) => value === labels[key])]
+      return { In: isIn, NotIn: !isIn, Exists: exists, DoesNotExist: !exists }[operator]
+    })
+  )
+}
+
+/** Names the first of these pods that is missing or not ready, if any. */
+function unreadyOf(pods: ReadonlyMap<string, PodObject>, names: readonly string[]): string | undefined {
+  const name = names.find((each) => !isReady(pods.get(each)))
+  return name && `${name} is not ready; see "kubectl logs ${name} --all-containers"`
 }
 
 function isReady(pod: PodObject | undefined): boolean {
@@ -100,8 +127,9 @@ async function evict(
     await kubectl(['create', `--raw=${path}`, '--filename=-'], JSON.stringify(eviction))
     return stopping
   } catch (error) {
-    if (!(error instanceof Failure) || !/TooManyRequests|Conflict|NotFound/.test(error.message)) throw error
-    return `${name} may not stop while another pod is not ready; see "kubectl get pods"`
+    if (!(error instanceof Failure) || !/\((TooManyRequests|Conflict|NotFound)\)/.test(error.message))
+      throw error
+    return `the disruption budget does not let ${name} stop yet; see "kubectl get pods,poddisruptionbudgets"`
   }
 }
 
