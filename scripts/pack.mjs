@@ -19,6 +19,7 @@ const examplesManifest = {
   dependencies: {
     '@ethereumjs/vm': devDependencies['@ethereumjs/vm'],
     '@noble/hashes': dependencies['@noble/hashes'],
+    pg: '8.23.1',
     viem: '2.58.13',
   },
 }

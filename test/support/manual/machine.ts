@@ -26,6 +26,7 @@ const lasting: readonly (readonly [RegExp, RegExp])[] = [
   [/^((npx )?diseq start|systemctl (enable --now|start|restart) diseq(-signer)?$)\b/, /^Running: /m],
   [/^(npx )?diseq (signer|blob-proxy)\b/, /^Running: /m],
   [/^\S+ (node .*)?examples\/ledger\//, /^Caught up/m],
+  [/^npx node examples\/outbox\//, /^Serving/m],
   [/^(npx )?diseq follow (?!.*--(count|to)\b)/, /^/],
 ]
 
