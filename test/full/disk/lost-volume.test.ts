@@ -73,6 +73,7 @@ test('on Kubernetes, a pod with an empty volume', async (t) => {
     const follower = aPod('diseq-5')
     assert.equal(await startInit(t, { ...follower, env }).ended, 0)
     assert.equal(readIdentity(follower.home).validatorIndex, undefined)
+    await startInit(t, aPod('diseq-4')).waitForOutput(/cannot ask .* variables of the Service diseq-api/)
   })
 
   await t.test('asks a network with accounts by the Secret’s token, and takes its checkpoint', async (t) => {

@@ -131,10 +131,14 @@ class PodSetUp {
   /** Only the network knows the validators that joined after genesis and the checkpoint. */
   #followerObstacle(source: string): string | undefined {
     if (source === 'silent') return 'Waiting for a ready node, to ask whether this pod is a validator.'
-    if (source === 'refused')
-      this.#terminal.note(
-        'This pod cannot ask whether it is a validator without a valid token in the Secret; it continues as a follower.',
-      )
+    if (source === 'network') return undefined
+    const lack =
+      source === 'refused'
+        ? 'a valid token in the Secret'
+        : `the variables of the Service ${this.#pod.service}-api (enableServiceLinks)`
+    this.#terminal.note(
+      `This pod cannot ask whether it is a validator without ${lack}; it continues as a follower.`,
+    )
     return undefined
   }
 
