@@ -1,52 +1,27 @@
 // A sole validator under a real systemd and under load: its timer, its wait for the clock, backups that go wrong, and a
 // dedicated signer through the rotation of docs/run/signer.md.
 import assert from 'node:assert/strict'
-import { copyFileSync, mkdirSync, readFileSync } from 'node:fs'
+import { copyFileSync, mkdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { root } from '../support/manual/steps.ts'
 import { lacksServers, Site, type SystemdServer } from '../support/systemd/servers.ts'
 import {
   backsUpAfter,
+  backupProblem,
   type Chapters,
-  launchPage,
-  launchStep,
+  launchAlone,
   Story,
   statusOf,
+  withRestic,
 } from '../support/systemd/story.ts'
 import { waitFor } from '../support/wait.ts'
 
 const home = '/var/lib/diseq'
 const restic = 'restic -r sftp:backup.anna.example:diseq -p /etc/diseq/backup.password'
 
-/** Takes these steps of the launch page as its only company. */
-async function launch(server: SystemdServer, numbers: readonly number[]): Promise<void> {
-  const page = readFileSync(join(root, launchPage), 'utf8')
-  for (const step of numbers.flatMap((number) => launchStep(page, number))) {
-    if (step.kind !== 'commands' || !step.who.includes('anna')) continue
-    const text = step.text
-      .replace(/ (ben|cleo|dan)(\.json|=\S+)/g, '')
-      .replace(' restic prometheus', ' restic')
-    await (text.startsWith('diseq status') ? server.until(text, ...step.output) : server.type(text))
-  }
-}
-
 const propertyOf = async (server: SystemdServer, unit: string, name: string) =>
   (await server.type(`systemctl show --property=${name} --value ${unit}`)).trim()
-const backupProblem = (server: SystemdServer) =>
-  waitFor('the alarm is raised', async () => (await statusOf(server)).backup?.problem)
-
-/** Replaces restic by a script until `action` ends. The script can run the real one as /usr/bin/restic. */
-async function withRestic(
-  server: SystemdServer,
-  script: string,
-  action: () => Promise<unknown>,
-): Promise<void> {
-  await server.type(`printf '#!/bin/sh\\n%s\\nexec /usr/bin/restic "$@"\\n' '${script}' > /usr/local/bin/restic
-    chmod +x /usr/local/bin/restic`)
-  await action()
-  await server.type('rm /usr/local/bin/restic')
-}
 
 /** Moves the voting key of a stopped node to a new machine, starts a signer there, and the node with it. */
 async function dedicate(
@@ -159,14 +134,14 @@ const chapters: Chapters = {
 
     // 1. A follower in a new home.
     await next.type(`cp ${tarball} .`)
-    await launch(next, [1])
+    await launchAlone(next, [1])
     send('genesis.json', old, next)
     const { peerId } = await statusOf(old)
     await next.type(`diseq init --genesis genesis.json --attest on --bootstrap /dns4/anna.example/tcp/9080/p2p/${peerId}
       diseq keys --name anna > new.json`)
     send('new.json', next, old)
     await old.type(`diseq access allow ${JSON.parse(await next.type('cat new.json')).peerId} --of anna`)
-    await launch(next, [5, 6])
+    await launchAlone(next, [5, 6])
 
     // 2. The change request. The signer's machine reaches the node's API through a proxy.
     await old.type(`diseq accounts add signer --of self --read all --namespace diseq-requests > signer.token
@@ -204,6 +179,6 @@ test('a sole validator runs under systemd', { skip: lacksServers(), timeout: 3_6
   mkdirSync(join(story.site.shared, 'backup.anna.example'))
   story.servers.set('anna', await story.site.boot('anna'))
   await story.server('anna').type(`cp ${tarball} .`)
-  await launch(story.server('anna'), [1, 2, 3, 4, 5, 6, 8, 9])
+  await launchAlone(story.server('anna'), [1, 2, 3, 4, 5, 6, 8, 9])
   await story.tell(t, chapters, tarball)
 })

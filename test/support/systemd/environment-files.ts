@@ -1,4 +1,4 @@
-// Ways to write an environment file. test/soak/systemd-drill.test.ts compares the readable ones with the real systemd.
+// Ways to write an environment file.
 
 /** Each file, and the value of its variable A. */
 export const readableFiles: readonly (readonly [string, string])[] = [

@@ -1,12 +1,13 @@
 // Companies that follow the manual on servers with a real systemd, and the messages that they are owed.
 import assert from 'node:assert/strict'
-import { copyFileSync } from 'node:fs'
+import { copyFileSync, readFileSync } from 'node:fs'
+import { join } from 'node:path'
 import type { TestContext } from 'node:test'
 import { setTimeout as pause } from 'node:timers/promises'
 import type { NodeStatus } from '../../../src/client/index.ts'
 import { SerialQueue } from '../../../src/util/serial-queue.ts'
 import { blocksOf, sequenceOf } from '../chains.ts'
-import { type Step, stepsIn, stepsOf } from '../manual/steps.ts'
+import { root, type Step, stepsIn, stepsOf } from '../manual/steps.ts'
 import { defer } from '../scope.ts'
 import { waitFor } from '../wait.ts'
 import type { Site, SystemdServer } from './servers.ts'
@@ -129,4 +130,31 @@ export async function backsUpAfter(server: SystemdServer, action: () => Promise<
     async () => ((await statusOf(server)).backup?.time ?? 0) > sinceMs,
   )
   await server.until(isIdle)
+}
+
+/** Takes these steps of the launch page as its only company. */
+export async function launchAlone(server: SystemdServer, numbers: readonly number[]): Promise<void> {
+  const page = readFileSync(join(root, launchPage), 'utf8')
+  for (const step of numbers.flatMap((number) => launchStep(page, number))) {
+    if (step.kind !== 'commands' || !step.who.includes('anna')) continue
+    const text = step.text
+      .replace(/ (ben|cleo|dan)(\.json|=\S+)/g, '')
+      .replace(' restic prometheus', ' restic')
+    await (text.startsWith('diseq status') ? server.until(text, ...step.output) : server.type(text))
+  }
+}
+
+export const backupProblem = (server: SystemdServer) =>
+  waitFor('the alarm is raised', async () => (await statusOf(server)).backup?.problem)
+
+/** Replaces restic by a script until `action` ends. The script can run the real one as /usr/bin/restic. */
+export async function withRestic(
+  server: SystemdServer,
+  script: string,
+  action: () => Promise<unknown>,
+): Promise<void> {
+  await server.type(`printf '#!/bin/sh\\n%s\\nexec /usr/bin/restic "$@"\\n' '${script}' > /usr/local/bin/restic
+    chmod +x /usr/local/bin/restic`)
+  await action()
+  await server.type('rm /usr/local/bin/restic')
 }

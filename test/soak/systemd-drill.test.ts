@@ -1,0 +1,119 @@
+// A server that release 0.8.0 has installed is upgraded under a real systemd. Errors are then planted in its backups,
+// and each must raise the alarm.
+import assert from 'node:assert/strict'
+import { execFileSync } from 'node:child_process'
+import { mkdirSync } from 'node:fs'
+import { join } from 'node:path'
+import { test } from 'node:test'
+import { root } from '../support/manual/steps.ts'
+import { isCommitMissing, unpackRelease, upgradableReleases } from '../support/programs/earlier-release.ts'
+import { tempDir } from '../support/scope.ts'
+import { lacksServers, Site, type SystemdServer } from '../support/systemd/servers.ts'
+import {
+  backsUpAfter,
+  type Chapters,
+  launchAlone,
+  Story,
+  statusOf,
+  withRestic,
+} from '../support/systemd/story.ts'
+import { waitFor } from '../support/wait.ts'
+
+const commit = upgradableReleases['0.8.0']
+const skip = lacksServers() || (isCommitMissing(commit) && 'the history lacks release 0.8.0')
+const repository = '/srv/shared/backup.anna.example/diseq'
+const restic = `restic -r ${repository} -p /etc/diseq/backup.password --no-cache`
+const restore = `diseq service restore --home /var/lib/trial --restic-repository ${repository} \\
+  --restic-password-file <(cat /etc/diseq/backup.password)`
+
+/** The job must fail, raise the alarm with this cause, and leave the time of the last good backup as it was. */
+async function assertAlarm(server: SystemdServer, cause: RegExp): Promise<void> {
+  const { time } = (await statusOf(server)).backup ?? assert.fail('the node has no backups')
+  await server.type('! systemctl restart diseq-backup')
+  await waitFor(`the alarm says ${cause}`, async () => {
+    const { alarms = [], backup } = await statusOf(server)
+    assert.equal(backup?.time, time)
+    return cause.test(alarms.find(({ name }) => name === 'DiseqBackupFailed')?.problem ?? '')
+  })
+}
+
+async function assertRecovery(server: SystemdServer): Promise<void> {
+  await backsUpAfter(server, () => server.type('systemctl restart diseq-backup'))
+  await waitFor('the alarm ends', async () => (await statusOf(server)).backup?.problem === null)
+}
+
+const chapters: Chapters = {
+  async 'the server upgrades, and the snapshot of 0.8.0 restores'(story, tarball) {
+    const anna = story.server('anna')
+    const [{ id }] = JSON.parse(await anna.type(`${restic} snapshots --json`))
+    await anna.type(`cp ${tarball} .`)
+    await backsUpAfter(anna, () => story.follow('anna', 'docs/run/upgrade.md', ''))
+    assert.doesNotMatch(
+      await anna.type('diseq service install'),
+      /^write|restart is due|not compared|Warning/m,
+    )
+    assert.equal(await anna.type('systemd-analyze verify --man=no /etc/systemd/system/diseq*.service'), '')
+    await anna.type(`${restore} --snapshot ${id}; diseq check --home /var/lib/trial
+      cmp /var/lib/{trial,diseq}/keys/voting.seed; rm -r /var/lib/trial`)
+    // From here on, only the test starts the job.
+    await anna.type('systemctl stop diseq-backup.path')
+  },
+
+  async 'an empty snapshot raises the alarm'(story) {
+    const anna = story.server('anna')
+    await withRestic(anna, '[ $1 != backup ] || { shift; set -- backup --exclude /var/backups "$@"; }', () =>
+      assertAlarm(anna, /lacks all or part of \/var\/backups\/diseq\/backup.json/),
+    )
+    await assertRecovery(anna)
+  },
+
+  async 'a missing pack raises the alarm'(story) {
+    const anna = story.server('anna')
+    const pack = (await anna.type(`ls -S ${repository}/data/*/* | sed -n 1p`)).trim()
+    await anna.type(`mv ${pack} pack`)
+    await assertAlarm(anna, /restic check failed/)
+    await anna.type(`mv pack ${pack}`)
+    await assertRecovery(anna)
+  },
+
+  async 'a wrong password raises the alarm'(story) {
+    const anna = story.server('anna')
+    await anna.type('mv /etc/diseq/backup.password .; echo wrong > /etc/diseq/backup.password')
+    await assertAlarm(anna, /another password/)
+    await anna.type('mv backup.password /etc/diseq/')
+  },
+
+  async 'a job without its variables, or without its program, raises the alarm'(story) {
+    const anna = story.server('anna')
+    await anna.type('mv /etc/diseq/backup.env .')
+    await assertAlarm(anna, /RESTIC_REPOSITORY is not set/)
+    await anna.type('mv backup.env /etc/diseq/')
+    await assertRecovery(anna)
+    await anna.type('mv /usr/local/bin/diseq{,.away}')
+    await assertAlarm(anna, /its job could not start/)
+    await anna.type('mv /usr/local/bin/diseq{.away,}')
+  },
+
+  async "a symlink that the node's user has made shows it nothing of root's"(story) {
+    const anna = story.server('anna')
+    await anna.type(`cd /var/lib/diseq; mv genesis.json /root/
+      runuser -u diseq -- ln -s /etc/diseq/backup.password genesis.json`)
+    await assertAlarm(anna, /genesis.json: permission denied/)
+    await anna.type('mv genesis.json /var/lib/diseq/')
+  },
+}
+
+test('planted errors raise the alarm on a server upgraded from 0.8.0', {
+  skip,
+  timeout: 3_600_000,
+}, async (t) => {
+  const story = new Story(await Site.open(t, ['anna']))
+  const release = join(tempDir(t), 'release')
+  execFileSync('cp', ['-a', unpackRelease(commit), release])
+  const [oldTarball, tarball] = [await story.site.pack(release, 'old'), await story.site.pack(root, 'new')]
+  mkdirSync(join(story.site.shared, 'backup.anna.example'))
+  story.servers.set('anna', await story.site.boot('anna'))
+  await story.server('anna').type(`cp ${oldTarball} .`)
+  await launchAlone(story.server('anna'), [1, 2, 3, 4, 5, 6, 8, 9])
+  await story.tell(t, chapters, tarball)
+})
