@@ -92,7 +92,8 @@ export class Succession {
       for (const [index, successor = -1] of this.#departures.get(number) ?? []) {
         const validator = validators[index]
         if (validator === undefined) continue
-        // The names are compared again because older links may be forged (E9), with names that the real registry lacks.
+        // `rotationsOf` has matched the names already, but perhaps in a set from an older link, which former validators can
+        // forge (protocol E9). So a successor counts only if the newest registry also gives both entries the same name.
         const inherited = validators[successor]?.name === validator.name ? operators[successor] : undefined
         operators[index] ??= { validator, state: 'left', leftIn: number, ...inherited, retiredIn: number }
       }

@@ -44,7 +44,7 @@ function unquote(part: string): string {
   return part.startsWith("'") ? content : content.replace(/\\(?:\n|(["\\`$]))/g, '$1')
 }
 
-/** Of a line that is no assignment. Undefined for a comment or an empty line. */
+/** Explains why systemd would misread a line that is not an assignment. Undefined for a harmless comment or an empty line. */
 function faultOfLine(line: string): string | undefined {
   if (line.includes('\0')) return 'systemd reads only UTF-8 text without control characters'
   if (line.startsWith('\ufeff'))

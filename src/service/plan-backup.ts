@@ -13,7 +13,7 @@ import { directivesOf, unitPath, unitWord } from './unit-syntax.ts'
 export interface BackupOptions {
   /** By default, the one that is set up. */
   readonly repository?: string | undefined
-  /** Of an existing repository. */
+  /** The password of an existing repository. */
   readonly password?: Password | undefined
 }
 
@@ -81,7 +81,8 @@ function adoptForgetting(builder: PlanBuilder, variables: string): string {
   return withVariable(variables, 'BACKUP_FORGET', 'off')
 }
 
-/** The repository is tried before a working one is replaced. @returns whether the password changes. */
+/** Plans the restic repository and its password. The repository is tested before an existing password is replaced, so that
+ *  a mistake cannot break a working backup. @returns whether the password changes. */
 function planRepository(
   builder: PlanBuilder,
   variables: Record<string, string>,

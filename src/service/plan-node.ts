@@ -132,7 +132,9 @@ export function planSettings(builder: PlanBuilder, { hasNode }: { readonly hasNo
       builder.run('chown', `root:${gid ?? user.name}`, path)
       builder.run('chmod', '640', path)
     } else if (dirname(path) === layout.settings && (mode & 0o077) !== 0) {
-      // The mode of the directory was all that protected these. A symlink may lead to another program's file.
+      // Once the node's group can enter the settings directory, only a file's own mode protects it, so make the file
+      // private. Skip symlinks, because chmod would change the target, which may be another program's file. The backup's
+      // password and variables are secrets, so they are always made private.
       if (
         (isOpening && !linkedSettings.includes(path)) ||
         [layout.password, layout.backupVariables].includes(path)

@@ -15,8 +15,9 @@ const settingsIndexName = 'settings.json'
 /** Each backup reads one part of the repository's data, so this many backups read all of it. */
 export const checkedParts = 30
 
-interface OtherFile {
-  /** Without symlinks. */
+/** A file that a snapshot holds in addition to the backup's directory: a setting, or a file under a further path. */
+interface ExtraFile {
+  /** The real path, because restic would store a symlink instead of its target. */
   readonly path: string
   readonly sizeBytes: number
   readonly version: string
@@ -24,21 +25,22 @@ interface OtherFile {
 }
 
 interface SnapshotFiles {
-  /** The backup's directory, without symlinks. */
+  /** The real path of the backup's directory. */
   readonly directory: string
   readonly contents: Contents
-  /** What restic is given. */
+  /** The paths that restic is told to back up. */
   readonly paths: readonly string[]
-  readonly others: readonly OtherFile[]
+  readonly others: readonly ExtraFile[]
   /** Paths and symlinks that lead to nothing, as when a disk is not mounted. */
   readonly missing: readonly string[]
 }
 
 /** Also writes the index of the settings. @param roots the settings directory, and then any further paths. */
 export function prepareFiles(directory: string, contents: Contents, roots: readonly string[]): SnapshotFiles {
-  const [paths, others, missing] = [[directory], [] as OtherFile[], [] as string[]]
+  const [paths, others, missing] = [[directory], [] as ExtraFile[], [] as string[]]
   const settings: Record<string, string> = {}
-  /** @param name in the settings directory. @param parents end a cycle of symlinks. */
+  /** @param name the path relative to the settings directory, or undefined for a file that is not a setting.
+   *  @param parents the directories being visited, which are skipped so that a cycle of symlinks ends. */
   const visit = (given: string, name: string | undefined, parents: readonly string[]) => {
     const path = ifThere(() => realpathSync(given))
     const stats = path === undefined ? undefined : statsOf(path)

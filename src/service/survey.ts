@@ -38,7 +38,7 @@ export interface Installed {
   readonly files: ReadonlyMap<string, string>
   /** The paths of the node's environment files, whose texts are in `files`. */
   readonly environmentFiles: readonly string[]
-  /** Of the node's unit with its drop-ins, and of its environment files. */
+  /** The environment variables that the node's unit, its drop-ins and its environment files set. */
   readonly variables: Readonly<Record<string, string>>
   readonly userName: string | undefined
 }
@@ -60,7 +60,7 @@ export interface Server extends Installed {
   readonly restic: string | undefined
   readonly hasPrometheus: boolean
   readonly prometheusPackage: {
-    /** Of prometheus.yml as the distribution ships it. Undefined if Prometheus is not from its package. */
+    /** The MD5 hash of prometheus.yml as the distribution ships it. Undefined if Prometheus is not from its package. */
     readonly configMd5: string | undefined
     /** The text of its unit and drop-ins. */
     readonly unit: string
@@ -78,7 +78,8 @@ export interface Server extends Installed {
   readonly accountsFile: string
   /** The symlinks in the settings directory. */
   readonly linkedSettings: readonly string[]
-  /** Of the settings directory, the files in it, and the other files that the node reads and cannot replace. */
+  /** The owners and modes of the settings directory, its files, and the node's accounts and passphrase files. The last two
+   *  are left out if the node's user can redirect their paths, or it could make the installer grant it access to any file. */
   readonly access: readonly Access[]
   /** `outdated`: it has run since before its program or its units changed. `elsewhere`: systemd does not run it. */
   readonly node: 'stopped' | 'running' | 'outdated' | 'elsewhere'

@@ -27,13 +27,15 @@ export class Attempts {
 
   /** Records a failure that no attempt has thrown. */
   add(error: ClientError): ClientError {
-    // Neither the end of a call nor a request for another node says anything about this one.
+    // Two errors are not the node's fault: a cancelled call, and a 412, which means that the request named another node.
     const isOfNode = !(error instanceof Cancelled) && error.status !== 412
     if (isOfNode) this.#unreported.push(...failuresOf(error))
     return error
   }
 
-  /** Reports the failures so far. Call it before a pause. @param thrown the error that the caller gets instead. */
+  /** Passes the recorded failures to `FailureReports`. Call it before pausing for a retry, or the application would not
+   *  learn of an outage until the operation ends.
+   *  @param thrown the error that the operation throws. That failure is not reported, because the caller sees it anyway. */
   report(thrown?: unknown): void {
     const isThrown = ({ node, code }: ClientError) =>
       thrown instanceof ClientError && thrown.node === node && thrown.code === code

@@ -9,7 +9,8 @@ import { sleep, unlessAborted } from './signals.ts'
 
 /** If a node has not answered a read within this time, the next node is asked too. */
 export const hedgeMs = 1_000
-/** How long a failure, a suspicion or a preference counts. */
+/** How long a node stays last in the read order after `failed`, first after `prefer`, and suspect after `stalled`. These
+ *  marks expire so that a node that has recovered gets its configured position back. */
 const memoryMs = 30_000
 
 /** The health of one address. Times are those of `performance.now`. */
@@ -28,9 +29,9 @@ export class Endpoint {
   isConnected = false
   /** The latest block that a response has named. It is not verified. */
   finalHeight: number | undefined
-  /** The block that its last 404 named as final, or 0 if that named none. It is not verified. */
+  /** The block that the node's last 404 named as final, or 0 if it named none. The height is not verified. */
   awaitedHeight: number | undefined
-  /** Whether its last 404 had the header `diseq-not-ready`. */
+  /** Whether the node's last 404 had the header `diseq-not-ready`. */
   wasNotReady?: boolean
   /** The time until which a busy node has asked to be left alone, on the client's own clock, and its error. */
   pause: { readonly untilMs: number; readonly error: Busy } | undefined
@@ -40,7 +41,7 @@ export class Endpoint {
     this.origin = new URL(node).origin
   }
 
-  /** Whether it has not responded since it last kept the client waiting. */
+  /** Whether the node has recently kept the client waiting, and has not responded since. */
   get isSuspect(): boolean {
     return isRecent(this.#suspectedAtMs)
   }
@@ -69,7 +70,7 @@ export class Endpoints {
   #firstRequest: Promise<boolean> | undefined
   #endTurn: (() => void) | undefined
   readonly #endpoints = new Map<string, Endpoint>()
-  /** The earliest failure first. */
+  /** When each node last failed, earliest first. `readOrder` asks the failed nodes in this order. */
   readonly #failedAtMs = new Map<string, number>()
   #preferred = { node: '', atMs: -Infinity }
   #writeOrder: readonly string[]

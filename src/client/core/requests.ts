@@ -163,7 +163,8 @@ export function fromAnyNode<R extends Pick<Reply, 'status' | 'nodeId'>>(
     for (let repeats = 0; ; repeats++) {
       const reply = await attempts.run(send)
       if (reply instanceof ClientError) {
-        // An older node ignores the chain that a request names, and may have stored its messages.
+        // A 202 from another chain is not repeated. Nodes of release 0.4.0 ignore the chain that a request names (protocol
+        // CL1), so that node has stored the messages, and a repeat could put them on two chains.
         const isForeign = reply.code === 'other-chain' && reply.status !== 202
         if (isForeign && balancers.isWorthRepeating(node, 'foreign', repeats)) continue
         throw reply

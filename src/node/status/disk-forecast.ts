@@ -21,6 +21,7 @@ const samplesMax = 24 * 60
 const windowMinMs = 10 * 60_000
 const dayMs = 86_400_000
 
+/** Samples one disk's free space every minute, and forecasts when the disk will be full. */
 export class Disk {
   readonly #freeBytes: () => Promise<number>
   readonly #now: () => number

@@ -139,7 +139,8 @@ export class Presence {
   /** Call with the voters of each new block, unless it predates this process or came from block sync. */
   noteVoters(voters: Iterable<ValidatorIndex>): void {
     for (const validator of voters) {
-      // A validator that votes is not behind. Its reported height may just be old, because a standby sends no heartbeats.
+      // A vote proves that the validator is not behind, whatever height it last reported. After a failover that height is
+      // stale, because the validator's standby node votes but sends no heartbeats.
       this.#behind.delete(validator)
       this.#lagging.delete(validator)
       if (this.#connected.has(validator) || this.#freshBeatOf(validator) !== undefined) continue
