@@ -91,13 +91,13 @@ export class RequestBoard {
   readonly #genesis: Pick<Genesis, 'hash' | 'faultModel'>
   readonly #open = new Map<Hash, OpenEntry>()
   readonly #signers = new Map<ValidatorIndex, SignerRecord>()
-  /** Up to two hashes for each short id. It outlasts evictions and changes of the set, because a proposer can cause the
-   *  first, and wait for the second, between an operator's review and signature. */
+  /** Up to two hashes for each short id, to detect a collision. It outlasts evictions and changes of the set, because a
+   *  proposer can cause an eviction, or wait for a change, between an operator's review and signature. */
   readonly #hashesByShortId = new BoundedMap<string, readonly Hash[]>(rememberedIdsMax)
   #closed: PublishedRequest[] = []
   #set: ValidatorSet
 
-  /** @param seenHashes those of an earlier run. */
+  /** @param seenHashes the `seenHashes` that an earlier run of the node has saved. */
   constructor(
     genesis: Pick<Genesis, 'hash' | 'faultModel'>,
     set: ValidatorSet,

@@ -85,7 +85,8 @@ export function isInReachOf({ ids }: Account, path: string): boolean {
   )
 }
 
-/** @throws ServiceError if the user has chosen one that is not its own. */
+/** Returns the stores that are outside the home.
+ *  @throws ServiceError if the user owns the symlink to a store, but not its target. */
 export function storesOf(home: string, user: Account): Store[] {
   const { database, signingRecord } = homePaths(home)
   requireOwnTarget(join(home, 'database'), database, user)
@@ -97,8 +98,10 @@ export function pathsOfStores(stores: readonly Store[]): string[] {
   return stores.flatMap(({ path, own, isAlone }) => (isAlone ? [dirname(path)] : own))
 }
 
-/** Changes only what differs, because a change of a file's attributes starts a backup. The backup's copy stays root's.
- *  Below the given paths, it follows no symlink. @param only further tests of `find`. */
+/** Returns the command that gives these paths to the user. It skips files that the user owns already, because a change
+ *  of a file's attributes starts a backup. The backup's copy stays root's. Below the given paths, it follows no
+ *  symlink.
+ *  @param only further tests of `find`. */
 export function chownCommand(
   paths: readonly string[],
   database: string,
@@ -113,7 +116,7 @@ export function chownCommand(
 /** The installation gives a symlink's target to the node's user, so that user must not choose it. @throws ServiceError */
 function requireOwnTarget(link: string, target: string, { name, ids }: Account): void {
   if (ids === undefined || link === target || ifThere(() => lstatSync(link))?.uid !== ids.uid) return
-  // A missing database gets advice of its own.
+  // A missing database is not refused here, because `planOwners` reports it with the advice to mount its disk.
   const stats = statsOf(target) ?? (basename(link) === 'database' ? undefined : statsOf(dirname(target)))
   if (stats === undefined || stats.uid === ids.uid) return
   throw new ServiceError(

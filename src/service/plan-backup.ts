@@ -11,7 +11,7 @@ import { ServiceError, systemdPath } from './system.ts'
 import { directivesOf, unitPath, unitWord } from './unit-syntax.ts'
 
 export interface BackupOptions {
-  /** By default, the one that is set up. */
+  /** The restic repository. Defaults to the one in the backup's environment file. */
   readonly repository?: string | undefined
   /** The password of an existing repository. */
   readonly password?: Password | undefined
@@ -113,7 +113,8 @@ function planRepository(
   return true
 }
 
-/** On the database's disk, the copy consists of hard links. */
+/** Returns the directory for the backup's local copy. It is on the database's disk, so that the copy can consist of
+ *  hard links. */
 function copyDirectoryOf({ layout, database, isCopyBesideDatabase }: Server): string {
   return isCopyBesideDatabase ? layout.backupCopy : `${database}.backup`
 }
@@ -124,7 +125,7 @@ function dropInOf(server: Server, repository: string): string {
   const assignments = [
     `DISEQ_HOME=${home}`,
     `BACKUP_DIR=${copyDirectoryOf(server)}`,
-    // The node's unit may set it, whose variables this one does not share.
+    // The backup's unit does not inherit the variables of the node's unit, so the accounts file is passed on here.
     ...(variables.DISEQ_ACCOUNTS_FILE ? [`DISEQ_ACCOUNTS_FILE=${variables.DISEQ_ACCOUNTS_FILE}`] : []),
   ]
   const lines = [

@@ -68,7 +68,7 @@ function planScraping(builder: PlanBuilder, token: string): void {
       )
     builder.write(prometheus.config, shipped['prometheus/local.yml'] ?? '', { isKept: true })
   }
-  // This copy is in the backups.
+  // The token is also written to the settings directory, because backups include that directory, and not Prometheus's.
   builder.write(layout.monitorToken, `${token}\n`, { isSecret: true })
   builder.write(prometheus.token, `${token}\n`, { isSecret: true })
   builder.run('chown', 'prometheus', prometheus.token)

@@ -32,7 +32,7 @@ export function userSteps({ name, ids, hasGroup }: Account, home: string): Step[
   return [{ kind: 'run', command }]
 }
 
-/** The unit's sandbox replaces these directories. */
+/** Whether the unit's sandbox (`ProtectHome=` and `PrivateTmp=`) hides this path from the service. */
 export function isHidden(path: string): boolean {
   return /^\/(home|root|run\/user|tmp|var\/tmp)(\/|$)/.test(path)
 }
@@ -59,7 +59,8 @@ export function planNode(builder: PlanBuilder): boolean {
   return isChanged.includes(true)
 }
 
-/** The node's user gets the home's directory with everything in it. @throws ServiceError */
+/** Refuses a home that holds unrelated files, or is another user's home directory, because the node's user will own
+ *  everything in it. @throws ServiceError */
 function requireOwnDirectory({ server, notes }: PlanBuilder): void {
   const { home, user, otherUse } = server
   const remedy = `move the node's files to a directory of their own, such as ${server.layout.home}, and name that with --home`
@@ -95,7 +96,8 @@ function planOwners(builder: PlanBuilder): void {
   const tooOpen = ['-perm', '/077', '-execdir']
   const chmod = ['chmod', 'go=', '{}', '+']
   builder.run('find', '-H', home, '-maxdepth', '0', ...tooOpen, ...chmod)
-  // As the user, who can replace a key by a symlink to another user's file at any moment.
+  // `chmod` runs as the node's user and not as root, because that user can replace a key by a symlink to another
+  // user's file at any moment.
   const ownKeys = [join(home, 'keys'), '-user', user.name, '!', '-type', 'l']
   builder.run('find', '-H', ...ownKeys, ...tooOpen, 'runuser', '-u', user.name, '--', ...chmod)
   if (isDatabaseMountPoint)
@@ -164,7 +166,7 @@ function dropInOf(server: Server): string {
       'ReadWritePaths',
       written.filter((path) => !isHidden(path)),
     ),
-    // Unlike `yes`, this allows exceptions.
+    // Unlike the shipped `ProtectHome=yes`, `tmpfs` lets the bind mounts below expose single directories.
     ...(read.length > 0 || written.some(isHidden) ? ['ProtectHome=tmpfs'] : []),
     ...list('BindPaths', written.filter(isHidden)),
     ...list('BindReadOnlyPaths', read),

@@ -62,7 +62,7 @@ export function planInstall(server: Server, options: InstallOptions): Plan {
     builder.run('systemctl', 'restart', units.timer, units.changes)
   }
   if (backups === 'untested') builder.steps.push({ kind: 'back-up' })
-  // Last, so that a difference leaves no part of the installation undone.
+  // The settings are compared last, because a difference can fail the command, which would skip any later step.
   if (hasNode) builder.steps.push({ kind: 'compare-settings', home, isJustStarted: isStarting })
   return { steps: builder.steps, notes: builder.notes }
 }

@@ -14,7 +14,7 @@ import {
 
 /** The content of a password file. restic also reads UTF-16, and accepts any bytes. */
 export interface Password {
-  /** Only for messages: a pipe cannot be read a second time. */
+  /** The file's path, for error messages only. The file may be a pipe, which cannot be read a second time. */
   readonly path: string
   readonly bytes: Uint8Array
 }
@@ -84,7 +84,8 @@ export class Repository {
     return this.write(args)
   }
 
-  /** `restic init` never overwrites a repository, and reports why one cannot be reached. @throws ServiceError */
+  /** Opens the repository, and runs `restic init` after any failure but a wrong password. That is safe, because `init`
+   *  never overwrites a repository, and it reports why one cannot be reached. @throws ServiceError */
   async openOrCreate(): Promise<void> {
     try {
       await this.read(['cat', 'config'])

@@ -18,13 +18,13 @@ import { ServiceError, type System, type Variables } from './system.ts'
 
 interface Options {
   readonly system: System
-  /** The shell's, which may hold the repository's credentials. */
+  /** The shell's environment variables, which may hold the repository's credentials. */
   readonly env: Variables
   readonly home: string
   readonly repository: string
   readonly password: Password
   readonly snapshot?: string | undefined
-  /** Gets the database, which the home then links to. */
+  /** The directory to restore the database into. The home gets a symlink to the database. */
   readonly databaseDir?: string | undefined
   readonly note: (text: string) => void
   readonly onProgress: (progress: CopyProgress) => void
@@ -50,7 +50,8 @@ export async function restoreServer(options: Options): Promise<Restored> {
   mkdirSync(download, { mode: 0o700 })
   try {
     note(`Downloading snapshot ${describeSnapshot(snapshot)}.`)
-    // A lost server may have left an exclusive lock, and nothing may delay its restore.
+    // The download takes no lock, because the lost server may have left an exclusive one, which would delay the
+    // restore.
     await repository.read(['restore', snapshot.id, '--target', download])
     const folders = [...foldersIn(download)]
     const directory = folders.find(isBackup)
@@ -58,11 +59,12 @@ export async function restoreServer(options: Options): Promise<Restored> {
       throw new ServiceError(
         `snapshot ${describeSnapshot(snapshot)} holds no complete backup; choose another with --snapshot`,
       )
-    // Otherwise the keys would go to whoever has the user's former number on this machine.
+    // Create the service's user before the restore, or the keys would go to whoever has that user's former uid on this
+    // machine.
     if (contentsIn(directory)?.source?.owner.name === serviceUser)
       for (const step of userSteps(await accountOf(system, serviceUser), home))
         await takeStep(step, system, note)
-    // These first, because a restore cannot be repeated once the home has its database.
+    // The settings are restored first, because a failed restore cannot be repeated once the home has its database.
     restoreSettings(settingsIn(download, directory) ?? unindexedSettings(folders, note), options)
     return await restore({ directory, home, onProgress })
   } finally {
@@ -108,7 +110,8 @@ function unindexedSettings(folders: readonly string[], note: Options['note']): M
   return settings
 }
 
-/** The server's own files stay. Only root may read the others, until `diseq service install` shares the node's. */
+/** Restores the settings files that this server lacks, and keeps those that it has. Only root may read the restored
+ *  ones, until `diseq service install` lets the node read its own. */
 function restoreSettings(
   sources: ReadonlyMap<string, string>,
   { system, home, repository, password, note }: Options,
@@ -130,7 +133,8 @@ function restoreSettings(
   // A file may have been deleted while the snapshot was taken.
   for (const [name, source] of sources) if (exists(source)) add(join(settings, name), readFileSync(source))
   if (variablesIn(files.get(backupVariables)).RESTIC_REPOSITORY) return
-  // The server's own file may hold only the repository's credentials.
+  // The server's own backup.env may hold only the repository's credentials, so add the address and the snapshot's
+  // BACKUP_ID.
   const textOf = (path = '') => (exists(path) ? readFileSync(path, 'utf8') : '')
   const { BACKUP_ID } = variablesIn(textOf(sources.get(`/${basename(backupVariables)}`)))
   const text = withVariable(textOf(backupVariables), 'RESTIC_REPOSITORY', repository)

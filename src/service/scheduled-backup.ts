@@ -57,7 +57,7 @@ async function backUpOnce(job: Job): Promise<undefined> {
   const earlier = await readLastBackup(home)
   const { time = running.since, hasSucceeded = false, checkedPart = 0 } = earlier ?? {}
   let stored: LastBackup = { time, hasSucceeded, checkedPart }
-  // The backup matters most when the home's disk is failing.
+  // A failure to write the record must not stop the backup, which matters most when the home's disk is failing.
   const tryToRecord = (record: LastBackup) => {
     try {
       writeLastBackup(home, record)
@@ -152,16 +152,18 @@ function isRemovalWanted(job: Job): boolean {
   return !isOff
 }
 
-/** Beside the database, the node's user can put a directory in the copy's place, whose symlinks would choose what root
- *  deletes. @throws ServiceError */
+/** Refuses a copy directory that belongs to the owner of its parent, unless that is root or this process's user. Beside
+ *  the database, the node's user can put its own directory in the copy's place, and symlinks in it would decide what
+ *  root deletes. @throws ServiceError */
 function requireOwnCopy(directory: string): void {
   const uid = lstatSync(directory, { throwIfNoEntry: false })?.uid ?? 0
   if (uid !== 0 && uid !== process.geteuid?.() && uid === statSync(dirname(directory)).uid)
     throw new ServiceError(`${directory}: the backup's copy must belong to root; move it away`)
 }
 
-/** restic checks for no space, and a local repository may be on a disk of the node. The estimate is the size of the
- *  files that are newer than the repository's last snapshot. @throws StorageError */
+/** Refuses a snapshot that would fill one of the node's disks. A local repository may be on such a disk, and restic
+ *  does not check the free space. The snapshot's size is estimated from the database files that are newer than the
+ *  repository's last snapshot. @throws StorageError */
 function requireRoom(repository: string, home: string, directory: string): void {
   const path = repository.replace(/^local:/, '')
   const snapshots = join(path, 'snapshots')

@@ -35,7 +35,8 @@ interface SnapshotFiles {
   readonly missing: readonly string[]
 }
 
-/** Also writes the index of the settings. @param roots the settings directory, and then any further paths. */
+/** Lists the files that a snapshot must hold, and writes the index of the settings into the backup's directory.
+ *  @param roots the settings directory, and then any further paths. */
 export function prepareFiles(directory: string, contents: Contents, roots: readonly string[]): SnapshotFiles {
   const [paths, others, missing] = [[directory], [] as ExtraFile[], [] as string[]]
   const settings: Record<string, string> = {}

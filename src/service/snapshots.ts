@@ -23,7 +23,8 @@ interface BackupSource {
 }
 
 const tag = 'diseq'
-/** Names a node for life. Its peer id changes with its keys, and host names change or repeat. */
+/** The tag for BACKUP_ID, which names a node for life. A peer id changes with the node's keys, and host names change or
+ *  repeat. */
 const nodeTag = 'node='
 const peerTag = 'peer='
 /** Counts a node's snapshots. Their dates give no order, because a clock may have been wrong. */
@@ -53,7 +54,9 @@ export async function storeSnapshot(
   return { snapshot, all, summary }
 }
 
-/** A copied backup.env gives two nodes one id, and each would then delete the other's snapshots. @throws ServiceError */
+/** Returns the number for this node's next snapshot.
+ *  @throws ServiceError if the last one has this node's id but other keys. A copied backup.env gives two nodes one id,
+ *  and each would then delete the other's snapshots. */
 function nextNumber(snapshots: readonly Snapshot[], source: BackupSource): number {
   const last = latestOf(snapshots.filter((snapshot) => nodeOf(snapshot) === ownTagOf(source)))
   if (last === undefined) return 1
@@ -89,7 +92,8 @@ export async function removeOldSnapshots(
   }
 }
 
-/** A snapshot of 0.7.0 names no node. A node that has got a new BACKUP_ID still has its keys. */
+/** Whether a snapshot's tags show that another node made it. A snapshot of 0.7.0 names no node, so it does not count.
+ *  Nor does one with another BACKUP_ID but this node's peer id, because a node may get a new BACKUP_ID. */
 function isOfAnotherNode(snapshot: Snapshot, source: BackupSource): boolean {
   const [id, peerId] = [tagValue(snapshot, nodeTag), tagValue(snapshot, peerTag)]
   if (id !== undefined) return id !== source.id && peerId !== source.peerId

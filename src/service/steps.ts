@@ -21,7 +21,7 @@ export type Step =
   /** Keeps a copy of a file that a later step replaces. */
   | { readonly kind: 'keep'; readonly path: string }
   | { readonly kind: 'remove'; readonly path: string }
-  /** Without `bytes`, it generates one. */
+  /** Writes the repository's password file. Without `bytes`, it generates a random password. */
   | { readonly kind: 'password'; readonly path: string; readonly bytes?: Uint8Array }
   /** Creates the restic repository that these variables name, or checks that its password is right. */
   | { readonly kind: 'repository'; readonly variables: Variables; readonly password: Password | undefined }
@@ -45,7 +45,8 @@ export interface Plan {
 
 type Note = (text: string) => void
 
-/** A migration of the database can take longer, which is no failure. */
+/** How long to wait for the node to start. The step succeeds after this time too, because a migration of the database
+ *  can take longer. */
 const startTimeoutMs = 60_000
 const pollMs = 200
 
@@ -109,7 +110,8 @@ export async function takeStep(step: Step, system: System, note: Note): Promise<
     case 'expect-backups':
       return writeLastBackup(step.home, { time: Date.now(), hasSucceeded: false })
     case 'back-up': {
-      // The earlier steps may have set off a job, which has the variables and the password of that moment.
+      // `restart`, not `start`: the earlier steps may have triggered a backup that is still running with outdated
+      // variables or an outdated password.
       const job = system.run(['systemctl', 'restart', units.backup])
       if ((await reportingWait(job, () => `the backup (${logOf(units.backup)})`, note)).code !== 0)
         throw await failureOf(units.backup, 'the backup failed', system)
@@ -143,7 +145,8 @@ async function giveStores(home: string, userName: string, system: System, note: 
   await run(command, system, note)
 }
 
-/** systemd reports success as soon as the program has been executed. */
+/** Waits until the node has written its process id file. `systemctl restart` is no evidence, because it reports success
+ *  as soon as the program has been executed. */
 async function awaitNode(home: string, system: System): Promise<void> {
   const { processId } = homePaths(home)
   for (
@@ -157,7 +160,8 @@ async function awaitNode(home: string, system: System): Promise<void> {
   }
 }
 
-/** Catches every way in which systemd may read a unit differently from this program. @throws ServiceError */
+/** Compares the running node's settings with those that its files give, to detect a unit that systemd reads differently
+ *  from this program. @throws ServiceError */
 async function compareSettings(
   { home, isJustStarted }: Extract<Step, { kind: 'compare-settings' }>,
   system: System,

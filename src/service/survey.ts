@@ -44,7 +44,7 @@ export interface Installed {
 }
 
 export interface Server extends Installed {
-  /** For a server that has no BACKUP_ID yet. */
+  /** A random BACKUP_ID, which is used if the server has none yet. */
   readonly newId: string
   /** The package's files, by their paths below `config/`. */
   readonly shipped: Readonly<Record<string, string>>
@@ -145,7 +145,8 @@ export async function survey(system: System, home: string, userName: string): Pr
   const inputs = [accountsFile, variables.DISEQ_PASSPHRASE_FILE ?? ''].filter(
     (path) => !isInReachOf(user, path),
   )
-  // The node's user can name any file in config.yaml, and the installation would let it read that one.
+  // Parse the accounts file, to fail if it is some other file. The node's user can name any file in config.yaml, and
+  // the installation would let it read that one.
   if (ifThere(() => readFileSync(accountsFile)) !== undefined)
     readAccountsFile(readTextFile(accountsFile), accountsFile)
   return {
@@ -206,7 +207,8 @@ async function nodeState(system: System, home: string, files: readonly string[])
     return files.some((path) => (statsOf(path)?.ctimeMs ?? 0) > (startedMs ?? Infinity))
       ? 'outdated'
       : 'running'
-  // The process id of a node in a container means nothing here, and a killed node leaves its file.
+  // A node outside systemd is detected by its lock on the database. The process id file is no evidence: the id of a
+  // node in a container means nothing here, and a killed node leaves the file behind.
   const lock = statsOf(join(database, 'LOCK'))
   const locks = ifThere(() => readFileSync('/proc/locks', 'utf8')) ?? ''
   return startedMs !== undefined && lock !== undefined && locks.includes(`:${lock.ino} `)

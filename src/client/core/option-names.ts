@@ -12,7 +12,8 @@ export function warnOfUnknown(caller: string, options: object, known: object): v
       warnOnce(`${caller} has no option ${JSON.stringify(name)}, and ignores it`)
 }
 
-/** The known options, for a caller that passes on some of its own. */
+/** Returns the options whose names are in `known`. A function that passes its options on uses this to drop its own,
+ *  which the receiver would warn of as unknown. */
 export function only<T extends object, K extends string>(
   options: T,
   known: Readonly<Record<K, true>>,

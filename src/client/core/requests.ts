@@ -140,7 +140,8 @@ function noteBusy(
 ): Busy {
   const { code } = problemOf(reply.body)
   if (code !== undefined) endpoints.noteNode()
-  // After these two, the node would refuse any other request of this client too.
+  // `rate-limited` and `not-ready` are not about this request's content: the node would refuse any other request of
+  // this client too.
   const isThrottled = code !== 'rate-limited' && code !== 'not-ready'
   const asked = { askedMs: retryAfterMs(reply.retryAfter), isThrottled, isOfProxy: code === undefined }
   const isSpent = isThrottled && reply.status === 429 && asked.askedMs > busyTimeoutMs

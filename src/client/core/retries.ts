@@ -42,7 +42,8 @@ export async function within<T>(
   { signal, timeoutMs = Infinity, isWait }: Limits,
   run: (context: CallContext) => Promise<T>,
 ): Promise<T> {
-  // A controller for each of many small calls would be most of their cost.
+  // Skip the AbortController if there is no timeout and at most one signal, because it would be most of a small call's
+  // cost.
   if (timeoutMs === Infinity && (signal === undefined || context.signal === undefined))
     return run(withSignal(context, { signal }))
   const call = childOf(context.signal, signal)
@@ -156,7 +157,8 @@ export function retryDuringRestart<T>(context: CallContext, attempt: () => Promi
   })
 }
 
-/** A node that has just started reaches no validator at first (503), and a proxy reports it as gone (502, 504). */
+/** Whether the error means that a node is down or restarting. A node that has just started reaches no validator at
+ *  first (503), and a proxy reports a stopped node with 502 or 504. */
 export function isDown(error: unknown): boolean {
   if (!(error instanceof ClientError)) return false
   if (error instanceof Frozen) return true

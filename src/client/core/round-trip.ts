@@ -132,7 +132,7 @@ export class RoundTrip {
     }
   }
 
-  /** Also records the failure. */
+  /** Converts the cause of a failed request to a ClientError, and records the failure in the endpoint. */
   #errorOf(cause: unknown): ClientError {
     const { node, signal } = this.#context
     if (cause instanceof ClientError && cause !== signal?.reason) return cause
@@ -151,7 +151,9 @@ export class RoundTrip {
     return this.#before.isConnected ? new DeadConnection(error.code, error.message, error) : error
   }
 
-  /** A program whose calls all end before a timeout must get past a dead connection or a frozen node too. */
+  /** Handles a request that was cancelled while its node was silent: retires the connections, and marks the node as
+   *  stalled after `suspicionMs`. Otherwise a program whose calls all end before a timeout would never get past a dead
+   *  connection or a frozen node. */
   #noteAbandoned(): void {
     const { heardAtMs, askedAtMs = Infinity } = this.#endpoint
     if (this.#isHeld || heardAtMs !== this.#before.heardAtMs) return

@@ -10,7 +10,7 @@ export function parseTokenFile(text: string): Decoded<ReadonlyMap<string, string
   for (const [at, line] of text.split(/\r\n?|\n/).entries()) {
     const words = line
       .replace(/(^|\s)#.*/, '')
-      // The line of an env file.
+      // Also accept the line of an environment file, `DISEQ_TOKEN=…`.
       .replace(/(^|\s)(?:export\s+)?DISEQ_TOKEN=/, '$1')
       .match(/\S+/g)
       ?.map(plainValue)

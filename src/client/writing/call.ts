@@ -65,7 +65,8 @@ export class Call {
   /** The result of `encode`, or else the caller's own data with its checksum. Undefined once the call has failed. */
   #content: string | { readonly messages: readonly OutgoingMessage[]; readonly checksum: number } | undefined
 
-  /** @param room bytes that the call may copy. Beyond that it refers to the caller's data until it is sent.
+  /** @param room the free bytes in the client's buffer. If there are any, the call copies all its messages. Otherwise
+   *  it refers to the caller's data until it is sent.
    *  @throws TypeError, RangeError if a message cannot be encoded. */
   constructor(
     messages: readonly OutgoingMessage[],
@@ -123,7 +124,8 @@ export class Call {
 
   /** The error to throw to the caller. */
   explain(error: unknown): unknown {
-    // A node counts from the start of its request, which may be shared with other calls, or be a resend of earlier ones.
+    // The error's own `index` is not used, because a node counts from the start of its request, which may be shared
+    // with other calls, or be a resend of earlier ones.
     const index = this.#refusal?.sentence === Object(error).message ? this.#refusal?.index : undefined
     return withOutcome(error, { mayBecomeFinal: this.copies.mayExist, index })
   }

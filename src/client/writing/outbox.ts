@@ -106,7 +106,8 @@ export class Outbox {
       ids: first.answer.ids,
       namespaces: first.calls.flatMap((call) => call.namespaces),
       holders: all.map(({ reply: { node, nodeId } }) => ({ node, nodeId })),
-      // Any resend counts as old, so that a node which cannot check its age must show that it has every block.
+      // With `-Infinity`, every resend of this entry counts as old (`mayBePruned`). A node that cannot check the age
+      // of a resend must then show that it has every block.
       copies: new Copies().add({ ...answeredCopy(since), unansweredAtMs: -Infinity }),
       refusers: new Set(),
     })

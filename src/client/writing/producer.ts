@@ -77,7 +77,7 @@ export class Producer {
     this.#main.push(call)
     if (this.#isMainRunning) return
     this.#isMainRunning = true
-    // Calls that are made together share the first request too.
+    // Sending starts in a microtask, so that calls which are made in the same tick share the first request too.
     queueMicrotask(async () => {
       while (this.#main.length > 0) await this.#sendFromMain(this.#takeFromMain())
       this.#isMainRunning = false

@@ -148,7 +148,8 @@ export async function* sendMany(
   try {
     while (hasMore || underWay.length > 0) {
       if (hasMore && (underWay.length < underWayMax || roomBytes > 0)) reading ??= read()
-      // A call ends at the signal by itself, and says what has become of its messages. The source may not.
+      // Only the wait for the source needs `unlessAborted`, because the source may ignore the signal. A pending `send`
+      // ends at the signal by itself, and its error says what has become of its messages.
       const event = await (underWay[0] === undefined
         ? unlessAborted(reading as Promise<boolean>, options.signal, (signal) =>
             withOutcome(cancelled(node, signal), { mayBecomeFinal: false }),
@@ -171,7 +172,7 @@ export async function* sendMany(
   }
 }
 
-/** The error that has ended the iteration matters more than one of closing. */
+/** Closes the source and ignores a failure, which would hide the error that has ended the iteration. */
 async function close(iterator: Iterator<unknown> | AsyncIterator<unknown>): Promise<void> {
   try {
     await iterator.return?.()

@@ -16,7 +16,8 @@ export async function readStatus(context: OneNode, isWanted = (_: Status): boole
   const endpoint = context.endpoints.of(context.node)
   const read = async () => {
     const reply = await exchange(context, { path })
-    // A proxy has no node. A write would get the same response, but could not be proven to have stored nothing.
+    // The proxy cannot reach its node, so fail before the write. A write would get the same response, but could not be
+    // proven to have stored nothing.
     if (reply.status >= 502 && reply.status <= 504) throw failureOf(context, reply, path)
     return reply
   }

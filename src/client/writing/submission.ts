@@ -138,7 +138,7 @@ async function post(context: OneNode, submission: Submission, target: Target): P
   for (const { copies } of owners) copies.begin(copy)
   try {
     const reply = await requestOnce(context, { path, json, nodeId })
-    // A receipt names its messages under a signature.
+    // A receipt needs no such check, because it names its messages under a signature.
     if (!submission.withReceipt) requireIds(reply, ids)
     endpoints.nextHeights.note(reply.nodeId, reply.minHeight)
     stored = answeredCopy(acknowledgedHeight(context, reply))
@@ -172,7 +172,8 @@ function pathOf({ isGroup, withReceipt }: Submission, since: number | undefined)
   return `/v1/messages${query && '?'}${query}`
 }
 
-/** A cache or a proxy may repeat an earlier response, and store nothing. @throws ClientError */
+/** Checks that the response acknowledges the ids that were sent, because a cache or a proxy may repeat an earlier
+ *  response, and store nothing. @throws ClientError */
 function requireIds(reply: Reply, wanted: Content['ids']): void {
   const { ids } = bodyOf<{ readonly ids: unknown }>(reply, 'ids')
   // The test doubles that programs pass as `fetch` name no chain, and make up names that cannot pass for ids.

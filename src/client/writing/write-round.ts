@@ -78,7 +78,8 @@ export class WriteRound<T> {
     const [first, ...others] = this.#accepted
     if (first !== undefined) return [first, ...others]
     if (this.#fatal !== undefined) throw this.#fatal
-    // The call may now wait for a node that is down. Other namespaces, which the refusing node may accept, need not.
+    // The call may now wait for a node that is down. Treat it as throttled, so that it does not hold up other
+    // namespaces, which the refusing node may accept.
     if (errors.some(isRefusal) && errors.some(isDown)) this.#plan.submission.onThrottled?.()
     throw combined(mostInformative(errors), errors)
   }
@@ -104,7 +105,8 @@ export class WriteRound<T> {
         const isOfNode = error instanceof ClientError && !(error instanceof Cancelled) && !isInvalid(error)
         if (isOfNode) this.errors.push(this.#plan.attempts.add(error))
         else this.#fatal ??= error
-        // A program whose calls are all aborted early must get past a frozen or busy node too.
+        // A cancelled call also demotes a node that is suspect or busy. Otherwise a program whose calls are all
+        // aborted early would never get past that node.
         if (isOfNode || (error instanceof Cancelled && (endpoints.of(node).isSuspect || isWaitingForNode)))
           this.#destinations.demote(node, this.#running.get(node))
       } finally {

@@ -206,7 +206,8 @@ function readinessRemedyOf({ readiness, signing }: AlarmFacts): string | undefin
   return readiness.remedy ?? (lacksBlocks ? findBlocks : undefined)
 }
 
-/** A validator that waits for its peers lacks the same quorum or blocks as a node that is not ready. */
+/** Whether the reason for not signing needs no `DiseqNotSigning` alarm. If a validator waits for its peers and is not
+ *  ready either, the readiness alarm already reports the missing quorum or blocks. */
 function isReportedElsewhere({ readiness, signing }: AlarmFacts): boolean {
   return reportedElsewhere.includes(signing.code) || (signing.code === 'awaits-others' && !readiness.isReady)
 }

@@ -54,7 +54,7 @@ function problemOf({ time, failure, running }: LastBackup, nowMs: number): strin
   if (runningMs > hungMs) return `a backup began ${durationOf(runningMs)} ago, and has not finished`
   if (failure !== undefined) return `the last backup failed: ${failure}`
   if (ageMs > overdueMs) return `no backup has reached the repository for ${durationOf(ageMs)}`
-  // Otherwise one run with a wrong clock would silence the alarm until that date.
+  // A date in the future is a problem too, or one run with a wrong clock would silence the alarm until that date.
   if (ageMs < -clockSlackMs) return `the last backup is dated ${durationOf(-ageMs)} ahead of this clock`
   return undefined
 }

@@ -60,7 +60,8 @@ export class DiskStall {
     return promise.finally(() => this.#refusers.delete(resolve))
   }
 
-  /** Released clients fail over at once after this code, whereas they retry `not-ready` at the same node. */
+  /** The refusal for submissions during a stall. Its code is `no-validator`, because clients of published releases fail
+   *  over at once after that code, whereas they retry `not-ready` at the same node. */
   get #refusal(): SubmitRefusal | undefined {
     const { reason } = this
     if (reason === undefined) return undefined

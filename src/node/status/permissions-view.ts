@@ -80,7 +80,8 @@ export function closedWarnings({
   return open.length === 0 ? [] : [{ code: 'validator-without-accounts', reason }]
 }
 
-/** A denial stops a validator only at this node, and costs the network its vote, so it is never a final state. */
+/** Warns of denied validators that still have voting power, or may get it by a request. A denial stops a validator only
+ *  at this node, and costs the network its vote, so the validator must still be removed or given new keys. */
 export function denialWarnings(
   {
     network,

@@ -136,7 +136,8 @@ function finalByRecord(
   validator: ValidatorIndex,
 ): Height {
   const voted = votedHeightOf(signing)
-  // Votes since startup do not count: their block is still being written to disk.
+  // `earlier` leaves out the votes that the running consensus core has cast. Their block may still be on its way to the
+  // disk, and would be reported as missing.
   const hasChosen = signing
     .earlier(voted)
     .some(({ subject: { kind } }) => kind === 'notarize' || kind === 'finalize')
@@ -273,7 +274,8 @@ export function signingOf(validator: ValidatorIndex, sources: SigningSources): S
     return notSigning('catching-up', `it is behind, at block ${laggingAt}; see its own status`)
   const first = replica.firstHeightOf(validator)
   if (first !== undefined) return notSigning('awaits-height', `it starts signing at block ${first}`)
-  // A reply is current only while this node keeps asking for one.
+  // `recovering` comes from the validator's last reply, which is current only while this node keeps asking it
+  // (`awaited`).
   const { recovery } = replica
   if (recovery?.awaited.includes(validator) && recovery.recovering.includes(validator))
     return notSigning('awaits-others', 'it is recovering its previous signatures; see its own status')
@@ -303,7 +305,8 @@ function isLongOffline(presence: SigningSources['presence'], validator: Validato
   return (presence.offlineMs(validator) ?? 0) > longOfflineMs
 }
 
-/** The command must run on the home that holds the record: the remote signer's, if there is one. */
+/** Returns the advice to run `diseq signing resume`. The command must run on the home that holds the signing record:
+ *  the remote signer's, if there is one. */
 function remedyOf(signing: SigningSources['signing'], flags = ''): string {
   const recordHolder = signing !== undefined && 'signerState' in signing ? 'the signer' : 'this node'
   return `stop ${recordHolder}, run "diseq signing resume${flags}" on its home, and restart it`

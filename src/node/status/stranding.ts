@@ -83,7 +83,8 @@ export class Stranding {
     return { isReady: false, code: 'catching-up', reason, remedy: `${connect}, or ${skip}` }
   }
 
-  /** Released clients fail over at once after this code, whereas they retry `not-ready` at the same node. */
+  /** The refusal for submissions while the node is stranded. Its code is `no-validator`, because clients of published
+   *  releases fail over at once after that code, whereas they retry `not-ready` at the same node. */
   get refusal(): SubmitRefusal | undefined {
     const { readiness } = this
     if (readiness === undefined) return undefined

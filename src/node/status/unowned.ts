@@ -66,7 +66,8 @@ export function unownedWarnings(sources: Sources): WarningView[] {
     : [{ code: 'former-validator-allowed', reason: `${reason}; remove them, or run "diseq access confirm"` }]
 }
 
-/** A former validator may remain as a follower on purpose, so this is no alarm. */
+/** Warns of former validators that are still listed. The warning raises no alarm, because one may remain as a follower
+ *  on purpose. */
 function formerWarnings(entries: readonly UnownedView[], sets: Sources['sets']): WarningView[] {
   const former = entries
     .flatMap(({ kind, id }) => (kind === 'peer' ? (id as PeerId) : []))

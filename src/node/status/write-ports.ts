@@ -61,7 +61,8 @@ export function writePorts(
   }
 }
 
-/** Clients of every release try another node after this code, whereas they retry `not-ready` at the same one. */
+/** Returns the refusal of a node that may be behind. Its code is `no-validator`, because clients of every release try
+ *  another node after that code, whereas they retry `not-ready` at the same one. */
 function mayBeBehind(detail: string): SubmitRefusal {
   const reason = `this node may be behind the chain, so try another; ${detail}`
   return { kind: 'refused', code: 'no-validator', reasonCode: 'catching-up', reason }
