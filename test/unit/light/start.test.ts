@@ -191,7 +191,7 @@ test("a node of another chain does not stop the search for the start while the c
       assert.equal(textOf(item), 'progress 1 lag 0')
       break
     }
-    assert.deepEqual(reported.slice(0, 2), ['other-chain', 'unreachable'])
+    assert.deepEqual(reported.slice(0, 2).sort(), ['other-chain', 'unreachable'])
     await assert.rejects(consume({ ...options, nodes: ['http://foreign'] }).next(), { code: 'other-chain' })
   }
 })
