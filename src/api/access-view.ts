@@ -49,7 +49,7 @@ export interface OpenRequestView {
   readonly id: string | null
   /** The peer ids of the validators that have signed it; empty for a file, whose signers are unknown. */
   readonly signers: readonly PeerId[]
-  /** The peer ids of the validators that it removes; empty for a file. */
+  /** The peer ids of the validators that it removes; all of them for a file that was signed under release 0.8.0. */
   readonly outgoing: readonly PeerId[]
   /** Whether it is a file, or its signers and the denied validators together are a quorum. */
   readonly mayHaveQuorum: boolean

@@ -68,6 +68,13 @@ export function incomingOf(before: Registry, after: Registry): ChangedValidator[
   return changedValidators(before, after).filter(({ powerBefore }) => powerBefore === 0)
 }
 
+/** Lists the peer ids of the validators that a change removes. */
+export function outgoingPeersOf(before: Registry, after: Registry): Validator['peerId'][] {
+  return before.validators.flatMap(({ power, peerId }, index) =>
+    power > 0 && !after.validators[index]?.power ? peerId : [],
+  )
+}
+
 /** Lists the validators that a change gives voting power, or more of it. */
 export function beneficiariesOf(before: Registry, after: Registry): Validator[] {
   return after.validators.filter(({ power }, index) => power > (before.validators[index]?.power ?? 0))

@@ -5,7 +5,7 @@ import { isDeepStrictEqual } from 'node:util'
 import { decodeSetRequest, maxValidators } from '../../codec/index.ts'
 import { sha256Hex, signingInput, verifySignature } from '../../crypto/native/index.ts'
 import { whyInvalid } from '../../membership/current-set.ts'
-import { incomingOf } from '../../membership/difference.ts'
+import { incomingOf, outgoingPeersOf } from '../../membership/difference.ts'
 import type { ValidatorSets } from '../../replica/index.ts'
 import { replaceFile } from '../../storage/whole-file.ts'
 import type { Genesis, Hash, PeerId, TimeMs, ValidatorIndex } from '../../types/index.ts'
@@ -19,6 +19,8 @@ interface Incoming {
   /** The request's id, and the index of this node's validator. Release 0.8.0 recorded neither. */
   readonly id?: Hash
   readonly signer?: ValidatorIndex | undefined
+  /** The validators that any signed request with this key removes. Absent if unknown, as under release 0.8.0. */
+  readonly outgoing?: readonly PeerId[]
 }
 
 interface Sources {
@@ -64,10 +66,12 @@ export class IncomingValidators {
     if (fault !== undefined) return { refusal: `The request is not valid: ${fault}.` }
     const { number, until } = decoded.value
     const request = { number, until, id: sha256Hex(bytes), signer: own }
+    const outgoing = outgoingPeersOf(set, decoded.value)
     const added = incomingOf(set, decoded.value).map(({ validator: { peerId, name } }) => ({
       peerId,
       name,
       ...request,
+      outgoing,
     }))
     const saved = this.#saving.then(() => this.#add(added))
     this.#saving = saved.catch(() => undefined)
@@ -77,7 +81,14 @@ export class IncomingValidators {
   }
 
   async #add(added: readonly Incoming[]): Promise<boolean> {
-    const all = [...this.#openAmong([...this.#all, ...added]).values()]
+    const entries = [...this.open.values(), ...added]
+    // A key has one entry, which must not lose what its other requests remove: their signatures are still valid.
+    const all = [...this.#openAmong(entries).values()].map((entry) => {
+      const removed = entries.flatMap(({ peerId, outgoing = [] }) =>
+        peerId === entry.peerId ? outgoing : [],
+      )
+      return entry.outgoing || removed.length > 0 ? { ...entry, outgoing: [...new Set(removed)] } : entry
+    })
     if (all.length > maxValidators) return false
     if (isDeepStrictEqual(all, this.#all)) return true
     await replaceFile(this.#path, Buffer.from(`${JSON.stringify(all, null, 2)}\n`))

@@ -4,7 +4,7 @@ import { readFileSync } from 'node:fs'
 import type { OpenRequestView } from '../../api/index.ts'
 import type { PublishedRequest } from '../../membership/board.ts'
 import { signerOf } from '../../membership/collect.ts'
-import { beneficiariesOf } from '../../membership/difference.ts'
+import { beneficiariesOf, outgoingPeersOf } from '../../membership/difference.ts'
 import { type ChainContext, progressOf } from '../../membership/progress.ts'
 import type { Hash, PeerId } from '../../types/index.ts'
 import type { IncomingValidators } from './incoming-validators.ts'
@@ -44,25 +44,32 @@ export function openRequestsOf(
     return {
       id: file.hash,
       signers: change.approvals.flatMap(({ validator }) => validators[validator]?.peerId ?? []),
-      outgoing: validators.flatMap((each, index) =>
-        each.power > 0 && !file.request.validators[index]?.power ? each.peerId : [],
-      ),
+      outgoing: outgoingPeersOf(chain.set, file.request),
       mayHaveQuorum: withheld.reduce((sum, each) => sum + each.power, power) >= needed,
       beneficiaries: beneficiariesOf(chain.set, file.request).map(({ name, peerId }) => ({ name, peerId })),
     }
   })
-  // Nobody here knows who else has signed a file. Release 0.8.0 recorded neither the request's id nor its signer.
+  // Nobody here knows who else has signed a file. Release 0.8.0 recorded no id, signer or outgoing validators.
   const fromFiles = [...admitted.values()].filter(
-    ({ peerId, signer }) =>
+    ({ peerId, signer, outgoing = [] }) =>
       !open.some(
         ({ file, signatures }) =>
           file.request.validators.some((each) => each.peerId === peerId) &&
+          outgoing.every((id) => outgoingPeersOf(chain.set, file.request).includes(id)) &&
           signatures.some((each) => signer === undefined || signerOf(each) === signer),
       ),
   )
   const fileViews = [...Map.groupBy(fromFiles, ({ id }) => id ?? null)].map(([id, entries]) => {
-    const beneficiaries = entries.map(({ name, peerId }) => ({ name, peerId }))
-    return { id, signers: [], outgoing: [], mayHaveQuorum: true, beneficiaries }
+    const beneficiaries =
+      views.find((each) => each.id === id)?.beneficiaries ??
+      entries.map(({ name, peerId }) => ({ name, peerId }))
+    // A file whose outgoing validators are unknown may remove any of them.
+    const outgoing = validators
+      .filter(
+        ({ power, peerId }) => power > 0 && entries.some((each) => each.outgoing?.includes(peerId) ?? true),
+      )
+      .map(({ peerId }) => peerId)
+    return { id, signers: [], outgoing, mayHaveQuorum: true, beneficiaries }
   })
   return [...fileViews, ...views.filter(({ id }) => !fileViews.some((each) => each.id === id))]
 }

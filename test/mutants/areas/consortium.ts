@@ -102,6 +102,15 @@ export default [
     killedBy: "a denial covers the company's incoming keys",
   },
   {
+    name: 'denial-trusts-own-signature',
+    patch: {
+      file: 'cli/commands/access/incoming-keys.ts',
+      from: 'request.outgoing.some(isCompany)',
+      to: 'request.outgoing.some(isCompany) && request.signers.some(isCompany)',
+    },
+    killedBy: 'a rotation is denied although the company has evicted its approval',
+  },
+  {
     name: 'withheld-signature-ignored',
     patch: { file: 'node/accounts/open-requests.ts', from: 'sum + each.power', to: 'sum' },
     killedBy: "a request may have a quorum if only a denied validator's signature is missing",

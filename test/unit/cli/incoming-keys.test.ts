@@ -38,11 +38,12 @@ function keysFor(...requests: object[]): string[] {
   return incomingKeysOf([peerOf('dan', view)], view, 'dan9').map(({ peerId }) => peerId)
 }
 
-test("a denial covers the company's incoming keys, by their name, their owner or its own signature", () => {
+test("a denial covers the company's incoming keys, by their name, their owner or its removal", () => {
   assert.deepEqual(keysFor(aRequest('dan', 'dan2')), ['dan2'])
   assert.deepEqual(keysFor(aRequest('anna', 'dan2 dan3 dora second ben')), ['dan2', 'dan3', 'second'])
   assert.deepEqual(keysFor(aRequest('anna dan', 'daniel', { outgoing: ['dan'] })), ['daniel'])
-  assert.deepEqual(keysFor(aRequest('anna', 'dora', { outgoing: ['dan'] }), aRequest('anna dan', 'emil')), [])
+  assert.deepEqual(keysFor(aRequest('anna', 'dora', { outgoing: ['dan'] })), ['dora'])
+  assert.deepEqual(keysFor(aRequest('anna', 'dora', { outgoing: ['ben'] }), aRequest('anna dan', 'emil')), [])
 })
 
 test("a company cannot use its denial to deny others' nodes, or to fill the denylist", () => {

@@ -11,8 +11,9 @@ import { type Peer, peerOf } from './peer-names.ts'
 /** The denylist has room for 100 ids, and requests must not be able to fill it. */
 const keysMax = 16
 
-/** An incoming key is the company's if it has the name of a denied validator, belongs to a node that one owns, or replaces one
- *  in a request that it has signed itself. @param self this node's peer id, which cannot be denied. */
+/** An incoming key is the company's if it has the name of a denied validator, belongs to a node that one owns, or is in a request
+ *  that removes one. The company's own signature is no evidence, because it can withhold or evict it.
+ *  @param self this node's peer id, which cannot be denied. */
 export function incomingKeysOf(denied: readonly Peer[], view: AccessView, self: string): Peer[] {
   const companies = view.validators.filter(({ peerId }) => denied.some((peer) => peer.peerId === peerId))
   const isCompany = (id: string | null | undefined) => companies.some(({ peerId }) => peerId === id)
@@ -22,13 +23,13 @@ export function incomingKeysOf(denied: readonly Peer[], view: AccessView, self: 
   const isForeign = ({ peerId, reasons, owner }: Peer) =>
     !isCompany(owner?.peerId) && (reasons.length > 0 || vouchedFor.some((each) => each.peerId === peerId))
   const keysIn = (request: OpenRequestView): Peer[] => {
-    const replacesItself = request.outgoing.some((id) => isCompany(id) && request.signers.includes(id))
+    const removesCompany = request.outgoing.some(isCompany)
     const keys = request.beneficiaries
       .filter(({ peerId }) => peerId !== self && !view.validators.some((each) => each.peerId === peerId))
       .map(({ name, peerId }) => ({ ...peerOf(peerId, view), name }))
       .filter(
         ({ name, owner }) =>
-          replacesItself || isCompany(owner?.peerId) || companies.some((each) => each.name === name),
+          removesCompany || isCompany(owner?.peerId) || companies.some((each) => each.name === name),
       )
     if (hasOtherSigners(request)) return keys
     // Only the company has signed. It could have listed hundreds of keys, or the id of someone else's node under its name.

@@ -43,9 +43,8 @@ export function denialNotes(denied: readonly Peer[], before: AccessView, after: 
 /** Says what a denial means for the open change requests. */
 function requestNotes(denied: readonly Peer[], before: AccessView, after: AccessView): string[] {
   const validator = denied.find(({ reasons }) => reasons.includes('validator'))
-  const incoming = denied
-    .flatMap(({ peerId, reasons }) => (reasons.includes('incoming') ? peerId : []))
-    .join(' ')
+  const incoming = denied.flatMap(({ peerId, reasons }) => (reasons.includes('incoming') ? peerId : []))
+  const undo = incoming.map((id) => `"diseq access allow ${id}"`).join(' or ')
   const irrevocable = irrevocableRequestsText(after.requests, (id) =>
     denied.some(({ peerId }) => peerId === id),
   )
@@ -57,9 +56,9 @@ function requestNotes(denied: readonly Peer[], before: AccessView, after: Access
   if (irrevocable !== undefined)
     notes.push(`Warning: ${irrevocable}. ${supersede}. If it takes effect first, its keys stay denied.`)
   if (validator === undefined) return notes
-  if (incoming !== '')
+  if (incoming.length > 0)
     notes.push(
-      `A node that does not know the request needs "diseq access deny ${incoming}". If these keys are honest, as when they replace stolen ones, run "diseq access allow" with their id.`,
+      `A node that does not know the request needs "diseq access deny ${incoming.join(' ')}". If a key belongs to another company, or replaces a stolen one, run ${undo} on every node that has denied it.`,
     )
   if (!before.hasAllRequests && !after.hasAllRequests)
     notes.push(
