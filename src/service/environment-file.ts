@@ -84,6 +84,19 @@ export function withVariable(file: string, name: string, value: string): string 
   if (/['\r\n]/.test(value))
     throw new ServiceError(`${name}: a value cannot contain an apostrophe or a line break`)
   const others = [...entriesOf(file)].filter(({ variable }) => variable?.[0] !== name)
-  const kept = others.map(({ text }) => (/[\r\n]$/.test(text) ? text : `${text}\n`))
-  return `${kept.join('')}${name}=${/^[\w@%+=:,./-]*$/.test(value) ? value : `'${value}'`}\n`
+  return `${textOf(others)}${name}=${/^[\w@%+=:,./-]*$/.test(value) ? value : `'${value}'`}\n`
+}
+
+/** An environment file with those variables of another that it lacks. The other's faulty lines are added too, because
+ *  one may be meant to keep every snapshot. */
+export function withMissingVariables(file: string, other: string, except: readonly string[]): string {
+  const skipped = [...Object.keys(variablesIn(file)), ...except]
+  const added = [...entriesOf(other)].filter(({ text, variable, fault }) =>
+    variable ? !skipped.includes(variable[0]) : fault !== undefined && !file.includes(text),
+  )
+  return added.length === 0 ? file : textOf([...entriesOf(file), ...added])
+}
+
+function textOf(entries: readonly Entry[]): string {
+  return entries.map(({ text }) => (/[\r\n]$/.test(text) ? text : `${text}\n`)).join('')
 }

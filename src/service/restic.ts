@@ -33,12 +33,17 @@ interface Options {
 const staleLockMs = 30 * 60_000
 const lockPollMs = 10_000
 const lockPollsMax = staleLockMs / lockPollMs + 1
+const warningsMax = 10
 
 export class RepositoryLocked extends ServiceError {}
 class WrongPassword extends ServiceError {}
 
-export function withoutPassword(repository: string): string {
-  return repository.replace(/(\/\/[^/:@]*):[^/]*@/g, '$1:***@')
+/** Masks up to a line's last `@`, because a password may contain any character. restic's reason for rejecting a URL is
+ *  replaced, because it quotes parts of the password. */
+export function withoutPassword(text: string): string {
+  return text
+    .replace(/parse \\?"\w+:\/\/.*/g, 'invalid URL; percent-encode any special characters in its password')
+    .replace(/(\/\/[^/:\n]*):.*@/g, '$1:***@')
 }
 
 export class Repository {
@@ -52,6 +57,11 @@ export class Repository {
    *  @param onLine gets the output, which is then not returned. @throws ServiceError */
   read([command = '', ...args]: readonly string[], onLine?: (line: string) => void): Promise<string> {
     return this.#run([command, '--no-lock', ...args], onLine)
+  }
+
+  /** Lists the files without reading them, so it includes damaged ones. @throws ServiceError */
+  async idsOf(kind: 'locks' | 'snapshots'): Promise<string[]> {
+    return ((await this.read(['list', kind])).match(/^[0-9a-f]{64}$/gm) ?? []).sort()
   }
 
   /** Runs a command that takes a lock, unless a running restic holds a conflicting one.
@@ -75,11 +85,11 @@ export class Repository {
         if (!(error instanceof RepositoryLocked)) throw error
         if (polls % 6 === 0) this.#options.note(`Waiting for up to half an hour, because ${error.message}`)
       }
-      firstIds ??= (await this.#lockIds()).join()
+      firstIds ??= (await this.idsOf('locks')).join()
       await pause(this.#options.lockPollMs ?? lockPollMs)
     }
     // A wrong clock may have dated the locks in the future. If none was replaced in all this time, they are stale.
-    if (firstIds !== '' && firstIds === (await this.#lockIds()).join())
+    if (firstIds !== '' && firstIds === (await this.idsOf('locks')).join())
       await this.#run(['unlock', '--remove-all'])
     return this.write(args)
   }
@@ -100,20 +110,16 @@ export class Repository {
   /** `restic unlock` also removes a fresh lock that has this host's name and no process here, although a server of the
    *  same name may hold it. So it runs only if every lock is old. @returns whether it ran. */
   async #removeStaleLocks(): Promise<boolean> {
-    const ids = await this.#lockIds()
+    const ids = await this.idsOf('locks')
     for (const id of ids) {
       // A lock that cannot be read has probably just been replaced.
       const text = await this.read(['cat', 'lock', id]).catch(() => '')
       const ageMs = isJson(text) ? Date.now() - Date.parse(JSON.parse(text).time) : 0
       if (!(ageMs > staleLockMs)) return false
     }
-    if (ids.length === 0 || ids.join() !== (await this.#lockIds()).join()) return false
+    if (ids.length === 0 || ids.join() !== (await this.idsOf('locks')).join()) return false
     await this.#run(['unlock'])
     return true
-  }
-
-  async #lockIds(): Promise<string[]> {
-    return ((await this.read(['list', 'locks'])).match(/^[0-9a-f]{64}$/gm) ?? []).sort()
   }
 
   async #run(args: readonly string[], onLine?: (line: string) => void): Promise<string> {
@@ -125,20 +131,27 @@ export class Repository {
     }
     const run = (more: Variables) =>
       system.run(['restic', ...args], { ...variables, ...more }, { onLine, onErrorLine })
+    // The unit always names a password file, and restic refuses a file together with a command.
     const running =
       password === undefined
-        ? run({})
+        ? run(variables.RESTIC_PASSWORD_COMMAND ? { RESTIC_PASSWORD_FILE: undefined } : {})
         : inPrivateDirectory((directory) => {
             const file = join(directory, 'password')
             writeFileSync(file, password.bytes)
             return run({ RESTIC_PASSWORD_FILE: file, RESTIC_PASSWORD_COMMAND: undefined })
           })
     const outcome = await reportingWait(running, () => `restic ${args[0]} on ${address}${lastMessage}`, note)
-    if (outcome.code === 0) return outcome.out
-    const cause = causeIn(withoutPassword(outcome.err))
+    const lines = linesOf(outcome.err)
+    if (outcome.code === 0) {
+      // restic skips some damage with only a warning. The lines of its subprocess are ssh's login banner.
+      for (const line of lines.filter((each) => !each.startsWith('subprocess ')).slice(0, warningsMax))
+        note(`restic ${args[0]}: ${line}`)
+      return outcome.out
+    }
+    const cause = causeIn(lines)
     if (/wrong password/.test(cause))
       throw new WrongPassword(
-        `${address}: the repository has another password than ${password?.path ?? variables.RESTIC_PASSWORD_FILE}; name its file with --restic-password-file`,
+        `${address}: the repository has another password than ${password?.path ?? (variables.RESTIC_PASSWORD_COMMAND ? 'RESTIC_PASSWORD_COMMAND prints' : variables.RESTIC_PASSWORD_FILE)}; name its file with --restic-password-file`,
       )
     const [lock] = /repository is already locked.*/.exec(outcome.err) ?? []
     if (lock !== undefined) throw new RepositoryLocked(`the ${lock}`)
@@ -146,15 +159,19 @@ export class Repository {
   }
 }
 
-/** restic's fatal error, and the line before it, which may be ssh's reason. Earlier lines may be a login banner. */
-function causeIn(errorOutput: string): string {
-  const lines = errorOutput
+/** The lines of restic's error output, without passwords. Since version 0.18, --json applies to errors too. */
+function linesOf(errorOutput: string): string[] {
+  return errorOutput
     .split('\n')
-    // Since version 0.18, --json applies to errors too.
     .flatMap((line) =>
-      line.startsWith('{') && isJson(line) ? String(JSON.parse(line).message).split('\n') : line,
+      line.startsWith('{') && isJson(line) ? String(JSON.parse(line).message ?? line).split('\n') : line,
     )
     .filter((line) => line.trim() !== '')
+    .map(withoutPassword)
+}
+
+/** restic's fatal error, and the line before it, which may be ssh's reason. Earlier lines may be a login banner. */
+function causeIn(lines: readonly string[]): string {
   const fatal = lines.findIndex((line) => line.startsWith('Fatal: '))
   return (fatal < 0 ? lines : lines.slice(Math.max(0, fatal - 1), fatal + 1)).join('\n')
 }

@@ -1,17 +1,17 @@
 // Restores a home and the server's settings from a snapshot in a restic repository. It starts nothing.
 import { lstatSync, mkdirSync, readdirSync, readFileSync, symlinkSync } from 'node:fs'
-import { basename, dirname, join, relative, resolve } from 'node:path'
+import { dirname, join, relative, resolve } from 'node:path'
 import { contentsIn, isBackup } from '../home/backup/contents.ts'
 import { type Restored, requireVacant, restore } from '../home/backup/restore.ts'
 import { homePaths } from '../home/home-paths.ts'
 import { type CopyProgress, removeTree } from '../storage/index.ts'
 import { exists, makeFolderSync, replaceFileSync } from '../storage/whole-file.ts'
-import { variablesIn, withVariable } from './environment-file.ts'
+import { variablesIn, withMissingVariables, withVariable } from './environment-file.ts'
 import { accountOf } from './owners.ts'
 import { serviceUser, userSteps } from './plan-node.ts'
 import { type Password, Repository } from './restic.ts'
-import { settingsIn } from './snapshot-files.ts'
-import { chooseSnapshot, describeSnapshot, listSnapshots, withPeerTags } from './snapshots.ts'
+import { hasSettingsIndex, isInside, settingsIn } from './snapshot-files.ts'
+import { describeSnapshot, isRootOf, type Snapshot, snapshotToRestore } from './snapshots.ts'
 import { takeStep } from './steps.ts'
 import { surveyInstalled } from './survey.ts'
 import { ServiceError, type System, type Variables } from './system.ts'
@@ -36,9 +36,7 @@ export async function restoreServer(options: Options): Promise<Restored> {
   const variables = { ...env, RESTIC_REPOSITORY: options.repository, RESTIC_REPOSITORY_FILE: undefined }
   const repository = new Repository({ system, variables, password, note })
   requireVacant(home, { hasDatabase: true })
-  const listed = await listSnapshots(repository)
-  const candidates = options.snapshot === undefined ? await withPeerTags(repository, listed) : listed
-  const snapshot = chooseSnapshot(candidates, options.snapshot)
+  const snapshot = await snapshotToRestore(repository, options.snapshot)
   makeFolderSync(dirname(home))
   makeFolderSync(home, 0o700)
   if (databaseDir !== undefined) linkDatabase(home, databaseDir)
@@ -53,23 +51,40 @@ export async function restoreServer(options: Options): Promise<Restored> {
     // The download takes no lock, because the lost server may have left an exclusive one, which would delay the
     // restore.
     await repository.read(['restore', snapshot.id, '--target', download])
-    const folders = [...foldersIn(download)]
-    const directory = folders.find(isBackup)
-    if (directory === undefined)
-      throw new ServiceError(
-        `snapshot ${describeSnapshot(snapshot)} holds no complete backup; choose another with --snapshot`,
-      )
+    const roots = [...foldersIn(download)].filter((path) =>
+      isRootOf(snapshot, join('/', relative(download, path))),
+    )
+    const directory = backupAmong(roots, snapshot, download)
     // Create the service's user before the restore, or the keys would go to whoever has that user's former uid on this
     // machine.
     if (contentsIn(directory)?.source?.owner.name === serviceUser)
       for (const step of userSteps(await accountOf(system, serviceUser), home))
         await takeStep(step, system, note)
     // The settings are restored first, because a failed restore cannot be repeated once the home has its database.
-    restoreSettings(settingsIn(download, directory) ?? unindexedSettings(folders, note), options)
+    const settings = settingsIn(download, directory) ?? unindexedSettings(roots, note)
+    restoreSettings(settings, options)
+    const used = [directory, ...settings.values()]
+    for (const path of snapshot.paths ?? [])
+      if (exists(join(download, path)) && !used.some((each) => isInside(each, join(download, path))))
+        note(`Nothing is restored from the snapshot's ${path}. If you need it, use "restic restore".`)
     return await restore({ directory, home, onProgress })
   } finally {
     removeTree(download)
   }
+}
+
+/** The job's own backup. The settings and any further paths may hold other backups. @throws ServiceError */
+function backupAmong(roots: readonly string[], snapshot: Snapshot, download: string): string {
+  const backups = roots.filter(isBackup)
+  const found = backups.some(hasSettingsIndex) ? backups.filter(hasSettingsIndex) : backups
+  const [only, other] = found
+  if (only !== undefined && other === undefined) return only
+  const names = found.map((path) => join('/', relative(download, path))).join(' and ')
+  throw new ServiceError(
+    only === undefined
+      ? `snapshot ${describeSnapshot(snapshot)} holds no complete backup; choose another with --snapshot`
+      : `snapshot ${describeSnapshot(snapshot)} holds several backups, ${names}; download it with "restic restore", and name one to "diseq restore"`,
+  )
 }
 
 function linkDatabase(home: string, directory: string): void {
@@ -92,8 +107,9 @@ function* foldersIn(directory: string): Generator<string, void> {
 }
 
 /** The settings in a snapshot of 0.8.0 or earlier, as the path of each by its name. */
-function unindexedSettings(folders: readonly string[], note: Options['note']): Map<string, string> {
-  const from = folders.find((path) => basename(path) === 'diseq' && basename(dirname(path)) === 'etc')
+function unindexedSettings(roots: readonly string[], note: Options['note']): Map<string, string> {
+  // A longer path with this ending is a further path, such as a copy of another server's settings.
+  const [from] = roots.filter((path) => path.endsWith('/etc/diseq')).sort((a, b) => a.length - b.length)
   const settings = new Map<string, string>()
   if (from === undefined)
     note('Warning: the snapshot lacks /etc/diseq. Recreate any settings that were there.')
@@ -110,12 +126,10 @@ function unindexedSettings(folders: readonly string[], note: Options['note']): M
   return settings
 }
 
-/** Restores the settings files that this server lacks, and keeps those that it has. Only root may read the restored
+/** Restores the settings files that this server lacks, and names those that it keeps. Only root may read the restored
  *  ones, until `diseq service install` lets the node read its own. */
-function restoreSettings(
-  sources: ReadonlyMap<string, string>,
-  { system, home, repository, password, note }: Options,
-): void {
+function restoreSettings(sources: ReadonlyMap<string, string>, options: Options): void {
+  const { system, home, repository, password, note } = options
   const { layout, variables, files } = surveyInstalled(system)
   const { settings, backupVariables } = layout
   const served = variables.DISEQ_HOME
@@ -123,22 +137,52 @@ function restoreSettings(
     note(`${settings} stays as it is, because this server's service runs ${served}.`)
     return
   }
-  const add = (path: string, content: Uint8Array) => {
+  const add = (path: string, content: Uint8Array, origin: string) => {
     makeFolderSync(dirname(path), 0o700)
     if (!exists(path)) replaceFileSync(path, content, { mode: 0o600 })
+    else if (!readFileSync(path).equals(content))
+      note(`Warning: this server's ${path} stays, and differs from ${origin}. Check it before the start.`)
   }
   makeFolderSync(dirname(settings))
   // The password and the address may have changed since the snapshot, and the given ones have just worked.
-  add(layout.password, password.bytes)
-  // A file may have been deleted while the snapshot was taken.
-  for (const [name, source] of sources) if (exists(source)) add(join(settings, name), readFileSync(source))
-  if (variablesIn(files.get(backupVariables)).RESTIC_REPOSITORY) return
-  // The server's own backup.env may hold only the repository's credentials, so add the address and the snapshot's
-  // BACKUP_ID.
-  const textOf = (path = '') => (exists(path) ? readFileSync(path, 'utf8') : '')
-  const { BACKUP_ID } = variablesIn(textOf(sources.get(`/${basename(backupVariables)}`)))
-  const text = withVariable(textOf(backupVariables), 'RESTIC_REPOSITORY', repository)
-  replaceFileSync(backupVariables, BACKUP_ID ? withVariable(text, 'BACKUP_ID', BACKUP_ID) : text, {
-    mode: 0o600,
-  })
+  add(layout.password, password.bytes, password.path)
+  let saved = ''
+  for (const [name, source] of sources) {
+    const path = join(settings, name)
+    // A file may have been deleted while the snapshot was taken.
+    if (!exists(source)) note(`Warning: the snapshot lacks ${path}. Recreate it if the node needs it.`)
+    else if (path === backupVariables) saved = readFileSync(source, 'utf8')
+    else if (path !== layout.password) add(path, readFileSync(source), "the snapshot's")
+  }
+  const own = files.get(backupVariables)
+  const text = mergeBackupVariables(own, saved, repository)
+  if (text !== own) replaceFileSync(backupVariables, text, { mode: 0o600 })
+  if (own !== undefined) reportMerge(backupVariables, { own, saved, text }, options)
+}
+
+/** The server's own backup.env may hold only the repository's credentials. Without the snapshot's other variables, such
+ *  as BACKUP_FORGET, the next job could remove snapshots that were to be kept. */
+function mergeBackupVariables(own: string | undefined, saved: string, repository: string): string {
+  const access = ['REPOSITORY', 'REPOSITORY_FILE', 'PASSWORD', 'PASSWORD_FILE', 'PASSWORD_COMMAND']
+  const except = access.map((name) => `RESTIC_${name}`)
+  const text = own === undefined ? saved : withMissingVariables(own, saved, except)
+  const { RESTIC_REPOSITORY, RESTIC_REPOSITORY_FILE } = variablesIn(own)
+  if (RESTIC_REPOSITORY || RESTIC_REPOSITORY_FILE) return text
+  // restic refuses an address together with a file that holds one.
+  const cleared = variablesIn(text).RESTIC_REPOSITORY_FILE
+    ? withVariable(text, 'RESTIC_REPOSITORY_FILE', '')
+    : text
+  return withVariable(cleared, 'RESTIC_REPOSITORY', repository)
+}
+
+/** Names the variables without their values, which may be secret. */
+function reportMerge(path: string, texts: Record<'own' | 'saved' | 'text', string>, { note }: Options): void {
+  const [own, saved, merged] = [variablesIn(texts.own), variablesIn(texts.saved), variablesIn(texts.text)]
+  const added = Object.keys(merged).filter((name) => !(name in own))
+  const differing = Object.keys(saved).filter((name) => saved[name] !== merged[name])
+  if (added.length > 0) note(`Added ${added.join(', ')} to ${path}.`)
+  if (differing.length > 0)
+    note(
+      `Warning: ${path} differs from the snapshot's in ${differing.join(', ')}. Check it before the start.`,
+    )
 }

@@ -62,6 +62,11 @@ export function prepareFiles(directory: string, contents: Contents, roots: reado
   return { directory, contents, paths, others, missing }
 }
 
+/** Whether the job has made this backup. Those of 0.8.0 or earlier have no index of the settings. */
+export function hasSettingsIndex(backup: string): boolean {
+  return statsOf(join(backup, settingsIndexName)) !== undefined
+}
+
 /** The settings in a downloaded snapshot, as the path of each by its name. Undefined for a snapshot of 0.8.0 or earlier. */
 export function settingsIn(download: string, backup: string): Map<string, string> | undefined {
   const text = ifThere(() => readFileSync(join(backup, settingsIndexName), 'utf8'))
@@ -129,6 +134,6 @@ function versionOf(path: string): string {
   return [stats?.ino, stats?.size, stats?.ctimeMs].join()
 }
 
-function isInside(path: string, directory: string): boolean {
+export function isInside(path: string, directory: string): boolean {
   return `${path}/`.startsWith(`${directory}/`)
 }

@@ -6,11 +6,13 @@ import { peerIdOfHome } from '../home/keys.ts'
 import { type Repository, RepositoryLocked } from './restic.ts'
 import { inPrivateDirectory, ServiceError } from './system.ts'
 
-interface Snapshot {
+export interface Snapshot {
   readonly id: string
   readonly time: string
   readonly hostname: string
   readonly tags: readonly string[]
+  /** The paths that restic was told to back up. */
+  readonly paths?: readonly string[]
 }
 
 /** The node whose job is running. */
@@ -31,9 +33,33 @@ const peerTag = 'peer='
 const numberTag = 'number='
 const retention = ['--keep-last', '3', '--keep-daily', '7', '--keep-weekly', '4']
 
-/** @throws ServiceError */
-export async function listSnapshots(repository: Repository): Promise<Snapshot[]> {
+/** Omits unreadable snapshots. The job's `restic check` fails on those before anything is removed. */
+async function listSnapshots(repository: Repository): Promise<Snapshot[]> {
   return JSON.parse((await repository.read(['snapshots', '--json', '--tag', tag])) || 'null') ?? []
+}
+
+/** The snapshot that a restore takes. `restic snapshots` skips an unreadable one and succeeds, so the latest of the rest
+ *  may be outdated or another node's. @param wanted the start of an id. @throws ServiceError */
+export async function snapshotToRestore(repository: Repository, wanted?: string): Promise<Snapshot> {
+  const ids = await repository.idsOf('snapshots')
+  const all: Snapshot[] = JSON.parse((await repository.read(['snapshots', '--json'])) || 'null') ?? []
+  // restic omits `tags` if there are none.
+  const listed = all.filter(({ tags = [] }) => tags.includes(tag))
+  const candidates = wanted === undefined ? await withPeerTags(repository, listed) : listed
+  const unreadable = ids.find(
+    (id) => id.startsWith(wanted?.toLowerCase() ?? '') && !all.some((each) => each.id === id),
+  )
+  if (unreadable === undefined) return chooseSnapshot(candidates, wanted)
+  const others = latestOfEachNode(candidates).map(describeSnapshot).join(', or ')
+  throw new ServiceError(
+    `snapshot ${unreadable.slice(0, 8)} cannot be read, and may be this node's latest; ${others ? `repair the repository, or choose another with --snapshot: ${others}` : 'the repository holds no other backup'}`,
+  )
+}
+
+/** Whether restic was told to back up this path of a snapshot, and did not merely find it inside another. restic lists
+ *  a relative path as an absolute one, but stores it as given. */
+export function isRootOf({ paths = [] }: Snapshot, path: string): boolean {
+  return paths.some((each) => each.endsWith(path))
 }
 
 /** @returns the new snapshot as the repository lists it, and restic's summary. @throws ServiceError */
@@ -106,10 +132,7 @@ function hasKeysOf({ peerId, formerPeerIds }: BackupSource, snapshot: Snapshot):
 
 /** Adds the peer tag to the snapshots of 0.7.0, which have none, by reading the node key in each. Their host name does not
  *  identify a node. A snapshot whose key cannot be read stays as it is. */
-export async function withPeerTags(
-  repository: Repository,
-  snapshots: readonly Snapshot[],
-): Promise<Snapshot[]> {
+async function withPeerTags(repository: Repository, snapshots: readonly Snapshot[]): Promise<Snapshot[]> {
   const tagged: Snapshot[] = []
   for (const snapshot of snapshots) {
     const isKnown = [nodeTag, peerTag].some((prefix) => tagValue(snapshot, prefix) !== undefined)
@@ -119,12 +142,14 @@ export async function withPeerTags(
   return tagged
 }
 
-async function peerIdIn(repository: Repository, { id }: Snapshot): Promise<string> {
-  let path = ''
-  await repository.read(['ls', id], (line) => {
-    if (line.endsWith('/keys/node.seed')) path ||= line
+async function peerIdIn(repository: Repository, snapshot: Snapshot): Promise<string | undefined> {
+  const paths: string[] = []
+  await repository.read(['ls', snapshot.id], (line) => {
+    if (line.endsWith('/keys/node.seed') && isRootOf(snapshot, dirname(dirname(line)))) paths.push(line)
   })
-  const seed = await repository.read(['dump', id, path])
+  const [path, other] = paths
+  if (path === undefined || other !== undefined) return undefined
+  const seed = await repository.read(['dump', snapshot.id, path])
   return inPrivateDirectory(async (home) => {
     const { nodeSeed } = homePaths(home)
     mkdirSync(dirname(nodeSeed))

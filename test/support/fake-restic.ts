@@ -44,7 +44,8 @@ export class FakeRestic {
     const argumentOf = (flag: string) => args[args.indexOf(flag) + 1] ?? ''
     const files = [...(this.snapshots.find(({ id }) => args.includes(id))?.files ?? [])]
     if (subcommand === 'snapshots') return [JSON.stringify(this.snapshots)]
-    if (subcommand === 'list') return this.locks.map(({ id }) => id)
+    if (subcommand === 'list')
+      return (args.includes('locks') ? this.locks : this.snapshots).map(({ id }) => id)
     if (subcommand === 'cat')
       return this.locks.flatMap(({ id, time }) =>
         args.includes(id) ? JSON.stringify({ time: new Date(time) }) : [],

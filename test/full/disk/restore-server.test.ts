@@ -1,0 +1,144 @@
+// What `diseq service restore` chooses, keeps and reports, with the real restic.
+import assert from 'node:assert/strict'
+import { spawnSync } from 'node:child_process'
+import { cpSync, existsSync, mkdirSync, readFileSync, realpathSync, rmSync, writeFileSync } from 'node:fs'
+import { dirname, join } from 'node:path'
+import { type TestContext, test } from 'node:test'
+import { gunzipSync } from 'node:zlib'
+import { homePaths } from '../../../src/home/home-paths.ts'
+import { variablesIn } from '../../../src/service/environment-file.ts'
+import { layoutOf, restoreServer, systemOf } from '../../../src/service/index.ts'
+import { Repository } from '../../../src/service/restic.ts'
+import { checkRepository } from '../../../src/service/snapshot-files.ts'
+import { succeeds } from '../../support/backups.ts'
+import { unpackFiles } from '../../support/packed-files.ts'
+import { tempDir } from '../../support/scope.ts'
+
+const packed = readFileSync(new URL('../../data/restic-repository-of-0.8.0.json.gz', import.meta.url))
+const { files, password } = JSON.parse(gunzipSync(packed).toString())
+const [older, latest] = ['38737b71', '93406b70']
+const skip = spawnSync('restic', ['version']).status === 0 ? false : 'the program restic is missing'
+
+function write(path: string, text: string): void {
+  mkdirSync(dirname(path), { recursive: true })
+  writeFileSync(path, text)
+}
+
+function aRepository(t: TestContext) {
+  const [address, notes] = [unpackFiles(t, files), [] as string[]]
+  const note = (text: string) => void notes.push(text)
+  const given = { path: 'password', bytes: Buffer.from(password) }
+  const env = { RESTIC_CACHE_DIR: tempDir(t) }
+  const variables = { ...env, RESTIC_REPOSITORY: address }
+  const restic = new Repository({ system: systemOf(process.env), variables, password: given, note })
+  /** Restores onto a new server that has these files in /etc/diseq. */
+  const restore = async (settings: Record<string, string> = {}, snapshot?: string) => {
+    const root = realpathSync(tempDir(t))
+    const layout = layoutOf(root)
+    for (const [name, text] of Object.entries(settings)) write(join(layout.settings, name), text)
+    const server = {
+      system: systemOf(process.env, root),
+      env,
+      home: layout.home,
+      note,
+      onProgress: () => undefined,
+    }
+    await restoreServer({ ...server, repository: address, password: given, snapshot })
+    return layout
+  }
+  return { address, variables, notes, restic, restore }
+}
+
+test("a restore takes the job's backup and every setting, and names what it leaves out", {
+  skip,
+}, async (t) => {
+  const { address, notes, restic, restore } = aRepository(t)
+  const { home, settings, backupVariables, backupCopy } = await restore()
+  const further = join(dirname(home), 'another')
+  await succeeds('backup', backupCopy, '--database', '--home', home)
+  await succeeds('backup', further, '--home', home)
+  cpSync(further, join(settings, 'before-upgrade'), { recursive: true })
+  write(
+    backupVariables,
+    'RESTIC_REPOSITORY_FILE=/lost\nBACKUP_FORGET=off\nKEY=old\nNAME="it\'s"\nexport A=1\n',
+  )
+  const index = ['backup.env', 'diseq.env', 'deleted'].map((name) => [name, join(settings, name)])
+  write(join(backupCopy, 'settings.json'), JSON.stringify(Object.fromEntries(index)))
+  const store = (number: number, ...paths: string[]) =>
+    restic.write(['backup', '--tag', `diseq,node=0123456789abcdef,number=${number}`, ...paths])
+  await store(2, backupCopy, settings, further)
+
+  notes.length = 0
+  const merged = await restore({ 'backup.env': 'KEY=new', 'diseq.env': '' })
+  assert(existsSync(join(homePaths(merged.home).database, 'CURRENT')))
+  assert.equal(
+    readFileSync(merged.backupVariables, 'utf8'),
+    `KEY=new\nBACKUP_FORGET=off\nNAME="it's"\nexport A=1\nRESTIC_REPOSITORY=${address}\n`,
+  )
+  for (const expected of [
+    /Added BACKUP_FORGET, NAME, RESTIC_REPOSITORY to/,
+    /backup.env differs from the snapshot's in RESTIC_REPOSITORY_FILE, KEY\./,
+    /diseq.env stays, and differs from the snapshot's/,
+    /the snapshot lacks \S+deleted/,
+    /Nothing is restored from the snapshot's \S+another/,
+  ])
+    assert.match(notes.join('\n'), expected)
+  const variablesAfter = async (own?: Record<string, string>) =>
+    variablesIn(readFileSync((await restore(own)).backupVariables, 'utf8'))
+  const moved = await variablesAfter({ 'backup.env': 'RESTIC_REPOSITORY=/new\n' })
+  assert.deepEqual(moved, { RESTIC_REPOSITORY: '/new', BACKUP_FORGET: 'off', KEY: 'old', NAME: "it's" })
+  const fresh = await variablesAfter()
+  assert.deepEqual(fresh, { ...moved, RESTIC_REPOSITORY: address, RESTIC_REPOSITORY_FILE: '' })
+
+  write(join(further, 'settings.json'), '{}')
+  await store(3, backupCopy, further)
+  await assert.rejects(restore(), /holds several backups/)
+  await store(4, settings)
+  await assert.rejects(restore(), /holds no complete backup/)
+})
+
+test('an unreadable snapshot is reported, and only --snapshot takes another', { skip }, async (t) => {
+  const { address, notes, restic, restore } = aRepository(t)
+  const path = join(address, Object.keys(files).find((name) => name.includes(latest)) ?? assert.fail())
+  const damaged = readFileSync(path).reverse()
+  rmSync(path)
+  writeFileSync(path, damaged)
+  const refusal = new RegExp(`snapshot ${latest} cannot be read.* --snapshot: ${older} `)
+  await assert.rejects(restore(), refusal)
+  await assert.rejects(restore({}, latest), refusal)
+  notes.length = 0
+  assert(existsSync(homePaths((await restore({}, older)).home).genesis))
+  assert.match(notes.join('\n'), new RegExp(`^restic snapshots: .*${latest}`, 'm'))
+  // This check stops the job before it removes snapshots.
+  await assert.rejects(checkRepository(restic, 1), /restic check failed/)
+})
+
+test("a password command takes precedence over the unit's password file", { skip }, async (t) => {
+  const file = join(tempDir(t), 'password')
+  write(file, password)
+  const own = { RESTIC_PASSWORD_FILE: `${file}.absent`, RESTIC_PASSWORD_COMMAND: `cat ${file}` }
+  const variables = { ...aRepository(t).variables, ...own }
+  const restic = new Repository({ system: systemOf(process.env), variables, note: () => undefined })
+  assert.equal((await restic.idsOf('snapshots')).length, 2)
+})
+
+test('no part of the password in an invalid address is reported', { skip }, async () => {
+  // restic rejects each address before it connects.
+  for (const login of [
+    'a:HUSH/HUSH',
+    'a:HUSH#HUSH',
+    'a:HUSH?HUSH',
+    'a:HUSH HUSH',
+    'a:%HUSH',
+    'a@b:HUSH/HUSH',
+  ]) {
+    const variables = { RESTIC_REPOSITORY: `rest:http://${login}@127.0.0.1:1/diseq`, RESTIC_PASSWORD: 'x' }
+    const restic = new Repository({ system: systemOf(process.env), variables, note: () => undefined })
+    for (const call of [() => restic.read(['snapshots', '--json']), () => restic.openOrCreate()])
+      await assert.rejects(call(), ({ message }: Error) => {
+        assert.doesNotMatch(message, /HU/)
+        assert.match(message, /percent-encode/)
+        return true
+      })
+  }
+})
