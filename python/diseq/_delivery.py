@@ -158,6 +158,7 @@ def _delivery_of(message: _Signed, position: Position | None, latest: int, is_pr
     if position.height < first_valid_block(expires_at):
         raise ValueError(
             f'message {message.id} is final in block {position.height}, but readers ignore its signature, because its '
-            f'expires_at was {SIGNED_LIFE_BLOCKS} or more blocks ahead'
+            f'expires_at was {SIGNED_LIFE_BLOCKS} or more blocks ahead; sign its content again, and have readers skip '
+            'repeats'
         )
     return Delivery('final', message.id, position.height, position.index)

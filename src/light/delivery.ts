@@ -97,7 +97,7 @@ export async function checkDeliveries(
     const { height, index } = position
     if (height >= firstValidBlock(expiresAt)) return { state: 'final', id, height, index }
     throw new RangeError(
-      `message ${id} is final in block ${height}, but readers ignore its signature, because its expiresAt was ${signedLifeBlocks} or more blocks ahead`,
+      `message ${id} is final in block ${height}, but readers ignore its signature, because its expiresAt was ${signedLifeBlocks} or more blocks ahead; sign its content again, and have readers skip repeats`,
     )
   })
 }

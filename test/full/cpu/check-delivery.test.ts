@@ -141,7 +141,10 @@ for (const [name, check] of Object.entries(clients)) {
     ])
       await assert.rejects(check(['good'], [first, message]), /it is not signed, has changed since, or/)
     await assert.rejects(check(['good'], { ...first, namespace: undefined }), /only in a namespace/)
-    await assert.rejects(check(['good'], tooEarly), /final in block 5, but readers ignore its signature/)
+    await assert.rejects(
+      check(['good'], tooEarly),
+      /final in block 5, but readers ignore its signature.*sign its content again/,
+    )
   })
 
   test(`${name}: a backlog with many expiries costs one search of the blocks`, options, async () => {
