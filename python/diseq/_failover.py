@@ -9,9 +9,11 @@ import math
 import sys
 import time
 from collections.abc import Awaitable, Callable, Iterator, Sequence
+from contextlib import suppress
 from dataclasses import dataclass
 from enum import IntEnum
 from typing import Any, TypeGuard, TypeVar
+from weakref import WeakMethod
 
 from ._background import log
 from ._errors import BusyError, DeniedError, Error, RefusedError, UnavailableError, VerificationError
@@ -75,6 +77,17 @@ class Failover:
         self._warned_at = -math.inf
         self._asked: dict[asyncio.Task[Any] | None, Node] = {}
         self._probes = Sharing()
+        self._status_listeners: set[WeakMethod[Callable[[int], None]]] = set()
+
+    def listen_to_statuses(self, method: Callable[[int], None]) -> None:
+        """While its object lives, calls the method with the next height of every status read, from any thread."""
+        self._status_listeners.add(WeakMethod(method, self._status_listeners.discard))
+
+    def _announce(self, status: dict[str, Any]) -> None:
+        if isinstance(final_height := status.get('finalHeight'), int) and final_height >= 0:
+            for reference in self._status_listeners.copy():
+                if listener := reference():
+                    listener(final_height + 1)
 
     def patience(self, deadline: float = math.inf, quota_timeout: float = 0) -> Patience:
         now = time.monotonic()
@@ -175,6 +188,9 @@ class Failover:
             raise error
         if response.status < 300 and not is_probe:
             self._answered.add(node.url)
+        if request.path == 'status':
+            with suppress(Error):
+                self._announce(node.body_of(request, response))
         return response
 
     async def _respond_watched(self, node: Node, request: Request) -> Response:
@@ -235,6 +251,7 @@ class Failover:
             return _Health.SILENT if error.code == 'unreachable' else if_refused
         if response.headers.get('diseq-genesis-hash') not in (None, self.genesis_hash) and self.genesis_hash:
             return _Health.SILENT
+        self._announce(status)
         return _Health.NOT_READY if status.get('isReady') is False else _Health.READY
 
     def _demote(self, node: Node) -> None:

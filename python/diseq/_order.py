@@ -13,6 +13,7 @@ from contextlib import suppress
 from dataclasses import dataclass
 from itertools import groupby
 from typing import Any, NamedTuple
+from weakref import WeakSet
 
 from ._destination import STILL_PENDING, Destination
 from ._errors import DeniedError, Error, RefusedError, UnavailableError, busy, may_be_stored
@@ -25,12 +26,12 @@ _MAX_LOG_BYTES, _BYTES_PER_RECORD = 32 * 2**20, 400
 _MAX_EVICTED_NAMESPACES, _MAX_GIVEN_UP = 10_000, 100_000
 
 
-@dataclass
+@dataclass(eq=False)
 class FirstAttempt:
     """Of a request that a node may have stored without acknowledging it."""
 
     since: int
-    """No copy of it can be in a lower block. A repeat may lower it."""
+    """No copy of it can be in a lower block. A repeat or a status may lower it."""
     at: float
     was_only_busy: bool = True
     """Then it does not age, or a long wait for room at a node of an earlier release would fail by time alone."""
@@ -53,6 +54,8 @@ class _Log:
         self.evicted: OrderedDict[str | None, str] = OrderedDict()
         """The last evicted message of each namespace. Once it is final, so are those before it."""
         self._size = 0
+        # No record's `since` is higher, so most statuses need no pass over the log.
+        self._highest_since = 0
 
     def add(self, messages: Sequence[Message], since: int, *, is_group: bool) -> None:
         group = tuple(each.id for each in messages) if is_group else None
@@ -61,6 +64,7 @@ class _Log:
                 record = self.records[message.id] = _Record(message, group, since, size_of(message) + _BYTES_PER_RECORD)
                 self._size += record.size
         self.lower_since(messages, since)
+        self._highest_since = max(self._highest_since, since)
         while self._size > _MAX_LOG_BYTES:
             message_id, oldest = self.records.popitem(last=False)
             self._size -= oldest.size
@@ -74,6 +78,11 @@ class _Log:
         for message in messages:
             if (record := self.records.get(message.id)) and record.since > height:
                 self.records[message.id] = record._replace(since=height)
+
+    def lower_all(self, height: int) -> None:
+        if height < self._highest_since:
+            self._highest_since = height
+            self.lower_since([each.message for each in self.records.values()], height)
 
     def discard(self, message_id: str) -> None:
         if record := self.records.pop(message_id, None):
@@ -92,6 +101,30 @@ class Order:
         self._refused: dict[Node, str] = {}
         # The node that has the whole log.
         self._holder: Destination | None = None
+        self._attempts: WeakSet[FirstAttempt] = WeakSet()
+        # The lowest next height of the statuses that `_apply_statuses` has not seen yet.
+        self._status_height = math.inf
+        failover.listen_to_statuses(self._note_status)
+
+    def _note_status(self, height: int) -> None:
+        """Any thread may call this, so it leaves the log alone."""
+        if height < self._status_height:
+            self._status_height = height
+
+    def _apply_statuses(self) -> None:
+        """Call before each request. A node that seems to lag may be on a chain that was rolled back, where the copies
+        of earlier requests can become final at its next height."""
+        height, self._status_height = self._status_height, math.inf
+        if height < math.inf:
+            self._log.lower_all(int(height))
+            for attempt in self._attempts:
+                attempt.since = min(attempt.since, int(height))
+
+    def first_attempt(self, at: float) -> FirstAttempt:
+        """Records that the last `post`, which started at this time, may have left a copy."""
+        attempt = FirstAttempt(self.height, at)
+        self._attempts.add(attempt)
+        return attempt
 
     async def prepare(self, node: Node) -> None:
         """Makes a node at this address the holder. One that has failed may have lost its messages."""
@@ -109,10 +142,17 @@ class Order:
 
     async def post(self, messages: Sequence[Message], earlier: Sequence[FirstAttempt], *, is_group: bool) -> set[str]:
         """Sends one request to the holder. Returns the indexes of the duplicates, as text. Raises Error."""
-        holder, since = self._holder, min((each.since for each in earlier), default=math.inf)
+        holder, since = self._holder, math.inf
         assert holder is not None, 'a node gets new messages only after the earlier ones'
         age = max((0 if each.was_only_busy else time.monotonic() - each.at for each in earlier), default=None)
-        duplicates = await holder.at_any_node(lambda: holder.post(messages, since, is_group, age))
+
+        async def post() -> set[str]:
+            nonlocal since
+            self._apply_statuses()
+            since = min((each.since for each in earlier), default=math.inf)
+            return await holder.post(messages, since, is_group, age)
+
+        duplicates = await holder.at_any_node(post)
         self._log.add(messages, int(min(since, holder.height)), is_group=is_group)
         return duplicates
 
@@ -160,9 +200,13 @@ class Order:
         due = [each for each in messages if self.may_resend(each.id)]
         if not due:
             return
-        since, is_group = min(self._log.records[each.id].since for each in due), is_group and due == messages
+        records = self._log.records
+        since, is_group = min(records[each.id].since for each in due), is_group and due == messages
 
         async def post() -> None:
+            nonlocal since
+            self._apply_statuses()
+            since = min((records[each.id].since for each in due if each.id in records), default=since)
             is_refused = False
             try:
                 await to.post(due, since, is_group, math.inf)

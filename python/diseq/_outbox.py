@@ -10,7 +10,7 @@ from ._errors import BusyError, Error, RefusedError, aborted, copy_of, may_be_st
 from ._failover import POLL_SECONDS, Failover, RoundError
 from ._messages import Message, Room, Sent, size_of
 from ._node import Node
-from ._order import FirstAttempt, Order
+from ._order import Order
 from ._submission import Stream, Submission
 from ._verifier.tasks import stop
 
@@ -205,7 +205,7 @@ class Outbox:
                 submission.posted_count = 0
                 if may_be_stored(error):
                     submission.delivered_count = max(submission.delivered_count, len(part))
-                    first = submission.first_attempt or FirstAttempt(self._order.height, started_at)
+                    first = submission.first_attempt or self._order.first_attempt(started_at)
                     first.since = min(first.since, self._order.height)
                     first.was_only_busy &= isinstance(error, BusyError)
                     submission.first_attempt = first

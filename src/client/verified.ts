@@ -308,7 +308,8 @@ export class VerifiedClient {
       (context) =>
         this.#outbox
           .send(context, submission, read)
-          .catch((error: unknown) => Promise.reject(call.explain(error))),
+          .catch((error: unknown) => Promise.reject(call.explain(error)))
+          .finally(context.endpoints.nextHeights.onStatus((height) => call.copies.noteStatus(height))),
     )
     return answer
   }

@@ -819,6 +819,29 @@ Exactly once:
       - expect: { a: { requests: [m1, m2, m3] } }
       - reports: [m2]
 
+  - title: a lower status covers an acknowledged message, although that node has taken no copy
+    client: { hasGenesis: true, nodes: [a, b], busyTimeoutMs: 0 }
+    steps:
+      - set: { a: { minHeight: 400, status: { finalHeight: 399 } } }
+      - send: m1
+      - set: { a: { fault: down }, b: { fault: { status: 503, code: no-validator }, status: { finalHeight: 2 } } }
+      - { send: m2, gives: [unavailable, busy] }
+      - finalize: a
+      - set: { b: { fault: null, instance: restarted, lacks: [m1], minSince: 100, minHeight: 500, status: { finalHeight: 499 } } }
+      - send: m3
+      - expect: { b: { requests: [m3], sinces: [500] } }
+      - reports: [m1]
+
+  - title: a lower status covers an unanswered request, but no later message
+    client: { hasGenesis: true }
+    steps:
+      - set: { all: { minHeight: 400, status: { finalHeight: 399 } } }
+      - send: m1
+      - finalize: a
+      - set: { a: { fault: loses-reply }, b: { fault: { status: 503, code: no-validator }, status: { finalHeight: 2 } } }
+      - send: [m2, m3]
+      - expect: { c: { requests: [m2, m3], sinces: [3, 400] } }
+
   - title: even the first request names a height$name
     client: { hasGenesis: true, nodes: [a] }
     each: { '': { isWriteOnly: false, since: 100 }, ', behind a proxy that allows only writes': { isWriteOnly: true, since: 1 } }

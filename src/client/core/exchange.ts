@@ -63,6 +63,7 @@ export async function exchange(context: OneNode, request: Exchange): Promise<Rec
     const isMisled =
       response.redirected && json !== undefined && [401, 403, 404, 405].includes(response.status)
     const reply = await replyOf(context.node, roundTrip, response)
+    if (path === '/v1/status' && response.ok) context.endpoints.nextHeights.announce(reply.body)
     if (!isMisled) return reply
     throw new ClientError(
       'bad-reply',

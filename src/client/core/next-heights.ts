@@ -10,6 +10,7 @@ const freshMs = 10_000
 export class NextHeights {
   /** Heights matter only on a chain with eras, because no other chain prunes the ids of messages. */
   hasEras = true
+  readonly #listeners = new Set<(height: number) => void>()
   readonly #byNode = new BoundedMap<string | undefined, { height: number | undefined; atMs: number }>(256)
   #latest: number | undefined
 
@@ -28,6 +29,20 @@ export class NextHeights {
   isStale(nodeId: string | undefined): boolean {
     const known = this.#byNode.get(nodeId)
     return known === undefined || (this.hasEras && performance.now() - known.atMs > freshMs)
+  }
+
+  /** Calls the listener with the next height of every status that the client reads, for whatever purpose.
+   *  @returns a function that removes it. */
+  onStatus(listener: (height: number) => void): () => void {
+    this.#listeners.add(listener)
+    return () => this.#listeners.delete(listener)
+  }
+
+  /** Reports a status to the listeners. A client cannot tell a lagging node from one whose chain was rolled back. */
+  announce(status: unknown): void {
+    const { finalHeight } = Object(status)
+    if (Number.isSafeInteger(finalHeight) && finalHeight >= 0)
+      for (const listener of this.#listeners) listener(finalHeight + 1)
   }
 
   /** Records a response. One without a valid height keeps the earlier height. */

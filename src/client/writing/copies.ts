@@ -40,18 +40,28 @@ export function mayBePruned({ unansweredAtMs }: Copy, nowMs: number): boolean {
 export class Copies {
   #ended = none
   #inFlight: readonly Copy[] = []
+  /** The lowest next height of any status since the first copy. */
+  #statusHeight = Infinity
 
   /** One copy that stands for all, including those of requests in flight. */
   get oldest(): Copy {
-    return this.#inFlight.reduce(olderOf, this.#ended)
+    const oldest = this.#inFlight.reduce(olderOf, this.#ended)
+    const isLowered = oldest.height < Infinity && this.#statusHeight < oldest.height
+    return isLowered ? { ...oldest, height: this.#statusHeight } : oldest
   }
 
   get mayExist(): boolean {
     return this.oldest.height < Infinity
   }
 
+  /** Records a node's next height. After a rollback, the existing copies may become final that early. */
+  noteStatus(height: number): void {
+    if (this.mayExist) this.#statusHeight = Math.min(this.#statusHeight, height)
+  }
+
   /** Records a request that is about to be sent. */
   begin(request: Copy): void {
+    if (!this.mayExist) this.#statusHeight = Infinity
     this.#inFlight = [...this.#inFlight, request]
   }
 

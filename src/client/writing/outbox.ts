@@ -49,6 +49,7 @@ export class Outbox {
     this.isSpread = isSpread === true
     this.#destinations = new Destinations(context, this.#log, { isSpread: this.isSpread })
     this.#fanout = Math.min(fanout, context.endpoints.writeOrder.length)
+    context.endpoints.nextHeights.onStatus((height) => this.#log.noteStatus(height))
   }
 
   /** Resolves once a node has acknowledged the messages. @throws ClientError if no node accepts them. */

@@ -63,12 +63,16 @@ export class Producer {
     const removeListener = onAbort(signal, () =>
       call.reject(cancelled(this.#context.endpoints.writeOrder[0] ?? '', signal as AbortSignal)),
     )
+    const ignoreStatuses = this.#context.endpoints.nextHeights.onStatus((height) =>
+      call.copies.noteStatus(height),
+    )
     try {
       return await call.accepted
     } catch (error) {
       throw call.explain(error)
     } finally {
       removeListener()
+      ignoreStatuses()
       this.#bufferBytes -= copiedBytes
     }
   }

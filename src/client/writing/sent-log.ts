@@ -36,6 +36,8 @@ export class SentLog {
   #start = 0
   #end = 0
   #sizeBytes = 0
+  /** No entry's `since` is higher, so most statuses need no pass over the log. */
+  #highestSince = 0
 
   /** A position at or before the oldest entry. */
   get start(): number {
@@ -70,12 +72,20 @@ export class SentLog {
     const entry = { ...fields, at: this.#end++ }
     this.#entries.set(entry.at, entry)
     this.#sizeBytes += sizeOf(entry)
+    this.#highestSince = Math.max(this.#highestSince, entry.copies.oldest.height)
     if (this.#closed.size > 0) this.#reopen(entry)
     while (this.#start < entry.at && (this.#sizeBytes > logBytesMax || !this.#entries.has(this.#start))) {
       const oldest = this.#entries.get(this.#start++)
       if (oldest !== undefined) this.#evict(oldest)
     }
     return entry
+  }
+
+  /** As in `Copies`, for every entry. */
+  noteStatus(height: number): void {
+    if (height >= this.#highestSince) return
+    this.#highestSince = height
+    for (const { copies } of this.#entries.values()) copies.noteStatus(height)
   }
 
   /** Call once none of the entry's messages is pending. */
