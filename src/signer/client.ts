@@ -109,8 +109,10 @@ export class SignerClient {
     if (this.#isEstablished) this.#send(id, question)
   }
 
+  /** Sends the request on the current connection only, because a later block may arrive during an outage. If there is no
+   *  connection, or it is lost, the promise resolves and the gap may still be open: the node must decide again. */
   async finishRecovery(end: RecoveryEnd): Promise<void> {
-    await this.ask('close-gap', end)
+    if (this.#isEstablished || this.#isClosed) await this.ask('close-gap', end)
   }
 
   async discardCommitment(signature: Uint8Array): Promise<void> {
@@ -182,7 +184,7 @@ export class SignerClient {
     })
     const { genesisHash, databaseNumber } = this.#options
     const hello = { protocol: signerProtocol, genesis: genesisHash, databaseNumber: databaseNumber() }
-    this.#send(++this.#lastId, { ask: 'hello', ...hello })
+    this.#send(++this.#lastId, { ask: 'hello', ...hello, votingKey: this.#introduction?.votingKey })
     const beat = () => {
       if (++unanswered > this.#times.unansweredMax) {
         stream.destroy(new Error('it is not responding'))
@@ -218,6 +220,11 @@ export class SignerClient {
     this.#isEstablished = false
     if (this.#isClosed) return
     this.#unreachableReason = reason
+    for (const [id, asked] of this.#asked) {
+      if (asked.question.ask !== 'close-gap') continue
+      this.#asked.delete(id)
+      asked.resolve(null)
+    }
     const now = performance.now()
     if (now - this.#warnedAt >= this.#times.warnEveryMs) {
       this.#warnedAt = now

@@ -44,7 +44,13 @@ function row<MethodParams, Answer>(isValid: (fields: Fields) => boolean): Row<Me
 
 export const methods = {
   hello: row<
-    { readonly protocol: number; readonly genesis: Hash; readonly databaseNumber: number },
+    {
+      readonly protocol: number
+      readonly genesis: Hash
+      readonly databaseNumber: number
+      /** On a reconnect, the key whose signatures `databaseNumber` counts. Release 0.8.0 and earlier do not use it. */
+      readonly votingKey?: PublicKey | undefined
+    },
     Introduction
   >(
     ({ protocol, genesis, databaseNumber }) =>

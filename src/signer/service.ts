@@ -140,7 +140,9 @@ export class SignerService {
     if (hello.genesis !== genesisHash)
       throw new Error(`the signer belongs to another network, with genesis hash ${genesisHash}`)
     const about = { node: client.name, record: record.number, database: hello.databaseNumber }
-    const halt = await record.compareWithDatabase(hello.databaseNumber)
+    // A count of another key's signatures says nothing about this record. That node disconnects when it sees the key.
+    const isSameKey = (hello.votingKey ?? votingKey) === votingKey
+    const halt = isSameKey ? await record.compareWithDatabase(hello.databaseNumber) : undefined
     if (halt !== undefined) log.error({ ...about, ...halt }, staleRecord)
     if (!client.isKnown) log.info({ node: client.name }, 'node connected')
     client.isKnown = true
@@ -149,9 +151,9 @@ export class SignerService {
 
   /** Ends a recovery, in which a node collects from its peers the signatures that the record lacks. If several nodes
    *  try to end the same recovery, the first one wins. */
-  async #finishRecovery({ name, from, held, again = [] }: RecoveryEnd): Promise<void> {
+  async #finishRecovery({ held, ...end }: RecoveryEnd): Promise<void> {
     const own = held?.filter((each) => this.#options.isOwn(each))
-    await this.#options.record.finishRecovery({ name, from, again, ...(own && { held: own }) })
+    await this.#options.record.finishRecovery({ ...end, ...(own && { held: own }) })
     this.#noteCommitments()
   }
 

@@ -136,10 +136,10 @@ export class SharedSigning implements AnySigning {
     this.#watch.onFinal(event)
   }
 
-  async finishRecovery({ name, from, isSure, saved = [] }: RecoveryCompletion): Promise<void> {
+  async finishRecovery({ isSure, saved = [], ...end }: RecoveryCompletion): Promise<void> {
     const { signer } = this.#options
-    const found = isSure ? undefined : this.#collected.of(name, saved, this.#validator)
-    await signer.finishRecovery({ name, from, ...found })
+    const found = isSure ? undefined : this.#collected.of(end.name, saved, this.#validator)
+    await signer.finishRecovery({ ...end, ...found })
     // The saved blocks need these signatures when the height restarts.
     for (const request of found?.again ?? []) {
       const [answer] = await signer.sign([request])

@@ -37,9 +37,13 @@ export interface SigningRecoveryOptions {
     readonly gap: Gap | undefined
     readonly signerState?: SignerStateCode
     readonly firstHeight: Height
-    /** Closes the named gap. The change is on disk when the promise resolves. */
+    /** Asks to close the named gap. When the promise resolves, the change is on disk, or the gap is still open. */
     finishRecovery(
-      end: RecoveryEnd & { readonly name: string; readonly saved?: readonly HeightFrame[] },
+      end: RecoveryEnd & {
+        readonly name: string
+        readonly saved?: readonly HeightFrame[]
+        readonly isWitnessed?: boolean
+      },
     ): Promise<void>
     postponeDecision(finalHeight: Height): Promise<void>
   }
@@ -304,7 +308,10 @@ export class SigningRecovery {
     // No decision overrides a later block (D9). Besides, a lagging node may have missed a validator set change, so the
     // quorum that replied may consist of former validators that stopped following the chain long ago.
     if (this.#isClosing || this.#isBehind) return
-    const end = decideRecovery(this.#situation)
+    // A later block could arrive before the remote signer is back, so the decision waits for the signer.
+    if (signing.signerState === 'signer-away') return
+    const situation = this.#situation
+    const end = decideRecovery(situation)
     if (end === undefined) return
     this.#isClosing = true
     mark(
@@ -316,9 +323,10 @@ export class SigningRecovery {
       { height: end.from },
       "peers reported this validator's previous signatures; signing resumes at this height",
     )
+    const request = { name, ...end, isWitnessed: !situation.isDecided }
     const closed = end.isSure
-      ? signing.finishRecovery({ name, ...end })
-      : store.loadFrames(end.from).then((saved) => signing.finishRecovery({ name, ...end, saved }))
+      ? signing.finishRecovery(request)
+      : store.loadFrames(end.from).then((saved) => signing.finishRecovery({ ...request, saved }))
     closed.then(() => {
       this.#isClosing = false
       // The signer may have a new gap by now, for which no reply counts yet (D10). The next poll detects it.

@@ -9,6 +9,7 @@ import type {
   Gap,
   HeightFrame,
   RecordedSignature,
+  RecoveryEnd,
   RefusalCode,
   SigningHalt,
   SigningRecord,
@@ -59,9 +60,7 @@ export interface AnySigning
   readonly unseenBlockHeight?: Height
 }
 
-export interface RecoveryCompletion {
-  readonly name: string
-  readonly from: Height
+export interface RecoveryCompletion extends Pick<RecoveryEnd, 'name' | 'from' | 'isWitnessed'> {
   readonly isSure: boolean
   /** The blocks and certificates of height `from` in this node's database. */
   readonly saved?: readonly HeightFrame[]
@@ -148,9 +147,9 @@ export class Signing {
    *  resolves.
    *  @param isSure true if no one holds signatures by this key at `from` or above. If false, the signatures that peers
    *  sent are added to the record. */
-  async finishRecovery({ name, from, isSure, saved = [] }: RecoveryCompletion): Promise<void> {
-    const found = isSure ? undefined : this.#collected.of(name, saved, this.#validator)
-    await this.#record.finishRecovery({ name, from, ...found })
+  async finishRecovery({ isSure, saved = [], ...end }: RecoveryCompletion): Promise<void> {
+    const found = isSure ? undefined : this.#collected.of(end.name, saved, this.#validator)
+    await this.#record.finishRecovery({ ...end, ...found })
     this.#earlierTo = this.#record.number
   }
 

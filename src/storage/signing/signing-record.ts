@@ -57,6 +57,8 @@ export interface RecoveryEnd {
   /** Statements to sign again: the key is known to have signed them, but the signatures were lost with the old
    *  record. */
   readonly again?: readonly SigningRequest[]
+  /** The node relies on witnesses alone, not on the operator's decision. Release 0.8.0 and earlier never set this. */
+  readonly isWitnessed?: boolean
 }
 
 /** The result of a halt that evidence has caused, as fields for the log. */
@@ -254,11 +256,14 @@ export class SigningRecord {
   }
 
   /** Closes the gap and resumes signing. Durable when it resolves. Returns false and changes nothing if `name` is not
-   *  the open gap's name, or if the record is halted. */
-  finishRecovery({ name, from, held, again = [] }: RecoveryEnd): Promise<boolean> {
+   *  the open gap's name, if the record is halted, or if the request relies on an operator's decision that counts only
+   *  from a later height. A later block may have postponed that decision since the request was made. */
+  finishRecovery({ name, from, held, again = [], isWitnessed }: RecoveryEnd): Promise<boolean> {
     return this.#inTurn(async () => {
       const { gap, halted } = this.#content
       if (gap?.name !== name || halted !== undefined) return false
+      const isPostponed = gap.unsignedFrom !== undefined && !isDecidedAt(gap, from)
+      if (isPostponed && held !== undefined && isWitnessed !== true) return false
       const state = this.#content.state.clone()
       let { number } = this.#content
       state.signFrom(from, held === undefined ? 0 : from + 1)

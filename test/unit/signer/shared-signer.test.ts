@@ -274,6 +274,45 @@ test('an old answer of the others closes no gap that opened after it', async (t)
   assert.deepEqual(await node.client.sign([notarize]), [{ refused: 'gap' }])
 })
 
+for (const when of ['as the connection breaks', 'during an outage'])
+  test(`a request to close a gap that is made ${when} is not sent after the reconnect`, async (t) => {
+    const { server, record } = await aSigner()
+    await record.startRecovery(0, { isDecided: true })
+    const name = record.gap?.name ?? ''
+    let isUp = true
+    const { client, cut, ...node } = aNode(() => (isUp ? server : undefined))
+    end(t, [{ client, cut, ...node }])
+    await client.met
+    isUp = false
+    cut()
+    if (when === 'during an outage')
+      while (client.unreachableReason === undefined) await new Promise(setImmediate)
+    const closing = client.finishRecovery({ name, from: 5, held: [] })
+    isUp = true
+    await closing
+    assert.deepEqual(await client.sign([notarize]), [{ refused: 'gap' }])
+    await client.finishRecovery({ name, from: 9, held: [] })
+    assert.deepEqual([record.gap, record.first], [undefined, 9])
+  })
+
+for (const [key, halted] of [
+  ['bb', 'stale'],
+  ['ee', undefined],
+])
+  test(`a node that reconnects ${halted ? 'halts an empty record of its key' : 'halts no signer of another key'}`, async (t) => {
+    let { server, record } = await aSigner()
+    await record.signAll([notarize])
+    const node = aNode(() => server, { databaseNumber: 1 })
+    end(t, [node])
+    await node.client.met
+    ;({ server, record } = await aSigner(undefined, { votingKey: key?.repeat(32) as PublicKey }))
+    node.cut()
+    const isAnswered = () =>
+      node.client.state.isRecordOld || /voting key has changed/.test(node.client.unreachableReason ?? '')
+    while (!isAnswered()) await new Promise(setImmediate)
+    assert.equal(record.halted, halted)
+  })
+
 test('a node of another network is told so', async (t) => {
   const { server } = await aSigner()
   const node = aNode(() => server, { genesis: 'dd'.repeat(32) as Hash })

@@ -157,3 +157,19 @@ test('a later block never turns an undecided recovery into a decided one', async
   await record.postponeDecision(12)
   assert.equal(isDecidedAt(record.gap ?? assert.fail(), 13), false)
 })
+
+test("a request that relies on the operator's override ends no recovery at or below a later block", async () => {
+  const signAfter = async (end: { from: number; held?: []; isWitnessed?: boolean }) => {
+    const { record, ask, sign } = await aSigner(new MemoryRecordFile())
+    await record.startRecovery(0, { isDecided: true })
+    const name = record.gap?.name
+    await ask({ ask: 'seen', signed: [], isEvidence: false, finalHeight: 12 })
+    await ask({ ask: 'close-gap', name, ...end })
+    return (await sign(aVote('finalize', end.from, 0))).refused ?? 'signed'
+  }
+  assert.equal(await signAfter({ from: 3, held: [], isWitnessed: false }), 'gap')
+  assert.equal(await signAfter({ from: 12, held: [] }), 'gap', 'from a node of release 0.8.0')
+  assert.equal(await signAfter({ from: 13, held: [] }), 'signed')
+  assert.equal(await signAfter({ from: 12 }), 'signed', 'D7 needs no override')
+  assert.equal(await signAfter({ from: 12, held: [], isWitnessed: true }), 'signed', 'D8 needs no override')
+})

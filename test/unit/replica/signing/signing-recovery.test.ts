@@ -14,13 +14,18 @@ const startTime = 1_000_000
 function aValidator(powers: number[], gap?: Gap) {
   const genesis = genesisOf(powers)
   const set = setOfGenesis(genesis)
-  const closings: { readonly name: string; readonly from: number; readonly end: () => void }[] = []
+  const closings: {
+    readonly name: string
+    readonly from: number
+    readonly isWitnessed: boolean
+    readonly end: () => void
+  }[] = []
   const signing = {
     gap,
     firstHeight: 0,
     signerState: undefined as string | undefined,
-    finishRecovery: ({ name, from }: { name: string; from: number }) =>
-      new Promise<void>((end) => closings.push({ name, from, end })),
+    finishRecovery: (request: { name: string; from: number; isWitnessed: boolean }) =>
+      new Promise<void>((end) => closings.push({ ...request, end })),
     postponed: [] as number[],
     postponeDecision: async (height: number) => void signing.postponed.push(height),
   }
@@ -102,6 +107,29 @@ test("a later block postpones the operator's decision in the record", async () =
   world.knownFinal = 12
   await poll()
   assert.deepEqual(signing.postponed, [12])
+})
+
+test('a node ends a recovery only while its signer is reachable, and decides again if the gap stays open', async () => {
+  const { signing, closings, world, poll } = aValidator([1], { name: 'a', isDecided: true })
+  const heights = () => closings.map(({ from }) => from)
+  await poll(15_000)
+  signing.signerState = 'signer-away'
+  closings[0]?.end()
+  await poll()
+  await poll()
+  assert.deepEqual(heights(), [10])
+  world.state.height = 12
+  await poll()
+  signing.signerState = undefined
+  await poll(5_000)
+  assert.deepEqual(heights(), [10, 13])
+})
+
+test("a request to end a recovery says whether it may rely on the operator's decision", async () => {
+  const sole = aValidator([1], { name: 'a', isDecided: true })
+  const needed = aValidator([1, 1], { name: 'a', isDecided: false, unsignedFrom: 20 })
+  for (const { poll } of [sole, needed]) await poll(60_000)
+  assert.deepEqual([sole.closings[0]?.isWitnessed, needed.closings[0]?.isWitnessed], [false, true])
 })
 
 test('peers that claim ever higher blocks under new ids cannot renew the wait for a proof', async () => {
