@@ -160,7 +160,7 @@ test('keys that are to be encrypted are not made without a passphrase', async (t
 test('an option that does nothing is named, and the command runs', async () => {
   const id = 'ab'.repeat(32)
   for (const [args, sentence] of [
-    [['send', 'x', '--wait-timeout', '5'], '--wait-timeout has no effect without --wait.'],
+    [['send', 'x', '--wait-timeout', '5'], '--wait-timeout has no effect without --wait or --seller.'],
     [
       ['proof', id, '--blocks', '2'],
       '--blocks has no effect without --namespace or --namespaces or --headers.',
