@@ -146,14 +146,14 @@ export function isTransient({ code, status }: ClientError, hasAnswered: boolean)
 /** Repeats a writer's attempt for up to `busyTimeoutMs` while its nodes are down, if one has responded before. A node that
  *  refuses the request counts as if it were not listed: it neither ends the wait, nor justifies one (protocol CL9). */
 export function retryDuringRestart<T>(context: CallContext, attempt: () => Promise<T>): Promise<T> {
-  const known = context.nodes.filter((node) => context.endpoints.of(node).heardAtMs > -Infinity)
+  const known = new Set(context.nodes.filter((node) => context.endpoints.of(node).heardAtMs > -Infinity))
   return retry(context, attempt, (error, _, all) => {
-    const mayRestart = known.some(
+    // These errors show that a node is there. It may still go down in between, as when it ends a state sync.
+    if (error instanceof DiskStalled || error instanceof CatchingUp) known.add(error.node)
+    const mayRestart = [...known].some(
       (node) => !all.some((each) => each.node === node && each.code === 'refused'),
     )
-    return isDown(error) && (mayRestart || error instanceof DiskStalled || error instanceof CatchingUp)
-      ? pollMs
-      : undefined
+    return isDown(error) && mayRestart ? pollMs : undefined
   })
 }
 
