@@ -7,7 +7,8 @@ const flowingBytesPerMs = 2
 const silenceMs = 1_000
 /** How much faster a second download must be. */
 const advantage = 4
-/** A trial lasts for a share of the first download's time so far, so a node that never finishes is overtaken in the end. */
+/** How long a second download may run beside the first to show that it is faster: a share of the first one's time so far.
+ *  Trials thus grow longer, until the second download can finish within one even if the first never does. */
 const trial = { minMs: 500, share: 1 / 8 } as const
 /** How long the result of a trial counts: at least `minMs`, and for this many times its duration. */
 const memory = { minMs: 120_000, trials: 16 } as const

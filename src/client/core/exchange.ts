@@ -106,7 +106,7 @@ export async function textOf(node: string, roundTrip: RoundTrip, response: Respo
   return new TextDecoder().decode(bytes.take())
 }
 
-/** As `textOf`. */
+/** Reads a response as `textOf` does, and parses its body and headers. */
 export async function replyOf(
   node: string,
   roundTrip: RoundTrip,

@@ -18,7 +18,8 @@ export class FailureReports {
     this.#onFailure = onFailure
   }
 
-  /** Reports each lasting cause once, and any other once for each outage. `Attempts` decides which failures get here. */
+  /** Reports a failure unless it has been reported before. One that does not heal by itself, such as a refused token, is
+   *  reported once, and any other once per outage of its node. `Attempts` decides which failures get here. */
   noteFailure(error: ClientError): void {
     if (this.#isDue(error)) (this.#onFailure ?? warn)(error)
   }

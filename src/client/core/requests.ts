@@ -31,7 +31,7 @@ import { checksSince } from './round-trip.ts'
 interface Request extends Exchange {
   /** Fallback path for older nodes that do not support `path`. */
   readonly olderPath?: string
-  /** What a node that lacks `path` is too old for. */
+  /** The feature that needs `path`. The error names it if the node's release is too old to have that route. */
   readonly feature?: string
   /** Index of the node to try first. */
   readonly startAt?: number
@@ -78,7 +78,7 @@ export function mostInformativeReply(replies: readonly Reply[]): Reply | undefin
   return replies.toSorted((a, b) => a.status - b.status || rankOf(a) - rankOf(b))[0]
 }
 
-/** Ends a race at an error that every node would return. */
+/** Rethrows an error that every node would return, such as an invalid request, so that no further node is asked. */
 export function requireValid(error: ClientError): void {
   if (isInvalid(error)) throw error
 }

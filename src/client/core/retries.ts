@@ -148,7 +148,8 @@ export function isTransient({ code, status }: ClientError, hasAnswered: boolean)
 export function retryDuringRestart<T>(context: CallContext, attempt: () => Promise<T>): Promise<T> {
   const known = new Set(context.nodes.filter((node) => context.endpoints.of(node).heardAtMs > -Infinity))
   return retry(context, attempt, (error, _, all) => {
-    // These errors show that a node is there. It may still go down in between, as when it ends a state sync.
+    // Only a running node sends these errors, so its restart is worth waiting for. A node that is catching up may go down
+    // briefly between two attempts, for example when it ends a state sync.
     if (error instanceof DiskStalled || error instanceof CatchingUp) known.add(error.node)
     const mayRestart = [...known].some(
       (node) => !all.some((each) => each.node === node && each.code === 'refused'),

@@ -43,7 +43,7 @@ export class Copies {
   /** The lowest next height of any status since the first copy. */
   #statusHeight = Infinity
 
-  /** One copy that stands for all, including those of requests in flight. */
+  /** The earliest of the copies, including those of requests in flight. What is safe for it is safe for all of them. */
   get oldest(): Copy {
     const oldest = this.#inFlight.reduce(olderOf, this.#ended)
     const isLowered = oldest.height < Infinity && this.#statusHeight < oldest.height
@@ -77,7 +77,7 @@ export class Copies {
   }
 }
 
-/** One copy that stands for all copies of these calls or log entries. */
+/** The earliest of all copies of these calls or log entries. */
 export function oldestOf(owners: readonly { readonly copies: Copies }[]): Copy {
   return owners.reduce((oldest, { copies }) => olderOf(oldest, copies.oldest), none)
 }

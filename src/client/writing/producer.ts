@@ -26,7 +26,8 @@ interface SideQueue {
   last: Promise<unknown>
 }
 
-/** Ends a throttled request that has several namespaces. */
+/** Thrown to stop retrying a throttled request whose calls use different namespaces. The calls are then sent separately, so
+ *  that one namespace's quota does not hold up the others. */
 class Throttled extends Error {}
 
 export class Producer {

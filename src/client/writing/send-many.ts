@@ -83,7 +83,7 @@ interface Sender {
 /** The window holds the arrays that are read but not yet yielded. It has room for this many per node: more if finality
  *  is awaited, which takes several block times, and in order, where arrays queue for the next request. */
 const windowPerNode = { spread: 1, spreadAwaited: 4, ordered: 8 } as const
-/** In order, the window also has room for a few full requests of small arrays. */
+/** When arrays are sent in order, the window also has room for a few full requests of small arrays. */
 const windowBytes = 4 * mergedBytesMax
 /** Memory of a waiting call, besides its messages. */
 const callBytes = 500

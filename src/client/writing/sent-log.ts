@@ -81,7 +81,7 @@ export class SentLog {
     return entry
   }
 
-  /** As in `Copies`, for every entry. */
+  /** Lowers the `since` of every entry to the next height that a node's status has stated. */
   noteStatus(height: number): void {
     if (height >= this.#highestSince) return
     this.#highestSince = height

@@ -117,8 +117,10 @@ interface Target {
   readonly height: number | undefined
 }
 
-/** Makes one attempt, and records the copy that it may leave. Even a first attempt has `since`, because a proxy may delay it
- *  until a later attempt has become final and been pruned. @throws ClientError */
+/** Posts the messages once, and records that the node may hold them from now on, even if no response arrives. The request
+ *  carries `since`, the lowest height at which they could be final already, so that a node that has pruned that height
+ *  refuses them. Even a first attempt needs it, because a proxy may delay that attempt until a later one has become final
+ *  and been pruned. @throws ClientError */
 async function post(context: OneNode, submission: Submission, target: Target): Promise<Acknowledgement> {
   const { endpoints, node } = context
   const endpoint = endpoints.of(node)

@@ -96,7 +96,7 @@ export function createViews(home: OpenHome, chain: OpenChain, servers: readonly 
     lag: new LagWatch(() => performance.now()),
     poolMaxBytes: config.poolMaxBytes,
     validatorName: config.validatorName,
-    // The repair of a pruned database starts with a state sync.
+    // `home.old` is a damaged database that was moved aside. If it was pruned, its replacement starts with a state sync.
     usesStateSync: config.history !== 'all' || (home.old?.firstHeight ?? 1) > 1,
     signing: role.signing,
     signingProblem: role.problem,

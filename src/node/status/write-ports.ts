@@ -36,7 +36,7 @@ export function writePorts(
     submitMessages: async (messages, { isGroup, since, address }) => {
       // State sync drops pending messages.
       if (usesStateSync && !isNearTip())
-        return mayBeBehind('it would drop the messages if it had to skip blocks')
+        return refusalWhileBehind('it would drop the messages if it had to skip blocks')
       const client = isLoopback(address) ? undefined : address
       const submission = withLifetimeDuration(
         await replica.submit(messages, { isGroup, since, client }),
@@ -44,7 +44,7 @@ export function writePorts(
       )
       if (submission.kind !== 'refused' || !mayBeValidAtTip(submission, messages, replica, syncStatus))
         return submission
-      return { ...submission, ...mayBeBehind(`by its own blocks, ${submission.reason}`) }
+      return { ...submission, ...refusalWhileBehind(`by its own blocks, ${submission.reason}`) }
     },
     // Whether clients may rely on these message states. Those of release 0.7.0 and earlier resend a message that is reported
     // as unknown, even to a node that has pruned its block, so a wrong answer could make it final twice.
@@ -63,7 +63,7 @@ export function writePorts(
 
 /** Returns the refusal of a node that may be behind. Its code is `no-validator`, because clients of every release try
  *  another node after that code, whereas they retry `not-ready` at the same one. */
-function mayBeBehind(detail: string): SubmitRefusal {
+function refusalWhileBehind(detail: string): SubmitRefusal {
   const reason = `this node may be behind the chain, so try another; ${detail}`
   return { kind: 'refused', code: 'no-validator', reasonCode: 'catching-up', reason }
 }
