@@ -7,7 +7,7 @@ import type { Copies } from './copies.ts'
 const logBytesMax = 32 * 1024 * 1024
 const bytesPerId = 96
 const bytesPerEntry = 512
-/** Maximum number of namespaces whose last evicted message is tracked. */
+/** Maximum number of namespaces whose last evicted message is tracked, and of evicted entries that statuses still lower. */
 const evictedMax = 10_000
 
 export interface Entry {
@@ -32,6 +32,8 @@ type CloseReason = 'settled' | 'refused' | 'too-old'
 export class SentLog {
   readonly #entries = new Map<number, Entry>()
   readonly #evicted = new Map<string | undefined, MessageId>()
+  /** A call that waits for an evicted entry may still resend it. */
+  readonly #evictedCopies: Copies[] = []
   readonly #closed = new Map<MessageId, CloseReason>()
   #start = 0
   #end = 0
@@ -86,6 +88,7 @@ export class SentLog {
     if (height >= this.#highestSince) return
     this.#highestSince = height
     for (const { copies } of this.#entries.values()) copies.noteStatus(height)
+    for (const copies of this.#evictedCopies) copies.noteStatus(height)
   }
 
   /** Call once none of the entry's messages is pending. */
@@ -120,6 +123,8 @@ export class SentLog {
 
   #evict(entry: Entry): void {
     this.delete(entry)
+    // Copies that no status reaches any more must assume the lowest.
+    if (this.#evictedCopies.push(entry.copies) > evictedMax) this.#evictedCopies.shift()?.noteStatus(1)
     for (const [namespace, at] of new Map(entry.namespaces.map((each, index) => [each, index]))) {
       const id = entry.ids[at]
       this.#evicted.delete(namespace)

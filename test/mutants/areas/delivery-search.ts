@@ -49,6 +49,11 @@ export default [
     killedBy: 'a simulated message that a follower takes after a rollback',
   },
   {
+    name: 'evicted-message-keeps-an-abandoned-height',
+    patch: { file: 'client/writing/sent-log.ts', from: 'of this.#evictedCopies)', to: 'of [])' },
+    killedBy: 'an evicted message is resent, unless a status has shown a rollback',
+  },
+  {
     name: 'since-may-be-a-time',
     patch: {
       file: 'api/routes/messages.ts',
