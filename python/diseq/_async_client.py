@@ -188,7 +188,8 @@ class AsyncClient:
         """Proves whether a signed message, or each of a list, is `final`, is still `pending`, will `never` be final, or
         cannot be judged because its blocks are `pruned`. It sends nothing, and trusts no node.
 
-        Only `never` permits signing again. Raises ValueError without a namespace or a valid signature.
+        Only `never` permits signing again. Raises ValueError without a namespace or a valid signature, or while the
+        message is final too early to count.
         """
         proofs = self._require_proofs('check_delivery')
         messages = [message] if isinstance(message, Message) else list(message)

@@ -96,7 +96,7 @@ async def check_deliveries(
     signed = [_signed_of(proofs, each) for each in messages]
     found = await _look_up(proofs, [each.id for each in signed])
     # A node may deny that it has a message, so the blocks that could hold the others are read.
-    unjudged = sorted(each for each in signed if each.id not in found)
+    unjudged = sorted(each for each in signed if not _is_in_window(each, found.get(each.id)))
     latest = 0
     if unjudged:
         async with aclosing(consume(unjudged[0].namespace, first='latest', last='latest')) as items:
@@ -120,6 +120,8 @@ async def check_deliveries(
             ids = {each.id for each in shared if each.expires_at == expires_at}
             pruned |= ids
         found |= search.found
+        # The search may have ended at a copy before a later window, which then needs a search of its own.
+        ids -= {each.id for each in shared if each.id in search.found and not _is_in_window(each, found[each.id])}
         unjudged = [each for each in unjudged if each.id not in ids]
     return [_delivery_of(each, found.get(each.id), latest, each.id in pruned) for each in signed]
 
@@ -151,14 +153,20 @@ async def _look_up(proofs: Proofs, ids: list[str]) -> dict[str, Position]:
     return found
 
 
+def _is_in_window(message: _Signed, position: Position | None) -> bool:
+    return position is not None and position.height >= first_valid_block(message.expires_at)
+
+
 def _delivery_of(message: _Signed, position: Position | None, latest: int, is_pruned: bool) -> Delivery:
-    expires_at = message.expires_at
+    if position is not None and _is_in_window(message, position):
+        return Delivery('final', message.id, position.height, position.index)
+    if latest >= message.expires_at:
+        return Delivery('pruned' if is_pruned else 'never', message.id)
     if position is None:
-        return Delivery('pending' if latest < expires_at else 'pruned' if is_pruned else 'never', message.id)
-    if position.height < first_valid_block(expires_at):
-        raise ValueError(
-            f'message {message.id} is final in block {position.height}, but readers ignore its signature, because its '
-            f'expires_at was {SIGNED_LIFE_BLOCKS} or more blocks ahead; sign its content again, and have readers skip '
-            'repeats'
-        )
-    return Delivery('final', message.id, position.height, position.index)
+        return Delivery('pending', message.id)
+    # Nodes take a resend for a duplicate, so `pending` would stall the sender in silence. `never` has no proof yet.
+    raise ValueError(
+        f'message {message.id} is final in block {position.height}, but readers ignore its signature, because its '
+        f'expires_at was {SIGNED_LIFE_BLOCKS} or more blocks ahead, as after a rollback of the chain; ask again after '
+        f'block {message.expires_at}, or sign its content again now and have readers skip repeats'
+    )

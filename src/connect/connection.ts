@@ -72,7 +72,8 @@ export interface Connection {
   /** Proves whether a signed message is `final`, is still `pending`, will `never` be final, or cannot be judged because
    *  its blocks are `pruned`. It sends nothing, and trusts no node. Only `never` permits signing again. The result has
    *  `state` and `id`, and for `final` also `height` and `index`.
-   *  @throws RangeError without a namespace or a valid signature; ClientError */
+   *  @throws RangeError without a namespace or a valid signature, or while the message is final too early to
+   *  count; ClientError */
   checkDelivery(message: MessageInput, options?: CallLimits): Promise<Delivery>
   /** The same for several messages. Those of one namespace share a search of the blocks. */
   checkDelivery(messages: readonly MessageInput[], options?: CallLimits): Promise<Delivery[]>

@@ -68,7 +68,7 @@ export async function checkDeliveries(
   const messages = mapMessages(given, (message) => signedOf(verified, message))
   const found = await lookUp(verified, messages, signal)
   // A node may deny that it has a message, so the blocks that could hold the others are read.
-  let open = messages.filter(({ id }) => !found.has(id)).sort((a, b) => a.expiresAt - b.expiresAt)
+  let open = messages.filter((each) => !isFinalIn(found, each)).sort((a, b) => a.expiresAt - b.expiresAt)
   const latest = open[0] === undefined ? 0 : await latestHeight(options, open[0].namespace)
   const pruned = new Set<string>()
   for (let oldest = open[0]; oldest !== undefined; oldest = open[0]) {
@@ -84,22 +84,31 @@ export async function checkDeliveries(
         : await searchBlocks(consume({ ...options, namespace, from, to }), idsOf(shared), to)
     // A consumer ends without an error when its signal aborts.
     if (result === undefined || signal.aborted) throw cancelled(verified.nodes[0] ?? '', signal)
-    // The nodes may still have the blocks of a later window.
-    const judged = idsOf(shared.filter((each) => result !== 'pruned' || each.expiresAt === expiresAt))
+    // A later window needs a search of its own if this one met pruned blocks, or ended at a copy before that window.
+    const isJudged = (each: Signed) =>
+      result === 'pruned' ? each.expiresAt === expiresAt : !result.has(each.id) || isFinalIn(result, each)
+    const judged = idsOf(shared.filter(isJudged))
     if (result === 'pruned') for (const id of judged) pruned.add(id)
     else for (const [id, position] of result) found.set(id, position)
     open = open.filter(({ id }) => !judged.has(id))
   }
-  return mapMessages(messages, ({ id, expiresAt }): Delivery => {
+  return mapMessages(messages, (message): Delivery => {
+    const { id, expiresAt } = message
     const position = found.get(id)
-    if (position === undefined)
-      return { state: latest < expiresAt ? 'pending' : pruned.has(id) ? 'pruned' : 'never', id }
-    const { height, index } = position
-    if (height >= firstValidBlock(expiresAt)) return { state: 'final', id, height, index }
+    if (position && isFinalIn(found, message))
+      return { state: 'final', id, height: position.height, index: position.index }
+    if (latest >= expiresAt) return { state: pruned.has(id) ? 'pruned' : 'never', id }
+    if (position === undefined) return { state: 'pending', id }
+    // Nodes take a resend for a duplicate, so `pending` would stall the sender in silence. `never` has no proof yet.
     throw new RangeError(
-      `message ${id} is final in block ${height}, but readers ignore its signature, because its expiresAt was ${signedLifeBlocks} or more blocks ahead; sign its content again, and have readers skip repeats`,
+      `message ${id} is final in block ${position.height}, but readers ignore its signature, because its expiresAt was ${signedLifeBlocks} or more blocks ahead, as after a rollback of the chain; ask again after block ${expiresAt}, or sign its content again now and have readers skip repeats`,
     )
   })
+}
+
+/** Whether the message was found in its window. In an earlier block, its signature does not count. */
+function isFinalIn(found: Found, { id, expiresAt }: Signed): boolean {
+  return (found.get(id)?.height ?? 0) >= firstValidBlock(expiresAt)
 }
 
 /** A message that has changed since it was signed has another id, which no block has. Calling it `never` would make the

@@ -8,6 +8,7 @@ import { after, test } from 'node:test'
 import { connect, messageFromText, messageToText, signMessage } from '../../../src/index.ts'
 import { ChainNode, fetchOf } from '../../support/chain-node.ts'
 import { ann } from '../../support/consuming.ts'
+import { isLong } from '../../support/extent.ts'
 import { provenChain } from '../../support/proven-chain.ts'
 import { clientPython, lacksPythonClient, pythonFolder } from '../../support/python.ts'
 import { childEnvironment, spawn } from '../../support/spawn.ts'
@@ -24,12 +25,15 @@ const tooEarly = await signed('before its window', 8_197)
 const atStart = await signed('in the first block of its window', 8_197)
 const atTip = await signed('in the latest block', 100)
 const [expired, justExpired, open] = await Promise.all([3, 8, 9].map((height) => signed('unsent', height)))
+const longChain = await provenChain({ validatorCount: 1 })
 for (const messages of [[first], [], [], [elsewhere, atExpiry], [tooEarly], [atStart], [], [atTip]])
-  await chain.builder.addBlock({ messages })
+  for (const { builder } of [chain, longChain]) await builder.addBlock({ messages })
+// A whole window takes half a minute to build.
+while (isLong && longChain.builder.state.height < 8_197) await longChain.builder.addBlock()
 
 /** Claims that no message is final. */
-const denying = (more = {}) =>
-  Object.assign(new ChainNode(chain), { finalityProof: async () => undefined }, more)
+const denying = (more = {}, of = chain) =>
+  Object.assign(new ChainNode(of), { finalityProof: async () => undefined }, more)
 const fetch = fetchOf({
   'http://good': new ChainNode(chain),
   'http://denying': denying(),
@@ -38,6 +42,8 @@ const fetch = fetchOf({
       JSON.stringify(JSON.parse(text), (key, value) => (key === 'messages' ? [] : value)),
   }),
   'http://pruned': denying({ first: 2 }),
+  'http://long': new ChainNode(longChain),
+  'http://long-denying': denying({}, longChain),
 })
 const paths: string[] = []
 /** The first segment of a path selects the node. */
@@ -141,11 +147,22 @@ for (const [name, check] of Object.entries(clients)) {
     ])
       await assert.rejects(check(['good'], [first, message]), /it is not signed, has changed since, or/)
     await assert.rejects(check(['good'], { ...first, namespace: undefined }), /only in a namespace/)
-    await assert.rejects(
-      check(['good'], tooEarly),
-      /final in block 5, but readers ignore its signature.*sign its content again/,
-    )
+    const error =
+      /final in block 5, but readers ignore its signature.*rollback.*after block 8197, or sign its/
+    await assert.rejects(check(['good'], tooEarly), error)
+    // The search for the first message covers the block of the second.
+    await assert.rejects(check(['denying'], [justExpired, tooEarly]), error)
   })
+
+  if (isLong)
+    test(`${name}: a message that is final too early is never, once it has expired`, options, async () => {
+      for (const node of ['long', 'long-denying'])
+        assert.deepEqual(await check([node], [justExpired, tooEarly, atStart]), [
+          other(justExpired, 'never'),
+          other(tooEarly, 'never'),
+          final(atStart, 6),
+        ])
+    })
 
   test(`${name}: a backlog with many expiries costs one search of the blocks`, options, async () => {
     const searchesFor = async (messages) => {

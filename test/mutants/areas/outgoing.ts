@@ -23,7 +23,7 @@ export default [
   },
   {
     name: 'never-one-block-early',
-    patch: { file: 'light/delivery.ts', from: 'latest < expiresAt ?', to: 'latest + 1 < expiresAt ?' },
+    patch: { file: 'light/delivery.ts', from: 'latest >= expiresAt', to: 'latest + 1 >= expiresAt' },
     killedBy: 'a delivery is final, pending or never',
   },
   {
