@@ -21,11 +21,12 @@ import { ByteWriter, checkUnsigned } from './writer.ts'
 /** SHA-256. The caller passes the fastest one of its platform. */
 export type Sha256 = (bytes: Uint8Array) => Uint8Array
 /** SHA-256 of many items in lower-case hex, for a platform that is faster that way. `write` puts an item's `sizeOf`
- *  bytes at the start of a buffer. */
+ *  bytes at the start of a buffer. `inPlace` returns those bytes if they exist already. */
 export type Sha256OfAll = <T>(
   items: readonly T[],
   sizeOf: (item: T) => number,
   write: (item: T, bytes: Uint8Array) => void,
+  inPlace?: (item: T) => Uint8Array | undefined,
 ) => string[]
 
 /** Namespaces with this prefix belong to the protocol (protocol §3.7). */
@@ -156,7 +157,7 @@ export function decodeBatch(
     const id = signed.id ?? (bytesToHex(sha256(bytes)) as BatchId)
     const messageIds =
       signed.messageIds ??
-      (sha256OfAll ? messageIdsOf(messages, sha256OfAll) : messages.map((each) => messageIdOf(each, sha256)))
+      (sha256OfAll ? idsOfDecoded(messages, sha256OfAll) : messages.map((each) => messageIdOf(each, sha256)))
     return { id, author, messages, messageIds, bytes, signature }
   })
 }
@@ -176,8 +177,21 @@ export function* messagesOfBatch(
   }
 }
 
+/** `messageIdsOf` for the results of `readMessage`. */
+function idsOfDecoded(messages: readonly Message[], sha256OfAll: Sha256OfAll): MessageId[] {
+  return sha256OfAll(messages, messageSize, putMessage, encodingOfDecoded) as MessageId[]
+}
+
+/** A decoded message's data is the end of its encoding, unless that has a last height, which the id does not cover. */
+function encodingOfDecoded(message: Message): Uint8Array | undefined {
+  if (message.lastHeight !== undefined) return undefined
+  const { buffer, byteOffset, length } = message.data
+  const sizeBytes = messageSize(message)
+  return new Uint8Array(buffer, byteOffset + length - sizeBytes, sizeBytes)
+}
+
 function withIds(messages: readonly Message[], sha256OfAll: Sha256OfAll): SequencedMessage[] {
-  return messageIdsOf(messages, sha256OfAll).map((id, at) => ({ id, message: messages[at] as Message }))
+  return idsOfDecoded(messages, sha256OfAll).map((id, at) => ({ id, message: messages[at] as Message }))
 }
 
 /** Whether a set's validators may list a batch: it is within the set's limits, and uses eras only if the set has them.

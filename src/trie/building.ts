@@ -2,15 +2,18 @@
 // independent branches, so each round can be hashed in bulk.
 
 import type { AddMessage } from '../crypto/native/index.ts'
-import { copyHash } from '../util/bytes.ts'
+import { assert } from '../util/assert.ts'
+import { copyHashWords } from '../util/bytes.ts'
 import { BRANCH_BYTES, firstDifferenceAt, HASH_BYTES, writeBranch } from './encoding.ts'
-import { type Entry, Page, PageRef, type Slab } from './page.ts'
+import { type Entry, Page, PageRef, Slab } from './page.ts'
 import { branchOffset, copyBytes, ENTRY_BYTES, hashOffset, PAGE_ENTRIES_MAX, setGap } from './page-layout.ts'
 import { packEntry, packLeaf } from './page-packing.ts'
 import type { PageSlots } from './page-slots.ts'
 import { pageCostBytes, type TriePages } from './pages.ts'
 import type { TrieSide } from './root.ts'
 import type { SlabRow } from './slab.ts'
+
+const NO_SLAB = new Slab(0)
 
 export class PageBuilder {
   readonly pages: TriePages
@@ -24,15 +27,14 @@ export class PageBuilder {
   #madeStoredBytes = 0
   // State of the page under construction: a bitmask of changed entries and, for each of those, its hash's location and
   // the round that computes it.
-  #slab: Slab | undefined
-  #bytes: Uint8Array = new Uint8Array()
+  #slab = NO_SLAB
   #start = 0
   #changed = 0
-  readonly #hashIn: Uint8Array[] = new Array<Uint8Array>(PAGE_ENTRIES_MAX).fill(this.#bytes)
+  readonly #hashIn: Slab[] = new Array<Slab>(PAGE_ENTRIES_MAX).fill(NO_SLAB)
   readonly #hashAt: number[] = new Array<number>(PAGE_ENTRIES_MAX).fill(0)
   readonly #level: number[] = new Array<number>(PAGE_ENTRIES_MAX).fill(0)
   // Result of the last `#branch` call: the location of the node's hash and the round that computes it.
-  #nodeIn: Uint8Array = new Uint8Array()
+  #nodeIn = NO_SLAB
   #nodeAt = 0
   #nodeLevel = 0
 
@@ -95,7 +97,7 @@ export class PageBuilder {
     const { count, leftIn, leftAt, outIn, outAt } = this.#copies
     for (let at = 0; at < count; at += 1) {
       const [from, to] = [leftIn[at], outIn[at]]
-      if (from !== undefined && to !== undefined) copyHash(from, leftAt[at] ?? 0, to, outAt[at] ?? 0)
+      if (from !== undefined && to !== undefined) copyHashWords(from, leftAt[at] ?? 0, to, outAt[at] ?? 0)
     }
     this.#copies.clear()
   }
@@ -109,7 +111,7 @@ export class PageBuilder {
       const kept = slots.keptAt(base + at)
       if (kept >= 0) {
         const run = slots.runAt(base + at)
-        copyBytes(page.bytes, page.offset(kept), this.#bytes, this.#offset(at), run * ENTRY_BYTES)
+        copyBytes(page.bytes, page.offset(kept), this.#slab.bytes, this.#offset(at), run * ENTRY_BYTES)
         if (below !== undefined)
           for (let more = 0; more < run; more += 1) below[at + more] = page.below[kept + more]
         at += run - 1
@@ -128,7 +130,7 @@ export class PageBuilder {
       below[at] = entry.below
     }
     for (let at = 1; at < count; at += 1)
-      if (((this.#changed >> (at - 1)) & 3) !== 0) setGap(this.#bytes, this.#offset(at))
+      if (((this.#changed >> (at - 1)) & 3) !== 0) setGap(this.#slab.bytes, this.#offset(at))
     return this.#finish(below, newestOfAll, count)
   }
 
@@ -158,7 +160,7 @@ export class PageBuilder {
       const entry = entries[at]
       if (entry === undefined) throw new RangeError('a range of entries ends where there is one')
       this.#put(entry, at - start)
-      if (at > start) setGap(this.#bytes, this.#offset(at - start))
+      if (at > start) setGap(this.#slab.bytes, this.#offset(at - start))
       if (entry.newest > newest) newest = entry.newest
       if (entry.below === undefined) continue
       below ??= new Array<PageRef | undefined>(end - start).fill(undefined)
@@ -171,7 +173,6 @@ export class PageBuilder {
     const { slab, start } = this.#row.room(count * ENTRY_BYTES)
     if (slab !== this.#slab) this.#slabs.push(slab)
     this.#slab = slab
-    this.#bytes = slab.bytes
     this.#start = start
     this.#changed = 0
   }
@@ -182,21 +183,27 @@ export class PageBuilder {
   }
 
   #put(entry: Entry, at: number): void {
-    packEntry(this.#bytes, this.#offset(at), entry)
+    packEntry(this.#slab.bytes, this.#offset(at), entry)
     if (!entry.isChanged) return
-    this.#markChanged(at, entry.hashIn, entry.hashAt, entry.level)
-    if (entry.level === 0) return
-    this.#copies.addCopy(entry.hashIn, entry.hashAt, this.#bytes, hashOffset(this.#offset(at)))
+    const ownAt = hashOffset(this.#offset(at))
+    if (entry.level === 0) {
+      this.#markChanged(at, this.#slab, ownAt, 0)
+      return
+    }
+    const slab = this.#slabs.findLast(({ bytes }) => bytes === entry.hashIn)
+    assert(slab !== undefined, 'a pending hash is outside the new pages')
+    this.#markChanged(at, slab, entry.hashAt, entry.level)
+    this.#copies.addCopy(slab.view, entry.hashAt, this.#slab.view, ownAt)
   }
 
   /** Returns the height of the leaf's block. */
   #putLeaf(slots: PageSlots, slot: number, at: number): number {
     const start = this.#offset(at)
-    this.#markChanged(at, this.#bytes, hashOffset(start), 0)
-    return packLeaf(this.#bytes, start, slots.leaves, slots.leafAt(slot))
+    this.#markChanged(at, this.#slab, hashOffset(start), 0)
+    return packLeaf(this.#slab, start, slots.leaves, slots.leafAt(slot))
   }
 
-  #markChanged(at: number, hashIn: Uint8Array, hashAt: number, level: number): void {
+  #markChanged(at: number, hashIn: Slab, hashAt: number, level: number): void {
     this.#changed |= 1 << at
     this.#hashIn[at] = hashIn
     this.#hashAt[at] = hashAt
@@ -204,17 +211,18 @@ export class PageBuilder {
   }
 
   #finish(below: readonly (PageRef | undefined)[] | undefined, newest: number, count: number): Entry {
-    const [bytes, start, slab] = [this.#bytes, this.#start, this.#slab]
+    const [start, slab] = [this.#start, this.#slab]
+    const { bytes } = slab
     const page = new Page(bytes, below, { start, count, slab })
     const ref = new PageRef(undefined, page)
-    slab?.put(ref, page)
+    slab.put(ref, page)
     this.#branch(page, 0, page.count)
     this.#madeBytes += pageCostBytes(page)
     this.#madeStoredBytes += page.storedBytes
     return {
       keyIn: bytes,
       keyAt: start,
-      hashIn: this.#nodeIn,
+      hashIn: this.#nodeIn.bytes,
       hashAt: this.#nodeAt,
       branchIn: undefined,
       branchAt: 0,
@@ -230,16 +238,16 @@ export class PageBuilder {
   /** Schedules a range's branches for hashing, and leaves the location of the range's own hash in the `#node…`
    *  fields. */
   #branch(page: Page, start: number, end: number): void {
-    const { bytes } = page
+    const slab = this.#slab
     const isChanged = ((this.#changed >> start) & ((1 << (end - start)) - 1)) !== 0
     if (!isChanged) {
-      this.#nodeIn = bytes
+      this.#nodeIn = slab
       this.#nodeAt = page.hashAt(start, end)
       this.#nodeLevel = 0
       return
     }
     if (end - start === 1) {
-      this.#nodeIn = this.#hashIn[start] ?? bytes
+      this.#nodeIn = this.#hashIn[start] ?? slab
       this.#nodeAt = this.#hashAt[start] ?? 0
       this.#nodeLevel = this.#level[start] ?? 0
       return
@@ -253,9 +261,9 @@ export class PageBuilder {
     const outAt = branchOffset(page.offset(split))
     const level = 1 + Math.max(leftLevel, this.#nodeLevel)
     const round = this.#round(level)
-    round.addCopy(leftIn, leftAt, bytes, outAt)
-    round.withRight(page.gap(split), this.#nodeIn, this.#nodeAt)
-    this.#nodeIn = bytes
+    round.addCopy(leftIn.view, leftAt, slab.view, outAt)
+    round.withRight(page.gap(split), this.#nodeIn.view, this.#nodeAt)
+    this.#nodeIn = slab
     this.#nodeAt = outAt
     this.#nodeLevel = level
   }
@@ -275,14 +283,14 @@ export class PageBuilder {
 class Round {
   count = 0
   readonly bits: number[] = []
-  readonly leftIn: Uint8Array[] = []
+  readonly leftIn: DataView[] = []
   readonly leftAt: number[] = []
-  readonly rightIn: Uint8Array[] = []
+  readonly rightIn: DataView[] = []
   readonly rightAt: number[] = []
-  readonly outIn: Uint8Array[] = []
+  readonly outIn: DataView[] = []
   readonly outAt: number[] = []
 
-  addCopy(leftIn: Uint8Array, leftAt: number, outIn: Uint8Array, outAt: number): void {
+  addCopy(leftIn: DataView, leftAt: number, outIn: DataView, outAt: number): void {
     const at = this.count
     this.leftIn[at] = leftIn
     this.leftAt[at] = leftAt
@@ -292,7 +300,7 @@ class Round {
   }
 
   /** Turns the last copy into a branch. */
-  withRight(bit: number, rightIn: Uint8Array, rightAt: number): void {
+  withRight(bit: number, rightIn: DataView, rightAt: number): void {
     const at = this.count - 1
     this.bits[at] = bit
     this.rightIn[at] = rightIn
@@ -306,7 +314,14 @@ class Round {
       const outIn = this.outIn[at]
       if (leftIn === undefined || rightIn === undefined || outIn === undefined) continue
       const input = add(BRANCH_BYTES, outIn, this.outAt[at] ?? 0)
-      writeBranch(input, this.bits[at] ?? 0, leftIn, this.leftAt[at] ?? 0, rightIn, this.rightAt[at] ?? 0)
+      writeBranch(
+        input.view,
+        this.bits[at] ?? 0,
+        leftIn,
+        this.leftAt[at] ?? 0,
+        rightIn,
+        this.rightAt[at] ?? 0,
+      )
     }
   }
 

@@ -10,7 +10,7 @@
 //
 // No two kinds share a length, so one kind of node can never be passed off as another.
 
-import { copyHash, writeU32 } from '../util/bytes.ts'
+import { copyHash, copyHashWords, type ViewedBytes, withView } from '../util/bytes.ts'
 import type { Hasher } from './ports.ts'
 
 export const HASH_BYTES = 32
@@ -47,9 +47,9 @@ export function leafOf(data: Uint8Array, hash: Hasher): TrieLeaf {
 
 /** The bytes hashed for the leaf of `data` at the 32-byte `key`, or with an empty key. */
 export function encodeLeaf(key: Uint8Array | undefined, data: Uint8Array): Uint8Array {
-  const bytes = new Uint8Array(leafSize(data, key))
-  writeLeaf(bytes, data, key)
-  return bytes
+  const leaf = withView(new Uint8Array(leafSize(data, key)))
+  writeLeaf(leaf, data, key)
+  return leaf.bytes
 }
 
 /** Size of the leaf of `data`, with a key or with an empty one. */
@@ -57,61 +57,68 @@ export function leafSize(data: Uint8Array, key: Uint8Array | undefined): number 
   return LEAF_FIELDS_BYTES + (key === undefined ? 0 : KEY_BITS) + data.length
 }
 
-/** Like `encodeLeaf`, into the start of `bytes`, for the key at `keyAt` in `keys`. */
+/** Like `encodeLeaf`, into the start of a buffer, for the key at `keyAt` in `keys`. */
 export function writeLeaf(
-  bytes: Uint8Array,
+  { bytes, view }: ViewedBytes,
   data: Uint8Array,
   keys: Uint8Array | undefined,
   keyAt = 0,
 ): void {
   bytes[0] = 0
-  writeLength(bytes, 1, keys === undefined ? 0 : KEY_BITS)
+  writeLength(view, 1, keys === undefined ? 0 : KEY_BITS)
   let at = LEAF_KEY
   for (let byte = 0; keys !== undefined && byte < HASH_BYTES; byte += 1, at += 8) {
     const value = keys[keyAt + byte] ?? 0
-    // Unrolled, because an inner loop over the bits would take as long as hashing the leaf.
-    bytes[at] = value >> 7
-    bytes[at + 1] = (value >> 6) & 1
-    bytes[at + 2] = (value >> 5) & 1
-    bytes[at + 3] = (value >> 4) & 1
-    bytes[at + 4] = (value >> 3) & 1
-    bytes[at + 5] = (value >> 2) & 1
-    bytes[at + 6] = (value >> 1) & 1
-    bytes[at + 7] = value & 1
+    view.setInt32(at, bytePerBit(value >> 4))
+    view.setInt32(at + 4, bytePerBit(value & 15))
   }
   bytes[at] = 0
   bytes[at + 1] = PRESENT
-  writeLength(bytes, at + 2, data.length)
+  writeLength(view, at + 2, data.length)
   bytes.set(data, at + 2 + LENGTH_BYTES)
+}
+
+/** Spreads four bits over the four bytes of a word. The factor shifts bit n by 7n. */
+function bytePerBit(nibble: number): number {
+  return (nibble * 0x20_4081) & 0x0101_0101
 }
 
 /** The bytes hashed for a branch at `bit` (1 to 255) with two children of 32 bytes. */
 export function encodeBranch(bit: number, left: Uint8Array, right: Uint8Array): Uint8Array {
   const bytes = new Uint8Array(BRANCH_BYTES)
-  writeBranch(bytes, bit, left, 0, right, 0)
+  bytes[0] = 1
+  bytes[LENGTH_BYTES] = bit
+  writeChild(bytes, BRANCH_LEFT, left)
+  writeChild(bytes, BRANCH_RIGHT, right)
   return bytes
 }
 
-/** Like `encodeBranch`, into the start of `bytes`, for children at offsets in larger buffers. */
+/** Like `encodeBranch`, into the start of `view`, for children at offsets in larger buffers. */
 export function writeBranch(
-  bytes: Uint8Array,
+  view: DataView,
   bit: number,
-  leftIn: Uint8Array,
+  leftIn: DataView,
   leftAt: number,
-  rightIn: Uint8Array,
+  rightIn: DataView,
   rightAt: number,
 ): void {
-  writeLength(bytes, 0, 1)
-  bytes[LENGTH_BYTES] = bit
-  bytes[LENGTH_BYTES + 1] = 0
-  writeChild(bytes, BRANCH_LEFT, leftIn, leftAt)
-  writeChild(bytes, BRANCH_RIGHT, rightIn, rightAt)
+  writeLength(view, 0, 1)
+  view.setUint16(LENGTH_BYTES, bit, true)
+  writeChildWords(view, BRANCH_LEFT, leftIn, leftAt)
+  writeChildWords(view, BRANCH_RIGHT, rightIn, rightAt)
 }
 
-function writeChild(bytes: Uint8Array, at: number, hashIn: Uint8Array, hashAt: number): void {
+function writeChildWords(view: DataView, at: number, hashIn: DataView, hashAt: number): void {
+  view.setUint8(at, PRESENT)
+  writeLength(view, at + 1, HASH_BYTES)
+  copyHashWords(hashIn, hashAt, view, at + 1 + LENGTH_BYTES)
+}
+
+/** Writes a child into zeroed bytes. */
+function writeChild(bytes: Uint8Array, at: number, hash: Uint8Array): void {
   bytes[at] = PRESENT
-  writeLength(bytes, at + 1, HASH_BYTES)
-  copyHash(hashIn, hashAt, bytes, at + 1 + LENGTH_BYTES)
+  bytes[at + 1] = HASH_BYTES
+  copyHash(hash, 0, bytes, at + 1 + LENGTH_BYTES)
 }
 
 /** The bytes hashed for the root. The empty trie has no root hash, so its root is never encoded. */
@@ -119,7 +126,7 @@ export function encodeRoot(left: Uint8Array | null, right: Uint8Array | null): U
   const bytes = new Uint8Array(1 + (left === null ? 1 : CHILD_BYTES) + (right === null ? 1 : CHILD_BYTES))
   let at = 1
   for (const child of [left, right]) {
-    if (child !== null) writeChild(bytes, at, child, 0)
+    if (child !== null) writeChild(bytes, at, child)
     at += child === null ? 1 : CHILD_BYTES
   }
   return bytes
@@ -133,7 +140,7 @@ export function encodeForestBranch(
 ): Uint8Array {
   const children = encodeRoot(left, right)
   const bytes = new Uint8Array(LENGTH_BYTES + key.length + children.length)
-  writeLength(bytes, 0, key.length)
+  writeLength(withView(bytes).view, 0, key.length)
   bytes.set(key, LENGTH_BYTES)
   bytes.set(children, LENGTH_BYTES + key.length)
   return bytes
@@ -150,12 +157,9 @@ export function headKey(first: number, last: number): Uint8Array {
 }
 
 /** Writes a u64, little-endian. Lengths in memory stay far below 2^32. */
-function writeLength(bytes: Uint8Array, at: number, length: number): void {
-  bytes[at] = length & 0xff
-  bytes[at + 1] = (length >>> 8) & 0xff
-  bytes[at + 2] = (length >>> 16) & 0xff
-  bytes[at + 3] = length >>> 24
-  writeU32(bytes, at + 4, 0)
+function writeLength(view: DataView, at: number, length: number): void {
+  view.setUint32(at, length, true)
+  view.setUint32(at + 4, 0)
 }
 
 /** Bit `index` of a key (0 to 255), or of concatenated keys. Bit 0 is the most significant bit of byte 0. */

@@ -2,7 +2,7 @@
 // individual objects they would fill the garbage collector's young generation and be promoted to the old one.
 
 import { sha256Many } from '../crypto/native/index.ts'
-import { copyHash, readU32 } from '../util/bytes.ts'
+import { copyHash, copyHashWords } from '../util/bytes.ts'
 import { hashOrder } from '../util/hash-order.ts'
 import { atOnce, type Steps } from '../util/steps.ts'
 import { HASH_BYTES, leafSize, writeLeaf } from './encoding.ts'
@@ -21,6 +21,8 @@ export class LeafGroup {
   /** 32 bytes per leaf. */
   readonly keys: Uint8Array
   readonly hashes: Uint8Array
+  readonly keysView: DataView
+  readonly hashesView: DataView
   readonly #heights: Float64Array
   readonly #indexes: Uint32Array
 
@@ -28,6 +30,8 @@ export class LeafGroup {
     this.count = count
     this.keys = new Uint8Array(count * HASH_BYTES)
     this.hashes = new Uint8Array(count * HASH_BYTES)
+    this.keysView = new DataView(this.keys.buffer)
+    this.hashesView = new DataView(this.hashes.buffer)
     this.#heights = new Float64Array(count)
     this.#indexes = new Uint32Array(count)
   }
@@ -49,7 +53,7 @@ export class LeafGroup {
 
   /** Computes the keys first, because each leaf contains its key. */
   #addMessages(first: number, data: readonly Uint8Array[]): void {
-    const hashLeaves = (keys: Uint8Array | undefined, out: Uint8Array) =>
+    const hashLeaves = (keys: Uint8Array | undefined, out: DataView) =>
       sha256Many((add) => {
         let start = first * HASH_BYTES
         for (const bytes of data) {
@@ -57,8 +61,8 @@ export class LeafGroup {
           start += HASH_BYTES
         }
       })
-    hashLeaves(undefined, this.keys)
-    hashLeaves(this.keys, this.hashes)
+    hashLeaves(undefined, this.keysView)
+    hashLeaves(this.keys, this.hashesView)
     for (let at = first; at < first + data.length; at += 1) this.#indexes[at] = at
   }
 
@@ -92,14 +96,14 @@ export class LeafGroup {
 
   /** Returns a copy sorted by key. For duplicate keys the first leaf wins. */
   sorted(): LeafGroup {
-    const prefixOf = (at: number) => readU32(this.keys, at * HASH_BYTES)
+    const prefixOf = (at: number) => this.keysView.getUint32(at * HASH_BYTES)
     const order = hashOrder(this.count, prefixOf, (a, b) => this.#compare(a, b))
     const chosen = order.filter((at, slot) => slot === 0 || this.#compare(order[slot - 1] ?? 0, at) !== 0)
     const sorted = new LeafGroup(chosen.length)
     for (let slot = 0; slot < chosen.length; slot += 1) {
       const at = chosen[slot] ?? 0
-      copyHash(this.keys, at * HASH_BYTES, sorted.keys, slot * HASH_BYTES)
-      copyHash(this.hashes, at * HASH_BYTES, sorted.hashes, slot * HASH_BYTES)
+      copyHashWords(this.keysView, at * HASH_BYTES, sorted.keysView, slot * HASH_BYTES)
+      copyHashWords(this.hashesView, at * HASH_BYTES, sorted.hashesView, slot * HASH_BYTES)
       sorted.#heights[slot] = this.#heights[at] ?? 0
       sorted.#indexes[slot] = this.#indexes[at] ?? 0
     }

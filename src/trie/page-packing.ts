@@ -1,6 +1,6 @@
 // Serializes entries and pages in the layout shared by memory and disk (page-layout.ts).
 
-import { copyHash, writeU32 } from '../util/bytes.ts'
+import { copyHash, copyHashWords, type ViewedBytes, writeU32 } from '../util/bytes.ts'
 import { HASH_BYTES, KEY_BITS } from './encoding.ts'
 import type { LeafGroup } from './leaf-group.ts'
 import type { Entry, Page } from './page.ts'
@@ -19,10 +19,10 @@ export function packEntry(bytes: Uint8Array, start: number, entry: Entry): void 
 }
 
 /** Writes leaf `at` of a group at `start` and returns the height of its block. Call `setGap` too. */
-export function packLeaf(bytes: Uint8Array, start: number, leaves: LeafGroup, at: number): number {
+export function packLeaf({ bytes, view }: ViewedBytes, start: number, leaves: LeafGroup, at: number): number {
   const height = leaves.heightAt(at)
-  copyHash(leaves.keys, at * HASH_BYTES, bytes, start)
-  copyHash(leaves.hashes, at * HASH_BYTES, bytes, start + HASH)
+  copyHashWords(leaves.keysView, at * HASH_BYTES, view, start)
+  copyHashWords(leaves.hashesView, at * HASH_BYTES, view, start + HASH)
   bytes[start + BIT] = 0
   writeU48(bytes, start + NEWEST, height)
   writeIndex(bytes, start, leaves.indexAt(at))

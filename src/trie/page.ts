@@ -205,6 +205,7 @@ export class Page {
 /** A buffer shared by many pages. slab.ts explains why, and when it is reused. */
 export class Slab {
   readonly bytes: Uint8Array
+  readonly view: DataView
   /** Bytes of the live pages in it (`PageRef.slab`). */
   liveBytes = 0
   /** The live pages only: a reference to a superseded version would keep all its descendants in memory. */
@@ -218,6 +219,7 @@ export class Slab {
 
   constructor(sizeBytes: number) {
     this.bytes = new Uint8Array(sizeBytes)
+    this.view = new DataView(this.bytes.buffer)
   }
 
   /** Reserves `sizeBytes` bytes and returns their offset; undefined if they do not fit. */

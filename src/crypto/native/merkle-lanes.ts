@@ -1,7 +1,7 @@
 // Computes the RFC 9162 Merkle roots over a block's message ids, four hashes at a time (sha256-lanes.ts). Equivalent to
 // `merkleRoot` in sequencing/merkle.ts, which is portable and also builds and verifies paths.
 import type { Hash } from '../../types/index.ts'
-import { copyHash, writeU32 } from '../../util/bytes.ts'
+import { copyHashWords, withView } from '../../util/bytes.ts'
 import { sha256Hex } from './hash.ts'
 import { packIds, toHex } from './hex.ts'
 import { sha256Many } from './sha256-lanes.ts'
@@ -16,30 +16,30 @@ const nodeTag = 1
 export function merkleRootOfIds(ids: readonly string[], indexes?: readonly number[]): Hash {
   if (ids.length === 0) return sha256Hex(new Uint8Array())
   // Each level overwrites the one below it from the start, so a digest never replaces a node that is still needed.
-  const level = packIds(ids)
+  const { bytes, view: level } = withView(packIds(ids))
   const idAt = indexes === undefined ? 1 : 5
   sha256Many((add) => {
     for (let at = 0; at < ids.length; at += 1) {
-      const input = add(idAt + hashBytes, level, at * hashBytes)
-      input[0] = leafTag
-      if (indexes !== undefined) writeU32(input, 1, indexes[at] ?? 0)
-      copyHash(level, at * hashBytes, input, idAt)
+      const input = add(idAt + hashBytes, level, at * hashBytes).view
+      input.setUint8(0, leafTag)
+      if (indexes !== undefined) input.setUint32(1, indexes[at] ?? 0)
+      copyHashWords(level, at * hashBytes, input, idAt)
     }
   })
   for (let count = ids.length; count > 1; count = Math.ceil(count / 2)) hashPairs(level, count)
-  return toHex(level.subarray(0, hashBytes)) as Hash
+  return toHex(bytes.subarray(0, hashBytes)) as Hash
 }
 
 /** Replaces `count` nodes by the level above them, to which an odd last node moves unchanged. */
-function hashPairs(level: Uint8Array, count: number): void {
+function hashPairs(level: DataView, count: number): void {
   const pairs = count >> 1
   sha256Many((add) => {
     for (let at = 0; at < pairs; at += 1) {
-      const input = add(1 + 2 * hashBytes, level, at * hashBytes)
-      input[0] = nodeTag
-      copyHash(level, 2 * at * hashBytes, input, 1)
-      copyHash(level, (2 * at + 1) * hashBytes, input, 1 + hashBytes)
+      const input = add(1 + 2 * hashBytes, level, at * hashBytes).view
+      input.setUint8(0, nodeTag)
+      copyHashWords(level, 2 * at * hashBytes, input, 1)
+      copyHashWords(level, (2 * at + 1) * hashBytes, input, 1 + hashBytes)
     }
   })
-  if (count % 2 === 1) copyHash(level, (count - 1) * hashBytes, level, pairs * hashBytes)
+  if (count % 2 === 1) copyHashWords(level, (count - 1) * hashBytes, level, pairs * hashBytes)
 }

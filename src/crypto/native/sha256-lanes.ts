@@ -1,12 +1,12 @@
 // Four-way SIMD SHA-256, for many short messages such as trie nodes. Each call to Node's hash has up to a microsecond
 // of overhead; this module avoids it and hashes four messages at once. The WebAssembly is generated here, instruction by
 // instruction, from the rounds of FIPS 180-4, so no compiler or trusted binary is needed.
-import { writeU32 } from '../../util/bytes.ts'
-import { sha256 } from './hash.ts'
+import { type ViewedBytes, withView } from '../../util/bytes.ts'
+import { sha256, sha256Hex } from './hash.ts'
 
 /** Adds a message whose digest belongs at `outAt` in `out`. Returns a buffer, at whose start the caller must write
  *  exactly `sizeBytes` bytes before it adds another. */
-export type AddMessage = (sizeBytes: number, out: Uint8Array, outAt: number) => Uint8Array
+export type AddMessage = (sizeBytes: number, out: DataView, outAt: number) => ViewedBytes
 
 const LANES = 4
 const BLOCK_BYTES = 64
@@ -52,28 +52,39 @@ export function sha256Many(addAll: (add: AddMessage) => void): void {
   }
 }
 
-/** The digests of many items in lower-case hex. `write` puts an item's `sizeOf` bytes at the start of a buffer. */
+/** The digests of many items in lower-case hex. `write` puts an item's `sizeOf` bytes at the start of a buffer.
+ *  @param inPlace returns those bytes if they exist already, which saves copying a long item. */
 export function sha256OfAll<T>(
   items: readonly T[],
   sizeOf: (item: T) => number,
   write: (item: T, bytes: Uint8Array) => void,
+  inPlace?: (item: T) => Uint8Array | undefined,
 ): string[] {
   const digests = Buffer.allocUnsafe(items.length * DIGEST_BYTES)
+  const { view } = withView(digests)
+  const texts = new Array<string | undefined>(items.length)
   sha256Many((add) =>
-    items.forEach((item, at) => void write(item, add(sizeOf(item), digests, at * DIGEST_BYTES))),
+    items.forEach((item, at) => {
+      const sizeBytes = sizeOf(item)
+      const long = fitsLane(sizeBytes) ? undefined : inPlace?.(item)
+      if (long === undefined) write(item, add(sizeBytes, view, at * DIGEST_BYTES).bytes)
+      else texts[at] = sha256Hex(long)
+    }),
   )
-  return items.map((_, at) => digests.toString('hex', at * DIGEST_BYTES, (at + 1) * DIGEST_BYTES))
+  return items.map(
+    (_, at) => texts[at] ?? digests.toString('hex', at * DIGEST_BYTES, (at + 1) * DIGEST_BYTES),
+  )
 }
 
 /** The buffer for a message, and the destination of its digest. */
 interface Lane {
-  readonly input: Uint8Array
+  readonly input: ViewedBytes
   sizeBytes: number
-  out: Uint8Array
+  out: DataView
   outAt: number
 }
 
-const NO_BYTES = new Uint8Array()
+const NO_BYTES = withView(new Uint8Array())
 
 class LaneHasher {
   readonly #memory: DataView
@@ -94,8 +105,8 @@ class LaneHasher {
     this.#setVectors(0, ROUND_CONSTANTS)
     this.#setVectors(STATES_AT, INITIAL_STATE)
     this.#lanes = Array.from({ length: LANES }, (_, lane) => {
-      const input = new Uint8Array(memory.buffer, INPUTS_AT + lane * LANE_BYTES, LANE_BYTES)
-      return { input, sizeBytes: -1, out: NO_BYTES, outAt: 0 }
+      const input = withView(new Uint8Array(memory.buffer, INPUTS_AT + lane * LANE_BYTES, LANE_BYTES))
+      return { input, sizeBytes: -1, out: NO_BYTES.view, outAt: 0 }
     })
   }
 
@@ -103,13 +114,13 @@ class LaneHasher {
     if (this.#count === LANES) this.#hashLanes()
     if (this.#long !== undefined) this.#hashLong()
     const lane = this.#lanes[this.#count]
-    if (lane === undefined || sizeBytes + PADDING_BYTES > LANE_BYTES) {
-      if (this.#longBytes.length < sizeBytes) this.#longBytes = Buffer.allocUnsafe(sizeBytes)
-      this.#long = { input: this.#longBytes.subarray(0, sizeBytes), sizeBytes, out, outAt }
+    if (lane === undefined || !fitsLane(sizeBytes)) {
+      if (this.#longBytes.bytes.length < sizeBytes) this.#longBytes = withView(Buffer.allocUnsafe(sizeBytes))
+      this.#long = { input: this.#longBytes, sizeBytes, out, outAt }
       return this.#long.input
     }
     // The padding of the lane's previous message is still intact.
-    if (lane.sizeBytes !== sizeBytes) pad(lane.input, sizeBytes)
+    if (lane.sizeBytes !== sizeBytes) pad(lane.input.bytes, sizeBytes)
     lane.sizeBytes = sizeBytes
     lane.out = out
     lane.outAt = outAt
@@ -130,19 +141,18 @@ class LaneHasher {
       const { sizeBytes, out, outAt } = this.#lanes[at] as Lane
       const blocks = blocksOf(sizeBytes)
       for (; doneBlocks < blocks; doneBlocks += 1) this.#compress(doneBlocks)
-      for (let word = 0; word < 8; word += 1) {
-        const value = this.#memory.getInt32(
-          STATES_AT + blocks * STATE_BYTES + word * VECTOR_BYTES + 4 * at,
-          true,
-        )
-        writeU32(out, outAt + 4 * word, value)
-      }
+      const stateAt = STATES_AT + blocks * STATE_BYTES + 4 * at
+      for (let word = 0; word < 8; word += 1)
+        out.setInt32(outAt + 4 * word, this.#memory.getInt32(stateAt + word * VECTOR_BYTES, true))
     }
     this.#count = 0
   }
 
   #hashLong(): void {
-    this.#long?.out.set(sha256(this.#long.input), this.#long.outAt)
+    if (this.#long === undefined) return
+    const { input, sizeBytes, out, outAt } = this.#long
+    const digest = sha256(input.bytes.subarray(0, sizeBytes))
+    for (let at = 0; at < DIGEST_BYTES; at += 1) out.setUint8(outAt + at, digest[at] ?? 0)
     this.#long = undefined
   }
 
@@ -152,6 +162,10 @@ class LaneHasher {
       for (let lane = 0; lane < LANES; lane += 1)
         this.#memory.setUint32(start + at * VECTOR_BYTES + 4 * lane, word, true)
   }
+}
+
+function fitsLane(sizeBytes: number): boolean {
+  return sizeBytes + PADDING_BYTES <= LANE_BYTES
 }
 
 /** Number of blocks in a message, including its padding. */

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { createHash } from 'node:crypto'
 import { describe, it } from 'node:test'
 import { sha256Many } from '../../../src/crypto/native/sha256-lanes.ts'
+import { withView } from '../../../src/util/bytes.ts'
 import { fc } from '../../support/fast-check.ts'
 
 const messageOf = (sizeBytes: number, seed: number) =>
@@ -10,8 +11,9 @@ const messageOf = (sizeBytes: number, seed: number) =>
 function assertDigests(messages: readonly Uint8Array[]): void {
   // One byte between the digests shows a write outside of them.
   const out = Buffer.alloc(33 * messages.length, 7)
+  const { view } = withView(out)
   sha256Many((add) => {
-    for (const [at, message] of messages.entries()) add(message.length, out, 33 * at).set(message)
+    for (const [at, message] of messages.entries()) add(message.length, view, 33 * at).bytes.set(message)
   })
   const expected = messages.map((message) => `${createHash('sha256').update(message).digest('hex')}07`)
   assert.equal(out.toString('hex'), expected.join(''))
@@ -34,8 +36,8 @@ describe('many hashes at a time', () => {
     const out = new Uint8Array(64)
     assert.throws(() =>
       sha256Many((add) => {
-        add(1, out, 0)
-        add(5_000, out, 32)
+        add(1, withView(out).view, 0)
+        add(5_000, withView(out).view, 32)
         throw new RangeError()
       }),
     )
