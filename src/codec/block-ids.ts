@@ -33,11 +33,16 @@ const maxBlockBatches = Math.floor(maxConfigurableBytes / batchOverheadBytes)
 /** Upper bound on the size of one block's record. */
 export const maxHeaderWithIdsBytes = maxHeaderBytes + 16 + hashBytes * (maxBlockMessages + maxBlockBatches)
 
-export function encodeBlockIds({ batchIds, messageIds }: BlockIds): Uint8Array {
+/** @param packIds concatenates ids as bytes, for a platform that is faster that way. */
+export function encodeBlockIds(
+  { batchIds, messageIds }: BlockIds,
+  packIds?: (ids: readonly string[]) => Uint8Array,
+): Uint8Array {
   const writer = new ByteWriter(8 + hashBytes * (batchIds.length + messageIds.length))
   for (const ids of [batchIds, messageIds]) {
     writer.u32(ids.length)
-    for (const id of ids) writer.hex(id, hashBytes)
+    if (packIds !== undefined) writer.raw(packIds(ids))
+    else for (const id of ids) writer.hex(id, hashBytes)
   }
   return writer.finish()
 }

@@ -15,7 +15,7 @@ import {
   maxConfigurableBytes,
   sizeInBatch,
 } from '../codec/index.ts'
-import { sha256Hex } from '../crypto/native/index.ts'
+import { packIds, sha256Hex } from '../crypto/native/index.ts'
 import type { Batch, BlockId, Height, MessageId, SequencedMessage } from '../types/index.ts'
 import { assert } from '../util/assert.ts'
 import { putChecksummed } from './checksummed.ts'
@@ -99,7 +99,7 @@ export function putBlock({ final, skipped, keepsIds = false }: SequencedBlock): 
     if (skipped.length > 0) yield put(heightKey('skipped', height), encodeSkipped(skipped))
     if (keepsIds) {
       const batchIds = final.batches.map(({ id }) => id)
-      yield put(heightKey('blockIds', height), encodeBlockIds({ batchIds, messageIds: ids }))
+      yield put(heightKey('blockIds', height), encodeBlockIds({ batchIds, messageIds: ids }, packIds))
     }
   }
   return { operations: [...operations()], ids }
@@ -110,7 +110,7 @@ export function putIds({ height, header, ids }: BlockWithIds): WriteOperation[] 
   return [
     put(heightKey('header', height), header),
     put(blockHeightKey(sha256Hex(header) as string as BlockId), encodeNumber(height)),
-    put(heightKey('blockIds', height), encodeBlockIds(ids)),
+    put(heightKey('blockIds', height), encodeBlockIds(ids, packIds)),
     ...ids.batchIds.map((id, position) =>
       put(batchPositionKey(id), encodeBatchPosition({ height, position })),
     ),

@@ -1,6 +1,7 @@
 // Converts between bytes and lower-case hex using Node's Buffer. Equivalent to portable/hex.ts.
 
 const lowerCaseHex = /^(?:[0-9a-f]{2})*$/
+const idsPerCall = 256
 
 /** Lower-case hex, two digits per byte. */
 export function toHex(bytes: Uint8Array): string {
@@ -20,9 +21,16 @@ export function fromHex(hex: string): Uint8Array {
  *  @throws RangeError for a malformed id. */
 export function packIds(ids: readonly string[], rowBytes = 32): Uint8Array {
   const bytes = Buffer.from(new ArrayBuffer(rowBytes * ids.length))
-  ids.forEach((id, at) => {
-    if (id.length !== 64 || bytes.write(id, rowBytes * at, 'hex') !== 32)
+  const padding = '00'.repeat(rowBytes - 32)
+  // A call of the decoder costs as much as its work on one id. The length of a string is limited.
+  for (let first = 0; first < ids.length; first += idsPerCall) {
+    const some = ids.slice(first, first + idsPerCall)
+    const text = some.join(padding)
+    if (
+      some.some(({ length }) => length !== 64) ||
+      2 * bytes.write(text, rowBytes * first, 'hex') !== text.length
+    )
       throw new RangeError('an id has 64 hex digits')
-  })
+  }
   return new Uint8Array(bytes.buffer)
 }
