@@ -1,6 +1,6 @@
 // Serializes blocks as JSON for `/v1`.
 import { bytesToHex } from '../codec/index.ts'
-import { messageToJson } from './message-input.ts'
+import { blockMessageText } from './message-input.ts'
 import { jsonPieces, onDemand } from './pieces.ts'
 import type { BlockOrderView, BlockView } from './ports.ts'
 
@@ -43,7 +43,7 @@ function blockToJson({ block, messages, finalization }: BlockView & { kind: 'fin
     header: { ...header, vrfProof: bytesToHex(header.vrfProof) },
     headerBytes: Buffer.from(headerBytes).toString('base64'),
     signature: bytesToHex(signature),
-    messages: onDemand(messages, ({ id, message }, index) => ({ index, id, ...messageToJson(message) })),
+    messages: onDemand(messages, blockMessageText),
     commitments: commitments.map(({ validator, time, entries, signature }) => ({
       validator,
       time,

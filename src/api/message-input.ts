@@ -1,8 +1,9 @@
 // Converts messages to and from their `/v1` JSON form. The schema validates field types and bounds; this file checks
 // the rest: strict base64 and the namespace's UTF-8 length.
-import { maxNamespaceBytes } from '../codec/index.ts'
-import type { Message } from '../types/index.ts'
+import { maxNamespaceBytes, toBase64 } from '../codec/index.ts'
+import type { Message, SequencedMessage } from '../types/index.ts'
 import { ApiError } from './errors.ts'
+import { JsonText } from './pieces.ts'
 
 /** Null is equivalent to an omitted field. */
 export interface MessageInput {
@@ -34,9 +35,19 @@ export function messageOfInput(input: MessageInput, index: number): Message {
 /** The inverse conversion, for responses. */
 export function messageToJson(message: Message): MessageInput {
   const { namespace, data, timestamp, expiresAt } = message
-  const bytes = Buffer.from(data.buffer, data.byteOffset, data.byteLength)
-  const text = bytes.toString('base64')
+  const text = toBase64(data)
   // Object spreads would cost more than the base64 of a small message.
   const json = namespace === undefined ? { data: text, timestamp } : { namespace, data: text, timestamp }
   return expiresAt === undefined ? json : { ...json, expiresAt }
+}
+
+/** A block's message: its index and id, and the fields of `messageToJson`. Hex and base64 need no escapes, for which
+ *  `JSON.stringify` would scan them. */
+export function blockMessageText({ id, message }: SequencedMessage, index: number): JsonText {
+  const { namespace, data, timestamp, expiresAt } = message
+  const before = namespace === undefined ? '' : `,"namespace":${JSON.stringify(namespace)}`
+  const after = expiresAt === undefined ? '' : `,"expiresAt":${expiresAt}`
+  return new JsonText(
+    `{"index":${index},"id":"${id}"${before},"data":"${toBase64(data)}","timestamp":${timestamp}${after}}`,
+  )
 }

@@ -6,6 +6,15 @@ import { type Pace, paced, type Steps } from '../util/steps.ts'
 const pieceLength = 32 * 1024
 const numbersPerPiece = 4_096
 
+/** A list item that is already serialized. */
+export class JsonText {
+  readonly text: string
+
+  constructor(text: string) {
+    this.text = text
+  }
+}
+
 /** The text of `JSON.stringify`, in pieces. An iterator is written as an array, so its items can be made on demand. */
 export function* jsonPieces(value: unknown): Generator<string, void> {
   if (isFlat(value)) yield JSON.stringify(value)
@@ -29,8 +38,8 @@ function* listPieces(items: Iterable<unknown>): Generator<string, void> {
   for (const item of items) {
     text += separator
     separator = ','
-    if (isFlat(item)) {
-      text += JSON.stringify(item) ?? 'null'
+    if (item instanceof JsonText || isFlat(item)) {
+      text += item instanceof JsonText ? item.text : (JSON.stringify(item) ?? 'null')
       if (text.length < pieceLength) continue
       yield text
     } else {

@@ -4,7 +4,7 @@ import type { Height, SequencedMessage } from '../../types/index.ts'
 import { brieflyMs, SharedCache } from '../../util/shared-cache.ts'
 import type { Pace } from '../../util/steps.ts'
 import { blockPieces, idOfBlock } from '../block-json.ts'
-import { messageToJson } from '../message-input.ts'
+import { blockMessageText } from '../message-input.ts'
 import { bytesOf, jsonPieces, onDemand } from '../pieces.ts'
 import type { BlockView } from '../ports.ts'
 
@@ -103,7 +103,7 @@ function namespacesPieces(
     if (wanted.has(message.namespace)) own.push({ index, id, message })
   })
   if (own.length === 0) return undefined
-  const messages = onDemand(own, ({ index, id, message }) => ({ index, id, ...messageToJson(message) }))
+  const messages = onDemand(own, (each) => blockMessageText(each, each.index))
   const { header } = view.block
   const [namespace] = namespaces
   const about = namespaces.length === 1 ? { namespace } : { namespaces }
