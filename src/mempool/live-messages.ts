@@ -15,6 +15,9 @@ export interface Holder {
   readonly lastHeights: Height[]
 }
 
+/** Message ids by their last height; Infinity for those that never expire. An id may be repeated. */
+type ByLastHeight = ReadonlyMap<Height, readonly MessageId[]>
+
 const NO_HOLDERS: readonly never[] = []
 
 export class LiveMessages<H extends Holder> {
@@ -57,26 +60,34 @@ export class LiveMessages<H extends Holder> {
     return holders instanceof Set ? undefined : holders
   }
 
-  /** A batch's distinct messages that are not dead, with their last heights; Infinity for one that never expires. */
-  liveOf(batch: Batch, deadMessages: ReadonlySet<MessageId>): ReadonlyMap<MessageId, Height> {
-    const live = new Map<MessageId, Height>()
-    const { messages, messageIds } = batch
+  /** A batch's messages that are not dead. */
+  liveOf({ messages, messageIds }: Batch, deadMessages: ReadonlySet<MessageId>): ByLastHeight {
+    const live = new Map<Height, MessageId[]>()
+    let run: { lastHeight: Height; ids: MessageId[] } | undefined
     for (let index = 0; index < messageIds.length; index += 1) {
-      const [id, message] = [messageIds[index], messages[index]]
+      const id = messageIds[index]
+      const message = messages[index]
       if (id === undefined || message === undefined || isTrailer(message) || deadMessages.has(id)) continue
       const lastHeight = this.#lastHeightOf(message) ?? Infinity
-      if (lastHeight >= this.#nextHeight) live.set(id, Math.max(lastHeight, live.get(id) ?? 0))
+      if (lastHeight < this.#nextHeight) continue
+      if (run?.lastHeight !== lastHeight) {
+        run = { lastHeight, ids: live.get(lastHeight) ?? [] }
+        live.set(lastHeight, run.ids)
+      }
+      run.ids.push(id)
     }
     return live
   }
 
-  /** Adds a batch's messages.
+  /** Adds a batch's messages. A repeated message counts once, with its latest last height.
    *  @param live result of `liveOf` for the batch at the current height. */
-  addBatch(holder: H, live: ReadonlyMap<MessageId, Height>): void {
-    for (const [id, lastHeight] of live) {
-      holder.liveCount += 1
-      this.#addHolder(id, holder)
-      if (lastHeight !== Infinity) this.#expireAt(lastHeight, id, holder)
+  addBatch(holder: H, live: ByLastHeight): void {
+    for (const [height, ids] of [...live].sort(([a], [b]) => b - a)) {
+      const added = ids.filter((id) => this.#addHolder(id, holder))
+      holder.liveCount += added.length
+      if (height === Infinity || added.length === 0) continue
+      this.#expiring.set(height, (this.#expiring.get(height) ?? new Map()).set(holder, added))
+      holder.lastHeights.push(height)
     }
   }
 
@@ -139,7 +150,7 @@ export class LiveMessages<H extends Holder> {
     const passed = nextHeight - this.#nextHeight
     return passed <= this.#expiring.size
       ? Array.from({ length: passed }, (_, at) => this.#nextHeight + at)
-      : [...this.#expiring.keys()].filter((height) => height < nextHeight)
+      : [...this.#expiring.keys()].filter((height) => height < nextHeight).sort((a, b) => a - b)
   }
 
   #holds(holder: H, id: MessageId): boolean {
@@ -147,23 +158,19 @@ export class LiveMessages<H extends Holder> {
     return holders instanceof Set ? holders.has(holder) : holders === holder
   }
 
-  #addHolder(id: MessageId, holder: H): void {
+  /** Returns false if the batch holds the message already. */
+  #addHolder(id: MessageId, holder: H): boolean {
     const holders = this.#holders.get(id)
     if (holders === undefined) this.#holders.set(id, holder)
+    else if (this.#holds(holder, id)) return false
     else if (holders instanceof Set) holders.add(holder)
     else this.#holders.set(id, new Set([holders, holder]))
+    return true
   }
 
   #removeHolder(id: MessageId, holder: H): void {
     const holders = this.#holders.get(id)
     if (holders instanceof Set) holders.delete(holder)
     if (holders === holder || (holders instanceof Set && holders.size === 0)) this.#holders.delete(id)
-  }
-
-  #expireAt(height: Height, id: MessageId, holder: H): void {
-    const expiring = this.#expiring.get(height) ?? new Map<H, MessageId[]>()
-    if (expiring.get(holder)?.push(id) !== undefined) return
-    this.#expiring.set(height, expiring.set(holder, [id]))
-    holder.lastHeights.push(height)
   }
 }

@@ -86,12 +86,13 @@ export class Submissions {
     const fresh = new Map<MessageId, Pending>()
     const known = new Set<MessageId>()
     for (const item of prepared) {
-      if (item.isHeld || this.#waiters.has(item.id) || this.#options.mempool.hasMessage(item.id))
-        known.add(item.id)
+      const isWaiting = this.#waiters.has(item.id)
+      const isKnown = item.isHeld || isWaiting || this.#options.mempool.hasMessage(item.id)
+      if (isKnown) known.add(item.id)
       // A message that this node has accepted (pinned) is on disk, unless a request is still waiting for its write.
       // Whether a message is already in the chain is checked later, for the whole batch at once.
       const isStored =
-        !this.#waiters.has(item.id) && (item.isHeld || this.#options.mempool.pinnedHasMessage(item.id))
+        isKnown && !isWaiting && (item.isHeld || this.#options.mempool.pinnedHasMessage(item.id))
       if (!isStored) fresh.set(item.id, item)
     }
     if (fresh.size === 0) return accepted(ids, known)
