@@ -38,7 +38,7 @@ import {
 import { SharedWork } from './core/shared-work.ts'
 import { askAll } from './core/survey.ts'
 import { type MessageProofOptions, messageProofPath } from './json/paths.ts'
-import { checkMessage, mapMessages } from './json/outgoing.ts'
+import { checkMessage, copyOf, mapMessages } from './json/outgoing.ts'
 import { duplicatesOf, type NodeStatus, type OutgoingMessage } from './json/replies.ts'
 import { requireCaughtUp, untilCaughtUp } from './reading/latest.ts'
 import { signedLifeBlocks } from './signing/sender-verdict.ts'
@@ -253,7 +253,7 @@ export class VerifiedClient {
     checkMessage(message, call)
     // The caller may reuse its buffer meanwhile.
     const own = {
-      ...message,
+      ...copyOf(message),
       data: new Uint8Array(message.data),
       timestamp: message.timestamp ?? this.#nonce++ >>> 0,
     }
@@ -400,7 +400,7 @@ function idOf(message: OutgoingMessage, sha256: Trust['sha256']): MessageId {
   const timestamp = message.timestamp ?? 0
   if (timestamp >>> 0 !== timestamp)
     throw new RangeError(`timestamp: expected a 32-bit nonce (an integer below 2³²), got ${timestamp}`)
-  return messageIdOf({ ...message, timestamp }, sha256)
+  return messageIdOf({ ...copyOf(message), timestamp }, sha256)
 }
 
 function refused(node: string, why: string): ClientError {

@@ -1,5 +1,6 @@
 // Messages and results as a connection takes and gives them, and their conversion from and to those of `client` and `light`.
 import type { MessageState, OutgoingMessage } from '../client/index.ts'
+import { copyOf, dataOf } from '../client/json/outgoing.ts'
 import type { Item, MessageItem, ProgressItem, SkippedItem } from '../light/index.ts'
 import type { MessageId } from '../types/index.ts'
 import { type Json, readJson } from './json.ts'
@@ -68,7 +69,6 @@ export class NotSequencedError extends Error {
   }
 }
 
-const encoder = new TextEncoder()
 /** A byte order mark is part of a message, as in Python. */
 const decoder = new TextDecoder('utf-8', { ignoreBOM: true })
 
@@ -78,8 +78,7 @@ export function outgoingOf(message: MessageInput): OutgoingMessage {
     throw new TypeError('message: expected an object such as { namespace, data }')
   const { data } = message
   if (typeof data !== 'string') return message as OutgoingMessage
-  if (!data.isWellFormed()) throw new TypeError('data: the text has an unpaired surrogate')
-  return { ...message, data: encoder.encode(data) }
+  return Object.assign(copyOf(message), { data: dataOf(data) })
 }
 
 /** @throws NotSequencedError */

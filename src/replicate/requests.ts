@@ -1,7 +1,7 @@
 // The rules of `Replica.submit`: a key's message is signed once, and ends with an outcome, as expired, or as pruned.
 import { sleep } from '../client/core/signals.ts'
 import { type OutgoingMessage, signedLifeBlocks } from '../client/index.ts'
-import { checkMessage } from '../client/json/outgoing.ts'
+import { checkMessage, copyOf } from '../client/json/outgoing.ts'
 import { decodeEnvelope, isBytes, isReserved } from '../codec/index.ts'
 import { type CallLimits, type Connection, NotSequencedError } from '../connect/index.ts'
 import { searchBlocks } from '../light/delivery.ts'
@@ -100,7 +100,7 @@ export class Requests {
       throw new TypeError('data: expected a Uint8Array, or text without unpaired surrogates')
     // The caller may reuse its buffer.
     const bytes = typeof data === 'string' ? new TextEncoder().encode(data) : new Uint8Array(data)
-    checkMessage({ ...request, data: bytes } as OutgoingMessage, options)
+    checkMessage({ ...copyOf(request), data: bytes } as OutgoingMessage, options)
     return { sender, namespace, data: bytes, ...(expiresAt !== undefined && { expiresAt }) }
   }
 

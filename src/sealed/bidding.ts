@@ -10,6 +10,7 @@ import {
   VerifiedClient,
   type VerifiedClientOptions,
 } from '../client/index.ts'
+import { dataOf } from '../client/json/outgoing.ts'
 import { messageIdOf } from '../codec/index.ts'
 import { anchorOf, provenLatest } from '../light/heights.ts'
 import type { ProvenMessage, Trust } from '../proofs/index.ts'
@@ -80,7 +81,7 @@ export async function placeBid(options: BidOptions): Promise<{
     sender,
     message: {
       namespace,
-      data: typeof data === 'string' ? new TextEncoder().encode(data) : data,
+      data: dataOf(data),
       ...(sender && { expiresAt: await client.expiry({ signal }) }),
     },
   })

@@ -1,6 +1,6 @@
 // A sender's side of sealed messages.
 import type { MessageSender, OutgoingMessage } from '../client/index.ts'
-import { checkMessage } from '../client/json/outgoing.ts'
+import { checkMessage, copyOf } from '../client/json/outgoing.ts'
 import { withEnvelope } from '../client/signing/signing.ts'
 import { decodeEnvelope, encodeMessage, isHexOf } from '../codec/index.ts'
 import type { Trust } from '../proofs/index.ts'
@@ -26,7 +26,7 @@ export type Placement = 'placed' | 'late' | 'other-validators' | 'invalid'
  *  network cannot open sealed messages. */
 export async function seal({
   trust,
-  message,
+  message: given,
   opensAt,
   sender,
 }: {
@@ -35,6 +35,7 @@ export async function seal({
   readonly opensAt: number
   readonly sender?: MessageSender | undefined
 }): Promise<OutgoingMessage> {
+  const message = copyOf(given)
   checkMessage({ ...message, opensAt: undefined } as OutgoingMessage)
   if (sender === undefined && decodeEnvelope(message.data) !== undefined)
     throw new RangeError(

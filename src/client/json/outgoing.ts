@@ -22,6 +22,11 @@ type Row = OutgoingMessage & Readonly<Record<string, unknown>>
 
 const fields = ['data', 'namespace', 'timestamp', 'expiresAt']
 
+/** The fields, and the columns that `checkMessage` reads. */
+const copiedNames = [...fields, 'id', 'opensAt']
+
+const encoder = new TextEncoder()
+
 /** What other messaging systems call these fields. */
 const synonyms = new Map([
   ['topic', 'namespace'],
@@ -61,6 +66,25 @@ export function checkMessage(message: OutgoingMessage, options?: object): void {
   if (blobNamespace.test(namespace ?? '')) warnOfBlobNamespace(namespace as string)
 }
 
+/** Use it instead of spreading a program's message, which would drop the fields that are getters, as in an ORM's rows.
+ *  It leaves out a field that is null, which a node reads as missing. */
+export function copyOf<T extends object>(message: T): T {
+  const copy = { ...message } as Record<string, unknown>
+  for (const name of copiedNames) {
+    const value = (message as Record<string, unknown>)[name]
+    if (value === null && fields.includes(name)) delete copy[name]
+    else if (value !== undefined) copy[name] = value
+  }
+  return copy as T
+}
+
+/** Encodes text as UTF-8. @throws TypeError for text that UTF-8 cannot represent. */
+export function dataOf(data: string | Uint8Array): Uint8Array {
+  if (typeof data !== 'string') return data
+  if (!data.isWellFormed()) throw new TypeError('data: the text has an unpaired surrogate')
+  return encoder.encode(data)
+}
+
 /** Applies `convert` to each message, and adds `index` to the error of the one that fails. */
 export function mapMessages<T, R>(messages: readonly T[], convert: (message: T) => R): R[] {
   return Array.from(messages, (message, index) => {
@@ -90,7 +114,7 @@ export function idOf({ data, namespace, timestamp, expiresAt }: OutgoingMessage)
     data,
     timestamp: timestamp ?? 0,
     namespace: namespace ?? undefined,
-    expiresAt: Number.isFinite(expiresAt) ? expiresAt : undefined,
+    expiresAt: expiresAt === Infinity || expiresAt === -Infinity ? undefined : (expiresAt ?? undefined),
   }
   try {
     return sha256Hex(encodeMessage(sent as Message)) as string as MessageId

@@ -3,7 +3,7 @@ import { createSigner } from '#crypto'
 import { encodeEnvelope, encodeSenderStatement, isHexOf } from '../../codec/index.ts'
 import { signingInput } from '../../crypto/domain.ts'
 import type { PublicKey } from '../../types/index.ts'
-import { checkMessage, isSealed, noteSigned } from '../json/outgoing.ts'
+import { checkMessage, copyOf, isSealed, noteSigned } from '../json/outgoing.ts'
 import type { OutgoingMessage } from '../json/replies.ts'
 import type { SenderTrust } from './sender-verdict.ts'
 
@@ -49,7 +49,11 @@ export async function withEnvelope({
   sender,
 }: Parameters<typeof signMessage>[0]): ReturnType<typeof signMessage> {
   // Copy the data, because the caller may reuse its buffer while signing is in progress.
-  const unsigned = { ...message, data: new Uint8Array(message.data), timestamp: message.timestamp ?? 0 }
+  const unsigned = {
+    ...copyOf(message),
+    data: new Uint8Array(message.data),
+    timestamp: message.timestamp ?? 0,
+  }
   if (!Number.isSafeInteger(unsigned.expiresAt) || unsigned.expiresAt < 1)
     throw new RangeError(
       'expiresAt: a signed message needs a height, such as that of VerifiedClient.expiry()',

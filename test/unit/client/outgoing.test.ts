@@ -4,6 +4,8 @@ import { type TestContext, test } from 'node:test'
 import {
   Client,
   connect,
+  messageFromText,
+  messageToText,
   NamespaceSequencer,
   signMessage,
   toBase64,
@@ -62,6 +64,42 @@ test('a row with columns of its own is sent, and each column gets one warning', 
       '"opens_at" (to encrypt a message until a time, use seal, from "diseq/sealed")',
     ],
   )
+})
+
+/** A row as an ORM returns it, with inherited getters for its columns. */
+function aRow(columns: object) {
+  const getters = Object.entries(columns).map(([name, value]) => [name, { get: () => value }])
+  return Object.create(Object.defineProperties({}, Object.fromEntries(getters)))
+}
+
+test('a row is the same message as a plain object, if its columns are getters or null', async (t) => {
+  const { trust, diseq, senders } = await aNetwork(t)
+  const plain = { ...bid, timestamp: 7, expiresAt: 9 }
+  const text = { ...plain, data: '135' }
+  const { id } = await diseq.send(plain)
+  for (const [name, send] of senders) assert.ok(JSON.stringify(await send(aRow(plain))).includes(id), name)
+  assert.equal((await diseq.send(aRow(text))).id, id)
+  assert.equal(messageFromText(messageToText(aRow(text))).id, id)
+  await assert.rejects(diseq.send(aRow({ ...text, opensAt })), /not sealed/)
+
+  const signed = await diseq.sign(plain)
+  for (const row of [plain, text]) assert.equal((await diseq.sign(aRow(row))).id, signed.id)
+  assert.deepEqual(
+    { ...(await signMessage({ trust, sender: ann, message: aRow(plain) })), id: signed.id },
+    signed,
+  )
+  assert.equal((await diseq.sign({ ...plain, namespace: null })).namespace, undefined)
+
+  for (const row of [aRow(plain), { ...plain, expiresAt: null }]) {
+    const message = await seal({ trust, opensAt, message: row })
+    assert.equal(message.namespace, 'lot')
+    assert.equal(placementOf({ trust, message, header: { height: 1, time: 1 } }), 'placed')
+  }
+})
+
+test('a message is not stored without an expiresAt that has the wrong type', () => {
+  for (const expiresAt of ['9', 9n, new Date(9)])
+    assert.throws(() => messageToText({ ...bid, expiresAt }), /expiresAt is invalid/)
 })
 
 test('an unsealed message with opensAt is neither sent nor signed', async (t) => {

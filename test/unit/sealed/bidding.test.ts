@@ -44,6 +44,12 @@ async function announced(bidders: string, deadline = opensAt) {
   return auction
 }
 
+test('text that UTF-8 cannot represent is not sent', async () => {
+  const auction = await announced('anyone')
+  await assert.rejects(auction.bid({ data: '120\ud800' }), /unpaired surrogate/)
+  assert.equal(auction.writeCount, 0)
+})
+
 test('a confirmed bid is opened by readers, at the position that it reports', async () => {
   const { world, bid } = await announced('anyone')
   const placed = [await bid(), await bid({ sender: undefined, data: Buffer.from('95') })]
