@@ -18,6 +18,7 @@ from ._errors import reading_arguments, waiting
 from ._failover import POLL_SECONDS, Failover
 from ._items import Cursor, Item
 from ._messages import MAX_REQUEST_MESSAGES, Message, Position, Sent, id_of, require_message
+from ._mistakes import check_nonce
 from ._node import Node, Request
 from ._order import Order
 from ._outbox import LINGER_SECONDS, Outbox
@@ -152,11 +153,14 @@ class AsyncClient:
     async def sign(self, message: Message, sender: Sender, *, timeout: float = math.inf) -> Message:
         """The signed message. To retry, send the result again: signing again makes a second message.
 
-        A message without `expires_at` gets that of `expiry`, and a random timestamp unless it has one.
+        A message without `expires_at` gets that of `expiry`, and a random timestamp unless it has one. One with
+        `expires_at` gets no timestamp, so give it one, or equal messages count once.
         """
         trust = self._require_proofs('sign').trust
         if require_message(message).expires_at is None:
             message = with_expiry(message, await self.expiry(timeout=timeout))
+        else:
+            check_nonce(message)
         return sender.sign(message, trust)
 
     async def expiry(self, *, timeout: float = math.inf) -> int:

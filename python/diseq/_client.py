@@ -15,6 +15,7 @@ from ._delivery import Delivery
 from ._errors import waiting
 from ._items import Cursor, Item
 from ._messages import Message, Position, Sent, require_message
+from ._mistakes import check_nonce
 from ._reading import subject_of
 from ._signing import Sender
 from ._submission import Stream, Submission
@@ -126,11 +127,14 @@ class Client:
     def sign(self, message: Message, sender: Sender, *, timeout: float = math.inf) -> Message:
         """The signed message. To retry, send the result again: signing again makes a second message.
 
-        A message without `expires_at` gets that of `expiry`, and a random timestamp unless it has one.
+        A message without `expires_at` gets that of `expiry`, and a random timestamp unless it has one. One with
+        `expires_at` gets no timestamp, so give it one, or equal messages count once.
         """
         trust = self._core._require_proofs('sign').trust
         if require_message(message).expires_at is None:
             message = with_expiry(message, self.expiry(timeout=timeout))
+        else:
+            check_nonce(message)
         return sender.sign(message, trust)
 
     def expiry(self, *, timeout: float = math.inf) -> int:

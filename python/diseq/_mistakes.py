@@ -1,5 +1,5 @@
 """Warns of messages that nodes accept, but that their readers will probably miss. src/client/json/outgoing.ts has the
-same rules."""
+same rules for sending."""
 
 import base64
 import logging
@@ -29,6 +29,14 @@ def checked(given: object) -> Message:
             advice = f'if a rollup is to read them, write it as {right}'
             _warn_once('blobs', f'messages in the namespace {name} are not blobs; {advice}')
     return message
+
+
+def check_nonce(message: Message) -> None:
+    """For `Client.sign` with an `expires_at`. TypeScript adds a nonce there, but released Python programs may sign a
+    message again to retry it, which a nonce would double."""
+    if not message.timestamp:
+        advice = 'give each a timestamp of its own, or use Sender.sign if you intend that'
+        _warn_once('nonce', f'sign adds no nonce to a message with expires_at, so equal ones count once; {advice}')
 
 
 def _warn_once(key: str, sentence: str) -> None:

@@ -1,5 +1,6 @@
 """What `send` and `sign` do with a message that is not what its sender means, and what their errors say."""
 
+import asyncio
 import base64
 import json
 import unittest
@@ -11,7 +12,7 @@ import test_http
 from fake_node import FakeNode
 from test_offline import VECTORS
 
-from diseq import Client, Message, NotSequencedError, RefusedError, Sender, Trust, _mistakes
+from diseq import AsyncClient, Client, Message, NotSequencedError, RefusedError, Sender, Trust, _mistakes
 
 TRUST = Trust(VECTORS['genesis'])
 SIGNED = Sender().sign(Message('delivered', 'log', expires_at=9), TRUST)
@@ -46,6 +47,20 @@ class Warnings(unittest.TestCase):
         with self.assertNoLogs('diseq'):
             _mistakes.checked(SIGNED)
             self.client.send_many(Message('Dm', name) for name in [NAMESPACES['right'], *NAMESPACES['others']])
+
+    def test_signing_with_an_expiry_and_no_nonce_gets_a_warning(self) -> None:
+        url, sender, message = FakeNode(self).url, Sender(), Message('add 1', 'stock', expires_at=9)
+        for sign in (
+            Client(url, trust=TRUST).sign,
+            lambda *arguments: asyncio.run(AsyncClient(url, trust=TRUST).sign(*arguments)),
+        ):
+            _mistakes._warned.clear()
+            with self.assertNoLogs('diseq'):
+                sign(replace(message, timestamp=1), sender)
+            with self.assertLogs('diseq') as logs:
+                self.assertEqual(sign(message, sender), sign(message, sender))
+            self.assertEqual(len(logs.output), 1)
+            self.assertIn('equal ones count once', logs.output[0])
 
     def test_a_sealed_message_is_not_signed(self) -> None:
         sealed = b'\x0ediseq/1/sealed' + bytes(200)
