@@ -26,6 +26,8 @@ class Error(Exception):
     _is_permanent = False
     # The request has certainly stored nothing.
     _is_undelivered = False
+    # The node has declined a write because it is catching up or its disk is stalled, so it is there and may recover.
+    _is_recovering = False
     # If a repeat is too old for the node: the lowest `since` that it accepts.
     _min_since: float = 0
     # The node will be used after all, unless another one succeeds first.

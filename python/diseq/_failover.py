@@ -121,6 +121,9 @@ class Failover:
                 if _is_invalid(error):
                     raise RoundError([error]) from None
                 errors.append(error)
+                # It may yet go down for a moment, as when it ends a state sync, and the call must outlast that.
+                if error._is_recovering:
+                    self._answered.add(node.url)
                 # A node that lacks something is only behind.
                 if error.status == 404:
                     continue
@@ -284,7 +287,7 @@ class Failover:
         for error in errors:
             if isinstance(error, BusyError) and error.code != 'no-validator':
                 yield error.retry_after
-            elif (may_restart and _is_down(error)) or (error._is_undelivered and error._not_ready == 'catching-up'):
+            elif error._is_recovering or (may_restart and _is_down(error)):
                 yield POLL_SECONDS
 
 

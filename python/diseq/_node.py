@@ -179,6 +179,7 @@ class Node(VerifierNode):
         if request.body is not None and code == 'no-validator':
             error._not_ready = problem.get('reasonCode')
             error._is_undelivered = error._not_ready != 'disk-stalled'
+            error._is_recovering = error._not_ready in ('catching-up', 'disk-stalled')
         if isinstance(error, BusyError):
             error.retry_after = _seconds_of(response.headers.get('retry-after', ''))
         return error

@@ -175,6 +175,21 @@ Ordering and failover:
       - send: m1
       - expect: { a: { queue: [m1] } }
 
+  - title: a first message outlasts a restart of a node that $name
+    client: { nodes: $value.nodes, busyTimeoutMs: 600000 }
+    each:
+      is catching up: { nodes: [a], isWriteOnly: false, reasonCode: catching-up }
+      is catching up behind a proxy that allows only writes: { nodes: [a, b], isWriteOnly: true, reasonCode: catching-up }
+      has a stalled disk: { nodes: [a], isWriteOnly: false, reasonCode: disk-stalled }
+    steps:
+      - set:
+          a: { isWriteOnly: $value.isWriteOnly, fault: { status: 503, code: no-validator, reasonCode: $value.reasonCode } }
+          b: { fault: denies }
+      - { on: a refuses, time: 6, do: [set: { a: { fault: down } }] }
+      - { on: a closes, time: 5, do: [set: { a: { fault: null } }] }
+      - send: m1
+      - expect: { a: { queue: [m1] } }
+
   - title: a call with a deadline gets past a node that stays busy
     client: { nodes: [b, a] }
     steps:
