@@ -1,5 +1,14 @@
 // The public API of the client library.
-export type { AttestationsReply, AttestersReply, RangeAttestationsReply } from './json/attestations.ts'
+export type {
+  AccountReply,
+  AttestationsReply,
+  AttestersReply,
+  LogMessage,
+  LogPage,
+  NamespaceList,
+  RangeAttestationsReply,
+  Usage,
+} from '../types/index.ts'
 export { fromBase64, toBase64 } from '../codec/index.ts'
 export {
   Client,
@@ -16,9 +25,6 @@ export { ClientError, type ClientErrorCode, isDenied, isPruned } from './core/er
 export type { Answer } from './verifying/fetch-proof.ts'
 export { type ProvenGroup, verifyGroup } from './verifying/group.ts'
 export type {
-  LogMessage,
-  LogPage,
-  NamespaceList,
   NamespaceQuery,
   ReadOptions,
 } from './reading/namespace-log.ts'
@@ -54,5 +60,5 @@ export {
 export { NamespaceSequencer, type SequencedBatch, type SequencerOptions } from './sequencer.ts'
 export { senderOfKey } from './signing/key-files.ts'
 export { type MessageSender, senderOfSeed, signMessage } from './signing/signing.ts'
-export type { AccountReply, Usage, UsageOptions } from './reading/usage.ts'
+export type { UsageOptions } from './reading/usage.ts'
 export { VerifiedClient, type VerifiedClientOptions } from './verified.ts'

@@ -1,12 +1,13 @@
 // `/v1/account`: the caller's namespaces, rights and quota on this node.
 import type { FastifyInstance } from 'fastify'
+import type { AccountReply } from '../../types/index.ts'
 import { assert } from '../../util/assert.ts'
 import { json } from '../schemas/routes.ts'
 import { integer, listOf, nullable, objectOf, text, type TypedSchema } from '../schemas/shared.ts'
 import { plainProblems, sendJson } from './replies.ts'
 
 const bytes = (description: string) => nullable({ ...integer, description })
-const account = objectOf({
+const account = objectOf<AccountReply>({
   name: nullable({ ...text, description: 'Null without a token, and on a node without accounts.' }),
   namespaces: nullable(
     listOf(text, {
@@ -35,7 +36,7 @@ export function registerAccountRoute(scope: FastifyInstance): void {
     const { account } = caller
     assert(account !== undefined, 'an unknown token has no rights')
     const { namespaces = null, read = 'none', bytesPerDay = null } = account.terms
-    const view = {
+    const view: AccountReply = {
       name: account.isAnonymous ? null : account.name,
       namespaces,
       read: caller.allows('all') ? 'all' : read,

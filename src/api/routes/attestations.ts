@@ -10,6 +10,12 @@ import {
   maxRangeBlocks,
   type SignedList,
 } from '../../codec/index.ts'
+import type {
+  AttestationsReply,
+  AttestedJson,
+  AttestersReply,
+  RangeAttestationsReply,
+} from '../../types/index.ts'
 import { inTurn } from '../budget/read-budget.ts'
 import { laneOf, readerOf, takeTurn } from '../budget/requests.ts'
 import type { ApiContext } from '../context.ts'
@@ -93,7 +99,7 @@ function addBlock(scope: FastifyInstance, { ports }: ApiContext): void {
       ...refusals,
       200: json(
         'Sorted by validator index.',
-        objectOf({ height: integer, id: hexHash, header, ...attested }),
+        objectOf<AttestationsReply>({ height: integer, id: hexHash, header, ...attested }),
       ),
     },
   }
@@ -139,7 +145,10 @@ function addRange(scope: FastifyInstance, { ports }: ApiContext): void {
       },
       { optional: ['to', 'long'] },
     ),
-    response: { ...refusals, 200: json('Sorted by validator index.', objectOf({ ...facts, ...attested })) },
+    response: {
+      ...refusals,
+      200: json('Sorted by validator index.', objectOf<RangeAttestationsReply>({ ...facts, ...attested })),
+    },
   }
   type Query = { namespace: string; from: string; to?: string; long?: string }
   scope.get<{ Querystring: Query }>(
@@ -202,7 +211,7 @@ function addLists(scope: FastifyInstance, { ports }: ApiContext): void {
       ...problems(['invalid-parameter', 'no-validator', 'not-ready']),
       200: json(
         'Address bindings and signatures, verified by the node.',
-        objectOf(fields, { optional: ['newest'] }),
+        objectOf<AttestersReply>(fields, { optional: ['newest'] }),
       ),
     },
   }
@@ -243,7 +252,7 @@ function attestationJson(attestation: Attestation) {
   return { ...cardJson(attestation), signature: bytesToHex(attestation.signature) }
 }
 
-function attestedJson({ threshold, attestations, declined, silent }: Attested) {
+function attestedJson({ threshold, attestations, declined, silent }: Attested): AttestedJson {
   const signed = attestations.map((each) => ({ ...attestationJson(each), power: each.power }))
   return { threshold, attestations: signed, declined, silent }
 }

@@ -1,6 +1,7 @@
 // Reads a namespace like a log, and lists namespaces. These routes carry no proofs: the client trusts the node.
 import type { FastifyInstance, FastifyReply } from 'fastify'
 import { maxNamespaceBytes } from '../../codec/index.ts'
+import type { LogPage, NamespaceList } from '../../types/index.ts'
 import type { Lane } from '../budget/read-budget.ts'
 import { laneOf, takeTurn } from '../budget/requests.ts'
 import type { ApiContext } from '../context.ts'
@@ -59,7 +60,7 @@ function addLog(scope: FastifyInstance, { ports }: ApiContext): void {
     },
     limit,
   }
-  const page = objectOf({
+  const page = objectOf<Omit<LogPage, 'genesisHash'>>({
     messages: listOf(ref('LogMessage')),
     next: nullable({
       ...text,
@@ -152,7 +153,7 @@ function addList(scope: FastifyInstance, { ports }: ApiContext): void {
     after: { ...name, description: 'Only namespaces that sort after this, such as `next`.' },
     limit,
   }
-  const summary = objectOf({
+  const summary = objectOf<NamespaceList['namespaces'][number]>({
     namespace: text,
     messageCount: integer,
     firstHeight: integer,
@@ -168,7 +169,7 @@ function addList(scope: FastifyInstance, { ports }: ApiContext): void {
       ...problems(['invalid-parameter', 'not-ready']),
       200: json(
         'A page.',
-        objectOf({
+        objectOf<NamespaceList>({
           namespaces: listOf(summary),
           next: nullable({ ...text, description: 'Pass it as `after` for the next page. Null at the end.' }),
           ...covered,

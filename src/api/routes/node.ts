@@ -5,6 +5,7 @@ import type { SignedPayload } from '../../types/index.ts'
 import { takeTurn } from '../budget/requests.ts'
 import type { ApiContext } from '../context.ts'
 import { messageToJson } from '../message-input.ts'
+import type { PoolView } from '../ports.ts'
 import { json, noContent, problems } from '../schemas/routes.ts'
 import { integer, listOf, nullable, objectOf, ref, type Schema, timeMs, u32 } from '../schemas/shared.ts'
 import { numberOf, numberText, plainProblems, revalidate, sendJson, sendTagged } from './replies.ts'
@@ -97,7 +98,7 @@ function addPool(scope: FastifyInstance, { ports }: ApiContext): void {
       ...problems(['invalid-parameter']),
       200: json(
         'The counts cover the whole pool.',
-        objectOf({
+        objectOf<PoolView>({
           messageCount: u32,
           sizeBytes: integer,
           maxBytes: { ...integer, description: 'The limit on `sizeBytes`.' },

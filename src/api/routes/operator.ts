@@ -6,7 +6,7 @@ import { refuseReadOnlyToken } from '../access.ts'
 import { isLoopback } from '../client-address.ts'
 import { type ApiContext, readJsonBodies } from '../context.ts'
 import { ApiError } from '../errors.ts'
-import { logLevels } from '../ports.ts'
+import { logLevels, type OperatorView } from '../ports.ts'
 import { accessSchema } from '../schemas/access.ts'
 import { bodyProblems, json, problems } from '../schemas/routes.ts'
 import { base64, hexSignature, integer, listOf, nullable, objectOf, timeMs, u32 } from '../schemas/shared.ts'
@@ -29,7 +29,7 @@ export function registerOperatorRoutes(scope: FastifyInstance, context: ApiConte
       ...problems(['forbidden']),
       200: json(
         'The operator view.',
-        objectOf({
+        objectOf<OperatorView>({
           alarms: listOf(objectOf({ name: text, problem: text, remedy: text })),
           p2pAddresses: listOf(text, { description: 'Multiaddrs at which peers can dial this node.' }),
           unreachable: listOf(

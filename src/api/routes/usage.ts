@@ -6,7 +6,7 @@ import { takeTurn } from '../budget/requests.ts'
 import type { ApiContext } from '../context.ts'
 import { ApiError } from '../errors.ts'
 import { jsonBytes, onDemand } from '../pieces.ts'
-import type { UsagePeriod } from '../ports.ts'
+import type { UsagePage, UsagePeriod } from '../ports.ts'
 import { json, problems } from '../schemas/routes.ts'
 import { integer, listOf, nullable, objectOf, text } from '../schemas/shared.ts'
 import { requireNamespace } from './proofs.ts'
@@ -49,7 +49,7 @@ const amount = {
   messages: integer,
   bytes: { ...integer, description: "The length of the messages' `data`, decoded." },
 }
-const page = objectOf({
+const page = objectOf<UsagePage>({
   patterns: listOf(text, { description: 'The names and patterns that were counted.' }),
   namespaces: listOf(objectOf({ namespace: text, ...amount }), {
     description: 'Those with messages in the period, sorted by UTF-8 bytes.',

@@ -1,10 +1,11 @@
 // Routes for the validator set at any height, for proofs of its changes, and for the requests to change it.
 import type { FastifyInstance } from 'fastify'
 import { rulesOf } from '../../codec/index.ts'
+import type { ValidatorsReply } from '../../types/index.ts'
 import { takeTurn } from '../budget/requests.ts'
 import type { ApiContext } from '../context.ts'
 import { ApiError } from '../errors.ts'
-import type { ApiPorts, ValidatorActivity } from '../ports.ts'
+import type { ApiPorts, ChangeRequestsView, ValidatorActivity, ValidatorsView } from '../ports.ts'
 import { base64, nullable, text, timeMs, validatorIndex } from '../schemas/parts.ts'
 import { patterns } from '../schemas/patterns.ts'
 import { json, problems } from '../schemas/routes.ts'
@@ -43,7 +44,7 @@ function addValidators(scope: FastifyInstance, { ports }: ApiContext): void {
       ...problems(['invalid-parameter', 'not-found']),
       200: json(
         'Former validators keep their index, with voting power 0.',
-        objectOf({
+        objectOf<ValidatorsReply & ValidatorsView & { validatorsHash: string }>({
           faultModel: { type: 'string', enum: ['byzantine', 'crash', 'synchronous'] },
           powerTotal: integer,
           faultyMax: { ...integer, description: 'The tolerated faulty voting power.' },
@@ -140,7 +141,7 @@ function addSetChain(scope: FastifyInstance, { ports }: ApiContext): void {
 }
 
 function addChangeRequests(scope: FastifyInstance, { ports }: ApiContext): void {
-  const request = objectOf({
+  const request = objectOf<ChangeRequestsView['requests'][number]>({
     id: { ...text, description: "The request's SHA-256, in hex." },
     needsWholeId: {
       type: 'boolean',
@@ -160,7 +161,7 @@ function addChangeRequests(scope: FastifyInstance, { ports }: ApiContext): void 
       ...problems([]),
       200: json(
         'Those with the most voting power come first.',
-        objectOf({
+        objectOf<ChangeRequestsView>({
           height: { ...integer, description: 'The last block that the node has searched for requests.' },
           requests: listOf(request),
         }),

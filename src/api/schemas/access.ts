@@ -1,6 +1,6 @@
 // The schema of `AccessView`.
 import { ownerStates } from '../../accounts/index.ts'
-import { accessReasons } from '../access-view.ts'
+import { accessReasons, type AccessView } from '../access-view.ts'
 import { listOf, nullable, objectOf, timeMs, u32 } from './shared.ts'
 
 const text = { type: 'string' } as const
@@ -14,7 +14,7 @@ const owner = nullable({
   type: 'object',
 })
 
-export const accessSchema = objectOf({
+export const accessSchema = objectOf<AccessView>({
   setNumber: u32,
   validators: listOf(validator, { description: 'Of the newest known set.' }),
   unowned: listOf(

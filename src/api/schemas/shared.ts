@@ -1,5 +1,6 @@
 // The named schemas that routes refer to. The same objects both validate and document input.
 import { maxNamespaceBytes } from '../../codec/index.ts'
+import type { BlockMessage, Header, LogMessage, OrderReply, PoolReply } from '../../types/index.ts'
 import { problemCodes } from '../errors.ts'
 import { type HeightSummary, notReadyCodes, phases } from '../ports.ts'
 import {
@@ -45,19 +46,19 @@ const messageInput = inputOf(messageFields, {
   description: 'A message to be sequenced. Null in an optional field is the same as omitting it.',
 })
 
-const sequencedMessage = objectOf(
+const sequencedMessage = objectOf<BlockMessage>(
   { index: { ...u32, description: 'Zero-based index in the block.' }, id: hexHash, ...messageFields },
   { optional: ['namespace', 'expiresAt'] },
 )
 
 const blockTime = { ...timeMs, description: 'Time of its block, in milliseconds since the Unix epoch.' }
 
-const logMessage = objectOf(
+const logMessage = objectOf<LogMessage>(
   { height: integer, index: u32, id: hexHash, time: blockTime, ...messageFields },
   { optional: ['expiresAt'], description: 'A final message of a namespace, with its position.' },
 )
 
-const poolMessage = objectOf(
+const poolMessage = objectOf<PoolReply['messages'][number]>(
   {
     id: hexHash,
     receivedAt: timeMs,
@@ -121,7 +122,7 @@ const submitted = objectOf(
   },
 )
 
-const header = objectOf({
+const header = objectOf<Header>({
   version: u32,
   chainId: text,
   height: integer,
@@ -169,7 +170,7 @@ const block = objectOf(
   { description: 'A final block.' },
 )
 
-const blockOrder = objectOf({
+const blockOrder = objectOf<OrderReply>({
   height: integer,
   id: hexHash,
   headerBytes: { ...base64, description: 'The bytes whose SHA-256 is the id.' },

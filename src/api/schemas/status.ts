@@ -1,8 +1,9 @@
 // The schemas of what a node reports about itself, its peers and the validators.
 import { faultModels } from '../../codec/index.ts'
-import type { NodeStatus } from '../../types/index.ts'
+import type { NodeStatus, Validator, ValidatorReply } from '../../types/index.ts'
 import type * as views from '../node-views.ts'
 import { notReadyCodes, signingCodeMeanings, signingCodes, warningCodes } from '../node-views.ts'
+import type { ValidatorActivity } from '../ports.ts'
 import {
   hexHash,
   integer,
@@ -36,7 +37,7 @@ export const signing = objectOf<views.SigningView>(
   { optional: ['obstacle', 'obstacleCode'], description: 'Whether a validator is signing, and if not, why.' },
 )
 
-export const validator = objectOf(
+export const validator = objectOf<ValidatorReply & Validator & ValidatorActivity>(
   {
     index: validatorIndex,
     name: text,

@@ -1,8 +1,16 @@
 // Types and JSON conversions for a node's responses (as specified in its /openapi.json).
 import { fromBase64 } from '../../codec/index.ts'
-import type { BlockId, Hash, MessageId, PeerId, SigningStatus } from '../../types/index.ts'
+import type { BlockId, BlockMessage, Hash, MessageId, MessageJson, PoolReply } from '../../types/index.ts'
 
-export type { NodeStatus, PeerReply, SigningStatus } from '../../types/index.ts'
+export type {
+  BlockMessage,
+  NodeStatus,
+  PeerReply,
+  PoolReply,
+  SigningStatus,
+  ValidatorReply,
+  ValidatorsReply,
+} from '../../types/index.ts'
 
 /** A message to be sequenced. */
 export interface OutgoingMessage {
@@ -40,53 +48,6 @@ export function duplicatesOf(ids: readonly MessageId[], known: readonly number[]
   return indexes
 }
 
-/** The validator set at a height. */
-export interface ValidatorsReply {
-  readonly powerTotal: number
-  /** The faulty voting power that the set tolerates. */
-  readonly faultyMax: number
-  /** The voting power needed to decide. */
-  readonly quorum: number
-  /** Indexed by validator index. A validator that has left keeps its entry, with power 0. */
-  readonly validators: readonly ValidatorReply[]
-  /** This and the following fields are absent in earlier releases. */
-  readonly height?: number
-  /** First height of this set. */
-  readonly from?: number
-  /** The first height at which the node can verify that the set applies; null for none. Absent before release 0.4.0. */
-  readonly verifiedFrom?: number | null
-  /** The number of validator set changes up to this set. */
-  readonly number?: number
-  /** The encoded set, in base64. */
-  readonly set?: string
-}
-
-export interface ValidatorReply {
-  readonly index: number
-  readonly name: string
-  readonly votingKey: string
-  readonly peerId: PeerId
-  readonly power: number
-  readonly signing?: SigningStatus
-  /** The release of its node. Null for 0.4.0 or older, and absent if the node is not connected to it. */
-  readonly version?: string | null
-}
-
-export interface BlockMessage {
-  /** Index in the block. */
-  readonly index: number
-  /** The hash of the message. */
-  readonly id: MessageId
-  /** The bytes that were sent. */
-  readonly data: Uint8Array<ArrayBuffer>
-  /** Absent if the message has none. */
-  readonly namespace?: string
-  /** The sender's 32-bit nonce, 0 by default. It is not a time. */
-  readonly timestamp: number
-  /** The last block height that could include the message, if the sender set one. */
-  readonly expiresAt?: number
-}
-
 export interface BlockReply {
   readonly height: number
   readonly id: BlockId
@@ -117,7 +78,7 @@ export function blockFromJson(value: BlockJson): BlockReply {
 
 /** A block in the API's JSON form. */
 export type BlockJson = Omit<BlockReply, 'messages'> & {
-  readonly messages: readonly (Omit<BlockMessage, 'data'> & { readonly data: string })[]
+  readonly messages: readonly MessageJson<BlockMessage>[]
 }
 
 /** A streamed block: complete, or filtered by namespace. */
@@ -151,26 +112,8 @@ export function followedFromJson(data: string): FollowedBlock {
   return { height, id, time, ...about, messages: decoded }
 }
 
-export interface PoolReply {
-  /** Totals for the whole pool. */
-  readonly messageCount: number
-  readonly sizeBytes: number
-  /** Expected queueing delay for a message that arrives now; null if the next block or two will drain the pool.
-   *  Undefined for an older node. */
-  readonly expectedWaitMs?: number | null
-  readonly messages: readonly (Omit<BlockMessage, 'index'> & PoolPosition)[]
-}
-
-interface PoolPosition {
-  /** When the node first received the message. */
-  readonly receivedAt: number
-  /** Validators whose pool commitments for this height list it. Undefined for an older node. */
-  readonly listedBy?: readonly number[]
-}
-
 export interface PoolJson extends Omit<PoolReply, 'messages'> {
-  readonly messages: readonly (Omit<BlockMessage, 'index' | 'data'> &
-    PoolPosition & { readonly data: string })[]
+  readonly messages: readonly MessageJson<PoolReply['messages'][number]>[]
 }
 
 export function poolFromJson(value: PoolJson): PoolReply {

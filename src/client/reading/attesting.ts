@@ -4,7 +4,7 @@ import { ClientError } from '../core/errors.ts'
 import { bodyOf } from '../core/exchange.ts'
 import type { CallContext } from '../core/options.ts'
 import { requestJson } from '../core/requests.ts'
-import type { AttestersReply, RangeAttestationsReply } from '../json/attestations.ts'
+import type { AttestersReply, RangeAttestationsReply } from '../../types/index.ts'
 import { catchingUp, highestOf, type Report, Shortfall, survey, untilCaughtUp } from './latest.ts'
 
 export interface AttestersPage {

@@ -1,12 +1,12 @@
 // Reads a namespace as a log, and lists namespaces. Responses are trusted, not verified.
 import { fromBase64 } from '../../codec/index.ts'
+import type { LogMessage, LogPage, MessageJson, NamespaceList } from '../../types/index.ts'
 import { bodyOf } from '../core/exchange.ts'
 import { type OptionNames, warnOfUnknown } from '../core/option-names.ts'
 import type { CallContext, OneNode } from '../core/options.ts'
 import { requestJson } from '../core/requests.ts'
 import type { Cancellable } from '../core/retries.ts'
 import { limitText } from '../json/paths.ts'
-import type { BlockMessage } from '../json/replies.ts'
 import { type Bounds, type Candidate, Coverage, type End } from './coverage.ts'
 
 export interface ReadOptions {
@@ -23,30 +23,6 @@ export interface ReadOptions {
   readonly limit?: number | undefined
 }
 
-/** A final message, with the height and time of its block. */
-export interface LogMessage extends BlockMessage {
-  readonly height: number
-  readonly time: number
-}
-
-/** The range of blocks that a response covers. */
-interface Covered {
-  /** The oldest block that the node retains. */
-  readonly firstHeight: number
-  /** The newest block that was searched. */
-  readonly height: number
-}
-
-export interface LogPage extends Covered {
-  readonly messages: readonly LogMessage[]
-  /** `from` of the next page, or of a later poll. Null at the end with `order: 'desc'`. */
-  readonly next: string | null
-  /** Whether the requested range has no more final messages. */
-  readonly isEnd: boolean
-  /** The chain that `next` refers to. */
-  readonly genesisHash: string | undefined
-}
-
 export interface NamespaceQuery {
   readonly prefix?: string | undefined
   /** `next` of the previous page. */
@@ -55,19 +31,8 @@ export interface NamespaceQuery {
   readonly limit?: number | undefined
 }
 
-export interface NamespaceList extends Covered {
-  readonly namespaces: readonly {
-    readonly namespace: string
-    readonly messageCount: number
-    readonly firstHeight: number
-    readonly lastHeight: number
-  }[]
-  /** Null at the end. */
-  readonly next: string | null
-}
-
 type PageJson = Omit<LogPage, 'messages'> & {
-  readonly messages: readonly (Omit<LogMessage, 'data'> & { readonly data: string })[]
+  readonly messages: readonly MessageJson<LogMessage>[]
 }
 
 const optionNames: OptionNames<ReadOptions & Cancellable> = {

@@ -1,4 +1,5 @@
 // A customer's account, and usage from the chain. Responses are trusted, not verified.
+import type { Usage } from '../../types/index.ts'
 import { ClientError } from '../core/errors.ts'
 import { bodyOf } from '../core/exchange.ts'
 import { type OptionNames, warnOfUnknown } from '../core/option-names.ts'
@@ -6,20 +7,6 @@ import type { CallContext } from '../core/options.ts'
 import { requestJson } from '../core/requests.ts'
 import type { Cancellable } from '../core/retries.ts'
 import { Coverage, type End } from './coverage.ts'
-
-/** An account on one node. Null means unrestricted. */
-export interface AccountReply {
-  /** Null without a token, and on a node without accounts. */
-  readonly name: string | null
-  /** Where it may write; a final `*` matches any rest. */
-  readonly namespaces: readonly string[] | null
-  readonly read: 'none' | 'own' | 'all'
-  readonly bytesPerDay: number | null
-  /** The highest balance. */
-  readonly burstBytes: number | null
-  /** The quota that it can spend now; negative for a debt. */
-  readonly balanceBytes: number | null
-}
 
 export interface UsageOptions {
   /** Up to 100 names, in which a final `*` matches any rest. By default the account's namespaces, or all. */
@@ -32,26 +19,6 @@ export interface UsageOptions {
   readonly from?: number | undefined
   /** The last block to count. */
   readonly to?: number | undefined
-}
-
-export interface Usage {
-  /** The names and patterns that were counted. */
-  readonly patterns: readonly string[]
-  /** Those with messages in the period. `bytes` is the length of their `data`. */
-  readonly namespaces: readonly {
-    readonly namespace: string
-    readonly messages: number
-    readonly bytes: number
-  }[]
-  readonly total: { readonly messages: number; readonly bytes: number }
-  /** The first block that was counted. */
-  readonly from: number
-  /** The last block that was counted; below `from` if there is none. */
-  readonly to: number
-  /** Whether the period starts before `from`, in blocks that every node has pruned. */
-  readonly isPruned: boolean
-  /** Whether the chain has not reached the end of the period, so that the figures may grow. */
-  readonly isOpen: boolean
 }
 
 interface Page {

@@ -1,6 +1,6 @@
 // Response types for the attestations that Ethereum contracts verify (docs/guides/ethereum.md). Addresses and signatures are
 // in hex, without `0x`.
-import type { BlockId } from '../../types/index.ts'
+import type { BlockId } from './primitives.ts'
 
 interface AddressBindingJson {
   readonly validator: number
@@ -9,7 +9,7 @@ interface AddressBindingJson {
   readonly card: string
 }
 
-interface Attested {
+export interface AttestedJson {
   /** The voting power that a contract requires. */
   readonly threshold: number
   /** Sorted by validator index. The node does not verify the signatures. */
@@ -17,14 +17,14 @@ interface Attested {
     readonly power: number
     readonly signature: string
   })[]
-  /** Validators that responded without a signature. */
+  /** Validators with voting power that responded without a signature. */
   readonly declined: readonly number[]
   /** Validators that did not respond. */
   readonly silent: readonly number[]
 }
 
 /** Validators' attestations that a block is final. */
-export interface AttestationsReply extends Attested {
+export interface AttestationsReply extends AttestedJson {
   readonly height: number
   readonly id: BlockId
   /** The encoded header, in base64. */
@@ -32,7 +32,7 @@ export interface AttestationsReply extends Attested {
 }
 
 /** Validators' attestations of a namespace's complete contents in a range of blocks. */
-export interface RangeAttestationsReply extends Attested {
+export interface RangeAttestationsReply extends AttestedJson {
   readonly namespace: string
   readonly from: number
   readonly to: number
