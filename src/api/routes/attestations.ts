@@ -21,7 +21,6 @@ import { laneOf, readerOf, takeTurn } from '../budget/requests.ts'
 import type { ApiContext } from '../context.ts'
 import { ApiError } from '../errors.ts'
 import type { Attested, NotAttested } from '../ports.ts'
-import { patterns } from '../schemas/patterns.ts'
 import { json, problems } from '../schemas/routes.ts'
 import {
   base64,
@@ -33,9 +32,9 @@ import {
   validatorIndex,
 } from '../schemas/shared.ts'
 import { requireCurrent, stalenessOf } from '../staleness.ts'
-import { requireNamespace, namespaceParam } from './proofs.ts'
 import { requireKept } from './pruned.ts'
-import { heightOf, numberText, sendJson } from './replies.ts'
+import { flagText, heightOf, heightText, namespaceParam, numberText, requireNamespace } from './parameters.ts'
+import { sendJson } from './replies.ts'
 
 const tags = ['proofs']
 /** Page size for attester lists. A page is extended to include all lists at the same height as its last one. */
@@ -76,10 +75,6 @@ const asking =
   'The node requests signatures from the validators and returns them unverified, even if there are too few. Verify and count them as a contract would.'
 
 const ifPruned = 'attesting an older one takes a node and a quorum of validators that keep it'
-
-function heightText(description: string) {
-  return { type: 'string', pattern: patterns.positive, description } as const
-}
 
 export function registerAttestationRoutes(scope: FastifyInstance, context: ApiContext): void {
   addBlock(scope, context)
@@ -136,12 +131,9 @@ function addRange(scope: FastifyInstance, { ports }: ApiContext): void {
         namespace: namespaceParam,
         from: heightText('The first height.'),
         to: heightText('The last height. Default: as far as possible.'),
-        long: {
-          type: 'string',
-          enum: ['true', 'false'],
-          description:
-            "If true, the range skips other namespaces' blocks. Validators up to release 0.6.0 do not sign it.",
-        },
+        long: flagText(
+          "If true, the range skips other namespaces' blocks. Validators up to release 0.6.0 do not sign it.",
+        ),
       },
       { optional: ['to', 'long'] },
     ),
@@ -198,12 +190,9 @@ function addLists(scope: FastifyInstance, { ports }: ApiContext): void {
     querystring: objectOf(
       {
         after: numberText('Only changes above this height. Default: 0.'),
-        stale: {
-          type: 'string',
-          enum: ['true', 'false'],
-          description:
-            'If true, a node that is not ready returns its stored lists, without `newest`, instead of 503.',
-        },
+        stale: flagText(
+          'If true, a node that is not ready returns its stored lists, without `newest`, instead of 503.',
+        ),
       },
       { optional: ['after', 'stale'] },
     ),

@@ -10,7 +10,8 @@ import { requireKept, sinceKept } from './pruned.ts'
 import { patterns } from '../schemas/patterns.ts'
 import { json, noContent, problems } from '../schemas/routes.ts'
 import { integer, listOf, nullable, objectOf, ref } from '../schemas/shared.ts'
-import { heightOf, immutable, numberOf, numberText, revalidate, sendJson, sendTagged } from './replies.ts'
+import { heightOf, heightText, numberOf, numberText } from './parameters.ts'
+import { immutable, revalidate, sendJson, sendTagged } from './replies.ts'
 
 const defaultLimit = 10
 const maxLimit = 100
@@ -128,7 +129,7 @@ function addOrder(scope: FastifyInstance, { ports }: ApiContext): void {
       "(docs/protocol.md, section 3.3). The header's commitmentsHash and batchesHash commit to both.",
     tags: ['blocks'],
     params: objectOf({
-      height: { type: 'string', pattern: patterns.positive, description: 'The height of a final block.' },
+      height: heightText('The height of a final block.'),
     }),
     response: {
       ...problems(['invalid-parameter', 'not-found', 'pruned']),

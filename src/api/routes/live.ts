@@ -7,7 +7,8 @@ import { jsonBytes } from '../pieces.ts'
 import type { ApiPorts } from '../ports.ts'
 import { json, problems } from '../schemas/routes.ts'
 import { listOf, objectOf, ref } from '../schemas/shared.ts'
-import { numberOf, numberText, sendJson } from './replies.ts'
+import { numberOf, numberText } from './parameters.ts'
+import { sendJson } from './replies.ts'
 import { openStream, sinkOf } from './stream.ts'
 
 const tags = ['node']

@@ -12,9 +12,17 @@ import type { ApiPorts, LogQuery, MessagePosition } from '../ports.ts'
 import { patterns } from '../schemas/patterns.ts'
 import { json, problems } from '../schemas/routes.ts'
 import { integer, listOf, nullable, objectOf, ref, text } from '../schemas/shared.ts'
-import { requireNamespace, namespaceParam } from './proofs.ts'
 import { requireKept } from './pruned.ts'
-import { heightOf, numberOf, numberText, sendJson, sinceParam, timeOf } from './replies.ts'
+import {
+  heightOf,
+  namespaceParam,
+  numberOf,
+  numberText,
+  requireNamespace,
+  sinceParam,
+  timeOf,
+} from './parameters.ts'
+import { sendJson } from './replies.ts'
 
 const tags = ['messages']
 const limits = { fallback: 100, max: 1_000 }

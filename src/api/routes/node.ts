@@ -8,7 +8,8 @@ import { messageToJson } from '../message-input.ts'
 import type { PoolView } from '../ports.ts'
 import { json, noContent, problems } from '../schemas/routes.ts'
 import { integer, listOf, nullable, objectOf, ref, type Schema, timeMs, u32 } from '../schemas/shared.ts'
-import { numberOf, numberText, plainProblems, revalidate, sendJson, sendTagged } from './replies.ts'
+import { numberOf, numberText } from './parameters.ts'
+import { plainProblems, revalidate, sendJson, sendTagged } from './replies.ts'
 import { jsonBytes, onDemand } from '../pieces.ts'
 
 const defaultPoolLimit = 100

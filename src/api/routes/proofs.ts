@@ -15,34 +15,28 @@ import { ApiError } from '../errors.ts'
 import { bytesOf, digestOf, jsonPieces } from '../pieces.ts'
 import type { Proof } from '../ports.ts'
 import { requireKept, sinceKept } from './pruned.ts'
-import { patterns } from '../schemas/patterns.ts'
 import { json, noContent, problems } from '../schemas/routes.ts'
 import { hexHash, listOf, objectOf, ref, type Schema } from '../schemas/shared.ts'
 import { nameFinalHeight } from '../staleness.ts'
-import { heightOf, immutable, listNamespaces, numberOf, numberText, sendJson, sendTagged } from './replies.ts'
+import {
+  flagText,
+  heightOf,
+  heightText,
+  listNamespaces,
+  namespaceParam,
+  numberOf,
+  numberText,
+  requireNamespace,
+} from './parameters.ts'
+import { immutable, sendJson, sendTagged } from './replies.ts'
 
 const tags = ['proofs']
 const maxHeaders = 1_000
 const maxNamespaceBlocks = 1_000
 
-export const namespaceParam = {
-  type: 'string',
-  minLength: 1,
-  maxLength: maxNamespaceBytes,
-  description: `1 to ${maxNamespaceBytes} bytes of UTF-8, percent-encoded.`,
-} as const
-const heightParam = {
-  type: 'string',
-  pattern: patterns.positive,
-  description: 'The height of a final block; genesis needs no proof.',
-} as const
-
-const sets = {
-  type: 'string',
-  enum: ['true', 'false'],
-  description:
-    'If true, include the validator set changes, so that the proof verifies with only the genesis file.',
-} as const
+const sets = flagText(
+  'If true, include the validator set changes, so that the proof verifies with only the genesis file.',
+)
 
 /** Below the usual timeouts of proxies. */
 const maxWaitMs = 20_000
@@ -90,17 +84,12 @@ function addFinality(scope: FastifyInstance, { ports }: ApiContext): void {
     params: objectOf({ id: hexHash }),
     querystring: objectOf(
       {
-        trie: {
-          type: 'string',
-          enum: ['true', 'false'],
-          description:
-            "If true, also prove that its data is in the latest header's trie, once it has been added.",
-        },
-        height: {
-          ...heightParam,
-          description:
-            'Default: the latest block that contains it (on a chain with eras, a message can recur in a later era).',
-        },
+        trie: flagText(
+          "If true, also prove that its data is in the latest header's trie, once it has been added.",
+        ),
+        height: heightText(
+          'Default: the latest block that contains it (on a chain with eras, a message can recur in a later era).',
+        ),
         sets,
       },
       { optional: ['trie', 'height', 'sets'] },
@@ -179,6 +168,7 @@ async function hasSummaries(ports: ApiContext['ports']): Promise<boolean> {
 }
 
 function addNamespaceBlock(scope: FastifyInstance, { ports }: ApiContext): void {
+  const heightParam = heightText('The height of a final block; genesis needs no proof.')
   for (const { path, location, suffix } of namespaceRoutes) {
     const isInQuery = location === 'querystring'
     const schema = {
@@ -209,7 +199,7 @@ function addNamespaceBlock(scope: FastifyInstance, { ports }: ApiContext): void 
 
 function addNamespaceRange(scope: FastifyInstance, { ports, blockWaits }: ApiContext): void {
   const range = {
-    from: { ...heightParam, description: 'The first height.' },
+    from: heightText('The first height.'),
     limit: numberText(`Maximum number of blocks, capped at ${maxNamespaceBlocks}. Default: 100.`),
     ...paging,
     sets,
@@ -253,8 +243,8 @@ function pageQuery(namespace: Schema): Schema {
   return objectOf(
     {
       namespace,
-      from: { ...heightParam, description: 'The first height.' },
-      to: { ...heightParam, description: 'The last height. Default: the latest.' },
+      from: heightText('The first height.'),
+      to: heightText('The last height. Default: the latest.'),
       ...paging,
       sets,
     },
@@ -331,10 +321,9 @@ function addSelection(scope: FastifyInstance, { ports, blockWaits }: ApiContext)
   )
 }
 
-const trieHeight = {
-  ...heightParam,
-  description: 'Height of the header to prove against: the latest (default), or one of the 64 before it.',
-} as const
+const trieHeight = heightText(
+  'Height of the header to prove against: the latest (default), or one of the 64 before it.',
+)
 
 function addTrie(scope: FastifyInstance, { ports }: ApiContext): void {
   const schema = {
@@ -380,8 +369,8 @@ function addTrieRange(scope: FastifyInstance, { ports }: ApiContext): void {
     params: objectOf({ key: hexHash }),
     querystring: objectOf(
       {
-        from: { ...heightParam, description: 'First height of the range.' },
-        to: { ...heightParam, description: "Last height of the range; by default the header's." },
+        from: heightText('First height of the range.'),
+        to: heightText("Last height of the range; by default the header's."),
         height: trieHeight,
         sets,
       },
@@ -427,7 +416,7 @@ function addHeaders(scope: FastifyInstance, { ports, blockWaits }: ApiContext): 
     tags,
     querystring: objectOf(
       {
-        from: { ...heightParam, description: 'The first height.' },
+        from: heightText('The first height.'),
         limit: numberText(`Maximum number of headers, capped at ${maxHeaders}. Default: 100.`),
         waitMs: numberText(`If block from is not final yet, wait this long for it, at most ${maxWaitMs} ms.`),
         sets,
@@ -514,9 +503,4 @@ async function sendFixedProof(
 function sendProof(reply: FastifyReply, text: Buffer | undefined, absent: string): FastifyReply {
   if (text === undefined) throw new ApiError('not-found', absent)
   return sendJson(reply, text)
-}
-
-export function requireNamespace(namespace: string): void {
-  if (namespace.isWellFormed() && Buffer.byteLength(namespace) <= maxNamespaceBytes) return
-  throw new ApiError('invalid-parameter', `A namespace must be 1 to ${maxNamespaceBytes} bytes of UTF-8.`)
 }

@@ -11,7 +11,7 @@ import { patterns } from '../schemas/patterns.ts'
 import { noContent, problems } from '../schemas/routes.ts'
 import { hexHash, objectOf } from '../schemas/shared.ts'
 import type { StreamSink } from '../stream/readers.ts'
-import { heightOf, listNamespaces, numberText, sinceParam, timeOf } from './replies.ts'
+import { flagText, heightOf, listNamespaces, numberText, sinceParam, timeOf } from './parameters.ts'
 
 interface Query {
   readonly from?: string
@@ -50,11 +50,7 @@ export function registerStream(scope: FastifyInstance, context: ApiContext): voi
           maxItems: maxNamespaces,
           description: 'Only messages in these namespaces; repeat the parameter for each.',
         },
-        pending: {
-          type: 'string',
-          enum: ['true', 'false'],
-          description: "If true, also report messages as they enter this node's pool.",
-        },
+        pending: flagText("If true, also report messages as they enter this node's pool."),
         genesisHash: {
           ...hexHash,
           description:

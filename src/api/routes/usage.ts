@@ -9,8 +9,8 @@ import { jsonBytes, onDemand } from '../pieces.ts'
 import type { UsagePage, UsagePeriod } from '../ports.ts'
 import { json, problems } from '../schemas/routes.ts'
 import { integer, listOf, nullable, objectOf, text } from '../schemas/shared.ts'
-import { requireNamespace } from './proofs.ts'
-import { heightOf, listNamespaces, numberOf, numberText, sendJson, timeOf } from './replies.ts'
+import { heightOf, listNamespaces, numberOf, numberText, requireNamespace, timeOf } from './parameters.ts'
+import { sendJson } from './replies.ts'
 
 const limits = { fallback: 10_000, max: 10_000 }
 const patternsMax = 100

@@ -7,10 +7,10 @@ import type { ApiContext } from '../context.ts'
 import { ApiError } from '../errors.ts'
 import type { ApiPorts, ChangeRequestsView, ValidatorActivity, ValidatorsView } from '../ports.ts'
 import { base64, nullable, text, timeMs, validatorIndex } from '../schemas/parts.ts'
-import { patterns } from '../schemas/patterns.ts'
 import { json, problems } from '../schemas/routes.ts'
 import { hexHash, integer, listOf, objectOf, ref } from '../schemas/shared.ts'
-import { heightOf, sendJson } from './replies.ts'
+import { heightOf, heightText, numberText } from './parameters.ts'
+import { sendJson } from './replies.ts'
 
 export function registerValidatorRoutes(scope: FastifyInstance, context: ApiContext): void {
   addValidators(scope, context)
@@ -32,11 +32,7 @@ function addValidators(scope: FastifyInstance, { ports }: ApiContext): void {
     tags: ['node'],
     querystring: objectOf(
       {
-        height: {
-          type: 'string',
-          pattern: patterns.positive,
-          description: 'The height, at most two above the latest final block. Default: the next height.',
-        },
+        height: heightText('The height, at most two above the latest final block. Default: the next height.'),
       },
       { optional: ['height'] },
     ),
@@ -115,11 +111,7 @@ function addSetChain(scope: FastifyInstance, { ports }: ApiContext): void {
     summary: 'Get proofs of the validator set changes, which are needed to verify proofs at later heights',
     tags: ['proofs'],
     querystring: objectOf({
-      after: {
-        type: 'string',
-        pattern: patterns.number,
-        description: 'Only changes in blocks above this height; 0 for all.',
-      },
+      after: numberText('Only changes in blocks above this height; 0 for all.'),
     }),
     response: {
       ...problems(['invalid-parameter', 'not-found']),
