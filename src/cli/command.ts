@@ -79,6 +79,11 @@ export function nodeOption(): Option {
     .argParser(nodeAddress)
 }
 
+/** Parses a repeatable `--node`, and keeps the order of the command line. */
+export function addNode(text: string, before: readonly string[] = []): readonly string[] {
+  return [...before, nodeAddress(text)]
+}
+
 /** The fallback for commands with a repeatable `--node`. */
 export function defaultNode(env: Terminal['env']): string {
   return nodeAddress(env.DISEQ_NODE || 'http://127.0.0.1:8080')

@@ -17,11 +17,11 @@ import { sleep } from '../../client/core/signals.ts'
 import { plainHex, readTextFile } from '../../home/text.ts'
 import { makeFolderSync, replaceFileSync } from '../../storage/whole-file.ts'
 import {
+  addNode,
   type CommonOptions,
   type Context,
   integerOption,
   newCommand,
-  nodeAddress,
   noteIdleOptions,
 } from '../command.ts'
 import { authorizationOf } from '../credentials.ts'
@@ -203,10 +203,6 @@ export function ratesOf(text: string): (number | 'max')[] {
       throw new InvalidArgumentError('Expected comma-separated rates in messages/s, or max.')
     return rate
   })
-}
-
-function addNode(text: string, before: readonly string[] | undefined): readonly string[] {
-  return [...(before ?? []), nodeAddress(text)]
 }
 
 /** The load parameters (rate, concurrency, duration) for these options. */

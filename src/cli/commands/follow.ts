@@ -8,13 +8,13 @@ import { plainHex } from '../../home/text.ts'
 import { typoIn } from '../../light/typos.ts'
 import { selectionOf, sideOf } from '../../proofs/selection.ts'
 import {
+  addNode,
   type CommonOptions,
   type Context,
   defaultNode,
   heightOrLatest,
   integerOption,
   newCommand,
-  nodeAddress,
   noteIdleOptions,
   timeOrDateOption,
 } from '../command.ts'
@@ -322,8 +322,4 @@ function hashOption(text: string): string {
   const hash = plainHex(text)
   if (!/^[0-9a-f]{64}$/.test(hash)) throw new InvalidArgumentError('Expected 64 hex digits.')
   return hash
-}
-
-function addNode(text: string, before: readonly string[] | undefined): readonly string[] {
-  return [...(before ?? []), nodeAddress(text)]
 }

@@ -17,12 +17,12 @@ import {
   type SkippedMessage,
 } from '../../sealed/index.ts'
 import {
+  addNode,
   type CommonOptions,
   type Context,
   defaultNode,
   integerOption,
   newCommand,
-  nodeAddress,
   timeOption,
 } from '../command.ts'
 import { Failure, UsageError } from '../errors.ts'
@@ -74,7 +74,7 @@ export function addOpenCommand(program: Command, context: Context): void {
     .option(
       '--node <url>',
       'URL of a node (default: http://127.0.0.1:8080, or DISEQ_NODE); repeat for failover',
-      (text: string, before: readonly string[] = []) => [...before, nodeAddress(text)],
+      addNode,
     )
     .option(
       '--wait-timeout <seconds>',

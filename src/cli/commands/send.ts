@@ -3,12 +3,12 @@ import { randomInt } from 'node:crypto'
 import { type Command, Option } from 'commander'
 import type { ClientError, MessageState, OutgoingMessage } from '../../client/index.ts'
 import {
+  addNode,
   type CommonOptions,
   type Context,
   defaultNode,
   integerOption,
   newCommand,
-  nodeAddress,
   noteIdleOptions,
   timeOption,
 } from '../command.ts'
@@ -260,8 +260,4 @@ function lineOf({ id, state, height, index, reason }: MessageState): string {
   if (state === 'pending') return id
   if (state === 'final') return `${id} ${height} ${index}`
   return `${id} ${state}${reason === undefined ? '' : `: ${reason}`}`
-}
-
-function addNode(text: string, before: readonly string[] | undefined): readonly string[] {
-  return [...(before ?? []), nodeAddress(text)]
 }
