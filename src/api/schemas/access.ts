@@ -1,9 +1,8 @@
 // The schema of `AccessView`.
 import { ownerStates } from '../../accounts/index.ts'
 import { accessReasons, type AccessView } from '../access-view.ts'
-import { listOf, nullable, objectOf, timeMs, u32 } from './shared.ts'
+import { listOf, nullable, objectOf, text, timeMs, u32 } from './shared.ts'
 
-const text = { type: 'string' } as const
 const flag = { type: 'boolean' } as const
 const sighting = { host: text, time: timeMs }
 const seen = listOf(objectOf(sighting), { description: 'Its last four addresses, newest first.' })

@@ -1,6 +1,6 @@
 // `diseq status`: shows the network's health and a node's status.
 import type { Command } from 'commander'
-import { Client, type NodeStatus } from '../../client/index.ts'
+import { Client, type NodeStatus, type ValidatorReply } from '../../client/index.ts'
 import { durationOf } from '../../util/duration-text.ts'
 import { atCurrentRate, blockRateText, diskText, historyText } from '../../util/rate-text.ts'
 import { verdictOf } from '../../util/verdict.ts'
@@ -19,11 +19,7 @@ interface Details {
   readonly peers?: readonly unknown[]
   readonly refused?: readonly { readonly peerId: string; readonly host: string; readonly time: number }[]
   readonly p2pAddresses?: readonly string[]
-  readonly validators?: readonly {
-    readonly name: string
-    readonly power: number
-    readonly version?: string | null
-  }[]
+  readonly validators?: readonly Pick<ValidatorReply, 'name' | 'power' | 'version'>[]
 }
 type Row = readonly [string, string]
 
