@@ -1,6 +1,7 @@
 """Chooses among a client's nodes: stays with one until it fails, and retries while any may recover.
 
-It also reports the failures that no call raises (docs/protocol.md, rule CL5).
+It also reports the failures that no call raises (docs/protocol.md, rule CL5). The consumer does not use it:
+`_verifier/failover.py` races the nodes for each page (N6), which would reorder writes (O5).
 """
 
 import asyncio
