@@ -35,6 +35,8 @@ export class ByteReader {
   readonly #bytes: Uint8Array
   readonly #view: DataView
   #at = 0
+  /** The last result of `text`, and its bytes. A batch usually repeats one namespace in thousands of messages. */
+  #lastText: { readonly bytes: Uint8Array; readonly text: string } | undefined
 
   constructor(bytes: Uint8Array) {
     this.#bytes = bytes
@@ -88,11 +90,16 @@ export class ByteReader {
     const size = this.u8()
     if (size < minBytes || size > maxBytes)
       throw new DecodeError(`text of ${size} bytes, not ${minBytes} to ${maxBytes}`)
+    const at = this.#take(size)
+    const last = this.#lastText
+    if (last?.bytes.length === size && this.#hasAt(at, last.bytes)) return last.text
+    const bytes = this.#bytes.subarray(at, at + size)
     try {
-      return utf8.decode(this.raw(size))
-    } catch (error) {
-      throw error instanceof DecodeError ? error : new DecodeError('text is not UTF-8')
+      this.#lastText = { bytes, text: utf8.decode(bytes) }
+    } catch {
+      throw new DecodeError('text is not UTF-8')
     }
+    return this.#lastText.text
   }
 
   /** `count` items, each of at least `itemBytes`. */
@@ -108,6 +115,11 @@ export class ByteReader {
   end(): void {
     if (this.#at !== this.#bytes.length)
       throw new DecodeError(`${this.#bytes.length - this.#at} trailing bytes`)
+  }
+
+  #hasAt(start: number, bytes: Uint8Array): boolean {
+    for (let at = 0; at < bytes.length; at += 1) if (this.#bytes[start + at] !== bytes[at]) return false
+    return true
   }
 
   #take(sizeBytes: number): number {
