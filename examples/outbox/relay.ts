@@ -46,7 +46,8 @@ async function publish(
 ): Promise<boolean> {
   const messages = rows.map(({ signed }) => messageFromText(signed))
   // Sending again is always safe. Success and failure are only a node's word, so neither decides anything.
-  await diseq.send(messages, { wait: 'final', ...limits }).catch(report)
+  // A whole batch may be too large for the single request of `send`.
+  await diseq.sendMany(messages, { wait: 'final', ...limits }).catch(report)
   // This has no time limit, because it may have to read thousands of blocks.
   const deliveries = await diseq.checkDelivery(messages)
   const rowsThatAre = (state: string) =>

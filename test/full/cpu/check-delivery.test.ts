@@ -227,3 +227,29 @@ for (const [name, rewrite] of Object.entries(readers)) {
       await assert.rejects(rewrite(damaged), /text: expected the result of/)
   })
 }
+
+test("the example's relay publishes a backlog that is too large for one request", async () => {
+  const { relay } = await import(new URL('../../../examples/outbox/relay.ts', import.meta.url).href)
+  const node = new ChainNode(await provenChain({ validatorCount: 1 }))
+  const served = fetchOf({ 'http://a': node })
+  const behindNginx: typeof served = async (url, init) => {
+    if (String(init?.body).length > 2 ** 20) return new Response('', { status: 413 })
+    const reply = await served(url, init)
+    // The builder puts all messages of a block into one batch, which holds only a few of this size.
+    const accepted = node.waiting.splice(0)
+    for (const message of accepted) await node.chain.builder.addBlock({ messages: [message] })
+    if (accepted.length > 0) node.finalise()
+    return reply
+  }
+  const diseq = await connect({ nodes: 'http://a', fetch: behindNginx, trust: node.chain.trust })
+  const rows = await Promise.all(
+    Array.from({ length: 12 }, async (_, id) => ({
+      id,
+      signed: messageToText(await signed(String(id).padEnd(99_000), 100, 'log', node.chain.trust)),
+    })),
+  )
+  // The relay runs until its database fails.
+  const query = async (sql: string, [deleted]: unknown[] = []) =>
+    sql.startsWith('DELETE') ? Promise.reject({ deleted }) : { rows }
+  await assert.rejects(relay(diseq, { query }), { deleted: rows.map(({ id }) => id) })
+})
