@@ -194,6 +194,7 @@ class Node implements RunningNode {
       network,
       replica,
       store,
+      signing: role.signing,
       log,
       onJoined: (joined) => void parts.stop(joined),
       onFatal: home.fail,

@@ -1,7 +1,7 @@
 // State sync, pruning and database repair for a simulated node, using the same components as a real one. With
 // `history: eras`, it joins at the latest era when far behind, and prunes older eras. A damaged database is rebuilt
 // from its own blocks.
-import { LastResort, StateSync, Pruning, type Replica } from '../replica/index.ts'
+import { type AnySigning, LastResort, StateSync, Pruning, type Replica } from '../replica/index.ts'
 import type { Clock, Log, Transport, Verifier } from '../replica/ports.ts'
 import { type ChainStore, carryToJoined, type Fork, OldDatabase } from '../storage/index.ts'
 import type { Checkpoint, Genesis } from '../types/index.ts'
@@ -76,6 +76,7 @@ export class SimulatedHistory {
     readonly replica: Replica
     readonly store: ChainStore
     readonly old: OldDatabase | undefined
+    readonly signing: AnySigning | undefined
     readonly transport: Transport
     readonly verifier: Verifier
     readonly clock: Clock

@@ -263,6 +263,7 @@ export class SimulatedProcess {
       replica,
       store,
       old,
+      signing,
       transport,
       verifier,
       clock,

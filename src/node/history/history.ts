@@ -20,7 +20,7 @@ export class JoinedEra extends Error {
 }
 
 interface HistoryOptions
-  extends Pick<StateSyncOptions, 'genesis' | 'checkpoint' | 'old' | 'log' | 'onFatal'> {
+  extends Pick<StateSyncOptions, 'genesis' | 'checkpoint' | 'old' | 'signing' | 'log' | 'onFatal'> {
   readonly home: string
   readonly history: History
   readonly network: Network

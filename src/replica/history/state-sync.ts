@@ -7,16 +7,22 @@ import type { KeyValueStore, OldDatabase } from '../../storage/index.ts'
 import type { Height } from '../../types/index.ts'
 import { mark } from '../../util/marks.ts'
 import type { Replica } from '../replica.ts'
+import { areQuorum } from '../signing/recovery-decision.ts'
+import type { AnySigning } from '../signing/signing.ts'
 import { withDisk } from '../sync/disk-source.ts'
 import { EraJoin, type EraJoinOptions } from '../sync/era-join.ts'
 import { SourceEnded } from '../sync/peer-source.ts'
 import type { LastResort } from './last-resort.ts'
 import { Pauses } from './pauses.ts'
 
-export interface StateSyncOptions extends Omit<EraJoinOptions, 'bestHeight' | 'own' | 'confirm'> {
+export interface StateSyncOptions extends Omit<EraJoinOptions, 'bestHeight' | 'own' | 'ownTime' | 'confirm'> {
   /** Creates an empty store for the new database, replacing any unfinished one. */
   readonly openStore: () => Promise<KeyValueStore>
-  readonly replica: Pick<Replica, 'bestKnownHeight' | 'head' | 'ownChain' | 'sets' | 'pauseSync'>
+  readonly replica: Pick<
+    Replica,
+    'bestKnownHeight' | 'head' | 'ownChain' | 'sets' | 'validator' | 'pauseSync'
+  >
+  readonly signing: Pick<AnySigning, 'halted'> | undefined
   /** True on a node that prunes. */
   readonly isWanted: boolean
   /** Protects the blocks of a retention period. Without it, a node that prunes uses state sync even if it could replay
@@ -68,7 +74,7 @@ export class StateSync {
     // Peers may have pruned the era at which the damaged database starts. A node that prunes therefore alternates
     // between that era and the newest one.
     for (let isOldWanted = true, waitedMs = 0; !this.#pauses.isStopped; ) {
-      const isBehind = this.#isBehind()
+      const isBehind = this.#isBehind() && !this.#mustKeepBlocks
       const maySkip: boolean =
         lastResort === undefined ? isBehind : await lastResort.isDue(isBehind, waitedMs)
       waitedMs = pollIntervalMs
@@ -79,7 +85,7 @@ export class StateSync {
       }
       const best = oldBase ?? replica.bestKnownHeight
       const resume = await replica.pauseSync()
-      const height = await this.#collect(best, oldBase === undefined ? lastResort : undefined)
+      const height = await this.#collect(best, oldBase === undefined ? () => this.#isStillDue() : undefined)
       if (this.#pauses.isStopped) return
       if (height !== undefined) return onJoined(height)
       // Former validators may have overstated the height. Block sync then has to do the rest.
@@ -97,6 +103,19 @@ export class StateSync {
     return isWanted && isErasBehind(sets.newest.set, head.state.height, bestKnownHeight)
   }
 
+  /** A validator that is a quorum by itself may have the only copy of its blocks. If another process has signed with its
+   *  key, the peers' chain may be another one, so only the operator can let it replace its database. */
+  get #mustKeepBlocks(): boolean {
+    const { replica, signing } = this.#options
+    const { sets, validator } = replica
+    if (signing?.halted === undefined || validator === undefined) return false
+    return areQuorum([sets.next, sets.newest], [validator])
+  }
+
+  async #isStillDue(): Promise<boolean> {
+    return (await this.#options.lastResort?.isStillDue()) !== false && !this.#mustKeepBlocks
+  }
+
   /** The height just before the damaged database's first era. Undefined if there is no such database, if the database
    *  starts at genesis, or if this node has already reached that height. */
   get #oldBase(): Height | undefined {
@@ -112,7 +131,7 @@ export class StateSync {
   /** @param best the era to join is that of the block after this height.
    *  @returns the height of the new database's last block; undefined if peers have pruned the required blocks, in which
    *  case the caller starts over. */
-  async #collect(best: Height, lastResort: LastResort | undefined): Promise<Height | undefined> {
+  async #collect(best: Height, confirm: EraJoinOptions['confirm']): Promise<Height | undefined> {
     const { openStore, replica, transport, old, log } = this.#options
     const onFault = (fault: string) => log.warn({ fault }, 'missing from the corrupted database')
     const store = await openStore()
@@ -121,11 +140,12 @@ export class StateSync {
         ...this.#options,
         ...(old === undefined ? {} : { transport: withDisk(old, { others: transport, onFault }) }),
         own: replica.ownChain,
+        ownTime: replica.head.state.time,
         bestHeight: () => best,
         // Until it hears its peers, a node knows only the height of its checkpoint's validators.
         isOutdated: () =>
           old === undefined && isErasBehind(replica.sets.newest.set, best, replica.bestKnownHeight),
-        confirm: lastResort && (() => lastResort.isStillDue()),
+        confirm,
       })
       return await this.#join.run(store)
     } catch (error) {

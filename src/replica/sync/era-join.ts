@@ -19,6 +19,7 @@ import type {
   Message,
   PeerId,
   SetLink,
+  TimeMs,
   ValidatorSet,
 } from '../../types/index.ts'
 import { assert } from '../../util/assert.ts'
@@ -37,6 +38,9 @@ export interface EraJoinOptions {
   readonly checkpoint?: Checkpoint | undefined
   /** The blocks that this node has verified so far. */
   readonly own?: OwnChain
+  /** The time of this node's last block. Block times only increase along a chain, so a higher block that is not later
+   *  is of another chain, such as one that the operators have abandoned. */
+  readonly ownTime?: TimeMs
   readonly transport: PeerSourceOptions['transport']
   readonly verifier: Pick<Verifier, 'verifyCertificateBy' | 'verifyFinalBlock'>
   /** The highest height known to be final. */
@@ -71,7 +75,7 @@ export class EraJoin {
    *  @returns height of the base.
    *  @throws SourceEnded if stopped, or if no peer has the blocks any more; OtherHistory; StorageError. */
   async run(store: KeyValueStore): Promise<Height> {
-    const { genesis, own, bestHeight, confirm, log, partMessages } = this.#options
+    const { genesis, own, ownTime, bestHeight, confirm, log, partMessages } = this.#options
     // Read the height before fetching the links, so that the peers' replies cover every set change up to it.
     const best = bestHeight()
     const trust = new ChainTrust({ ...this.#options, own: await readOwnFacts(genesis, own) })
@@ -81,7 +85,7 @@ export class EraJoin {
     const start = eraStart(plan, best + 1)
     if (start === undefined) throw new SourceEnded('the chain has no era yet')
     const kept = keptFrom(plan, start)
-    const base = { height: start - 1, blockId: await fetchBaseId(download, start - 1) }
+    const base = { height: start - 1, blockId: await fetchBaseId(download, start - 1, ownTime) }
     log.info(
       { height: base.height, ids: kept.ids },
       'state sync: joining at the latest era; fetching earlier message ids to prevent duplicates',
@@ -99,7 +103,9 @@ export class EraJoin {
     const { decided, convicted } = outcomeOf(trust, target, last)
     const olderLinks = await fetchOlderLinks(download, setAt(trust, kept.whole))
     if (confirm !== undefined && !(await confirm()))
-      throw new SourceEnded('a peer serves the next block, so this node keeps its blocks')
+      throw new SourceEnded(
+        'a peer serves the next block, or signing has halted, so this node keeps its blocks',
+      )
     await target.complete({
       base,
       firstIds: kept.ids,
@@ -168,13 +174,15 @@ async function fetchLinks(trust: ChainTrust, peer: PeerId, line: Line): Promise<
 }
 
 /** Afterwards the base is the lowest block that `trust` knows. */
-async function fetchBaseId({ trust, source, anchor }: Download, height: Height) {
+async function fetchBaseId({ trust, source, anchor }: Download, height: Height, ownTime = 0) {
   const ask = async (peer: PeerId, line: Line) => {
     let final: FinalBlock | undefined
     for await (final of line.ask(peer, 'blocks', { from: height, count: 1 })) break
     if (final === undefined) return undefined
     const { header } = final.block
     if (header.height !== height) throw new WrongAnswer(`it is of height ${header.height}`)
+    if (header.time <= ownTime)
+      throw new WrongAnswer("it is older than this node's last block, so it is of another chain")
     // Faster peers may have withheld the links to its validators.
     if (trust.setAt(height)?.hash !== header.validatorsHash) await fetchLinks(trust, peer, line)
     return unlessInvalid(trust.addFinal(final))

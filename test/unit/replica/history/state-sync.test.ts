@@ -5,7 +5,7 @@ import { type StateSyncOptions, StateSync, withDisk } from '../../../../src/repl
 import { keptFrom } from '../../../../src/sequencing/index.ts'
 import { type ChainStore, StorageError } from '../../../../src/storage/index.ts'
 import { metaKeys } from '../../../../src/storage/keys.ts'
-import { ChainBuilder } from '../../../support/chain-builder.ts'
+import { builderTimeMs, ChainBuilder } from '../../../support/chain-builder.ts'
 import { MemoryStore } from '../../../support/memory-store.ts'
 import { powerChange } from '../../../support/power-change.ts'
 
@@ -19,7 +19,7 @@ const quiet = () => undefined
 async function joinBeside(
   oldOf: (peer: ChainStore) => object | undefined,
   ownChain?: ChainStore,
-  overrides: object = {},
+  { replica, ...overrides }: Record<string, object> = {},
 ): Promise<number | undefined> {
   const chain = await ChainBuilder.create({ validatorCount: 1 })
   await chain.addBlock()
@@ -42,11 +42,12 @@ async function joinBeside(
     replica: {
       bestKnownHeight: state.height,
       head: { state: { height: 0, set: store.genesisSet } },
-      sets: { newest: { ...newest, set: state.set } },
+      sets: { next: newest, newest: { ...newest, set: state.set } },
       ownChain,
       pauseSync: async () => () => {
         if (++failedCount === 3) onJoined(undefined)
       },
+      ...replica,
     },
     clock: {
       schedule: (_: number, action: () => void) => {
@@ -123,4 +124,36 @@ test('a state sync that is called off leaves no database that a restart would sw
   const lastResort = { isDue: async () => true, isStillDue: async () => false, stop: quiet }
   assert.equal(await joinBeside(quiet, undefined, { lastResort, openStore: async () => store }), undefined)
   assert.equal(store.get(metaKeys.tip), undefined)
+})
+
+test("a node joins no chain whose blocks are older than its own last one, as an abandoned chain's are", async () => {
+  const { store } = await ChainBuilder.create({ validatorCount: 1 })
+  const baseTime = builderTimeMs + newestBase * 1_000
+  const joinAt = (time: number) =>
+    joinBeside(quiet, undefined, { replica: { head: { state: { height: 0, time, set: store.genesisSet } } } })
+  assert.deepEqual([await joinAt(baseTime - 1), await joinAt(baseTime)], [newestBase, undefined])
+})
+
+test('a sole validator whose key is used elsewhere starts no state sync, and completes none', async () => {
+  const store = Object.assign(new MemoryStore(), { close: async () => undefined })
+  const signing = { halted: undefined as string | undefined }
+  let startCount = 0
+  const openStore = async () => {
+    startCount += 1
+    signing.halted = 'used-elsewhere'
+    return store
+  }
+  const polled = Promise.withResolvers<void>()
+  let pollCount = 0
+  const clock = {
+    schedule: (delayMs: number, action: () => void) => {
+      if (delayMs === 7 && ++pollCount === 10) polled.resolve()
+      else setImmediate(action)
+      return quiet
+    },
+  }
+  const options = { replica: { validator: 0 }, signing, openStore, clock, pollIntervalMs: 7 }
+  await Promise.race([joinBeside(quiet, undefined, options), polled.promise])
+  assert.deepEqual([startCount, store.get(metaKeys.tip)], [1, undefined])
+  assert.equal(await joinBeside(quiet, undefined, { signing }), newestBase, 'a follower loses nothing')
 })
