@@ -17,7 +17,6 @@ import {
   PeerFile,
   type SigningHalt,
   SigningRecord,
-  signatureCount,
 } from '../storage/index.ts'
 import { exists } from '../storage/whole-file.ts'
 import type { Genesis, Height, SequencedMessage, ValidatorIndex } from '../types/index.ts'
@@ -153,7 +152,7 @@ async function recordView(
   return {
     isMissing,
     number,
-    count: signatureCount(number),
+    count: record.signatureCount,
     signFrom: first,
     awaitsFloor: gap !== undefined,
     ...(halted === undefined ? {} : { halted }),

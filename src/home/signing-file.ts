@@ -57,11 +57,11 @@ export async function withSigningRecord<T>(
     unlock = await lockRecord(paths.signingRecord)
     const file: RecordFile = new NodeRecordFile(paths.signingRecord)
     const { hash: genesisHash, faultModel } = genesis
-    const owner = { genesisHash, faultModel, votingKey }
+    const options = { genesisHash, faultModel, votingKey, nowMs: Date.now }
     const sign = () => {
       throw new Error('nothing is signed here')
     }
-    record = await SigningRecord.open({ ...owner, file, sign }).catch((error: unknown) => {
+    record = await SigningRecord.open({ ...options, file, sign }).catch((error: unknown) => {
       if (!replacesDamaged || !isDamage(error)) throw error
       // Keep the damaged file until it is replaced: a node with no record at all might sign immediately.
       const asMissing: RecordFile = {
@@ -70,7 +70,7 @@ export async function withSigningRecord<T>(
         replace: (bytes) => file.replace(bytes),
         close: async () => file.close?.(),
       }
-      return SigningRecord.open({ ...owner, file: asMissing, sign })
+      return SigningRecord.open({ ...options, file: asMissing, sign })
     })
     const databaseNumber = database === undefined ? 0 : readSigningNumber(database)
     const problem = checkAgainstDatabase(record, databaseNumber)?.reason

@@ -5,7 +5,15 @@ import { type NameError, names, type Resolution, withResolution } from '../names
 import { type RecoveryEnd, type SigningRequest, subjectOf } from '../storage/index.ts'
 import type { Hash } from '../types/index.ts'
 import { BoundedMap } from '../util/bounded-map.ts'
-import type { Answer, Introduction, MethodCall, MethodName, MethodParams, SignerAnswer } from './methods.ts'
+import type {
+  Answer,
+  Introduction,
+  MethodCall,
+  MethodName,
+  MethodParams,
+  NodeState,
+  SignerAnswer,
+} from './methods.ts'
 import { readLines, readReply, type SignerState, signerProtocol, writeLine } from './wire.ts'
 
 export interface SignerClientOptions {
@@ -58,6 +66,9 @@ export class SignerClient {
     reject(new Error('too many requests are waiting for the signer')),
   )
   readonly #reports = new BoundedMap<number, MethodCall<'seen'>>(reportsMax)
+  /** The report with the highest signature. The signer may come back as a copy from before its answer. */
+  #highest: { readonly height: number; readonly report: MethodCall<'seen'> } | undefined
+  #finalHeight = 0
   #stream: Duplex | undefined
   #isEstablished = false
   #lastId = 0
@@ -103,8 +114,11 @@ export class SignerClient {
 
   /** Reports evidence that may forbid signing. The report is repeated after each reconnect until the signer has
    *  answered it, because the node may never see that evidence again. */
-  reportSeen(report: MethodParams<'seen'>): void {
+  reportSeen({ finalHeight = 0, ...report }: MethodParams<'seen'> & NodeState): void {
     const [id, question] = [++this.#lastId, { ask: 'seen', ...report } as const]
+    const height = Math.max(0, ...report.signed.map((each) => subjectOf(each)?.height ?? 0))
+    if (height >= (this.#highest?.height ?? 0)) this.#highest = { height, report: question }
+    this.#finalHeight = Math.max(this.#finalHeight, finalHeight)
     this.#reports.set(id, question)
     if (this.#isEstablished) this.#send(id, question)
   }
@@ -121,6 +135,7 @@ export class SignerClient {
 
   /** Call when a block is final. Cancels the signing requests up to that block's height. */
   settle(height: number): void {
+    this.#finalHeight = Math.max(this.#finalHeight, height)
     for (const [id, asked] of this.#asked) {
       if (asked.question.ask !== 'sign' || asked.height > height) continue
       this.#asked.delete(id)
@@ -210,6 +225,7 @@ export class SignerClient {
     log.info({ votingKey: introduction.votingKey }, 'connected to the signer')
     this.#met.resolve(introduction)
     // A report may forbid the signatures that are waiting, so it goes first.
+    if (this.#highest !== undefined) this.#send(++this.#lastId, this.#highest.report)
     for (const [id, report] of this.#reports) this.#send(id, report)
     for (const [id, waiting] of this.#asked) this.#put(id, waiting)
   }
@@ -258,6 +274,7 @@ export class SignerClient {
   }
 
   #send(id: number, question: MethodCall): void {
-    if (this.#stream !== undefined) writeLine(this.#stream, { id, ...question })
+    if (this.#stream !== undefined)
+      writeLine(this.#stream, { id, ...question, finalHeight: this.#finalHeight })
   }
 }

@@ -29,6 +29,12 @@ export interface Introduction {
   readonly canOpen?: boolean
 }
 
+/** Sent with every request. Signers of release 0.8.0 and earlier ignore it. */
+export interface NodeState {
+  /** The highest height that the node knows to be final. */
+  readonly finalHeight?: number
+}
+
 type Fields = Readonly<Record<string, unknown>>
 
 interface Row<MethodParams, Answer> {
@@ -60,19 +66,9 @@ export const methods = {
     isListOf(requests, isRequest),
   ),
   prove: row<{ readonly alpha: Uint8Array }, Uint8Array>(({ alpha }) => alpha instanceof Uint8Array),
-  /** Reports evidence from the network that may forbid signing: signatures by the validator's key, which with
-   *  `isEvidence` are a conflicting pair, or the `finalHeight` of a block that the node lacks. Signers of release 0.8.0
-   *  and earlier ignore that height. */
-  seen: row<
-    {
-      readonly signed: readonly SignedPayload[]
-      readonly isEvidence: boolean
-      readonly finalHeight?: number
-    },
-    null
-  >(
-    ({ signed, isEvidence, finalHeight = 0 }) =>
-      isListOf(signed, isPayload) && typeof isEvidence === 'boolean' && isCount(finalHeight),
+  /** Reports signatures by the validator's key that the node has seen. With `isEvidence`, they are a conflicting pair. */
+  seen: row<{ readonly signed: readonly SignedPayload[]; readonly isEvidence: boolean }, null>(
+    ({ signed, isEvidence }) => isListOf(signed, isPayload) && typeof isEvidence === 'boolean',
   ),
   'close-gap': row<RecoveryEnd, null>(
     ({ name, from, held = [], again = [] }) =>
@@ -113,13 +109,13 @@ type Types<Q extends MethodName> = NonNullable<(typeof methods)[Q]['types']>
 export type MethodParams<Q extends MethodName> = Types<Q>['asked']
 export type Answer<Q extends MethodName> = Types<Q>['answer']
 export type MethodCall<Q extends MethodName = MethodName> = {
-  [Each in Q]: { readonly ask: Each } & MethodParams<Each>
+  [Each in Q]: { readonly ask: Each } & MethodParams<Each> & NodeState
 }[Q]
 
 const statementKinds = ['block', 'batch', 'attesters'] as const
 const signedKinds: readonly SignedKind[] = ['pool-commitment', 'proposal', 'notarize', 'nullify', 'finalize']
 
-function isCount(field: unknown): boolean {
+export function isCount(field: unknown): boolean {
   return Number.isSafeInteger(field) && Number(field) >= 0
 }
 

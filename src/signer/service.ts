@@ -95,6 +95,13 @@ export class SignerService {
    *  node. */
   answer<Q extends MethodName>(question: MethodCall<Q>, client: Client): Promise<Answer<Q>> {
     const answer = this.#answers[question.ask] as (asked: MethodCall<Q>, client: Client) => Promise<Answer<Q>>
+    const { ask, finalHeight } = question
+    if (finalHeight === undefined || ask === 'hello') return answer(question, client)
+    // The record takes calls in order, so the height counts for this request already.
+    const noted = this.#options.record.noteFinal(finalHeight)
+    if (ask === 'seen') return Promise.all([answer(question, client), noted]).then(([result]) => result)
+    // Keepalives must not wait for the disk. After a failed write, the record refuses the next call that matters.
+    noted.catch(() => undefined)
     return answer(question, client)
   }
 
@@ -107,7 +114,6 @@ export class SignerService {
     prove: async ({ alpha }) => this.#options.prove(alpha),
     seen: async (asked) => {
       await this.#checkSeen(asked)
-      if (asked.finalHeight !== undefined) await this.#options.record.postponeDecision(asked.finalHeight)
       return null
     },
     'close-gap': async (end) => {

@@ -4,7 +4,7 @@ import type { Duplex } from 'node:stream'
 import type { Gap, SigningHalt } from '../storage/index.ts'
 import { ByteCollector } from '../util/byte-collector.ts'
 import { toError } from '../util/errors.ts'
-import { type MethodName, type MethodCall, methods } from './methods.ts'
+import { isCount, type MethodName, type MethodCall, methods } from './methods.ts'
 
 export const signerProtocol = 2
 
@@ -68,7 +68,8 @@ export function readMethodCall(value: unknown): { readonly id: number; readonly 
   const fields = value as Record<string, unknown> | null
   if (typeof fields !== 'object' || fields === null || !Number.isSafeInteger(fields.id))
     throw wrong('a question')
-  const { ask } = fields
+  const { ask, finalHeight = 0 } = fields
+  if (!isCount(finalHeight)) throw wrong('a question')
   if (typeof ask !== 'string' || !Object.hasOwn(methods, ask) || !methods[ask as MethodName].isValid(fields))
     throw wrong('a question')
   return { id: Number(fields.id), question: fields as unknown as MethodCall }

@@ -76,7 +76,6 @@ export {
   readRecord,
   SigningRecord,
   type SigningRecordOptions,
-  signatureCount,
 } from './signing/signing-record.ts'
 export {
   type Gap,

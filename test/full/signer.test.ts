@@ -84,3 +84,19 @@ test('a validator signs again after its signer has lost its record, although its
   await signer.start()
   await waitFor('it signs again', says('signing'))
 })
+
+test("a follower's database exposes a stale signer, although it has counted no signatures", async (t) => {
+  const network = await TestNetwork.make(t, { powers: [1] })
+  const [owner] = network.nodes as [NodeProcess]
+  const node = await network.addFollower(owner)
+  await Promise.all([owner.start(), node.start()])
+  await owner.post('/v1/messages', { data: Buffer.from('message').toString('base64') })
+  await waitFor('the follower has a block', async () => (await heightOf(node)) >= 1)
+  await Promise.all([owner.stop(), node.stop()])
+  rmSync(homePaths(owner.home).signingRecord)
+  const signer = new SignerProcess(t, owner.home)
+  await signer.start()
+  await node.start('--signer', signer.socket)
+  const codeOf = async () => (await node.json<{ signing: { code: string } }>('/v1/status')).signing.code
+  await waitFor('it has halted', async () => (await codeOf()) === 'used-elsewhere')
+})

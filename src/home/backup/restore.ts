@@ -189,6 +189,7 @@ async function startRecovery(
     genesisHash: genesis.hash,
     faultModel: genesis.faultModel,
     votingKey,
+    nowMs: Date.now,
     sign: () => {
       throw new Error('nothing is signed here')
     },

@@ -20,14 +20,7 @@ import type { HostPort } from '../../home/option-types.ts'
 import { formatSignerAddress, socketPathBytesMax } from '../../home/signer-address.ts'
 import type { Log } from '../../replica/ports.ts'
 import { SignerServer, serveTls, createTlsIdentity } from '../../signer/index.ts'
-import {
-  giveBack,
-  lockRecord,
-  NodeRecordFile,
-  type RecordFile,
-  SigningRecord,
-  signatureCount,
-} from '../../storage/index.ts'
+import { giveBack, lockRecord, NodeRecordFile, type RecordFile, SigningRecord } from '../../storage/index.ts'
 import { exists } from '../../storage/whole-file.ts'
 import type { PublicKey, SignedKind, SignedPayload } from '../../types/index.ts'
 import { toError } from '../../util/errors.ts'
@@ -166,10 +159,7 @@ export async function startSigner(options: SignerOptions): Promise<RunningSigner
       addresses.push(formatSignerAddress({ host: listen.host, port, key: identity.publicKey }))
     }
     warnWithoutSodium(log)
-    log.info(
-      { votingKey, signatures: signatureCount(record.number), addresses },
-      'signer ready for node connections',
-    )
+    log.info({ votingKey, signatures: record.signatureCount, addresses }, 'signer ready for node connections')
     return { addresses, stopped: stopped.promise, stop }
   } catch (error) {
     stop()

@@ -17,6 +17,11 @@ import type {
 import type { FinalEvent } from '../blocks/chain-head.ts'
 import { isUnsigned } from '../blocks/unsigned.ts'
 
+/** The parts of a final block that hold signatures. */
+export interface SignedBlock extends Pick<FinalEvent, 'height' | 'messages'> {
+  readonly final: Pick<FinalEvent['final'], 'block' | 'finalization'>
+}
+
 export interface DoppelgangerDetectorOptions {
   /** The key's index among all past and present validators; undefined if the key was never a validator's. */
   readonly validator: () => ValidatorIndex | undefined
@@ -42,7 +47,7 @@ export class DoppelgangerDetector {
   }
 
   /** Examines a final block, because block sync delivers signatures that never arrived in a frame. */
-  onFinal({ final, messages }: Pick<FinalEvent, 'final' | 'messages'>): void {
+  onFinal({ final, messages }: SignedBlock): void {
     const validator = this.#options.validator()
     if (validator === undefined) return
     const { block, finalization } = final

@@ -14,10 +14,9 @@ import {
 } from '../../storage/index.ts'
 import type { Height, PublicKey, SignedPayload, Statement, ValidatorIndex } from '../../types/index.ts'
 import { BoundedSet } from '../../util/bounded-set.ts'
-import type { FinalEvent } from '../blocks/chain-head.ts'
 import type { Log, SignerStateCode } from '../ports.ts'
 import type { ValidatorSets } from '../validator-sets.ts'
-import { CollectedSignatures, DoppelgangerDetector } from './doppelganger.ts'
+import { CollectedSignatures, DoppelgangerDetector, type SignedBlock } from './doppelganger.ts'
 import { complete, heightOfUnsigned, requestOf, statementOf, type Unsigned } from './own-statements.ts'
 import type { AnySigning, RecoveryCompletion } from './signing.ts'
 
@@ -102,6 +101,10 @@ export class SharedSigning implements AnySigning {
     return this.#options.signer.state.halted
   }
 
+  get isRecordOld(): boolean {
+    return this.#options.signer.state.isRecordOld
+  }
+
   get firstHeight(): Height {
     return Math.max(this.#options.signer.state.firstHeight, this.#options.sets.provenFrom)
   }
@@ -131,7 +134,7 @@ export class SharedSigning implements AnySigning {
     this.#watch.notice(frame)
   }
 
-  onFinal(event: Pick<FinalEvent, 'final' | 'messages' | 'height'>): void {
+  onFinal(event: SignedBlock): void {
     this.#options.signer.settle(event.height)
     this.#watch.onFinal(event)
   }
@@ -210,9 +213,11 @@ export class SharedSigning implements AnySigning {
     return !isNew || statement === undefined || statement.kind === 'proposal' ? [] : [statement]
   }
 
+  /** Reports signatures during a gap too, because only the signer knows whether the gap is still open. If it is, the
+   *  signer ignores them, so they do not count as known. */
   #noticeSigned(signed: readonly SignedPayload[]): void {
-    if (this.#collected.collect(this.gap, signed)) return
-    const unknown = signed.filter(({ signature }) => this.#remember(signature))
+    const isInGap = this.#collected.collect(this.gap, signed)
+    const unknown = isInGap ? signed : signed.filter(({ signature }) => this.#remember(signature))
     if (unknown.length > 0) this.#options.signer.reportSeen({ signed: unknown, isEvidence: false })
   }
 

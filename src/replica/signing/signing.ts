@@ -24,10 +24,9 @@ import type {
   Statement,
   ValidatorIndex,
 } from '../../types/index.ts'
-import type { FinalEvent } from '../blocks/chain-head.ts'
 import type { Log, SignerStateCode } from '../ports.ts'
 import type { ValidatorSets } from '../validator-sets.ts'
-import { CollectedSignatures, DoppelgangerDetector } from './doppelganger.ts'
+import { CollectedSignatures, DoppelgangerDetector, type SignedBlock } from './doppelganger.ts'
 import { complete, heightOfUnsigned, requestOf, type Unsigned } from './own-statements.ts'
 
 /** A validator's signing backend: the record in its home directory, or a remote signer that other nodes may share. */
@@ -52,6 +51,8 @@ export interface AnySigning
   readonly answersLater?: boolean
   /** Remote signer only: why the signer does not sign for this node, or gives priority to another node. */
   readonly signerState?: SignerStateCode
+  /** Remote signer only: whether its last reply said that its record is stale, even if it is unreachable now. */
+  readonly isRecordOld?: boolean
   /** Remote signer only: the highest height at which this validator has voted. If another node requested that vote, the
    *  vote is missing from `entries`. */
   readonly votedHeight?: Height
@@ -139,7 +140,7 @@ export class Signing {
   }
 
   /** Examines a final block, because block sync delivers signatures that never arrived in a frame. */
-  onFinal(event: Pick<FinalEvent, 'final' | 'messages' | 'height'>): void {
+  onFinal(event: SignedBlock): void {
     this.#watch.onFinal(event)
   }
 
@@ -155,7 +156,7 @@ export class Signing {
 
   /** Keeps the operator's decision about a gap from taking effect at or below this height, whose block is final. */
   postponeDecision(finalHeight: Height): Promise<void> {
-    return this.#record.postponeDecision(finalHeight)
+    return this.#record.noteFinal(finalHeight)
   }
 
   /** Discards the pool commitment with this signature, so that another can be signed. */

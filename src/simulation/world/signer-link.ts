@@ -64,16 +64,20 @@ export class SignerLink implements SharedSigner {
   sign(requests: readonly SigningRequest[]): ReturnType<SharedSigner['sign']> {
     const isOver = () => requests.every((request) => (subjectOf(request)?.height ?? 0) <= this.#final)
     return this.#ask(async ({ service, client }) =>
-      isOver() ? [] : service.answer({ ask: 'sign', requests }, client),
+      isOver() ? [] : service.answer({ ask: 'sign', requests, finalHeight: this.#final }, client),
     )
   }
 
   reportSeen(report: MethodParams<'seen'>): void {
-    void this.#ask(({ service, client }) => service.answer({ ask: 'seen', ...report }, client))
+    void this.#ask(({ service, client }) =>
+      service.answer({ ask: 'seen', finalHeight: this.#final, ...report }, client),
+    )
   }
 
   async finishRecovery(end: RecoveryEnd): Promise<void> {
-    await this.#ask(({ service, client }) => service.answer({ ask: 'close-gap', ...end }, client))
+    await this.#ask(({ service, client }) =>
+      service.answer({ ask: 'close-gap', ...end, finalHeight: this.#final }, client),
+    )
   }
 
   async discardCommitment(signature: Uint8Array): Promise<void> {
@@ -96,8 +100,9 @@ export class SignerLink implements SharedSigner {
     if (this.#isClosed) return
     this.#options.scheduler.after(pollIntervalMs, () => this.#poll())
     const connection = this.#connection
-    if (this.#isOpen(connection)) this.#readState(connection)
-    else void this.#connect()
+    if (!this.#isOpen(connection)) return void this.#connect()
+    void connection.service.answer({ ask: 'state', finalHeight: this.#final }, connection.client)
+    this.#readState(connection)
   }
 
   async #connect(): Promise<void> {

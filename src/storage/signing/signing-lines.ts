@@ -27,6 +27,8 @@ export interface RecordContent {
   readonly state: SignedState
   /** The highest sequence number. */
   readonly number: number
+  /** The sequence number when the last gap was opened. Release 0.8.0 and earlier omit it. */
+  readonly countedFrom?: number | undefined
   readonly gap: Gap | undefined
   readonly halted: SigningHalt | undefined
   /** Defined if the record is halted as `stale`: the highest sequence number that a database knew of. */
@@ -39,6 +41,7 @@ interface Head {
   readonly genesis: string
   readonly votingKey: string
   readonly number: number
+  readonly countedFrom?: number | undefined
   readonly kept: number
   readonly from: Height
   readonly lateTo: Height
@@ -144,7 +147,7 @@ export function readExport(owner: RecordOwner, text: string): RecordContent {
 }
 
 function headOf(owner: RecordOwner, content: RecordContent, kept: number): Head {
-  const { state, number, gap, halted, knownNumber = 0 } = content
+  const { state, number, countedFrom, gap, halted, knownNumber = 0 } = content
   const { genesisHash: genesis, votingKey } = owner
   const { from, lateTo } = state
   const halt =
@@ -155,6 +158,7 @@ function headOf(owner: RecordOwner, content: RecordContent, kept: number): Head 
     genesis,
     votingKey,
     number,
+    countedFrom,
     kept,
     from,
     lateTo,
@@ -173,7 +177,8 @@ function contentOf(
   for (const entry of kept) state.add(entry)
   state.signFrom(from, lateTo)
   const stale = 'knownNumber' in head && ({ halted: 'stale', knownNumber: head.knownNumber } as const)
-  return { state, number: head.number, gap, halted, ...stale }
+  const countedFrom = 'from' in head ? head.countedFrom : undefined
+  return { state, number: head.number, countedFrom, gap, halted, ...stale }
 }
 
 /** Adds a line's signature. A line that violates the double-sign rules was not written by this code, so it is
@@ -236,11 +241,18 @@ function readHead(value: unknown, owner: RecordOwner, fail: (reason: string) => 
   return value as unknown as AnyHead
 }
 
-function isHead({ from, lateTo, gap, halted, knownNumber = 0 }: Record<string, unknown>): boolean {
+function isHead({
+  from,
+  lateTo,
+  gap,
+  halted,
+  knownNumber = 0,
+  countedFrom = 0,
+}: Record<string, unknown>): boolean {
   const { name, isDecided, unsignedFrom = 0 } = isObject(gap) ? gap : {}
   const isGap = typeof name === 'string' && typeof isDecided === 'boolean' && isInteger(unsignedFrom)
   return (
-    [from, lateTo, knownNumber].every((each) => isInteger(each)) &&
+    [from, lateTo, knownNumber, countedFrom].every((each) => isInteger(each)) &&
     (gap === undefined || isGap) &&
     isHalt(halted)
   )

@@ -41,6 +41,8 @@ export interface SigningRecordOptions extends RecordOwner {
   readonly sign: (kind: SignedKind, bytes: Uint8Array) => Uint8Array | Promise<Uint8Array>
   /** The file is compacted when it exceeds both this size and four times the size of the retained lines. */
   readonly compactAboveBytes?: number
+  /** The wall clock, which dates recoveries. Commands that start one for an operator must set it. */
+  readonly nowMs?: () => number
 }
 
 const defaultCompactAboveBytes = 256 * 1024
@@ -67,14 +69,19 @@ interface NewHalt {
   readonly notSaved?: string
 }
 
-/** Opening a gap advances the sequence number to the next multiple of this constant, above any number that a database
- *  has stored. Without the jump, a node that was offline would return and mistake the new record for a stale copy. The
- *  range is enough for twenty years of signatures. */
+/** No key signs this often, so the clock stays ahead of every number. */
+const numbersPerMs = 1_024
+/** Enough for twenty years of signatures. */
 const numbersOfARecord = 2 ** 36
+/** Keeps numbers exact, however wrong the clock is. */
+const clockNumberMax = 2 ** 52
 
-/** Signatures since the record was created or last opened a gap. */
-export function signatureCount(number: number): number {
-  return number % numbersOfARecord
+/** Opening a gap advances the sequence number above any that a database has stored. Otherwise a node that was offline
+ *  would return and mistake the new record for a stale copy. Only the clock can order two recoveries of the same copy.
+ *  If it is behind the highest known number, the next range is used. */
+function numberAfterGap(known: number, nowMs: number): number {
+  const byClock = Math.min(Math.floor(nowMs) * numbersPerMs, clockNumberMax)
+  return byClock > known ? byClock : (Math.floor(known / numbersOfARecord) + 1) * numbersOfARecord
 }
 
 export class SigningRecord {
@@ -127,6 +134,12 @@ export class SigningRecord {
   /** The highest sequence number; 0 before the first signature. */
   get number(): number {
     return this.#content.number
+  }
+
+  /** Signatures since the record was created or last opened a gap. */
+  get signatureCount(): number {
+    const { number, countedFrom } = this.#content
+    return countedFrom === undefined ? number % numbersOfARecord : number - countedFrom
   }
 
   /** Whether there is no record on disk yet. */
@@ -221,9 +234,8 @@ export class SigningRecord {
   startRecovery(databaseNumber = 0, decision = undecided): Promise<void> {
     return this.#inTurn(async () => {
       const { state, number, knownNumber = 0 } = this.#content
-      const gaps = Math.floor(Math.max(number, knownNumber, databaseNumber) / numbersOfARecord)
-      const gap = newGap(decision)
-      await this.#goOn({ state, number: (gaps + 1) * numbersOfARecord, gap })
+      const next = numberAfterGap(Math.max(number, knownNumber, databaseNumber), this.#options.nowMs?.() ?? 0)
+      await this.#goOn({ state, number: next, countedFrom: next, gap: newGap(decision) })
     })
   }
 
@@ -242,16 +254,24 @@ export class SigningRecord {
     return undefined
   }
 
-  /** Call with the height of a final block that the node lacks. The operator's decision about the open gap then counts
-   *  only above that height (protocol D9), even after a restart at which the peer that had the block is offline. */
-  postponeDecision(finalHeight: Height): Promise<void> {
+  /** Call with a height that a node knows to be final. The operator's decision about a gap then counts only above that
+   *  height (protocol D9), even after a restart at which the node that had the block is offline.
+   *
+   *  The gap may have been closed just before. `lacks` then exposes the block, except at the first two heights, where
+   *  lost signatures are expected. Signing is disallowed there instead. */
+  noteFinal(height: Height): Promise<void> {
     return this.#inTurn(async () => {
-      const { gap } = this.#content
-      if (gap === undefined || !isDecidedAt(gap, finalHeight)) return
-      await this.#replace({
-        ...this.#content,
-        gap: { ...gap, isDecided: false, unsignedFrom: finalHeight + 1 },
-      })
+      const { gap, state } = this.#content
+      if (gap !== undefined) {
+        const postponed = { ...gap, isDecided: false, unsignedFrom: height + 1 }
+        if (isDecidedAt(gap, height)) await this.#replace({ ...this.#content, gap: postponed })
+        return
+      }
+      const last = Math.min(height, state.lateTo)
+      if (last < state.first || last <= state.blockVoteHeight) return
+      const raised = state.clone()
+      raised.signFrom(last + 1, state.lateTo)
+      await this.#replace({ ...this.#content, state: raised })
     })
   }
 
@@ -278,7 +298,7 @@ export class SigningRecord {
         const signature = await this.#options.sign(kind, bytes)
         state.add({ number: ++number, subject: verdict.subject, bytes, signature })
       }
-      await this.#replace({ state, number, gap: undefined, halted })
+      await this.#replace({ ...this.#content, state, number, gap: undefined })
       return true
     })
   }
@@ -314,7 +334,8 @@ export class SigningRecord {
       const needed = Math.max(databaseNumber, own.knownNumber ?? 0)
       const isWhole = number >= needed && own.halted !== 'used-elsewhere'
       const gap = own.gap ?? imported.gap ?? (isWhole ? undefined : newGap(undecided))
-      await this.#goOn({ state, number: Math.max(number, needed), gap })
+      const { countedFrom } = own.number > imported.number ? own : imported
+      await this.#goOn({ state, number: Math.max(number, needed), countedFrom, gap })
     })
   }
 
@@ -417,6 +438,7 @@ export function newRecordOf(owner: RecordOwner, number: number): Uint8Array {
   return encodeRecord(owner, {
     state: new SignedState(owner.faultModel),
     number,
+    countedFrom: number,
     gap: undefined,
     halted: undefined,
   })

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { writeFileSync } from 'node:fs'
+import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { runCli } from '../../../src/cli/program.ts'
@@ -21,12 +21,17 @@ function aHome(context: TestContext): string {
 
 async function run(...args: string[]) {
   const [out, err]: [string[], string[]] = [[], []]
+  // A signal during a slow start would end it with exit code 0, before the node has found its reason to refuse.
+  const started = Promise.withResolvers<string>()
   const code = await runCli(args, {
     env: {},
-    print: (line) => out.push(line),
+    print: (line) => {
+      out.push(line)
+      started.resolve('SIGINT')
+    },
     note: (line) => err.push(line),
     progress: () => undefined,
-    untilStopped: () => ({ signal: Promise.resolve('SIGINT'), forced: new Promise(() => undefined) }),
+    untilStopped: () => ({ signal: started.promise, forced: new Promise(() => undefined) }),
   } as Terminal)
   return { code, out: out.join('\n'), err: err.join('\n') }
 }
@@ -101,6 +106,35 @@ test('a gap covers the signatures of a database that comes into the home after i
     await record.compareWithDatabase(record.number + 5)
     assert.equal(record.gap, undefined, 'without a gap it is an old copy')
   })
+})
+
+test('a copy that is resumed twice is not stale for a node that was offline the second time', async (context) => {
+  const home = aHome(context)
+  await run('signing', 'resume', '--home', home)
+  const path = homePaths(home).signingRecord
+  const copy = readFileSync(path)
+  const restore = async () => {
+    writeFileSync(path, copy)
+    // A restore opens a gap, and the override opens another.
+    for (const flags of [[], ['--now', '--yes']]) await run('signing', 'resume', '--home', home, ...flags)
+    return withSigningRecord(home, async ({ record }) => record.number)
+  }
+  let nowMs = Date.now()
+  context.mock.method(Date, 'now', () => ++nowMs)
+  const offlineNumber = (await restore()) + 50_000
+  nowMs += 60_000
+  await restore()
+  await withSigningRecord(home, async ({ record }) => {
+    await record.finishRecovery({ name: record.gap?.name ?? '', from: 1 })
+    await record.compareWithDatabase(offlineNumber)
+    assert.deepEqual([record.halted, record.signatureCount], [undefined, 0])
+  })
+  for (const wrongMs of [0, 8e15, 8e15, nowMs]) {
+    const before = await withSigningRecord(home, async ({ record }) => record.number)
+    nowMs = wrongMs
+    await run('signing', 'resume', '--home', home)
+    assert.ok((await withSigningRecord(home, async ({ record }) => record.number)) > before)
+  }
 })
 
 test('an exported record can be imported where it came from, and exported again', async (context) => {

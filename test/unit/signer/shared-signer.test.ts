@@ -217,6 +217,36 @@ test('a report that the signer has not answered reaches it after its restart, be
   assert.deepEqual(await waiting, [{ refused: 'halted' }])
 })
 
+test('a signer that comes back as a copy from before a report gets that report again', async (t) => {
+  let { server } = await aSigner()
+  const node = aNode(() => server)
+  end(t, [node])
+  await node.client.met
+  for (const request of [notarize, aVote('notarize', 1, 0)])
+    node.client.reportSeen({ signed: [{ ...request, ...signed(request) }], isEvidence: false })
+  await node.client.ask('state', {})
+  const copy = await aSigner()
+  await copy.record.signAll([aVote('notarize', 1, 0)])
+  server = copy.server
+  node.cut()
+  assert.deepEqual(await node.client.sign([aVote('notarize', 2, 0)]), [{ refused: 'halted' }])
+})
+
+test("a node's blocks keep another node of the validator from ending a recovery below them", async (t) => {
+  const { server, record } = await aSigner()
+  await record.startRecovery(0, { isDecided: true })
+  const [lagging, ahead] = [aNode(() => server), aNode(() => server)]
+  end(t, [lagging, ahead])
+  await Promise.all([lagging.client.met, ahead.client.met])
+  const request = { name: record.gap?.name ?? '', held: [] }
+  ahead.client.settle(8)
+  await ahead.client.ask('state', {})
+  await lagging.client.finishRecovery({ ...request, from: 5 })
+  assert.deepEqual(await lagging.client.sign([notarize]), [{ refused: 'gap' }])
+  await ahead.client.finishRecovery({ ...request, from: 9 })
+  assert.deepEqual([record.gap, record.first], [undefined, 9])
+})
+
 test("a standby learns the signer's number and heights from every reply", async (t) => {
   const { server } = await aSigner()
   const [active, standby] = [aNode(() => server), aNode(() => server)]

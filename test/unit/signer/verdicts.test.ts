@@ -154,7 +154,7 @@ test("a later block postpones the operator's override after a restart too", asyn
 test('a later block never turns an undecided recovery into a decided one', async () => {
   const { record } = await aSigner(new MemoryRecordFile())
   await record.startRecovery()
-  await record.postponeDecision(12)
+  await record.noteFinal(12)
   assert.equal(isDecidedAt(record.gap ?? assert.fail(), 13), false)
 })
 
@@ -172,4 +172,33 @@ test("a request that relies on the operator's override ends no recovery at or be
   assert.equal(await signAfter({ from: 13, held: [] }), 'signed')
   assert.equal(await signAfter({ from: 12 }), 'signed', 'D7 needs no override')
   assert.equal(await signAfter({ from: 12, held: [], isWitnessed: true }), 'signed', 'D8 needs no override')
+})
+
+test('a block that is reported just after the end of a recovery is never signed again', async () => {
+  for (const [finalHeight, first] of [
+    [2, 3],
+    [3, 4],
+    [4, 5],
+    [12, 5],
+  ]) {
+    const file = new MemoryRecordFile()
+    const { record, ask } = await aSigner(file)
+    await record.startRecovery(0, { isDecided: true })
+    const closing = ask({ ask: 'close-gap', name: record.gap?.name, from: 3, held: [], finalHeight: 2 })
+    await Promise.all([closing, ask({ ask: 'seen', signed: [], isEvidence: false, finalHeight })])
+    const restarted = await openRecord(file)
+    assert.equal(restarted.first, first)
+    assert.ok(restarted.lacks(aVote('finalize', 5, 0)), 'a later block still exposes the record')
+  }
+})
+
+test('a final height changes no record that is complete, or that has voted for that block', async () => {
+  const { record, sign } = await aSigner(new MemoryRecordFile())
+  await record.noteFinal(12)
+  assert.ok(record.isMissing)
+  await record.startRecovery()
+  await record.finishRecovery({ name: record.gap?.name ?? '', from: 3, held: [] })
+  await sign(aVote('finalize', 3, 0))
+  await record.noteFinal(3)
+  assert.deepEqual([record.first, record.entries().length], [3, 1])
 })

@@ -127,6 +127,11 @@ test('signatures that turn up in a gap close it, with those on disk, and a notar
   const { signing, signer, calls } = aNode()
   signer.state.gap = { name: 'gap' }
   signing.notice(frameOf(notarize(5)))
+  assert.deepEqual(
+    calls.splice(0),
+    [['reportSeen', { signed: [signed(aVote('notarize', 5, 0))], isEvidence: false }]],
+    'the signer may have closed the gap since its last reply',
+  )
   const block = (id: string, view: number, signature = new Uint8Array(64)) => ({
     kind: 'block',
     block: { id, header: { height: 5, view, leader: self }, signature, commitments: [] },
