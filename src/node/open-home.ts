@@ -118,6 +118,7 @@ function openRole(
     return reachSigner({
       ...known,
       address: config.signer,
+      missingBlockPath: homePaths(home).missingBlock,
       log,
       onOpen: (close) => parts.add(close),
       onFatal: fail,

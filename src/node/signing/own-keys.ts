@@ -15,7 +15,7 @@ import {
   type RecordFile,
   SigningRecord,
 } from '../../storage/index.ts'
-import type { Genesis, SignedKind } from '../../types/index.ts'
+import type { Genesis, Height, SignedKind } from '../../types/index.ts'
 import type { ReceiptSigner } from '../proofs/proof-maker.ts'
 import { deriveAttestingKey } from './attesting-key.ts'
 import { type OpeningKey, deriveOpeningKey } from './opening-key.ts'
@@ -37,6 +37,8 @@ export interface Role {
   /** Presents a delegation to peers: this node acts for a validator that is registered with a different node key.
    *  Returns a function that stops renewing the delegation. */
   readonly present?: (network: Pick<Network, 'present' | 'peerId'>) => () => void
+  /** With a remote signer: the saved height of a signed block that this node lacks, or 0. */
+  readonly missingBlock?: { readonly height: Height; readonly save: (height: Height) => void }
   /** A warning if the remote signer's clock differs from this node's. */
   readonly clockWarning?: () => WarningView | undefined
 }

@@ -7,7 +7,7 @@ import type { SignerAddress } from '../../home/signer-address.ts'
 import { SharedSigning, type ValidatorSets } from '../../replica/index.ts'
 import type { Log } from '../../replica/ports.ts'
 import { connectTls, createTlsIdentity, SignerClient } from '../../signer/index.ts'
-import type { ChainStore } from '../../storage/index.ts'
+import { Bookmark, type ChainStore } from '../../storage/index.ts'
 import { attestingKeyAt } from './attesting-key.ts'
 import { DelegationRenewal } from './delegation-renewal.ts'
 import { createNodeKeys, type LocalIdentity, type Role } from './own-keys.ts'
@@ -15,6 +15,7 @@ import { createNodeKeys, type LocalIdentity, type Role } from './own-keys.ts'
 /** Resolves once connected to the signer. @throws HomeError in the synchronous fault model. */
 export async function reachSigner(options: {
   readonly address: SignerAddress
+  readonly missingBlockPath: string
   readonly localIdentity: LocalIdentity
   readonly store: Pick<ChainStore, 'signingNumber' | 'noteSigningNumber'>
   readonly sets: ValidatorSets
@@ -31,6 +32,7 @@ export async function reachSigner(options: {
       'wrong-config',
       "signer: the synchronous fault model does not support a remote signer, because late votes are unsafe; use the keys in the node's home",
     )
+  const missingBlock = await openMissingBlock(options.missingBlockPath, log)
   const identity = createTlsIdentity(keys.nodeSeed)
   const signer = new SignerClient({
     connect: () =>
@@ -68,5 +70,14 @@ export async function reachSigner(options: {
     signing: new SharedSigning({ signer, votingKey, sets, entriesMax, entries, log }),
     present: (network) => renewal.start(network),
     clockWarning: () => renewal.clockWarning,
+    missingBlock,
   }
+}
+
+async function openMissingBlock(path: string, log: Log): Promise<NonNullable<Role['missingBlock']>> {
+  const file = new Bookmark(path)
+  const [height = 0] = await file.read()
+  const onFailure = (error: unknown) =>
+    log.warn({ path, error }, 'could not save the height of a missing block')
+  return { height, save: (latest) => void file.write([latest]).catch(onFailure) }
 }

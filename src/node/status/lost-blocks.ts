@@ -9,7 +9,11 @@ import type { Height } from '../../types/index.ts'
 interface LostBlocksSources {
   readonly replica: Pick<Replica, 'head' | 'sets' | 'validator' | 'bestKnownHeight'>
   readonly old: Pick<OldDatabase, 'tip'> | undefined
-  readonly signing: Pick<AnySigning, 'entries' | 'gap' | 'votedHeight' | 'unseenBlockHeight'> | undefined
+  readonly signing:
+    | Pick<AnySigning, 'entries' | 'gap' | 'halted' | 'votedHeight' | 'unseenBlockHeight' | 'isRecordOld'>
+    | undefined
+  /** The `signerHeight` that this node last saved, and the function that saves it. */
+  readonly saved?: { readonly height: Height; readonly save: (height: Height) => void } | undefined
   /** Monotonic time. */
   readonly elapsedMs: () => number
 }
@@ -23,9 +27,13 @@ export class LostBlocks {
   readonly #sources: LostBlocksSources
   /** The lowest height that the signer has reported and the node has not reached, and when it was first noticed. */
   #awaited: { readonly height: Height; readonly sinceMs: number } | undefined
+  #savedHeight: Height
 
   constructor(sources: LostBlocksSources) {
     this.#sources = sources
+    this.#savedHeight = sources.saved?.height ?? 0
+    if (this.#savedHeight > 0)
+      this.#awaited = { height: this.#savedHeight, sinceMs: Number.NEGATIVE_INFINITY }
     // A validator votes only on top of a final block, and its own finalize vote may have completed a quorum.
     const voted = (sources.signing?.entries() ?? []).map(({ subject: { kind, height } }) =>
       kind === 'finalize' ? height : kind === 'pool-commitment' ? 0 : height - 1,
@@ -38,9 +46,21 @@ export class LostBlocks {
     return Math.max(this.heightAtStart, this.signerHeight)
   }
 
-  /** The last block that the remote signer's latest reply shows to be decided, if the node has lagged behind the signer
-   *  for too long; otherwise 0. Read it about once per second, as the operator log does. */
+  /** The last block that the remote signer has shown to be decided, if the node lacks it; otherwise 0. A restored signer
+   *  has forgotten its votes, so what it said before counts until its recovery has ended, across restarts too. Read it
+   *  about once per second, as the operator log does. */
   get signerHeight(): Height {
+    const { replica, signing, saved } = this.#sources
+    const overdue = this.#overdueHeight()
+    if (signing?.isRecordOld === true || (signing?.halted ?? signing?.gap) !== undefined)
+      return Math.max(overdue, this.#savedHeight > replica.head.state.height ? this.#savedHeight : 0)
+    if (overdue !== this.#savedHeight) saved?.save(overdue)
+    this.#savedHeight = overdue
+    return overdue
+  }
+
+  /** The last block that the signer's latest reply shows to be decided, if the node has lagged for too long; otherwise 0. */
+  #overdueHeight(): Height {
     const { replica, elapsedMs } = this.#sources
     const [{ height }, decided, nowMs] = [replica.head.state, this.#decidedAtSigner, elapsedMs()]
     if (this.#awaited !== undefined && Math.min(this.#awaited.height, decided) <= height)

@@ -153,7 +153,8 @@ export function createViews(home: OpenHome, chain: OpenChain, servers: readonly 
 }
 
 function watchMissingBlocks({ old, role, config, log, parts }: OpenHome, { replica, network }: OpenChain) {
-  const lost = new LostBlocks({ replica, old, signing: role.signing, elapsedMs: systemClock.elapsedMs })
+  const { signing, missingBlock: saved } = role
+  const lost = new LostBlocks({ replica, old, signing, saved, elapsedMs: systemClock.elapsedMs })
   const transport = createTransport(network)
   const stranding = new Stranding({
     replica,

@@ -1,6 +1,8 @@
 import assert from 'node:assert/strict'
+import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
+import { setImmediate as turn } from 'node:timers/promises'
 import { makeHome } from '../../../../src/home/home.ts'
 import { writeKeys } from '../../../../src/home/keys.ts'
 import { reachSigner } from '../../../../src/node/signing/remote-signer.ts'
@@ -34,11 +36,15 @@ test('a node with an empty database follows the chain though its signer’s vali
   const sets = new ValidatorSets(genesis)
   Object.defineProperty(sets, 'indexOf', { value: () => undefined })
   const store = { signingNumber: 0, noteSigningNumber: async () => undefined }
-  const role = await reachSigner({
-    ...{ address: { path }, localIdentity: { genesis, keys: own }, store, sets, log },
-    onFatal: assert.ifError,
-    onOpen: (close) => defer(t, close),
-  })
+  const missingBlockPath = join(home, 'missing-block')
+  const reach = () =>
+    reachSigner({
+      ...{ address: { path }, localIdentity: { genesis, keys: own }, store, sets, log },
+      missingBlockPath,
+      onFatal: assert.ifError,
+      onOpen: (close) => defer(t, close),
+    })
+  const role = await reach()
   assert.deepEqual(
     await role.signing?.signAll([{ kind: 'vote', body: { kind: 'nullify', height: 1, view: 0 } }]),
     [],
@@ -46,4 +52,7 @@ test('a node with an empty database follows the chain though its signer’s vali
   assert.match(warnings.join(), /not in the known validator set/)
   assert.equal(await role.attestingKey(), undefined, 'a signer attests only if its operator allows it')
   assert.match(warnings.join(), /start the signer with --attest/)
+  role.missingBlock?.save(9)
+  while (!existsSync(missingBlockPath)) await turn()
+  assert.equal((await reach()).missingBlock?.height, 9, 'the next start reads what this one has saved')
 })

@@ -30,13 +30,14 @@ test('a validator lacks the blocks below its votes, and one that it voted to fin
 })
 
 /** A running node with block 7, whose signer has voted for nothing yet. */
-function aStandby(powers: number[]) {
+function aStandby(powers: number[], file = { height: 0 }) {
   const rules = { powers, thresholds: thresholdsOf(powers, 'byzantine') }
   const sets = { next: rules, newest: rules }
   const replica = { head: { state: { height: 7 } }, bestKnownHeight: 7, validator: 0, sets }
   const signing = { entries: () => [], votedHeight: 0, unseenBlockHeight: 0 }
   let nowMs = 0
-  const lost = new LostBlocks({ replica, old: undefined, signing, elapsedMs: () => nowMs })
+  const saved = { ...file, save: (height: number) => Object.assign(file, { height }) }
+  const lost = new LostBlocks({ replica, old: undefined, signing, saved, elapsedMs: () => nowMs })
   const reasonAfter = (afterMs: number) => {
     nowMs += afterMs
     return lost.reason()
@@ -77,3 +78,30 @@ test("a sole validator's vote decides its block, so a standby lacks that block t
     assert.equal(lost.signerHeight, expected)
   }
 })
+
+for (const state of [{ isRecordOld: true }, { halted: 'used-elsewhere' }, { gap: {} }])
+  test(`a standby remembers its missing blocks until a restored signer has recovered: ${Object.keys(state)}`, () => {
+    const file = { height: 0 }
+    const running = aStandby([1], file)
+    running.signing.votedHeight = 10
+    for (const afterMs of [0, 2_000]) running.reasonAfter(afterMs)
+    const again = aStandby([1], file)
+    again.signing.votedHeight = 10
+    assert.deepEqual(
+      [again.lost.signerHeight, file.height],
+      [9, 9],
+      'a restart does not begin the wait again',
+    )
+
+    const restarted = aStandby([1], file)
+    for (const { signing, lost } of [running, restarted]) {
+      Object.assign(signing, { votedHeight: 0, ...state })
+      assert.equal(lost.reason(), 'catching up with its own votes: it has 7 of 9 blocks')
+      assert.match(lost.refusal?.reason ?? '', /lacks block 9/)
+    }
+    running.replica.head.state.height = 9
+    assert.equal(running.lost.reason(), undefined)
+    // The operator has abandoned the blocks.
+    Object.assign(restarted.signing, { isRecordOld: false, halted: undefined, gap: undefined })
+    assert.deepEqual([restarted.lost.reason(), file.height], [undefined, 0])
+  })
