@@ -12,7 +12,15 @@ import {
   type SigningRequest,
   subjectOf,
 } from '../../storage/index.ts'
-import type { Height, PublicKey, SignedPayload, Statement, ValidatorIndex } from '../../types/index.ts'
+import type {
+  Block,
+  Finalization,
+  Height,
+  PublicKey,
+  SignedPayload,
+  Statement,
+  ValidatorIndex,
+} from '../../types/index.ts'
 import { BoundedSet } from '../../util/bounded-set.ts'
 import type { Log, SignerStateCode } from '../ports.ts'
 import type { ValidatorSets } from '../validator-sets.ts'
@@ -137,6 +145,10 @@ export class SharedSigning implements AnySigning {
   onFinal(event: SignedBlock): void {
     this.#options.signer.settle(event.height)
     this.#watch.onFinal(event)
+  }
+
+  reportStored(block: Block, finalization: Finalization): void {
+    this.onFinal({ height: finalization.height, final: { block, finalization }, messages: [] })
   }
 
   async finishRecovery({ isSure, saved = [], ...end }: RecoveryCompletion): Promise<void> {

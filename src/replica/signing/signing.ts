@@ -17,7 +17,9 @@ import type {
 } from '../../storage/index.ts'
 import { SigningRefused, subjectOf } from '../../storage/index.ts'
 import type {
+  Block,
   Evidence,
+  Finalization,
   Height,
   PublicKey,
   SignedPayload,
@@ -49,6 +51,9 @@ export interface AnySigning
   > {
   /** If true, `signAll` may stay pending until the height ends, so callers must not block on it. */
   readonly answersLater?: boolean
+  /** Remote signer only: call at a start with the last stored block. The database may come from a follower, and have
+   *  signatures that its signing number does not count (protocol D5). */
+  reportStored?(block: Block, finalization: Finalization): void
   /** Remote signer only: why the signer does not sign for this node, or gives priority to another node. */
   readonly signerState?: SignerStateCode
   /** Remote signer only: whether its last reply said that its record is stale, even if it is unreachable now. */
