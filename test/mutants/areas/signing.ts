@@ -19,7 +19,7 @@ export default [
   },
   {
     name: 'override-forgets-later-block',
-    patch: { file: record, from: '!isDecidedAt(gap, finalHeight)) return', to: 'finalHeight >= 0) return' },
+    patch: { file: record, from: 'isDecidedAt(gap, height)', to: 'false' },
     killedBy: "a later block postpones the operator's override after a restart too",
   },
   {
