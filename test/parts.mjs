@@ -72,6 +72,7 @@ export const parts = {
     'full/disk/backups',
     'full/disk/live-damage',
     'full/disk/offline-commands',
+    'full/disk/root-servers',
     'full/disk/slow-disk',
   ],
   trie: ['full/cpu/trie-prove', 'full/cpu/trie-slab'],

@@ -4,7 +4,7 @@ import { CredentialsDropped } from '../client/core/errors.ts'
 import { CommanderError } from 'commander'
 import { ClientError } from '../client/index.ts'
 import { HomeError } from '../home/home.ts'
-import { isRestricted } from '../home/root-access.ts'
+import { isRestricted } from '../storage/identity.ts'
 
 /** Incorrect usage: exit code 2. */
 export class UsageError extends Error {}

@@ -1,4 +1,5 @@
 // Formats values for terminal output.
+import { withoutAliases } from '../storage/identity.ts'
 import { escapeControls, escapeInvisible, isPrintable } from '../util/visible-text.ts'
 
 /** Rows with their columns aligned. */
@@ -50,7 +51,8 @@ export function formatOutput(text: string): string {
 }
 
 /** Shell-quotes a word, for commands that users copy. */
-export function shellWord(text: string): string {
+export function shellWord(given: string): string {
+  const text = withoutAliases(given)
   return /^[\w@%+=:,./-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`
 }
 

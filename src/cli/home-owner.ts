@@ -1,53 +1,106 @@
-// Applies home/root-access.ts to every command, and keeps a home usable by its service where root has worked in it as
-// root. Even a command that only reads creates files, because LevelDB replaces several whenever it opens a database.
-import { lchownSync, lstatSync, readdirSync, type Stats, statSync } from 'node:fs'
-import { join } from 'node:path'
+// Applies home/root-access.ts to every command.
+import { statSync } from 'node:fs'
+import { type ModuleHooks, registerHooks } from 'node:module'
+import { Server } from 'node:net'
+import { fileURLToPath } from 'node:url'
 import type { Command } from 'commander'
-import { homePaths } from '../home/home-paths.ts'
-import { type IdentityUse, quietly, restrictRoot } from '../home/root-access.ts'
+import { type BaseIdentity, quietly, restrictRoot } from '../home/root-access.ts'
 import { plainValue, withHomeFolder } from '../home/text.ts'
+import {
+  as,
+  asIdentity,
+  currentIdentity,
+  currentRestriction,
+  type Identity,
+  reachable,
+} from '../storage/identity.ts'
 import { folder } from './command.ts'
 import type { Terminal } from './terminal.ts'
 
-/** The commands that differ from the default of `identityUseOf`, by their first word. A node or a signer that root starts
- *  may need a privileged port or a socket in /run. */
-const identityUses: Readonly<Record<string, IdentityUse>> = {
-  start: 'root',
-  signer: 'root',
+/** The commands that differ from the default of `baseIdentityOf`, by their first word. */
+const baseIdentities: Readonly<Record<string, BaseIdentity>> = {
+  backup: 'root',
   restore: 'root',
   move: 'root',
-  backup: 'reads',
   validators: 'owner',
 }
 
-/** Call before a command, and call the result after it. @throws HomeError */
-export function restrictRootFor(command: Command, terminal: Terminal): () => void {
+/** Ports below this one need root. */
+const firstFreePort = 1024
+
+/** Call before a command, and call the result after it. */
+export async function restrictRootFor(command: Command, terminal: Terminal): Promise<() => void> {
   const group = (command.parent?.parent ? command.parent : command).name()
   const home = homeOf(command, terminal.env)
-  // The backup job applies the rule itself, so that it can record a refusal. An installation changes who may read what.
+  // The backup job and the restore apply the rule themselves. An installation changes who may read what.
   if (home === undefined || group === 'service') return () => undefined
-  const { DISEQ_PASSPHRASE_FILE, DISEQ_ACCOUNTS_FILE } = terminal.env
+  const { DISEQ_PASSPHRASE_FILE, DISEQ_ACCOUNTS_FILE, DISEQ_SIGNER } = terminal.env
   const chosenPaths = [
     ...Object.values(command.opts()),
     ...command.args,
     DISEQ_PASSPHRASE_FILE,
     DISEQ_ACCOUNTS_FILE,
+    DISEQ_SIGNER,
   ]
     .flat()
     .filter((value) => typeof value === 'string')
     .filter((value) => value !== home)
     // Commands accept a path in quotes or with a tilde, and a validator's record as PATH=POWER.
     .flatMap((value) => [value, withHomeFolder(plainValue(value)), value.replace(/=\d+$/, '')])
-  const use = identityUses[group] ?? identityUseOf(command)
-  const release = restrictRoot(
-    home,
-    use,
-    chosenPaths,
-    group === 'backup' ? command.processedArgs[0] : undefined,
-  )
-  // A restore chooses the owner of its files itself.
-  if (use !== 'reads' && group !== 'restore') terminal.onExit?.(keepOwner(home))
-  return release
+  const base = baseIdentities[group] ?? baseIdentityOf(command)
+  const release = restrictRoot(home, base, chosenPaths)
+  const root = currentRestriction()?.root
+  if (root === undefined || base === 'root') return release
+  const hooks = canReadProgram() ? undefined : await asIdentity(root, () => loadLateModules(group))
+  if (command.getOptionValue('home') === home)
+    command.setOptionValueWithSource('home', reachable(home), command.getOptionValueSource('home'))
+  const releasePorts = bindPrivilegedPortsAs(root)
+  return () => {
+    hooks?.deregister()
+    releasePorts()
+    release()
+  }
+}
+
+/** False where root works as a home's owner, and DISEQ is installed below /root. */
+export function canReadProgram(): boolean {
+  return quietly(() => statSync(fileURLToPath(import.meta.url))) !== undefined
+}
+
+/** Loads what a command would otherwise read from the program's files after it has become the owner. */
+async function loadLateModules(group: string): Promise<ModuleHooks> {
+  await Promise.all([
+    import('./home-node.ts'),
+    import('./home-variable.ts'),
+    import('./unready-notes.ts'),
+    import('../tls/index.ts'),
+    import('../check/check.ts'),
+    import('../check/inspect.ts'),
+    import('../node/accounts/stored-access.ts'),
+  ])
+  if (group === 'start' || group === 'signer') await (await import('../node/preload.ts')).preloadServers()
+  // Node.js looks for the file of an import even if it has loaded that module already.
+  return registerHooks({
+    resolve: (specifier, context, next) =>
+      /^\.\.?\/.*\.[jt]s$/.test(specifier) && context.parentURL !== undefined
+        ? { url: new URL(specifier, context.parentURL).href, shortCircuit: true }
+        : next(specifier, context),
+  })
+}
+
+/** Makes only the system call that binds such a port as root. Node.js makes it after an asynchronous lookup, in a method
+ *  that it keeps for such wrappers. @returns the function that undoes this. */
+function bindPrivilegedPortsAs(root: Identity): () => void {
+  const prototype = Server.prototype as unknown as { _listen2: (...args: unknown[]) => void }
+  const listen = prototype._listen2
+  prototype._listen2 = function (this: Server, ...args) {
+    const [, port] = args
+    const isPrivileged = typeof port === 'number' && port > 0 && port < firstFreePort
+    as(isPrivileged ? root : currentIdentity(), () => listen.apply(this, args))
+  }
+  return () => {
+    prototype._listen2 = listen
+  }
 }
 
 function homeOf(command: Command, env: Terminal['env']): string | undefined {
@@ -59,33 +112,6 @@ function homeOf(command: Command, env: Terminal['env']): string | undefined {
 }
 
 /** A command whose `--home` is DISEQ_HOME works on the home. The others only find their node and its token there. */
-function identityUseOf({ options }: Command): IdentityUse {
-  return options.some(({ envVar }) => envVar === 'DISEQ_HOME') ? 'owner' : 'reads'
-}
-
-/** Call before a command. The returned function gives the files that root has created since then to the user who owns
- *  the home's keys. It never throws, because the command itself reports a home that it cannot use. */
-export function keepOwner(home: string): () => void {
-  const owner = process.geteuid?.() === 0 ? quietly(() => statSync(homePaths(home).keys)) : undefined
-  if (owner === undefined || owner.uid === 0) return () => undefined
-  const { database } = homePaths(home)
-  // The database may be on another disk, with the directory that `check` uses next to it.
-  const roots = [`${home}/.`, database, `${database}.check`]
-  // File times come from a coarser clock.
-  const sinceMs = Date.now() - 100
-  const visit = (path: string) =>
-    quietly(() => {
-      const stats = lstatSync(path)
-      const isNew = stats.uid === 0 && isCreatedSince(stats, sinceMs)
-      if (isNew) lchownSync(path, owner.uid, owner.gid)
-      if (stats.isDirectory() && (isNew || stats.uid === owner.uid || path === roots[0]))
-        for (const name of readdirSync(path)) visit(join(path, name))
-    })
-  return () => roots.forEach(visit)
-}
-
-/** A second hard link would make a file elsewhere on the disk look like one of the home's. */
-function isCreatedSince(stats: Stats, sinceMs: number): boolean {
-  // Some file systems do not record the time of creation.
-  return (stats.birthtimeMs || stats.ctimeMs) >= sinceMs && (stats.isDirectory() || stats.nlink === 1)
+function baseIdentityOf({ options }: Command): BaseIdentity {
+  return options.some(({ envVar }) => envVar === 'DISEQ_HOME') ? 'owner' : 'root'
 }

@@ -6,7 +6,6 @@ import { homePaths } from '../home/home-paths.ts'
 import { isThere, readTextFile } from '../home/text.ts'
 import { Failure } from './errors.ts'
 import { rewrite, whileLocked } from './file-edits.ts'
-import { keepOwner } from './home-owner.ts'
 
 export type PeerLists = Readonly<Record<'allowlist' | 'denylist', readonly string[]>>
 
@@ -14,12 +13,9 @@ export type PeerLists = Readonly<Record<'allowlist' | 'denylist', readonly strin
 export function editLists(home: string, change: (lists: PeerLists) => PeerLists): Promise<void> {
   const path = homePaths(home).config
   const write = () => {
-    // Not only at exit: the node must be able to read a new file now.
-    const restoreOwner = keepOwner(home)
     const text = isThere(path) ? readTextFile(path) : ''
     const after = withLists(text, path, change)
     if (after !== text) rewrite(path, after)
-    restoreOwner()
   }
   return whileLocked(path, write, { subject: 'the configuration', remedy: 'change the list in its source' })
 }

@@ -1,6 +1,7 @@
 // The CLI dispatcher: runs a command, and maps its errors to a one-line message and an exit code.
 import { type Command, CommanderError } from 'commander'
 import { softwareVersion } from '../node/version.ts'
+import { withoutAliases } from '../storage/identity.ts'
 import { type Context, defaultNode } from './command.ts'
 import {
   addCredentialOptions,
@@ -82,8 +83,8 @@ const commands: Record<string, Record<string, () => Promise<AddCommand>>> = {
 /** Runs `diseq` with these arguments and resolves with its exit code. Never throws. */
 export async function runCli(args: readonly string[], terminal: Terminal): Promise<number> {
   // Untrusted names, paths and messages must not move the cursor or forge lines.
-  const print = (line: string) => terminal.print(formatOutput(line))
-  const note = (line: string) => terminal.note(formatOutput(line))
+  const print = (line: string) => terminal.print(formatOutput(withoutAliases(line)))
+  const note = (line: string) => terminal.note(formatOutput(withoutAliases(line)))
   const silence = new Silence({ ...terminal, print, note })
   const context: Context = { terminal: silence.terminal, exitCode: exitCodes.done }
   const forgetCredentials = keepCredentials()
@@ -102,7 +103,7 @@ export async function runCli(args: readonly string[], terminal: Terminal): Promi
     const { exitCode, line } = explain(mistake === undefined ? error : new UsageError(mistake))
     const hint = homeVariableHint(error, terminal.env)
     const shown = (text = '') => withoutSecrets(text, [...args, terminal.env.DISEQ_NODE])
-    if (line !== undefined) terminal.note(`diseq: ${formatText(shown(line + hint))}`)
+    if (line !== undefined) terminal.note(`diseq: ${formatText(shown(withoutAliases(line) + hint))}`)
     if (isDebugging(args) && error instanceof Error) terminal.note(shown(error.stack))
     return exitCode
   } finally {
@@ -136,9 +137,10 @@ export async function makeProgram(context: Context, called?: string): Promise<Co
     if (!['start', 'signer', 'blob-proxy'].includes(command.name())) terminal.endWithReader?.()
     for (const flag of (command as TerminalCommand).overridden)
       terminal.note(`Note: ${flag} is given more than once; the last value is used.`)
+    const named: unknown = command.getOptionValue('home')
+    if (typeof named === 'string' && command.name() !== 'restore') refuseBackup(named)
+    context.afterCommand = await restrictRootFor(command, terminal)
     const home: unknown = command.getOptionValue('home')
-    if (typeof home === 'string' && command.name() !== 'restore') refuseBackup(home)
-    context.afterCommand = restrictRootFor(command, terminal)
     if (typeof home === 'string' && needsAccount(command))
       (await import('./home-node.ts')).defaultToNodeOfHome(command, home)
     const addTokenOfHome =

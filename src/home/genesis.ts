@@ -1,5 +1,4 @@
 // Creates a genesis file from validator records, and reads a home's genesis file.
-import { statSync } from 'node:fs'
 import { dirname } from 'node:path'
 import {
   defaultDeltaMs,
@@ -14,9 +13,8 @@ import type { FaultModel, Genesis, ProtocolLimits, TimeMs, ValidatorIndex } from
 import { HomeError } from './home-error.ts'
 import { homePaths } from './home-paths.ts'
 import { type NodeKeys, publicKeysOf } from './keys.ts'
-import { withRightsFor } from './root-access.ts'
 import { readSentFile } from './sent-json.ts'
-import { isThere, readTextFile } from './text.ts'
+import { isThere, readFile, readTextFile } from './text.ts'
 import { checkValidatorRecord } from './validator-record.ts'
 
 export { defaultDeltaMs, deltaMsBounds, genesisToJson, maxChainIdBytes } from '../codec/index.ts'
@@ -109,8 +107,7 @@ export function readGenesisFile(path: string): Genesis {
     const remedy = isThere(movedTo) ? readTextFile(movedTo).trim() : 'create the home with "diseq init"'
     throw new HomeError('missing', `${path}: genesis file not found; ${remedy}`)
   }
-  if (withRightsFor(path, () => statSync(path)).size > 0)
-    return readGenesisText(readSentFile(path, 'genesis'), path)
+  if (readFile(path).length > 0) return readGenesisText(readSentFile(path, 'genesis'), path)
   throw new HomeError(
     'wrong-genesis',
     `${path}: the file is empty, possibly because the disk was full; recreate it (for a home, with "diseq init")`,

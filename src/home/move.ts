@@ -1,11 +1,15 @@
 // Moves a stopped node's home (`diseq move`). The signing record and the keys move together, so the validator can sign
 // immediately at the new location and can never double-sign from the old one.
-import { mkdirSync, readdirSync, readlinkSync, realpathSync, renameSync, rmSync, symlinkSync } from 'node:fs'
-import { dirname, isAbsolute, join, resolve, sep } from 'node:path'
+import { closeSync, readdirSync, readlinkSync, realpathSync, renameSync, rmSync, symlinkSync } from 'node:fs'
+import { basename, dirname, isAbsolute, join, resolve, sep } from 'node:path'
+import { asOwner, withRightsFor } from '../storage/identity.ts'
 import { LevelStore, lockRecord, StorageError } from '../storage/index.ts'
 import { exists, makeFolderSync, replaceFileSync } from '../storage/whole-file.ts'
+import { give, nextOwnerOf } from './backup/owner.ts'
 import { HomeError } from './home-error.ts'
 import { homePaths } from './home-paths.ts'
+import { canRedirect } from './root-access.ts'
+import { inDirectory, pinDirectory } from './root-directories.ts'
 import { readTextFile } from './text.ts'
 
 /** @returns the database's directory if it is symlinked elsewhere and was not moved.
@@ -22,11 +26,44 @@ export async function moveHome(from: string, to: string): Promise<{ readonly dat
     )
   if (exists(target) && readdirSync(target).some((name) => join(target, name) !== homePaths(target).movedTo))
     throw new HomeError('exists', `${to}: the directory is not empty; choose another one`)
-  await requireUnused(from)
-  makeFolderSync(dirname(target))
-  // The rename replaces only an empty directory.
-  rmSync(homePaths(target).movedTo, { force: true })
-  anchorLinks(source)
+  await asOwner(from, requireUnused)
+  const owner = nextOwnerOf(from, undefined)
+  withRightsFor(source, (own) => anchorLinks(own, source))
+  inParentOf(target, (newPath) => {
+    // The rename replaces only an empty directory.
+    if (exists(newPath)) inParentOf(homePaths(target).movedTo, (note) => rmSync(note, { force: true }))
+    inParentOf(source, (oldPath) => rename(oldPath, newPath, to))
+  })
+  await inDirectory(source, async (path) => {
+    makeFolderSync(path, 0o700)
+    replaceFileSync(homePaths(path).movedTo, `this home was moved to ${target}\n`)
+    for (const each of [homePaths(path).movedTo, `${path}/.`]) give(each, owner)
+  })
+  return paths.database === join(from, 'database') ? {} : { databaseAt: paths.database }
+}
+
+/** Creates a path's directory. @param action gets a form of the path that the home's owner cannot redirect. */
+function inParentOf(path: string, action: (path: string) => void): void {
+  if (!canRedirect(dirname(path))) {
+    makeFolderSync(dirname(path))
+    action(path)
+    return
+  }
+  const parent = pinDirectory(dirname(path), 0o777)
+  if (parent === undefined)
+    throw new HomeError(
+      'wrong-config',
+      `${path}: the path has a symlink that root has not made; name the real path`,
+    )
+  try {
+    action(join(parent.alias, basename(path)))
+  } finally {
+    closeSync(parent.descriptor)
+  }
+}
+
+/** @param name of the destination, for errors. @throws HomeError */
+function rename(source: string, target: string, name: string): void {
   try {
     renameSync(source, target)
   } catch (error) {
@@ -35,21 +72,18 @@ export async function moveHome(from: string, to: string): Promise<{ readonly dat
       code === 'EXDEV'
         ? 'the destination is on another file system; move the home to a sibling directory, then copy that'
         : message
-    throw new HomeError('wrong-config', `${to}: ${reason}`, { cause: error })
+    throw new HomeError('wrong-config', `${name}: ${reason}`, { cause: error })
   }
-  mkdirSync(source, { mode: 0o700 })
-  replaceFileSync(homePaths(source).movedTo, `this home was moved to ${target}\n`)
-  return paths.database === join(from, 'database') ? {} : { databaseAt: paths.database }
 }
 
 /** Makes relative symlinks that leave the home absolute. Otherwise the moved node would start without its database or
- *  signing record. */
-function anchorLinks(home: string): void {
+ *  signing record. @param real the home's real path. */
+function anchorLinks(home: string, real: string): void {
   for (const entry of readdirSync(home, { withFileTypes: true })) {
     const path = join(home, entry.name)
     const target = entry.isSymbolicLink() ? readlinkSync(path) : path
-    const resolved = resolve(home, target)
-    if (isAbsolute(target) || resolved.startsWith(home + sep)) continue
+    const resolved = resolve(real, target)
+    if (isAbsolute(target) || resolved.startsWith(real + sep)) continue
     const draft = `${path}.moving`
     rmSync(draft, { force: true })
     symlinkSync(resolved, draft)

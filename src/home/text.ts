@@ -1,10 +1,10 @@
 // Tolerant reading of human-edited files and values for commands and homes, based on codec/text-encoding.ts.
-import { existsSync, lstatSync, readFileSync } from 'node:fs'
+import { existsSync, lstatSync, readFileSync, statSync } from 'node:fs'
 import { homedir } from 'node:os'
 import { join } from 'node:path'
 import { decodeText, withPlainLineEnds } from '../codec/index.ts'
+import { withRightsFor } from '../storage/identity.ts'
 import { HomeError } from './home-error.ts'
-import { withRightsFor } from './root-access.ts'
 
 export {
   decodeAs,
@@ -28,7 +28,7 @@ export function readTextFile(path: string): string {
  *  @throws the OS error if permission is denied, which `existsSync` reports as absence. */
 export function isThere(path: string): boolean {
   try {
-    return withRightsFor(path, () => lstatSync(path, { throwIfNoEntry: false })) !== undefined
+    return withRightsFor(path, (own) => lstatSync(own, { throwIfNoEntry: false })) !== undefined
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === 'ENOTDIR') return false
     throw error
@@ -39,10 +39,22 @@ export function isThere(path: string): boolean {
  *  path to errors, because the OS error for a directory omits it. */
 export function readFile(path: string): Buffer {
   try {
-    return withRightsFor(path, () => readFileSync(path))
+    return withRightsFor(path, readOrRecall)
   } catch (error) {
     throw Object.assign(error as NodeJS.ErrnoException, { path })
   }
+}
+
+/** By path and inode. A pipe, as from `<(command)`, gives its bytes only once, and a command may read a file twice. */
+const pipeContents = new Map<string, Buffer>()
+
+function readOrRecall(path: string): Buffer {
+  const stats = statSync(path, { throwIfNoEntry: false })
+  if (stats?.isFIFO() !== true) return readFileSync(path)
+  const key = `${stats.ino} ${path}`
+  const bytes = pipeContents.get(key) ?? readFileSync(path)
+  pipeContents.set(key, bytes)
+  return bytes
 }
 
 /** Like `readTextFile`, for bytes in memory. @param source for errors. */

@@ -101,9 +101,17 @@ export async function openServers(options: ServerOptions): Promise<ServerAddress
   return { httpAddress, internalHttpAddress, blobApiAddress: await listen(blobApi, blobs, 'small') }
 }
 
+let builtPage: ReturnType<typeof readPage>
+
+/** Read once, because a node that root has started may be unable to read the program later. */
+export function explorerPage(): ReturnType<typeof readPage> {
+  builtPage ??= readPage(pageFolder())
+  return builtPage
+}
+
 function apiOptionsOf({ config, accounts, budgets, log, onReply }: ServerOptions): Partial<ApiOptions> {
   const { rateLimitPerSecond, rateLimitBurst } = config
-  const page = readPage(pageFolder())
+  const page = explorerPage()
   return {
     version: softwareVersion(),
     ...(page === undefined ? {} : { page }),

@@ -4,7 +4,10 @@ import { dirname, join, relative, resolve } from 'node:path'
 import { contentsIn, isBackup } from '../home/backup/contents.ts'
 import { type Restored, requireVacant, restore } from '../home/backup/restore.ts'
 import { homePaths } from '../home/home-paths.ts'
-import { type CopyProgress, removeTree } from '../storage/index.ts'
+import { restrictRoot } from '../home/root-access.ts'
+import { Draft } from '../home/root-directories.ts'
+import { forChildProcess } from '../storage/identity.ts'
+import type { CopyProgress } from '../storage/index.ts'
 import { exists, makeFolderSync, replaceFileSync } from '../storage/whole-file.ts'
 import { variablesIn, withMissingVariables, withVariable } from './environment-file.ts'
 import { accountOf } from './owners.ts'
@@ -32,7 +35,7 @@ interface Options {
 
 /** @throws ServiceError, HomeError, StorageError or the system error, leaving nothing of the download. */
 export async function restoreServer(options: Options): Promise<Restored> {
-  const { system, env, home, password, databaseDir, note, onProgress } = options
+  const { system, env, home, password, databaseDir, note } = options
   const variables = { ...env, RESTIC_REPOSITORY: options.repository, RESTIC_REPOSITORY_FILE: undefined }
   const repository = new Repository({ system, variables, password, note })
   requireVacant(home, { hasDatabase: true })
@@ -42,35 +45,45 @@ export async function restoreServer(options: Options): Promise<Restored> {
   if (databaseDir !== undefined) linkDatabase(home, databaseDir)
   requireVacant(home, { hasDatabase: true })
 
+  const release = restrictRoot(home, 'root', [])
   // On the database's disk, the restore takes the downloaded files by hard links.
-  const download = `${homePaths(home).database}.download`
-  removeTree(download)
-  mkdirSync(download, { mode: 0o700 })
+  const draft = new Draft(home, '.download')
   try {
-    note(`Downloading snapshot ${describeSnapshot(snapshot)}.`)
-    // The download takes no lock, because the lost server may have left an exclusive one, which would delay the
-    // restore.
-    await repository.read(['restore', snapshot.id, '--target', download])
-    const roots = [...foldersIn(download)].filter((path) =>
-      isRootOf(snapshot, join('/', relative(download, path))),
-    )
-    const directory = backupAmong(roots, snapshot, download)
-    // Create the service's user before the restore, or the keys would go to whoever has that user's former uid on this
-    // machine.
-    if (contentsIn(directory)?.source?.owner.name === serviceUser)
-      for (const step of userSteps(await accountOf(system, serviceUser), home))
-        await takeStep(step, system, note)
-    // The settings are restored first, because a failed restore cannot be repeated once the home has its database.
-    const settings = settingsIn(download, directory) ?? unindexedSettings(roots, note)
-    restoreSettings(settings, options)
-    const used = [directory, ...settings.values()]
-    for (const path of snapshot.paths ?? [])
-      if (exists(join(download, path)) && !used.some((each) => isInside(each, join(download, path))))
-        note(`Nothing is restored from the snapshot's ${path}. If you need it, use "restic restore".`)
-    return await restore({ directory, home, onProgress })
+    return await draft.fill((path) => restoreSnapshot(repository, snapshot, join(path, 'files'), options))
   } finally {
-    removeTree(download)
+    await draft.remove().finally(release)
   }
+}
+
+async function restoreSnapshot(
+  repository: Repository,
+  snapshot: Snapshot,
+  download: string,
+  options: Options,
+): Promise<Restored> {
+  const { system, home, note, onProgress } = options
+  mkdirSync(download)
+  note(`Downloading snapshot ${describeSnapshot(snapshot)}.`)
+  // The download takes no lock, because the lost server may have left an exclusive one, which would delay the
+  // restore.
+  await repository.read(['restore', snapshot.id, '--target', forChildProcess(download)])
+  const roots = [...foldersIn(download)].filter((path) =>
+    isRootOf(snapshot, join('/', relative(download, path))),
+  )
+  const directory = backupAmong(roots, snapshot, download)
+  // Create the service's user before the restore, or the keys would go to whoever has that user's former uid on this
+  // machine.
+  if (contentsIn(directory)?.source?.owner.name === serviceUser)
+    for (const step of userSteps(await accountOf(system, serviceUser), home))
+      await takeStep(step, system, note)
+  // The settings are restored first, because a failed restore cannot be repeated once the home has its database.
+  const settings = settingsIn(download, directory) ?? unindexedSettings(roots, note)
+  restoreSettings(settings, options)
+  const used = [directory, ...settings.values()]
+  for (const path of snapshot.paths ?? [])
+    if (exists(join(download, path)) && !used.some((each) => isInside(each, join(download, path))))
+      note(`Nothing is restored from the snapshot's ${path}. If you need it, use "restic restore".`)
+  return restore({ directory, home, onProgress })
 }
 
 /** The job's own backup. The settings and any further paths may hold other backups. @throws ServiceError */

@@ -1,14 +1,16 @@
 // The job of the backup unit: a backup on the local disk, a snapshot of it that has been read back from the repository,
 // and the record of both.
-import { lstatSync, readdirSync, readFileSync, realpathSync, statSync } from 'node:fs'
+import { readdirSync, readFileSync, statSync } from 'node:fs'
 import { dirname, isAbsolute, join } from 'node:path'
 import { backUp } from '../home/backup/backup.ts'
-import { type Contents, settingNames } from '../home/backup/contents.ts'
+import { settingNames } from '../home/backup/contents.ts'
 import { type LastBackup, readLastBackup, runningHere, writeLastBackup } from '../home/backup/last-backup.ts'
-import { accountsPathOf, loadSettings, type Settings } from '../home/config.ts'
+import { accountsPathOf, loadSettings } from '../home/config.ts'
 import { homePaths } from '../home/home-paths.ts'
 import { peerIdOfHome } from '../home/keys.ts'
 import { restrictRoot } from '../home/root-access.ts'
+import { inDirectory } from '../home/root-directories.ts'
+import { asOwner, isRestricted, withoutAliases } from '../storage/identity.ts'
 import { filesOfCopy, Room } from '../storage/index.ts'
 import { behindLinks, exists } from '../storage/whole-file.ts'
 import { toError } from '../util/errors.ts'
@@ -42,19 +44,24 @@ export function watchedPaths(home: string, accountsFile: string): string[] {
 
 /** systemd ignores changes while the job runs, so the job repeats itself after one. @throws its last round's error */
 export async function runScheduledBackup(job: Job): Promise<void> {
-  for (let round = 1; ; round += 1) {
-    const before = versionsOf(job)
-    const error = await backUpOnce(job).catch(toError)
-    if (round < roundsMax && versionsOf(job) !== before) continue
-    if (error !== undefined) throw error
-    return
+  const release = restrictRoot(job.home, 'root', [job.env.DISEQ_ACCOUNTS_FILE ?? ''])
+  try {
+    for (let round = 1; ; round += 1) {
+      const before = versionsOf(job)
+      const error = await backUpOnce(job).catch(toError)
+      if (round < roundsMax && versionsOf(job) !== before) continue
+      if (error !== undefined) throw error
+      return
+    }
+  } finally {
+    release()
   }
 }
 
 async function backUpOnce(job: Job): Promise<undefined> {
   const { system, env, home, print, explain } = job
   const running = runningHere()
-  const earlier = await readLastBackup(home)
+  const earlier = await asOwner(home, readLastBackup)
   const { time = running.since, hasSucceeded = false, checkedPart = 0 } = earlier ?? {}
   let stored: LastBackup = { time, hasSucceeded, checkedPart }
   // A failure to write the record must not stop the backup, which matters most when the home's disk is failing.
@@ -73,13 +80,16 @@ async function backUpOnce(job: Job): Promise<undefined> {
           'RESTIC_REPOSITORY is not set; set it in /etc/diseq/backup.env, and run "systemctl start diseq-backup"',
       )
     const repository = new Repository({ system, variables: env, note: print })
-    const { files, source } = await copyHome(job)
-    const { snapshot, all, summary } = await storeSnapshot(repository, source, files.paths)
-    print(summary.trim())
     // A part that fails is checked again, so the alarm stays until the damage is repaired.
     const part = (checkedPart % checkedParts) + 1
-    await checkRepository(repository, part)
-    await verifySnapshot(repository, snapshot.id, files)
+    const { files, source, snapshot, all } = await inCopy(job, async (copy) => {
+      const { files, source } = await copyHome(job, copy)
+      const { snapshot, all, summary } = await storeSnapshot(repository, source, files.paths)
+      print(summary.trim())
+      await checkRepository(repository, part)
+      await verifySnapshot(repository, snapshot.id, files)
+      return { files, source, snapshot, all }
+    })
     stored = { time: files.contents.time, hasSucceeded: true, checkedPart: part }
     tryToRecord({ ...stored, running })
 
@@ -92,29 +102,29 @@ async function backUpOnce(job: Job): Promise<undefined> {
     if (note !== undefined) print(`Note: ${note}.`)
     writeLastBackup(home, { ...stored, ...(note !== undefined && { note }) })
   } catch (error) {
-    tryToRecord({ ...stored, failure: explain(toError(error)) })
+    tryToRecord({ ...stored, failure: withoutAliases(explain(toError(error))) })
     throw error
   }
 }
 
+/** Runs work in the directory of the local copy. The node's user must not be able to change what the job stores and
+ *  compares, so the job refuses a directory in which it would have to work as that user. @throws ServiceError */
+function inCopy<T>({ directory }: Job, work: (copy: string) => Promise<T>): Promise<T> {
+  const target = behindLinks(directory)
+  if (target !== directory && !exists(target))
+    throw new ServiceError(`${directory}: the symlink target ${target} does not exist; mount its disk`)
+  return inDirectory(directory, async (copy) => {
+    if (isRestricted(copy))
+      throw new ServiceError(`${directory}: the backup's copy must belong to root; move it away`)
+    return work(copy)
+  })
+}
+
 /** Replaces the backup on the local disk. */
-async function copyHome({ env, home, directory: given, others, print }: Job) {
-  requireOwnCopy(given)
-  if (behindLinks(given) !== given && !exists(behindLinks(given)))
-    throw new ServiceError(
-      `${given}: the symlink target ${behindLinks(given)} does not exist; mount its disk`,
-    )
-  const release = restrictRoot(home, 'reads', [env.DISEQ_ACCOUNTS_FILE ?? ''], given)
-  let settings: Settings
-  let contents: Contents
-  try {
-    settings = loadSettings({ home, env })
-    const options = { hasKeys: true, hasDatabase: true, onProgress: () => undefined, onWarning: print }
-    contents = await backUp({ home, directory: given, settings, ...options })
-  } finally {
-    release()
-  }
-  const directory = realpathSync(given)
+async function copyHome({ env, home, others, print }: Job, directory: string) {
+  const settings = loadSettings({ home, env })
+  const options = { hasKeys: true, hasDatabase: true, onProgress: () => undefined, onWarning: print }
+  const contents = await backUp({ home, directory, settings, ...options })
   requireRoom(env.RESTIC_REPOSITORY ?? '', home, directory)
   const [id, formerPeerIds] = [env.BACKUP_ID || undefined, settings.config.denylist]
   return {
@@ -150,15 +160,6 @@ function isRemovalWanted(job: Job): boolean {
       : `BACKUP_FORGET: expected on or off, got ${JSON.stringify(BACKUP_FORGET)}`)
   if (doubt !== undefined) throw new ServiceError(`the snapshot is stored, but none was removed: ${doubt}`)
   return !isOff
-}
-
-/** Refuses a copy directory that belongs to the owner of its parent, unless that is root or this process's user. Beside
- *  the database, the node's user can put its own directory in the copy's place, and symlinks in it would decide what
- *  root deletes. @throws ServiceError */
-function requireOwnCopy(directory: string): void {
-  const uid = lstatSync(directory, { throwIfNoEntry: false })?.uid ?? 0
-  if (uid !== 0 && uid !== process.geteuid?.() && uid === statSync(dirname(directory)).uid)
-    throw new ServiceError(`${directory}: the backup's copy must belong to root; move it away`)
 }
 
 /** Refuses a snapshot that would fill one of the node's disks. A local repository may be on such a disk, and restic

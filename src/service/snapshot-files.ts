@@ -27,6 +27,8 @@ interface ExtraFile {
 interface SnapshotFiles {
   /** The real path of the backup's directory. */
   readonly directory: string
+  /** The path by which the job reads that directory, which the node's user cannot redirect. */
+  readonly copy: string
   readonly contents: Contents
   /** The paths that restic is told to back up. */
   readonly paths: readonly string[]
@@ -37,7 +39,8 @@ interface SnapshotFiles {
 
 /** Lists the files that a snapshot must hold, and writes the index of the settings into the backup's directory.
  *  @param roots the settings directory, and then any further paths. */
-export function prepareFiles(directory: string, contents: Contents, roots: readonly string[]): SnapshotFiles {
+export function prepareFiles(copy: string, contents: Contents, roots: readonly string[]): SnapshotFiles {
+  const directory = realpathSync(copy)
   const [paths, others, missing] = [[directory], [] as ExtraFile[], [] as string[]]
   const settings: Record<string, string> = {}
   /** @param name the path relative to the settings directory, or undefined for a file that is not a setting.
@@ -58,8 +61,8 @@ export function prepareFiles(directory: string, contents: Contents, roots: reado
       else if (!entry.isSymbolicLink()) visit(join(path, entry.name), undefined, [])
   }
   for (const [at, root] of roots.entries()) visit(root, at === 0 ? '' : undefined, [directory])
-  replaceFileSync(join(directory, settingsIndexName), `${JSON.stringify(settings)}\n`, { mode: 0o600 })
-  return { directory, contents, paths, others, missing }
+  replaceFileSync(join(copy, settingsIndexName), `${JSON.stringify(settings)}\n`, { mode: 0o600 })
+  return { directory, copy, contents, paths, others, missing }
 }
 
 /** Whether the job has made this backup. Those of 0.8.0 or earlier have no index of the settings. */
@@ -90,7 +93,8 @@ export async function verifySnapshot(
   id: string,
   files: SnapshotFiles,
 ): Promise<void> {
-  const { directory, contents, others } = files
+  const { directory, copy, contents, others } = files
+  const localOf = (path: string) => (isInside(path, directory) ? copy + path.slice(directory.length) : path)
   const compared = [
     ...[contentsName, settingsIndexName, ...Object.keys(contents.files)].map((name) => join(directory, name)),
     ...others.filter(({ isSetting }) => isSetting).map(({ path }) => path),
@@ -104,10 +108,10 @@ export async function verifySnapshot(
   }
 
   const sizes = new Map([
-    ...compared.map((path) => [path, statsOf(path)?.size] as const),
+    ...compared.map((path) => [path, statsOf(localOf(path))?.size] as const),
     ...others.map(({ path, sizeBytes }) => [path, sizeBytes] as const),
   ])
-  for await (const line of createInterface(createReadStream(join(directory, listName)))) {
+  for await (const line of createInterface(createReadStream(join(copy, listName)))) {
     const [name = '', size] = line.split(' ')
     sizes.set(join(directory, 'database', name), Number(size))
   }
@@ -123,7 +127,7 @@ export async function verifySnapshot(
     await repository.read(['restore', id, '--target', target, ...included])
     const bytesOf = (path: string) => ifThere(() => readFileSync(path, 'latin1'))
     refuseAny(
-      compared.filter((path) => bytesOf(path) !== bytesOf(join(target, path))),
+      compared.filter((path) => bytesOf(localOf(path)) !== bytesOf(join(target, path))),
       'has a different',
     )
   })

@@ -25,6 +25,7 @@ import { type FileHandle, open, rename, rm } from 'node:fs/promises'
 import { basename, dirname, join, resolve } from 'node:path'
 import { errorCode } from '../util/errors.ts'
 import { isIoError, ReadFailure } from './errors.ts'
+import { reachable, withoutAliases } from './identity.ts'
 
 /** A longer chain of symlinks is treated as a loop, as the operating system does. */
 const linksMax = 40
@@ -69,14 +70,14 @@ async function readAll(file: FileHandle, offset: number): Promise<Buffer> {
 
 /** Resolves a symlink to its target, whether or not the target exists; other paths are returned unchanged. Operators
  *  use symlinks to put data on another disk, so only the target may be renamed or replaced. */
-export function behindLinks(path: string): string {
+export function behindLinks(path: string, stepsMax = linksMax): string {
   let current = path
-  for (let links = 0; links < linksMax; links++) {
+  for (let links = 0; links < stepsMax; links++) {
     const target = linkAt(current)
     if (target === undefined) return current
-    current = resolve(realFolderOf(current), target)
+    current = reachable(resolve(realFolderOf(current), target))
   }
-  return path
+  return stepsMax < linksMax ? current : path
 }
 
 /** A relative symlink resolves against the real directory, which may itself be reached through a symlink. */
@@ -85,7 +86,7 @@ function realFolderOf(path: string): string {
     return realpathSync(dirname(path))
   } catch (error) {
     if (isIoError(error)) throw error
-    return dirname(path)
+    return withoutAliases(dirname(path))
   }
 }
 
@@ -166,10 +167,17 @@ export function replaceFileSync(
   syncDirectorySync(dirname(draft))
 }
 
+/** Like `realpathSync`, also for the owner of a home below /root, who cannot resolve the home's alias. */
+export function realPathOf(path: string): string {
+  return process.geteuid?.() === 0 || withoutAliases(path) === path
+    ? realpathSync(path)
+    : withoutAliases(path)
+}
+
 /** Whether a directory is the top of a mount, which cannot be renamed. */
 export function isMountPoint(path: string): boolean {
   if (!exists(path)) return false
-  const real = realpathSync(path)
+  const real = realPathOf(path)
   // Device numbers would miss a bind mount of the same disk.
   const table = '/proc/self/mountinfo'
   if (!exists(table)) return statSync(real).dev !== statSync(dirname(real)).dev

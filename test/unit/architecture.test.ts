@@ -39,7 +39,7 @@ const entries: Readonly<Record<string, RegExp>> = {
   proofs: /^(anchor|attach-sets|make|refusal-messages|runs|selection)\.ts$/,
   network: /^(inbound|frames\/verify|peers\/(access|address|confirmation)|requests\/endpoints)\.ts$/,
   replica: /^validator-sets\.ts$/,
-  storage: /^(pages\/page-reader|errors|whole-file)\.ts$/,
+  storage: /^(pages\/page-reader|errors|identity|whole-file)\.ts$/,
 }
 /** Interfaces are declared by the module that needs them. */
 const portFiles = /^ports\.ts$/

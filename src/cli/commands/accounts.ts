@@ -22,7 +22,6 @@ import { UsageError } from '../errors.ts'
 import { rewrite, until, whileLocked } from '../file-edits.ts'
 import { formatText, plural, table } from '../format.ts'
 import { isHome, requireHome } from '../home-folder.ts'
-import { keepOwner } from '../home-owner.ts'
 import { ownerOption } from '../owners.ts'
 import {
   changeEntry,
@@ -304,18 +303,12 @@ async function edit(
     path,
     () => {
       const before = loadedAt()
-      // Not only at exit: the node must be able to read the files now.
-      const restoreOwner = keepOwner(home)
-      try {
-        // A lost file must not be replaced by one without its accounts.
-        const mayBeLost = isRequired && sourceOf(settings, 'requireAccounts') !== undefined && !isThere(path)
-        if (mayBeLost && !newFile) throw missingAccounts(path, settings)
-        apply(path, change)
-        // An operator who has turned the option off allows anonymous writes on purpose.
-        if (!isRequired && settings.layers.file.requireAccounts === undefined) requireAccounts(home)
-      } finally {
-        restoreOwner()
-      }
+      // A lost file must not be replaced by one without its accounts.
+      const mayBeLost = isRequired && sourceOf(settings, 'requireAccounts') !== undefined && !isThere(path)
+      if (mayBeLost && !newFile) throw missingAccounts(path, settings)
+      apply(path, change)
+      // An operator who has turned the option off allows anonymous writes on purpose.
+      if (!isRequired && settings.layers.file.requireAccounts === undefined) requireAccounts(home)
       return before
     },
     wording,

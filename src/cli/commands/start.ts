@@ -16,6 +16,7 @@ import { shellWord } from '../format.ts'
 import { answerHeapRequests } from '../heap-requests.ts'
 import { applyHeapSettings } from '../heap-settings.ts'
 import { requireHome } from '../home-folder.ts'
+import { canReadProgram } from '../home-owner.ts'
 import { commandFor } from '../own-command.ts'
 import type { Terminal } from '../terminal.ts'
 
@@ -36,7 +37,9 @@ async function runNode(options: Options, context: Context): Promise<void> {
     home,
     `; create one with "diseq init --home ${shellWord(home)} --genesis FILE", or if this node has run before, mount its disk or restore its keys from a backup`,
   )
-  let settings = loadSettings({ home, flags: flagsGiven(options), env: terminal.env })
+  // A thread loads its own code, which it cannot if the home's owner may not read the program.
+  const flags = { ...flagsGiven(options), ...(!canReadProgram() && { trieThread: 'never' }) }
+  let settings = loadSettings({ home, flags, env: terminal.env })
   const log = createLogger(settings.config)
   for (const path of exposedKeyFiles(home))
     log.warn({ path }, 'this key file is readable by other users: chmod 600')

@@ -1,5 +1,5 @@
 // `diseq backup`: copies what a node needs to come back, whether or not it is running. The home is only read.
-import { createWriteStream, mkdirSync, realpathSync, statSync } from 'node:fs'
+import { createWriteStream, mkdirSync, statSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { pipeline } from 'node:stream/promises'
 import type { CheckpointJson } from '../../proofs/index.ts'
@@ -13,7 +13,8 @@ import {
   readLastBlock,
   StorageError,
 } from '../../storage/index.ts'
-import { exists, replaceFileSync, syncDirectory } from '../../storage/whole-file.ts'
+import { asOwner, reachable } from '../../storage/identity.ts'
+import { exists, realPathOf, replaceFileSync, syncDirectory } from '../../storage/whole-file.ts'
 import type { Genesis } from '../../types/index.ts'
 import { accountsOfHome } from '../accounts-file.ts'
 import { checkpointIn } from '../checkpoint.ts'
@@ -22,6 +23,7 @@ import { readGenesisFile } from '../genesis.ts'
 import { HomeError } from '../home-error.ts'
 import { homePaths } from '../home-paths.ts'
 import { peerIdOfHome, requireIntactKeys } from '../keys.ts'
+import { inDirectory } from '../root-directories.ts'
 import { isThere, readFile } from '../text.ts'
 import {
   backupType,
@@ -33,7 +35,7 @@ import {
   listName,
   settingNames,
 } from './contents.ts'
-import { finishExchange, replaceBackup, requireReplaceable } from './destination.ts'
+import { finishExchange, replaceBackup, requireOutsideStores, requireReplaceable } from './destination.ts'
 import { ownerOf } from './owner.ts'
 import { writePublicFiles } from './public-files.ts'
 
@@ -51,11 +53,18 @@ const keptRemedy = 'choose another directory, or delete this one if it is obsole
 
 /** @throws HomeError, StorageError or the system error, leaving the directory's earlier backup in place. */
 export async function backUp(options: BackupOptions): Promise<Contents> {
+  requireOutsideStores(options.directory, options.home)
+  return inDirectory(options.directory, (directory) =>
+    writeBackup({ ...options, directory, home: reachable(options.home) }),
+  )
+}
+
+async function writeBackup(options: BackupOptions): Promise<Contents> {
   const { home, directory, settings, hasKeys, hasDatabase } = options
   const genesis = readGenesisFile(homePaths(home).genesis)
   const origin = {
     genesis: genesis.hash,
-    ...(hasKeys && { source: { home: realpathSync(home), owner: ownerOf(home) } }),
+    ...(hasKeys && { source: { home: realPathOf(home), owner: ownerOf(home) } }),
   }
   await finishExchange(directory)
   requireReplaceable(directory, home, origin)
@@ -64,7 +73,9 @@ export async function backUp(options: BackupOptions): Promise<Contents> {
   return replaceBackup(directory, async (draft) => {
     for (const name of [...chainNames, 'checkpoint.json']) copyIfThere(join(home, name), join(draft, name))
     // Before the database, so that it names no block that the copy lacks.
-    const blockAges = hasDatabase ? await new Bookmark(homePaths(home).blockAges).read() : []
+    const blockAges = hasDatabase
+      ? await asOwner(homePaths(home).blockAges, (path) => new Bookmark(path).read())
+      : []
     const database = hasDatabase ? await addDatabase(options, draft, genesis) : undefined
     requireNoLostBlocks(directory, database)
     if (!hasDatabase)

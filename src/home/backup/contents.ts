@@ -96,7 +96,6 @@ export async function hashFiles(directory: string): Promise<Record<string, strin
 
 /** Verifies the files outside the database. @throws HomeError */
 export async function verifiedContents(directory: string): Promise<Contents> {
-  if (!exists(directory)) throw new HomeError('missing', `${directory}: no such directory`)
   const contents = contentsIn(directory)
   if (contents === undefined)
     throw new HomeError(

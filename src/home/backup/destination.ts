@@ -4,7 +4,14 @@ import { mkdirSync, readdirSync, realpathSync, renameSync, rmdirSync } from 'nod
 import { join, resolve, sep } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
 import { lockRecord, removeTree } from '../../storage/index.ts'
-import { exists, makeFolderSync, replaceFileSync, syncDirectory } from '../../storage/whole-file.ts'
+import { reachable } from '../../storage/identity.ts'
+import {
+  exists,
+  makeFolderSync,
+  realPathOf,
+  replaceFileSync,
+  syncDirectory,
+} from '../../storage/whole-file.ts'
 import { errorCode } from '../../util/errors.ts'
 import { HomeError } from '../home-error.ts'
 import { homePaths } from '../home-paths.ts'
@@ -15,6 +22,14 @@ const workName = '.unfinished'
 const entryOf = (name: string) => name.replace(/\/.*/, '')
 const entryNames = [...new Set(fileNames.map(entryOf)), 'database']
 
+/** Call before the directory is created. @throws HomeError */
+export function requireOutsideStores(directory: string, home: string): void {
+  const { database, keys } = homePaths(home)
+  for (const part of [database, join(home, 'database'), keys])
+    if ((resolve(directory) + sep).startsWith(resolve(part) + sep))
+      throw new HomeError('exists', `${directory}: it is inside ${part}; choose another directory`)
+}
+
 /** Refuses a directory in which a backup would replace anything but an earlier one of the same kind. @throws HomeError */
 export function requireReplaceable(
   directory: string,
@@ -23,11 +38,8 @@ export function requireReplaceable(
 ): void {
   const refusal = (reason: string) =>
     new HomeError('exists', `${directory}: ${reason}; choose another directory`)
-  const { database, keys } = homePaths(home)
-  for (const part of [database, join(home, 'database'), keys])
-    if ((resolve(directory) + sep).startsWith(resolve(part) + sep)) throw refusal(`it is inside ${part}`)
   if (!exists(directory)) return
-  if (realpathSync(directory) === realpathSync(home)) throw refusal('it is the home itself')
+  if (realPathOf(directory) === realPathOf(home)) throw refusal('it is the home itself')
   const names = readdirSync(directory).filter((name) => name !== 'lost+found')
   const last = contentsIn(directory)
   if (last === undefined) {
@@ -37,7 +49,8 @@ export function requireReplaceable(
   if (last.genesis !== next.genesis) throw refusal('it holds a backup of another chain')
   // The operator may have moved the home to another disk since, and left a symlink.
   const lastHome =
-    last.source && (exists(last.source.home) ? realpathSync(last.source.home) : last.source.home)
+    last.source &&
+    (exists(reachable(last.source.home)) ? realPathOf(reachable(last.source.home)) : last.source.home)
   if (lastHome === next.source?.home) return
   throw refusal(
     last.source

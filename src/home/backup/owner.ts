@@ -19,11 +19,11 @@ function users(): Owner[] {
 
 export function ownerOf(home: string): Owner {
   const { keys } = homePaths(home)
-  // Mounted secrets may belong to root, and so may a volume's top directory. A symlink's own user comes first, because
-  // that user has chosen its target.
+  // Mounted secrets may belong to root, and so may a volume's top directory. A symlink's target comes last, because
+  // its own user or the home's has chosen it.
   const owners = [
-    ...(exists(keys) ? [lstatSync(keys), statSync(keys)] : []),
-    ...(exists(home) ? [statSync(home)] : []),
+    ...(exists(keys) ? [lstatSync(keys)] : []),
+    ...[home, keys].filter(exists).map((path) => statSync(path)),
   ]
   const { uid = 0, gid = 0 } = owners.find((each) => each.uid !== 0) ?? {}
   return users().find((user) => user.uid === uid) ?? { uid, gid }
@@ -38,6 +38,7 @@ export function nextOwnerOf(home: string, former: Owner | undefined): Owner | un
   return [ownerOf(home), here].find((owner) => owner !== undefined && owner.uid !== 0)
 }
 
+/** Does nothing while root works as the owner, whose files are its own already. */
 export function give(path: string, owner: Owner | undefined): void {
-  if (owner !== undefined) lchownSync(path, owner.uid, owner.gid)
+  if (owner !== undefined && process.geteuid?.() === 0) lchownSync(path, owner.uid, owner.gid)
 }

@@ -9,7 +9,6 @@ import {
   filesOfCopy,
   isDamage,
   prepareRestored,
-  removeTree,
   sharedName,
   shareFile,
   unsharedName,
@@ -39,13 +38,13 @@ export async function requireAllFiles(directory: string): Promise<void> {
 }
 
 /** Verifies as much as a node does at any start, and leaves the rest to the node's checksums and its scrub.
- *  @returns the database's signing number. @throws HomeError, StorageError or the system error, leaving no `to`. */
+ *  @returns the database's signing number. @throws HomeError, StorageError or the system error.
+ *  @param to an empty directory. */
 export async function restoreDatabase(restoring: Restoring, to: string): Promise<number> {
   const { directory, contents, genesis, owner, onProgress } = restoring
   const { height = 0, fileCount: totalFiles = 0 } = contents.database ?? {}
-  removeTree(to)
   try {
-    for (const folder of databaseFolders) mkdirSync(join(to, folder), { mode: 0o700 })
+    for (const folder of databaseFolders) mkdirSync(join(to, folder), { recursive: true, mode: 0o700 })
     let doneFiles = 0
     for await (const { name, path, stats } of listedFiles(directory)) {
       onProgress({ doneFiles: doneFiles++, totalFiles })
@@ -62,12 +61,12 @@ export async function restoreDatabase(restoring: Restoring, to: string): Promise
     const number = await prepareRestored(to, { genesis, height, isOwn: contents.source !== undefined })
     if (owner !== undefined) for (const name of filesOfCopy(to)) give(join(to, name), owner)
     for (const folder of databaseFolders.toReversed()) {
-      give(join(to, folder), owner)
+      // The dot makes an alias lead to its directory.
+      give(`${join(to, folder)}/.`, owner)
       await syncDirectory(join(to, folder))
     }
     return number
   } catch (error) {
-    removeTree(to)
     throw isDamage(error) ? incomplete(directory, errorMessage(error)) : error
   }
 }

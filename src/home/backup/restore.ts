@@ -2,7 +2,7 @@
 //
 // An interrupted restore can be repeated, and never leaves a home that is unsafe to start: the signing record and the
 // guards come before the keys, and the database comes last, in one rename.
-import { lstatSync, mkdirSync, readdirSync, readFileSync, renameSync, statSync } from 'node:fs'
+import { lstatSync, mkdirSync, readdirSync, readFileSync, statSync } from 'node:fs'
 import { dirname, join, resolve, sep } from 'node:path'
 import { publicKeyOf } from '../../crypto/native/index.ts'
 import {
@@ -11,9 +11,15 @@ import {
   NodeRecordFile,
   eachName,
   PeerFile,
-  removeTree,
   SigningRecord,
 } from '../../storage/index.ts'
+import {
+  asOwner,
+  currentRestriction,
+  reachable,
+  withoutAliases,
+  withRightsFor,
+} from '../../storage/identity.ts'
 import {
   exists,
   isMountPoint,
@@ -31,14 +37,16 @@ import { readGenesisFile } from '../genesis.ts'
 import { HomeError } from '../home-error.ts'
 import { homePaths } from '../home-paths.ts'
 import { hasKeys, peerIdOfHome, randomKeys, readVotingKeys, writeKeys } from '../keys.ts'
-import { isInSettingsDirectory } from '../root-access.ts'
-import { readTextFile } from '../text.ts'
+import { asUser, isInSettingsDirectory, quietly } from '../root-access.ts'
+import { Draft, inDirectory } from '../root-directories.ts'
+import { readFile, readTextFile } from '../text.ts'
 import {
   type Contents,
   chainNames,
   fileNames,
   isBackup,
   keyNames,
+  listName,
   settingNames,
   verifiedContents,
 } from './contents.ts'
@@ -62,10 +70,17 @@ export interface Restored {
   readonly missingAccountsFile: string | undefined
 }
 
+type Options = Pick<Restoring, 'directory' | 'home' | 'onProgress'>
+
 /** @throws HomeError, StorageError or the system error. */
-export async function restore(
-  options: Pick<Restoring, 'directory' | 'home' | 'onProgress'>,
-): Promise<Restored> {
+export async function restore(options: Options): Promise<Restored> {
+  if (!exists(options.directory)) throw new HomeError('missing', `${options.directory}: no such directory`)
+  return inDirectory(options.directory, (directory) =>
+    restoreFrom({ ...options, directory, home: reachable(options.home) }),
+  )
+}
+
+async function restoreFrom(options: Options): Promise<Restored> {
   const { directory, home } = options
   await finishExchange(directory)
   const contents = await verifiedContents(directory)
@@ -78,35 +93,36 @@ export async function restore(
   const votingKey = isUpdate ? undefined : keyToRecover(restoring)
   if (contents.database !== undefined) await requireAllFiles(directory)
 
-  const { database, signingRecord } = homePaths(home)
-  makeFolderSync(dirname(resolve(home)))
+  if (!exists(home)) makeFolderSync(dirname(resolve(home)))
   makeFolderSync(home, 0o700)
-  const unlock = await lockRecord(signingRecord).catch((error: unknown) => {
-    if (errorCode(error) !== 'home-locked') throw error
-    throw new HomeError('exists', `${home} is in use by another diseq process; stop it first`)
-  })
-  const draft = `${database}.restoring`
+  if (currentRestriction() !== undefined) giveHome(restoring)
+  const unlock = await asOwner(home, (own) => lockRecord(homePaths(own).signingRecord)).catch(
+    (error: unknown) => {
+      if (errorCode(error) !== 'home-locked') throw error
+      throw new HomeError('exists', `${home} is in use by another diseq process; stop it first`)
+    },
+  )
+  const draft = new Draft(home, '.restoring')
   try {
     // A restore that was killed may have left a key in a temporary file.
-    for (const name of fileNames) removeDraftsOf(join(home, name))
-    const databaseNumber = contents.database === undefined ? 0 : await restoreDatabase(restoring, draft)
-    if (votingKey !== undefined) await startRecovery(restoring, votingKey, databaseNumber)
+    for (const name of fileNames) withRightsFor(join(home, name), removeDraftsOf)
+    const databaseNumber =
+      contents.database === undefined ? 0 : await draft.fill((path) => restoreDatabase(restoring, path))
+    if (votingKey !== undefined)
+      await asOwner(home, () => startRecovery(restoring, votingKey, databaseNumber))
     await updateContacts(restoring)
-    if (contents.database !== undefined) await restoreBlockAges(restoring)
+    if (contents.database !== undefined) await asOwner(home, () => restoreBlockAges(restoring))
     const kept = isUpdate ? [] : await restoreFiles(restoring)
     const hasNewKeys = !hasKeys(home)
-    if (hasNewKeys) writeKeys(home, randomKeys())
-    giveHome(restoring)
-    if (contents.database !== undefined) {
-      renameSync(draft, database)
-      await syncDirectory(dirname(database))
-    }
+    if (hasNewKeys) withRightsFor(home, (own) => writeKeys(own, randomKeys()))
     const missingAccountsFile =
       'accounts.yaml' in contents.files ? accountsTarget(home, owner).wanted : undefined
+    giveHome(restoring)
+    if (contents.database !== undefined) await syncDirectory(draft.renameToDatabase())
     const isRecovering = votingKey !== undefined
     return { contents, owner, isRecovering, hasNewKeys, kept, isUpdate, missingAccountsFile }
   } catch (error) {
-    removeTree(draft)
+    await draft.remove()
     giveHome(restoring)
     throw error
   } finally {
@@ -201,26 +217,34 @@ async function startRecovery(
 async function restoreFiles({ directory, home, contents, owner }: Restoring): Promise<string[]> {
   const [from, to] = [homePaths(directory), homePaths(home)]
   const kept: string[] = []
-  const add = (name: string, path = join(home, name), mode = 0o600): boolean => {
-    if (!(name in contents.files)) return false
-    const bytes = readFileSync(join(directory, name))
-    const isMissing = !exists(path)
-    if (isMissing) replaceFileSync(path, bytes, { mode })
-    else if (!bytes.equals(readFileSync(path))) kept.push(path)
-    return isMissing
+  const names = Object.keys(contents.files).filter((name) => name !== listName && fileNames.includes(name))
+  const saved = new Map(names.map((name) => [name, readFile(join(directory, name))]))
+  const put = (name: string, path: string, mode: number): void => {
+    const bytes = saved.get(name)
+    if (bytes === undefined) return
+    if (!exists(path)) replaceFileSync(path, bytes, { mode })
+    else if (!bytes.equals(readFileSync(path))) kept.push(withoutAliases(path))
   }
+  const add = (name: string, path = join(home, name)) => withRightsFor(path, (own) => put(name, own, 0o600))
   for (const name of settingNames) add(name)
   if ('accounts.yaml' in contents.files) {
     readAccountsFile(readTextFile(from.accounts), from.accounts)
     const path = accountsTarget(home, owner).path
-    makeFolderSync(dirname(path))
-    // The node's user chose this path, so outside the home it gets only the right to read.
-    const isInside = path.startsWith(resolve(home) + sep)
-    if (add('accounts.yaml', path, isInside ? 0o600 : 0o640))
-      give(path, isInside ? owner : owner && { ...owner, uid: 0 })
+    const isMissing = !exists(path)
+    if (path.startsWith(resolve(home) + sep)) {
+      withRightsFor(dirname(path), makeFolderSync)
+      add('accounts.yaml', path)
+      withRightsFor(path, (own) => isMissing && give(own, owner))
+    } else if (owner === undefined || isInSettingsDirectory(path)) {
+      makeFolderSync(dirname(path))
+      // The node's user chose this path, so it gets only the right to read.
+      put('accounts.yaml', path, 0o640)
+      if (isMissing) give(path, owner && { ...owner, uid: 0 })
+    } else if (isMissing) asUser(owner, () => put('accounts.yaml', path, 0o640))
+    else add('accounts.yaml', path)
   }
   for (const name of [...chainNames, 'checkpoint.json']) add(name)
-  mkdirSync(to.keys, { recursive: true, mode: 0o700 })
+  withRightsFor(to.keys, (own) => mkdirSync(own, { recursive: true, mode: 0o700 }))
   for (const name of keyNames) add(name)
   return kept
 }
@@ -231,7 +255,7 @@ async function restoreFiles({ directory, home, contents, owner }: Restoring): Pr
 function accountsTarget(home: string, owner: Owner | undefined): { path: string; wanted?: string } {
   const path = resolve(accountsPathOf(home, loadConfig({ home, env: {} })))
   if (owner === undefined || exists(path) || path.startsWith(resolve(home) + sep)) return { path }
-  const isOwners = statSync(dirname(path), { throwIfNoEntry: false })?.uid === owner.uid
+  const isOwners = asUser(owner, () => quietly(() => statSync(dirname(path))))?.uid === owner.uid
   return isOwners || isInSettingsDirectory(path)
     ? { path }
     : { path: resolve(homePaths(home).accounts), wanted: path }
@@ -254,28 +278,26 @@ async function updateContacts({ directory, home, contents }: Restoring): Promise
   // With a database, the home's checkpoint stays, so that the node verifies the database against it.
   const isNewer = (checkpointIn(from)?.height ?? 0) > (checkpointIn(to)?.height ?? 0)
   if (isNewer && contents.database === undefined)
-    replaceFileSync(to.checkpoint, readFileSync(from.checkpoint))
+    withRightsFor(to.checkpoint, (own) => replaceFileSync(own, readFile(from.checkpoint)))
   const peers = Map.groupBy([...(await peersIn(directory)), ...(await peersIn(home))], ({ peerId }) => peerId)
-  await new PeerFile(to.peers).save(
-    [...peers].map(([peerId, known]) => ({
-      peerId,
-      addresses: [...new Set(known.flatMap(({ addresses }) => addresses))],
-    })),
-  )
+  const merged = [...peers].map(([peerId, known]) => ({
+    peerId,
+    addresses: [...new Set(known.flatMap(({ addresses }) => addresses))],
+  }))
+  await asOwner(to.peers, (own) => new PeerFile(own).save(merged))
 }
 
-/** Gives the owner those of the home's files that belong to root. */
+/** Gives the owner those of the home's files that belong to root. The directory comes last, because its owner can then
+ *  redirect the paths below it. In a home that is the owner's already, only the entries of the directory are safe. */
 function giveHome({ home, owner }: Restoring): void {
   const { signingRecord } = homePaths(home)
   const lock = `${signingRecord}.lock`
-  const inLock = readdirSync(lock).map((name) => join(lock, name))
-  for (const path of [
-    ...[...fileNames, 'keys'].map((name) => join(home, name)),
-    signingRecord,
-    ...inLock,
-    lock,
-    `${home}/.`,
-  ]) {
+  const own = [...fileNames, 'keys'].map((name) => join(home, name))
+  const paths =
+    currentRestriction() === undefined
+      ? [...own, signingRecord, ...readdirSync(lock).map((name) => join(lock, name)), lock, `${home}/.`]
+      : fileNames.filter((name) => !keyNames.includes(name)).map((name) => join(home, name))
+  for (const path of paths) {
     const stats = lstatSync(path, { throwIfNoEntry: false })
     if (stats?.uid === 0 && (stats.isDirectory() || stats.nlink === 1)) give(path, owner)
   }

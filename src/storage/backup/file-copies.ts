@@ -12,6 +12,7 @@ import {
   type Stats,
   writeFileSync,
 } from 'node:fs'
+import { isRestricted } from '../identity.ts'
 import type { Room } from './room.ts'
 
 let buffer: Buffer | undefined
@@ -32,7 +33,9 @@ export function shareFile(
     try {
       if (!isSame(lstatSync(path, { throwIfNoEntry: false }), source)) continue
       linkSync(path, target)
-      return
+      // The home's owner may have redirected the path to another user's file since it was opened.
+      if (!isRestricted(path) || lstatSync(target).uid === source.uid) return
+      rmSync(target)
     } catch {
       // Another file system, or one without hard links. The copy reports any other cause.
     }

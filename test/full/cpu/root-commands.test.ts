@@ -6,7 +6,9 @@ import {
   existsSync,
   lchownSync,
   mkdirSync,
+  readdirSync,
   readFileSync,
+  renameSync,
   rmSync,
   statSync,
   symlinkSync,
@@ -14,8 +16,15 @@ import {
 } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { type TestContext, test } from 'node:test'
+import { genesisToJson } from '../../../src/codec/index.ts'
+import { backUp } from '../../../src/home/backup/backup.ts'
+import { restore } from '../../../src/home/backup/restore.ts'
+import { loadSettings } from '../../../src/home/config.ts'
+import { peerIdOfHome } from '../../../src/home/keys.ts'
+import { restrictRoot } from '../../../src/home/root-access.ts'
 import { defaultTestnetOptions, makeTestnet } from '../../../src/home/testnet.ts'
 import { refuses, succeeds } from '../../support/backups.ts'
+import { makeEraHome } from '../../support/era-home.ts'
 import { freePorts } from '../../support/free-ports.ts'
 import { diseq } from '../../support/operators.ts'
 import { tempDir } from '../../support/scope.ts'
@@ -41,6 +50,29 @@ function aHome(t: TestContext, isReachable: boolean) {
   return { folder, home, ofRoot, secretFile, plant }
 }
 
+async function addChain(home: string): Promise<void> {
+  rmSync(join(home, 'keys'), { recursive: true })
+  const { chain } = await makeEraHome(home, { eraBlocks: 100_000, height: 2 })
+  writeFileSync(join(home, 'genesis.json'), genesisToJson(chain.genesis))
+  execFileSync('chown', ['-R', `${uid}:${uid}`, home])
+}
+
+/** Backs a home up with a chain, and then deletes its database. */
+async function aBackup(folder: string, home: string): Promise<string> {
+  await addChain(home)
+  await succeeds('backup', join(folder, 'copy'), '--database', '--home', home)
+  rmSync(join(home, 'database'), { recursive: true })
+  return join(folder, 'copy')
+}
+
+function once(action: () => void): () => void {
+  let isDone = false
+  return () => {
+    if (!isDone) action()
+    isDone = true
+  }
+}
+
 for (const isReachable of [true, false]) {
   const where = isReachable ? 'that its owner can reach' : "below a directory of root's"
 
@@ -51,6 +83,8 @@ for (const isReachable of [true, false]) {
       ['config.yaml', ['access']],
       ['accounts.yaml', ['accounts', 'add', 'app']],
       ['peers.json', ['backup']],
+      ['signing-record', ['signer']],
+      ['config.yaml', ['start']],
     ] as const
     for (const [name, command] of cases) {
       const { home, ofRoot, secretFile, plant } = aHome(t, isReachable)
@@ -58,7 +92,7 @@ for (const isReachable of [true, false]) {
       const copy = command[0] === 'backup' ? [join(ofRoot, 'copy')] : []
       const { code, out, err } = await diseq([...command, ...copy, '--home', home])
       assert.notEqual(code, 0, name)
-      assert.match(err, /permission denied|owns this symlink/, name)
+      assert.match(err, /permission denied/, name)
       assert.doesNotMatch(out + err, /hush/, name)
       assert.equal(readFileSync(secretFile, 'utf8'), secret, name)
       assert.equal(process.geteuid?.(), 0)
@@ -98,6 +132,103 @@ for (const isReachable of [true, false]) {
     assert.equal(statSync(join(folder, 'restored/keys/node.seed')).uid, uid)
   })
 }
+
+for (const isReachable of [true, false]) {
+  const where = isReachable ? 'a reachable home' : 'an unreachable home'
+
+  test(`a symlink that appears during a restore of ${where} is not followed`, { skip }, async (t) => {
+    const { folder, home, ofRoot, plant } = aHome(t, isReachable)
+    const copy = await aBackup(folder, home)
+    const release = restrictRoot(home, 'root', [])
+    const onProgress = once(() => {
+      renameSync(join(home, 'database.restoring'), join(home, 'moved'))
+      plant('database.restoring', ofRoot)
+      plant('checkpoint.json', join(ofRoot, 'new'))
+    })
+    await assert.rejects(restore({ directory: copy, home, onProgress }).finally(release), { code: 'EACCES' })
+    assert.deepEqual([readdirSync(ofRoot), statSync(ofRoot).uid], [['secret'], 0])
+  })
+
+  test(`a restore into ${where} clears a killed one's files, and gives all to the owner`, {
+    skip,
+  }, async (t) => {
+    const { folder, home } = aHome(t, isReachable)
+    const copy = await aBackup(folder, home)
+    mkdirSync(join(home, 'database.restoring/values'), { recursive: true, mode: 0o700 })
+    assert.doesNotMatch(await succeeds('restore', copy, '--home', home), /\/proc\//)
+    for (const name of readdirSync(home, { recursive: true, encoding: 'utf8' }))
+      assert.equal(statSync(join(home, name)).uid, uid, name)
+    assert.match(await succeeds('check', '--home', home), /OK: verified up to block 2/)
+  })
+
+  test(`a backup of ${where} stays in its directory if that is exchanged`, { skip }, async (t) => {
+    const { home, ofRoot, plant } = aHome(t, isReachable)
+    await addChain(home)
+    const release = restrictRoot(home, 'root', [])
+    const onProgress = once(() => {
+      renameSync(join(home, 'database.backup'), join(home, 'moved'))
+      plant('database.backup', ofRoot)
+    })
+    const settings = loadSettings({ home, env: {} })
+    const options = { home, settings, hasKeys: true, hasDatabase: true, onProgress, onWarning: assert.fail }
+    await backUp({ ...options, directory: join(home, 'database.backup') }).finally(release)
+    assert(existsSync(join(home, 'moved/backup.json')))
+    await refuses(/permission denied/, 'backup', join(home, 'database.backup'), '--home', home)
+    assert.deepEqual(readdirSync(ofRoot), ['secret'])
+  })
+
+  test(`a backup that the owner of ${where} owns is replaced and restored as that user`, {
+    skip,
+  }, async (t) => {
+    const { folder, home } = aHome(t, isReachable)
+    const copy = join(home, 'copy')
+    renameSync(await aBackup(folder, home), copy)
+    execFileSync('chown', ['-R', `${uid}:${uid}`, copy])
+    await succeeds('restore', copy, '--home', home)
+    await succeeds('backup', copy, '--database', '--home', home)
+    assert.equal(statSync(join(copy, 'backup.json')).uid, uid)
+  })
+
+  test(`root moves ${where}, and creates nothing behind its symlinks`, { skip }, async (t) => {
+    const { folder, home, ofRoot, plant } = aHome(t, isReachable)
+    plant('signing-record')
+    await refuses(/permission denied/, 'move', home, join(folder, 'moved/home'))
+    assert.deepEqual(readdirSync(ofRoot), ['secret'])
+    rmSync(join(home, 'signing-record'))
+    // The second move is between directories of the node's user.
+    lchownSync(dirname(home), uid, uid)
+    await succeeds('move', home, join(folder, 'net/next'))
+    await succeeds('move', join(folder, 'net/next'), home)
+    await succeeds('move', home, join(ofRoot, 'moved/home'))
+    assert.equal(statSync(join(ofRoot, 'moved/home/keys')).uid, uid)
+    assert.equal(statSync(join(home, 'MOVED')).uid, uid)
+  })
+
+  test(`the commands of an operator work in ${where}, and name it`, { skip }, async (t) => {
+    const { home } = aHome(t, isReachable)
+    await addChain(home)
+    for (const args of [
+      ['keys'],
+      ['inspect'],
+      ['access'],
+      ['access', 'deny', peerIdOfHome(join(home, '../node1'))],
+      ['accounts', 'add', 'app'],
+      ['accounts', 'list'],
+      ['keys', '--rotate', '--name', 'anna'],
+    ])
+      assert.doesNotMatch(await succeeds(...args, '--home', home), /\/proc\//)
+    for (const name of readdirSync(home, { recursive: true, encoding: 'utf8' }))
+      assert.equal(statSync(join(home, name)).uid, uid, name)
+  })
+}
+
+test("a directory of root's in the place of the keys does not lift the rule", { skip }, async (t) => {
+  const { home, secretFile, plant } = aHome(t, true)
+  renameSync(join(home, 'keys'), join(home, 'own'))
+  mkdirSync(join(home, 'keys'), { mode: 0o700 })
+  plant('config.yaml', secretFile)
+  await refuses(/permission denied/, 'access', '--home', home)
+})
 
 test('a mistyped DISEQ_HOME is named when the node cannot be reached', async (t) => {
   const env = {

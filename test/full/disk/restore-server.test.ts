@@ -1,7 +1,18 @@
 // What `diseq service restore` chooses, keeps and reports, with the real restic.
 import assert from 'node:assert/strict'
 import { spawnSync } from 'node:child_process'
-import { cpSync, existsSync, mkdirSync, readFileSync, realpathSync, rmSync, writeFileSync } from 'node:fs'
+import {
+  chownSync,
+  cpSync,
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  realpathSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs'
 import { dirname, join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { gunzipSync } from 'node:zlib'
@@ -32,10 +43,15 @@ function aRepository(t: TestContext) {
   const variables = { ...env, RESTIC_REPOSITORY: address }
   const restic = new Repository({ system: systemOf(process.env), variables, password: given, note })
   /** Restores onto a new server that has these files in /etc/diseq. */
-  const restore = async (settings: Record<string, string> = {}, snapshot?: string) => {
+  const restore = async (
+    settings: Record<string, string> = {},
+    snapshot?: string,
+    prepare = (_home: string) => {},
+  ) => {
     const root = realpathSync(tempDir(t))
     const layout = layoutOf(root)
     for (const [name, text] of Object.entries(settings)) write(join(layout.settings, name), text)
+    prepare(layout.home)
     const server = {
       system: systemOf(process.env, root),
       env,
@@ -120,6 +136,18 @@ test("a password command takes precedence over the unit's password file", { skip
   const variables = { ...aRepository(t).variables, ...own }
   const restic = new Repository({ system: systemOf(process.env), variables, note: () => undefined })
   assert.equal((await restic.idsOf('snapshots')).length, 2)
+})
+
+test("a restore into another user's home downloads where that user cannot interfere", {
+  skip: skip || (process.geteuid?.() !== 0 && 'needs root'),
+}, async (t) => {
+  const { home } = await aRepository(t).restore({}, undefined, (path) => {
+    mkdirSync(path, { recursive: true })
+    chownSync(path, 900, 900)
+  })
+  assert(!existsSync(join(home, 'database.download')))
+  for (const name of ['database/CURRENT', ...readdirSync(home)])
+    assert.equal(statSync(join(home, name)).uid, 900, name)
 })
 
 test('no part of the password in an invalid address is reported', { skip }, async () => {

@@ -20,8 +20,8 @@ export default [
     name: 'restore-skips-recovery',
     patch: {
       file: 'home/backup/restore.ts',
-      from: 'if (votingKey !== undefined) await',
-      to: 'if (false) await',
+      from: 'if (votingKey !== undefined)',
+      to: 'if (false)',
     },
     killedBy: 'recovers the signatures of a validator whose keys came from elsewhere',
   },

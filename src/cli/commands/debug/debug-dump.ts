@@ -61,9 +61,9 @@ export async function makeDump(options: DumpOptions): Promise<Dump> {
   const paths = homePaths(home)
   const files: string[] = []
   const missing: string[] = []
-  withRightsForOutput(folder, () => makeFolderSync(folder, 0o700))
+  withRightsForOutput(folder, (own) => makeFolderSync(own, 0o700))
   const write = (name: string, content: string | Uint8Array): void => {
-    withRightsForOutput(folder, () => replaceFileSync(join(folder, name), content, { mode: 0o600 }))
+    withRightsForOutput(folder, (own) => replaceFileSync(join(own, name), content, { mode: 0o600 }))
     files.push(name)
   }
   write('machine.json', `${JSON.stringify(await machine(home), null, 2)}\n`)

@@ -1,0 +1,90 @@
+// Root starts a node and a signer in the home of another user.
+import assert from 'node:assert/strict'
+import { execFileSync } from 'node:child_process'
+import { chmodSync, existsSync, mkdirSync, readdirSync, statSync, symlinkSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { type TestContext, test } from 'node:test'
+import { defaultTestnetOptions, makeTestnet } from '../../../src/home/testnet.ts'
+import { root } from '../../support/manual/steps.ts'
+import { tempDir } from '../../support/scope.ts'
+import { runProgram, spawn } from '../../support/spawn.ts'
+import { waitFor } from '../../support/wait.ts'
+
+const canIsolate = () => {
+  try {
+    return execFileSync('unshare', ['--net', '--mount', 'ip', 'link'], { stdio: 'pipe' }).length > 0
+  } catch {
+    return false
+  }
+}
+const skip = (process.geteuid?.() !== 0 || !canIsolate()) && 'needs root'
+const uid = 900
+
+/** @param isHidden whether only root can reach the home and the program, as below /root. */
+function aServer(t: TestContext, isHidden: boolean) {
+  const folder = tempDir(t)
+  makeTestnet(join(folder, 'net'), { ...defaultTestnetOptions, validators: 1 }, Date.now())
+  const [home, ofRoot, program] = [join(folder, 'net/node0'), join(folder, 'root'), join(folder, 'program')]
+  execFileSync('chown', ['-R', `${uid}:${uid}`, home])
+  for (const path of [folder, join(folder, 'net')]) chmodSync(path, isHidden ? 0o700 : 0o755)
+  for (const path of [ofRoot, program]) mkdirSync(path, { mode: 0o700 })
+  const script = 'ip link set lo up; mount --bind "$0" "$1"; shift; exec "$@"'
+  const main = [process.execPath, join(program, 'dist/cli/main.js')]
+  const start = (...args: string[]) =>
+    spawn(t, 'unshare', [
+      '--net',
+      '--mount',
+      'sh',
+      '-ec',
+      script,
+      root,
+      program,
+      ...main,
+      ...args,
+      '--home',
+      home,
+    ])
+  return { home, ofRoot, start }
+}
+
+for (const isHidden of [false, true]) {
+  const where = isHidden ? 'that only root can reach' : 'that its owner can reach'
+
+  test(`a node in a home ${where} gets a privileged port, and follows no later symlink`, {
+    skip,
+  }, async (t) => {
+    const { home, ofRoot, start } = aServer(t, isHidden)
+    const node = start('start', '--http', '127.0.0.1:80', '--p2p', '/ip4/127.0.0.1/tcp/443')
+    await node.waitForOutput(/Running: HTTP at http:\/\/127.0.0.1:80, peers at \S+\/tcp\/443/)
+    const inside = [
+      '--net',
+      '--target',
+      String(node.process.pid),
+      process.execPath,
+      join(root, 'dist/cli/main.js'),
+    ]
+    const send = ['send', '--node', 'http://127.0.0.1', '--namespace', 'a', '--wait', 'hello']
+    assert.equal((await runProgram(t, 'nsenter', [...inside, ...send])).code, 0)
+    assert.doesNotMatch(node.output, /libsodium/)
+
+    symlinkSync(join(ofRoot, 'new'), join(home, 'node.heapsnapshot.part'))
+    writeFileSync(join(home, 'node.heap-wanted'), 'force\n')
+    await waitFor('the node has tried', () => /could not write the heap snapshot/.test(node.output))
+    assert.equal(await node.stop(), 0)
+    assert.equal(existsSync(join(ofRoot, 'new')), false)
+    for (const name of readdirSync(home, { recursive: true, encoding: 'utf8' }))
+      assert.equal(statSync(join(home, name)).uid, uid, name)
+  })
+
+  test(`a signer in a home ${where} listens in a directory of root's`, { skip }, async (t) => {
+    const { home, ofRoot, start } = aServer(t, isHidden)
+    const socket = join(ofRoot, 'signer.sock')
+    // The second start replaces the first one's socket.
+    for (const _ of [1, 2]) {
+      const signer = start('signer', '--socket', socket, '--listen', '127.0.0.1:70', '--node', '1'.repeat(64))
+      await signer.waitForOutput(/Running: listening for nodes at \S+signer.sock and /)
+      for (const path of [socket, join(home, 'signing-record.lock')]) assert.equal(statSync(path).uid, uid)
+      assert.equal(await signer.stop(), 0)
+    }
+  })
+}
