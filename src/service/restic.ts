@@ -1,8 +1,10 @@
 // Runs restic, version 0.12 or newer, on a repository that other nodes may share.
-import { writeFileSync } from 'node:fs'
+import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
 import { isJson } from '../util/json.ts'
+import { LockAges } from './lock-ages.ts'
+import { ifThere } from './optional-files.ts'
 import {
   inPrivateDirectory,
   outputOf,
@@ -26,14 +28,17 @@ interface Options {
   readonly password?: Password | undefined
   /** Reports what a long wait is for. */
   readonly note: (text: string) => void
+  /** Where a job keeps what it has seen of the locks. */
+  readonly lockAgesFile?: string | undefined
   readonly lockPollMs?: number | undefined
 }
 
-/** restic's own limit. A running restic replaces its lock every five minutes. */
+/** restic's own limit. A restic that has failed to replace its lock for this long has stopped its work. */
 const staleLockMs = 30 * 60_000
 const lockPollMs = 10_000
 const lockPollsMax = staleLockMs / lockPollMs + 1
 const warningsMax = 10
+const encodingAdvice = 'percent-encode any special characters in its password'
 
 export class RepositoryLocked extends ServiceError {}
 class WrongPassword extends ServiceError {}
@@ -42,15 +47,27 @@ class WrongPassword extends ServiceError {}
  *  replaced, because it quotes parts of the password. */
 export function withoutPassword(text: string): string {
   return text
-    .replace(/parse \\?"\w+:\/\/.*/g, 'invalid URL; percent-encode any special characters in its password')
+    .replace(/parse \\?"\w+:\/\/.*/g, `invalid URL; ${encodingAdvice}`)
     .replace(/(\/\/[^/:\n]*):.*@/g, '$1:***@')
+}
+
+/** Returns a function that masks an address's password in restic's messages. If the password has an unencoded `/`, `?` or
+ *  `#`, as in `a@b/c` or `12/c`, restic may take a part of it for the host or the port, and name that on its own. */
+function passwordMaskFor(address: string): (text: string) => string {
+  const [, password = ''] = /\/\/[^/:]*:(.*)@/s.exec(address) ?? []
+  const parts = /[/?#]/.test(password) ? password.match(/[\p{L}\p{N}]+/gu) : null
+  if (parts === null) return withoutPassword
+  const anyPart = new RegExp(`(?<![\\p{L}\\p{N}])(${parts.join('|')})(?![\\p{L}\\p{N}])`, 'giu')
+  return (text) => withoutPassword(text).replace(anyPart, '***')
 }
 
 export class Repository {
   readonly #options: Options
+  readonly #lockAges: LockAges
 
   constructor(options: Options) {
     this.#options = options
+    this.#lockAges = new LockAges(options.lockAgesFile)
   }
 
   /** Runs a command that only reads. It takes no lock, so it neither waits for another node's job nor fails one.
@@ -77,7 +94,6 @@ export class Repository {
 
   /** Like `write`, but waits for about half an hour, after which the lock of a killed restic is stale. */
   async writeWhenUnlocked(args: readonly string[]): Promise<string> {
-    let firstIds: string | undefined
     for (let polls = 0; polls < lockPollsMax; polls += 1) {
       try {
         return await this.write(args)
@@ -85,12 +101,8 @@ export class Repository {
         if (!(error instanceof RepositoryLocked)) throw error
         if (polls % 6 === 0) this.#options.note(`Waiting for up to half an hour, because ${error.message}`)
       }
-      firstIds ??= (await this.idsOf('locks')).join()
       await pause(this.#options.lockPollMs ?? lockPollMs)
     }
-    // A wrong clock may have dated the locks in the future. If none was replaced in all this time, they are stale.
-    if (firstIds !== '' && firstIds === (await this.idsOf('locks')).join())
-      await this.#run(['unlock', '--remove-all'])
     return this.write(args)
   }
 
@@ -107,27 +119,28 @@ export class Repository {
     }
   }
 
-  /** `restic unlock` also removes a fresh lock that has this host's name and no process here, although a server of the
-   *  same name may hold it. So it runs only if every lock is old. @returns whether it ran. */
+  /** restic judges a lock by its date and host name, and cannot remove a single one. So it runs only if this server has
+   *  seen every lock unchanged for too long. `--remove-all` would also take a lock that appears at that moment, so it is
+   *  only for those that a clock ahead of this one has dated. @returns whether any were removed. */
   async #removeStaleLocks(): Promise<boolean> {
-    const ids = await this.idsOf('locks')
-    for (const id of ids) {
-      // A lock that cannot be read has probably just been replaced.
-      const text = await this.read(['cat', 'lock', id]).catch(() => '')
-      const ageMs = isJson(text) ? Date.now() - Date.parse(JSON.parse(text).time) : 0
-      if (!(ageMs > staleLockMs)) return false
-    }
-    if (ids.length === 0 || ids.join() !== (await this.idsOf('locks')).join()) return false
+    const areStale = async () => this.#lockAges.observe(await this.idsOf('locks')) > staleLockMs
+    if (!(await areStale())) return false
     await this.#run(['unlock'])
+    if (await areStale()) await this.#run(['unlock', '--remove-all'])
     return true
   }
 
   async #run(args: readonly string[], onLine?: (line: string) => void): Promise<string> {
     const { system, variables, password, note } = this.#options
     const address = withoutPassword(variables.RESTIC_REPOSITORY ?? variables.RESTIC_REPOSITORY_FILE ?? '')
+    const addressFile = variables.RESTIC_REPOSITORY_FILE
+    const mask = passwordMaskFor(
+      variables.RESTIC_REPOSITORY ||
+        ((addressFile && ifThere(() => readFileSync(addressFile, 'utf8'))) ?? ''),
+    )
     let lastMessage = ''
     const onErrorLine = (line: string) => {
-      lastMessage = `: ${withoutPassword(line)}`
+      lastMessage = `: ${mask(line)}`
     }
     const run = (more: Variables) =>
       system.run(['restic', ...args], { ...variables, ...more }, { onLine, onErrorLine })
@@ -145,7 +158,7 @@ export class Repository {
     if (outcome.code === 0) {
       // restic skips some damage with only a warning. The lines of its subprocess are ssh's login banner.
       for (const line of lines.filter((each) => !each.startsWith('subprocess ')).slice(0, warningsMax))
-        note(`restic ${args[0]}: ${line}`)
+        note(`restic ${args[0]}: ${mask(line)}`)
       return outcome.out
     }
     const cause = causeIn(lines)
@@ -155,7 +168,11 @@ export class Repository {
       )
     const [lock] = /repository is already locked.*/.exec(outcome.err) ?? []
     if (lock !== undefined) throw new RepositoryLocked(`the ${lock}`)
-    return outputOf({ ...outcome, err: cause }, `restic ${args[0]}`)
+    const isMisread = mask(cause) !== cause && !cause.includes(encodingAdvice)
+    return outputOf(
+      { ...outcome, err: mask(cause) + (isMisread ? ` (${encodingAdvice})` : '') },
+      `restic ${args[0]}`,
+    )
   }
 }
 

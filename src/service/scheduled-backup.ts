@@ -16,7 +16,7 @@ import { behindLinks, exists } from '../storage/whole-file.ts'
 import { toError } from '../util/errors.ts'
 import { suggestion } from '../util/spelling.ts'
 import { firstFaultIn } from './environment-file.ts'
-import { ifThere } from './optional-files.ts'
+import { ifThere, statsOf } from './optional-files.ts'
 import { Repository } from './restic.ts'
 import { checkedParts, checkRepository, prepareFiles, verifySnapshot } from './snapshot-files.ts'
 import { removeOldSnapshots, storeSnapshot } from './snapshots.ts'
@@ -36,6 +36,8 @@ interface Job {
 }
 
 const roundsMax = 10
+/** In the local copy, which is the job's only directory that the node's user cannot change. */
+const lockAgesName = 'locks.json'
 
 /** The paths whose change starts a backup: keys, lists and accounts. */
 export function watchedPaths(home: string, accountsFile: string): string[] {
@@ -79,26 +81,30 @@ async function backUpOnce(job: Job): Promise<undefined> {
         faultInVariables(job) ??
           'RESTIC_REPOSITORY is not set; set it in /etc/diseq/backup.env, and run "systemctl start diseq-backup"',
       )
-    const repository = new Repository({ system, variables: env, note: print })
-    // A part that fails is checked again, so the alarm stays until the damage is repaired.
-    const part = (checkedPart % checkedParts) + 1
-    const { files, source, snapshot, all } = await inCopy(job, async (copy) => {
+    const note = await inCopy(job, async (copy) => {
       const { files, source } = await copyHome(job, copy)
+      const repository = new Repository({
+        system,
+        variables: env,
+        note: print,
+        lockAgesFile: join(copy, lockAgesName),
+      })
       const { snapshot, all, summary } = await storeSnapshot(repository, source, files.paths)
       print(summary.trim())
+      // A part that fails is checked again, so the alarm stays until the damage is repaired.
+      const part = (checkedPart % checkedParts) + 1
       await checkRepository(repository, part)
       await verifySnapshot(repository, snapshot.id, files)
-      return { files, source, snapshot, all }
-    })
-    stored = { time: files.contents.time, hasSucceeded: true, checkedPart: part }
-    tryToRecord({ ...stored, running })
+      stored = { time: files.contents.time, hasSucceeded: true, checkedPart: part }
+      tryToRecord({ ...stored, running })
 
-    const [missing] = files.missing
-    if (missing !== undefined)
-      throw new ServiceError(`the snapshot is stored, but lacks ${missing}, which leads to no file`)
-    const note = isRemovalWanted(job)
-      ? await removeOldSnapshots(repository, source, { verified: snapshot, all })
-      : undefined
+      const [missing] = files.missing
+      if (missing !== undefined)
+        throw new ServiceError(`the snapshot is stored, but lacks ${missing}, which leads to no file`)
+      return isRemovalWanted(job)
+        ? removeOldSnapshots(repository, source, { verified: snapshot, all })
+        : undefined
+    })
     if (note !== undefined) print(`Note: ${note}.`)
     writeLastBackup(home, { ...stored, ...(note !== undefined && { note }) })
   } catch (error) {
@@ -114,7 +120,10 @@ function inCopy<T>({ directory }: Job, work: (copy: string) => Promise<T>): Prom
   if (target !== directory && !exists(target))
     throw new ServiceError(`${directory}: the symlink target ${target} does not exist; mount its disk`)
   return inDirectory(directory, async (copy) => {
-    if (isRestricted(copy))
+    // Where root runs the node, no restriction applies, but the owner of the parent could still exchange the directory.
+    const isParents = (uid = statsOf(copy)?.uid ?? 0) =>
+      uid !== 0 && uid !== process.geteuid?.() && uid === statsOf(dirname(directory))?.uid
+    if (isRestricted(copy) || isParents())
       throw new ServiceError(`${directory}: the backup's copy must belong to root; move it away`)
     return work(copy)
   })

@@ -46,13 +46,10 @@ export class FakeRestic {
     if (subcommand === 'snapshots') return [JSON.stringify(this.snapshots)]
     if (subcommand === 'list')
       return (args.includes('locks') ? this.locks : this.snapshots).map(({ id }) => id)
-    if (subcommand === 'cat')
-      return this.locks.flatMap(({ id, time }) =>
-        args.includes(id) ? JSON.stringify({ time: new Date(time) }) : [],
-      )
     if (subcommand === 'ls')
       return files.map(([path, { length }]) => JSON.stringify({ type: 'file', path, size: length }))
-    if (subcommand === 'unlock') this.locks = []
+    if (subcommand === 'unlock')
+      this.locks = this.locks.filter(({ time }) => args.length === 0 && Date.now() - time < 30 * 60_000)
     if (subcommand === 'backup')
       this.add(argumentOf('--tag').split(','), new Map(args.slice(args.indexOf('--') + 1).flatMap(filesAt)))
     if (subcommand === 'restore')

@@ -1,5 +1,6 @@
 // Mistakes of people who use the commands for the first time: each call works, or names its cause and the way on.
 import assert from 'node:assert/strict'
+import { execFile, execFileSync } from 'node:child_process'
 import { chmodSync, copyFileSync, existsSync, mkdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { after, before, test } from 'node:test'
@@ -83,6 +84,20 @@ test('a genesis that was put into the folder first belongs to the home that is m
   assert.ok(existsSync(join(home, 'keys')))
   const again = await run('init', '--home', home, '--genesis', there)
   assert.match(again.err, /this directory is already a node's home/)
+})
+
+test('a genesis from a pipe is read like a file, and an empty pipe is called empty', async () => {
+  for (const [source, code, message] of [
+    [genesis, 0, /Generated new keys/],
+    ['/dev/null', 2, /the file is empty/],
+  ] as const) {
+    const pipe = join(scratch, `pipe${code}`)
+    execFileSync('mkfifo', [pipe])
+    execFile('sh', ['-c', 'cat "$0" > "$1"', source, pipe], { timeout: 60_000 })
+    const made = await run('init', '--home', join(scratch, `piped${code}`), '--genesis', pipe)
+    assert.equal(made.code, code, made.err)
+    assert.match(made.err, message)
+  }
 })
 
 test('the synchronous model refuses a block interval, and the others one above 500 ms', async () => {

@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict'
+import { execFileSync } from 'node:child_process'
 import {
   appendFileSync,
   chownSync,
@@ -8,11 +9,13 @@ import {
   realpathSync,
   rmSync,
   statfsSync,
+  statSync,
   symlinkSync,
   truncateSync,
   utimesSync,
   writeFileSync,
 } from 'node:fs'
+import os from 'node:os'
 import { join } from 'node:path'
 import { describe, it, type TestContext } from 'node:test'
 import { genesisToJson } from '../../../src/codec/index.ts'
@@ -76,6 +79,15 @@ const aLock = (ageMinutes: number, isExclusive = false) => ({
   isExclusive,
 })
 
+/** Replaces the machine's uptime. @returns a function that adds minutes to it. */
+function mockUptime(t: TestContext): (minutes: number) => void {
+  let seconds = 100_000
+  t.mock.method(os, 'uptime', () => seconds)
+  return (minutes) => {
+    seconds += minutes * 60
+  }
+}
+
 describe('a repository', () => {
   function aRepository() {
     const [restic, notes] = [new FakeRestic(), [] as string[]]
@@ -84,23 +96,51 @@ describe('a repository', () => {
   }
   const backup = ['backup', '--']
 
-  it('is waited for while its exclusive lock is refreshed, and unlocked once that has ended', async () => {
+  it('is waited for while its exclusive lock is refreshed, whatever its date', async (t) => {
     const { restic, notes, repository } = aRepository()
-    let refreshes = 0
+    const pass = mockUptime(t)
+    let polls = 0
     restic.before = (subcommand) => {
-      if (subcommand === 'backup') restic.locks = [{ ...aLock(refreshes++, true), time: Date.now() }]
+      if (subcommand !== 'backup') return undefined
+      pass(1)
+      // The holder's clock is two hours behind.
+      restic.locks = [aLock(120 + Math.floor(polls++ / 5), true)]
       return undefined
     }
     await assert.rejects(repository.writeWhenUnlocked(backup), /already locked/)
     assert.match(notes.join(), /Waiting for up to half an hour, because the repository is already locked/)
     assert.doesNotMatch(restic.calls.join(), /unlock/)
-    restic.before = () => undefined
-    // The second was taken with a clock that is ahead.
-    for (const lock of [aLock(31, true), aLock(-60, true)]) {
-      restic.locks = [lock]
+  })
+
+  it('is unlocked within one wait once its lock stays the same, whatever its date', async (t) => {
+    const pass = mockUptime(t)
+    for (const ageMinutes of [31, 0, -60]) {
+      const { restic, repository } = aRepository()
+      restic.locks = [aLock(ageMinutes, true)]
+      restic.before = (subcommand) => void (subcommand === 'backup' && pass(10 / 60))
       await repository.writeWhenUnlocked(backup)
+      assert(restic.calls.filter((call) => call.startsWith('backup')).length > 180)
+      assert.equal(restic.calls.includes('unlock --remove-all'), ageMinutes < 30)
     }
-    assert.equal(restic.snapshots.length, 2)
+  })
+
+  it('names no part of a password that restic has taken for a host or a port', async () => {
+    for (const [password, failure] of [
+      ['one@Hush/two', 'Head "http://anna:***@Hush/two@host/config": dial tcp: lookup hush: no such host'],
+      ['4711/two', 'dial tcp 127.0.0.1:4711: connect: connection refused'],
+    ]) {
+      const restic = new FakeRestic()
+      restic.before = () => `Fatal: ${failure}`
+      const variables = { RESTIC_REPOSITORY: `rest:http://anna:${password}@host/` }
+      await assert.rejects(
+        new Repository({ ...restic, variables, note: assert.fail }).openOrCreate(),
+        ({ message }: Error) => {
+          assert.doesNotMatch(message, /one|hush|two|4711/i)
+          assert.match(message, /(no such host|connection refused) \(percent-encode/)
+          return true
+        },
+      )
+    }
   })
 
   it("reports ssh's and restic's cause, and no login banner", async () => {
@@ -254,11 +294,21 @@ describe('the backup job', () => {
     await run()
     assert.deepEqual([hasRemoved(), (await readLastBackup(home))?.note], [true, undefined])
 
-    restic.locks = [29, 31].map((minutes) => aLock(minutes))
-    await run()
-    assert.equal(restic.locks.length, 2)
-    assert.match((await readLastBackup(home))?.note ?? '', /because the repository is already locked/)
-    restic.locks.shift()
+    const pass = mockUptime(t)
+    // A second lock appears, the machine reboots, and then both are just under half an hour old.
+    for (const [minutes, dates] of [
+      [0, [90]],
+      [31, [90, 91]],
+      [-500, [90, 91]],
+      [29, [90, 91]],
+    ] as const) {
+      pass(minutes)
+      restic.locks = dates.map((each) => aLock(each))
+      await run()
+      assert.equal(restic.locks.length, dates.length)
+      assert.match((await readLastBackup(home))?.note ?? '', /because the repository is already locked/)
+    }
+    pass(2)
     await run()
     assert.deepEqual([restic.locks, hasRemoved(), (await readLastBackup(home))?.note], [[], true, undefined])
 
@@ -317,6 +367,12 @@ describe('the backup job', () => {
     await assert.rejects(run(), /must belong to root/)
     assert(existsSync(join(other, 'file')))
     assert.match((await readLastBackup(home))?.failure ?? '', /must belong to root/)
+
+    execFileSync('chown', ['-R', '900:900', folder])
+    await assert.rejects(run(), /must belong to root/)
+    rmSync(copy, { recursive: true })
+    await run()
+    assert.deepEqual([statSync(copy).uid, existsSync(join(copy, 'settings.json'))], [0, true])
   })
 
   it('runs again if a list changes meanwhile, but not for ever', async (t) => {
