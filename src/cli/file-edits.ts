@@ -1,7 +1,9 @@
 // Edits files of settings that a running node reloads.
 import { lchownSync, rmSync, statSync, writeFileSync } from 'node:fs'
+import { dirname } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
-import { withRightsToEdit } from '../home/root-access.ts'
+import { homePaths } from '../home/home-paths.ts'
+import { quietly, withRightsToEdit } from '../home/root-access.ts'
 import { behindLinks, replaceFileSync } from '../storage/whole-file.ts'
 import { Failure } from './errors.ts'
 
@@ -57,7 +59,9 @@ export function rewrite(path: string, text: string): void {
   withRightsToEdit(path, (target) => {
     const before = statSync(target, { throwIfNoEntry: false })
     replaceFileSync(target, text, { mode: before?.mode ?? 0o666 })
-    // The node may be allowed to read the file only as its owner or by its group.
-    if (before !== undefined && process.geteuid?.() === 0) lchownSync(target, before.uid, before.gid)
+    // The node may be allowed to read the file only as its owner or by its group. A new file in a home that only root can
+    // write to goes to the owner of the keys.
+    const owner = before ?? quietly(() => statSync(homePaths(dirname(target)).keys))
+    if (owner !== undefined && process.geteuid?.() === 0) lchownSync(target, owner.uid, owner.gid)
   })
 }
