@@ -1,13 +1,14 @@
-// A server that release 0.8.0 has installed is upgraded under a real systemd. Errors are then planted in its backups,
-// and each must raise the alarm.
+// A server that release 0.8.0 has installed is upgraded under a real systemd. Errors are then planted in its backups and
+// settings, and each must raise the alarm or be refused.
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
-import { mkdirSync } from 'node:fs'
+import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { root } from '../support/manual/steps.ts'
 import { isCommitMissing, unpackRelease, upgradableReleases } from '../support/programs/earlier-release.ts'
 import { tempDir } from '../support/scope.ts'
+import { readableFiles } from '../support/systemd/environment-files.ts'
 import { lacksServers, Site, type SystemdServer } from '../support/systemd/servers.ts'
 import {
   backsUpAfter,
@@ -100,6 +101,51 @@ const chapters: Chapters = {
       runuser -u diseq -- ln -s /etc/diseq/backup.password genesis.json`)
     await assertAlarm(anna, /genesis.json: permission denied/)
     await anna.type('mv genesis.json /var/lib/diseq/')
+  },
+
+  async 'a job that is stopped during its upload leaves no lock'(story) {
+    const anna = story.server('anna')
+    await anna.type('head -c 8M /dev/urandom > /etc/diseq/large')
+    await withRestic(anna, '[ $1 != backup ] || set -- --limit-upload 100 "$@"', async () => {
+      await anna.type('systemctl start --no-block diseq-backup')
+      await anna.until(`ls ${repository}/locks | grep -x '[0-9a-f]*'`)
+      await anna.type(`systemctl stop diseq-backup; rm /etc/diseq/large; [ -z "$(ls ${repository}/locks)" ]`)
+    })
+  },
+
+  async 'a copy and settings behind symlinks are stored and restored'(story) {
+    const anna = story.server('anna')
+    await anna.type(`mkdir /mnt/large; mv /var/backups/diseq /mnt/large/copy; ln -s /mnt/large/copy /var/backups/diseq
+      echo DISEQ_MAX_PEERS=17 > /mnt/large/node.env; ln -sf /mnt/large/node.env /etc/diseq/diseq.env`)
+    await assertRecovery(anna)
+    await anna.type(
+      `unshare -m bash -ec 'cp /etc/diseq/backup.password .; for path in /etc/diseq /etc/systemd/system /mnt/large; do mount -t tmpfs none $path; done
+        ${restore.replace('/etc/diseq/', '')}; cat /etc/diseq/diseq.env'; rm -r /var/lib/trial`,
+      'DISEQ_MAX_PEERS=17',
+    )
+  },
+
+  async 'the installation compares the running node with its files, and refuses what systemd would drop'(
+    story,
+  ) {
+    const anna = story.server('anna')
+    await anna.type('diseq service install', 'A restart is due: … maxPeers…')
+    await anna.type('systemctl stop diseq-backup.path; echo export DISEQ_PEX=off >> /etc/diseq/diseq.env')
+    await anna.type('! diseq service install', 'diseq: /etc/diseq/diseq.env, line 2: systemd ignores…')
+    await anna.type(`sed -i /export/d /mnt/large/node.env; systemctl stop diseq
+      echo Environment=DISEQ_POOL_MAX_BYTES=100000000 > /etc/systemd/system/diseq.service.d/no-section.conf`)
+    await anna.type('! diseq service install', 'diseq: the node runs with other settings …poolMaxBytes…')
+    await anna.type('rm /etc/systemd/system/diseq.service.d/no-section.conf; systemctl daemon-reload')
+  },
+
+  async 'systemd reads each environment file as DISEQ does'(story) {
+    const anna = story.server('anna')
+    await anna.type(`printf '[Service]\\nType=oneshot\\nEnvironmentFile=/root/sample.env\\nStandardOutput=truncate:/root/value\\nExecStart=/usr/bin/printenv A\\n[Unit]\\nStartLimitIntervalSec=0\\n' \\
+      > /etc/systemd/system/sample.service; systemctl daemon-reload`)
+    for (const [file, value] of readableFiles) {
+      writeFileSync(anna.pathOf('/root/sample.env'), file)
+      assert.equal(await anna.type('systemctl start sample; cat value'), `${value}\n`, file)
+    }
   },
 }
 
