@@ -51,6 +51,8 @@ export interface ChangeRequestSources {
   readonly firstHeight: () => Height
   readonly tip: () => { readonly height: Height; readonly time: TimeMs }
   readonly newestSet: () => ValidatorSet
+  /** The first height of that set. */
+  readonly newestFrom: () => Height
   readonly nowMs: () => TimeMs
   /** A monotonic clock and a timer, by which the reading is paced. */
   readonly elapsedMs: () => number
@@ -79,6 +81,10 @@ const restMaxMs = 3_000
 const pageSize = 1_000
 const indexRetryMs = 500
 const failureRetryMs = 10_000
+
+function base64Of({ change }: RequestProgress): string {
+  return Buffer.from(encodeSetChange(change)).toString('base64')
+}
 
 export class ChangeRequests {
   readonly #sources: ChangeRequestSources
@@ -130,6 +136,11 @@ export class ChangeRequests {
     return (this.#next?.height ?? 0) > this.#sources.tip().height
   }
 
+  /** Whether no published request can be missing. A node cannot tell whether it has read the blocks that it has pruned. */
+  get hasAllRequests(): boolean {
+    return this.isCurrent && this.#sources.firstHeight() <= this.#sources.newestFrom()
+  }
+
   view(): ChangeRequestsView {
     const requests = this.#requests().map(({ file, state, summary, progress }) => ({
       id: idOf(file),
@@ -138,7 +149,7 @@ export class ChangeRequests {
       summary,
       until: file.request.until,
       signers: approversOf(progress),
-      data: Buffer.from(encodeSetChange(progress.change)).toString('base64'),
+      data: base64Of(progress),
     }))
     return { height: (this.#next?.height ?? 1) - 1, requests }
   }
@@ -165,7 +176,7 @@ export class ChangeRequests {
   open(): OpenRequestView[] {
     const { incoming, isDenied } = this.#sources
     this.#board.moveTo(this.#sources.newestSet())
-    return openRequestsOf(this.#board.requests, incoming.open, this.#now(), isDenied)
+    return openRequestsOf(this.#board.applicable, incoming.open, this.#now(), isDenied)
   }
 
   warnings(): WarningView[] {
@@ -283,8 +294,12 @@ export class ChangeRequests {
   async #save(): Promise<void> {
     const { version } = this.#board
     if (version === this.#savedVersion) return
-    const open = this.view().requests.filter(({ signers }) => signers.length > 0)
-    await this.#sources.save({ requests: open.map(({ data }) => data), seenHashes: this.#board.seenHashes })
+    const now = this.#now()
+    this.#board.moveTo(now.set)
+    const requests = this.#board.applicable.map(({ file, signatures }) =>
+      base64Of(progressOf(file, signatures, now)),
+    )
+    await this.#sources.save({ requests, seenHashes: this.#board.seenHashes })
     this.#savedVersion = version
   }
 

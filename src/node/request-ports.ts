@@ -20,7 +20,7 @@ export function requestPorts(home: OpenHome, chain: OpenChain): RequestPorts {
   return {
     changeRequests,
     access() {
-      const requests = { requests: changeRequests.open(), hasAllRequests: changeRequests.isCurrent }
+      const requests = { requests: changeRequests.open(), hasAllRequests: changeRequests.hasAllRequests }
       return accessView({ ...chain, ...requests, sets: chain.replica.sets }, Date.now())
     },
     admitIncoming: (request, signature) => admitIncoming(chain, request, signature),
@@ -46,6 +46,7 @@ function followRequests(home: OpenHome, chain: OpenChain): ChangeRequests {
     firstHeight: () => store.firstHeight,
     tip,
     newestSet: () => replica.sets.newest.set,
+    newestFrom: () => replica.sets.newestFrom,
     nowMs: Date.now,
     elapsedMs: () => performance.now(),
     sleep: (ms, signal) => sleep(ms, undefined, { signal }),

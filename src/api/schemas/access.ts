@@ -32,7 +32,10 @@ export const accessSchema = objectOf<AccessView>({
     }),
     { description: 'Open change requests, each with the validators that it gives voting power.' },
   ),
-  hasAllRequests: { ...flag, description: 'Whether the node has searched all its blocks for requests.' },
+  hasAllRequests: {
+    ...flag,
+    description: 'Whether the node has, and has searched, every block since the last change.',
+  },
   peers: listOf(
     objectOf({
       peerId: text,

@@ -78,7 +78,7 @@ export async function storedAccess(home: string): Promise<AccessView> {
   const board = new RequestBoard(genesis, set)
   for (const data of readSavedRequests(paths.requests).requests.flatMap(messagesOf)) board.add(data)
   const chain = { set, faultModel: genesis.faultModel, finalHeight: 0, time: Date.now() }
-  const requests = openRequestsOf(board.requests, incoming.open, chain, (peer) => access.isDenied(peer))
+  const requests = openRequestsOf(board.applicable, incoming.open, chain, (peer) => access.isDenied(peer))
   const sources = { network, sets, accounts, accessRecord, incoming, confirmed }
   return accessView({ ...sources, requests, hasAllRequests: false }, chain.time)
 }

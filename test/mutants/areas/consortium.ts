@@ -111,6 +111,15 @@ export default [
     killedBy: 'a rotation is denied although the company has evicted its approval',
   },
   {
+    name: 'denial-ignores-unsignable-request',
+    patch: {
+      file: 'node/change-requests.ts',
+      from: 'openRequestsOf(this.#board.applicable',
+      to: 'openRequestsOf(this.#board.requests',
+    },
+    killedBy: 'a request that only release 0.8.0 would sign is saved for denials',
+  },
+  {
     name: 'withheld-signature-ignored',
     patch: { file: 'node/accounts/open-requests.ts', from: 'sum + each.power', to: 'sum' },
     killedBy: "a request may have a quorum if only a denied validator's signature is missing",

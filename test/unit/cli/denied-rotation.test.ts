@@ -3,9 +3,10 @@ import assert from 'node:assert/strict'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
-import { incomingKeysOf } from '../../../src/cli/commands/access/incoming-keys.ts'
+import { incomingKeysOf, withPublished } from '../../../src/cli/commands/access/incoming-keys.ts'
 import { denialNotes } from '../../../src/cli/commands/access/notes.ts'
 import { peerOf } from '../../../src/cli/commands/access/peer-names.ts'
+import type { OwnNode } from '../../../src/cli/commands/validators/own-node.ts'
 import { setOfGenesis } from '../../../src/codec/index.ts'
 import { encodeSignature, RequestBoard } from '../../../src/membership/board.ts'
 import { approve } from '../../../src/membership/collect.ts'
@@ -50,7 +51,7 @@ function aNode(t: TestContext) {
         { ...aValidator(dan), reasons: ['validator'], owner: null, reads: [] },
         { ...aValidator(3), reasons: ['incoming'], owner: null, reads: [] },
       ],
-      requests: openRequestsOf(board.requests, incoming().open, chain, (peer) => peer === dansKey),
+      requests: openRequestsOf(board.applicable, incoming().open, chain, (peer) => peer === dansKey),
     } as unknown as AccessView
     const company = peerOf(dansKey, view)
     const keys = incomingKeysOf([company], view, aValidator(anna).peerId)
@@ -93,6 +94,26 @@ test('a file that was signed under release 0.8.0 may remove any validator', (t) 
   const node = aNode(t)
   writeFileSync(node.path, JSON.stringify([{ peerId: newKey, name: 'other', number: 1, until: 10_000 }]))
   assertDenied(node.deny(), 'a file')
+})
+
+test('a rotation that only release 0.8.0 would sign is denied', async (t) => {
+  for (const file of [fileOf({ [dan]: 0, 3: 1, 4: 0 }), fileOf({ [dan]: 0, 3: 1 }, 9e15)]) {
+    const node = aNode(t)
+    for (const each of [anna, dan])
+      node.board.add(encodeSignature(file, approve(file, each, votingSeedOf(each))))
+    assertDenied(node.deny(), file.hash)
+  }
+})
+
+test("the command's own search keeps the node's requests, and is incomplete after pruning or a change", () => {
+  const requests = [{ id: 'unlisted', signers: [dansKey], mayHaveQuorum: false }]
+  const view = { setNumber: 0, peers: [], requests } as unknown as AccessView
+  const searched = (firstHeight: number, number: number) => {
+    const own = { genesis, set: { ...set, number }, setFrom: 1, status: { firstHeight } } as OwnNode
+    return withPublished(view, { own, applicable: [] })
+  }
+  assert.deepEqual(searched(1, 0), { ...view, hasAllRequests: true })
+  assert.deepEqual([searched(9, 0).hasAllRequests, searched(1, 1).hasAllRequests], [false, false])
 })
 
 test("a denial spares a newcomer and another company's rotation, as a file or published", async (t) => {

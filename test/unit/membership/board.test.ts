@@ -154,6 +154,15 @@ test('a request with hidden entries is not listed, and only its real signer is n
   assert.deepEqual(board.junkSigners, [])
 })
 
+test('requests with hidden entries are kept in bounded number, and displace no listed one', () => {
+  const padded = Array.from({ length: 2 * approvalsPerValidator }, (_, at) =>
+    fileOf({ 0: 2, 4: 0 }, { until: 20_000 + at }),
+  )
+  const board = boardOf([joining, ...padded].map((file) => approval(file, 3)))
+  assert.deepEqual(signersOn(board), { [joining.hash]: [3] })
+  assert.equal(board.applicable.length, 1 + approvalsPerValidator)
+})
+
 test('a synchronous chain has no requests', () => {
   const board = new RequestBoard({ ...genesis, faultModel: 'synchronous' }, set)
   board.add(approval(joining, 1))

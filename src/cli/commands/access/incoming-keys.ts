@@ -1,10 +1,11 @@
 // Finds the keys that open change requests would give to a company that is being denied. Without them, it could submit a
 // signed rotation later, and be a validator again. Later requests are not affected, so a stolen key can be replaced.
 import { ClientError } from '../../../client/index.ts'
+import type { PublishedRequest } from '../../../membership/board.ts'
 import { openRequestsOf } from '../../../node/accounts/open-requests.ts'
 import type { AccessView, OpenRequestView } from '../../../node/status/access-view.ts'
 import { Failure } from '../../errors.ts'
-import { chainContextOf } from '../validators/own-node.ts'
+import { chainContextOf, type OwnNode } from '../validators/own-node.ts'
 import { readBoard } from '../validators/published.ts'
 import { type Peer, peerOf } from './peer-names.ts'
 
@@ -50,14 +51,23 @@ export function incomingKeysOf(denied: readonly Peer[], view: AccessView, self: 
 export async function withAllRequests(view: AccessView, node: string): Promise<AccessView> {
   if (view.hasAllRequests) return view
   try {
-    const { own, requests } = await readBoard(node)
-    const isDenied = (id: string) => peerOf(id, view).reasons.includes('denylist')
-    const published = openRequestsOf(requests, new Map(), chainContextOf(own), isDenied)
-    const files = view.requests.filter(({ signers }) => signers.length === 0)
-    const others = published.filter(({ id }) => !files.some((file) => file.id === id))
-    return { ...view, requests: [...files, ...others], hasAllRequests: true }
+    return withPublished(view, await readBoard(node))
   } catch (error) {
     if (error instanceof Failure || error instanceof ClientError) return view
     throw error
   }
+}
+
+/** The node's view stays, because the node lists neither files nor the requests that it refuses to sign. The result is
+ *  incomplete if blocks have been pruned, or if a change has closed the requests meanwhile. */
+export function withPublished(
+  view: AccessView,
+  { own, applicable }: { readonly own: OwnNode; readonly applicable: readonly PublishedRequest[] },
+): AccessView {
+  const isDenied = (id: string) => peerOf(id, view).reasons.includes('denylist')
+  const published = openRequestsOf(applicable, new Map(), chainContextOf(own), isDenied)
+  const irrevocable = view.requests.filter(({ mayHaveQuorum }) => mayHaveQuorum)
+  const byId = new Map([...view.requests, ...published, ...irrevocable].map((each) => [each.id, each]))
+  const hasAllRequests = (own.status.firstHeight ?? 1) <= own.setFrom && own.set.number === view.setNumber
+  return { ...view, requests: [...byId.values()], hasAllRequests }
 }

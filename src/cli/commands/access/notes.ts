@@ -58,7 +58,7 @@ function requestNotes(denied: readonly Peer[], before: AccessView, after: Access
   if (validator === undefined) return notes
   if (incoming.length > 0)
     notes.push(
-      `A node that does not know the request needs "diseq access deny ${incoming.join(' ')}". If a key belongs to another company, or replaces a stolen one, run ${undo} on every node that has denied it.`,
+      `A node that runs release 0.8.0, or does not know the request, needs "diseq access deny ${incoming.join(' ')}". If a key belongs to another company, or replaces a stolen one, run ${undo} on every node that has denied it.`,
     )
   if (!before.hasAllRequests && !after.hasAllRequests)
     notes.push(

@@ -79,7 +79,9 @@ export async function askForRequests(node: string): Promise<Listing> {
 export async function readBoard(
   node: string,
   id = '',
-): Promise<{ readonly listing: Listing; readonly own: OwnNode; readonly requests: PublishedRequest[] }> {
+): Promise<
+  { readonly listing: Listing; readonly own: OwnNode } & Pick<RequestBoard, 'requests' | 'applicable'>
+> {
   const listing = await askForRequests(node)
   const { own } = listing
   const board = new RequestBoard(own.genesis, own.set)
@@ -93,7 +95,7 @@ export async function readBoard(
   // A change closes every request and drops its signatures.
   if ((await askOwnNode(node)).set.number !== own.set.number)
     throw new NotYet(`${node}: the validator set has just changed`)
-  return { listing, own, requests: board.requests }
+  return { listing, own, requests: board.requests, applicable: board.applicable }
 }
 
 /** Finds the request whose own hash starts with the id, whatever the node calls it.
