@@ -22,6 +22,7 @@ function viewOf(requests: readonly object[]): AccessView {
     { ...entryOf('dan'), reasons: ['validator'], owner: null },
     { ...entryOf('ben0'), reasons: ['former-validator'], owner: null, reads: ['*'] },
     { peerId: 'dan8', name: null, reasons: ['allowlist'], owner: { peerId: 'anna' } },
+    { peerId: 'sentry', name: null, reasons: ['persistentPeers'], owner: null },
     { peerId: 'second', name: null, reasons: ['allowlist'], owner: { peerId: 'dan' } },
   ].map((peer) => ({ reads: [], ...peer }))
   const rest = { accounts: [], refusedPeers: [], anonymousPeers: { reads: [] }, hasAllRequests: true }
@@ -52,6 +53,12 @@ test("a company cannot use its denial to deny others' nodes, or to fill the deny
   assert.deepEqual(keysFor(aRequest('anna', 'dora'), aRequest('dan', 'dora', { outgoing: ['dan'] })), [])
   const keys = keysFor(aRequest('dan ben', hundred), aRequest('anna', 'dan2', { mayHaveQuorum: true }))
   assert.deepEqual([keys[0], keys.length], ['dan2', 16])
+})
+
+test("another validator cannot use a denial to deny others' nodes, unless a quorum may have signed", () => {
+  const keysIf = (mayHaveQuorum: boolean) =>
+    keysFor(aRequest('ben', 'dan2 dan8 sentry', { outgoing: ['dan'], mayHaveQuorum }))
+  assert.deepEqual([keysIf(false), keysIf(true)], [['dan2'], ['dan2', 'dan8', 'sentry']])
 })
 
 test('a denial names a request that may have a quorum, and not the former keys of another validator', () => {

@@ -23,6 +23,8 @@ export function incomingKeysOf(denied: readonly Peer[], view: AccessView, self: 
   const vouchedFor = view.requests.filter(hasOtherSigners).flatMap(({ beneficiaries }) => beneficiaries)
   const isForeign = ({ peerId, reasons, owner }: Peer) =>
     !isCompany(owner?.peerId) && (reasons.length > 0 || vouchedFor.some((each) => each.peerId === peerId))
+  const isAnothersNode = ({ owner, reasons }: Peer) =>
+    owner ? !isCompany(owner.peerId) : reasons.includes('persistentPeers')
   const keysIn = (request: OpenRequestView): Peer[] => {
     const removesCompany = request.outgoing.some(isCompany)
     const keys = request.beneficiaries
@@ -32,7 +34,9 @@ export function incomingKeysOf(denied: readonly Peer[], view: AccessView, self: 
         ({ name, owner }) =>
           removesCompany || isCompany(owner?.peerId) || companies.some((each) => each.name === name),
       )
-    if (hasOtherSigners(request)) return keys
+    if (request.mayHaveQuorum) return keys
+    // Any one validator can list the others' sentries in a request that removes the company.
+    if (hasOtherSigners(request)) return keys.filter((key) => !isAnothersNode(key))
     // Only the company has signed. It could have listed hundreds of keys, or the id of someone else's node under its name.
     return keys.length === 1 ? keys.filter((key) => !isForeign(key)) : []
   }
