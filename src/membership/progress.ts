@@ -80,13 +80,14 @@ function isUnexpired(signature: SignatureFile, { set, finalHeight, time }: Chain
 /** Describes a request in a few words, such as "add dora, remove dan". A long list ends with the number of changes left out. */
 export function summaryOf(request: SetRequest, set: ValidatorSet): string {
   const rotations = rotationsOf(set.validators, request.validators)
-  const successors = new Set(rotations.values())
+  const inherited = new Map([...rotations].map(([from, to]) => [to, set.validators[from]?.power]))
   const ofValidators = changedValidators(set, request)
     .filter(({ index }) => !rotations.has(index))
     .map(({ index, validator: { power }, powerBefore }) => {
       const who = namesOf(request, [index])
-      if (successors.has(index)) return `rotate the keys of ${who}`
-      if (powerBefore === 0) return `add ${who}`
+      const withPower = power === (inherited.get(index) ?? 1) ? '' : ` with power ${power}`
+      if (inherited.has(index)) return `rotate the keys of ${who}${withPower}`
+      if (powerBefore === 0) return `add ${who}${withPower}`
       return power === 0 ? `remove ${who}` : `set the power of ${who} to ${power}`
     })
   const ofParameters = changedParameters(set, request).map(({ name, after }) => `set ${name} to ${after}`)

@@ -9,6 +9,7 @@ import {
   messageIdOf,
   sealedKindOf,
 } from '../../codec/index.ts'
+import { namesOf } from '../../membership/names.ts'
 import type { Trust } from '../../proofs/index.ts'
 import type { Message, SetChange, SetPlan } from '../../types/index.ts'
 import { visibleName } from './names.ts'
@@ -106,7 +107,7 @@ function referenceTo(label: string, sealedId: string): Summary {
 
 /** @param before the set that the request replaces, if known. */
 function summarizeChange({ request, approvals }: SetChange, before: SetPlan | undefined): Summary {
-  const nameOf = (index: number) => visibleName(request.validators[index]?.name || `validator ${index}`)
+  const nameOf = (index: number) => visibleName(namesOf(request, [index]))
   const changes =
     before === undefined
       ? []

@@ -36,8 +36,11 @@ test('a change request is summarized as its difference from the previous validat
   const request = requestFrom(set, { 0: 2, 3: 0, 4: 1 }, { protocol: 2 })
   const { label, text, details } = summaryOf(request)
   assert.equal(label, 'change request')
-  assert.equal(text, 'power of person 0 1 → 2; remove person 3; add person 4 with power 1; protocol 1 → 2')
-  assert.equal(Object.fromEntries(details)['Approved by'], 'person 0, person 2')
+  assert.equal(
+    text,
+    'power of "person 0" 1 → 2; remove "person 3"; add "person 4" with power 1; protocol 1 → 2',
+  )
+  assert.equal(Object.fromEntries(details)['Approved by'], '"person 0", "person 2"')
   assert.equal(summaryOf({ ...request, number: 7 }).text, 'validator set 7')
 })
 

@@ -119,6 +119,19 @@ test("a name cannot imitate the review's wording, or another name", () => {
   fc.assert(fc.property(fc.string({ unit }), (name) => assert.equal(nameOf(nameText(name)), name)))
 })
 
+test('a summary names the power of new keys, unless it is 1 or that of the keys which they replace', () => {
+  const dan = { ...aValidator(1, 2), name: 'dan' }
+  const before = { ...set, validators: [aValidator(0), dan] }
+  const summaryWith = (oldPower: number, name: string, power: number) => {
+    const validators = [aValidator(0), { ...dan, power: oldPower }, { ...aValidator(4, power), name }]
+    return summaryOf({ ...before, until: 1, validators }, before)
+  }
+  assert.deepEqual(
+    [summaryWith(0, 'dan', 2), summaryWith(0, 'dan', 100), summaryWith(2, 'dora', 100)],
+    ['rotate the keys of dan', 'rotate the keys of dan with power 100', 'add dora with power 100'],
+  )
+})
+
 test('the summary of a large request is short, and counts what it leaves out', () => {
   const added = Array.from({ length: 200 }, () => ({ ...aValidator(4), name: 'x'.repeat(40) }))
   const summary = summaryOf({ ...honest, validators: [...set.validators, ...added] }, set)
