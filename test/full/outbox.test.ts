@@ -62,16 +62,28 @@ test('the outbox example', { skip: lacksPostgresql || lacksPythonClient() || lac
   await t.test('delivers real transactions once and in order, through kills and expired signatures', (t) =>
     deliverAll(t, folder),
   )
+  if (isLong)
+    await t.test("signs again after the 4,096 blocks of the relay's own expiry", async (t) => {
+      // One validator makes that many blocks several times as fast as four.
+      const job = await aJob(t, folder, 1)
+      const some = transactions.slice(0, 20)
+      await job.restartShop()
+      await job.programs.shop.waitForOutput(/^Serving /m)
+      await expireDuringOutage(t, job, [...some.entries()])
+      await job.restartWarehouse()
+      await assertDelivered(t, job, some)
+    })
 })
 
 type Job = Awaited<ReturnType<typeof aJob>>
 
-/** Four validators, the shop and the warehouse. `folder` has the key and the drivers that the guide has left. */
-async function aJob(t: TestContext, folder: string) {
-  const network = await TestNetwork.running(t)
+/** The validators, the shop and the warehouse. `folder` has the key and the drivers that the guide has left. */
+async function aJob(t: TestContext, folder: string, validators: number) {
+  const network = await TestNetwork.running(t, { powers: Array(validators).fill(1) })
   const nodes = network.nodes.map(({ url }) => url)
   const genesisFile = homePaths(network.node(0).home).genesis
-  const [shopDb, warehouseDb] = [await aDatabase(t, 'seller'), await aDatabase(t, 'buyer')]
+  const [seller, buyer] = [`seller${validators}`, `buyer${validators}`]
+  const [shopDb, warehouseDb] = [await aDatabase(t, seller), await aDatabase(t, buyer)]
   const flagsOf = (database: string, urls: string[]) => [
     ...['--database', `postgresql:///${database}`, '--genesis', genesisFile],
     ...urls.flatMap((url) => ['--node', url]),
@@ -84,12 +96,12 @@ async function aJob(t: TestContext, folder: string) {
   }
   const restartShop = async (urls = nodes) => {
     await kill('shop')
-    const args = ['examples/outbox/shop.ts', '--port', '0', ...flagsOf('seller', urls)]
+    const args = ['examples/outbox/shop.ts', '--port', '0', ...flagsOf(seller, urls)]
     programs.shop = spawn(t, process.execPath, args, { cwd: folder })
   }
   const restartWarehouse = async () => {
     await kill('warehouse')
-    const args = ['examples/outbox/warehouse.py', ...flagsOf('buyer', nodes)]
+    const args = ['examples/outbox/warehouse.py', ...flagsOf(buyer, nodes)]
     programs.warehouse = spawn(t, join(folder, '.venv/bin/python'), args, { cwd: folder })
   }
   const put = async (id: number | string, body: string | Uint8Array) => {
@@ -119,8 +131,8 @@ async function aJob(t: TestContext, folder: string) {
 }
 
 async function deliverAll(t: TestContext, folder: string): Promise<void> {
-  const job = await aJob(t, folder)
-  const { network, diseq, warehouseDb, programs, put } = job
+  const job = await aJob(t, folder, 4)
+  const { network, diseq, put } = job
   const random = new Random(testSeed)
   await Promise.all([job.restartShop(), job.restartWarehouse()])
   await diseq.send({ namespace: 'shop/orders', data: '{"order":"forged"}' }, { wait: 'final' })
@@ -145,13 +157,17 @@ async function deliverAll(t: TestContext, folder: string): Promise<void> {
     } else await job.restartWarehouse()
     await attempt
     assert.match(await put(lastId, last), /^(201 placed|200 placed already)$/)
-    if (round === Math.floor(rounds / 2)) await expireDuringOutage(t, job, orders.splice(0, 20))
+    if (round === Math.floor(rounds / 2)) await expireDuringOutage(t, job, orders.splice(0, 20), 10)
   }
   for (const [id, details] of orders) assert.equal(await put(id, details), '201 placed')
   assert.match(await put(0, 'other'), /^409 /)
   for (const text of ['\0', Uint8Array.of(255)]) assert.match(await put('binary', text), /^400 /)
   assert.match(await put('large', '"'.repeat(60_000)), /^413 /)
+  await assertDelivered(t, job, transactions)
+}
 
+async function assertDelivered(t: TestContext, job: Job, expected: readonly string[]): Promise<void> {
+  const { diseq, warehouseDb, programs } = job
   await job.untilDrained()
   const { height } = await diseq.send({ namespace: 'other', data: 'end' }, { wait: 'final' })
   await waitFor('the warehouse has read every block', async () => {
@@ -162,14 +178,20 @@ async function deliverAll(t: TestContext, folder: string): Promise<void> {
   const events = await warehouseDb('SELECT sender, content FROM events ORDER BY number')
   assert.deepEqual(
     events.map(({ sender, content }) => ({ sender, ...JSON.parse(content) })),
-    transactions.map((details, id) => ({ sender: 'shop', order: String(id), details })),
+    expected.map((details, id) => ({ sender: 'shop', order: String(id), details })),
   )
   t.diagnostic(`${events.length} events in ${height} blocks`)
 }
 
 /** The shop takes orders while it cannot reach a node, and signs them while it cannot send. Five of the messages become
- *  final without its knowledge, and the others expire. */
-async function expireDuringOutage(t: TestContext, job: Job, orders: [number, string][]): Promise<void> {
+ *  final without its knowledge, and the others expire.
+ *  @param lifeBlocks replaces the relay's signatures by ones that expire after this many blocks. */
+async function expireDuringOutage(
+  t: TestContext,
+  job: Job,
+  orders: [number, string][],
+  lifeBlocks?: number,
+): Promise<void> {
   const { network, diseq, shopDb, programs } = job
   await job.untilDrained()
   const proxy = await aProxyWithoutWrites(t, network.running[0].url)
@@ -183,9 +205,8 @@ async function expireDuringOutage(t: TestContext, job: Job, orders: [number, str
     return signed.length === orders.length && signed
   })
   await job.kill('shop')
-  // The gate has no time for the 4,096 blocks of the relay's own signatures.
-  if (!isLong) {
-    const expiresAt = (await addBlock(diseq)) + 10
+  if (lifeBlocks !== undefined) {
+    const expiresAt = (await addBlock(diseq)) + lifeBlocks
     for (const row of rows) {
       row.signed = messageToText(await diseq.sign({ namespace: row.namespace, data: row.event, expiresAt }))
       await shopDb('UPDATE outbox SET signed = $2 WHERE id = $1', [row.id, row.signed])
