@@ -185,8 +185,8 @@
 # last two eras; a node that is far behind skips ahead by state sync. (DISEQ_HISTORY)
 #history: all
 
-# Whether to update the trie, the main CPU cost per message, in a worker thread. auto: on machines with at
-# least four cores. (DISEQ_TRIE_THREAD)
+# Whether to update the trie, the main CPU cost per message, in a worker thread. auto: with at least two
+# cores, or four if a bootstrap peer has a loopback address and so shares them. (DISEQ_TRIE_THREAD)
 #trieThread: auto
 
 # Share of one core for the scrub, which reads the whole database in the background to find and repair damage.

@@ -217,7 +217,7 @@ const options = {
   }),
   trieThread: option(oneOf(['auto', 'always', 'never']), 'auto', machine, {
     description:
-      'Whether to update the trie, the main CPU cost per message, in a worker thread. auto: on machines with at least four cores.',
+      'Whether to update the trie, the main CPU cost per message, in a worker thread. auto: with at least two cores, or four if a bootstrap peer has a loopback address and so shares them.',
   }),
   scrubCpuPercent: option(integer({ min: 0, max: 100 }), 1, machine, {
     description:

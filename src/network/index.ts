@@ -15,7 +15,7 @@ export {
 export { heartbeatIntervalMs } from './gossip/heartbeats.ts'
 export type { SentFrame } from './gossip/outgoing.ts'
 export { Network } from './network.ts'
-export { parseAddress } from './peers/address.ts'
+export { isOnThisMachine, parseAddress } from './peers/address.ts'
 export { outgoingGraceMs } from './peers/confirmation.ts'
 export {
   connectionsMax,

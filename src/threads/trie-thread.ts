@@ -46,13 +46,18 @@ export interface TrieThreadOptions extends TrieSettings {
   readonly file?: URL
 }
 
-/** With fewer cores the threads merely alternate, and every block waits for one to wake the other. Four nodes on two
- *  cores gain nothing. */
-const coresMin = 4
+/** The thread needs a core that is otherwise idle. Without one the threads merely alternate, and every block waits for
+ *  one to wake the other. docs/performance.md has the measurements. */
+const coresMin = { alone: 2, shared: 4 } as const
 
-/** Resolves the `trieThread` option for a machine with the given number of cores. */
-export function wantsTrieThread(trieThread: 'auto' | 'always' | 'never', cores: number): boolean {
-  return trieThread === 'auto' ? cores >= coresMin : trieThread === 'always'
+/** Resolves the `trieThread` option for a machine with the given number of cores.
+ *  @param machine.isShared whether other nodes run on it too. */
+export function wantsTrieThread(
+  trieThread: 'auto' | 'always' | 'never',
+  machine: { readonly cores: number; readonly isShared: boolean },
+): boolean {
+  if (trieThread !== 'auto') return trieThread === 'always'
+  return machine.cores >= (machine.isShared ? coresMin.shared : coresMin.alone)
 }
 
 /** Opens the trie on a worker thread, or on this thread if none can be started. `onMissing` is passed to

@@ -60,6 +60,10 @@ export function scopeOf(address: string): Scope {
   return scopeOfHost(address.split('/')[2] ?? '')
 }
 
+export function isOnThisMachine(address: string): boolean {
+  return scopeOf(address) === scopes.loopback
+}
+
 export function scopeOfHost(host: string): Scope {
   if (isIP(host) === 0) return /(^|\.)localhost\.?$/i.test(host) ? scopes.loopback : scopes.public
   if (loopbackRanges.check(host, familyOf(host))) return scopes.loopback

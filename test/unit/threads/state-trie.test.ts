@@ -74,12 +74,13 @@ stateTrieContract({
 })
 stateTrieContract({ name: 'TrieThread', aStore, open: onThread })
 
-test('the thread is for machines of four cores or more, unless the operator says otherwise', () => {
-  const wants = (option: Parameters<typeof wantsTrieThread>[0]) =>
-    [1, 2, 3, 4, 64].map((cores) => wantsTrieThread(option, cores))
-  assert.deepEqual(wants('auto'), [false, false, false, true, true])
-  assert.deepEqual(new Set(wants('always')), new Set([true]))
-  assert.deepEqual(new Set(wants('never')), new Set([false]))
+test('the thread needs two cores, or four on a shared machine, unless the operator says otherwise', () => {
+  const wants = (option: Parameters<typeof wantsTrieThread>[0], isShared: boolean) =>
+    [1, 2, 3, 4, 64].map((cores) => wantsTrieThread(option, { cores, isShared }))
+  assert.deepEqual(wants('auto', false), [false, true, true, true, true])
+  assert.deepEqual(wants('auto', true), [false, false, false, true, true])
+  assert.deepEqual(new Set(wants('always', true)), new Set([true]))
+  assert.deepEqual(new Set(wants('never', false)), new Set([false]))
 })
 
 test('damage that the thread finds is told as what it is', async () => {
