@@ -84,6 +84,11 @@ export function addNode(text: string, before: readonly string[] = []): readonly 
   return [...before, nodeAddress(text)]
 }
 
+/** Without `--node`, `bench` starts a network of its own. */
+export function hasDefaultNode(command: Command): boolean {
+  return command.name() !== 'bench' && command.options.some(({ flags }) => flags.startsWith('--node <url'))
+}
+
 /** The fallback for commands with a repeatable `--node`. */
 export function defaultNode(env: Terminal['env']): string {
   return nodeAddress(env.DISEQ_NODE || 'http://127.0.0.1:8080')

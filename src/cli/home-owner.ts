@@ -14,7 +14,7 @@ import {
   type Identity,
   reachable,
 } from '../storage/identity.ts'
-import { folder } from './command.ts'
+import { folder, hasDefaultNode } from './command.ts'
 import type { Terminal } from './terminal.ts'
 
 /** The commands that differ from the default of `baseIdentityOf`, by their first word. */
@@ -105,7 +105,7 @@ function bindPrivilegedPortsAs(root: Identity): () => void {
 
 function homeOf(command: Command, env: Terminal['env']): string | undefined {
   if (command.name() === 'move') return command.processedArgs[0]
-  const usesHome = command.options.some(({ long }) => long === '--home' || long === '--node')
+  const usesHome = hasDefaultNode(command) || command.options.some(({ long }) => long === '--home')
   return (
     command.getOptionValue('home') ?? (usesHome ? quietly(() => folder(env.DISEQ_HOME ?? '')) : undefined)
   )

@@ -2,7 +2,7 @@
 import { type Command, CommanderError } from 'commander'
 import { softwareVersion } from '../node/version.ts'
 import { withoutAliases } from '../storage/identity.ts'
-import { type Context, defaultNode } from './command.ts'
+import { type Context, defaultNode, hasDefaultNode } from './command.ts'
 import {
   addCredentialOptions,
   keepCredentials,
@@ -163,11 +163,6 @@ export async function makeProgram(context: Context, called?: string): Promise<Co
   program.helpCommand('help [command]', 'show help for a command')
   addCredentialOptions(program)
   return program
-}
-
-/** Without `--node`, `bench` starts a network of its own. */
-function hasDefaultNode(command: Command): boolean {
-  return command.name() !== 'bench' && command.options.some(({ flags }) => flags.startsWith('--node <url'))
 }
 
 interface Call {

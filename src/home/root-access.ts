@@ -12,6 +12,7 @@ import {
   type Pin,
   pin,
   restrict,
+  stepsBack,
   withRightsFor,
 } from '../storage/identity.ts'
 import { behindLinks } from '../storage/whole-file.ts'
@@ -32,13 +33,12 @@ export function restrictRoot(home: string, base: BaseIdentity, chosenPaths: read
   const owner = user === undefined || user.uid === 0 || isRunByRoot(home) ? undefined : identityOf(user)
   if (owner === undefined) return () => undefined
   const root = currentIdentity()
-  const pins = pinUnreachable(home, owner)
+  const chosen = chosenPaths.filter((path) => path !== '')
+  const pins = pinUnreachable(home, owner, chosen)
   const release = restrict({
     root,
     owner,
-    rootPaths: chosenPaths
-      .filter((path) => path !== '' && !canRedirect(path, owner))
-      .map((path) => resolve(path)),
+    rootPaths: chosen.filter((path) => !canRedirect(path, owner)).flatMap((path) => [path, resolve(path)]),
     aliases: pins.flatMap(({ paths, alias }) => paths.map((path) => [path, alias] as const)),
   })
   if (base === 'owner') become(owner)
@@ -64,10 +64,19 @@ function isRunByRoot(home: string): boolean {
 }
 
 /** Opens the owner's directories that it cannot reach by their paths, as the service's sandbox mounts them for it. */
-function pinUnreachable(home: string, owner: Identity): (Pin & { readonly paths: string[] })[] {
+function pinUnreachable(
+  home: string,
+  owner: Identity,
+  chosenPaths: readonly string[],
+): (Pin & { readonly paths: string[] })[] {
   const { database, signingRecord, keys } = homePaths(home)
+  const ofHome = [home, dirname(database), database, dirname(signingRecord), behindLinks(keys)]
+  // Only the topmost of the owner's directories, because the owner can redirect those below it.
+  const ofChosen = chosenPaths.flatMap(
+    (path) => ancestorsOf(resolve(path)).find((part) => isOwners(part, owner)) ?? [],
+  )
   const pins: (Pin & { readonly paths: string[] })[] = []
-  for (const path of [home, dirname(database), database, dirname(signingRecord), behindLinks(keys)]) {
+  for (const path of [...ofHome, ...ofChosen]) {
     const paths = [resolve(path), quietly(() => realpathSync(path)) ?? resolve(path)]
     const isPinned = pins.some((each) => each.paths.some((above) => `${paths[0]}/`.startsWith(`${above}/`)))
     if (isPinned || as(owner, () => paths.every((each) => quietly(() => statSync(each))))) continue
@@ -118,18 +127,22 @@ export function isRootsLink(link: string, target: string): boolean {
   return next === target || (behindLinks(next) === target && isRootsLink(next, target))
 }
 
-/** Whether the home's owner owns a part of this path, and can therefore make it lead to another file. */
+/** Whether the home's owner can make this path lead to another file. */
 export function canRedirect(path: string, owner = currentRestriction()?.owner): boolean {
   if (owner === undefined) return false
-  // A signer gives its socket to the owner, who still cannot change the directory that holds it.
-  const isOwners = (part: string) =>
-    [lstatSync, statSync]
-      .map((stat) => quietly(() => stat(part)))
-      .some((stats) => stats?.uid === owner.uid && !stats.isSocket())
-  return ancestorsOf(resolve(path)).some(isOwners)
+  const parts = [...ancestorsOf(resolve(path)), ...(stepsBack(path) ? ancestorsOf(path) : [])]
+  return parts.some((part) => isOwners(part, owner))
 }
 
-/** The path and the directories above it, from the top down. @param path must be absolute. */
+/** Whether the owner controls this part of a path. Owning a file is not enough to replace it by a symlink: that needs the
+ *  right to write in its directory. A signer gives its socket to the owner. */
+function isOwners(part: string, { uid }: Identity): boolean {
+  const [own, behind] = [lstatSync, statSync].map((stat) => quietly(() => stat(part)))
+  if (own?.isFile() && quietly(() => statSync(dirname(part)).mode & 0o022) === 0) return false
+  return [own, behind].some((stats) => stats?.uid === uid && !stats.isSocket())
+}
+
+/** The path and the directories that its text names, from the top down. */
 function ancestorsOf(path: string): string[] {
   return dirname(path) === path ? [path] : [...ancestorsOf(dirname(path)), path]
 }

@@ -35,7 +35,7 @@ export async function inDirectory<T>(path: string, work: (path: string) => Promi
   const restriction = currentRestriction()
   if (restriction === undefined) return work(path)
   const asRoot = (own: string) => {
-    const release = restrict({ ...restriction, rootPaths: [...restriction.rootPaths, resolve(own)] })
+    const release = restrict({ ...restriction, rootPaths: [...restriction.rootPaths, own, resolve(own)] })
     return work(own).finally(release)
   }
   if (!canRedirect(path)) return asRoot(path)

@@ -76,9 +76,14 @@ export function openWithRights(path: string, flags: number): number {
 /** Whether root accesses this path as the owner of a home. */
 export function isRestricted(path: string): boolean {
   if (restriction === undefined) return false
-  // After a symlink, `..` leads elsewhere than the path's text suggests.
-  if (normalize(path).split('..').length !== path.split('..').length) return true
-  return !restriction.rootPaths.some((each) => `${resolve(path)}/`.startsWith(`${each}/`))
+  const { rootPaths } = restriction
+  if (stepsBack(path)) return !rootPaths.includes(path)
+  return !rootPaths.some((each) => `${resolve(path)}/`.startsWith(`${each}/`))
+}
+
+/** Whether a path has `..` after a name. If that name is a symlink, the path leads elsewhere than its text suggests. */
+export function stepsBack(path: string): boolean {
+  return normalize(path).split('..').length !== path.split('..').length
 }
 
 /** The path by which the current identity reaches a file. */

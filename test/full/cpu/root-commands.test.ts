@@ -21,7 +21,7 @@ import { backUp } from '../../../src/home/backup/backup.ts'
 import { restore } from '../../../src/home/backup/restore.ts'
 import { loadSettings } from '../../../src/home/config.ts'
 import { peerIdOfHome } from '../../../src/home/keys.ts'
-import { restrictRoot } from '../../../src/home/root-access.ts'
+import { canRedirect, restrictRoot } from '../../../src/home/root-access.ts'
 import { defaultTestnetOptions, makeTestnet } from '../../../src/home/testnet.ts'
 import { refuses, succeeds } from '../../support/backups.ts'
 import { makeEraHome } from '../../support/era-home.ts'
@@ -221,6 +221,53 @@ for (const isReachable of [true, false]) {
       assert.equal(statSync(join(home, name)).uid, uid, name)
   })
 }
+
+test('root uses the paths that it names, whoever owns them and however they are written', {
+  skip,
+}, async (t) => {
+  const { folder, home, ofRoot } = aHome(t, true)
+  const copy = join(ofRoot, 'copy')
+  renameSync(await aBackup(folder, home), copy)
+  execFileSync('chown', ['-R', `${uid}:${uid}`, copy])
+  await succeeds('restore', copy, '--home', home)
+  await succeeds('backup', copy, '--database', '--home', home)
+
+  mkdirSync(join(ofRoot, 'bin'))
+  const add = (name: string, file: string) =>
+    succeeds('accounts', 'add', name, '--home', home, '--accounts-file', file)
+  const accounts = join(ofRoot, 'accounts.yaml')
+  await add('one', `${ofRoot}/bin/../accounts.yaml`)
+  lchownSync(accounts, uid, uid)
+  await add('two', accounts)
+  assert.match(readFileSync(accounts, 'utf8'), /one:.*two:/s)
+  assert.equal(statSync(accounts).uid, uid)
+  await add('three', join(copy, 'accounts.yaml'))
+})
+
+test('a path that root names is not followed through a symlink of the owner', { skip }, async (t) => {
+  const { home, ofRoot, secretFile, plant } = aHome(t, true)
+  mkdirSync(join(ofRoot, 'bin'))
+  plant('link', join(ofRoot, 'bin'))
+  mkdirSync(join(ofRoot, 'sent'))
+  symlinkSync(secretFile, join(ofRoot, 'sent/secret'))
+  execFileSync('chown', ['-R', `${uid}:${uid}`, join(ofRoot, 'sent')])
+  for (const path of [`${home}/link/../../root/secret`, join(ofRoot, 'sent/secret')])
+    await refuses(/permission denied/, 'init', '--home', home, '--genesis', path)
+
+  // The owner could replace its file in a directory that everyone may write to.
+  lchownSync(secretFile, uid, uid)
+  assert.equal(canRedirect(secretFile, { uid, gid: uid, groups: [] }), false)
+  chmodSync(ofRoot, 0o1777)
+  assert.equal(canRedirect(secretFile, { uid, gid: uid, groups: [] }), true)
+})
+
+test("bench, which uses no home, keeps root's rights whatever DISEQ_HOME is", { skip }, async (t) => {
+  const { home } = aHome(t, true)
+  const data = join(home, 'data')
+  writeFileSync(data, '', { mode: 0o600 })
+  const { err } = await diseq(['bench', '--network', 'local', '--data', data], { env: { DISEQ_HOME: home } })
+  assert.match(err, /expected one hex-encoded message/)
+})
 
 test("a directory of root's in the place of the keys does not lift the rule", { skip }, async (t) => {
   const { home, secretFile, plant } = aHome(t, true)
