@@ -10,7 +10,9 @@ from collections.abc import AsyncGenerator, AsyncIterable, Iterable, Mapping, Se
 from dataclasses import replace
 from datetime import date
 from functools import cache, partial
+from inspect import isasyncgen
 from typing import Any, Literal, overload
+from weakref import WeakSet
 
 from ._async_iterator import AsyncResumableIterator
 from ._delivery import Delivery, check_deliveries
@@ -34,6 +36,8 @@ from ._verify import Trust
 
 # How many messages a call takes before it lets the event loop's other tasks run.
 _SLICE_MESSAGES = 500
+# A cancellation finishes a generator that is waiting. Another call would find it empty, and report success.
+_cancelled_generators: WeakSet[object] = WeakSet()
 
 
 class AsyncClient:
@@ -285,8 +289,8 @@ def with_expiry(message: Message, expires_at: int) -> Message:
 async def _feed(outbox: Outbox, stream: Stream, messages: Iterable[Message]) -> None:
     taken_at = time.monotonic()
     try:
-        for message in messages:
-            must_wait = stream.put(message)
+        for stream.taken in messages:
+            must_wait = stream.put()
             # This source blocks the event loop, so what it gave must be sent before it is asked again.
             if time.monotonic() - taken_at >= LINGER_SECONDS and not isinstance(messages, list | tuple):
                 await outbox.flush(stream)
@@ -304,13 +308,19 @@ async def _feed_async(outbox: Outbox, stream: Stream, messages: AsyncIterable[Me
     """In a task, so that an error, the deadline or `close` also ends a wait for the source."""
 
     async def feed(sources: list[AsyncIterable[Message]]) -> None:
-        async for message in sources.pop():
-            if stream.put(message):
+        async for stream.taken in sources.pop():
+            if stream.put():
                 await outbox.room(stream)
             elif stream.count % _SLICE_MESSAGES == 0:
                 await asyncio.sleep(0)
 
+    if isasyncgen(messages) and messages in _cancelled_generators:
+        raise ValueError(
+            'messages: an earlier send_many ended while it was waiting for this generator, and had to cancel it; '
+            'make a new one that skips the messages in `sent` of that error'
+        )
     # As in `send_many`, no frame keeps a name for the source.
+    generators = WeakSet([messages] if isasyncgen(messages) else [])
     task = asyncio.create_task(feed([messages]))
     del messages
     stream.on_end = task.cancel
@@ -320,3 +330,5 @@ async def _feed_async(outbox: Outbox, stream: Stream, messages: AsyncIterable[Me
             task.result()
     finally:
         await stop([task])
+        if task.cancelled():
+            _cancelled_generators.update(each for each in generators if each.ag_frame is None)

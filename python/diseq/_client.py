@@ -98,8 +98,8 @@ class Client:
         with Stream(timeout, quota_timeout, advance) as stream:
             try:
                 advance(stream)
-                for message in messages:
-                    if stream.put(message):
+                for stream.taken in messages:
+                    if stream.put():
                         thread.run(outbox.room(stream))
                 return thread.run(outbox.send(stream))
             except BaseException as error:

@@ -36,6 +36,8 @@ class Submission:
     max_messages = MAX_REQUEST_MESSAGES
     """In a request that it begins. A refusal halves this or `max_submissions`, to find the message at fault."""
     max_submissions = MAX_REQUEST_MESSAGES
+    taken: object = None
+    """What a source has given, until it is in `unsent`."""
     linger: asyncio.TimerHandle | None = None
     waiter: asyncio.Future[None] | None = None
     on_end: Callable[[], object] | None = None
@@ -76,6 +78,8 @@ class Submission:
         if error is None:
             return
         unsent, may_become_final = self.unsent[:], bool(self.delivered_count or self.posted_count)
+        if isinstance(self.taken, Message):
+            unsent.append(self.taken)
         vars(error).update(sent=self.sent, unsent=unsent, may_become_final=may_become_final)
         if unsent and not isinstance(error, Error):
             fate = 'may still become final' if may_become_final else 'were withdrawn'
@@ -96,14 +100,19 @@ class Stream(Submission):
         """The source pauses until this many are sent, so it is at most two requests ahead."""
         self._room = Room()
 
-    def put(self, message: Message) -> bool:
-        """Returns whether the caller must await `Outbox.room` now."""
+    def put(self) -> bool:
+        """Moves `taken` to `unsent`. Returns whether the caller must await `Outbox.room` now.
+
+        Loops assign to `taken`, because a signal handler may raise as a call starts, which would lose an argument.
+        """
+        message = checked(self.taken)
         # This also spreads the hashing over time.
-        _ = checked(message).id
+        _ = message.id
         is_full = not self._room.take(message)
         if is_full:
             self.awaited_count, self.due_count, self._room = self.due_count, self.count, Room()
             self._room.take(message)
+        self.taken = None
         self.unsent.append(message)
         self.count += 1
         if len(self.unsent) == 1:

@@ -158,6 +158,34 @@ class Async(unittest.IsolatedAsyncioTestCase):
         await until(lambda: len(closed) >= 3)
         self.assertEqual((closed, len(errors), len(next(kept).data)), (['sync', 'sync', 'async'], 4, 300_000))
 
+    async def test_a_generator_that_a_failed_import_has_cancelled_does_not_pass_for_empty(self) -> None:
+        self.node.quota_bytes, refused, cancelled = 0, stalling(), stalling()
+        with self.assertRaises(diseq.BusyError):
+            await self.client.send_many(refused, quota_timeout=0)
+        self.node.quota_bytes = 99
+        task = asyncio.create_task(self.client.send_many(cancelled))
+        await until(lambda: self.node.final)
+        task.cancel()
+        await asyncio.wait([task])
+        for source in refused, cancelled:
+            with self.assertRaisesRegex(ValueError, 'had to cancel it'):
+                await self.client.send_many(source)
+
+    async def test_a_generator_that_was_not_waiting_continues_after_a_failed_import(self) -> None:
+        messages = [Message(b'%300000d' % each) for each in range(8)]
+
+        async def generate() -> AsyncIterator[Message]:
+            for message in messages:
+                yield message
+
+        self.node.quota_bytes, source = 0, generate()
+        with self.assertRaises(diseq.BusyError) as caught:
+            await self.client.send_many(source, quota_timeout=0)
+        self.node.quota_bytes = 10**6
+        for rest in caught.exception.unsent, source, source:
+            await self.client.send_many(rest)
+        self.assertEqual(self.node.stored, [each.data for each in messages])
+
     async def test_a_consumer_that_starts_after_close_reads(self) -> None:
         items = self.client.consume('log')
         await self.client.close()

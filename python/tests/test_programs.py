@@ -119,6 +119,26 @@ class Programs(unittest.TestCase):
         self.assertEqual(self.program.stdout.readline(), "1 [b'b'] True\n")
         self.finish()
 
+    def test_a_signal_handler_that_raises_loses_no_message_that_an_import_has_taken(self) -> None:
+        self.start("""
+            import itertools, operator
+            def interrupt(frame, event, _):
+                # A handler can run at the start of a function, and after a call.
+                if event != 'c_call' and operator.length_hint(source) == 1 and next(steps) == step:
+                    raise KeyboardInterrupt
+            messages = [Message(text) for text in 'abc']
+            for step in itertools.count():
+                source, steps = iter(messages), itertools.count()
+                sys.setprofile(interrupt)
+                try:
+                    client.send_many(source)
+                    break
+                except KeyboardInterrupt as error:
+                    assert [each.id for each in [*error.sent, *error.unsent, *source]] == [each.id for each in messages]
+            print(step > 10)
+        """)
+        self.assertEqual(self.finish(), 'True\n')
+
     def test_a_source_a_log_handler_and_a_finalizer_use_the_client(self) -> None:
         self.start("""
             class Shipper(logging.Handler):
