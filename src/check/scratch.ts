@@ -1,6 +1,6 @@
 // The database that `diseq check` replays a chain into. It outlives an interrupted check, and the next one continues it.
 // That misses nothing that has happened to the home meanwhile, because the two databases are compared after the replay.
-import { rm, stat } from 'node:fs/promises'
+import { readdir, rm, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import { Bookmark, type KeyValueStore, LevelStore } from '../storage/index.ts'
 import type { Height, KeptFrom } from '../types/index.ts'
@@ -15,23 +15,29 @@ export interface Scratch {
 }
 
 /** Opens the scratch database beside `database`, whose lock guarantees that neither is in use.
- *  @param firstHeight of that database. If it was pruned since the interruption, the check starts over. */
-export async function openScratch(database: string, firstHeight: Height): Promise<Scratch> {
-  const directory = `${database}.check`
+ *  @param firstHeight of that database. If it was pruned since the interruption, the check starts over.
+ *  @param lent the directory to use, if this process can neither create nor remove it. */
+export async function openScratch(database: string, firstHeight: Height, lent?: string): Promise<Scratch> {
+  const directory = lent ?? `${database}.check`
   const bookmark = new Bookmark(join(directory, 'base'))
+  const remove = async () => {
+    await bookmark.clear()
+    const paths = lent === undefined ? [directory] : (await readdir(lent)).map((name) => join(lent, name))
+    for (const path of paths) await rm(path, { recursive: true, force: true })
+  }
   const [ids = 0, whole, ...identity] = await bookmark.read()
   if (whole === firstHeight && `${identity}` === `${await identityOf([database, directory])}`) {
     const level = await LevelStore.open(directory).catch(() => undefined)
     if (level?.findings.length === 0 && !level.hasLostWrites)
       return {
-        store: temporary(level, directory),
+        store: temporary(level, remove),
         resumed: { kept: whole === 1 ? undefined : { ids, whole } },
       }
     await level?.close()
   }
-  await remove(directory)
+  await remove()
   return {
-    store: temporary(await LevelStore.open(directory), directory),
+    store: temporary(await LevelStore.open(directory), remove),
     onBase: async (kept) =>
       bookmark.save([kept?.ids ?? 0, firstHeight, ...(await identityOf([database, directory]))]),
   }
@@ -43,7 +49,7 @@ async function identityOf(directories: readonly string[]): Promise<number[]> {
   return all.flatMap(({ ino, birthtimeMs }) => [ino, Math.floor(birthtimeMs)])
 }
 
-function temporary(level: LevelStore, directory: string): KeyValueStore {
+function temporary(level: LevelStore, remove: () => Promise<void>): KeyValueStore {
   return {
     pages: level.pages,
     get: (key) => level.get(key),
@@ -53,12 +59,7 @@ function temporary(level: LevelStore, directory: string): KeyValueStore {
     iterate: (range) => level.iterate(range),
     close: async () => {
       await level.close()
-      await remove(directory)
+      await remove()
     },
   }
-}
-
-async function remove(directory: string): Promise<void> {
-  await new Bookmark(join(directory, 'base')).clear()
-  await rm(directory, { recursive: true, force: true })
 }

@@ -13,7 +13,7 @@ import {
 import { FailureReports } from '../client/core/reports.ts'
 import { parseTokenFile } from '../client/core/token-file.ts'
 import { homePaths } from '../home/home-paths.ts'
-import { withRightsFor } from '../storage/identity.ts'
+import { withRightsToRead } from '../home/root-access.ts'
 import { isThere, plainValue, readFile, readTextFile } from '../home/text.ts'
 import { UsageError } from './errors.ts'
 import { shellWord } from './format.ts'
@@ -153,7 +153,7 @@ export async function loadCredentials(
     if (
       tokenFile === undefined ||
       known.has(prefix) ||
-      !withRightsFor(tokenFile, (own) => statSync(own)).isFile()
+      !withRightsToRead(tokenFile, (own) => statSync(own)).isFile()
     )
       takeCredentials({ url, token })
     else

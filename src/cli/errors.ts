@@ -4,7 +4,7 @@ import { CredentialsDropped } from '../client/core/errors.ts'
 import { CommanderError } from 'commander'
 import { ClientError } from '../client/index.ts'
 import { HomeError } from '../home/home.ts'
-import { isRestricted } from '../storage/identity.ts'
+import { currentRestriction, isRestricted } from '../storage/identity.ts'
 
 /** Incorrect usage: exit code 2. */
 export class UsageError extends Error {}
@@ -70,6 +70,13 @@ export function lineOf(error: unknown): string {
   if (taken !== null)
     return `${taken[1]}: address already in use; choose another port, or stop the program that is using it`
   if (code !== undefined && syscall !== undefined) return systemLine({ code, syscall, path, message })
+  // LevelDB reports the system error only as text.
+  if (
+    code === 'open-failed' &&
+    currentRestriction() !== undefined &&
+    /permission denied/i.test(message ?? '')
+  )
+    return `${oneLine(message ?? '')}; root works in a home as the home's owner, so give the database's files to that user`
   // A typed error from another module, whose message is already fit for users.
   if (code !== undefined && message !== undefined)
     return `${oneLine(message)}${damageCodes.includes(code) ? damageHint : ''}`

@@ -8,8 +8,8 @@ import { exists, makeFolderSync, replaceFileSync } from '../storage/whole-file.t
 import { give, nextOwnerOf } from './backup/owner.ts'
 import { HomeError } from './home-error.ts'
 import { homePaths } from './home-paths.ts'
-import { canRedirect } from './root-access.ts'
-import { inDirectory, pinDirectory } from './root-directories.ts'
+import { canRedirect, pinDirectory } from './root-access.ts'
+import { inDirectory } from './root-directories.ts'
 import { readTextFile } from './text.ts'
 
 /** @returns the database's directory if it is symlinked elsewhere and was not moved.

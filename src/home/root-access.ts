@@ -1,8 +1,19 @@
 // Decides with whose rights root accesses a home that belongs to another user. That user can replace any file in the
 // home by a symlink at any moment, and can name any path in config.yaml. So root accesses every path as that user,
 // except the paths that root itself has chosen, such as a command's arguments. The kernel then enforces the rule.
-import { closeSync, constants, fstatSync, lstatSync, openSync, realpathSync, statSync } from 'node:fs'
-import { dirname, join, resolve } from 'node:path'
+import {
+  closeSync,
+  constants,
+  fstatSync,
+  lstatSync,
+  mkdirSync,
+  openSync,
+  readlinkSync,
+  realpathSync,
+  type Stats,
+  statSync,
+} from 'node:fs'
+import { basename, dirname, isAbsolute, join, normalize, resolve } from 'node:path'
 import {
   as,
   become,
@@ -12,10 +23,10 @@ import {
   type Pin,
   pin,
   restrict,
-  stepsBack,
   withRightsFor,
 } from '../storage/identity.ts'
-import { behindLinks } from '../storage/whole-file.ts'
+import { behindLinks, exists, makeFolderSync } from '../storage/whole-file.ts'
+import { errorCode } from '../util/errors.ts'
 import { type Owner, ownerOf } from './backup/owner.ts'
 import { homePaths } from './home-paths.ts'
 
@@ -24,6 +35,8 @@ import { homePaths } from './home-paths.ts'
 export type BaseIdentity = 'owner' | 'root'
 
 const settingsDirectory = '/etc/diseq'
+/** As in Linux. */
+const linksMax = 40
 
 /** Applies the rule until the returned function is called. Does nothing unless this process is root's, and the home is
  *  another user's.
@@ -38,6 +51,7 @@ export function restrictRoot(home: string, base: BaseIdentity, chosenPaths: read
   const release = restrict({
     root,
     owner,
+    chosenPaths: chosen.map((path) => resolve(path)),
     rootPaths: chosen.filter((path) => !canRedirect(path, owner)).flatMap((path) => [path, resolve(path)]),
     aliases: pins.flatMap(({ paths, alias }) => paths.map((path) => [path, alias] as const)),
   })
@@ -73,7 +87,8 @@ function pinUnreachable(
   const ofHome = [home, dirname(database), database, dirname(signingRecord), behindLinks(keys)]
   // Only the topmost of the owner's directories, because the owner can redirect those below it.
   const ofChosen = chosenPaths.flatMap(
-    (path) => ancestorsOf(resolve(path)).find((part) => isOwners(part, owner)) ?? [],
+    (path) =>
+      ancestorsOf(resolve(path)).find((part) => quietly(() => statSync(part).uid) === owner.uid) ?? [],
   )
   const pins: (Pin & { readonly paths: string[] })[] = []
   for (const path of [...ofHome, ...ofChosen]) {
@@ -83,7 +98,7 @@ function pinUnreachable(
     const opened = quietly(() => pin(path, resolve(path)))
     if (opened === undefined) continue
     const isAllowed =
-      fstatSync(opened.descriptor).uid === owner.uid || (path === home && !canRedirect(home, owner))
+      fstatSync(opened.descriptor).uid === owner.uid || (path === home && !canChangeLookup(home, owner))
     if (isAllowed) pins.push({ ...opened, paths })
     else closeSync(opened.descriptor)
   }
@@ -97,11 +112,51 @@ export function withRightsForOutput<T>(path: string, access: (path: string) => T
   return as(restriction.root, () => access(path))
 }
 
+/** Like `withRightsFor`, for an access that changes nothing. It also reaches a private file that root has named in a
+ *  directory of the owner, unless a link of the owner leads to it. */
+export function withRightsToRead<T>(path: string, read: (path: string) => T): T {
+  try {
+    return withRightsFor(path, read)
+  } catch (error) {
+    const restriction = currentRestriction()
+    if (errorCode(error) !== 'EACCES' || !restriction?.chosenPaths.includes(resolve(path))) throw error
+    return as(restriction.root, () => {
+      const descriptor = quietly(() => openWithoutLinks(path))
+      if (descriptor === undefined) throw error
+      try {
+        const [file, named, alias] = [fstatSync(descriptor), statSync(path), `/proc/self/fd/${descriptor}`]
+        // The owner may have made a hard link, and removed it since the file was opened.
+        const isOnlyName =
+          file.nlink === 1 && quietly(() => readlinkSync(alias).endsWith(' (deleted)')) === false
+        if (!file.isFile() || !isOnlyName || file.ino !== named.ino) throw error
+        return read(alias)
+      } finally {
+        closeSync(descriptor)
+      }
+    })
+  }
+}
+
+/** Opens a file for reading. Undefined if the path has a symlink that root has not made. @throws the system error. */
+function openWithoutLinks(path: string): number | undefined {
+  const target = behindLinks(path)
+  const parent = target === path || isRootsLink(path, target) ? pinDirectory(dirname(target)) : undefined
+  if (parent === undefined) return undefined
+  try {
+    return openSync(join(parent.alias, basename(target)), constants.O_NOFOLLOW | constants.O_NONBLOCK)
+  } finally {
+    closeSync(parent.descriptor)
+  }
+}
+
 /** Like `withRightsFor`, to replace a file of settings that the command has read and found valid. Root may keep such a
  *  file outside the home, where the owner can only read it. @param edit gets the path behind any symlinks. */
 export function withRightsToEdit<T>(path: string, edit: (target: string) => T): T {
   const target = behindLinks(path)
-  const isShared = () => quietly(() => withRightsFor(target, (own) => closeSync(openSync(own, 'r')) ?? true))
+  const open = () => withRightsFor(target, (own) => closeSync(openSync(own, 'r')) ?? true)
+  const isShared = () => quietly(open)
+  // The owner would get a copy of a file that only `withRightsToRead` could read.
+  if (canRedirect(target) && withRightsFor(target, exists)) open()
   const isRoots =
     (target === path || isRootsLink(path, target)) && (isInSettingsDirectory(target) || isShared())
   return (isRoots ? withRightsForOutput : withRightsFor)(target, edit)
@@ -127,19 +182,72 @@ export function isRootsLink(link: string, target: string): boolean {
   return next === target || (behindLinks(next) === target && isRootsLink(next, target))
 }
 
-/** Whether the home's owner can make this path lead to another file. */
+/** Whether the home's owner can make this path, or a name directly below it, lead to another file. */
 export function canRedirect(path: string, owner = currentRestriction()?.owner): boolean {
   if (owner === undefined) return false
-  const parts = [...ancestorsOf(resolve(path)), ...(stepsBack(path) ? ancestorsOf(path) : [])]
-  return parts.some((part) => isOwners(part, owner))
+  // Callers use both forms, which differ if `..` follows a symlink.
+  return as(currentRestriction()?.root ?? currentIdentity(), () =>
+    [path, resolve(path)].some((each) => canChangeLookup(each, owner) || canWriteIn(each, owner)),
+  )
 }
 
-/** Whether the owner controls this part of a path. Owning a file is not enough to replace it by a symlink: that needs the
- *  right to write in its directory. A signer gives its socket to the owner. */
-function isOwners(part: string, { uid }: Identity): boolean {
-  const [own, behind] = [lstatSync, statSync].map((stat) => quietly(() => stat(part)))
-  if (own?.isFile() && quietly(() => statSync(dirname(part)).mode & 0o022) === 0) return false
-  return [own, behind].some((stats) => stats?.uid === uid && !stats.isSocket())
+/** Resolves a path one name at a time, as the kernel does. True at the first entry that the owner can change, or that is
+ *  its symlink. So nothing that has been checked can change afterwards. */
+function canChangeLookup(path: string, owner: Identity): boolean {
+  const names = (isAbsolute(path) ? path : `${process.cwd()}/${path}`).split('/')
+  let [directory, links] = ['/', 0]
+  for (let name = names.shift(); name !== undefined; name = names.shift()) {
+    if (name === '' || name === '.') continue
+    const entry = `${directory}/${name}`
+    const stats = quietly(() => lstatSync(entry))
+    if (canWriteIn(directory, owner) && !isKeptBySticky(directory, stats, owner)) return true
+    // A descriptor's alias leads to the open file, whatever its text says.
+    if (stats?.isSymbolicLink() !== true || /^\/proc\/\d+\/fd$/.test(normalize(directory))) {
+      directory = entry
+      continue
+    }
+    const target = quietly(() => readlinkSync(entry))
+    links += 1
+    if (target === undefined || stats.uid === owner.uid || links > linksMax) return true
+    if (isAbsolute(target)) directory = '/'
+    names.unshift(...target.split('/'))
+  }
+  return false
+}
+
+/** A directory's owner can always give itself that right. */
+function canWriteIn(directory: string, { uid, gid, groups }: Identity): boolean {
+  const stats = quietly(() => statSync(directory))
+  if (stats?.isDirectory() !== true) return false
+  return stats.uid === uid || (stats.mode & ([gid, ...groups].includes(stats.gid) ? 0o022 : 0o002)) !== 0
+}
+
+/** In a directory such as /tmp, a user can add entries, but cannot replace those of others. */
+function isKeptBySticky(directory: string, entry: Stats | undefined, { uid }: Identity): boolean {
+  const stats = statSync(directory)
+  return (stats.mode & 0o1000) !== 0 && stats.uid !== uid && entry !== undefined && entry.uid !== uid
+}
+
+/** Opens a directory step by step, and creates what is missing if a mode is given. Undefined if the path has a symlink
+ *  that root has not made. The caller closes the descriptor. @throws the system error. */
+export function pinDirectory(given: string, mode?: number): Pin | undefined {
+  const path = resolve(given)
+  if (path === '/' || !canRedirect(path)) {
+    if (mode !== undefined) makeFolderSync(path, mode)
+    return pin(path, path)
+  }
+  const parent = pinDirectory(dirname(path), mode)
+  if (parent === undefined) return undefined
+  try {
+    const entry = join(parent.alias, basename(path))
+    const stats = lstatSync(entry, { throwIfNoEntry: false })
+    if (stats === undefined && mode !== undefined) mkdirSync(entry, { mode })
+    if (stats?.isSymbolicLink() !== true) return pin(entry, path, constants.O_NOFOLLOW)
+    const target = behindLinks(entry)
+    return isRootsLink(entry, target) && exists(entry) ? pinDirectory(target, mode) : undefined
+  } finally {
+    closeSync(parent.descriptor)
+  }
 }
 
 /** The path and the directories that its text names, from the top down. */

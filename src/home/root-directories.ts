@@ -8,15 +8,22 @@ import {
   fstatSync,
   lstatSync,
   mkdirSync,
+  mkdtempSync,
   readdirSync,
   realpathSync,
   renameSync,
   rmdirSync,
+  rmSync,
 } from 'node:fs'
+import { tmpdir } from 'node:os'
 import { basename, dirname, join, resolve } from 'node:path'
 import {
+  as,
+  asIdentity,
   asOwner,
+  currentIdentity,
   currentRestriction,
+  type Identity,
   type Pin,
   pin,
   restrict,
@@ -24,9 +31,10 @@ import {
   withRightsFor,
 } from '../storage/identity.ts'
 import { removeTree } from '../storage/index.ts'
-import { behindLinks, exists, makeFolderSync } from '../storage/whole-file.ts'
+import { errorCode } from '../util/errors.ts'
+import { HomeError } from './home-error.ts'
 import { homePaths } from './home-paths.ts'
-import { canRedirect, isRootsLink, quietly, withRightsForOutput } from './root-access.ts'
+import { canRedirect, isRootsLink, pinDirectory, quietly } from './root-access.ts'
 
 /** Runs work in a directory that root has named. If the directory holds files of the home's owner, or one of the owner's
  *  symlinks leads to it, the work runs as the owner. Otherwise it runs as root, and the owner cannot interfere.
@@ -34,11 +42,11 @@ import { canRedirect, isRootsLink, quietly, withRightsForOutput } from './root-a
 export async function inDirectory<T>(path: string, work: (path: string) => Promise<T>): Promise<T> {
   const restriction = currentRestriction()
   if (restriction === undefined) return work(path)
-  const asRoot = (own: string) => {
+  const workAsRoot = (own: string) => {
     const release = restrict({ ...restriction, rootPaths: [...restriction.rootPaths, own, resolve(own)] })
     return work(own).finally(release)
   }
-  if (!canRedirect(path)) return asRoot(path)
+  if (!canRedirect(path)) return workAsRoot(path)
   const opened = pinDirectory(path, 0o700)
   if (opened === undefined) return asOwner(path, work)
   const { descriptor, alias } = opened
@@ -51,7 +59,7 @@ export async function inDirectory<T>(path: string, work: (path: string) => Promi
     // A mounted share may refuse or ignore the change.
     if (isBorrowed) quietly(() => setOwner(descriptor, 0, gid, 0o700))
     const isRoots = fstatSync(descriptor).uid === 0
-    if (uid !== restriction.owner.uid || (isRoots && !holdsOwnersFiles())) return await asRoot(alias)
+    if (uid !== restriction.owner.uid || (isRoots && !holdsOwnersFiles())) return await workAsRoot(alias)
   } catch (error) {
     // Once the descriptor is closed, its alias may name another directory.
     const failure = error as NodeJS.ErrnoException
@@ -70,51 +78,34 @@ function setOwner(descriptor: number, uid: number, gid: number, mode: number): v
   fchmodSync(descriptor, mode & 0o7777)
 }
 
-/** Opens a directory step by step, and creates what is missing. Undefined if the path has a symlink that root has not
- *  made. The caller closes the descriptor. @throws the system error. */
-export function pinDirectory(given: string, mode: number): Pin | undefined {
-  const path = resolve(given)
-  if (!canRedirect(path)) {
-    makeFolderSync(path, mode)
-    return pin(path, path)
-  }
-  const parent = pinDirectory(dirname(path), mode)
-  if (parent === undefined) return undefined
-  try {
-    const entry = join(parent.alias, basename(path))
-    const stats = lstatSync(entry, { throwIfNoEntry: false })
-    if (stats === undefined) mkdirSync(entry, { mode })
-    if (stats?.isSymbolicLink() !== true) return pin(entry, path, constants.O_NOFOLLOW)
-    const target = behindLinks(entry)
-    return isRootsLink(entry, target) && exists(entry) ? pinDirectory(target, mode) : undefined
-  } finally {
-    closeSync(parent.descriptor)
-  }
-}
-
-/** A directory beside a home's database, on its disk, that root fills. */
+/** A directory beside a home's database, on its disk. */
 export class Draft {
-  readonly #path: string
+  readonly path: string
+  readonly #link: string
   readonly #database: string
-  /** Root itself creates and renames the draft only where a symlink of its own has put the database. */
-  readonly #withRights: typeof withRightsFor
+  /** Whether root itself creates, renames and removes the draft, because the owner cannot write beside the database. */
+  readonly #isRoots: boolean
 
   constructor(home: string, suffix: string) {
     const { database } = homePaths(home)
+    this.#link = join(home, 'database')
     this.#database = join(
       quietly(() => realpathSync(dirname(database))) ?? dirname(database),
       basename(database),
     )
-    this.#path = this.#database + suffix
-    const isRoots = isRootsLink(join(home, 'database'), database)
-    this.#withRights = isRoots ? withRightsForOutput : withRightsFor
+    this.path = this.#database + suffix
+    // The owner's symlink could lead to any of its directories, whose siblings may have nothing to do with DISEQ.
+    const isOwnDatabase = () =>
+      basename(database) === 'database' &&
+      quietly(() => lstatSync(database).uid) === currentRestriction()?.owner.uid
+    this.#isRoots = !canRedirect(dirname(database)) && (isRootsLink(this.#link, database) || isOwnDatabase())
   }
 
   /** Replaces what a killed command has left. @param work gets the path of the empty directory. */
   async fill<T>(work: (path: string) => Promise<T>): Promise<T> {
     await this.remove()
-    this.#withRights(this.#path, (path) => mkdirSync(path, { mode: 0o700 }))
-    return inDirectory(this.#path, (path) =>
+    this.#create()
+    return inDirectory(this.path, (path) =>
       work(path).catch((error: unknown) => {
         clear(path)
         throw error
@@ -122,20 +113,96 @@ export class Draft {
     )
   }
 
+  /** Runs work as the owner, who keeps what an interrupted command has left here.
+   *  @param work gets the directory if root has to create it for the owner. Root removes it if the work leaves it empty. */
+  static async lend<T>(home: string, suffix: string, work: (lent?: string) => Promise<T>): Promise<T> {
+    const restriction = currentRestriction()
+    if (restriction === undefined) return work()
+    const draft = asRoot(() => new Draft(home, suffix))
+    const lent = await asIdentity(restriction.root, async () => {
+      if (quietly(() => lstatSync(draft.path).uid) !== restriction.owner.uid) {
+        await draft.remove()
+        draft.#create()
+      }
+      return draft.#isRoots ? giveDirectory(draft.path, restriction.owner) : undefined
+    })
+    if (lent === undefined) return work()
+    return work(lent.alias).finally(() => {
+      closeSync(lent.descriptor)
+      quietly(() => draft.#inParent(rmdirSync))
+    })
+  }
+
   /** Makes it the database. @returns the database's parent directory. */
   renameToDatabase(): string {
-    this.#withRights(this.#path, (path) => renameSync(path, join(dirname(path), basename(this.#database))))
+    this.#inParent((path) => renameSync(path, join(dirname(path), basename(this.#database))))
     return dirname(this.#database)
   }
 
   async remove(): Promise<void> {
-    if (lstatSync(this.#path, { throwIfNoEntry: false })?.isDirectory() && canRedirect(dirname(this.#path))) {
-      await inDirectory(this.#path, async (path) => clear(path))
+    const isDirectory = lstatSync(this.path, { throwIfNoEntry: false })?.isDirectory()
+    if (isDirectory && (this.#isRoots || canRedirect(dirname(this.path)))) {
+      await inDirectory(this.path, async (path) => clear(path))
+      // Root must not descend into a directory that the owner may have filled again.
+      if (this.#isRoots) return this.#inParent(rmdirSync)
       // The owner can remove an empty directory of root's, but cannot list it.
-      quietly(() => this.#withRights(this.#path, rmdirSync))
+      quietly(() => this.#inParent(rmdirSync))
     }
-    this.#withRights(this.#path, removeTree)
+    this.#inParent(removeTree)
   }
+
+  #create(): void {
+    try {
+      this.#inParent((path) => mkdirSync(path, { mode: 0o700 }))
+    } catch (cause) {
+      if (
+        errorCode(cause) !== 'EACCES' ||
+        currentRestriction() === undefined ||
+        canRedirect(dirname(this.path))
+      )
+        throw cause
+      throw new HomeError(
+        'wrong-config',
+        `${this.path}: root creates nothing where a symlink of the home's owner leads; if that is the right place, run "chown -h root" on ${this.#link}, or let the owner write in ${dirname(this.path)}`,
+        { cause },
+      )
+    }
+  }
+
+  #inParent(access: (path: string) => void): void {
+    if (this.#isRoots) asRoot(() => access(this.path))
+    else withRightsFor(this.path, access)
+  }
+}
+
+/** Creates a directory in TMPDIR for the current identity, even where only root may enter TMPDIR. */
+export function makeTemporaryDirectory(prefix: string): { path: string; parent: string; remove(): void } {
+  // Node.js ignores TMPDIR while the real and the effective user differ.
+  const parent = asRoot(tmpdir)
+  const owner = currentRestriction()?.owner
+  if (owner === undefined || canRedirect(parent)) {
+    const path = mkdtempSync(join(parent, prefix))
+    return { path, parent, remove: () => rmSync(path, { recursive: true, force: true, maxRetries: 3 }) }
+  }
+  const path = asRoot(() => mkdtempSync(join(parent, prefix)))
+  const { alias, descriptor } = asRoot(() => giveDirectory(path, owner))
+  const remove = () => {
+    as(owner, () => clear(alias))
+    closeSync(descriptor)
+    asRoot(() => rmdirSync(path))
+  }
+  return { path: alias, parent, remove }
+}
+
+/** @returns a pin, by which the owner reaches the directory without rights to its parent. */
+function giveDirectory(path: string, { uid, gid }: Identity): Pin {
+  const opened = pin(path, path, constants.O_NOFOLLOW)
+  fchownSync(opened.descriptor, uid, gid)
+  return opened
+}
+
+function asRoot<T>(action: () => T): T {
+  return as(currentRestriction()?.root ?? currentIdentity(), action)
 }
 
 function clear(directory: string): void {

@@ -3,8 +3,8 @@ import { existsSync, lstatSync, readFileSync, statSync } from 'node:fs'
 import { homedir } from 'node:os'
 import { join } from 'node:path'
 import { decodeText, withPlainLineEnds } from '../codec/index.ts'
-import { withRightsFor } from '../storage/identity.ts'
 import { HomeError } from './home-error.ts'
+import { withRightsToRead } from './root-access.ts'
 
 export {
   decodeAs,
@@ -28,7 +28,7 @@ export function readTextFile(path: string): string {
  *  @throws the OS error if permission is denied, which `existsSync` reports as absence. */
 export function isThere(path: string): boolean {
   try {
-    return withRightsFor(path, (own) => lstatSync(own, { throwIfNoEntry: false })) !== undefined
+    return withRightsToRead(path, (own) => lstatSync(own, { throwIfNoEntry: false })) !== undefined
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === 'ENOTDIR') return false
     throw error
@@ -39,7 +39,7 @@ export function isThere(path: string): boolean {
  *  path to errors, because the OS error for a directory omits it. */
 export function readFile(path: string): Buffer {
   try {
-    return withRightsFor(path, readOrRecall)
+    return withRightsToRead(path, readOrRecall)
   } catch (error) {
     throw Object.assign(error as NodeJS.ErrnoException, { path })
   }

@@ -99,8 +99,8 @@ export function pathsOfStores(stores: readonly Store[]): string[] {
 }
 
 /** Returns the command that gives these paths to the user. It skips files that the user owns already, because a change
- *  of a file's attributes starts a backup. The backup's copy stays root's. Below the given paths, it follows no
- *  symlink.
+ *  of a file's attributes starts a backup. The backup's copy stays root's, and so does the download of a killed
+ *  restore, which holds the repository's password. Below the given paths, it follows no symlink.
  *  @param only further tests of `find`. */
 export function chownCommand(
   paths: readonly string[],
@@ -108,8 +108,14 @@ export function chownCommand(
   userName: string,
   only: readonly string[] = [],
 ): string[] {
-  const copy = `${database}.backup`.replace(/[*?[]/g, '\\$&')
-  const notOwned = ['-path', copy, '-prune', '-o', '!', '-user', userName, ...only]
+  const escaped = database.replace(/[*?[]/g, '\\$&')
+  const skipped = ['backup', 'download'].flatMap((suffix) => [
+    '-path',
+    `${escaped}.${suffix}`,
+    '-prune',
+    '-o',
+  ])
+  const notOwned = [...skipped, '!', '-user', userName, ...only]
   return ['find', '-H', ...paths, ...notOwned, '-execdir', 'chown', '-h', `${userName}:`, '{}', '+']
 }
 

@@ -18,6 +18,8 @@ export interface Pin {
 interface Restriction {
   readonly root: Identity
   readonly owner: Identity
+  /** The absolute paths that root has named, even those that the owner can redirect. */
+  readonly chosenPaths: readonly string[]
   /** The files and directories that root accesses as itself. */
   readonly rootPaths: readonly string[]
   /** The owner's directories that it cannot reach by their paths, as below /root. */
@@ -82,7 +84,7 @@ export function isRestricted(path: string): boolean {
 }
 
 /** Whether a path has `..` after a name. If that name is a symlink, the path leads elsewhere than its text suggests. */
-export function stepsBack(path: string): boolean {
+function stepsBack(path: string): boolean {
   return normalize(path).split('..').length !== path.split('..').length
 }
 

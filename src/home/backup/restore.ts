@@ -2,7 +2,7 @@
 //
 // An interrupted restore can be repeated, and never leaves a home that is unsafe to start: the signing record and the
 // guards come before the keys, and the database comes last, in one rename.
-import { lstatSync, mkdirSync, readdirSync, readFileSync, statSync } from 'node:fs'
+import { lstatSync, mkdirSync, readdirSync, readFileSync, realpathSync, statSync } from 'node:fs'
 import { dirname, join, resolve, sep } from 'node:path'
 import { publicKeyOf } from '../../crypto/native/index.ts'
 import {
@@ -75,9 +75,18 @@ type Options = Pick<Restoring, 'directory' | 'home' | 'onProgress'>
 /** @throws HomeError, StorageError or the system error. */
 export async function restore(options: Options): Promise<Restored> {
   if (!exists(options.directory)) throw new HomeError('missing', `${options.directory}: no such directory`)
-  return inDirectory(options.directory, (directory) =>
+  const restored = await inDirectory(options.directory, (directory) =>
     restoreFrom({ ...options, directory, home: reachable(options.home) }),
   )
+  // Only root can remove it, and the home is complete either way.
+  await removeDownload(options).catch(() => undefined)
+  return restored
+}
+
+/** A killed `diseq service restore` leaves its download, with the repository's password. It stays if it holds this backup. */
+async function removeDownload({ directory, home }: Options): Promise<void> {
+  const download = new Draft(home, '.download')
+  if (!`${realpathSync(directory)}/`.startsWith(`${realpathSync(download.path)}/`)) await download.remove()
 }
 
 async function restoreFrom(options: Options): Promise<Restored> {

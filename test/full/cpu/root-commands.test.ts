@@ -5,6 +5,7 @@ import {
   chmodSync,
   existsSync,
   lchownSync,
+  linkSync,
   mkdirSync,
   readdirSync,
   readFileSync,
@@ -23,6 +24,7 @@ import { loadSettings } from '../../../src/home/config.ts'
 import { peerIdOfHome } from '../../../src/home/keys.ts'
 import { canRedirect, restrictRoot } from '../../../src/home/root-access.ts'
 import { defaultTestnetOptions, makeTestnet } from '../../../src/home/testnet.ts'
+import { chownCommand } from '../../../src/service/owners.ts'
 import { refuses, succeeds } from '../../support/backups.ts'
 import { makeEraHome } from '../../support/era-home.ts'
 import { freePorts } from '../../support/free-ports.ts'
@@ -259,6 +261,146 @@ test('a path that root names is not followed through a symlink of the owner', { 
   assert.equal(canRedirect(secretFile, { uid, gid: uid, groups: [] }), false)
   chmodSync(ofRoot, 0o1777)
   assert.equal(canRedirect(secretFile, { uid, gid: uid, groups: [] }), true)
+})
+
+test("root's symlink does not hide a directory of the owner", { skip }, async (t) => {
+  const { folder, home, ofRoot, plant } = aHome(t, true)
+  const [link, empty] = [join(folder, 'link'), join(ofRoot, 'empty')]
+  mkdirSync(empty)
+  symlinkSync('net/node0/copy', link)
+  plant('copy', empty)
+  for (const path of [link, join(link, 'below')])
+    await refuses(/permission denied/, 'backup', path, '--home', home)
+  assert.deepEqual(readdirSync(empty), [])
+  rmSync(join(home, 'copy'))
+  mkdirSync(join(home, 'copy'))
+  await succeeds('backup', link, '--home', home)
+})
+
+test('the owner can redirect a path if it can change an entry on the way', { skip }, (t) => {
+  const { folder, ofRoot } = aHome(t, true)
+  for (const [name, mode, gid] of [
+    ['open', 0o777, 0],
+    ['sticky', 0o1777, 0],
+    ['group', 0o775, uid],
+    ['other', 0o775, 0],
+  ] as const) {
+    mkdirSync(join(folder, name, 'own'), { recursive: true, mode: 0o755 })
+    lchownSync(join(folder, name), 0, gid)
+    chmodSync(join(folder, name), mode)
+  }
+  symlinkSync(join(folder, 'net/node1'), join(ofRoot, 'link'))
+  symlinkSync('loop', join(ofRoot, 'loop'))
+  const redirects = (path: string) => canRedirect(`${folder}/${path}`, { uid, gid: uid, groups: [] })
+  for (const path of ['open/own', 'group/own', 'sticky', 'sticky/new', 'root/link/../node0/a', 'root/loop'])
+    assert.equal(redirects(path), true, path)
+  for (const path of ['sticky/own/new', 'other/own', 'root/link/keys', 'root/new/new'])
+    assert.equal(redirects(path), false, path)
+})
+
+test('root checks and restores a database in a directory of its own', {
+  skip,
+}, async (t) => {
+  const { folder, home, ofRoot, plant } = aHome(t, true)
+  const copy = await aBackup(folder, home)
+  chmodSync(ofRoot, 0o755)
+  const linkTo = (name: string) => {
+    mkdirSync(join(ofRoot, name))
+    lchownSync(join(ofRoot, name), uid, uid)
+    plant('database', join(ofRoot, name))
+  }
+  linkTo('database')
+  await succeeds('restore', copy, '--home', home)
+  assert.match(await succeeds('check', '--home', home), /OK: verified up to block 2/)
+  assert.deepEqual(readdirSync(ofRoot), ['database', 'secret'])
+
+  linkTo('other')
+  mkdirSync(join(ofRoot, 'other.download/kept'), { recursive: true })
+  await refuses(/run "chown -h root"/, 'restore', copy, '--home', home)
+  assert.deepEqual(readdirSync(ofRoot), ['database', 'other', 'other.download', 'secret'])
+  lchownSync(join(home, 'database'), 0, 0)
+  await succeeds('restore', copy, '--home', home)
+  await succeeds('check', '--home', home)
+})
+
+test("root reads a private file that it names in the owner's directory, but no link", { skip }, async (t) => {
+  const { home, ofRoot, secretFile, plant } = aHome(t, true)
+  const node = `http://127.0.0.1:${await freePorts(1)}`
+  const errorOf = async (name: string) =>
+    (await diseq(['status', '--node', node, '--token-file', join(home, name)], { env: { DISEQ_HOME: home } }))
+      .err
+  mkdirSync(join(home, 'private'), { mode: 0o700 })
+  for (const name of ['token', 'private/token']) {
+    writeFileSync(join(home, name), secret, { mode: 0o600 })
+    assert.match(await errorOf(name), /unreachable/, name)
+  }
+  plant('link')
+  plant('folder', ofRoot)
+  for (const name of ['link', 'folder/secret']) assert.match(await errorOf(name), /permission denied/, name)
+  chmodSync(secretFile, 0o600)
+  linkSync(secretFile, join(home, 'hard'))
+  assert.match(await errorOf('hard'), /permission denied/)
+
+  // An edit would give the file to the owner.
+  const add = ['--home', home, '--accounts-file', join(home, 'own.yaml')]
+  await succeeds('accounts', 'add', 'one', ...add)
+  lchownSync(join(home, 'own.yaml'), 0, 0)
+  chmodSync(join(home, 'own.yaml'), 0o600)
+  await refuses(/permission denied/, 'accounts', 'add', 'two', ...add)
+})
+
+test("root's check copies a read-only database to TMPDIR", { skip }, async (t) => {
+  const { home, ofRoot } = aHome(t, true)
+  await addChain(home)
+  chmodSync(join(home, 'database'), 0o500)
+  const { TMPDIR } = process.env
+  try {
+    process.env.TMPDIR = join(ofRoot, 'missing')
+    await refuses(/missing\/diseq-snapshot-/, 'check', '--home', home)
+    process.env.TMPDIR = ofRoot
+    assert.match(await succeeds('check', '--home', home), /OK: verified up to block 2/)
+    assert.deepEqual(readdirSync(ofRoot), ['secret'])
+  } finally {
+    if (TMPDIR === undefined) delete process.env.TMPDIR
+    else process.env.TMPDIR = TMPDIR
+  }
+})
+
+test("a database with root's files is refused with advice", { skip }, async (t) => {
+  const { home } = aHome(t, true)
+  await addChain(home)
+  execFileSync('find', [join(home, 'database'), '-name', 'LOCK', '-exec', 'chown', '0:0', '{}', '+'])
+  await refuses(/as the home's owner, so give the database's files to that user/, 'check', '--home', home)
+})
+
+test("a restore removes a killed one's download, unless it restores from there", { skip }, async (t) => {
+  const { folder, home } = aHome(t, true)
+  const [copy, download] = [await aBackup(folder, home), join(home, 'database.download')]
+  mkdirSync(download, { mode: 0o700 })
+  execFileSync('cp', ['-a', copy, download])
+  await succeeds('restore', join(download, 'copy'), '--home', home)
+  assert(existsSync(join(download, 'copy/backup.json')))
+  rmSync(join(home, 'database'), { recursive: true })
+  await succeeds('restore', copy, '--home', home)
+  assert.equal(existsSync(download), false)
+})
+
+test("the installation's chown and the manual's leave a backup and a download to root", { skip }, (t) => {
+  const manual = readFileSync(join(import.meta.dirname, '../../../docs/run/service.md'), 'utf8')
+  const advised = /^find \/var\/lib\/diseq (.*chown.*)$/m.exec(manual)?.[1] ?? assert.fail('no advice')
+  for (const commandFor of [
+    (home: string) => chownCommand([home], join(home, 'database'), 'nobody'),
+    (home: string) => ['find', home, ...advised.replace('diseq:', 'nobody:').split(' ')],
+  ]) {
+    const home = tempDir(t)
+    const names = ['database', 'database.backup', 'database.download']
+    for (const name of names) mkdirSync(join(home, name))
+    execFileSync('env', ['PATH=/usr/bin:/bin', ...commandFor(home)])
+    assert.deepEqual(
+      names.map((name) => statSync(join(home, name)).uid === 0),
+      [false, true, true],
+    )
+  }
 })
 
 test("bench, which uses no home, keeps root's rights whatever DISEQ_HOME is", { skip }, async (t) => {
