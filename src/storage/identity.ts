@@ -1,6 +1,6 @@
 // Switches between root's identity and that of a home's owner, so that the kernel checks each access. The rule that
 // decides when is in home/root-access.ts. Without a restriction, every function here leaves the access as it is.
-import { closeSync, constants, existsSync, fstatSync, openSync } from 'node:fs'
+import { closeSync, constants, fstatSync, openSync, statSync } from 'node:fs'
 import { normalize, resolve } from 'node:path'
 
 export interface Identity {
@@ -101,7 +101,7 @@ export function reachable(path: string): string {
 export function pin(path: string, name: string, flags = 0): Pin {
   const descriptor = openSync(path, constants.O_RDONLY | constants.O_DIRECTORY | flags)
   const alias = `/proc/self/fd/${descriptor}`
-  if (!existsSync(alias)) return { descriptor, alias: path }
+  if (statSync(alias, { throwIfNoEntry: false }) === undefined) return { descriptor, alias: path }
   pathsByAlias.set(alias, name)
   return { descriptor, alias }
 }
