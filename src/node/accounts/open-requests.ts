@@ -54,7 +54,7 @@ export function openRequestsOf(
     ({ peerId, signer, outgoing = [] }) =>
       !open.some(
         ({ file, signatures }) =>
-          file.request.validators.some((each) => each.peerId === peerId) &&
+          beneficiariesOf(chain.set, file.request).some((each) => each.peerId === peerId) &&
           outgoing.every((id) => outgoingPeersOf(chain.set, file.request).includes(id)) &&
           signatures.some((each) => signer === undefined || signerOf(each) === signer),
       ),

@@ -125,3 +125,21 @@ test("a denial spares a newcomer and another company's rotation, as a file or pu
     assert.deepEqual(node.deny().keys, [])
   }
 })
+
+test('a published request does not hide a file that brings back a former key, although it lists that key', () => {
+  const former = aValidator(3, 0)
+  const later = { ...set, validators: [...set.validators, former] }
+  const file = requestFileOf(genesis.hash, requestFrom(later, { [dan]: 0 }))
+  const signatures = [approve(file, anna, votingSeedOf(anna))]
+  const signed = { ...former, number: 1, until: 10_000, id: rotation.hash, signer: anna, outgoing: [dansKey] }
+  const views = openRequestsOf(
+    [{ file, state: 'open', summary: '', signatures }],
+    new Map([[newKey, signed]]),
+    { set: later, faultModel: genesis.faultModel, finalHeight: 0, time: 1_000 },
+    () => false,
+  )
+  assert.deepEqual(
+    views.map(({ id }) => id),
+    [rotation.hash, file.hash],
+  )
+})

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { incomingKeysOf } from '../../../src/cli/commands/access/incoming-keys.ts'
 import { denialNotes } from '../../../src/cli/commands/access/notes.ts'
-import { peerOf } from '../../../src/cli/commands/access/peer-names.ts'
+import { meantPeer, peerOf } from '../../../src/cli/commands/access/peer-names.ts'
 import type { AccessView } from '../../../src/node/status/access-view.ts'
 
 /** The peer id `dan2` has the name `dan`. */
@@ -68,4 +68,27 @@ test('a denial names a request that may have a quorum, and not the former keys o
   }
   assert.match(notesFor(true), /cannot be withdrawn: ID \(for dan\)\. .*propose --remove dan --publish/)
   assert.doesNotMatch(notesFor(false), /withdrawn|ben0/)
+})
+
+test('a denial covers the keys that would bring back a company that has left', () => {
+  const requests = [aRequest('anna ben', 'emil2 ben2', { mayHaveQuorum: true })]
+  const emil = { ...entryOf('emil'), reasons: ['former-validator'], owner: null, reads: [] }
+  const others = viewOf(requests)
+  const view = { ...others, peers: [...others.peers, emil] } as unknown as AccessView
+  const keysOf = (id: string) => incomingKeysOf([peerOf(id, view)], view, 'anna')
+  assert.deepEqual(
+    keysOf('emil').map(({ peerId }) => peerId),
+    ['emil2'],
+  )
+  const notes = denialNotes([peerOf('emil', view), ...keysOf('emil')], view, view).join('\n')
+  assert.match(notes, /cannot be withdrawn: ID \(for emil\).*needs "diseq access deny emil2"/s)
+  // Ben is still a validator, so his key from before a rotation does not stand for his company.
+  assert.deepEqual(keysOf('ben0'), [])
+})
+
+test("a decoy in a request does not keep the company's real key from being denied as a typo", () => {
+  const meantIf = (...reasons: string[]) =>
+    meantPeer('key1', { peers: [{ peerId: 'key2', reasons }], refusedPeers: [] } as unknown as AccessView)
+  assert.equal(meantIf('incoming')?.peerId, 'key2')
+  assert.equal(meantIf('denylist', 'incoming'), undefined)
 })

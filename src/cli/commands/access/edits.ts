@@ -12,7 +12,7 @@ import { formatText } from '../../format.ts'
 import { requireHome } from '../../home-folder.ts'
 import { recordConfirmed, resolveOwner } from '../../owners.ts'
 import { editLists, type PeerLists } from '../../peer-lists.ts'
-import { incomingKeysOf, withAllRequests } from './incoming-keys.ts'
+import { companiesOf, incomingKeysOf, withAllRequests } from './incoming-keys.ts'
 import { allowNotes, denialNotes, removalNotes } from './notes.ts'
 import { meantPeer, type Peer, peerOf, peersOf, peerText } from './peer-names.ts'
 import { type Place, requireOwners, runningView, storedView } from './view.ts'
@@ -133,7 +133,7 @@ async function denyLateKeys(
   { node }: Place,
   deny: (view: AccessView) => Promise<{ readonly applied: AccessView | undefined }>,
 ): Promise<AccessView | undefined> {
-  if (!denied.some(({ reasons }) => reasons.includes('validator'))) return view
+  if (companiesOf(denied, view).length === 0) return view
   const complete = await withAllRequests(view, node)
   const { applied } = await deny(complete)
   return applied && { ...applied, requests: complete.requests, hasAllRequests: complete.hasAllRequests }

@@ -12,11 +12,22 @@ import { type Peer, peerOf } from './peer-names.ts'
 /** The denylist has room for 100 ids, and requests must not be able to fill it. */
 const keysMax = 16
 
+/** Returns the denied keys that stand for a company: a validator's, and those of one that has left, because a request can bring
+ *  it back. A former key whose name a validator still has is only from before a rotation. */
+export function companiesOf(denied: readonly Peer[], { validators }: AccessView): Peer[] {
+  return denied.filter(
+    ({ peerId, name, reasons }) =>
+      validators.some((each) => each.peerId === peerId) ||
+      (reasons.some((reason) => reason === 'validator' || reason === 'former-validator') &&
+        !validators.some((each) => each.name === (name ?? ''))),
+  )
+}
+
 /** An incoming key is the company's if it has the name of a denied validator, belongs to a node that one owns, or is in a request
  *  that removes one. The company's own signature is no evidence, because it can withhold or evict it.
  *  @param self this node's peer id, which cannot be denied. */
 export function incomingKeysOf(denied: readonly Peer[], view: AccessView, self: string): Peer[] {
-  const companies = view.validators.filter(({ peerId }) => denied.some((peer) => peer.peerId === peerId))
+  const companies = companiesOf(denied, view)
   const isCompany = (id: string | null | undefined) => companies.some(({ peerId }) => peerId === id)
   const hasOtherSigners = ({ signers, mayHaveQuorum }: OpenRequestView) =>
     mayHaveQuorum || !signers.every(isCompany)
@@ -29,7 +40,7 @@ export function incomingKeysOf(denied: readonly Peer[], view: AccessView, self: 
     const removesCompany = request.outgoing.some(isCompany)
     const keys = request.beneficiaries
       .filter(({ peerId }) => peerId !== self && !view.validators.some((each) => each.peerId === peerId))
-      .map(({ name, peerId }) => ({ ...peerOf(peerId, view), name }))
+      .map(({ name, peerId }) => ({ ...peerOf(peerId, view), name: name || null }))
       .filter(
         ({ name, owner }) =>
           removesCompany || isCompany(owner?.peerId) || companies.some((each) => each.name === name),
@@ -45,9 +56,7 @@ export function incomingKeysOf(denied: readonly Peer[], view: AccessView, self: 
   )
   const keys = new Map(bySupport.flatMap(keysIn).map((key) => [key.peerId, key]))
   for (const { peerId } of denied) keys.delete(peerId)
-  return [...keys.values()]
-    .map((key) => ({ ...key, name: key.name || null, reasons: ['incoming' as const] }))
-    .slice(0, keysMax)
+  return [...keys.values()].map((key) => ({ ...key, reasons: ['incoming' as const] })).slice(0, keysMax)
 }
 
 /** Adds the published requests that a running node has not found yet, as during a flood of junk. If that fails, the view

@@ -3,6 +3,7 @@ import type { AccessView } from '../../../node/status/access-view.ts'
 import { irrevocableRequestsText } from '../../../node/status/permissions-view.ts'
 import { shellWord } from '../../format.ts'
 import { ownerText } from '../../owners.ts'
+import { companiesOf } from './incoming-keys.ts'
 import { meantPeer, type Peer, peerOf, peerText } from './peer-names.ts'
 
 export function denialNotes(denied: readonly Peer[], before: AccessView, after: AccessView): string[] {
@@ -55,7 +56,7 @@ function requestNotes(denied: readonly Peer[], before: AccessView, after: Access
   const notes = []
   if (irrevocable !== undefined)
     notes.push(`Warning: ${irrevocable}. ${supersede}. If it takes effect first, its keys stay denied.`)
-  if (validator === undefined) return notes
+  if (companiesOf(denied, before).length === 0) return notes
   if (incoming.length > 0)
     notes.push(
       `A node that runs release 0.8.0, or does not know the request, needs "diseq access deny ${incoming.join(' ')}". If a key belongs to another company, or replaces a stolen one, run ${undo} on every node that has denied it.`,

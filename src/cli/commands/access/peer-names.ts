@@ -42,10 +42,11 @@ export function peerText({ name, peerId }: Pick<Peer, 'name' | 'peerId'>): strin
 
 /** The known peer of which an unknown id must be a mistyped copy. */
 export function meantPeer(id: string, view: AccessView | undefined): Peer | undefined {
-  // The denylist may itself hold a mistyped id, which must not keep the real one from being denied.
-  const granted = view?.peers.filter(({ reasons }) => reasons.join() !== 'denylist') ?? []
-  const known = [...granted, ...(view?.refusedPeers ?? [])].map(({ peerId }): string => peerId)
-  if (known.includes(id)) return undefined
-  const meant = known.find((other) => editDistance(id, other) <= typosMax)
-  return meant === undefined ? undefined : peerOf(meant, view)
+  const { peers = [], refusedPeers = [] } = view ?? {}
+  const known = peers.filter(({ reasons }) => reasons.join() !== 'denylist')
+  if ([...known, ...refusedPeers].some(({ peerId }) => peerId === id)) return undefined
+  // A denied id must not keep a similar one from being denied. It may be mistyped itself, or a proposer's decoy for its real key.
+  const undenied = peers.filter(({ reasons }) => !reasons.includes('denylist'))
+  const meant = [...undenied, ...refusedPeers].find(({ peerId }) => editDistance(id, peerId) <= typosMax)
+  return meant && peerOf(meant.peerId, view)
 }
