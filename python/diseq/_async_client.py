@@ -317,7 +317,7 @@ async def _feed_async(outbox: Outbox, stream: Stream, messages: AsyncIterable[Me
     if isasyncgen(messages) and messages in _cancelled_generators:
         raise ValueError(
             'messages: an earlier send_many ended while it was waiting for this generator, and had to cancel it; '
-            'make a new one that skips the messages in `sent` of that error'
+            'send `unsent` of that error, and then a new one that skips both `sent` and `unsent`'
         )
     # As in `send_many`, no frame keeps a name for the source.
     generators = WeakSet([messages] if isasyncgen(messages) else [])
@@ -326,7 +326,8 @@ async def _feed_async(outbox: Outbox, stream: Stream, messages: AsyncIterable[Me
     stream.on_end = task.cancel
     try:
         await asyncio.wait([task])
-        if not stream.has_ended:
+        # A timeout or a task group in the source can cancel the task too, which ends the stream without an error.
+        if stream.error is None:
             task.result()
     finally:
         await stop([task])

@@ -13,7 +13,7 @@ class Error(Exception):
     """The base class. Invalid arguments raise TypeError or ValueError instead."""
 
     sent: Sequence[Sent] = ()
-    """After `send_many`: the messages that were accepted. Continue with the one at index `len(sent)`."""
+    """After `send_many`: the messages that were accepted. Continue with `unsent`."""
     unsent: Sequence[Message] = ()
     """The messages that the call had taken, and that no node has acknowledged."""
     may_become_final = False

@@ -202,13 +202,13 @@ class Outbox:
             duplicates = await self._order.post(messages, earlier, is_group=parts[0][0].is_group)
         except Error as error:
             for submission, part in parts:
-                submission.posted_count = 0
                 if may_be_stored(error):
                     submission.delivered_count = max(submission.delivered_count, len(part))
                     first = submission.first_attempt or self._order.first_attempt(started_at)
                     first.since = min(first.since, self._order.height)
                     first.was_only_busy &= isinstance(error, BusyError)
                     submission.first_attempt = first
+                submission.posted_count = 0
             raise
         start = 0
         for submission, part in parts:

@@ -77,15 +77,18 @@ class Submission:
         """Records on the error that ends the call, of whatever class, what became of the messages."""
         if error is None:
             return
-        unsent, may_become_final = self.unsent[:], bool(self.delivered_count or self.posted_count)
+        # An interrupted caller waits only briefly for the outbox's thread, which may post and acknowledge until it has
+        # ended the submission.
+        is_running, sent, unsent = not self.has_ended, self.sent[:], self.unsent[:]
+        may_become_final = bool((is_running and unsent) or self.posted_count or self.delivered_count)
         if isinstance(self.taken, Message):
             unsent.append(self.taken)
-        vars(error).update(sent=self.sent, unsent=unsent, may_become_final=may_become_final)
+        vars(error).update(sent=sent, unsent=unsent, may_become_final=may_become_final)
         if unsent and not isinstance(error, Error):
             fate = 'may still become final' if may_become_final else 'were withdrawn'
             # Python 3.10 has no notes.
             with suppress(AttributeError):
-                note = f'diseq: {len(self.sent)} messages were sent; the next {len(unsent)} (`unsent`) {fate}'
+                note = f'diseq: {len(sent)} messages were sent; the next {len(unsent)} (`unsent`) {fate}'
                 error.add_note(note)  # type: ignore[attr-defined,unused-ignore]
 
 

@@ -171,6 +171,26 @@ class Async(unittest.IsolatedAsyncioTestCase):
             with self.assertRaisesRegex(ValueError, 'had to cancel it'):
                 await self.client.send_many(source)
 
+    async def test_an_import_fails_if_its_source_cancels_it_while_it_waits_for_a_node(self) -> None:
+        readers = []
+
+        async def generate() -> AsyncIterator[Message]:
+            readers.append(asyncio.current_task())
+            for each in range(20):
+                yield Message(b'%300000d' % each)
+
+        async def send() -> None:
+            with self.assertRaises(asyncio.CancelledError) as caught:
+                await self.client.send_many(generate())
+            self.assertEqual((caught.exception.sent, caught.exception.may_become_final), ([], True))
+
+        self.node.is_open.clear()
+        task = asyncio.create_task(send())
+        await until(lambda: self.node.held_count)
+        # As `asyncio.timeout` or a `TaskGroup` around the `yield` does.
+        readers[0].cancel()
+        await task
+
     async def test_a_generator_that_was_not_waiting_continues_after_a_failed_import(self) -> None:
         messages = [Message(b'%300000d' % each) for each in range(8)]
 

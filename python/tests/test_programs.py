@@ -139,6 +139,23 @@ class Programs(unittest.TestCase):
         """)
         self.assertEqual(self.finish(), 'True\n')
 
+    def test_an_interrupted_send_is_not_called_withdrawn_while_the_busy_loop_may_post_it(self) -> None:
+        self.start("""
+            import threading
+            from diseq._background import background, interrupted_by
+            def interrupt():
+                raise KeyboardInterrupt
+            has_returned = threading.Event()
+            background().loop.call_soon_threadsafe(has_returned.wait)
+            try:
+                with interrupted_by(interrupt):
+                    client.send(Message('a'))
+            except KeyboardInterrupt as error:
+                print(error.may_become_final)
+            has_returned.set()
+        """)
+        self.assertEqual(self.finish(), 'True\n')
+
     def test_a_source_a_log_handler_and_a_finalizer_use_the_client(self) -> None:
         self.start("""
             class Shipper(logging.Handler):
