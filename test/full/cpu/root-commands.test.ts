@@ -387,7 +387,7 @@ test("a restore removes a killed one's download, unless it restores from there",
 
 test("the installation's chown and the manual's leave a backup and a download to root", { skip }, (t) => {
   const manual = readFileSync(join(import.meta.dirname, '../../../docs/run/service.md'), 'utf8')
-  const advised = /^find \/var\/lib\/diseq (.*chown.*)$/m.exec(manual)?.[1] ?? assert.fail('no advice')
+  const advised = /`find \/var\/lib\/diseq (.*chown.*)`/.exec(manual)?.[1] ?? assert.fail('no advice')
   for (const commandFor of [
     (home: string) => chownCommand([home], join(home, 'database'), 'nobody'),
     (home: string) => ['find', home, ...advised.replace('diseq:', 'nobody:').split(' ')],
