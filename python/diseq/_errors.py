@@ -4,9 +4,12 @@ import copy
 import socket
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
+from typing import TypeVar
 
 from ._messages import Message, Sent
 from ._verifier.refusals import Refused
+
+E = TypeVar('E', bound=BaseException)
 
 
 class Error(Exception):
@@ -17,7 +20,7 @@ class Error(Exception):
     unsent: Sequence[Message] = ()
     """The messages that the call had taken, and that no node has acknowledged."""
     may_become_final = False
-    """Whether a node may have stored some of `unsent`; after a wait, whether its messages may still become final."""
+    """Whether a node may have stored some of `unsent`; after a wait, whether any of its messages may become final."""
     index: int | None = None
     """Which of the call's messages a node refused or reported as not sequenced, counted from 0, if it named one."""
     # The same, counted from the start of the request, which other calls may share.
@@ -117,10 +120,17 @@ def may_be_stored(error: Error) -> bool:
     return isinstance(error, UnavailableError) and error.status != 429 and not error._is_undelivered
 
 
-def copy_of(error: Error) -> Error:
+def copy_of(error: E) -> E:
     """For one of several calls that failed together. Each describes its own messages, and has its own traceback."""
-    own = copy.copy(error)
-    own.__cause__ = error.__cause__
+    try:
+        own = copy.copy(error)
+    except Exception:
+        # The constructor of a program's own class need not accept `args`.
+        own = type(error).__new__(type(error), *error.args)
+        vars(own).update(vars(error))
+    # A frozen dataclass refuses an ordinary assignment.
+    for name in 'args', '__cause__':
+        BaseException.__setattr__(own, name, getattr(error, name))
     return own
 
 
@@ -155,7 +165,8 @@ def waiting() -> Iterator[None]:
     try:
         yield
     except BaseException as error:
-        vars(error)['may_become_final'] = not isinstance(error, NotSequencedError)
+        if not isinstance(error, NotSequencedError):
+            vars(error)['may_become_final'] = True
         # From a wait, the code `timeout` means that a node did respond.
         if isinstance(error, DeadlineError):
             error.code = 'unreachable'

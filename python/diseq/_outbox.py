@@ -310,4 +310,4 @@ class Outbox:
 
     def _fail_all(self, error: Exception) -> None:
         for submission in list(self._queue):
-            self.end(submission, copy_of(error) if isinstance(error, Error) else error)
+            self.end(submission, copy_of(error))

@@ -50,7 +50,12 @@ class Session:
             states = await self._failover.run(poll, last=asked, deadline=deadline)
             self.order.note(states)
             settled = {each: state for each, state in states.items() if state['state'] not in OPEN_STATES}
-            positions.update((each, _position_of(state, asked[-1], ids)) for each, state in settled.items())
+            try:
+                positions.update((each, _position_of(state, asked[-1], ids)) for each, state in settled.items())
+            except NotSequencedError as error:
+                failed = {each for each, state in settled.items() if state['state'] not in ('final', 'given-up')}
+                error.may_become_final = not failed.issuperset(ids)
+                raise
             if late := next((each for each in pending if each not in positions), None):
                 if time.monotonic() >= deadline:
                     why = f'is not final after {timeout:g} s: it is {states[late]["state"]}'

@@ -4,10 +4,9 @@ import asyncio
 import math
 import time
 from collections.abc import Callable, Iterable
-from contextlib import suppress
 from typing import TypeVar
 
-from ._errors import Error
+from ._errors import Error, copy_of
 from ._failover import Patience
 from ._messages import MAX_REQUEST_MESSAGES, Message, Room, Sent
 from ._mistakes import checked
@@ -56,10 +55,13 @@ class Submission:
 
     def acknowledge(self, count: int, duplicates: set[str], start: int) -> None:
         """For its first `count` unsent messages, which were at `start` in their request."""
+        sent = []
         for at in range(count):
             # A repeated message may be a duplicate only of its own first attempt.
             is_duplicate = bool(duplicates) and at >= self.delivered_count and str(start + at) in duplicates
-            self.sent.append(Sent(self.unsent[at].id, is_duplicate))
+            sent.append(Sent(self.unsent[at].id, is_duplicate))
+        # No call separates these lines, so that an interrupted caller's thread finds no message in both lists.
+        self.sent += sent
         del self.unsent[:count]
         self.delivered_count, self.posted_count = max(0, self.delivered_count - count), 0
         if not self.delivered_count:
@@ -83,13 +85,17 @@ class Submission:
         may_become_final = bool((is_running and unsent) or self.posted_count or self.delivered_count)
         if isinstance(self.taken, Message):
             unsent.append(self.taken)
-        vars(error).update(sent=sent, unsent=unsent, may_become_final=may_become_final)
-        if unsent and not isinstance(error, Error):
+        # Several calls can end with one object, as when their sources await one future. Only the first may write to it.
+        own = error if vars(error).setdefault('sent', sent) is sent else copy_of(error)
+        vars(own).update(sent=sent, unsent=unsent, may_become_final=may_become_final)
+        notes = [each for each in getattr(own, '__notes__', []) if not str(each).startswith('diseq: ')]
+        if unsent and not isinstance(own, Error):
             fate = 'may still become final' if may_become_final else 'were withdrawn'
-            # Python 3.10 has no notes.
-            with suppress(AttributeError):
-                note = f'diseq: {len(sent)} messages were sent; the next {len(unsent)} (`unsent`) {fate}'
-                error.add_note(note)  # type: ignore[attr-defined,unused-ignore]
+            notes.append(f'diseq: {len(sent)} messages were sent; the next {len(unsent)} (`unsent`) {fate}')
+        if notes or hasattr(own, '__notes__'):
+            vars(own)['__notes__'] = notes
+        if own is not error:
+            raise own.with_traceback(error.__traceback__)
 
 
 class Stream(Submission):

@@ -191,6 +191,28 @@ class Async(unittest.IsolatedAsyncioTestCase):
         readers[0].cancel()
         await task
 
+    async def test_imports_whose_sources_raise_one_exception_each_report_their_own_messages(self) -> None:
+        class SourceError(Exception):
+            def __init__(self, *, table: str) -> None:
+                super().__init__(f'cannot read {table}')
+                self.table = table
+
+        def generate(count: int, error: Exception) -> Iterator[Message]:
+            yield from MANY[:count]
+            raise error
+
+        for shared in OSError(2, 'gone', 'rows.csv'), SourceError(table='rows'):
+            calls = [self.client.send_many(generate(count, shared)) for count in (1, 5)]
+            errors: list[Any] = await asyncio.gather(*calls, return_exceptions=True)
+            self.assertEqual([len(each.sent) for each in errors], [1, 5])
+            self.assertEqual({(type(each), str(each)) for each in errors}, {(type(shared), str(shared))})
+            self.assertEqual(vars(errors[0]).keys(), vars(errors[1]).keys())
+
+    async def test_calls_that_fail_with_one_unexpected_error_each_report_their_own_messages(self) -> None:
+        with mock.patch('diseq._order.Order.post', side_effect=MemoryError()):
+            errors: Any = await asyncio.gather(self.client.send(A), self.client.send(B), return_exceptions=True)
+        self.assertEqual([(type(each), each.unsent) for each in errors], [(MemoryError, [A]), (MemoryError, [B])])
+
     async def test_a_generator_that_was_not_waiting_continues_after_a_failed_import(self) -> None:
         messages = [Message(b'%300000d' % each) for each in range(8)]
 

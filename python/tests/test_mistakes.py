@@ -95,3 +95,7 @@ class Errors(unittest.TestCase):
                 with self.subTest(call.__name__), self.assertRaises(kind) as caught:
                     call(messages)
                 self.assertEqual((caught.exception.code, caught.exception.index), ('expired', 2))
+            for awaited, may_become_final in (messages, True), (messages[2:3] * 2, False):
+                with self.assertRaises(NotSequencedError) as failed:
+                    client.wait_many(awaited)
+                self.assertIs(failed.exception.may_become_final, may_become_final)

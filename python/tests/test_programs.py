@@ -156,6 +156,30 @@ class Programs(unittest.TestCase):
         """)
         self.assertEqual(self.finish(), 'True\n')
 
+    def test_an_import_that_is_interrupted_during_an_acknowledgement_counts_each_message_once(self) -> None:
+        self.start("""
+            import threading
+            from diseq import Sent, _submission
+            from diseq._background import interrupted_by
+            made, has_returned = [], threading.Event()
+            def stalling(*fields):
+                made.append(fields)
+                if len(made) == 4:
+                    has_returned.wait()
+                return Sent(*fields)
+            def interrupt():
+                if len(made) == 4:
+                    raise KeyboardInterrupt
+            _submission.Sent = stalling
+            try:
+                with interrupted_by(interrupt):
+                    client.send_many(Message(str(each)) for each in range(5))
+            except KeyboardInterrupt as error:
+                print(len(error.sent) + len(error.unsent))
+            has_returned.set()
+        """)
+        self.assertEqual(self.finish(), '5\n')
+
     def test_a_source_a_log_handler_and_a_finalizer_use_the_client(self) -> None:
         self.start("""
             class Shipper(logging.Handler):

@@ -27,6 +27,7 @@ import {
   consumedOf,
   type MessageInput,
   type MessagePosition,
+  NotSequencedError,
   outgoingOf,
   positionOf,
   type Sent,
@@ -78,8 +79,13 @@ class NodeConnection implements Omit<Connection, 'send' | 'sendMany' | 'checkDel
     const states = await this.#run(options.signal, (signal) =>
       this.client.send(messages, sendOptionsOf(options, signal)),
     )
-    const sent = mapMessages(states, sentOf)
-    return isList ? sent : (sent[0] as Sent)
+    try {
+      const sent = mapMessages(states, sentOf)
+      return isList ? sent : (sent[0] as Sent)
+    } catch (error) {
+      const mayBecomeFinal = states.some(({ state }) => state === 'final' || state === 'pending')
+      throw Object.assign(error as NotSequencedError, { mayBecomeFinal })
+    }
   }
 
   sendMany(
@@ -89,12 +95,17 @@ class NodeConnection implements Omit<Connection, 'send' | 'sendMany' | 'checkDel
     return this.#run(options.signal, async (signal) => {
       if (options.isGroup) throw new TypeError('isGroup: send a group with send, as an array')
       const sent: Sent[] = []
+      let takenCount = 0
+      const arrays = arraysOf(messages, () => takenCount++)
       try {
-        for await (const states of this.client.sendMany(arraysOf(messages), sendOptionsOf(options, signal)))
+        for await (const states of this.client.sendMany(arrays, sendOptionsOf(options, signal)))
           sent.push(...mapMessages(states, sentOf))
       } catch (error) {
         // Each message was an array of its own.
         if (Object(error).index === 0) Object.assign(error as Error, { index: sent.length })
+        // Later messages are sent ahead, and their states are not known.
+        if (error instanceof NotSequencedError && (sent.length > 0 || takenCount > 1))
+          Object.assign(error, { mayBecomeFinal: true })
         throw error
       }
       return sent
@@ -227,8 +238,12 @@ function sendOptionsOf({ wait, ...others }: SubmitOptions, signal: AbortSignal):
 
 async function* arraysOf(
   messages: Iterable<MessageInput> | AsyncIterable<MessageInput>,
+  onTaken: () => void,
 ): AsyncGenerator<OutgoingMessage[]> {
-  for await (const message of messages) yield mapMessages([message], outgoingOf)
+  for await (const message of messages) {
+    onTaken()
+    yield mapMessages([message], outgoingOf)
+  }
 }
 
 /** @throws TypeError */

@@ -55,7 +55,8 @@ export type ConsumedItem = Entry | SkippedItem | ProgressItem
 export class NotSequencedError extends Error {
   override readonly name = 'NotSequencedError'
   readonly code = 'not-sequenced'
-  readonly mayBecomeFinal = false
+  /** Whether other messages of the call may be final, or still become so. */
+  readonly mayBecomeFinal: boolean = false
   readonly id: MessageId
   readonly state: 'expired' | 'refused'
   /** Which message of the call to `send` or `sendMany` it is, counted from 0. */

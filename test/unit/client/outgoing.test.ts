@@ -246,3 +246,23 @@ test('a message that expires during the wait is named by its index', async (t) =
   node.finalise()
   await assert.rejects(sending, { name: 'NotSequencedError', state: 'expired', id, index: 1 })
 })
+
+test('a NotSequencedError says whether other messages of its call may be final', async (t) => {
+  for (const [method, states, mayBecomeFinal] of [
+    ['send', ['expired'], false],
+    ['send', ['expired', 'expired'], false],
+    ['send', ['expired', 'final'], true],
+    ['sendMany', ['expired'], false],
+    ['sendMany', ['final', 'expired'], true],
+    ['sendMany', ['expired', 'final'], true],
+  ] as const) {
+    const { node, diseq } = await aNetwork(t)
+    const messages = states.map((_, timestamp) => ({ ...bid, timestamp }))
+    const sent = await diseq.send(messages)
+    const sending = diseq[method](messages, { wait: 'final' })
+    await waitFor('the second request', () => node.submissions.length >= 2)
+    for (const [at, { id }] of sent.entries()) if (states[at] === 'expired') node.expire(id, 'too late')
+    node.finalise()
+    await assert.rejects(sending, { name: 'NotSequencedError', mayBecomeFinal }, `${method}: ${states}`)
+  }
+})
