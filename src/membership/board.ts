@@ -21,6 +21,9 @@ export const approvalsPerValidator = 8
 /** Bounds the time and memory that one validator's requests can cost until the set changes. Opening a request costs 1, and
  *  1 more for each new registry entry, because validating its keys takes 0.4 ms. Signing an open request is free. */
 export const budgetPerValidator = 1_024
+/** A budget always covers the approvals that count. Release 0.8.0 signs entries that its review does not show, so one request
+ *  could otherwise spend an honest validator's budget, and hide its next approval from a denial. */
+const costMax = budgetPerValidator / approvalsPerValidator
 /** The number of short ids that a node remembers. To displace one, proposers must spend 16 whole budgets, and each validator
  *  gets only one budget per validator set. */
 export const rememberedIdsMax = 16 * budgetPerValidator
@@ -173,7 +176,7 @@ export class RequestBoard {
     const hash = sha256Hex(bytes)
     const [signature] = signaturesOf(hash, signed.value)
     if (signature === undefined || !hash.startsWith(id)) return undefined
-    const cost = 1 + Math.max(0, head.value.registrySize - this.#set.validators.length)
+    const cost = Math.min(costMax, 1 + Math.max(0, head.value.registrySize - this.#set.validators.length))
     const file =
       signature.kind === 'approval'
         ? this.#addApproval({ genesisHash: this.#genesis.hash, bytes, hash }, signature.approval, cost)

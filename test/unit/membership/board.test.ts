@@ -30,6 +30,8 @@ const set = setOfGenesis(genesis)
 const fileOf = (...args: [Record<number, number>, Parameters<typeof requestFrom>[2]?]) =>
   requestFileOf(genesis.hash, requestFrom(set, ...args))
 const joining = fileOf({ 4: 1 })
+const padded = (entries: number, until: number) =>
+  fileOf({}, { until, validators: [...set.validators, ...junkEntries(entries, 0)] })
 const approval = (file: RequestFile, index: number, person = index) =>
   encodeSignature(file, approve(file, index, votingSeedOf(person)))
 const ready = (height: number, validator = 4, person = validator) =>
@@ -170,10 +172,9 @@ test('a synchronous chain has no requests', () => {
 })
 
 test("copies of a signed message are not examined again, and a validator's budget limits only its own requests", () => {
-  const costing = (cost: number) =>
-    fileOf({}, { validators: [...set.validators, ...junkEntries(cost - 1, 0)] })
-  const large = approval(costing(budgetPerValidator - 4), 3)
-  const board = boardOf([large])
+  const costMax = budgetPerValidator / approvalsPerValidator
+  const large = approval(padded(costMax - 5, 1), 3)
+  const board = boardOf([large, ...[2, 3, 4, 5, 6, 7, 8].map((until) => approval(padded(costMax, until), 3))])
   const { version } = board
   board.add(large)
   assert.equal(board.version, version)
@@ -189,6 +190,16 @@ test("copies of a signed message are not examined again, and a validator's budge
   assert.deepEqual([opens(0, 7), opens(3, 7)], [true, true], 'signing an open request is free')
   board.moveTo({ ...set, number: 1 })
   assert(board.add(approval(fileOf({ 0: 2 }, { number: 2 }), 3)))
+})
+
+test('hidden entries do not spend the budget that a signer of release 0.8.0 needs for its approvals', () => {
+  const baits = Array.from({ length: approvalsPerValidator - 1 }, (_, at) => approval(padded(1_020, at), 1))
+  const rotation = fileOf({ 3: 0, 4: 1, 5: 0, 6: 0, 7: 0 })
+  const { applicable } = boardOf([...baits, approval(rotation, 1)])
+  assert.deepEqual(
+    applicable.map(({ file }) => file.hash),
+    [rotation.hash],
+  )
 })
 
 test('a short id is not enough once two texts have had it, even if one was evicted or superseded', () => {
