@@ -51,6 +51,7 @@ export function restrictRoot(home: string, base: BaseIdentity, chosenPaths: read
   const release = restrict({
     root,
     owner,
+    home: resolve(home),
     chosenPaths: chosen.map((path) => resolve(path)),
     rootPaths: chosen.filter((path) => !canRedirect(path, owner)).flatMap((path) => [path, resolve(path)]),
     aliases: pins.flatMap(({ paths, alias }) => paths.map((path) => [path, alias] as const)),

@@ -4,6 +4,7 @@ import { lstatSync, realpathSync } from 'node:fs'
 import { basename, dirname, join, relative } from 'node:path'
 import { lastBackupPath } from '../home/backup/last-backup.ts'
 import { homePaths } from '../home/home-paths.ts'
+import { canRedirect } from '../home/root-access.ts'
 import { isMountPoint } from '../storage/whole-file.ts'
 import { ifThere, namesIn, statsOf } from './optional-files.ts'
 import { ServiceError, type System } from './system.ts'
@@ -75,14 +76,9 @@ export async function accountOf(system: System, name: string): Promise<Account> 
   }
 }
 
-/** Whether the user can make this path lead to another file. It checks from the top, so that no checked part can change. */
+/** Whether the user owns this file, or can make its path lead to another one. */
 export function isInReachOf({ ids }: Account, path: string): boolean {
-  const names = path.split('/')
-  const parts = names.map((_, at) => names.slice(0, at + 1).join('/') || '/')
-  return (
-    ids !== undefined &&
-    parts.some((part) => [ifThere(() => lstatSync(part))?.uid, statsOf(part)?.uid].includes(ids.uid))
-  )
+  return ids !== undefined && (canRedirect(path, { ...ids, groups: [] }) || statsOf(path)?.uid === ids.uid)
 }
 
 /** Returns the stores that are outside the home.

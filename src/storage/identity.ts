@@ -18,6 +18,8 @@ export interface Pin {
 interface Restriction {
   readonly root: Identity
   readonly owner: Identity
+  /** The home's absolute path. */
+  readonly home: string
   /** The absolute paths that root has named, even those that the owner can redirect. */
   readonly chosenPaths: readonly string[]
   /** The files and directories that root accesses as itself. */
@@ -78,9 +80,14 @@ export function openWithRights(path: string, flags: number): number {
 /** Whether root accesses this path as the owner of a home. */
 export function isRestricted(path: string): boolean {
   if (restriction === undefined) return false
-  const { rootPaths } = restriction
+  const { rootPaths, home } = restriction
   if (stepsBack(path)) return !rootPaths.includes(path)
-  return !rootPaths.some((each) => `${resolve(path)}/`.startsWith(`${each}/`))
+  // Naming a directory above the home does not make the home root's.
+  return !rootPaths.some((each) => isWithin(each, path) && !(isWithin(each, home) && isWithin(home, path)))
+}
+
+function isWithin(directory: string, path: string): boolean {
+  return `${resolve(path)}/`.startsWith(`${directory}/`)
 }
 
 /** Whether a path has `..` after a name. If that name is a symlink, the path leads elsewhere than its text suggests. */

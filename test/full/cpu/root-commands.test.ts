@@ -24,7 +24,8 @@ import { loadSettings } from '../../../src/home/config.ts'
 import { peerIdOfHome } from '../../../src/home/keys.ts'
 import { canRedirect, restrictRoot } from '../../../src/home/root-access.ts'
 import { defaultTestnetOptions, makeTestnet } from '../../../src/home/testnet.ts'
-import { chownCommand } from '../../../src/service/owners.ts'
+import { chownCommand, isInReachOf } from '../../../src/service/owners.ts'
+import { withRightsFor } from '../../../src/storage/identity.ts'
 import { refuses, succeeds } from '../../support/backups.ts'
 import { makeEraHome } from '../../support/era-home.ts'
 import { freePorts } from '../../support/free-ports.ts'
@@ -277,6 +278,19 @@ test("root's symlink does not hide a directory of the owner", { skip }, async (t
   await succeeds('backup', link, '--home', home)
 })
 
+test("naming a directory above the home does not make the home root's", { skip }, (t) => {
+  const { folder, home, secretFile, plant } = aHome(t, true)
+  plant('link')
+  const release = restrictRoot(home, 'root', [folder])
+  try {
+    const read = (path: string) => withRightsFor(path, (own) => readFileSync(own, 'utf8'))
+    assert.throws(() => read(join(home, 'link')), { code: 'EACCES' })
+    assert.equal(read(secretFile), secret)
+  } finally {
+    release()
+  }
+})
+
 test('the owner can redirect a path if it can change an entry on the way', { skip }, (t) => {
   const { folder, ofRoot } = aHome(t, true)
   for (const [name, mode, gid] of [
@@ -296,6 +310,9 @@ test('the owner can redirect a path if it can change an entry on the way', { ski
     assert.equal(redirects(path), true, path)
   for (const path of ['sticky/own/new', 'other/own', 'root/link/keys', 'root/new/new'])
     assert.equal(redirects(path), false, path)
+  const account = { name: 'diseq', ids: { uid, gid: uid }, hasGroup: true }
+  assert.equal(isInReachOf(account, `${folder}/group/own`), true)
+  assert.equal(isInReachOf(account, `${folder}/other/own`), false)
 })
 
 test('root checks and restores a database in a directory of its own', {
