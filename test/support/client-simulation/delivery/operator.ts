@@ -21,6 +21,9 @@ const lookMs = 2_000
 const patienceMs = 4_000
 /** A node that can catch up by itself gets a block within this time. */
 const lastResortMs = 30_000
+/** How often hasty operators override without advice. A later block postpones an override, and each one restarts the node,
+ *  so endless repeats would never leave it the minute that it waits before a state sync. */
+const hastyOverridesMax = 3
 
 export class Operator {
   readonly counts = { restores: 0, rollbacks: 0, overrides: 0 }
@@ -122,6 +125,7 @@ export class Operator {
     ].join()
     const { temper } = this.#scenario
     const isCautious = isRecovering && isBehind && temper === 'careful'
+    const isHasty = isRecovering && temper === 'hasty' && this.counts.overrides < hastyOverridesMax
     if (isCautious && stalledMs >= patienceMs) void this.#giveCheckpoint(node)
     if (advice.includes('set "history: eras"'))
       this.#run(node, 'history: eras', () =>
@@ -130,8 +134,7 @@ export class Operator {
     else if (advice.includes("Start from another node's database") && stalledMs >= lastResortMs)
       void this.#giveDatabase(node)
     else if (isCautious) return
-    else if (status.signing.reason.includes('signing resume --now') || (isRecovering && temper === 'hasty'))
-      this.#override(node)
+    else if (status.signing.reason.includes('signing resume --now') || isHasty) this.#override(node)
     else if (status.signing.reason.includes('"diseq signing resume"'))
       this.#run(node, 'diseq signing resume', () => node.resume({ isDecided: false }))
   }
