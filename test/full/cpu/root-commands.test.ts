@@ -35,10 +35,12 @@ import { tempDir } from '../../support/scope.ts'
 const skip = process.geteuid?.() !== 0 && 'needs root'
 const uid = 900
 const secret = 'hush-hush\n'
+/** Commands ask for the home's node, and must not find another one on the default port. */
+const baseHttpPort = await freePorts(2)
 
 function aHome(t: TestContext, isReachable: boolean) {
   const folder = tempDir(t)
-  makeTestnet(join(folder, 'net'), { ...defaultTestnetOptions, validators: 2 }, Date.now())
+  makeTestnet(join(folder, 'net'), { ...defaultTestnetOptions, validators: 2, baseHttpPort }, Date.now())
   const [home, ofRoot] = [join(folder, 'net/node0'), join(folder, 'root')]
   execFileSync('chown', ['-R', `${uid}:${uid}`, home])
   for (const path of [folder, dirname(home)]) chmodSync(path, isReachable ? 0o755 : 0o700)
