@@ -1,10 +1,12 @@
 // Restores a home and the server's settings from a snapshot in a restic repository. It starts nothing.
-import { lstatSync, mkdirSync, readdirSync, readFileSync, symlinkSync } from 'node:fs'
+import { chmodSync, chownSync, lstatSync, mkdirSync, readdirSync, readFileSync, symlinkSync } from 'node:fs'
 import { dirname, join, relative, resolve } from 'node:path'
+import { readAccountsFile } from '../home/accounts-file.ts'
 import { contentsIn, isBackup } from '../home/backup/contents.ts'
 import { type Restored, requireVacant, restore } from '../home/backup/restore.ts'
+import { accountsPathOf, loadConfig } from '../home/config.ts'
 import { homePaths } from '../home/home-paths.ts'
-import { restrictRoot } from '../home/root-access.ts'
+import { quietly, restrictRoot } from '../home/root-access.ts'
 import { Draft } from '../home/root-directories.ts'
 import { forChildProcess } from '../storage/identity.ts'
 import type { CopyProgress } from '../storage/index.ts'
@@ -78,12 +80,34 @@ async function restoreSnapshot(
       await takeStep(step, system, note)
   // The settings are restored first, because a failed restore cannot be repeated once the home has its database.
   const settings = settingsIn(download, directory) ?? unindexedSettings(roots, note)
-  restoreSettings(settings, options)
+  const hasSettings = restoreSettings(settings, options)
   const used = [directory, ...settings.values()]
   for (const path of snapshot.paths ?? [])
     if (exists(join(download, path)) && !used.some((each) => isInside(each, join(download, path))))
       note(`Nothing is restored from the snapshot's ${path}. If you need it, use "restic restore".`)
-  return restore({ directory, home, onProgress })
+  const restored = await restore({ directory, home, onProgress })
+  if (hasSettings && restored.owner !== undefined) shareAccountsFile(options, restored.owner.gid)
+  return restored
+}
+
+/** Lets the node's group read an accounts file in the settings directory. Root reads that file as the home's owner, and
+ *  must be able to revoke an account before the node starts. */
+function shareAccountsFile({ system, home }: Options, gid: number): void {
+  const { layout, variables } = surveyInstalled(system)
+  const path = quietly(() => resolve(accountsPathOf(home, loadConfig({ home, env: variables }))))
+  if (path === undefined || dirname(path) !== layout.settings) return
+  // The node's user can name any file in config.yaml, such as the backup's password.
+  if (quietly(() => readAccountsFile(readFileSync(path, 'utf8'), path)) === undefined) return
+  const isPrivate = (each: string) => (lstatSync(each).mode & 0o077) === 0
+  const share = (each: string, mode: number) => {
+    if (!isPrivate(each)) return
+    chownSync(each, 0, gid)
+    chmodSync(each, mode)
+  }
+  // A file that only the directory protects must stay protected.
+  const others = readdirSync(layout.settings).map((name) => join(layout.settings, name))
+  if (others.every((each) => each === path || isPrivate(each))) share(layout.settings, 0o750)
+  share(path, 0o640)
 }
 
 /** The job's own backup. The settings and any further paths may hold other backups. @throws ServiceError */
@@ -140,15 +164,16 @@ function unindexedSettings(roots: readonly string[], note: Options['note']): Map
 }
 
 /** Restores the settings files that this server lacks, and names those that it keeps. Only root may read the restored
- *  ones, until `diseq service install` lets the node read its own. */
-function restoreSettings(sources: ReadonlyMap<string, string>, options: Options): void {
+ *  ones, until `diseq service install` lets the node read its own.
+ *  @returns false if the server's settings are another home's. */
+function restoreSettings(sources: ReadonlyMap<string, string>, options: Options): boolean {
   const { system, home, repository, password, note } = options
   const { layout, variables, files } = surveyInstalled(system)
   const { settings, backupVariables } = layout
   const served = variables.DISEQ_HOME
   if (served !== undefined && resolve(served) !== home && exists(homePaths(served).genesis)) {
     note(`${settings} stays as it is, because this server's service runs ${served}.`)
-    return
+    return false
   }
   const add = (path: string, content: Uint8Array, origin: string) => {
     makeFolderSync(dirname(path), 0o700)
@@ -171,6 +196,7 @@ function restoreSettings(sources: ReadonlyMap<string, string>, options: Options)
   const text = mergeBackupVariables(own, saved, repository)
   if (text !== own) replaceFileSync(backupVariables, text, { mode: 0o600 })
   if (own !== undefined) reportMerge(backupVariables, { own, saved, text }, options)
+  return true
 }
 
 /** The server's own backup.env may hold only the repository's credentials. Without the snapshot's other variables, such

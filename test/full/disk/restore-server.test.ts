@@ -150,6 +150,28 @@ test("a restore into another user's home downloads where that user cannot interf
     assert.equal(statSync(join(home, name)).uid, 900, name)
 })
 
+test("a restore lets the node's group read the accounts file in the settings, and no other file", {
+  skip: skip || (process.geteuid?.() !== 0 && 'needs root'),
+}, async (t) => {
+  const { restore } = aRepository(t)
+  const accessAfter = async (name: string, text: string) => {
+    const { settings } = await restore({}, undefined, (home) => {
+      const directory = join(home, '../../../etc/diseq')
+      for (const path of [home, directory]) mkdirSync(path, { recursive: true, mode: 0o700 })
+      chownSync(home, 900, 900)
+      writeFileSync(join(directory, name), text, { mode: 0o600 })
+      writeFileSync(join(directory, 'diseq.env'), `DISEQ_ACCOUNTS_FILE=${join(directory, name)}\n`, {
+        mode: 0o600,
+      })
+    })
+    return ['.', name, 'backup.password']
+      .map((each) => statSync(join(settings, each)))
+      .map(({ uid, gid, mode }) => `${uid}:${gid} ${(mode & 0o777).toString(8)}`)
+  }
+  assert.deepEqual(await accessAfter('own.yaml', 'accounts: {}\n'), ['0:900 750', '0:900 640', '0:0 600'])
+  assert.deepEqual(await accessAfter('own.token', 'secret\n'), ['0:0 700', '0:0 600', '0:0 600'])
+})
+
 test('no part of the password in an invalid address is reported', { skip }, async () => {
   // restic rejects each address before it connects.
   for (const login of [
