@@ -142,8 +142,10 @@ export class Repository {
     const onErrorLine = (line: string) => {
       lastMessage = `: ${mask(line)}`
     }
+    // Other commands take RESTIC_HOST as a filter, which would hide earlier snapshots and those of other nodes.
+    const host = args[0] === 'backup' ? {} : { RESTIC_HOST: undefined }
     const run = (more: Variables) =>
-      system.run(['restic', ...args], { ...variables, ...more }, { onLine, onErrorLine })
+      system.run(['restic', ...args], { ...variables, ...host, ...more }, { onLine, onErrorLine })
     // The unit always names a password file, and restic refuses a file together with a command.
     const running =
       password === undefined

@@ -143,6 +143,21 @@ describe('a repository', () => {
     }
   })
 
+  it('passes RESTIC_HOST only to a backup, because it would hide the snapshots of other hosts', async () => {
+    const { system } = new FakeRestic()
+    const hosts: unknown[] = []
+    const run: typeof system.run = async (_command, variables) => {
+      hosts.push(variables?.RESTIC_HOST)
+      return { code: 0, out: '', err: '' }
+    }
+    const variables = { RESTIC_HOST: 'validator-1' }
+    const repository = new Repository({ system: { ...system, run }, variables, note: assert.fail })
+    await repository.write(backup)
+    await repository.read(['snapshots'])
+    await repository.write(['forget'])
+    assert.deepEqual(hosts, ['validator-1', undefined, undefined])
+  })
+
   it("reports ssh's and restic's cause, and no login banner", async () => {
     const { restic, repository } = aRepository()
     const fatal = 'Fatal: unable to open rest:http://anna:hush@host/\nIs there a repository?'
