@@ -111,9 +111,11 @@ function planOwners(builder: PlanBuilder): void {
       )
 }
 
-/** The files outside the home that the node reads. */
-function inputsOf({ home, accountsFile, variables }: Server): string[] {
-  return [accountsFile, variables.DISEQ_PASSPHRASE_FILE ?? ''].filter(
+/** The files outside the home that the node reads. The node's user can name any path in config.yaml, so a missing
+ *  accounts file counts only if root's variables name it. */
+function inputsOf({ home, accountsFile, hasAccountsFile, variables }: Server): string[] {
+  const isTrusted = hasAccountsFile || Boolean(variables.DISEQ_ACCOUNTS_FILE)
+  return [isTrusted ? accountsFile : '', variables.DISEQ_PASSPHRASE_FILE ?? ''].filter(
     (path) => path.startsWith('/') && !path.startsWith(`${home}/`),
   )
 }

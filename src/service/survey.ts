@@ -76,6 +76,8 @@ export interface Server extends Installed {
   readonly isCopyBesideDatabase: boolean
   readonly hasUsualCopy: boolean
   readonly accountsFile: string
+  /** Whether that file exists. The survey has then parsed it. */
+  readonly hasAccountsFile: boolean
   /** The symlinks in the settings directory. */
   readonly linkedSettings: readonly string[]
   /** The owners and modes of the settings directory, its files, and the node's accounts and passphrase files. The last two
@@ -147,8 +149,8 @@ export async function survey(system: System, home: string, userName: string): Pr
   )
   // Parse the accounts file, to fail if it is some other file. The node's user can name any file in config.yaml, and
   // the installation would let it read that one.
-  if (ifThere(() => readFileSync(accountsFile)) !== undefined)
-    readAccountsFile(readTextFile(accountsFile), accountsFile)
+  const hasAccountsFile = ifThere(() => readFileSync(accountsFile)) !== undefined
+  if (hasAccountsFile) readAccountsFile(readTextFile(accountsFile), accountsFile)
   return {
     ...installed,
     newId: randomBytes(8).toString('hex'),
@@ -169,6 +171,7 @@ export async function survey(system: System, home: string, userName: string): Pr
     isCopyBesideDatabase: diskOf(layout.backupCopy) === diskOf(database),
     hasUsualCopy: namesIn(layout.backupCopy).length > 0,
     accountsFile,
+    hasAccountsFile,
     linkedSettings: inSettings.filter((path) => ifThere(() => lstatSync(path).isSymbolicLink())),
     access: [...new Set([layout.settings, ...inSettings, ...inputs])].flatMap((path) => {
       const { uid, gid = 0, mode = 0 } = statsOf(path) ?? {}

@@ -259,13 +259,14 @@ async function restoreFiles({ directory, home, contents, owner }: Restoring): Pr
 }
 
 /** Where a restore puts the accounts. The node's user can name any path in config.yaml, such as a script that root runs
- *  at login, so root creates the file only in the home, in /etc/diseq or in a directory of that user.
+ *  at login, so root creates the file only in the home, in /etc/diseq or in a directory of that user. In
+ *  /etc/diseq it must be named like an accounts file, because root's backup job loads the environment files there.
  *  @returns also the path that the settings name, if that is another. */
 function accountsTarget(home: string, owner: Owner | undefined): { path: string; wanted?: string } {
   const path = resolve(accountsPathOf(home, loadConfig({ home, env: {} })))
   if (owner === undefined || exists(path) || path.startsWith(resolve(home) + sep)) return { path }
   const isOwners = asUser(owner, () => quietly(() => statSync(dirname(path))))?.uid === owner.uid
-  return isOwners || isInSettingsDirectory(path)
+  return isOwners || (isInSettingsDirectory(path) && /\.(ya?ml|json)$/.test(path))
     ? { path }
     : { path: resolve(homePaths(home).accounts), wanted: path }
 }

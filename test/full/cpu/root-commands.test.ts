@@ -15,7 +15,7 @@ import {
   symlinkSync,
   writeFileSync,
 } from 'node:fs'
-import { dirname, join } from 'node:path'
+import { basename, dirname, join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { genesisToJson } from '../../../src/codec/index.ts'
 import { backUp } from '../../../src/home/backup/backup.ts'
@@ -383,6 +383,17 @@ test("root's check copies a read-only database to TMPDIR", { skip }, async (t) =
     if (TMPDIR === undefined) delete process.env.TMPDIR
     else process.env.TMPDIR = TMPDIR
   }
+})
+
+test("a restore creates no file in /etc/diseq that root's jobs could load", { skip }, async (t) => {
+  const { folder, home } = aHome(t, true)
+  await succeeds('accounts', 'add', 'app', '--home', home)
+  const copy = await aBackup(folder, home)
+  const path = `/etc/diseq/${basename(folder)}.env`
+  t.after(() => rmSync(path, { force: true }))
+  writeFileSync(join(home, 'config.yaml'), `accountsFile: ${path}\n`)
+  const { out } = await diseq(['restore', copy, '--home', home, '--json'])
+  assert.deepEqual([existsSync(path), JSON.parse(out).missingAccountsFile], [false, path])
 })
 
 test("a database with root's files is refused with advice", { skip }, async (t) => {

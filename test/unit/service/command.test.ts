@@ -20,6 +20,7 @@ import { loadSettings } from '../../../src/home/config.ts'
 import { writeRunningSettings } from '../../../src/home/running-settings.ts'
 import { defaultTestnetOptions, makeTestnet } from '../../../src/home/testnet.ts'
 import { layoutOf, type System } from '../../../src/service/index.ts'
+import { isHidden } from '../../../src/service/plan-node.ts'
 import { hashesIn } from '../../support/backups.ts'
 import { tempDir } from '../../support/scope.ts'
 
@@ -173,6 +174,19 @@ test('it shares no other file as the accounts file, and tightens only keys of th
     writeFileSync(join(home, 'config.yaml'), `accountsFile: ${path}\n`)
     await assert.rejects(service('install'), ({ message }: Error) => message.startsWith(`${path}, line 1`))
   }
+})
+
+test('the sandbox gets no directory for a missing accounts file that config.yaml names', async (t) => {
+  const { root, home, service } = aServer(t)
+  const isBound = async (directory: string) => {
+    writeFileSync(join(home, 'config.yaml'), `accountsFile: ${directory}/accounts.yaml\n`)
+    const plan = await service('install', '--home', home, '--dry-run')
+    return /BindReadOnlyPaths=.*/.exec(plan)?.[0].includes(directory) ?? false
+  }
+  assert.equal(await isBound('/home/no-such-user'), false)
+  mkdirSync(join(root, 'private'))
+  writeFileSync(join(root, 'private/accounts.yaml'), 'accounts: {}\n')
+  assert.equal(await isBound(join(root, 'private')), isHidden(root))
 })
 
 test('it refuses a home that holds other things, or that is where a person logs in', async (t) => {

@@ -45,6 +45,7 @@ const fresh: Server = {
   home: '/var/lib/diseq',
   database: '/var/lib/diseq/database',
   accountsFile: '/var/lib/diseq/accounts.yaml',
+  hasAccountsFile: true,
   ...{ stores: [], access: [], isDatabaseMountPoint: false, isCopyBesideDatabase: true, hasUsualCopy: false },
   node: 'stopped',
   lastBackup: undefined,
