@@ -32,6 +32,8 @@ import {
 } from '../storage/identity.ts'
 import { removeTree } from '../storage/index.ts'
 import { errorCode } from '../util/errors.ts'
+import { contentsName } from './backup/contents.ts'
+import { workName } from './backup/destination.ts'
 import { HomeError } from './home-error.ts'
 import { homePaths } from './home-paths.ts'
 import { canRedirect, isRootsLink, pinDirectory, quietly } from './root-access.ts'
@@ -55,11 +57,16 @@ export async function inDirectory<T>(path: string, work: (path: string) => Promi
   const holdsOwnersFiles = () => readdirSync(alias).some(isOwners)
   // The owner's directory is root's until the work is done, so that no symlink can appear in it.
   const isBorrowed = uid === restriction.owner.uid && !holdsOwnersFiles()
+  // Any other directory in which the owner can write is closed for that time, unless it has another use, as /tmp has.
+  const isShared = uid !== restriction.owner.uid && canRedirect(alias)
+  const isClosed = isShared && isForBackups(alias) && !holdsOwnersFiles()
   try {
     // A mounted share may refuse or ignore the change.
+    if (isClosed) quietly(() => fchmodSync(descriptor, mode & 0o7755))
     if (isBorrowed) quietly(() => setOwner(descriptor, 0, gid, 0o700))
-    const isRoots = fstatSync(descriptor).uid === 0
-    if (uid !== restriction.owner.uid || (isRoots && !holdsOwnersFiles())) return await workAsRoot(alias)
+    const isOpen = isShared || uid === restriction.owner.uid
+    const isRoots = isShared ? isClosed : fstatSync(descriptor).uid === 0
+    if (!isOpen || (isRoots && !holdsOwnersFiles())) return await workAsRoot(alias)
   } catch (error) {
     // Once the descriptor is closed, its alias may name another directory.
     const failure = error as NodeJS.ErrnoException
@@ -68,9 +75,16 @@ export async function inDirectory<T>(path: string, work: (path: string) => Promi
     throw failure
   } finally {
     if (isBorrowed) quietly(() => setOwner(descriptor, uid, gid, mode))
+    if (isClosed) quietly(() => fchmodSync(descriptor, mode & 0o7777))
     closeSync(descriptor)
   }
   return asOwner(path, work)
+}
+
+/** Whether a directory is empty, or holds a backup or an unfinished one. */
+function isForBackups(directory: string): boolean {
+  const names = readdirSync(directory).filter((name) => name !== 'lost+found')
+  return names.length === 0 || names.includes(contentsName) || names.includes(workName)
 }
 
 function setOwner(descriptor: number, uid: number, gid: number, mode: number): void {

@@ -18,7 +18,7 @@ import { homePaths } from '../home-paths.ts'
 import { type Contents, contentsIn, contentsName, contentsText, fileNames } from './contents.ts'
 
 /** Exists while a backup runs, and after one was killed. */
-const workName = '.unfinished'
+export const workName = '.unfinished'
 const entryOf = (name: string) => name.replace(/\/.*/, '')
 const entryNames = [...new Set(fileNames.map(entryOf)), 'database']
 

@@ -280,6 +280,34 @@ test("root's symlink does not hide a directory of the owner", { skip }, async (t
   await succeeds('backup', link, '--home', home)
 })
 
+test("the owner cannot redirect a backup in a directory of root's that it can write in", {
+  skip,
+}, async (t) => {
+  for (const mode of [0o2770, 0o1777]) {
+    const { folder, home, ofRoot, plant } = aHome(t, true)
+    await addChain(home)
+    const copy = join(folder, 'copy')
+    mkdirSync(join(copy, '.unfinished'), { recursive: true })
+    lchownSync(join(copy, '.unfinished'), uid, uid)
+    lchownSync(copy, 0, uid)
+    chmodSync(copy, mode)
+    plant('../../copy/.unfinished/new', ofRoot)
+    await refuses(/permission denied/, 'backup', copy, '--home', home)
+    assert.deepEqual(readdirSync(ofRoot), ['secret'])
+
+    rmSync(join(copy, '.unfinished'), { recursive: true, force: true })
+    await succeeds('backup', copy, '--home', home)
+    const modes = new Set<number>()
+    const onProgress = () => void modes.add(statSync(copy).mode & 0o7777)
+    const settings = loadSettings({ home, env: {} })
+    const options = { home, settings, hasKeys: true, hasDatabase: true, onProgress, onWarning: assert.fail }
+    const release = restrictRoot(home, 'root', [])
+    await backUp({ ...options, directory: copy }).finally(release)
+    assert.deepEqual([...modes, statSync(copy).mode & 0o7777], [mode & ~0o022, mode])
+    assert.equal(statSync(join(copy, 'backup.json')).uid, 0)
+  }
+})
+
 test("naming a directory above the home does not make the home root's", { skip }, (t) => {
   const { folder, home, secretFile, plant } = aHome(t, true)
   plant('link')
