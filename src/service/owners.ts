@@ -1,7 +1,7 @@
 // What root gives to the node's user. That user can replace anything in the home at any moment, so a check of a path
 // holds only while the node is stopped, or if the user owns no part of the path.
-import { lstatSync, realpathSync } from 'node:fs'
-import { basename, dirname, join, relative } from 'node:path'
+import { lstatSync, readlinkSync, realpathSync } from 'node:fs'
+import { basename, dirname, join, relative, resolve } from 'node:path'
 import { lastBackupPath } from '../home/backup/last-backup.ts'
 import { homePaths } from '../home/home-paths.ts'
 import { canRedirect } from '../home/root-access.ts'
@@ -82,7 +82,7 @@ export function isInReachOf({ ids }: Account, path: string): boolean {
 }
 
 /** Returns the stores that are outside the home.
- *  @throws ServiceError if the user owns the symlink to a store, but not its target. */
+ *  @throws ServiceError if the user owns a symlink on the way to a store, but not its target. */
 export function storesOf(home: string, user: Account): Store[] {
   const { database, signingRecord } = homePaths(home)
   requireOwnTarget(join(home, 'database'), database, user)
@@ -117,13 +117,26 @@ export function chownCommand(
 
 /** The installation gives a symlink's target to the node's user, so that user must not choose it. @throws ServiceError */
 function requireOwnTarget(link: string, target: string, { name, ids }: Account): void {
-  if (ids === undefined || link === target || ifThere(() => lstatSync(link))?.uid !== ids.uid) return
+  if (ids === undefined || link === target) return
+  const chosen = firstLinkOf(ids.uid, link)
+  if (chosen === undefined) return
   // A missing database is not refused here, because `planOwners` reports it with the advice to mount its disk.
   const stats = statsOf(target) ?? (basename(link) === 'database' ? undefined : statsOf(dirname(target)))
   if (stats === undefined || stats.uid === ids.uid) return
   throw new ServiceError(
-    `${link}: the user ${name} owns this symlink, but not its target, ${target}; if that target is right, run "chown -h root" on the symlink, and repeat this command`,
+    `${chosen}: the user ${name} owns this symlink, but not its target, ${target}; if that target is right, run "chown -h root" on the symlink, and repeat this command`,
   )
+}
+
+/** The first of a user's symlinks that the lookup of a path follows. @param linksLeft ends a loop, as in Linux. */
+function firstLinkOf(uid: number, path: string, linksLeft = 40): string | undefined {
+  const parent = dirname(path)
+  if (parent === path || linksLeft === 0) return undefined
+  const above = firstLinkOf(uid, parent, linksLeft)
+  const stats = ifThere(() => lstatSync(path))
+  if (above !== undefined || stats?.isSymbolicLink() !== true) return above
+  if (stats.uid === uid) return path
+  return firstLinkOf(uid, resolve(realpathSync(parent), readlinkSync(path)), linksLeft - 1)
 }
 
 function storeAt(path: string): Store {

@@ -50,8 +50,9 @@ export function planInstall(server: Server, options: InstallOptions): Plan {
     builder.run('systemctl', 'enable', units.node, units.clock)
     if (isStarting) {
       const paths = pathsOfStores(server.stores)
+      const targets = server.stores.map(({ path }) => path)
       if (paths.length > 0)
-        builder.steps.push({ kind: 'give-stores', home, userName: server.user.name, paths })
+        builder.steps.push({ kind: 'give-stores', home, userName: server.user.name, paths, targets })
       builder.run('systemctl', 'restart', units.node)
       builder.steps.push({ kind: 'await-node', home })
     }

@@ -31,6 +31,8 @@ export type Step =
       readonly home: string
       readonly userName: string
       readonly paths: readonly string[]
+      /** Where the symlinks led at the survey. */
+      readonly targets: readonly string[]
     }
   | { readonly kind: 'await-node'; readonly home: string }
   | { readonly kind: 'compare-settings'; readonly home: string; readonly isJustStarted: boolean }
@@ -102,7 +104,7 @@ export async function takeStep(step: Step, system: System, note: Note): Promise<
     case 'repository':
       return new Repository({ ...step, system, note }).openOrCreate()
     case 'give-stores':
-      return giveStores(step.home, step.userName, system, note)
+      return giveStores(step, system, note)
     case 'await-node':
       return reportingWait(awaitNode(step.home, system), () => `the node (${logOf(units.node)})`, note)
     case 'compare-settings':
@@ -138,10 +140,22 @@ function remove(path: string): void {
 }
 
 /** Reads the symlinks again once the node has stopped, because it could change them after the survey. */
-async function giveStores(home: string, userName: string, system: System, note: Note): Promise<void> {
+async function giveStores(
+  { home, userName, targets }: Extract<Step, { kind: 'give-stores' }>,
+  system: System,
+  note: Note,
+): Promise<void> {
   await run(['systemctl', 'stop', units.node], system, note)
-  const paths = pathsOfStores(storesOf(home, await accountOf(system, userName)))
-  const command = chownCommand([...paths, home], homePaths(home).database, userName)
+  const stores = storesOf(home, await accountOf(system, userName))
+  const { database } = homePaths(home)
+  const changed = stores.find(
+    ({ path, isMounted }) => !targets.includes(path) || (path === database && !isMounted),
+  )
+  if (changed !== undefined)
+    throw new ServiceError(
+      `${home}: a symlink or its target, now ${changed.path}, has changed while the node stopped; check both, and repeat this command`,
+    )
+  const command = chownCommand([...pathsOfStores(stores), home], database, userName)
   await run(command, system, note)
 }
 

@@ -164,6 +164,31 @@ test('it hands over nothing that the running node can exchange after the survey'
   assert.doesNotMatch(await service('install', '--dry-run'), /chmod 640/)
 })
 
+test("it gives no store that the user has chosen behind root's symlink, or while the node stops", {
+  skip: process.geteuid?.() !== 0 && 'needs root',
+}, async (t) => {
+  const { root, home, state, service } = aServer(t)
+  const [link, large, other] = [join(home, 'database'), join(root, 'large'), join(root, 'other')]
+  const plant = (path: string, target: string) => {
+    rmSync(path, { recursive: true, force: true })
+    symlinkSync(target, path)
+    lchownSync(path, 900, 900)
+  }
+  for (const path of [join(other, 'database'), join(other, '.ssh'), large])
+    mkdirSync(path, { recursive: true })
+  symlinkSync(join(large, 'database'), link)
+  for (const name of ['database', '.']) {
+    plant(join(large, name), join(other, name))
+    await assert.rejects(service('install', '--home', home), /large\S*: the user diseq owns this symlink/)
+  }
+
+  rmSync(large)
+  mkdirSync(join(large, 'database'), { recursive: true })
+  state.onStop = () => plant(link, join(other, 'ssh'))
+  await assert.rejects(service('install', '--home', home), /has changed while the node stopped/)
+  assert.doesNotMatch(state.commands.join('\n'), /other/)
+})
+
 test('it shares no other file as the accounts file, and tightens only keys of the node', async (t) => {
   const { home, service, layout } = aServer(t)
   assert.match(
