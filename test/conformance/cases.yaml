@@ -882,7 +882,7 @@ Exactly once:
       finds the pool full: { status: 503, code: pool-full, retryAfter: 3600 }
       meets a stalled disk: { status: 503, code: no-validator, reasonCode: disk-stalled }
     steps:
-      - set: { a: { minHeight: 100 }, b: { status: { finalHeight: 700 } } }
+      - set: { a: { minHeight: 100, status: { finalHeight: 99 } }, b: { status: { finalHeight: 700 } } }
       - send: m1
       - finalize: a
       - set: { a: { fault: $value } }
