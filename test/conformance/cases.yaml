@@ -1089,7 +1089,7 @@ Nodes of release 0.7.0 and earlier:
     steps:
       - set: { a: { minHeight: 40001 }, b: { isEarlier: true, status: $value } }
       - send: m1
-      - set: { a: { fault: down } }
+      - set: { a: { fault: denies } }
       - send: m2
       - expect: { b: { requests: [m2] } }
       - reports: [m1]
