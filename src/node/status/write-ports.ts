@@ -79,8 +79,8 @@ function mayBeValidAtTip(
   const { expiresAt = 0 } = messages[index] ?? {}
   const { set, height } = head.state
   if (code !== 'expired' || expiresAt <= height || set.eraBlocks === 0) return false
-  const now = syncStatus()
-  return isBehind(now) || !now.isNearTip || expiresAt <= bestKnownHeight + set.eraBlocks
+  const { readiness, isNearTip } = syncStatus()
+  return !readiness.isReady || !isNearTip || expiresAt <= bestKnownHeight + set.eraBlocks
 }
 
 function isBehind({ readiness }: SyncStatus): boolean {

@@ -109,6 +109,8 @@ test('a refusal that later blocks may overturn sends the client to another node'
     [{ ...current, best: 1_001 }, 'expired', 1_401, 'no-validator'],
     [{ ...current, best: 1_001 }, 'expired', 1_402, 'expired'],
     [behind, 'expired', 9_000, 'no-validator'],
+    // A validator that hears only one other may have missed a block without knowing it.
+    [{ claims: [1_000], validator: 3 }, 'expired', 1_401, 'no-validator'],
     [behind, 'too-large', undefined, 'no-validator'],
     [behind, 'reserved-namespace-invalid', undefined, 'no-validator'],
     [behind, 'invalid-namespace', undefined, 'invalid-namespace'],
