@@ -15,32 +15,32 @@ import {
 } from '../proofs/index.ts'
 import type { MessageId } from '../types/index.ts'
 import { requireDuration } from './core/durations.ts'
-import { cancelled, ClientError, isPruned, worstOf } from './core/errors.ts'
+import { ClientError, cancelled, isPruned, worstOf } from './core/errors.ts'
 import type { Reply } from './core/exchange.ts'
 import { firstAnswer } from './core/failover.ts'
 import { warnOfUnknown } from './core/option-names.ts'
 import {
-  clientOptionNames,
-  type ClientOptions,
   type CallContext,
+  type ClientOptions,
   callContextOf,
+  clientOptionNames,
   type OneNode,
 } from './core/options.ts'
 import { unlessFrozen } from './core/probes.ts'
 import { requestJson } from './core/requests.ts'
 import {
   type Cancellable,
-  withSignal,
   requireNotAborted,
   retryDuringRestart,
   within,
+  withSignal,
 } from './core/retries.ts'
 import { SharedWork } from './core/shared-work.ts'
 import { askAll } from './core/survey.ts'
-import { type MessageProofOptions, messageProofPath } from './json/paths.ts'
 import { checkMessage, copyOf, mapMessages } from './json/outgoing.ts'
+import { type MessageProofOptions, messageProofPath } from './json/paths.ts'
 import { duplicatesOf, type NodeStatus, type OutgoingMessage } from './json/replies.ts'
-import { requireCaughtUp, untilCaughtUp } from './reading/latest.ts'
+import { lookUpInChain } from './reading/latest.ts'
 import { signedLifeBlocks } from './signing/sender-verdict.ts'
 import { type MessageSender, signMessage } from './signing/signing.ts'
 import {
@@ -58,7 +58,7 @@ import {
 import { type ProvenGroup, verifyGroup } from './verifying/group.ts'
 import { KnownSets } from './verifying/known-sets.ts'
 import { Call } from './writing/call.ts'
-import { waitFor, type WaitOptions } from './writing/finality.ts'
+import { type WaitOptions, waitFor } from './writing/finality.ts'
 import { Outbox } from './writing/outbox.ts'
 import type { SendOptions } from './writing/send-many.ts'
 import { type Acknowledgement, contentOf, listOf } from './writing/submission.ts'
@@ -119,7 +119,7 @@ export class VerifiedClient {
     options: MessageProofOptions & Cancellable = {},
   ): Promise<Answer<ProvenMessage> | undefined> {
     const all = withSignal(this.#context, options)
-    return untilCaughtUp(all, async () => {
+    return lookUpInChain(all, async (requireCaughtUp) => {
       const misses: Reply[] = []
       const found = await this.#message(all, id, options, (miss) => misses.push(miss))
       if (found === undefined) requireCaughtUp(misses)
@@ -275,7 +275,7 @@ export class VerifiedClient {
    *  @throws ClientError if all fail; `busy` if the others are still catching up after `catchUpTimeoutMs`. */
   async updateTrust(call?: Cancellable): Promise<Trust> {
     const all = withSignal(this.#context, call)
-    const ask = async (): Promise<void> => {
+    const ask = async (): Promise<Reply[]> => {
       const results = await Promise.all(
         this.nodes.map((node) =>
           unlessFrozen(all, node, (context) => this.#sets.learn(context)).catch((error: unknown) =>
@@ -287,9 +287,9 @@ export class VerifiedClient {
       const replies = results.filter((result): result is Reply => !(result instanceof ClientError))
       // With the old trust, a message would be sealed for former validators, who could read it.
       if (replies.length === 0) throw worstOf(results.filter((result) => result instanceof ClientError))
-      requireCaughtUp(replies)
+      return replies
     }
-    await untilCaughtUp(all, () => retryDuringRestart(all, ask))
+    await lookUpInChain(all, async (requireCaughtUp) => requireCaughtUp(await retryDuringRestart(all, ask)))
     return this.trust
   }
 

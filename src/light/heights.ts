@@ -2,7 +2,7 @@
 // result is proven (protocol N7).
 import { Cancelled, ClientError, isPruned } from '../client/core/errors.ts'
 import { firstAnswer } from '../client/core/failover.ts'
-import { forNode, type CallContext, type OneNode } from '../client/core/options.ts'
+import { type CallContext, forNode, type OneNode } from '../client/core/options.ts'
 import { requestJson } from '../client/core/requests.ts'
 import type { Survey } from '../client/core/survey.ts'
 import { headersPath } from '../client/json/paths.ts'
@@ -45,7 +45,9 @@ export function provenLatest(context: CallContext, anchor: Anchor, known?: Known
   return latestOf(context, known, async () => {
     const claims = await survey(context)
     // No proof would end the wait, and it would take the turn of the other node behind a round-robin load balancer.
-    if (claims.answers.every((claim) => catchingUp([claim]) !== undefined)) return claims
+    // The lowest claim counts, because the call then waits for a later block, and a faulty node must not raise that.
+    if (claims.answers.every((claim) => catchingUp([claim]) !== undefined))
+      return { ...claims, answers: claims.answers.toSorted((a, b) => a.height - b.height).slice(0, 1) }
     const { answers, errors } = await provenReports(context, anchor, claims.answers)
     return { answers, errors: [...claims.errors, ...errors] }
   })

@@ -1272,6 +1272,20 @@ Nodes of release 0.7.0 and earlier:
       - set: { b: { height: 5, status: {} } }
       - { await: reading, yields: [b1, b2, b3, b4, b5] }
 
+  - title: a consumer still waits for the latest block after a node that was catching up $name
+    client: { nodes: [a, b], hasGenesis: true }
+    each:
+      has restarted: { height: 3, status: { isReady: false, reasonCode: no-validators } }
+      was replaced by one with fewer blocks: { height: 1, status: {} }
+    steps:
+      - set: { a: { height: 2 }, b: { height: 3, status: { isReady: false, reasonCode: catching-up } } }
+      - { read: { namespace: orders/eu, to: latest }, as: reading }
+      - pauseMs: 1000
+      - set: { b: $value }
+      - pauseMs: 1000
+      - set: { b: { height: 5, status: {} } }
+      - { await: reading, yields: [b1, b2, b3, b4, b5] }
+
   - title: a consumer finds the latest block although a node is catching up, if $name
     client: { nodes: [b, a], hasGenesis: true }
     each:

@@ -36,12 +36,14 @@ async def survey(nodes: list, trust: Trust) -> tuple:
 
 async def latest_height(nodes: list, anchor: Trust, namespace: str, known: Pin, on_failure) -> int:
     """The latest block that any node can prove (N7). Waits while the nodes are catching up or lack the known block."""
-    started = monotonic()
+    # `earlier` has the highest report of a node that was catching up. It still counts after that has stopped, or restarted.
+    started, earlier = monotonic(), []
     while True:
         (claims, errors), reports = await survey(nodes, anchor), []
         # No proof would end the wait, and it would take the turn of the other node behind a round-robin load balancer.
-        are_behind = all(each.behind for each in claims)
-        for claim in sorted(claims, key=lambda each: -each.height):
+        # The lowest claim counts, because the call then waits for a later block, and a faulty node must not raise that.
+        are_behind, ranked = all(each.behind for each in claims), sorted(claims, key=lambda each: -each.height)
+        for claim in ranked[-1:] if are_behind else ranked:
             try:
                 is_lower = any(each.height >= claim.height for each in reports)
                 reports.append(claim if is_lower or are_behind else claim._replace(height=await claim.node.proven_height(anchor, namespace, claim)))
@@ -58,7 +60,8 @@ async def latest_height(nodes: list, anchor: Trust, namespace: str, known: Pin, 
             node.failed_at = monotonic()
             on_failure(node.url, refusal)
         # Only a ready node at the same height overrules one that is catching up.
-        top = max(reports, key=lambda each: (each.height, each.is_ready and not each.behind, bool(each.behind)))
+        top = max(reports + earlier, key=lambda each: (each.height, each.is_ready and not each.behind, bool(each.behind)))
+        earlier = [top] if top.behind else earlier
         try:
             with naming(top.node.url):
                 demand(not top.behind, 'behind', 'it has blocks up to %d, and is not ready (%s)' % (top.height, top.behind))

@@ -168,12 +168,18 @@ export class Coverage {
     this.#surveying ??= survey(this.#context).then(({ answers }) => {
       for (const report of answers) {
         this.#noteIfBalanced(report.node)
-        if (report.height >= (this.#reports.get(report.node)?.height ?? 0))
-          this.#reports.set(report.node, report)
+        const earlier = this.#reports.get(report.node)
+        if (earlier === undefined || supersedes(report, earlier)) this.#reports.set(report.node, report)
       }
     })
     return this.#surveying
   }
+}
+
+/** A node that restarts forgets that it was catching up, so at the same height only a ready report withdraws that. */
+function supersedes(report: Report, earlier: Report): boolean {
+  if (report.height !== earlier.height) return report.height > earlier.height
+  return catchingUp([earlier]) === undefined || hasReadyAt([report], report.height)
 }
 
 interface Accepted<T> {

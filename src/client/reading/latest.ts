@@ -48,11 +48,16 @@ export class Shortfall extends ClientError {
 /** Defined if one of the nodes that are furthest ahead knows of blocks that it lacks, and none of them is ready. A node that
  *  merely reaches no validator does not count, because the chain may be halted, and must remain readable then. */
 export function catchingUp(reports: readonly Report[]): Shortfall | undefined {
-  const height = Math.max(...reports.map((report) => report.height))
-  const first = reports.find((report) => report.height === height && isCatchingUp(report.status))
-  if (first === undefined || hasReadyAt(reports, height)) return undefined
-  const problem = `is behind: it has blocks up to ${height}, and is not ready (${first.status.reason})`
+  const first = highestCatchingUp(reports)
+  if (first === undefined) return undefined
+  const problem = `is behind: it has blocks up to ${first.height}, and is not ready (${first.status.reason})`
   return new Shortfall(first.node, problem, 'certain')
+}
+
+function highestCatchingUp(reports: readonly Report[]): Report | undefined {
+  const height = Math.max(...reports.map((report) => report.height))
+  if (hasReadyAt(reports, height)) return undefined
+  return reports.find((report) => report.height === height && isCatchingUp(report.status))
 }
 
 function isCatchingUp({ reasonCode, isBehind }: NodeStatus & { readonly isBehind?: boolean }): boolean {
@@ -63,16 +68,6 @@ function isCatchingUp({ reasonCode, isBehind }: NodeStatus & { readonly isBehind
 export function hasReadyAt(reports: readonly Report[], height: number): boolean {
   const isReady = (status: NodeStatus) => status.isReady !== false && !isCatchingUp(status)
   return reports.some((report) => report.height === height && isReady(report.status))
-}
-
-/** Call with the nodes' negative responses, before concluding that the chain lacks something (protocol CL7). As in
- *  `catchingUp`, a node that merely reaches no validator may answer.
- *  @throws Shortfall if no node is ready, and one knows that it is behind. */
-export function requireCaughtUp(replies: readonly Reply[]): void {
-  const best = mostInformativeReply(replies)
-  if (best?.notReady !== 'catching-up') return
-  const detail = problemDetail(best.body) ?? 'it is catching up'
-  throw new Shortfall(best.node, `is behind: ${detail}`, 'certain')
 }
 
 /** A node can be a few blocks behind without knowing it. */
@@ -87,6 +82,30 @@ export function untilCaughtUp<T>(context: CallContext, read: () => Promise<T>): 
     (error) =>
       error instanceof Shortfall && (error.isCertain || context.now() <= lastAtMs) ? pollMs : undefined,
     context.catchUpTimeoutMs,
+  )
+}
+
+/** Repeats a lookup while its result is negative, no node that says so is ready, and one has said that it is behind
+ *  (protocol CL7). That statement holds for the whole call, because the node may stop, or restart and forget it. As in
+ *  `catchingUp`, a node that merely reaches no validator may answer otherwise.
+ *  @param lookUp passes the nodes' negative responses to `requireCaughtUp` before it concludes that the chain lacks something.
+ *  @throws ClientError `busy` after `catchUpTimeoutMs`. */
+export function lookUpInChain<T>(
+  context: CallContext,
+  lookUp: (requireCaughtUp: (replies: readonly Reply[]) => void) => Promise<T>,
+): Promise<T> {
+  let earlier: Reply[] = []
+  return untilCaughtUp(context, () =>
+    lookUp((replies) => {
+      const best = mostInformativeReply([...replies, ...earlier])
+      if (best?.notReady !== 'catching-up') return
+      earlier = [best]
+      throw new Shortfall(
+        best.node,
+        `is behind: ${problemDetail(best.body) ?? 'it is catching up'}`,
+        'certain',
+      )
+    }),
   )
 }
 
@@ -133,9 +152,14 @@ export function latestOf(
   known?: KnownBlock,
   ask: typeof survey = survey,
 ): Promise<Latest> {
+  /** The highest report of a node that was catching up. It still counts after it has stopped, or restarted. */
+  let earlier: Report[] = []
   return untilCaughtUp(context, async () => {
     const latest = highestOf(await ask(context))
-    const shortfall = catchingUp(latest.reports) ?? lacking(latest, known)
+    const reports = [...latest.reports, ...earlier]
+    const behind = highestCatchingUp(reports)
+    if (behind !== undefined) earlier = [behind]
+    const shortfall = catchingUp(reports) ?? lacking(latest, known)
     if (shortfall !== undefined) throw shortfall
     return latest
   })

@@ -1,6 +1,7 @@
 // Protocol CL7 for reads: what nodes that are not ready say of things that they lack, and what clients make of it.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { pollMs } from '../../../src/client/core/retries.ts'
 import { Client, VerifiedClient } from '../../../src/client/index.ts'
 import { consume } from '../../../src/light/index.ts'
 import { fetchOf } from '../../support/chain-node.ts'
@@ -64,6 +65,28 @@ test('a lookup waits until its node has caught up, and a wait outlasts that limi
       },
     })
     assert.equal((await client[method](late))?.block.header.height, 4)
+  }
+})
+
+test('a node that was catching up is still waited for after its restart', async () => {
+  const lastOf = async (items) => (await Array.fromAsync(items)).findLast(({ id }) => id)?.height
+  for (const call of [
+    async (options) => (await new Client(options).message(late))?.height,
+    async (options) => (await new VerifiedClient(options).message(late))?.block.header.height,
+    (options) => lastOf(new Client(options).read('log')),
+    (options) => lastOf(consume({ ...options, namespace: 'log', to: 'latest' })),
+  ]) {
+    const states = ['syncing', 'cut-off', 'cut-off', 'healthy']
+    const options = {
+      ...over('own'),
+      catchUpTimeoutMs: undefined,
+      now: () => 0,
+      fetch: (url, init) => fetch(String(url).replace('own', states[0]), init),
+      sleep: async (ms) => {
+        if (ms === pollMs && states.length > 1) states.shift()
+      },
+    }
+    assert.equal(await call(options), 4, `${call}`)
   }
 })
 
