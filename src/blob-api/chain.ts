@@ -29,8 +29,10 @@ interface Wanted {
 
 /** Block cache size. A client requests the same block repeatedly: once per namespace, and for its header. */
 const keptBlocksMax = 4
-/** More than the large blobs that fit in a block. */
-const keptCommitmentsMax = 4_096
+/** Smaller blobs are cheap to hash again, and a block can have so many that they would evict the others. */
+const cheapBlobBytes = 16 * 1024
+/** More than the larger blobs of one call, which have at most 320 MiB. */
+const keptCommitmentsMax = 32_768
 
 export class BlobChain {
   readonly #ports: BlobPorts
@@ -102,14 +104,13 @@ export class BlobChain {
     return found
   }
 
-  /** A blob's data is its message's, unless that references pieces. */
   async #commitment(
     { namespace, data, id }: Omit<Blob, 'commitment'>,
     message: Message,
     pace: Pace,
   ): Promise<Uint8Array> {
-    const isLarge = data !== message.data
-    const known = isLarge ? this.#largeCommitments.get(id) : this.#commitments.get(message)
+    const isLarge = data.length > cheapBlobBytes
+    const known = isLarge ? this.#largeCommitments.touch(id) : this.#commitments.get(message)
     if (known !== undefined) return known
     const commitment = await paced(commitmentSteps(namespace, data), pace)
     if (isLarge) this.#largeCommitments.set(id, commitment)

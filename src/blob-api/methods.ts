@@ -86,7 +86,7 @@ export class Methods implements CallHandler {
   #table(): Record<string, Method> {
     const reads = Object.entries(this.#singleReads()).map(([name, read]): [string, Method] => [
       name,
-      async (call) => read(call.params, await turnOf(call, 'single')),
+      async (call) => read(call.params, await turnOf(call, name.startsWith('blob.') ? 'blob' : 'single')),
     ])
     return {
       ...Object.fromEntries(reads),

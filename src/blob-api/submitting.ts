@@ -26,6 +26,8 @@ const submitTimeoutMs = 50_000
 const largeAdmissionMs = 40_000
 /** Maximum number of messages awaited by all calls combined. */
 const maxWaitedMessages = 100_000
+/** Whoever sees a group pending can separate it, and each attempt adds a copy of its blobs to the chain. */
+const maxGroupAttempts = 3
 const u32Range = 2 ** 32
 /** Hashing takes twice as long as parsing. */
 const hashCostPerByte = 2
@@ -100,7 +102,6 @@ export class BlobSubmissions {
       const parts = await this.#sendPieces(cuts, wait)
       // This wait is bounded: earlier calls time out before this one does.
       await turn?.isDue
-      if (wait.end.aborted) throw new RpcError(timedOut)
       return await this.#sendGroup(parts, { ...wait, turn })
     } finally {
       turn?.end()
@@ -130,7 +131,7 @@ export class BlobSubmissions {
   }
 
   async #sendGroup(parts: readonly Part[], wait: Wait): Promise<number> {
-    for (;;) {
+    for (let attempt = 0; attempt < maxGroupAttempts && !wait.end.aborted; attempt += 1) {
       const heights = (await this.#send(parts, { ...wait, isGroup: true })).map((place) => place.height)
       const height = Math.max(...heights)
       const isWhole = parts.every(({ oldestPiece = height }) => oldestPiece >= height - pieceWindowBlocks)
@@ -138,6 +139,7 @@ export class BlobSubmissions {
       // Heights differ only if someone meanwhile submitted one of the messages separately through another node.
       if (heights.every((each) => each === height)) return height
     }
+    throw new RpcError(timedOut)
   }
 
   /** @throws RpcError if the group that follows the pieces would be refused for its size. */

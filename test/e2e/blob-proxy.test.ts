@@ -3,9 +3,11 @@ import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { type TestContext, test } from 'node:test'
 import type { CallHandler } from '../../src/blob-api/calls.ts'
+import { lastMessageOf } from '../../src/blob-api/cut-blobs.ts'
 import { RpcError } from '../../src/blob-api/errors.ts'
 import { BlobServer, Methods, ProxyMethods, Upstreams } from '../../src/blob-api/index.ts'
 import { maxReplyBytes } from '../../src/client/core/exchange.ts'
+import type { MessageId } from '../../src/types/index.ts'
 import { FakeNode } from '../support/api-node.ts'
 import {
   BlobClient,
@@ -174,6 +176,24 @@ test('a read that a frozen node holds moves to the next node when the health che
   assert.match(lines.join('\n'), /upstream is down.*no response in time/)
 })
 
+test('a health check does not wait behind slow reads of blobs', async (t) => {
+  const { first, second, read, upstreams } = await aProxy(t)
+  await second.stop()
+  const pieces = Promise.withResolvers<undefined>()
+  defer(t, () => pieces.resolve(undefined))
+  const fetches = t.mock.method(first.chain, 'messageAt', () => pieces.promise).mock
+  const data = lastMessageOf([{ id: '00'.repeat(32) as MessageId, height: 1, index: 0 }], Buffer.alloc(1024))
+  await first.chain.submitMessages([{ namespace: `${namespace}/b`, data, timestamp: 0 }], { address: '' })
+  await first.add('two')
+  await waitFor('the proxy knows block 2', () => upstreams.tip === 2)
+  const reads = Promise.all([read(2), read(2)])
+  await waitFor('the reads have their turns', () => fetches.callCount() === 2)
+  await first.add('three')
+  await Promise.race([reads, waitFor('the proxy knows block 3', () => upstreams.tip === 3)])
+  pieces.resolve(undefined)
+  assert.deepEqual(await reads, [['two'], ['two']])
+})
+
 test('wrong calls and missing blobs get the same error as from a node', async (t) => {
   const { first, url } = await aProxy(t)
   const bodies = [
@@ -188,6 +208,7 @@ test('wrong calls and missing blobs get the same error as from a node', async (t
     '{"jsonrpc":"2.0","id":18446744073709551615,"method":"blob.GetAll","params":{"height":1,"namespaces":[]}}',
     '{"jsonrpc":"2.0","id":1,"method":"header.GetByHash","params":[18446744073709551615]}',
     `[${requestOf('header.Tail', [])},${requestOf('header.SyncWait', [], 2)}]`,
+    `[${Array(101).fill(requestOf('header.Tail', []))}]`,
   ]
   for (const body of bodies) {
     const ask = async (at: string) => (await fetch(at, { method: 'POST', body })).text()

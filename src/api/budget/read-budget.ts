@@ -8,10 +8,11 @@ import { type Hold, type Payload, Unsent } from './unsent.ts'
 
 /** Reads queue only behind others of their kind.
  *  - `single`: one block, message or key, or a short list.
+ *  - `blob`: the blobs of one block, which a writer can make far larger than the block.
  *  - `live`: a range that starts at a recent block.
  *  - `backlog`: any other range. */
 export type Lane = (typeof lanes)[number]
-const lanes = ['single', 'live', 'backlog'] as const
+const lanes = ['single', 'blob', 'live', 'backlog'] as const
 
 export interface ReadLimits {
   /** No read starts while unsent replies take this much. Backlog reads stop at three quarters. */
@@ -121,7 +122,7 @@ export class ReadBudget {
   readonly #limits: ReadLimits
   readonly #slices: Slices
   readonly #unsent: Unsent<ReaderState>
-  readonly #lanes = { single: newLane(), live: newLane(), backlog: newLane() }
+  readonly #lanes = { single: newLane(), blob: newLane(), live: newLane(), backlog: newLane() }
   readonly #waiting = new Set<Read>()
   readonly #connections = new WeakMap<Connection, ConnectionState>()
   /** Oldest first. */
@@ -164,9 +165,14 @@ export class ReadBudget {
   }
 
   figures(): ReadFigures {
-    const { single, live, backlog } = this.#lanes
+    const { single, blob, live, backlog } = this.#lanes
     return {
-      waiting: { single: single.queue.size, live: live.queue.size, backlog: backlog.queue.size },
+      waiting: {
+        single: single.queue.size,
+        blob: blob.queue.size,
+        live: live.queue.size,
+        backlog: backlog.queue.size,
+      },
       unsentBytes: this.#unsent.sizeBytes,
       usedSeconds: this.#slices.usedMs / 1000,
       refusedCount: this.#refusedCount,

@@ -230,7 +230,7 @@ test('every route that reads stored data waits for the budget, and then gets 503
   assert.equal((await post('/v1/messages', { data: 'AA==' })).statusCode, 202)
   assert.equal((await post('/v1/messages/states', { ids: [hash] })).statusCode, 200)
   await settle()
-  assert.deepEqual(budget.figures().waiting, { single: single.length + 2, live: 7, backlog: 7 })
+  assert.deepEqual(budget.figures().waiting, { single: single.length + 2, blob: 0, live: 7, backlog: 7 })
   await pass(15_000)
   for (const { statusCode, headers } of await Promise.all(replies))
     assert.deepEqual([statusCode, headers['retry-after']], [503, '1'])

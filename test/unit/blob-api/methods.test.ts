@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import { BlobChain } from '../../../src/blob-api/chain.ts'
 import { commitmentOf } from '../../../src/blob-api/commitment.ts'
+import { lastMessageOf } from '../../../src/blob-api/cut-blobs.ts'
 import { listOfPieces } from '../../../src/blob-api/large-blobs.ts'
 import { Methods } from '../../../src/blob-api/methods.ts'
 import { requestOf } from '../../../src/blob-api/rpc.ts'
@@ -184,23 +185,29 @@ test('lists in many namespaces cannot make one call assemble gigabytes', async (
   await assert.rejects(call('blob.GetAll', 1, namespaces), /too large for one call; ask for at most 4/)
 })
 
-test('a retried read does not hash a large blob again, although new blocks have replaced the cached one', async () => {
+test('a retried read does not hash a large blob again, despite new blocks and many small closing messages', async () => {
   const node = new FakeNode()
   const namespace = Buffer.from(rollup, 'base64')
   const name = `0x${namespace.toString('hex')}`
-  const piece = { namespace: `${name}/p`, data: Buffer.from('a=1'), timestamp: 0 }
-  const submission = await node.submitMessages([piece], { address: '' })
-  assert(submission.kind === 'accepted')
-  const list = { namespace: `${name}/l`, data: listOfPieces(submission.ids), timestamp: 0 }
-  await node.submitMessages([list], { address: '' })
+  const closing = (sizeBytes: number, timestamp: number) => ({
+    namespace: `${name}/b`,
+    data: lastMessageOf([], new Uint8Array(sizeBytes)),
+    timestamp,
+  })
+  const small = Array.from({ length: 4_096 }, (_, timestamp) => closing(1, timestamp))
+  await node.submitMessages([closing(20_000, 0), ...small], { address: '' })
   for (let height = 1; height <= 10; height += 1) node.finalise()
   const block = node.block.bind(node)
   node.block = async (height) => structuredClone(await block(height))
   const chain = new BlobChain(node)
-  const [first = assert.fail()] = await chain.blobs(1, [namespace], unpaced)
+  const first = await chain.blobs(1, [namespace], unpaced)
   for (let height = 2; height <= 10; height += 1) await chain.block(height, unpaced)
-  const [again] = await chain.blobs(1, [namespace], unpaced)
-  assert.equal(again?.commitment, first.commitment, 'the same object')
+  const again = await chain.blobs(1, [namespace], unpaced)
+  const kept = again.filter(({ commitment }, at) => commitment === first[at]?.commitment)
+  assert.deepEqual(
+    kept.map(({ data }) => data.length),
+    [20_000],
+  )
 })
 
 test('parameters can be given by name', () => {
@@ -239,6 +246,22 @@ test('a call whose blobs came into two blocks, since an outsider sent one of the
     blobs.map(({ data }) => atob(data)),
     ['a=1', 'b=2'],
   )
+})
+
+test('a call whose blobs are separated each time fails after three attempts', async (t) => {
+  const { node, call } = methodsOf(t)
+  const submitMessages = node.submitMessages.bind(node)
+  node.submitMessages = async (...args) => {
+    const submission = await submitMessages(...args)
+    if (node.submissions.length < 10) node.finalise(1)
+    node.finalise()
+    return submission
+  }
+  // The proxy does not submit elsewhere after this text.
+  await assert.rejects(call('blob.Submit', [blobOf(rollup, 'a=1'), blobOf(rollup, 'b=2')], null), {
+    message: 'timed out waiting for tx to be included in a block',
+  })
+  assert.equal(node.submissions.length, 3)
 })
 
 test('the wait for all blocks ends when the node is ready, also without a new block, and fails if it is cut short', async (t) => {
