@@ -30,7 +30,7 @@ from ._replica_store import Application, Applied, Apply, Init
 from ._signing import Sender
 from ._tasks import Work
 from ._verifier.iterators import ResumableIterator
-from ._verifier.tasks import stop
+from ._verifier.tasks import stop, with_timeout
 
 if TYPE_CHECKING:
     import sqlite3
@@ -322,7 +322,7 @@ class AsyncReplica(ReplicaCore):
         attempts = count(1)
         while isinstance(found := self._poll(find, deadline, attempts), Pause):
             with suppress(asyncio.TimeoutError):
-                await asyncio.wait_for(self._change.wait(), found.seconds)
+                await with_timeout(self._change.wait(), found.seconds)
         return found
 
 

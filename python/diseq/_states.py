@@ -10,6 +10,7 @@ from ._failover import POLL_SECONDS, Failover
 from ._messages import MAX_REQUEST_MESSAGES
 from ._node import Node, Request, identity_of
 from ._tasks import Sharing
+from ._verifier.tasks import with_timeout
 
 States = dict[str, dict[str, Any]]
 """By message id. The field `node` has the identity of the node that gave the state."""
@@ -45,7 +46,7 @@ async def states_of(
 
 async def survey(failover: Failover, ids: Sequence[str]) -> States:
     """Asks all nodes. A settled state counts before a pending one, and `unknown` only if every node says so."""
-    asks = [asyncio.wait_for(states_of(failover, node, ids), _SURVEY_SECONDS) for node in failover.nodes]
+    asks = [with_timeout(states_of(failover, node, ids), _SURVEY_SECONDS) for node in failover.nodes]
     answers = [each for each in await asyncio.gather(*asks, return_exceptions=True) if isinstance(each, dict)]
     is_complete = len(answers) == len(asks)
     states = [state for answer in answers for state in answer.values() if is_complete or state['state'] != 'unknown']

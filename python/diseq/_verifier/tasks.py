@@ -22,6 +22,20 @@ async def stop(tasks: list) -> None:
     await asyncio.gather(*tasks, return_exceptions=True)
 
 
+async def with_timeout(work, seconds):
+    """Like asyncio.wait_for, which before Python 3.12 drops a cancellation that arrives just as the work ends."""
+    import asyncio
+
+    task = asyncio.create_task(work)
+    try:
+        await asyncio.wait([task], timeout=seconds)
+        if not task.done():
+            raise asyncio.TimeoutError
+        return task.result()
+    finally:
+        await stop([task])
+
+
 async def in_thread(work, *arguments):
     """Like asyncio.to_thread, whose threads delay the exit, and which fails once the main thread has ended."""
     import asyncio
