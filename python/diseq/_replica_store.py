@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import json
 import logging
+import os
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import AbstractContextManager, contextmanager, nullcontext, suppress
 from dataclasses import dataclass
@@ -104,7 +105,8 @@ class Store:
         self._strictness = Strictness(db) if application.strict else None
         # A request that is sent and then lost in a power failure would be signed again. FULL does not sync the deletion
         # of a rollback journal, which is the commit, and on macOS a plain fsync leaves the data in the drive's cache.
-        self._row('PRAGMA synchronous = EXTRA')
+        # With EXTRA, every such commit fails with SQLITE_IOERR_DIR_FSYNC if the file system cannot sync a directory.
+        self._row(f'PRAGMA synchronous = {"EXTRA" if self._can_sync_directory() else "FULL"}')
         self._row('PRAGMA fullfsync = ON')
         # OFF ignores a rollback. MEMORY does not, and needs no writable directory either.
         if text_of(self._row('PRAGMA journal_mode')[0]) == 'off':
@@ -267,6 +269,18 @@ class Store:
 
     def _exists(self) -> bool:
         return bool(self._row("SELECT 1 FROM sqlite_master WHERE name = 'diseq_state'"))
+
+    def _can_sync_directory(self) -> bool:
+        # The other errors are those of a path that is not UTF-8.
+        with suppress(OSError, UnicodeError, self._db.OperationalError):
+            _, _, file = self._row('PRAGMA database_list')
+            descriptor = os.open(os.path.dirname(text_of(file)), os.O_RDONLY)
+            try:
+                os.fsync(descriptor)
+                return True
+            finally:
+                os.close(descriptor)
+        return False
 
     def _create(self, init: Init | None) -> None:
         with self._transaction():

@@ -209,6 +209,12 @@ class Replicas(unittest.TestCase):
         settings = [db.execute(f'PRAGMA {each}').fetchone()[0] for each in ['synchronous', 'fullfsync', 'busy_timeout']]
         self.assertEqual(settings, [3, 1, 5_000])
 
+    def test_does_not_make_sqlite_sync_a_directory_if_the_file_system_cannot(self) -> None:
+        db = self.open()
+        with mock.patch('os.fsync', side_effect=OSError('Invalid argument')):
+            self.start(Log(), db).close()
+        self.assertEqual(db.execute('PRAGMA synchronous').fetchall(), [(2,)])
+
     def test_gives_its_connection_a_journal_that_can_roll_back(self) -> None:
         def apply(db: sqlite3.Connection, _: Entry) -> None:
             for statement in 'SAVEPOINT s', "INSERT INTO lines VALUES ('undone')", 'ROLLBACK TO s', 'RELEASE s':
@@ -721,6 +727,23 @@ class Replicas(unittest.TestCase):
             outcomes = asyncio.run(main())
         with self.assertRaisesRegex(diseq.AbortedError, 'event loop has ended'):
             asyncio.run(anext(outcomes))
+
+    def test_a_wait_ends_if_it_is_cancelled_just_as_the_replica_changes(self) -> None:
+        async def main(turns: int) -> None:
+            options = {'namespaces': ['app'], 'init': init, 'apply': append}
+            async with diseq.replicate(Log('a').for_asyncio(), self.open(':memory:'), **options) as replica:
+                await replica.caught_up()
+                joining = asyncio.create_task(replica.join())
+                await asyncio.sleep(0.01)
+                replica._notify()
+                for _ in range(turns):
+                    await asyncio.sleep(0)
+                joining.cancel()
+                await asyncio.wait([joining], timeout=PATIENCE_SECONDS)
+                self.assertTrue(joining.cancelled())
+
+        for turns in range(6):
+            asyncio.run(main(turns))
 
     def test_with_asyncio(self) -> None:
         log = Log('a')

@@ -100,7 +100,8 @@ export class Requests {
       throw new TypeError('data: expected a Uint8Array, or text without unpaired surrogates')
     // The caller may reuse its buffer.
     const bytes = typeof data === 'string' ? new TextEncoder().encode(data) : new Uint8Array(data)
-    checkMessage({ ...copyOf(request), data: bytes } as OutgoingMessage, options)
+    // The message gets its own timestamp and id, whatever the row has.
+    checkMessage({ ...copyOf(request), data: bytes, timestamp: 0, id: undefined } as OutgoingMessage, options)
     return { sender, namespace, data: bytes, ...(expiresAt !== undefined && { expiresAt }) }
   }
 

@@ -8,6 +8,7 @@ import { firstValidBlock } from '../light/delivery.ts'
 import type { Cursor } from '../light/index.ts'
 import { assert } from '../util/assert.ts'
 import type { Digest } from './compare.ts'
+import { canSyncDirectoryOf } from './directory-sync.ts'
 import { ReplicaError } from './errors.ts'
 import { canonicalJson, firstDigest, nextDigest, type Outcome } from './outcomes.ts'
 import type { SqliteDatabase } from './ports.ts'
@@ -98,7 +99,9 @@ export class Store {
     this.#strictness = strict ? new Strictness(this.#sql) : undefined
     // A request that is sent and then lost in a power failure would be signed again. FULL does not sync the deletion of
     // a rollback journal, which is the commit, and on macOS a plain fsync leaves the data in the drive's cache.
-    db.exec('PRAGMA synchronous = EXTRA; PRAGMA fullfsync = ON')
+    // With EXTRA, every such commit fails with SQLITE_IOERR_DIR_FSYNC if the file system cannot sync a directory.
+    const canSync = canSyncDirectoryOf(String(this.#sql.row('PRAGMA database_list')?.file))
+    db.exec(`PRAGMA synchronous = ${canSync ? 'EXTRA' : 'FULL'}; PRAGMA fullfsync = ON`)
     // OFF ignores a rollback. MEMORY does not, and needs no writable directory either.
     if (this.#sql.row('PRAGMA journal_mode')?.journal_mode === 'off')
       db.exec('PRAGMA main.journal_mode = MEMORY')

@@ -1,5 +1,6 @@
 // `replicate` on a model log. test/full/ledger.test.ts has real nodes, kills and Python.
 import assert from 'node:assert/strict'
+import fs from 'node:fs'
 import { join } from 'node:path'
 import { DatabaseSync } from 'node:sqlite'
 import { type TestContext, test } from 'node:test'
@@ -77,6 +78,25 @@ test('a replica makes commits durable, and waits for locks', async (t) => {
     Object.entries(db.prepare(`PRAGMA ${name}`).get() ?? {}),
   )
   assert.deepEqual(Object.fromEntries(settings), { synchronous: 3, fullfsync: 1, timeout: 5_000 })
+})
+
+test('a replica does not make SQLite sync a directory if the file system cannot', (t) => {
+  t.mock.method(fs, 'fsyncSync', () => {
+    throw new Error('EINVAL: invalid argument, fsync')
+  })
+  const { db } = start(t, logOf(), aFile(t))
+  assert.equal(db.prepare('PRAGMA synchronous').get()?.synchronous, 2)
+})
+
+test("submit ignores a row's own timestamp and id", async (t) => {
+  const { replica } = start(t, logOf())
+  const rows = [
+    { namespace: 'app', data: 'a', timestamp: Number.NaN },
+    { namespace: 'app', data: 'DmRpc2VxLzEvc2lnbmVk', id: 'ab'.repeat(32) },
+  ]
+  t.mock.method(console, 'warn', () => undefined)
+  for (const [at, row] of rows.entries())
+    assert.deepEqual(await replica.submit(row, { key: `${at}` }), { text: row.data, count: at + 1 })
 })
 
 test('a replica gives its connection a journal that can roll back', async (t) => {
