@@ -9,13 +9,17 @@ const limits = { timeoutMs: 30_000 }
 
 /** Runs until the database fails, or a row needs an operator. @param db a connection that nothing else uses. */
 export async function relay(diseq: Connection, db: ClientBase): Promise<never> {
-  // One relay works, and others wait here as standbys. The lock ends with the connection, on which every query runs.
-  await db.query("SELECT pg_advisory_lock(hashtext('outbox'))")
   for (;;) {
+    // Each step is a transaction that holds a lock, so several relays take turns. A session's lock would not keep them
+    // apart behind a connection pooler.
+    await db.query('BEGIN ISOLATION LEVEL READ COMMITTED')
+    await db.query("SELECT pg_advisory_xact_lock(hashtext('outbox'))")
     // The next batch is signed only after this one is settled. Otherwise it could overtake a row that expires.
     const { rows } = await db.query('SELECT id, signed FROM outbox WHERE signed IS NOT NULL ORDER BY id')
     const step = rows.length > 0 ? publish(diseq, db, rows) : signBatch(diseq, db)
-    if (!(await step.catch(report))) await sleep(pauseMs)
+    const hasProgressed = await step.catch(report)
+    await db.query('COMMIT')
+    if (!hasProgressed) await sleep(pauseMs)
   }
 }
 

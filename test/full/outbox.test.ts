@@ -94,10 +94,13 @@ async function aJob(t: TestContext, folder: string, validators: number) {
     if (program) assert.equal(await program.stop('SIGKILL'), 'SIGKILL', program.output)
     delete programs[name]
   }
+  const startShop = (urls = nodes) =>
+    spawn(t, process.execPath, ['examples/outbox/shop.ts', '--port', '0', ...flagsOf(seller, urls)], {
+      cwd: folder,
+    })
   const restartShop = async (urls = nodes) => {
     await kill('shop')
-    const args = ['examples/outbox/shop.ts', '--port', '0', ...flagsOf(seller, urls)]
-    programs.shop = spawn(t, process.execPath, args, { cwd: folder })
+    programs.shop = startShop(urls)
   }
   const restartWarehouse = async () => {
     await kill('warehouse')
@@ -123,6 +126,7 @@ async function aJob(t: TestContext, folder: string, validators: number) {
     warehouseDb,
     programs,
     kill,
+    startShop,
     restartShop,
     restartWarehouse,
     put,
@@ -159,6 +163,18 @@ async function deliverAll(t: TestContext, folder: string): Promise<void> {
     assert.match(await put(lastId, last), /^(201 placed|200 placed already)$/)
     if (round === Math.floor(rounds / 2)) await expireDuringOutage(t, job, orders.splice(0, 20), 10)
   }
+  // Two relays share the last orders. A lock that outlasted its transaction would not hold behind a connection pooler.
+  const second = job.startShop()
+  await second.waitForOutput(/^Serving /m)
+  await waitFor('no relay holds a lock between its steps', async () => {
+    return (
+      (
+        await job.shopDb(
+          "SELECT FROM pg_locks WHERE locktype = 'advisory' AND objid = hashtext('outbox')::oid",
+        )
+      ).length === 0
+    )
+  })
   for (const [id, details] of orders) assert.equal(await put(id, details), '201 placed')
   assert.match(await put(0, 'other'), /^409 /)
   for (const text of ['\0', Uint8Array.of(255)]) assert.match(await put('binary', text), /^400 /)
