@@ -469,7 +469,8 @@ def selection_of(patterns) -> list:
     # A prefix then comes right before the patterns that it covers.
     for each in sorted(patterns, key=lambda each: (stem_of(each), each == stem_of(each))):
         if not selection or side_of(selection[-1], stem_of(each)):
-            selection.append(each)
+            # A member of a string enum would appear in a URL by its name.
+            selection.append(str.__str__(each))
     return selection
 
 

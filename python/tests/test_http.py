@@ -1,5 +1,6 @@
 """Responses that a proxy, another service or a faulty node may give."""
 
+import enum
 import itertools
 import json
 import math
@@ -192,6 +193,10 @@ class Http(unittest.TestCase):
             items = Client(url, trust=Trust(VECTORS['genesis'])).consume(namespaces=['a*'])
             with self.assertLogs('diseq'), self.assertRaisesRegex(diseq.RefusedError, 'too old'):
                 next(items)
+
+    def test_a_string_enum_is_selected_by_its_value(self) -> None:
+        names = enum.Enum('names', {'ORDERS': 'orders', 'STOCK': 'stock/*'}, type=str)
+        self.assertEqual([str(each) for each in diseq_verify.selection_of(list(names))], ['orders', 'stock/*'])
 
     def test_calls_find_their_chain_behind_a_balancer(self) -> None:
         trust = Trust(VECTORS['genesis'])
