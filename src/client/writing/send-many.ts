@@ -1,11 +1,11 @@
 // The options of `Client.send`, and `sendMany`: a stream of such calls, read ahead through a bounded window.
 import { warnOnce } from '../../util/warn-once.ts'
 import { requireDuration } from '../core/durations.ts'
-import { cancelled, type ClientError, withOutcome } from '../core/errors.ts'
+import { type ClientError, cancelled, withOutcome } from '../core/errors.ts'
 import { type OptionNames, warnOfUnknown } from '../core/option-names.ts'
 import { childOf, unlessAborted } from '../core/signals.ts'
 import type { MessageState, OutgoingMessage } from '../json/replies.ts'
-import { type CallOptions, sizeOf, CallSequence } from './call.ts'
+import { type CallOptions, CallSequence, sizeOf } from './call.ts'
 import { listOf, mergedBytesMax } from './submission.ts'
 
 export interface SendOptions {
@@ -24,7 +24,8 @@ export interface SendOptions {
   /** Called when a node has acknowledged the messages, before waiting for finality. */
   readonly onAccepted?: () => void
   /** Wait for an account's quota however long it takes, as `sendMany` does unless the client sets `busyTimeoutMs`.
-   *  Called before each pause beyond that timeout; throw to give up. */
+   *  Called before each pause beyond that timeout; throw to give up. Concurrent calls may share a request, and then
+   *  the first callback decides for all of them. */
   readonly onOverQuota?: (error: ClientError) => void
   /** The HTTP API's name for `isFinalAwaited`. */
   readonly wait?: boolean | 'final'
