@@ -53,7 +53,7 @@ class Proofs:
         return await self._until_caught_up(ask)
 
     async def _until_caught_up(self, ask: Callable[[Node], Awaitable[T]]) -> T:
-        """A 404 does not count while no node is ready and one has said that it is behind, even if it has since stopped (CL7)."""
+        """A 404 does not count while no node is ready and one has said in this call that it is behind (CL7)."""
         until = self._failover.patience().until
         misses: dict[str | None, RefusedError] = {}
 
