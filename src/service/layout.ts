@@ -7,6 +7,10 @@ export const units = {
   backup: 'diseq-backup.service',
   timer: 'diseq-backup.timer',
   changes: 'diseq-backup.path',
+  configChanges: 'diseq-backup-config.path',
+  guardChanges: 'diseq-backup-guards.path',
+  denialChanges: 'diseq-backup-denials.path',
+  accountChanges: 'diseq-backup-accounts.path',
 } as const
 
 export type Layout = ReturnType<typeof layoutOf>

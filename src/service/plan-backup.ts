@@ -1,11 +1,12 @@
 // The part of a plan that sets up encrypted backups: daily, and after each change of keys, accounts or lists.
 import { dirname } from 'node:path'
-import { type PlanBuilder, generatedNotice } from './plan-builder.ts'
+import { homePaths } from '../home/home-paths.ts'
 import { variablesIn, withVariable } from './environment-file.ts'
 import { units } from './layout.ts'
+import { generatedNotice, type PlanBuilder } from './plan-builder.ts'
 import { execLines, isHidden } from './plan-node.ts'
 import type { Password } from './restic.ts'
-import { watchedPaths } from './scheduled-backup.ts'
+import { watchedFiles } from './scheduled-backup.ts'
 import type { Server } from './survey.ts'
 import { ServiceError, systemdPath } from './system.ts'
 import { directivesOf, unitPath, unitWord } from './unit-syntax.ts'
@@ -62,7 +63,7 @@ export function planBackup(builder: PlanBuilder, options: BackupOptions): 'none'
     builder.write(layout.generated(units.backup), dropInOf(server, variables.RESTIC_REPOSITORY ?? '')),
   )
   builder.writeUnit(units.timer)
-  builder.write(layout.unit(units.changes), changesUnitOf(server))
+  planWatches(builder)
   // Release 0.8.0 recorded a success without reading anything back.
   const isProven = (lastBackup?.checkedPart ?? 0) > 0 && lastBackup?.failure === undefined
   return isProven && !isChanged.includes(true) ? 'unchanged' : 'untested'
@@ -94,6 +95,10 @@ function planRepository(
   if (hasOwn !== undefined && password !== undefined)
     throw new ServiceError(
       `${layout.backupVariables} sets ${hasOwn}; remove that line, or omit --restic-password-file`,
+    )
+  if (hasOwn === undefined && 'RESTIC_PASSWORD' in variables)
+    builder.notes.push(
+      `Warning: restic ignores RESTIC_PASSWORD in ${layout.backupVariables}, because the job gives it a password file.`,
     )
   const isNew = password === undefined && hasOwn === undefined && !files.has(layout.password)
   if (isNew) builder.steps.push({ kind: 'password', path: layout.password })
@@ -140,16 +145,23 @@ function dropInOf(server: Server, repository: string): string {
   return `${generatedNotice}${lines.join('\n')}\n`
 }
 
-function changesUnitOf({ layout, home, accountsFile, linkedSettings }: Server): string {
-  // A watch on a directory misses changes behind its symlinks.
-  const paths = [...watchedPaths(home, accountsFile), layout.settings, ...linkedSettings]
-  return `${generatedNotice}[Unit]
+/** Each file that may be absent gets a path unit of its own. For an absent file, systemd watches its directory, and any
+ *  event there makes it renew all of the unit's watches, which discards their events. */
+function planWatches(builder: PlanBuilder): void {
+  const { layout, home, accountsFile, linkedSettings } = builder.server
+  const files = Object.entries(watchedFiles(home, accountsFile))
+  const unitOf = (dependency: string, paths: readonly string[]) => `${generatedNotice}[Unit]
 Description=DISEQ backup after a change of keys, accounts or lists
+${dependency}
 
 [Path]
 ${paths.map((path) => `PathChanged=${unitPath(path)}`).join('\n')}
-
-[Install]
-WantedBy=multi-user.target
+Unit=${units.backup}
 `
+  for (const [name, path] of files)
+    builder.write(layout.unit(name), unitOf(`PartOf=${units.changes}`, [path]))
+  // A watch on a directory misses changes behind its symlinks.
+  const paths = [homePaths(home).keys, layout.settings, ...linkedSettings]
+  const main = unitOf(`Wants=${files.map(([name]) => name).join(' ')}`, paths)
+  builder.write(layout.unit(units.changes), `${main}\n[Install]\nWantedBy=multi-user.target\n`)
 }

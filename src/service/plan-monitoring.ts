@@ -58,7 +58,9 @@ function planScraping(builder: PlanBuilder, token: string): void {
   const { layout, files, shipped, prometheusPackage } = builder.server
   const { prometheus } = layout
   const config = files.get(prometheus.config) ?? ''
-  if (!hasJob(config)) {
+  const { scrape_configs: jobs, rule_files: rules } =
+    parseDocument(config, { logLevel: 'silent' }).toJS() ?? {}
+  if (!(Array.isArray(jobs) && jobs.some((job) => job?.job_name === 'diseq'))) {
     if (
       config.trim() !== '' &&
       createHash('md5').update(config).digest('hex') !== prometheusPackage.configMd5
@@ -67,16 +69,14 @@ function planScraping(builder: PlanBuilder, token: string): void {
         `${prometheus.config} has your own settings; add the job and the rule file of the package's config/prometheus/local.yml to it, and repeat this command`,
       )
     builder.write(prometheus.config, shipped['prometheus/local.yml'] ?? '', { isKept: true })
-  }
+  } else if (!(Array.isArray(rules) && rules.some((path) => /\balerts\.yml$|\*/.test(String(path)))))
+    builder.notes.push(
+      `Warning: no alert can fire until you add ${prometheus.alerts} to rule_files in ${prometheus.config}.`,
+    )
   // The token is also written to the settings directory, because backups include that directory, and not Prometheus's.
   builder.write(layout.monitorToken, `${token}\n`, { isSecret: true })
   builder.write(prometheus.token, `${token}\n`, { isSecret: true })
   builder.run('chown', 'prometheus', prometheus.token)
-}
-
-function hasJob(config: string): boolean {
-  const jobs: unknown = parseDocument(config, { logLevel: 'silent' }).toJS()?.scrape_configs
-  return Array.isArray(jobs) && jobs.some((job) => job?.job_name === 'diseq')
 }
 
 /** Prometheus listens on every address by default, and would show a closed network's metrics to anyone. */

@@ -1,11 +1,11 @@
 // The part of a plan that runs the node: its user, the owners and modes of its files, and its units.
 import { dirname, join } from 'node:path'
-import { ServiceError } from './system.ts'
-import { type PlanBuilder, generatedNotice } from './plan-builder.ts'
 import { subdirectoriesTo, units } from './layout.ts'
 import { type Account, chownCommand } from './owners.ts'
+import { generatedNotice, type PlanBuilder } from './plan-builder.ts'
 import type { Step } from './steps.ts'
 import type { Access, Server } from './survey.ts'
+import { ServiceError } from './system.ts'
 import { unitWord } from './unit-syntax.ts'
 
 export const serviceUser = 'diseq'

@@ -1,8 +1,9 @@
 // What `diseq service install` and `uninstall` do, as pure functions from a survey of the server to a list of steps.
-import { PlanBuilder } from './plan-builder.ts'
+
 import { requireNoFault } from './environment-file.ts'
 import { units } from './layout.ts'
 import { type BackupOptions, planBackup } from './plan-backup.ts'
+import { PlanBuilder } from './plan-builder.ts'
 import { planMonitoring } from './plan-monitoring.ts'
 import { planNode, planSettings, requireReadableAccounts } from './plan-node.ts'
 import type { Plan, Step } from './steps.ts'

@@ -16,7 +16,14 @@ import { subdirectoriesTo } from './layout.ts'
 import { accountOf } from './owners.ts'
 import { serviceUser, userSteps } from './plan-node.ts'
 import { type Password, Repository } from './restic.ts'
-import { downloadPaths, hasSettingsIndex, isInside, settingsIn, settingsIndexName } from './snapshot-files.ts'
+import {
+  downloadPaths,
+  hasSettingsIndex,
+  isInside,
+  type Setting,
+  settingsIn,
+  settingsIndexName,
+} from './snapshot-files.ts'
 import { describeSnapshot, isRootOf, type Snapshot, snapshotToRestore } from './snapshots.ts'
 import { takeStep } from './steps.ts'
 import { surveyInstalled } from './survey.ts'
@@ -85,18 +92,25 @@ async function readSettings(
   const roots = [...foldersIn(download)].filter((path) => isRootOf(snapshot, storedPathOf(path)))
   const directory = backupAmong(roots, snapshot, download)
   const sources = settingsIn(download, directory) ?? unindexedSettings(roots, note)
-  const elsewhere = [...sources.values()].filter((path) => !exists(path)).map(storedPathOf)
+  const paths = [...sources.values()].flatMap((setting) => setting?.path ?? [])
+  const elsewhere = paths.filter((path) => !exists(path)).map(storedPathOf)
   if (elsewhere.length > 0) await downloadPaths(repository, snapshot.id, elsewhere, download)
 
-  const used = [directory, ...sources.values()].map(storedPathOf)
+  const used = [directory, ...paths].map(storedPathOf)
   const holdsUsed = (path: string) => used.some((each) => isInside(each, path))
   const usedRoots = roots.map(storedPathOf).filter(holdsUsed)
   for (const path of snapshot.paths ?? [])
     if (!holdsUsed(path) && !usedRoots.some((root) => path.endsWith(root) && !snapshot.paths?.includes(root)))
       note(`Nothing is restored from the snapshot's ${path}. If you need it, use "restic restore".`)
-  const settings = new Map(
-    [...sources].map(([name, path]) => [name, exists(path) ? readFileSync(path) : undefined]),
-  )
+  const settings = new Map<string, Buffer | undefined>()
+  for (const [name, setting] of sources) {
+    const content = setting !== null && exists(setting.path) ? readFileSync(setting.path) : undefined
+    if (content !== undefined && content.length !== (setting?.sizeBytes ?? content.length))
+      note(
+        `Warning: the snapshot's /etc/diseq${name} has ${content.length} bytes instead of ${setting?.sizeBytes}. Check it before the start.`,
+      )
+    settings.set(name, content)
+  }
   return { id: snapshot.id, backup: storedPathOf(directory), settings }
 }
 
@@ -197,18 +211,18 @@ function* foldersIn(directory: string): Generator<string, void> {
     if (entry.isDirectory()) yield* foldersIn(join(directory, entry.name))
 }
 
-/** The settings in a snapshot of 0.8.0 or earlier, as the path of each by its name. */
-function unindexedSettings(roots: readonly string[], note: Options['note']): Map<string, string> {
+/** The settings in a snapshot of 0.8.0 or earlier, by name. */
+function unindexedSettings(roots: readonly string[], note: Options['note']): Map<string, Setting | null> {
   // A longer path with this ending is a further path, such as a copy of another server's settings.
   const [from] = roots.filter((path) => path.endsWith('/etc/diseq')).sort((a, b) => a.length - b.length)
-  const settings = new Map<string, string>()
+  const settings = new Map<string, Setting>()
   if (from === undefined)
     note('Warning: the snapshot lacks /etc/diseq. Recreate any settings that were there.')
   else
     for (const entry of readdirSync(from, { recursive: true, withFileTypes: true })) {
       const path = join(entry.parentPath, entry.name)
       const name = join('/', relative(from, path))
-      if (entry.isFile()) settings.set(name, path)
+      if (entry.isFile()) settings.set(name, { path })
       else if (entry.isSymbolicLink())
         note(
           `Warning: the snapshot lacks /etc/diseq${name}, which was a symlink. Recreate it before the start.`,

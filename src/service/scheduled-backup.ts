@@ -2,9 +2,7 @@
 // and the record of both.
 import { readdirSync, readFileSync, statSync } from 'node:fs'
 import { dirname, isAbsolute, join } from 'node:path'
-import { isDeepStrictEqual } from 'node:util'
 import { backUp } from '../home/backup/backup.ts'
-import { settingNames } from '../home/backup/contents.ts'
 import { type LastBackup, readLastBackup, runningHere, writeLastBackup } from '../home/backup/last-backup.ts'
 import { accountsPathOf, loadSettings } from '../home/config.ts'
 import { homePaths } from '../home/home-paths.ts'
@@ -17,6 +15,7 @@ import { behindLinks, exists } from '../storage/whole-file.ts'
 import { toError } from '../util/errors.ts'
 import { suggestion } from '../util/spelling.ts'
 import { firstFaultIn, variablesIn } from './environment-file.ts'
+import { units } from './layout.ts'
 import { ifThere, statsOf } from './optional-files.ts'
 import { Repository } from './restic.ts'
 import { checkedParts, checkRepository, prepareFiles, verifySnapshot } from './snapshot-files.ts'
@@ -41,10 +40,15 @@ const roundsMax = 10
 /** In the local copy, which is the job's only directory that the node's user cannot change. */
 const lockAgesName = 'locks.json'
 
-/** The paths whose change starts a backup: keys, lists and accounts. */
-export function watchedPaths(home: string, accountsFile: string): string[] {
-  const { keys, denials } = homePaths(home)
-  return [keys, denials, ...settingNames.map((name) => join(home, name)), accountsFile]
+/** The files whose change starts a backup, besides the keys and /etc/diseq, by the unit that watches each. */
+export function watchedFiles(home: string, accountsFile: string): Record<string, string> {
+  const { config, guards, denials } = homePaths(home)
+  return {
+    [units.configChanges]: config,
+    [units.guardChanges]: guards,
+    [units.denialChanges]: denials,
+    [units.accountChanges]: accountsFile,
+  }
 }
 
 /** systemd ignores changes while the job runs, so the job repeats itself after one. @throws its last round's error */
@@ -58,10 +62,9 @@ export async function runScheduledBackup(job: Job): Promise<void> {
   try {
     const atStart = variablesInFiles(job)
     for (let round = 1; ; round += 1) {
-      const inFiles = variablesInFiles(job)
-      const current = { ...job, env: withEdits(job.env, atStart, inFiles) }
+      const current = { ...job, env: withEdits(job.env, atStart, variablesInFiles(job)) }
       const before = versionsOf(current)
-      const error = await backUpOnce(current, inFiles).catch(toError)
+      const error = await backUpOnce(current).catch(toError)
       if (round < roundsMax && versionsOf(current) !== before) continue
       if (error !== undefined) throw error
       return
@@ -71,8 +74,7 @@ export async function runScheduledBackup(job: Job): Promise<void> {
   }
 }
 
-/** @param inFiles the variables that the environment files had when this round began. */
-async function backUpOnce(job: Job, inFiles: Variables): Promise<undefined> {
+async function backUpOnce(job: Job): Promise<undefined> {
   const { system, env, home, print, explain } = job
   const running = runningHere()
   const earlier = await asOwner(home, readLastBackup)
@@ -113,8 +115,9 @@ async function backUpOnce(job: Job, inFiles: Variables): Promise<undefined> {
       const [missing] = files.missing
       if (missing !== undefined)
         throw new ServiceError(`the snapshot is stored, but lacks ${missing}, which leads to no file`)
-      if (!isDeepStrictEqual(variablesInFiles(job), inFiles))
-        return 'no snapshot is removed, because the variables changed during the backup'
+      const outdated = outdatedVariable(job)
+      if (outdated !== undefined)
+        return `no snapshot is removed, because the job ran with another ${outdated} than /etc/diseq has; run "systemctl start diseq-backup", and check for a drop-in that overrides it`
       return isRemovalWanted(job)
         ? removeOldSnapshots(repository, source, { verified: snapshot, all })
         : undefined
@@ -173,6 +176,13 @@ function withEdits(env: Variables, before: Variables, after: Variables): Variabl
   const edited = Object.keys({ ...before, ...after }).filter((name) => before[name] !== after[name])
   const edits = Object.fromEntries(edited.map((name) => [name, after[name]]))
   return Object.fromEntries(Object.entries({ ...env, ...edits }).filter(([, value]) => value !== undefined))
+}
+
+/** A variable that the files set to another value than the job has, as after an edit while the job was starting or
+ *  running. The node's own variables do not matter to the repository. */
+function outdatedVariable(job: Job): string | undefined {
+  const variables = Object.entries(variablesInFiles(job))
+  return variables.find(([name, value]) => !name.startsWith('DISEQ_') && job.env[name] !== value)?.[0]
 }
 
 /** The first line of the job's environment files that systemd has misread. */
@@ -236,7 +246,8 @@ function versionsOf({ home, env, others }: Job): string {
   }
   try {
     const accountsFile = accountsPathOf(home, loadSettings({ home, env }).config)
-    return JSON.stringify([...watchedPaths(home, accountsFile), ...others].map((path) => versionOf(path)))
+    const paths = [homePaths(home).keys, ...Object.values(watchedFiles(home, accountsFile)), ...others]
+    return JSON.stringify(paths.map((path) => versionOf(path)))
   } catch {
     return ''
   }

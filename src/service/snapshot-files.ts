@@ -10,8 +10,16 @@ import { ifThere, statsOf } from './optional-files.ts'
 import type { Repository } from './restic.ts'
 import { inPrivateDirectory, ServiceError } from './system.ts'
 
-/** In the backup's directory: the real path of each of the server's settings, by its name in /etc/diseq. */
+/** In the backup's directory: each of the server's settings by its name in /etc/diseq, or null for a symlink that led to no file. */
 export const settingsIndexName = 'settings.json'
+
+export interface Setting {
+  /** The real path. */
+  readonly path: string
+  /** Reveals a file that `restic repair snapshots` has emptied. Snapshots of 0.8.0 or earlier do not say. */
+  readonly sizeBytes?: number
+}
+
 /** Each backup reads one part of the repository's data, so this many backups read all of it. */
 export const checkedParts = 30
 
@@ -42,18 +50,22 @@ interface SnapshotFiles {
 export function prepareFiles(copy: string, contents: Contents, roots: readonly string[]): SnapshotFiles {
   const directory = realpathSync(copy)
   const [paths, others, missing] = [[directory], [] as ExtraFile[], [] as string[]]
-  const settings: Record<string, string> = {}
+  const settings: Record<string, Setting | null> = {}
+  const noteMissing = (given: string, name: string | undefined): void => {
+    missing.push(given)
+    if (name) settings[name] = null
+  }
   /** @param name the path relative to the settings directory, or undefined for a file that is not a setting.
    *  @param parents the directories being visited, which are skipped so that a cycle of symlinks ends. */
   const visit = (given: string, name: string | undefined, parents: readonly string[]) => {
     const path = ifThere(() => realpathSync(given))
     const stats = path === undefined ? undefined : statsOf(path)
-    if (path === undefined || stats === undefined) return void missing.push(given)
+    if (path === undefined || stats === undefined) return noteMissing(given, name)
     if (parents.includes(path) || !(stats.isFile() || stats.isDirectory())) return
     if (!paths.some((each) => isInside(path, each))) paths.push(path)
     if (stats.isFile()) {
       others.push({ path, sizeBytes: stats.size, version: versionOf(path), isSetting: name !== undefined })
-      if (name !== undefined) settings[name] = path
+      if (name !== undefined) settings[name] = { path, sizeBytes: stats.size }
       return
     }
     for (const entry of readdirSync(path, { withFileTypes: true }))
@@ -70,13 +82,17 @@ export function hasSettingsIndex(backup: string): boolean {
   return statsOf(join(backup, settingsIndexName)) !== undefined
 }
 
-/** The settings in a downloaded snapshot, as the path of each by its name. Undefined for a snapshot of 0.8.0 or earlier. */
-export function settingsIn(download: string, backup: string): Map<string, string> | undefined {
+/** The settings in a downloaded snapshot, by name. Undefined for a snapshot of 0.8.0 or earlier, or a damaged index. */
+export function settingsIn(download: string, backup: string): Map<string, Setting | null> | undefined {
   const text = ifThere(() => readFileSync(join(backup, settingsIndexName), 'utf8'))
-  if (text === undefined) return undefined
+  if (text === undefined || !isJson(text)) return undefined
   // Joining to the root first removes any `..`.
-  const entries = Object.entries<string>(JSON.parse(text))
-  return new Map(entries.map(([name, path]) => [join('/', name), join(download, join('/', path))]))
+  return new Map(
+    Object.entries<Setting | null>(JSON.parse(text)).map(([name, setting]) => [
+      join('/', name),
+      setting && { ...setting, path: join(download, join('/', setting.path)) },
+    ]),
+  )
 }
 
 /** Checks that the repository has every pack that a snapshot needs, and reads one part of its data.

@@ -149,10 +149,11 @@ function withLaterBlocks(snapshot: Snapshot, all: readonly Snapshot[]): Snapshot
 }
 
 /** Whether a snapshot's tags show that another node made it. A snapshot of 0.7.0 names no node, so it does not count.
- *  Nor does one with another BACKUP_ID but this node's peer id, because a node may get a new BACKUP_ID. */
+ *  Nor does one with another BACKUP_ID but this node's peer id, because a node may get a new BACKUP_ID. One with this
+ *  node's BACKUP_ID but other keys does count, because a copied backup.env gives two nodes one id. */
 function isOfAnotherNode(snapshot: Snapshot, source: BackupSource): boolean {
   const [id, peerId] = [tagValue(snapshot, nodeTag), tagValue(snapshot, peerTag)]
-  if (id !== undefined) return id !== source.id && peerId !== source.peerId
+  if (id !== undefined && id !== source.id) return peerId !== source.peerId
   return peerId !== undefined && !hasKeysOf(source, snapshot)
 }
 

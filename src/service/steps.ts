@@ -9,7 +9,7 @@ import { unappliedOptions } from '../home/running-settings.ts'
 import { readTextFile } from '../home/text.ts'
 import { exists, freeName, makeFolderSync, replaceFileSync } from '../storage/whole-file.ts'
 import { units } from './layout.ts'
-import { ifThere } from './optional-files.ts'
+import { ifThere, statsOf } from './optional-files.ts'
 import { asHomeOwner } from './owners.ts'
 import { type Password, Repository, withoutPassword } from './restic.ts'
 import { surveyInstalled } from './survey.ts'
@@ -121,6 +121,11 @@ async function run(command: readonly string[], system: System, note: Note): Prom
 }
 
 function write(path: string, content: string | Uint8Array, mode: number): void {
+  // A masked unit is a symlink to /dev/null, whose mode must not change.
+  if (statsOf(path)?.isFile() === false)
+    throw new ServiceError(
+      `${path}: not a regular file; if it is a masked unit, run "systemctl unmask" on it`,
+    )
   makeFolderSync(dirname(path), 0o755)
   replaceFileSync(path, content, { mode })
   // Root's umask must not hide a file from the service that reads it.

@@ -60,6 +60,21 @@ const chapters: Chapters = {
     await anna.type('systemctl stop diseq-backup.path')
   },
 
+  async 'every change starts the job, although some watched files are absent'(story) {
+    const anna = story.server('anna')
+    const counter = '/etc/systemd/system/diseq-backup.service.d/counter.conf'
+    await anna.type(`test ! -e /var/lib/diseq/denials.json
+      printf '[Service]\\nExecStart=\\nExecStart=/bin/touch /srv/started\\n' > ${counter}
+      systemctl daemon-reload; systemctl start diseq-backup.path`)
+    for (let round = 0; round < 5; round++)
+      for (const change of ['add drill --read all', 'remove drill']) {
+        await anna.type(`rm -f /srv/started; diseq accounts ${change}`)
+        await anna.until('test -e /srv/started && ! systemctl list-jobs | grep diseq-backup')
+      }
+    await anna.type(`systemctl stop diseq-backup.path; rm ${counter}; systemctl daemon-reload
+      ! systemctl is-active diseq-backup-accounts.path`)
+  },
+
   async 'an empty snapshot raises the alarm'(story) {
     const anna = story.server('anna')
     await withRestic(anna, '[ $1 != backup ] || { shift; set -- backup --exclude /var/backups "$@"; }', () =>

@@ -82,8 +82,12 @@ test("a restore takes the job's backup and every setting, and names what it leav
     backupVariables,
     'RESTIC_REPOSITORY_FILE=/lost\nBACKUP_FORGET=off\nKEY=old\nNAME="it\'s"\nexport A=1\n',
   )
-  const index = ['backup.env', 'diseq.env', 'deleted'].map((name) => [name, join(settings, name)])
-  write(join(backupCopy, 'settings.json'), JSON.stringify(Object.fromEntries(index)))
+  write(join(settings, 'repaired'), '')
+  const index = ['backup.env', 'diseq.env', 'deleted', 'repaired'].map((name) => [
+    name,
+    { path: join(settings, name), sizeBytes: name === 'repaired' ? 7 : undefined },
+  ])
+  write(join(backupCopy, 'settings.json'), JSON.stringify({ ...Object.fromEntries(index), dangling: null }))
   const store = (number: number, ...paths: string[]) =>
     restic.write(['backup', '--tag', `diseq,node=0123456789abcdef,number=${number}`, ...paths])
   await store(2, backupCopy, settings, further)
@@ -100,6 +104,8 @@ test("a restore takes the job's backup and every setting, and names what it leav
     /backup.env differs from the snapshot's in RESTIC_REPOSITORY_FILE, KEY\./,
     /diseq.env stays, and differs from the snapshot's/,
     /the snapshot lacks \S+deleted/,
+    /the snapshot lacks \S+dangling/,
+    /repaired has 0 bytes instead of 7/,
     /Nothing is restored from the snapshot's \S+another/,
   ])
     assert.match(notes.join('\n'), expected)
@@ -133,7 +139,7 @@ test("only the node's own files are ever downloaded beside the database", { skip
   const [linked, further] = [`${copy}secret`, join(dirname(home), 'secrets')]
   await succeeds('backup', copy, '--database', '--home', home)
   for (const path of [linked, join(further, 'key')]) write(path, 'hush')
-  write(join(copy, 'settings.json'), JSON.stringify({ 'app.token': linked }))
+  write(join(copy, 'settings.json'), JSON.stringify({ 'app.token': { path: linked } }))
   await restic.write([
     'backup',
     '--tag',

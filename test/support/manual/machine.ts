@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict'
 import {
   existsSync,
+  globSync,
   mkdirSync,
   readdirSync,
   readFileSync,
@@ -153,11 +154,12 @@ export class Machine {
     return printed
   }
 
-  /** The versions of the files whose change starts a backup; undefined without that unit. */
+  /** The versions of the files whose change starts a backup; undefined without those units. */
   #watchedFiles(): string | undefined {
-    const unit = join(this.folder, 'etc/systemd/system/diseq-backup.path')
-    if (!existsSync(unit)) return undefined
-    return (readFileSync(unit, 'utf8').match(/(?<=^PathChanged=).*/gm) ?? [])
+    const units = globSync('etc/systemd/system/diseq-backup*.path', { cwd: this.folder }).sort()
+    if (units.length === 0) return undefined
+    return units
+      .flatMap((unit) => readFileSync(join(this.folder, unit), 'utf8').match(/(?<=^PathChanged=).*/gm) ?? [])
       .map((path) => statSync(path, { throwIfNoEntry: false })?.mtimeMs)
       .join()
   }

@@ -284,9 +284,14 @@ describe('the backup job', () => {
     calls.length = 0
     await assert.rejects(run(), /has this node's BACKUP_ID, but other keys/)
     assert.doesNotMatch(calls.join(), /backup|forget/)
+    // As after two first jobs that have overlapped.
+    add('node=abc', `peer=${peerIdOfHome(home)}`, 'number=10')
+    await run()
+    assert.doesNotMatch(calls.join(), /forget/)
     // As after a rotation.
     writeFileSync(homePaths(home).config, `denylist: [${stranger}]\n`)
     await run()
+    assert.match(calls.join(), /forget/)
   })
 
   it("restores its accounts only to the service's file, and lets commands find that file", async (t) => {
@@ -394,7 +399,17 @@ describe('the backup job', () => {
     await run()
     const stored = restic.snapshots.at(-1)?.files
     assert(stored?.has(join(large, 'keys/node.seed')) && stored.has(variables))
-    assert.equal(settingsIn('/download', large)?.get('/diseq.env'), join('/download', variables))
+    assert.equal(settingsIn('/download', large)?.get('/diseq.env')?.path, join('/download', variables))
+  })
+
+  it('removes nothing if its variables were edited after systemd had read them', async (t) => {
+    const { home, settings, run, hasRemoved } = await aJob(t)
+    for (const name of ['BACKUP_FORGET', 'RESTIC_REPOSITORY']) {
+      writeFileSync(join(settings, 'backup.env'), `${name}=off\n`)
+      await run()
+      assert.equal(hasRemoved(), false)
+      assert.match((await readLastBackup(home))?.note ?? '', new RegExp(`ran with another ${name} than`))
+    }
   })
 
   it('removes snapshots only with a setting that it has understood', async (t) => {

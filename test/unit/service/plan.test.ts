@@ -3,7 +3,7 @@ import { createHash } from 'node:crypto'
 import { readFileSync } from 'node:fs'
 import { describe, it } from 'node:test'
 import { layoutOf } from '../../../src/service/layout.ts'
-import { planInstall, planUninstall, type InstallOptions } from '../../../src/service/plan.ts'
+import { type InstallOptions, planInstall, planUninstall } from '../../../src/service/plan.ts'
 import { describeStep, type Plan } from '../../../src/service/steps.ts'
 import type { Server } from '../../../src/service/survey.ts'
 
@@ -123,17 +123,20 @@ describe('the plan of an installation', () => {
   })
 
   it('backs up after a change of the keys, the lists or the accounts, wherever those are', () => {
-    const unit = filesOf(plan({ accountsFile: '/srv/100% accounts.yaml' }, { repository })).get(
-      layout.unit('diseq-backup.path'),
-    )
-    for (const path of [
-      '/var/lib/diseq/keys',
-      '/var/lib/diseq/denials.json',
-      '/var/lib/diseq/config.yaml',
-      '/srv/100%% accounts.yaml',
-      '/etc/diseq',
+    const files = filesOf(plan({ accountsFile: '/srv/100% accounts.yaml' }, { repository }))
+    const textOf = (name) => files.get(layout.unit(name)) ?? ''
+    const pathsOf = (name) => textOf(name).match(/(?<=^PathChanged=).*/gm)
+    const parts = /^Wants=(.*)/m.exec(textOf('diseq-backup.path'))[1].split(' ')
+    assert.deepEqual(pathsOf('diseq-backup.path'), ['/var/lib/diseq/keys', '/etc/diseq'])
+    // systemd misses the changes of all paths of a unit while one of them is absent.
+    assert.deepEqual(parts.map(pathsOf), [
+      ['/var/lib/diseq/config.yaml'],
+      ['/var/lib/diseq/guards.yaml'],
+      ['/var/lib/diseq/denials.json'],
+      ['/srv/100%% accounts.yaml'],
     ])
-      assert(unit?.includes(`\nPathChanged=${path}\n`), path)
+    for (const name of parts)
+      assert.match(textOf(name), /^PartOf=diseq-backup.path$.*^Unit=diseq-backup.service$/ms)
   })
 
   it("opens the directory of a database on another disk, and puts the backup's copy there", () => {
@@ -315,6 +318,15 @@ describe('the plan of an installation', () => {
       filesOf(monitored('scrape_configs: [{ job_name: diseq }, { job_name: shop }]')).has(config),
       false,
     )
+    for (const [rules, isWarned] of [
+      ['[]', true],
+      ['[shop.yml]', true],
+      ['[alerts.yml]', false],
+      ["['*.yml']", false],
+    ]) {
+      const { notes } = monitored(`scrape_configs: [{ job_name: diseq }]\nrule_files: ${rules}`)
+      assert.equal(/no alert can fire/.test(notes.join()), isWarned, rules)
+    }
     for (const edit of ['rule_files: [company.yml]\n', '#  - job_name: diseq\n', '[\n'])
       assert.throws(() => monitored(packagedConfig + edit), /has your own settings/)
   })
