@@ -5,6 +5,7 @@ A signal handler or a fork can strike anywhere, so callers share no lock with th
 that may call the client and wait for the thread. So even its log records are emitted by the callers.
 """
 
+import _thread
 import asyncio
 import gc
 import logging
@@ -38,9 +39,10 @@ _check: ContextVar[Callable[[], object]] = ContextVar('check', default=lambda: N
 # after this one has been imported.
 _loop_of_thread: dict[tuple[int, int], 'Background'] = {}
 _logging_threads: set[tuple[int, int]] = set()
-# By process, the loop of the calling thread if any, and whether Python is shutting down.
+# By process, the loop of the calling thread if any, whether Python is shutting down, and how threads are started.
+# gevent and eventlet change the latter, and a loop from before their patching no longer works.
 # A child keeps its parent's, whose finalizers would close connections that the parent still uses.
-_Key = tuple[int, 'Background | None', bool]
+_Key = tuple[int, 'Background | None', bool, object]
 _backgrounds: dict[_Key, 'Background'] = {}
 
 
@@ -67,7 +69,7 @@ def interrupted_by(check: Callable[[], object]) -> Iterator[None]:
 
 def background() -> 'Background':
     """The garbage collector may run a finalizer on the loop's own thread. If that calls the client, it gets another."""
-    key = os.getpid(), _loop_of_thread.get(_this_thread()), sys.is_finalizing()
+    key = os.getpid(), _loop_of_thread.get(_this_thread()), sys.is_finalizing(), _thread.start_new_thread
     return _backgrounds.get(key) or _backgrounds.setdefault(key, Background(key))
 
 

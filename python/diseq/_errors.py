@@ -38,9 +38,13 @@ class Error(Exception):
     # The node's reason code, if it is not ready and later blocks may have what it did not find.
     _not_ready: str | None = None
 
-    def __init__(self, message: str, *, code: str = '', node: str | None = None, status: int | None = None) -> None:
+    def __init__(
+        self, message: str, *, code: str | None = None, node: str | None = None, status: int | None = None
+    ) -> None:
         super().__init__(message)
-        self.code = code
+        # An error without a code was rebuilt from its text, as by Celery, so it must not call a message withdrawn.
+        self.may_become_final = code is None
+        self.code = code or ''
         """The node's problem code, such as `over-quota`, or the name of the check that failed."""
         self.node = node
         """The node's URL, without credentials."""

@@ -1,5 +1,6 @@
 """Responses that a proxy, another service or a faulty node may give."""
 
+import copy
 import enum
 import itertools
 import json
@@ -193,6 +194,13 @@ class Http(unittest.TestCase):
             items = Client(url, trust=Trust(VECTORS['genesis'])).consume(namespaces=['a*'])
             with self.assertLogs('diseq'), self.assertRaisesRegex(diseq.RefusedError, 'too old'):
                 next(items)
+
+    def test_an_error_that_is_rebuilt_from_its_text_calls_no_message_withdrawn(self) -> None:
+        with self.assertRaises(diseq.RefusedError) as caught:
+            Client(self.serve(lambda _: (422, {}, {'type': 'urn:diseq:problem:invalid-body'}))).get('/v1/status')
+        error = caught.exception
+        errors = [error, copy.copy(error), type(error)(*error.args)]
+        self.assertEqual([each.may_become_final for each in errors], [False, False, True])
 
     def test_a_string_enum_is_selected_by_its_value(self) -> None:
         names = enum.Enum('names', {'ORDERS': 'orders', 'STOCK': 'stock/*'}, type=str)

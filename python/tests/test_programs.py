@@ -277,6 +277,12 @@ class Programs(unittest.TestCase):
     def test_gevent_may_patch_after_the_import(self) -> None:
         self.check_green_threads('import diseq, diseq_verify; from gevent import monkey; monkey.patch_all()')
 
+    @unittest.skipUnless(find_spec('gevent'), 'gevent is not installed')
+    def test_gevent_may_patch_after_the_first_call(self) -> None:
+        first_call = 'import diseq; from diseq._background import background; diseq.Client("http://a").close()'
+        patch = 'old = background(); from gevent import monkey; monkey.patch_all(); assert background() is not old'
+        self.check_green_threads(f'{first_call}; {patch}')
+
     @unittest.skipUnless(find_spec('eventlet'), 'eventlet is not installed')
     def test_under_eventlet_the_program_sees_no_event_loop(self) -> None:
         self.check_green_threads('import eventlet; eventlet.monkey_patch()')
