@@ -2257,10 +2257,28 @@ async def survey(nodes: list, trust: Trust) -> tuple:
     return reports, errors
 
 
-async def latest_height(nodes: list, anchor: Trust, namespace: str, known: Pin, on_failure) -> int:
-    """The latest block that any node can prove (N7). Waits while the nodes are catching up or lack the known block."""
-    # `earlier` has the highest report of a node that was catching up. It still counts after that has stopped, or restarted.
-    started, earlier = monotonic(), []
+class CatchUp:
+    """One call's wait for nodes that are catching up. A node that stops or restarts no longer says that it is behind, so once
+    the wait has begun, only a ready node with at least that node's blocks ends it."""
+
+    awaited = None
+
+    def decisive(self, reports: list) -> Report:
+        """The report of the node that the call must wait for, or else the highest."""
+        # Only a ready node at the same height overrules one that is catching up.
+        top = max(reports, key=lambda each: (each.height, each.is_ready and not each.behind, bool(each.behind)))
+        height = self.awaited.height if self.awaited else 0
+        if top.behind and top.height >= height:
+            self.awaited = top
+        elif any(each.is_ready and not each.behind and each.height >= height for each in reports):
+            self.awaited = None
+        return self.awaited or top
+
+
+async def latest_height(nodes: list, anchor: Trust, namespace: str, known: Pin, on_failure, catch_up=None) -> int:
+    """The latest block that any node can prove (N7). Waits while the nodes are catching up or lack the known block.
+    A caller that repeats this after an error passes its own `CatchUp`."""
+    started, catch_up = monotonic(), catch_up or CatchUp()
     while True:
         (claims, errors), reports = await survey(nodes, anchor), []
         # No proof would end the wait, and it would take the turn of the other node behind a round-robin load balancer.
@@ -2282,9 +2300,7 @@ async def latest_height(nodes: list, anchor: Trust, namespace: str, known: Pin, 
         for node, refusal in errors.items():
             node.failed_at = monotonic()
             on_failure(node.url, refusal)
-        # Only a ready node at the same height overrules one that is catching up.
-        top = max(reports + earlier, key=lambda each: (each.height, each.is_ready and not each.behind, bool(each.behind)))
-        earlier = [top] if top.behind else earlier
+        top = catch_up.decisive(reports)
         try:
             with naming(top.node.url):
                 demand(not top.behind, 'behind', 'it has blocks up to %d, and is not ready (%s)' % (top.height, top.behind))
@@ -2477,18 +2493,19 @@ class Consumer:
     def newest(self) -> Trust:
         return self.given if self.given and self.given.checkpoint['height'] > self.anchor.checkpoint['height'] else self.anchor
 
-    async def latest(self) -> int:
-        return await latest_height(self.failover.nodes, self.newest(), self.namespace, self.known, self.failover.on_failure)
+    async def latest(self, catch_up=None) -> int:
+        return await latest_height(self.failover.nodes, self.newest(), self.namespace, self.known, self.failover.on_failure, catch_up)
 
     async def latest_once_reachable(self) -> int:
         async def prove(attempt: Attempt) -> int:
             return await attempt.node.proven_height(self.newest(), self.namespace, await attempt.node.report(self.trust))
 
+        catch_up = CatchUp()
         while True:
             # Waits and gives up by the rules for a page, so that one faulty node cannot stop the consumer.
             await self.failover.first_answer(prove)
             try:
-                return await self.latest()
+                return await self.latest(catch_up)
             except Refused as refusal:
                 self.failover.on_failure(refusal.places[-1], refusal)
             await sleep(POLL_SECONDS)

@@ -41,7 +41,8 @@ class Session:
             asked[:] = [*(each for each in asked if each is not node), node]
             # Behind a load balancer, the long-polls may never reach the node that has just answered.
             if unsettled := [each for each in pending if each not in states or states[each]['state'] in OPEN_STATES]:
-                until = min(time.monotonic() + OVERDUE_SECONDS, deadline)
+                # Even a short wait needs a second poll, which resends what was lost.
+                until = min(time.monotonic() + min(OVERDUE_SECONDS, timeout / 2), deadline)
                 states |= await self._lookups.states_of(node, unsettled, until)
             return states
 

@@ -7,6 +7,7 @@ import { requestJson } from '../client/core/requests.ts'
 import type { Survey } from '../client/core/survey.ts'
 import { headersPath } from '../client/json/paths.ts'
 import {
+  type CatchUp,
   catchingUp,
   highestOf,
   type KnownBlock,
@@ -41,8 +42,13 @@ export function anchorOf(trust: Trust): Anchor {
 }
 
 /** The latest block that any node can prove. @throws as `latestOf` */
-export function provenLatest(context: CallContext, anchor: Anchor, known?: KnownBlock): Promise<Latest> {
-  return latestOf(context, known, async () => {
+export function provenLatest(
+  context: CallContext,
+  anchor: Anchor,
+  known?: KnownBlock,
+  catchUp?: CatchUp,
+): Promise<Latest> {
+  const ask = async (): Promise<Survey<Report>> => {
     const claims = await survey(context)
     // No proof would end the wait, and it would take the turn of the other node behind a round-robin load balancer.
     // The lowest claim counts, because the call then waits for a later block, and a faulty node must not raise that.
@@ -50,7 +56,8 @@ export function provenLatest(context: CallContext, anchor: Anchor, known?: Known
       return { ...claims, answers: claims.answers.toSorted((a, b) => a.height - b.height).slice(0, 1) }
     const { answers, errors } = await provenReports(context, anchor, claims.answers)
     return { answers, errors: [...claims.errors, ...errors] }
-  })
+  }
+  return latestOf(context, known, ask, catchUp)
 }
 
 /** The reports without those that claim more than their node proves. Only the highest needs a proof.

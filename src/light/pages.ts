@@ -5,7 +5,7 @@ import { Busy, ClientError, isPermanent, isPruned, TooOld, worstOf } from '../cl
 import type { CallContext, OneNode } from '../client/core/options.ts'
 import { pausedMs, retry } from '../client/core/retries.ts'
 import { sleep } from '../client/core/signals.ts'
-import type { KnownBlock } from '../client/reading/latest.ts'
+import { CatchUp, type KnownBlock } from '../client/reading/latest.ts'
 import { fetchHeaders, fetchNamespace, fetchSelection, fetchSpans } from '../client/verifying/fetch-proof.ts'
 import { KnownSets } from '../client/verifying/known-sets.ts'
 import { hasNextSet } from '../proofs/anchor.ts'
@@ -20,11 +20,11 @@ import {
 import { protocolOfSpans } from '../sequencing/spans.ts'
 import { Contact } from './contact.ts'
 import { anchorAt, isAfter, knownBlockOf, type Pin, type Position, type Subject } from './cursor.ts'
-import { PageFetcher, type GiveUp, lagWatch, type PageReader } from './page-fetcher.ts'
-import { type Anchor, anchorOf, provenLatest } from './heights.ts'
 import type { Headers } from './fork-watch.ts'
-import type { FollowerOptions } from './options.ts'
+import { type Anchor, anchorOf, provenLatest } from './heights.ts'
 import { Lag } from './lag.ts'
+import type { FollowerOptions } from './options.ts'
+import { type GiveUp, lagWatch, PageFetcher, type PageReader } from './page-fetcher.ts'
 
 /** All of a namespace's messages from a height up to the block `last`. */
 export interface Page extends Headers {
@@ -208,9 +208,11 @@ const overloadMaxMs = 60_000
 async function latestHeight(context: CallContext, anchor: Anchor, known: KnownBlock): Promise<number> {
   const pauseAfter = (error: ClientError) =>
     error instanceof Busy ? Math.max(hedgeMs, pausedMs(context, error.node)) : undefined
+  const catchUp = new CatchUp()
   try {
-    return (await retry(context, () => provenLatest(context, anchor, known), pauseAfter, overloadMaxMs))
-      .height
+    return (
+      await retry(context, () => provenLatest(context, anchor, known, catchUp), pauseAfter, overloadMaxMs)
+    ).height
   } catch (error) {
     if (context.signal?.aborted) return 0
     throw error

@@ -2,8 +2,8 @@
 import { workAround } from '../client/core/attempts.ts'
 import { ClientError, isPermanent } from '../client/core/errors.ts'
 import { type CallContext, callContextOf } from '../client/core/options.ts'
-import { type Cancellable, withSignal, retry } from '../client/core/retries.ts'
-import { survey } from '../client/reading/latest.ts'
+import { type Cancellable, retry, withSignal } from '../client/core/retries.ts'
+import { CatchUp, survey } from '../client/reading/latest.ts'
 import { checkpointAt, trustCheckpoint } from '../proofs/index.ts'
 import { type Cursor, knownBlockOf, type Position } from './cursor.ts'
 import { anchorBefore, anchorOf, provenLatest } from './heights.ts'
@@ -23,11 +23,14 @@ export async function firstPosition(
   const first = startAt(from === 'latest' ? 1 : from)
   if (from !== 'latest' && since === 0) return first
   const context = withSignal(callContextOf({ busyTimeoutMs: 2_000, ...options }), options)
+  const catchUp = new CatchUp()
   const search = async (): Promise<Position> => {
     const { trust } = options
     const known = knownBlockOf(trust)
     const height =
-      from === 'latest' ? (await provenLatest(context, anchorOf(trust), known)).height + 1 : first.cursor.from
+      from === 'latest'
+        ? (await provenLatest(context, anchorOf(trust), known, catchUp)).height + 1
+        : first.cursor.from
     const start = startAt(height)
     // A later checkpoint is no anchor for the search, but the consumer links the result to it.
     const anchor = anchorOf((trust.checkpoint?.time ?? Infinity) < since ? trust : start.trust)

@@ -1275,7 +1275,7 @@ Nodes of release 0.7.0 and earlier:
   - title: a consumer still waits for the latest block after a node that was catching up $name
     client: { nodes: [a, b], hasGenesis: true }
     each:
-      has restarted: { height: 3, status: { isReady: false, reasonCode: no-validators } }
+      has restarted with a further block: { height: 4, status: { isReady: false, reasonCode: no-validators } }
       was replaced by one with fewer blocks: { height: 1, status: {} }
     steps:
       - set: { a: { height: 2 }, b: { height: 3, status: { isReady: false, reasonCode: catching-up } } }

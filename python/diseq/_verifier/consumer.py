@@ -9,7 +9,7 @@ from functools import lru_cache
 from .cursors import Pin, demand_consistent, demand_cursor, known_block, pins_of, start_cursor, with_pin
 from .failover import Failover
 from .iterators import ResumableIterator
-from .latest import highest_above, latest_height, watching_lag
+from .latest import CatchUp, highest_above, latest_height, watching_lag
 from .limits import POLL_SECONDS
 from .node import Node, Page, may_jump
 from .pacing import Attempt, Paging
@@ -99,18 +99,19 @@ class Consumer:
     def newest(self) -> Trust:
         return self.given if self.given and self.given.checkpoint['height'] > self.anchor.checkpoint['height'] else self.anchor
 
-    async def latest(self) -> int:
-        return await latest_height(self.failover.nodes, self.newest(), self.namespace, self.known, self.failover.on_failure)
+    async def latest(self, catch_up=None) -> int:
+        return await latest_height(self.failover.nodes, self.newest(), self.namespace, self.known, self.failover.on_failure, catch_up)
 
     async def latest_once_reachable(self) -> int:
         async def prove(attempt: Attempt) -> int:
             return await attempt.node.proven_height(self.newest(), self.namespace, await attempt.node.report(self.trust))
 
+        catch_up = CatchUp()
         while True:
             # Waits and gives up by the rules for a page, so that one faulty node cannot stop the consumer.
             await self.failover.first_answer(prove)
             try:
-                return await self.latest()
+                return await self.latest(catch_up)
             except Refused as refusal:
                 self.failover.on_failure(refusal.places[-1], refusal)
             await sleep(POLL_SECONDS)

@@ -34,10 +34,28 @@ async def survey(nodes: list, trust: Trust) -> tuple:
     return reports, errors
 
 
-async def latest_height(nodes: list, anchor: Trust, namespace: str, known: Pin, on_failure) -> int:
-    """The latest block that any node can prove (N7). Waits while the nodes are catching up or lack the known block."""
-    # `earlier` has the highest report of a node that was catching up. It still counts after that has stopped, or restarted.
-    started, earlier = monotonic(), []
+class CatchUp:
+    """One call's wait for nodes that are catching up. A node that stops or restarts no longer says that it is behind, so once
+    the wait has begun, only a ready node with at least that node's blocks ends it."""
+
+    awaited = None
+
+    def decisive(self, reports: list) -> Report:
+        """The report of the node that the call must wait for, or else the highest."""
+        # Only a ready node at the same height overrules one that is catching up.
+        top = max(reports, key=lambda each: (each.height, each.is_ready and not each.behind, bool(each.behind)))
+        height = self.awaited.height if self.awaited else 0
+        if top.behind and top.height >= height:
+            self.awaited = top
+        elif any(each.is_ready and not each.behind and each.height >= height for each in reports):
+            self.awaited = None
+        return self.awaited or top
+
+
+async def latest_height(nodes: list, anchor: Trust, namespace: str, known: Pin, on_failure, catch_up=None) -> int:
+    """The latest block that any node can prove (N7). Waits while the nodes are catching up or lack the known block.
+    A caller that repeats this after an error passes its own `CatchUp`."""
+    started, catch_up = monotonic(), catch_up or CatchUp()
     while True:
         (claims, errors), reports = await survey(nodes, anchor), []
         # No proof would end the wait, and it would take the turn of the other node behind a round-robin load balancer.
@@ -59,9 +77,7 @@ async def latest_height(nodes: list, anchor: Trust, namespace: str, known: Pin, 
         for node, refusal in errors.items():
             node.failed_at = monotonic()
             on_failure(node.url, refusal)
-        # Only a ready node at the same height overrules one that is catching up.
-        top = max(reports + earlier, key=lambda each: (each.height, each.is_ready and not each.behind, bool(each.behind)))
-        earlier = [top] if top.behind else earlier
+        top = catch_up.decisive(reports)
         try:
             with naming(top.node.url):
                 demand(not top.behind, 'behind', 'it has blocks up to %d, and is not ready (%s)' % (top.height, top.behind))

@@ -4,7 +4,7 @@ import { isDenied, worstOf } from '../core/errors.ts'
 import { firstAnswer } from '../core/failover.ts'
 import type { CallContext, OneNode } from '../core/options.ts'
 import { requireValid } from '../core/requests.ts'
-import { catchingUp, hasReadyAt, type Report, Shortfall, survey, untilCaughtUp } from './latest.ts'
+import { CatchUp, hasReadyAt, type Report, Shortfall, survey, untilCaughtUp } from './latest.ts'
 
 /** The two ends of a range of blocks. */
 export type End = 'oldest' | 'newest'
@@ -45,6 +45,7 @@ export class Coverage {
   readonly #denying = new Set<string>()
   /** The highest answer whose node said that it was catching up, which shows that there are later blocks. */
   #catchingUpAt = -1
+  readonly #catchUp = new CatchUp()
   #surveying: Promise<void> | undefined
   /** The widest range of the answers so far. */
   #seen = { firstHeight: Infinity, height: 0 }
@@ -134,6 +135,7 @@ export class Coverage {
   ): Promise<Shortfall | undefined> {
     if (height >= last) return undefined
     const reports = await this.#readable()
+    const reported = this.#catchUp.shortfallOf(reports)
     const own = `it has blocks up to ${height}`
     // A single node's report may be a block newer than its answer, and both are from after the start of the read.
     const isSingle = !this.#balanced.has(node)
@@ -147,7 +149,6 @@ export class Coverage {
       last >= Number.MAX_SAFE_INTEGER ||
       reports.some((each) => each.status.isReady && last > each.height + lagMaxBlocks)
     const problem = `is behind, or block ${last} is not final yet: ${own}`
-    const reported = catchingUp(reports)
     if (reported !== undefined) return reported
     if (height <= this.#catchingUpAt && !hasReadyAt(reports, this.#catchingUpAt))
       return new Shortfall(node, `is behind: ${own}, but a node knows of later ones`, 'certain')
@@ -168,18 +169,12 @@ export class Coverage {
     this.#surveying ??= survey(this.#context).then(({ answers }) => {
       for (const report of answers) {
         this.#noteIfBalanced(report.node)
-        const earlier = this.#reports.get(report.node)
-        if (earlier === undefined || supersedes(report, earlier)) this.#reports.set(report.node, report)
+        if (report.height >= (this.#reports.get(report.node)?.height ?? 0))
+          this.#reports.set(report.node, report)
       }
     })
     return this.#surveying
   }
-}
-
-/** A node that restarts forgets that it was catching up, so at the same height only a ready report withdraws that. */
-function supersedes(report: Report, earlier: Report): boolean {
-  if (report.height !== earlier.height) return report.height > earlier.height
-  return catchingUp([earlier]) === undefined || hasReadyAt([report], report.height)
 }
 
 interface Accepted<T> {

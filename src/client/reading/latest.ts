@@ -48,10 +48,26 @@ export class Shortfall extends ClientError {
 /** Defined if one of the nodes that are furthest ahead knows of blocks that it lacks, and none of them is ready. A node that
  *  merely reaches no validator does not count, because the chain may be halted, and must remain readable then. */
 export function catchingUp(reports: readonly Report[]): Shortfall | undefined {
-  const first = highestCatchingUp(reports)
-  if (first === undefined) return undefined
-  const problem = `is behind: it has blocks up to ${first.height}, and is not ready (${first.status.reason})`
-  return new Shortfall(first.node, problem, 'certain')
+  return new CatchUp().shortfallOf(reports)
+}
+
+/** One call's wait for nodes that are catching up. A node that stops or restarts no longer says that it is behind, so once
+ *  the wait has begun, only a ready node with at least that node's blocks ends it. */
+export class CatchUp {
+  #awaited: Report | undefined
+
+  /** Defined while the call must wait. @param reports the nodes' newest. */
+  shortfallOf(reports: readonly Report[]): Shortfall | undefined {
+    const behind = highestCatchingUp(reports)
+    const awaitedHeight = this.#awaited?.height ?? 0
+    if (behind !== undefined && behind.height >= awaitedHeight) this.#awaited = behind
+    else if (reports.some(({ height, status }) => height >= awaitedHeight && isReady(status)))
+      this.#awaited = undefined
+    if (this.#awaited === undefined) return undefined
+    const { node, height, status } = this.#awaited
+    const problem = `is behind: it has blocks up to ${height}, and is not ready (${status.reason})`
+    return new Shortfall(node, problem, 'certain')
+  }
 }
 
 function highestCatchingUp(reports: readonly Report[]): Report | undefined {
@@ -64,9 +80,12 @@ function isCatchingUp({ reasonCode, isBehind }: NodeStatus & { readonly isBehind
   return reasonCode === 'catching-up' || isBehind === true
 }
 
+function isReady(status: NodeStatus): boolean {
+  return status.isReady !== false && !isCatchingUp(status)
+}
+
 /** Only a ready node at the same height overrules a node that says that it is catching up. */
 export function hasReadyAt(reports: readonly Report[], height: number): boolean {
-  const isReady = (status: NodeStatus) => status.isReady !== false && !isCatchingUp(status)
   return reports.some((report) => report.height === height && isReady(report.status))
 }
 
@@ -146,20 +165,17 @@ export function highestOf({ answers, errors }: Survey<Report>): Latest & { reado
 
 /** The latest block. Waits while the nodes are catching up, or lack the `known` block.
  *  @param ask the source of the reports, for callers that verify them.
+ *  @param catchUp for callers that repeat this after an error, and must not forget what they were waiting for.
  *  @throws ClientError `busy` if they stay behind, or the error of a node if none responds. */
 export function latestOf(
   context: CallContext,
   known?: KnownBlock,
   ask: typeof survey = survey,
+  catchUp: CatchUp = new CatchUp(),
 ): Promise<Latest> {
-  /** The highest report of a node that was catching up. It still counts after it has stopped, or restarted. */
-  let earlier: Report[] = []
   return untilCaughtUp(context, async () => {
     const latest = highestOf(await ask(context))
-    const reports = [...latest.reports, ...earlier]
-    const behind = highestCatchingUp(reports)
-    if (behind !== undefined) earlier = [behind]
-    const shortfall = catchingUp(reports) ?? lacking(latest, known)
+    const shortfall = catchUp.shortfallOf(latest.reports) ?? lacking(latest, known)
     if (shortfall !== undefined) throw shortfall
     return latest
   })

@@ -22,7 +22,7 @@ const nodes = {
   'http://outdated': await aNode(2, 'outdated', { bestKnownHeight: () => 4 }),
   'http://cut-off': await aNode(2, 'no-validators'),
 }
-const fetch = fetchOf(nodes)
+const fetch = fetchOf({ ...nodes, 'http://restarted': await aNode(3, 'no-validators') })
 const { chain } = nodes['http://healthy']
 const [[early], [late]] = [await idsOf(chain, 1), await idsOf(chain, 4)]
 const absent = 'ab'.repeat(32)
@@ -76,7 +76,7 @@ test('a node that was catching up is still waited for after its restart', async 
     (options) => lastOf(new Client(options).read('log')),
     (options) => lastOf(consume({ ...options, namespace: 'log', to: 'latest' })),
   ]) {
-    const states = ['syncing', 'cut-off', 'cut-off', 'healthy']
+    const states = ['syncing', 'restarted', 'restarted', 'healthy']
     const options = {
       ...over('own'),
       catchUpTimeoutMs: undefined,
@@ -88,6 +88,21 @@ test('a node that was catching up is still waited for after its restart', async 
     }
     assert.equal(await call(options), 4, `${call}`)
   }
+})
+
+test('a consumer that starts at the latest block remembers a node that was catching up through an outage', async () => {
+  const states = ['syncing', 'down', 'cut-off', 'cut-off', 'healthy']
+  const items = consume({
+    ...over('own'),
+    namespace: 'log',
+    from: 'latest',
+    onFailure() {},
+    fetch: (url, init) => fetch(String(url).replace('own', states[0]), init),
+    // The consumer pauses this long before it starts another search.
+    sleep: async (ms) => void (ms === 500 && states.length > 1 && states.shift()),
+  })
+  assert.equal((await items.next()).value.cursor.from, 5)
+  await items.return()
 })
 
 test('a node that is behind still answers for its blocks, and can be polled', async () => {
