@@ -7,7 +7,7 @@ import { loadConfig } from '../home/config.ts'
 import { readGenesisFile } from '../home/genesis.ts'
 import { homePaths } from '../home/home.ts'
 import { readVotingKeys } from '../home/keys.ts'
-import { Draft } from '../home/root-directories.ts'
+import { StagingDirectory } from '../home/root-directories.ts'
 import { isOnOwnChain, isUnsigned, OtherHistory, readServedFacts, ValidatorSets } from '../replica/index.ts'
 import { checkEvidence } from '../sequencing/index.ts'
 import {
@@ -105,7 +105,9 @@ export async function checkHome({
         await requireOwnChain(stored, network)
         const resume = (lent?: string) =>
           checkResuming(directory, { network, stored, onProgress, found, checkpoint }, lent)
-        const checked = await (directory === paths.database ? Draft.lend(home, '.check', resume) : resume())
+        const checked = await (directory === paths.database
+          ? StagingDirectory.lend(home, '.check', resume)
+          : resume())
         height = checked.height
         network = checked.network
         databaseNumber = signingNumberOf(stored)

@@ -91,12 +91,12 @@ function setOwner(descriptor: number, uid: number, gid: number, mode: number): v
   fchmodSync(descriptor, mode & 0o7777)
 }
 
-/** A directory beside a home's database, on its disk. */
-export class Draft {
+/** A temporary directory beside a home's database. It is on the same disk, so a rename can make it the database. */
+export class StagingDirectory {
   readonly path: string
   readonly #link: string
   readonly #database: string
-  /** Whether root itself creates, renames and removes the draft, because the owner cannot write beside the database. */
+  /** Whether root itself creates, renames and removes the directory, because the owner cannot write beside the database. */
   readonly #isRoots: boolean
 
   constructor(home: string, suffix: string) {
@@ -129,18 +129,18 @@ export class Draft {
   static async lend<T>(home: string, suffix: string, work: (lent?: string) => Promise<T>): Promise<T> {
     const restriction = currentRestriction()
     if (restriction === undefined) return work()
-    const draft = asRoot(() => new Draft(home, suffix))
+    const staging = asRoot(() => new StagingDirectory(home, suffix))
     const lent = await asIdentity(restriction.root, async () => {
-      if (quietly(() => lstatSync(draft.path).uid) !== restriction.owner.uid) {
-        await draft.remove()
-        draft.#create()
+      if (quietly(() => lstatSync(staging.path).uid) !== restriction.owner.uid) {
+        await staging.remove()
+        staging.#create()
       }
-      return draft.#isRoots ? giveDirectory(draft.path, restriction.owner) : undefined
+      return staging.#isRoots ? giveDirectory(staging.path, restriction.owner) : undefined
     })
     if (lent === undefined) return work()
     return work(lent.alias).finally(() => {
       closeSync(lent.descriptor)
-      quietly(() => draft.#inParent(rmdirSync))
+      quietly(() => staging.#inParent(rmdirSync))
     })
   }
 

@@ -7,7 +7,7 @@ import { type Restored, requireSameNode, requireVacant, restore } from '../home/
 import { accountsPathOf, loadConfig } from '../home/config.ts'
 import { homePaths } from '../home/home-paths.ts'
 import { quietly, restrictRoot } from '../home/root-access.ts'
-import { Draft } from '../home/root-directories.ts'
+import { StagingDirectory } from '../home/root-directories.ts'
 import { forChildProcess } from '../storage/identity.ts'
 import type { CopyProgress } from '../storage/index.ts'
 import { exists, makeFolderSync, replaceFileSync } from '../storage/whole-file.ts'
@@ -69,11 +69,11 @@ export async function restoreServer(options: Options): Promise<Restored> {
   )
   const release = restrictRoot(home, 'root', [])
   // On the database's disk, the restore takes the downloaded files by hard links.
-  const draft = new Draft(home, '.download')
+  const staging = new StagingDirectory(home, '.download')
   try {
-    return await draft.fill((path) => restoreSnapshot(repository, saved, join(path, 'files'), options))
+    return await staging.fill((path) => restoreSnapshot(repository, saved, join(path, 'files'), options))
   } finally {
-    await draft.remove().finally(release)
+    await staging.remove().finally(release)
   }
 }
 

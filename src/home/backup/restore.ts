@@ -39,7 +39,7 @@ import { HomeError } from '../home-error.ts'
 import { homePaths } from '../home-paths.ts'
 import { hasKeys, peerIdOfHome, randomKeys, readVotingKeys, writeKeys } from '../keys.ts'
 import { asUser, isInSettingsDirectory, quietly } from '../root-access.ts'
-import { Draft, inDirectory } from '../root-directories.ts'
+import { inDirectory, StagingDirectory } from '../root-directories.ts'
 import { readFile, readTextFile } from '../text.ts'
 import {
   type Contents,
@@ -86,7 +86,7 @@ export async function restore(options: Options): Promise<Restored> {
 
 /** A killed `diseq service restore` leaves its download. It stays if it holds this backup. */
 async function removeDownload({ directory, home }: Options): Promise<void> {
-  const download = new Draft(home, '.download')
+  const download = new StagingDirectory(home, '.download')
   if (!`${realpathSync(directory)}/`.startsWith(`${realpathSync(download.path)}/`)) await download.remove()
 }
 
@@ -112,12 +112,12 @@ async function restoreFrom(options: Options): Promise<Restored> {
       throw new HomeError('exists', `${home} is in use by another diseq process; stop it first`)
     },
   )
-  const draft = new Draft(home, '.restoring')
+  const staging = new StagingDirectory(home, '.restoring')
   try {
     // A restore that was killed may have left a key in a temporary file.
     for (const name of fileNames) withRightsFor(join(home, name), removeDraftsOf)
     const databaseNumber =
-      contents.database === undefined ? 0 : await draft.fill((path) => restoreDatabase(restoring, path))
+      contents.database === undefined ? 0 : await staging.fill((path) => restoreDatabase(restoring, path))
     if (votingKey !== undefined)
       await asOwner(home, () => startRecovery(restoring, votingKey, databaseNumber))
     await updateContacts(restoring)
@@ -128,11 +128,11 @@ async function restoreFrom(options: Options): Promise<Restored> {
     const missingAccountsFile =
       'accounts.yaml' in contents.files ? accountsTarget(restoring).wanted : undefined
     giveHome(restoring)
-    if (contents.database !== undefined) await syncDirectory(draft.renameToDatabase())
+    if (contents.database !== undefined) await syncDirectory(staging.renameToDatabase())
     const isRecovering = votingKey !== undefined
     return { contents, owner, isRecovering, hasNewKeys, kept, isUpdate, missingAccountsFile }
   } catch (error) {
-    await draft.remove()
+    await staging.remove()
     giveHome(restoring)
     throw error
   } finally {

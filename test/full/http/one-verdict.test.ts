@@ -7,9 +7,11 @@ import { setAccounts } from '../../support/accounts.ts'
 import { diseq } from '../../support/operators.ts'
 import { TestNetwork } from '../../support/processes.ts'
 import { aBrowser, noBrowser } from '../../support/programs/browser.ts'
+import { exceptSlowness } from '../../support/slowness.ts'
 import { waitFor } from '../../support/wait.ts'
 
-const namesIn = (text: string) => [...new Set(text.match(/Diseq[A-Z]\w+/g))].sort()
+const alarmsIn = (text: string) => [...new Set(text.match(/Diseq[A-Z]\w+/g))].sort().map((name) => ({ name }))
+const namesIn = (text: string) => exceptSlowness(alarmsIn(text)).map(({ name }) => name)
 
 test('the explorer, the status command and the log agree on alarms', { skip: noBrowser }, async (t) => {
   const node = (await TestNetwork.running(t, { powers: [1] })).node(0)
@@ -19,7 +21,13 @@ test('the explorer, the status command and the log agree on alarms', { skip: noB
   const page = await (await aBrowser(t)).newPage()
   await page.goto(node.url)
   await page.getByText('Healthy').waitFor()
-  const status = () => diseq(['status', '--fail-on-alarm', '--node', node.url])
+  // A slow disk would add an alarm to the count, so both views are read again until neither reports one.
+  const views = () =>
+    waitFor('the node reports no slowness', async () => {
+      const overview = (await page.locator('article').textContent()) ?? ''
+      const { code, out } = await diseq(['status', '--fail-on-alarm', '--node', node.url])
+      return alarmsIn(overview + out).length === namesIn(overview + out).length && { overview, code, out }
+    })
 
   const logStart = node.log.length
   const log = () => node.log.slice(logStart).join('\n')
@@ -30,7 +38,7 @@ test('the explorer, the status command and the log agree on alarms', { skip: noB
     await waitFor(`the log names ${name}`, () => log().includes(name))
     await page.getByText(name).waitFor()
   }
-  const [overview, { code, out }] = [await page.locator('article').textContent(), await status()]
+  const { overview, code, out } = await views()
   for (const text of [overview, out, log()]) {
     assert.deepEqual(namesIn(text), raised, text)
     assert.doesNotMatch(text, /Healthy|All validators online/i)
@@ -42,7 +50,7 @@ test('the explorer, the status command and the log agree on alarms', { skip: noB
   writeFileSync(paths.accounts, accounts)
   for (const name of raised) await waitFor(`${name} is resolved`, () => log().includes(`${name} resolved`))
   await page.getByText('Healthy').waitFor()
-  const after = await status()
+  const after = await views()
   assert.match(after.out, /^.*All validators online\./)
-  assert.deepEqual([after.code, namesIn(after.out + (await page.locator('article').textContent()))], [0, []])
+  assert.deepEqual([after.code, namesIn(after.out + after.overview)], [0, []])
 })
