@@ -49,6 +49,8 @@ interface Saved {
   readonly backup: string
   /** The content of each file, by its name in /etc/diseq. Undefined if the snapshot lacks it. */
   readonly settings: ReadonlyMap<string, Buffer | undefined>
+  /** Whether the node has no later snapshot. */
+  readonly isLast: boolean
 }
 
 /** @throws ServiceError, HomeError, StorageError or the system error, leaving nothing of the download. */
@@ -57,16 +59,17 @@ export async function restoreServer(options: Options): Promise<Restored> {
   const variables = { ...env, RESTIC_REPOSITORY: options.repository, RESTIC_REPOSITORY_FILE: undefined }
   const repository = new Repository({ system, variables, password, note })
   requireVacant(home, { hasDatabase: true })
-  const snapshot = await snapshotToRestore(repository, options.snapshot)
+  const { snapshot, isLast } = await snapshotToRestore(repository, options.snapshot)
   makeFolderSync(dirname(home))
   makeFolderSync(home, 0o700)
   if (databaseDir !== undefined) linkDatabase(home, databaseDir)
   requireVacant(home, { hasDatabase: true })
 
   note(`Downloading snapshot ${describeSnapshot(snapshot)}.`)
-  const saved = await inPrivateDirectory((path) =>
+  const found = await inPrivateDirectory((path) =>
     readSettings(repository, snapshot, join(path, 'files'), note),
   )
+  const saved = { ...found, isLast }
   const release = restrictRoot(home, 'root', [])
   // On the database's disk, the restore takes the downloaded files by hard links.
   const staging = new StagingDirectory(home, '.download')
@@ -84,7 +87,7 @@ async function readSettings(
   snapshot: Snapshot,
   download: string,
   note: Options['note'],
-): Promise<Saved> {
+): Promise<Omit<Saved, 'isLast'>> {
   const storedPathOf = (path: string) => join('/', relative(download, path))
   mkdirSync(download)
   // These patterns match at any depth.
@@ -116,11 +119,12 @@ async function readSettings(
 
 async function restoreSnapshot(
   repository: Repository,
-  { id, backup, settings }: Saved,
+  saved: Saved,
   download: string,
   options: Options,
 ): Promise<Restored> {
   const { system, home, note, onProgress } = options
+  const { id, backup } = saved
   mkdirSync(download)
   await downloadPaths(repository, id, [backup], forChildProcess(download))
   const directory = join(download, backup)
@@ -132,7 +136,7 @@ async function restoreSnapshot(
     for (const step of userSteps(await accountOf(system, serviceUser), home))
       await takeStep(step, system, note)
   // The settings are restored first, because a failed restore cannot be repeated once the home has its database.
-  const hasSettings = restoreSettings(settings, options)
+  const hasSettings = restoreSettings(saved, options)
   const accountsFile = hasSettings ? surveyInstalled(system).variables.DISEQ_ACCOUNTS_FILE : undefined
   const restored = await restore({ directory, home, accountsFile, onProgress })
   if (hasSettings && restored.owner !== undefined) shareAccountsFile(options, restored.owner.gid)
@@ -234,7 +238,7 @@ function unindexedSettings(roots: readonly string[], note: Options['note']): Map
 /** Restores the settings files that this server lacks, and names those that it keeps. Only root may read the restored
  *  ones, until `diseq service install` lets the node read its own.
  *  @returns false if the server's settings are another home's. */
-function restoreSettings(sources: Saved['settings'], options: Options): boolean {
+function restoreSettings({ settings: sources, isLast }: Saved, options: Options): boolean {
   const { system, home, repository, password, note } = options
   const { layout, variables, files } = surveyInstalled(system)
   const { settings, backupVariables } = layout
@@ -261,6 +265,13 @@ function restoreSettings(sources: Saved['settings'], options: Options): boolean 
     else if (path !== layout.password) add(path, content, "the snapshot's")
   }
   const own = files.get(backupVariables)
+  // BACKUP_FORGET may have been turned off since an earlier snapshot.
+  if (!isLast && variablesIn(own).BACKUP_FORGET === undefined) {
+    saved = withVariable(saved, 'BACKUP_FORGET', 'off')
+    note(
+      `Warning: the node has later snapshots, so ${backupVariables} gets BACKUP_FORGET=off. Delete that line to let the backups remove old snapshots again.`,
+    )
+  }
   const text = mergeBackupVariables(own, saved, repository)
   if (text !== own) replaceFileSync(backupVariables, text, { mode: 0o600 })
   if (own !== undefined) reportMerge(backupVariables, { own, saved, text }, options)

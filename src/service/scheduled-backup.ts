@@ -64,8 +64,9 @@ export async function runScheduledBackup(job: Job): Promise<void> {
     for (let round = 1; ; round += 1) {
       const current = { ...job, env: withEdits(job.env, atStart, variablesInFiles(job)) }
       const before = versionsOf(current)
-      const error = await backUpOnce(current).catch(toError)
-      if (round < roundsMax && versionsOf(current) !== before) continue
+      const hasChanged = () => versionsOf(current) !== before
+      const error = await backUpOnce(current, () => round === roundsMax && hasChanged()).catch(toError)
+      if (round < roundsMax && hasChanged()) continue
       if (error !== undefined) throw error
       return
     }
@@ -74,7 +75,8 @@ export async function runScheduledBackup(job: Job): Promise<void> {
   }
 }
 
-async function backUpOnce(job: Job): Promise<undefined> {
+/** @param missesChange whether a file has changed that no further round will store. */
+async function backUpOnce(job: Job, missesChange: () => boolean): Promise<undefined> {
   const { system, env, home, print, explain } = job
   const running = runningHere()
   const earlier = await asOwner(home, readLastBackup)
@@ -122,6 +124,10 @@ async function backUpOnce(job: Job): Promise<undefined> {
         ? removeOldSnapshots(repository, source, { verified: snapshot, all })
         : undefined
     })
+    if (missesChange())
+      throw new ServiceError(
+        `the last snapshot lacks a change, because files changed during ${roundsMax} backups in a row; run "systemctl start diseq-backup"`,
+      )
     if (note !== undefined) print(`Note: ${note}.`)
     writeLastBackup(home, { ...stored, ...(note !== undefined && { note }) })
   } catch (error) {

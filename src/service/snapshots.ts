@@ -1,6 +1,7 @@
 // Which node each snapshot in a repository belongs to, which one a restore takes, and which ones may be removed.
 import { mkdirSync, writeFileSync } from 'node:fs'
-import { dirname } from 'node:path'
+import { dirname, join } from 'node:path'
+import { contentsName } from '../home/backup/contents.ts'
 import { homePaths } from '../home/home-paths.ts'
 import { peerIdOfHome } from '../home/keys.ts'
 import { type Repository, RepositoryLocked } from './restic.ts'
@@ -43,18 +44,29 @@ async function listSnapshots(repository: Repository): Promise<Snapshot[]> {
 }
 
 /** The snapshot that a restore takes. `restic snapshots` skips an unreadable one and succeeds, so the latest of the rest
- *  may be outdated or another node's. @param wanted the start of an id. @throws ServiceError */
-export async function snapshotToRestore(repository: Repository, wanted?: string): Promise<Snapshot> {
+ *  may be outdated or another node's. @param wanted the start of an id.
+ *  @returns also whether it is its node's last snapshot. @throws ServiceError */
+export async function snapshotToRestore(
+  repository: Repository,
+  wanted?: string,
+): Promise<{ readonly snapshot: Snapshot; readonly isLast: boolean }> {
   const ids = await repository.idsOf('snapshots')
   const all: Snapshot[] = JSON.parse((await repository.read(['snapshots', '--json'])) || 'null') ?? []
   // restic omits `tags` if there are none.
   const listed = all.filter(({ tags = [] }) => tags.includes(tag))
-  const candidates = wanted === undefined ? await withPeerTags(repository, listed) : listed
+  const candidates: Snapshot[] = []
+  // A damaged old snapshot must not prevent the restore of a later one.
+  for (const each of listed)
+    candidates.push(wanted === undefined ? await withMissingTags(repository, each).catch(() => each) : each)
   const unreadable = ids.find(
     (id) => id.startsWith(wanted?.toLowerCase() ?? '') && !all.some((each) => each.id === id),
   )
-  if (unreadable === undefined) return chooseSnapshot(candidates, wanted)
-  const others = latestOfEachNode(candidates).map(describeSnapshot).join(', or ')
+  const latest = latestOfEachNode(candidates)
+  if (unreadable === undefined) {
+    const snapshot = chooseSnapshot(candidates, wanted)
+    return { snapshot, isLast: latest.includes(snapshot) }
+  }
+  const others = latest.map(describeSnapshot).join(', or ')
   throw new ServiceError(
     `snapshot ${unreadable.slice(0, 8)} cannot be read, and may be this node's latest; ${others ? `repair the repository, or choose another with --snapshot: ${others}` : 'the repository holds no other backup'}`,
   )
@@ -110,7 +122,10 @@ export async function removeOldSnapshots(
   const other = all.find((snapshot) => isOfAnotherNode(snapshot, source))
   if (other !== undefined)
     return `no snapshot is removed, because another node shares the repository: it has snapshot ${describeSnapshot(other)}`
-  const longer = withLaterBlocks(verified, all)
+  const candidates: Snapshot[] = []
+  for (const each of all)
+    candidates.push(nodeOf(each) === nodeOf(verified) ? await withMissingTags(repository, each) : each)
+  const longer = withLaterBlocks(verified, candidates)
   if (longer !== undefined)
     return `no snapshot is removed, because snapshot ${describeSnapshot(longer)} has later blocks than this node`
   const scope = ['--tag', `${tag},${ownTagOf(source)}`, '--group-by', '']
@@ -136,7 +151,7 @@ export async function removeOldSnapshots(
   }
 }
 
-/** The same node's snapshot with the most blocks, if it has more than this one. Those of 0.8.0 or earlier do not say. */
+/** The same node's snapshot with the most blocks, if it has more than this one. */
 function withLaterBlocks(snapshot: Snapshot, all: readonly Snapshot[]): Snapshot | undefined {
   const heightOf = (each: Snapshot) => Number(tagValue(each, heightTag))
   // A node may gain or lose its BACKUP_ID. Every snapshot with a height has a peer id.
@@ -161,26 +176,25 @@ function hasKeysOf({ peerId, formerPeerIds }: BackupSource, snapshot: Snapshot):
   return [peerId, ...formerPeerIds].includes(tagValue(snapshot, peerTag) ?? '')
 }
 
-/** Adds the peer tag to the snapshots of 0.7.0, which have none, by reading the node key in each. Their host name does not
- *  identify a node. A snapshot whose key cannot be read stays as it is. */
-async function withPeerTags(repository: Repository, snapshots: readonly Snapshot[]): Promise<Snapshot[]> {
-  const tagged: Snapshot[] = []
-  for (const snapshot of snapshots) {
-    const isKnown = [nodeTag, peerTag].some((prefix) => tagValue(snapshot, prefix) !== undefined)
-    const peerId = isKnown ? undefined : await peerIdIn(repository, snapshot).catch(() => undefined)
-    tagged.push(peerId === undefined ? snapshot : { ...snapshot, tags: [...snapshot.tags, peerTag + peerId] })
-  }
-  return tagged
-}
-
-async function peerIdIn(repository: Repository, snapshot: Snapshot): Promise<string | undefined> {
+/** Adds the tags that earlier releases did not set, by reading the snapshot's files: the height up to 0.8.0, and in 0.7.0
+ *  also the peer id, because a host name does not identify a node. @throws ServiceError */
+async function withMissingTags(repository: Repository, snapshot: Snapshot): Promise<Snapshot> {
+  if (tagValue(snapshot, heightTag) !== undefined) return snapshot
   const paths: string[] = []
   await repository.read(['ls', snapshot.id], (line) => {
-    if (line.endsWith('/keys/node.seed') && isRootOf(snapshot, dirname(dirname(line)))) paths.push(line)
+    if (line.endsWith(`/${contentsName}`) && isRootOf(snapshot, dirname(line))) paths.push(dirname(line))
   })
-  const [path, other] = paths
-  if (path === undefined || other !== undefined) return undefined
-  const seed = await repository.read(['dump', snapshot.id, path])
+  const [backup, other] = paths
+  if (backup === undefined || other !== undefined) return snapshot
+  const read = (path: string) => repository.read(['dump', snapshot.id, path])
+  const { database } = JSON.parse(await read(join(backup, contentsName)))
+  const tags = [...snapshot.tags, heightTag + (database?.height ?? 0)]
+  if ([nodeTag, peerTag].every((prefix) => tagValue(snapshot, prefix) === undefined))
+    tags.push(peerTag + (await peerIdOfSeed(await read(join(backup, 'keys/node.seed')))))
+  return { ...snapshot, tags }
+}
+
+function peerIdOfSeed(seed: string): Promise<string> {
   return inPrivateDirectory(async (home) => {
     const { nodeSeed } = homePaths(home)
     mkdirSync(dirname(nodeSeed))

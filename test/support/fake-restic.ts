@@ -8,6 +8,7 @@ interface Snapshot {
   readonly time: string
   readonly hostname: string
   readonly tags: readonly string[]
+  readonly paths: readonly string[]
   readonly files: Map<string, Buffer>
 }
 
@@ -21,9 +22,9 @@ export class FakeRestic {
   /** How many of the oldest snapshots `forget` reports as removed, and whether it really deletes them. */
   expired = { count: 0, isDeletable: true }
 
-  add(tags: readonly string[], files = new Map<string, Buffer>()): void {
+  add(tags: readonly string[], files = new Map<string, Buffer>(), paths: readonly string[] = []): void {
     const id = String(this.#added++).padStart(8, 'a')
-    this.snapshots.push({ id, time: new Date().toISOString(), hostname: 'debian', tags, files })
+    this.snapshots.push({ id, time: new Date().toISOString(), hostname: 'debian', tags, paths, files })
   }
 
   readonly system: System = {
@@ -51,7 +52,11 @@ export class FakeRestic {
     if (subcommand === 'list')
       return (args.includes('locks') ? this.locks : this.snapshots).map(({ id }) => id)
     if (subcommand === 'ls')
-      return files.map(([path, { length }]) => JSON.stringify({ type: 'file', path, size: length }))
+      return files.map(([path, { length }]) =>
+        args.includes('--json') ? JSON.stringify({ type: 'file', path, size: length }) : path,
+      )
+    if (subcommand === 'dump')
+      return files.filter(([path]) => args.includes(path)).map(([, bytes]) => String(bytes))
     if (subcommand === 'forget') {
       const { count, isDeletable } = this.expired
       const [remove, keep] = [this.snapshots.slice(0, count), this.snapshots.slice(count)]

@@ -178,6 +178,27 @@ test('an unreadable snapshot is reported, and only --snapshot takes another', { 
   await assert.rejects(checkRepository(restic, 1), /restic check failed/)
 })
 
+test('a restore keeps the snapshots that are later, or have later blocks', { skip }, async (t) => {
+  const { notes, restic, restore } = aRepository(t)
+  const { home, settings, backupCopy, backupVariables } = await restore()
+  assert.doesNotMatch(readFileSync(backupVariables, 'utf8'), /BACKUP_FORGET/)
+  await succeeds('backup', backupCopy, '--home', home)
+  await restic.write([
+    'backup',
+    '--tag',
+    'diseq,node=0123456789abcdef,number=2,height=0',
+    backupCopy,
+    settings,
+  ])
+  // The earlier snapshot is of 0.8.0, and has no tag for its height.
+  await assert.rejects(restore(), new RegExp(`lacks blocks of an earlier one.* ${latest} .*block [1-9]`))
+  const settingAfter = async (own: Record<string, string>) =>
+    variablesIn(readFileSync((await restore(own, latest)).backupVariables, 'utf8')).BACKUP_FORGET
+  assert.equal(await settingAfter({}), 'off')
+  assert.match(notes.join('\n'), /has later snapshots, so \S+ gets BACKUP_FORGET=off/)
+  assert.equal(await settingAfter({ 'backup.env': 'BACKUP_FORGET=on\n' }), 'on')
+})
+
 test("a password command takes precedence over the unit's password file", { skip }, async (t) => {
   const file = join(tempDir(t), 'password')
   write(file, password)

@@ -329,6 +329,24 @@ describe('the backup job', () => {
     assert.match((await readLastBackup(home))?.note ?? '', /block 3, .* has later blocks than this node$/)
   })
 
+  it("reads the height of 0.8.0's snapshots from their manifest, and removes none if it cannot", async (t) => {
+    const { home, restic, run, hasRemoved } = await aJob(t)
+    for (const height of [2, 3]) {
+      const manifest = Buffer.from(JSON.stringify({ database: { height } }))
+      restic.add(['node=abc', `peer=${peerIdOfHome(home)}`], new Map([['/copy/backup.json', manifest]]), [
+        '/copy',
+      ])
+      await run()
+      assert.equal(hasRemoved(), height === 2)
+    }
+    assert.match((await readLastBackup(home))?.note ?? '', /block 3, .* has later blocks than this node$/)
+    await assert.rejects(
+      run((subcommand) => (subcommand === 'dump' ? 'Fatal: damaged' : undefined)),
+      /damaged/,
+    )
+    assert.equal(hasRemoved(), false)
+  })
+
   it('removes no snapshot with later blocks after the loss of its BACKUP_ID', async (t) => {
     const { home, restic, run, hasRemoved } = await aJob(t)
     restic.add(['node=abc', `peer=${peerIdOfHome(home)}`, 'height=3'])
@@ -543,19 +561,22 @@ describe('the backup job', () => {
     assert.deepEqual([statSync(copy).uid, existsSync(join(copy, 'settings.json'))], [0, true])
   })
 
-  it('runs again if a list changes meanwhile, but not for ever', async (t) => {
+  it('runs again if a list changes meanwhile, and fails instead of doing so for ever', async (t) => {
     const { home, calls, run } = await aJob(t)
     for (const [changes, rounds] of [
       [0, 1],
       [1, 2],
+      [9, 10],
       [99, 10],
     ] as const) {
       let left: number = changes
       calls.length = 0
-      await run((subcommand) => {
+      const job = run((subcommand) => {
         if (subcommand === 'forget' && left-- > 0) appendFileSync(homePaths(home).config, '# changed\n')
         return undefined
       })
+      await (changes < rounds ? job : assert.rejects(job, /lacks a change/))
+      assert.equal((await readLastBackup(home))?.failure === undefined, changes < rounds)
       assert.equal(calls.filter((call) => call.startsWith('backup')).length, rounds)
     }
   })
