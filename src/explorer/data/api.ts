@@ -28,7 +28,7 @@ export class NodeError extends Error {
 
 type Reviver = (key: string, value: unknown) => unknown
 
-const timeoutMs = 15_000
+export const timeoutMs = 15_000
 
 /** Undefined on `not-found`. @throws NodeError */
 export async function getJson<T>(path: string, node = ownNode, reviver?: Reviver): Promise<T | undefined> {

@@ -26,6 +26,7 @@ const retryMs = 1_000
 const statusMs = 5_000
 /** Data of this age is outdated. One slow or lost poll does not reach it. */
 const staleMs = 12_000
+const pinKey = `genesis at ${ownNode}`
 
 export interface Failure {
   readonly height: number
@@ -129,7 +130,7 @@ async function trustNode(): Promise<void> {
         return
       }
       genesis.value = answer.info
-      pinnedGenesis.value = readPreference(pinKey(answer.info.chainId))
+      pinGenesis(readPreference(pinKey) ?? readPreference(formerPinKey()))
       return
     } catch (error) {
       if (!(error instanceof NodeError)) throw error
@@ -139,12 +140,14 @@ async function trustNode(): Promise<void> {
 }
 
 export function pinGenesis(hash: string | undefined): void {
-  writePreference(pinKey(genesis.value?.chainId ?? ''), hash)
+  writePreference(pinKey, hash)
+  writePreference(formerPinKey(), undefined)
   pinnedGenesis.value = hash
 }
 
-function pinKey(chainId: string): string {
-  return `genesis of ${chainId}`
+/** Releases up to 0.8.0 stored a pin under the chain's name, so a chain with another name escaped it. */
+function formerPinKey(): string {
+  return `genesis of ${genesis.value?.chainId}`
 }
 
 /** Opens the live stream, or replaces one that has been silent since the last poll. A stream that a proxy no longer forwards
@@ -225,7 +228,8 @@ async function fetchPage(latest: number): Promise<void> {
     reportFailure({ height: from, reason: describeRejection(answer), proof })
     return
   }
-  const { headers } = answer
+  // A block may become final between the two responses. It is left for the next page, which has its summary.
+  const headers = answer.headers.filter(({ height }) => height <= (reply.heights.at(-1)?.height ?? 0))
   const idOf = new Map(headers.map(({ height, id }) => [height, id]))
   const forged = reply.heights.find(({ height, id }) => idOf.has(height) && idOf.get(height) !== id)
   if (forged !== undefined) {

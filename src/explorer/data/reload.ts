@@ -3,8 +3,8 @@
 
 /** What survives such a reload. */
 interface Kept {
-  /** The message that the user is writing. */
-  draft?: { readonly text: string; readonly namespace: string } | undefined
+  /** The message that the user is writing. Its first attempt sets the timestamp, so that a repeat is the same message. */
+  draft?: { readonly text: string; readonly namespace: string; timestamp?: number } | undefined
   /** The latest block that the page has verified. */
   tip?: { readonly genesisHash: string | undefined; readonly height: number; readonly id: string }
 }

@@ -13,7 +13,7 @@ import {
 } from '../components/common.tsx'
 import { useAsync, useNow } from '../components/hooks.ts'
 import { ContentPreview } from '../components/message-content.tsx'
-import { client } from '../data/api.ts'
+import { client, timeoutMs } from '../data/api.ts'
 import { finalHeight, live, status } from '../data/feed.ts'
 
 const shownMax = 100
@@ -28,7 +28,9 @@ function currentLimit(): number {
 
 export function PoolView() {
   const now = useNow()
-  const loaded = useAsync(() => client.pool(currentLimit()), [], { pollMs: 1_000 })
+  const loaded = useAsync(() => client.pool(currentLimit(), { signal: AbortSignal.timeout(timeoutMs) }), [], {
+    pollMs: 1_000,
+  })
   const pool = loaded.value
   const height = finalHeight.value + 1
   const maxBytes = status.value?.pool.maxBytes

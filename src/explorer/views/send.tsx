@@ -12,7 +12,7 @@ export function SendView() {
   const [text, setText] = useState(kept.draft?.text ?? '')
   const [namespace, setNamespace] = useState(kept.draft?.namespace ?? '')
   useEffect(() => {
-    kept.draft = { text, namespace }
+    kept.draft ??= { text, namespace }
     return () => {
       kept.draft = undefined
     }
@@ -25,7 +25,8 @@ export function SendView() {
     setError(undefined)
     try {
       // Identical messages are deduplicated, so add a timestamp.
-      const timestamp = Math.floor(Date.now() / 1_000)
+      const timestamp = kept.draft?.timestamp ?? Math.floor(Date.now() / 1_000)
+      if (kept.draft !== undefined) kept.draft.timestamp = timestamp
       const message = { data: new TextEncoder().encode(text), timestamp, ...(namespace ? { namespace } : {}) }
       const [sent] = await client.send([message])
       if (sent !== undefined) location.hash = hrefOf({ view: 'message', id: sent.id })

@@ -41,7 +41,7 @@ export function VerificationView() {
       )}
       {isPinBroken.value && (
         <Verdict ok={false}>
-          You pinned a different genesis for {info?.chainId}: <code class="whole">{pinnedGenesis.value}</code>
+          You pinned a different genesis for this address: <code class="whole">{pinnedGenesis.value}</code>
         </Verdict>
       )}
       {info !== undefined && (

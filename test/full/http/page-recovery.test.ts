@@ -129,6 +129,38 @@ test('the explorer recovers', { skip: noBrowser, concurrency: 4 }, async (t) => 
       await seen(page, 'Healthy')
     }),
 
+    t.test('from summaries that end before the headers', async (t) => {
+      const { address, send } = await aNode(t)
+      await send('first')
+      await send('second')
+      const page = await open(t, 'about:blank')
+      await page.route(
+        '**/v1/heights?*',
+        (route) => route.continue({ url: `${address}/v1/heights?from=1&limit=1` }),
+        { times: 1 },
+      )
+      await page.goto(address)
+      await seen(page, 'second')
+      await seen(page, '2 blocks verified')
+    }),
+
+    t.test('from a lost acknowledgement, without doubling the message', async (t) => {
+      const { network, address } = await aNode(t)
+      const page = await open(t, `${address}/#/send`)
+      await page.route('**/v1/messages*', (route) => route.fetch(), { times: 1 })
+      await page.getByLabel('Message', { exact: true }).fill('pay 100')
+      await page.getByRole('button', { name: 'Send', exact: true }).click()
+      await seen(page, '1 block verified')
+      const [{ id }] = (await network.client.block(1)).messages
+      await page.route('**/v1/messages*', () => undefined)
+      await network.stop(0)
+      await Promise.all([page.waitForEvent('load'), network.start(0)])
+      await page.unrouteAll({ behavior: 'ignoreErrors' })
+      await page.getByRole('button', { name: 'Send', exact: true }).click()
+      await page.waitForURL(/#\/message\//)
+      assert.equal(page.url(), `${address}/#/message/${id}`)
+    }),
+
     t.test('from a restart, a restored chain and another chain', async (t) => {
       const { network, address, send } = await aNode(t)
       const [home, copy] = [network.testnet.nodes[0]?.home ?? '', join(network.folder, 'copy')]

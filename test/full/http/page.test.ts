@@ -262,6 +262,14 @@ test('the explorer', { skip: noBrowser }, async (t) => {
     )
     await page.reload()
     await seen(page, /You pinned a different genesis/)
+    // The pin must not depend on the chain's name, which the node chooses. Release 0.8.0 stored it under that name.
+    const keys = [`genesis at ${new URL(page.url()).origin}`]
+    assert.deepEqual(await page.evaluate('Object.keys(localStorage)'), keys)
+    await page.evaluate(`localStorage.clear(), fetch('/v1/status').then((reply) => reply.json())
+      .then(({ chainId }) => localStorage.setItem('genesis of ' + chainId, 'cd'.repeat(32)))`)
+    await page.reload()
+    await seen(page, /You pinned a different genesis.*cdcd/)
+    assert.deepEqual(await page.evaluate('Object.keys(localStorage)'), keys)
     await page.evaluate('localStorage.clear()')
     await page.close()
   })
