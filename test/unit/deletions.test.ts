@@ -61,6 +61,7 @@ test('a running node leaves its writes to the thread pool, because a frozen file
   assert.deepEqual(users.map(({ file }) => file).sort(), [
     'node/accounts/accounts-watch.ts',
     'node/signing/signer-process.ts',
+    'replicate/directory-sync.ts',
     'storage/leveldb/database.ts',
     'storage/whole-file.ts',
   ])
