@@ -1,5 +1,6 @@
 // The part of a plan that lets the distribution's Prometheus scrape the node, and keeps its alert rules current.
 import { createHash } from 'node:crypto'
+import { basename, dirname, resolve } from 'node:path'
 import { parseDocument } from 'yaml'
 import { requireNoFault, variablesIn, withVariable } from './environment-file.ts'
 import type { PlanBuilder } from './plan-builder.ts'
@@ -69,7 +70,7 @@ function planScraping(builder: PlanBuilder, token: string): void {
         `${prometheus.config} has your own settings; add the job and the rule file of the package's config/prometheus/local.yml to it, and repeat this command`,
       )
     builder.write(prometheus.config, shipped['prometheus/local.yml'] ?? '', { isKept: true })
-  } else if (!(Array.isArray(rules) && rules.some((path) => /\balerts\.yml$|\*/.test(String(path)))))
+  } else if (!(Array.isArray(rules) && rules.some((entry) => namesAlerts(String(entry)))))
     builder.notes.push(
       `Warning: no alert can fire until you add ${prometheus.alerts} to rule_files in ${prometheus.config}.`,
     )
@@ -79,6 +80,16 @@ function planScraping(builder: PlanBuilder, token: string): void {
   builder.run('chown', 'prometheus', prometheus.token)
 }
 
+/** Whether an entry of `rule_files` matches DISEQ's rules. It is relative to prometheus.yml, and its file name may be a pattern. */
+function namesAlerts(entry: string): boolean {
+  const path = resolve('/etc/prometheus', entry)
+  const pattern = basename(path)
+    .replace(/[^\w*?-]/g, '\\$&')
+    .replaceAll('?', '.')
+    .replaceAll('*', '.*')
+  return dirname(path) === '/etc/prometheus' && new RegExp(`^${pattern}$`).test('alerts.yml')
+}
+
 /** Prometheus listens on every address by default, and would show a closed network's metrics to anyone. */
 function planListening(builder: PlanBuilder): void {
   const { layout, files, prometheusPackage } = builder.server
@@ -86,12 +97,15 @@ function planListening(builder: PlanBuilder): void {
   const directives = directivesOf(prometheusPackage.unit)
   const [command] = listOf(directives, 'ExecStart')
   if (command?.includes(listenFlag)) return
-  const readsFlags = listOf(directives, 'EnvironmentFile').some((file) =>
-    path.endsWith(file.replace(/^-/, '')),
-  )
-  if (command !== undefined && !(readsFlags && /\s\$ARGS\b/.test(command)))
+  const environmentFiles = listOf(directives, 'EnvironmentFile').map((file) => file.replace(/^-/, ''))
+  const at = environmentFiles.findLastIndex((file) => path.endsWith(file))
+  if (command !== undefined && !(at >= 0 && /\s\$ARGS\b/.test(command)))
     throw new ServiceError(
       `prometheus.service does not take its flags from ${path}, so it would serve the node's metrics on every interface; add ${listenFlag}=127.0.0.1:9090 to its ExecStart=, and repeat this command`,
+    )
+  for (const later of environmentFiles.slice(at + 1))
+    builder.notes.push(
+      `Warning: if ${later} sets ARGS, add ${listenFlag}=127.0.0.1:9090 there. Otherwise Prometheus serves the node's metrics on every interface.`,
     )
   const flags = files.get(path) ?? ''
   requireNoFault(path, flags)

@@ -321,7 +321,10 @@ describe('the plan of an installation', () => {
     for (const [rules, isWarned] of [
       ['[]', true],
       ['[shop.yml]', true],
+      ['[node-alerts.yml]', true],
+      ["['rules/*.yml']", true],
       ['[alerts.yml]', false],
+      ['[/etc/prometheus/alerts.y?l]', false],
       ["['*.yml']", false],
     ]) {
       const { notes } = monitored(`scrape_configs: [{ job_name: diseq }]\nrule_files: ${rules}`)
@@ -338,6 +341,9 @@ describe('the plan of an installation', () => {
     for (const unit of [own, `${own} $ARGS`, packagedUnit + own])
       assert.throws(() => withUnit(unit), /metrics on every interface/)
     assert.equal(withUnit(`${own} \\\n --web.listen-address=[::1]:9090`).has(layout.prometheus.flags), false)
+    const unit = `${packagedUnit}\nEnvironmentFile=-/etc/site.env\n`
+    const { notes } = plan({ prometheusPackage: { configMd5: undefined, unit } }, { monitorToken: 'token' })
+    assert.match(notes.join(), /if \/etc\/site.env sets ARGS/)
   })
 
   it('updates the alert rules only if they are unedited', () => {
