@@ -2480,6 +2480,7 @@ class Consumer:
         self.trust, self.namespace, self.last, self.senders = trust, namespace, last, senders
         self.ends_latest, self.known = last == 'latest', known_block(self.cursor, given)
         self.watched, self.failover, self.paging = watching_lag(trust, self.known), Failover(nodes, on_failure), Paging()
+        self.catch_up = CatchUp()
         # The first page must lead through all pins. The ends of the pages in between are then trusted too, the nearest last.
         self.start, self.pins, self.ahead = None, [], []
         self.has_had_page = self.has_ended = False
@@ -2493,19 +2494,18 @@ class Consumer:
     def newest(self) -> Trust:
         return self.given if self.given and self.given.checkpoint['height'] > self.anchor.checkpoint['height'] else self.anchor
 
-    async def latest(self, catch_up=None) -> int:
-        return await latest_height(self.failover.nodes, self.newest(), self.namespace, self.known, self.failover.on_failure, catch_up)
+    async def latest(self) -> int:
+        return await latest_height(self.failover.nodes, self.newest(), self.namespace, self.known, self.failover.on_failure, self.catch_up)
 
     async def latest_once_reachable(self) -> int:
         async def prove(attempt: Attempt) -> int:
             return await attempt.node.proven_height(self.newest(), self.namespace, await attempt.node.report(self.trust))
 
-        catch_up = CatchUp()
         while True:
             # Waits and gives up by the rules for a page, so that one faulty node cannot stop the consumer.
             await self.failover.first_answer(prove)
             try:
-                return await self.latest(catch_up)
+                return await self.latest()
             except Refused as refusal:
                 self.failover.on_failure(refusal.places[-1], refusal)
             await sleep(POLL_SECONDS)

@@ -1,4 +1,5 @@
-// Publishes the rows of the table `outbox`, each once and in order (docs/guides/outbox.md). It may be killed at any moment.
+// Publishes the rows of the table `outbox`, each once, and in order within its namespace
+// (docs/guides/outbox.md). It may be killed at any moment.
 import { setTimeout as sleep } from 'node:timers/promises'
 import { ClientError, type Connection, messageFromText, messageToText, NotSequencedError } from 'diseq'
 import type { ClientBase } from 'pg'
@@ -27,6 +28,10 @@ export async function relay(diseq: Connection, db: ClientBase): Promise<never> {
 async function signBatch(diseq: Connection, db: ClientBase): Promise<boolean> {
   const { rows } = await db.query('SELECT id, namespace, event FROM outbox ORDER BY id LIMIT $1', [batchRows])
   if (rows.length === 0) return false
+  // If a crash of the database undid this commit after the messages were sent, the rows would be signed again.
+  await db.query(
+    "SELECT set_config('synchronous_commit', 'on', true) WHERE current_setting('synchronous_commit') = 'off'",
+  )
   const texts: string[] = []
   // With one expiry for the batch, no row can become final after an earlier one has expired.
   let expiry = {}

@@ -85,7 +85,7 @@ class Client:
     def send_many(
         self, messages: Iterable[Message], *, quota_timeout: float | None = math.inf, timeout: float = math.inf
     ) -> list[Sent]:
-        """Sends any number of messages in order, as they come, and stops at the first that fails.
+        """Sends any number of messages, in order within each namespace, and stops at the first that fails.
 
         Each request waits for the account's quota for up to `quota_timeout`, or `busy_timeout` if that is longer.
         """

@@ -76,7 +76,7 @@ class Reading:
         senders: str | os.PathLike[str] | None,
     ) -> None:
         is_first_valid = first == 'latest' or (isinstance(first, int) and first >= 0)
-        if not is_first_valid or not (last in (None, 'latest') or isinstance(last, int)):
+        if not is_first_valid or not (last in (None, 'latest') or (isinstance(last, int) and last >= 0)):
             raise ValueError("first and last: expected block heights, or 'latest'")
         since = time_of(since or 0)
         if not isinstance(cursor, dict | None):

@@ -158,6 +158,7 @@ class Offline(unittest.TestCase):
             'consume needs the genesis file': lambda: Client(URLS).consume('a'),
             "cursor: expected an item's cursor, got str": lambda: client.consume('a', cursor='{}'),
             'first and last: expected block heights': lambda: client.consume('a', last='last'),
+            "block heights, or 'latest'": lambda: client.consume('a', last=-1),
             'since: expected a time with a time zone': lambda: client.consume('a', since=datetime(2030, 1, 31)),
             'Unix epoch; this looks like seconds': lambda: client.consume('a', since=1_896_091_200),
             'expected a diseq.Message, got bytes': lambda: client.send(b'a'),

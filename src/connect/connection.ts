@@ -48,7 +48,7 @@ export interface Connection {
     messages: Iterable<MessageInput> | AsyncIterable<MessageInput>,
     options: FinalOptions,
   ): Promise<(Sent & MessagePosition)[]>
-  /** Sends any number of messages in order, as they come. It slows down to an account's quota, and stops at the first
+  /** Sends any number of messages as they come, in order within each namespace. It slows down to an account's quota, and stops at the first
    *  failure. */
   sendMany(
     messages: Iterable<MessageInput> | AsyncIterable<MessageInput>,

@@ -66,6 +66,8 @@ export async function placeBid(options: BidOptions): Promise<{
   const { namespace, seller, from = 1, data, sender, waitTimeoutMs = 60_000, signal, ...others } = options
   warnOfUnknown('placeBid', others, clientOptionNames)
   requireDuration('waitTimeoutMs', waitTimeoutMs)
+  // The caller may reuse its buffer while the announcement is being read.
+  const content = data instanceof Uint8Array ? new Uint8Array(data) : dataOf(data)
   const nodes = { ...only(options, clientOptionNames), signal }
   const terms = await findAnnouncement({ ...nodes, namespace, seller, from })
   if (terms === undefined) {
@@ -82,7 +84,7 @@ export async function placeBid(options: BidOptions): Promise<{
     sender,
     message: {
       namespace,
-      data: dataOf(data),
+      data: content,
       ...(sender && { expiresAt: await client.expiry({ signal }) }),
     },
   })

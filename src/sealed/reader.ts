@@ -110,6 +110,10 @@ function withReason<T>(reading: Promise<T>): Promise<T> {
 export async function openAuction(options: AuctionOptions): Promise<readonly Bid[]> {
   warnOfUnknown('openAuction', options, { ...optionNames, from: true, opensAt: true })
   const { senders, onSkip, signal } = options
+  if (senders === undefined && Reflect.get(options, 'bidders') !== undefined)
+    throw new TypeError(
+      "bidders: every key's bid would count; pass senders: (key, height) => senderAt(bidders, key, height) !== undefined",
+    )
   const opensAt = requireTime('opensAt', options.opensAt)
   const client = new VerifiedClient(clientOptionsOf(options))
   const start = await withReason(startOf(client, options))

@@ -134,15 +134,15 @@ async function send(data: readonly string[], options: Options, context: Context)
   const genesisHash = options.genesis === undefined ? undefined : readTrust(options.genesis).genesis.hash
   const client = new RetryingClient({ nodes, fanout, genesisHash, isSpread: options.spread === true })
   const toMessage = messageMaker(options)
-  const position = new InputPosition()
+  const isSealed = (options.opensAt ?? options.seller) !== undefined
+  const position = new InputPosition({ isUnique: isSealed || sign !== undefined || options.unique === true })
   const unsigned = groupsOf(
     arrivalsOf({ data, files: options.file ?? [], isHex: options.hex === true }, terminal, position),
     toMessage,
   )
-  const sealing =
-    (options.opensAt ?? options.seller) === undefined
-      ? undefined
-      : await (await import('./send/sealing.ts')).sealingOf({ ...options, nodes }, terminal)
+  const sealing = isSealed
+    ? await (await import('./send/sealing.ts')).sealingOf({ ...options, nodes }, terminal)
+    : undefined
   const groups =
     sealing?.groups(unsigned) ??
     (sign === undefined

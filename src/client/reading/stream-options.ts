@@ -12,7 +12,7 @@ export interface FollowOptions {
   readonly since?: Date | number | string
   /** The stream ends after this height. */
   readonly to?: number | string
-  /** One or more namespaces to filter by. */
+  /** One or more namespaces to filter by. An empty list does not filter. */
   readonly namespace?: string | readonly string[]
   /** The chain that `from` refers to: the `genesisHash` of a block or of the status. */
   readonly genesisHash?: string
@@ -47,13 +47,14 @@ const optionNames: OptionNames<FollowOptions> = {
 
 /** @throws RangeError naming the option. */
 export function rangeOf(options: FollowOptions): StreamRange {
-  const { from, since, to = Infinity } = options
+  const { from, since, to = Infinity, namespace } = options
   warnOfUnknown('stream', options, optionNames)
   const [, height, index = 0] = /^(\d{1,20})(?:\/(\d{1,10}))?$/.exec(String(from).trim()) ?? []
   if (from !== undefined && height === undefined)
     throw new RangeError(`from: expected a height, or a position such as '12/3', got ${String(from)}`)
   if (!/^(\d{1,20}|Infinity)$/.test(String(to).trim()))
     throw new RangeError(`to: expected a height, got ${String(to)}`)
+  if (namespace instanceof Set) throw new RangeError('namespace: expected a name or an array, got a Set')
   const start = from === undefined ? undefined : { height: Number(height), index: Number(index) }
   return { start, since: timeOf(since), to: Number(to) }
 }
@@ -63,8 +64,8 @@ export function timeOf(since: FollowOptions['since']): number | undefined {
   const given = since instanceof Date ? since.getTime() : since
   if (given === undefined) return undefined
   const isNumber = typeof given === 'number' && Number.isFinite(given)
-  // As milliseconds, the seconds of 2001 to 2286 would be early in 1970. The parser names that mistake.
-  if (isNumber && (given < 1e9 || given >= 1e10)) return given
+  // As milliseconds, the seconds of 2001 to 2286 would be early in 1970. The parser names that mistake, and refuses microseconds.
+  if (isNumber && (given < 1e9 || given >= 1e10) && given < 1e15) return given
   const time = parseDateOrTime(String(isNumber ? Math.floor(given) : given))
   if (time.ok) return time.value
   throw new RangeError(`since: ${time.reason}`)

@@ -1,6 +1,8 @@
 // Tests `diseq send` against a node in memory.
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
+import { InputPosition } from '../../../src/cli/commands/send/input-position.ts'
+import { ClientError } from '../../../src/client/index.ts'
 import { runCli } from '../../../src/cli/program.ts'
 import { FakeNode } from '../../support/api-node.ts'
 import { fetchOf } from '../../support/chain-node.ts'
@@ -109,6 +111,20 @@ test('a pipe whose node fails does not claim to know the fate of the last reques
   const { code, err } = await pipe(node, t, [Buffer.from('one\ntwo\n'), Buffer.from('\nthree\n')], '-')
   assert.equal(code, 1)
   assert.match(err, /Sent up to line 3, and perhaps some after; resume at line 4 /)
+})
+
+test("a node's refusal does not end the doubt about an earlier attempt, and new ids get a caution", () => {
+  for (const [mayBecomeFinal, isUnique, expected] of [
+    [false, true, /none after; resume at line 2 \("tail -n \+2"\)$/],
+    [true, false, /perhaps some after; resume at line 2 \("tail -n \+2"\)$/],
+    [true, true, /perhaps some after; .* or they count twice$/],
+  ] as const) {
+    const position = new InputPosition({ isUnique })
+    for (const line of [1, 2]) position.noteRead(line, { isEmpty: false })
+    position.noteAccepted(1)
+    const error = new ClientError('refused', 'no', { node: 'http://b', status: 401, mayBecomeFinal })
+    assert.match(String(position.explain(error, { isOrdered: true })), expected)
+  }
 })
 
 test('a pipe keeps the empty columns of TSV, counts empty lines, and sends no part of a document', async (t) => {

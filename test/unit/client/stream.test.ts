@@ -53,6 +53,8 @@ test('asks for each of several namespaces', async () => {
   const client = new Client({ nodes: ['http://a'], fetch, sleep: async () => undefined })
   await assert.rejects(client.stream({ namespace: ['a', 'b c'] }).next())
   assert.match(asked[0], /namespace=a&namespace=b\+c/)
+  for (const options of [{ namespace: new Set(['a']) as never }, { since: 1.8e15 }])
+    await assert.rejects(async () => client.stream(options).next(), /^RangeError: (namespace|since): /)
 })
 
 test('goes on where it was, with another node, and tells of no block twice', async () => {

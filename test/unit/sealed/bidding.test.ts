@@ -4,7 +4,7 @@ import { type TestContext, test } from 'node:test'
 import { senderOfSeed, signMessage, VerifiedClient } from '../../../src/client/index.ts'
 import { genesisToJson } from '../../../src/codec/index.ts'
 import { readSenderKey } from '../../../src/home/senders.ts'
-import { type BidOptions, openAuction, placeBid } from '../../../src/sealed/index.ts'
+import { type BidOptions, findAnnouncement, openAuction, placeBid } from '../../../src/sealed/index.ts'
 import { aMessage } from '../../support/chain-builder.ts'
 import { diseq, Operators } from '../../support/operators.ts'
 import { powerChange } from '../../support/power-change.ts'
@@ -52,7 +52,10 @@ test('text that UTF-8 cannot represent is not sent', async () => {
 
 test('a confirmed bid is opened by readers, at the position that it reports', async () => {
   const { world, bid } = await announced('anyone')
-  const placed = [await bid(), await bid({ sender: undefined, data: Buffer.from('95') })]
+  const [first, reused] = [await bid(), Buffer.from('95')]
+  const second = bid({ sender: undefined, data: reused })
+  reused.fill(0)
+  const placed = [first, await second]
   world.timeMs = opensAt
   await world.block(aMessage('the deadline has passed'))
   const bids = await openAuction({ ...world.reader(), opensAt, from: 2 })
@@ -67,6 +70,12 @@ test('a confirmed bid is opened by readers, at the position that it reports', as
       [undefined, '95'],
     ],
   )
+})
+
+test("an announcement's bidders are not ignored if a reader passes them as they are", async () => {
+  const { world } = await announced(`${alice.publicKey} alice`)
+  const terms = await findAnnouncement({ ...world.reader(), seller: seller.publicKey, from: 1 })
+  await assert.rejects(openAuction({ ...world.reader(), ...terms, from: 2 }), /^TypeError: bidders: /)
 })
 
 test('a bid that the auction would ignore is not sent', async () => {

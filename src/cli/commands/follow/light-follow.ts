@@ -154,6 +154,7 @@ async function printMessages(session: Session, selected: Selected): Promise<void
   const reader = { nodes, trust, ...selected, onFailure }
   let left = session.count
   let last: Cursor | undefined
+  const isShown = itemFilterOf(session)
   for await (const item of consume({
     ...reader,
     cursor: first,
@@ -164,7 +165,7 @@ async function printMessages(session: Session, selected: Selected): Promise<void
   })) {
     if (item.kind === 'skipped') filter.skip(item.reason)
     else if (left <= 0) break
-    if (isShown(item, session)) {
+    if (isShown(item)) {
       terminal.print(itemLine(item, trust, session))
       if (item.kind === 'message') left -= 1
     }
@@ -178,8 +179,19 @@ async function printMessages(session: Session, selected: Selected): Promise<void
     await saveLastBlock(session, reader, last)
 }
 
-function isShown(item: Item, { since, items }: Session): boolean {
-  return item.kind === 'message' ? item.time >= since : items
+/** Decides which items are printed. It warns once of messages that no run with this cursor will ever print. */
+function itemFilterOf({ since, items, start, terminal }: Session): (item: Item) => boolean {
+  let isWarningDue = start.cursor !== undefined
+  return (item) => {
+    if (item.kind !== 'message') return items
+    if (item.time >= since) return true
+    if (isWarningDue)
+      terminal.note(
+        `Warning: --since skips messages after the stored cursor, starting in block ${item.height}.`,
+      )
+    isWarningDue = false
+    return false
+  }
 }
 
 /** Long enough for one proof, and short enough for a command that has been told to stop. */

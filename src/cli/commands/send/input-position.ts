@@ -9,6 +9,12 @@ export class InputPosition {
   readonly #waiting: number[] = []
   #lastRead = 0
   #hasAccepted = false
+  readonly #isUnique: boolean
+
+  /** @param isUnique whether each run makes new messages of the same lines, so that a node cannot recognise a repeat. */
+  constructor({ isUnique = false } = {}) {
+    this.#isUnique = isUnique
+  }
 
   noteRead(line: number, { isEmpty }: { readonly isEmpty: boolean }): void {
     this.#lastRead = line
@@ -24,16 +30,22 @@ export class InputPosition {
   resumeHint({ isCertain }: { readonly isCertain: boolean }): string | undefined {
     if (!this.#hasAccepted) return undefined
     const line = this.#waiting[0] ?? this.#lastRead + 1
-    const later = isCertain || this.#waiting.length === 0 ? 'none after' : 'perhaps some after'
-    return `Sent up to line ${line - 1}, and ${later}; resume at line ${line} ("tail -n +${line}")`
+    const resume = `resume at line ${line} ("tail -n +${line}")`
+    if (isCertain || this.#waiting.length === 0)
+      return `Sent up to line ${line - 1}, and none after; ${resume}`
+    const caution = this.#isUnique
+      ? ', but first leave out those that "diseq follow" shows, or they count twice'
+      : ''
+    return `Sent up to line ${line - 1}, and perhaps some after; ${resume}${caution}`
   }
 
   /** Adds the line at fault, and where to resume, to the error that stopped the run. */
   explain(error: unknown, { isOrdered }: { readonly isOrdered: boolean }): unknown {
     const isOfMessage = error instanceof RejectedMessage
     const cause = isOfMessage ? error.cause : error
-    // A request without a response may have been accepted, and one with ids was.
-    const isInDoubt = cause instanceof ClientError && (cause.code !== 'refused' || cause.ids !== undefined)
+    // A request without a response may have been accepted, even if another node has then refused it.
+    const isInDoubt =
+      cause instanceof ClientError && (cause.code !== 'refused' || cause.mayBecomeFinal === true)
     const isCertain = isOrdered && !isInDoubt
     const hint = this.resumeHint({ isCertain })
     const [line] = isOfMessage ? this.#waiting : []
