@@ -47,3 +47,5 @@ with client, psycopg.connect(args.database) as db:
                 [NAMESPACE, json.dumps(item.cursor)],
             )
             db.commit()
+    # Closing the client can end a page early, and leaving `with` would commit its events without a cursor.
+    db.rollback()

@@ -35,8 +35,8 @@ export interface Terminal {
   endSoon?(): void
   /** Exits as soon as standard output has no reader, even if there is nothing to print. */
   endWithReader?(): void
-  /** Runs `action` when the process exits. */
-  onExit?(action: () => void): void
+  /** Runs `action` when the process exits. The exit code that it returns replaces 0. */
+  onExit?(action: () => number | undefined): void
   /** Makes Ctrl-C and SIGTERM exit the process instead of killing it, so that exit handlers run. */
   exitOnSignal?(): void
 }
@@ -142,7 +142,12 @@ export function processTerminal(): Terminal {
     // Otherwise, unread output would keep the process alive.
     endSoon: () => void setTimeout(() => process.exit(), lastLinesMs).unref(),
     endWithReader: () => watchReader(endQuietly),
-    onExit: (action) => void process.once('exit', action),
+    onExit(action) {
+      process.once('exit', (code) => {
+        const failure = action()
+        if (code === 0 && failure !== undefined) process.exitCode = failure
+      })
+    },
     exitOnSignal() {
       for (const name of ['SIGINT', 'SIGTERM', ...(isKept ? [] : ['SIGHUP' as const])] as const)
         process.once(name, () => process.exit(128 + constants.signals[name]))

@@ -13,12 +13,16 @@ export const lineBytesMax = 16 * 1024 * 1024
 
 /** Yields a stream's lines with their numbers. Lines are yielded in groups as they arrive, so that slow input is not
  *  delayed. A line ends with LF, CRLF or CR (optional on the last line), and trailing spaces are trimmed.
+ *  @param onOtherLineEnd is called for a line end that `tail` would count differently: a lone CR, or any in UTF-16 or UTF-32.
  *  @throws UsageError for a line that is not text, or longer than `lineBytesMax`, after yielding all lines before it. */
-export async function* linesOf(input: AsyncIterable<Uint8Array>): AsyncGenerator<Line[]> {
+export async function* linesOf(
+  input: AsyncIterable<Uint8Array>,
+  onOtherLineEnd = (): void => undefined,
+): AsyncGenerator<Line[]> {
   let encoding: TextEncoding | undefined
   let parts: Uint8Array[] = []
   let sizeBytes = 0
-  const lines = new LineSplitter()
+  const lines = new LineSplitter(onOtherLineEnd)
   for await (const chunk of input) {
     parts.push(chunk)
     sizeBytes += chunk.length
@@ -68,6 +72,11 @@ export async function allOf(
 class LineSplitter {
   #line = 0
   #endedWithCr = false
+  readonly #onOtherLineEnd: () => void
+
+  constructor(onOtherLineEnd: () => void) {
+    this.#onOtherLineEnd = onOtherLineEnd
+  }
 
   tooLong(): UsageError {
     return new UsageError(`standard input, line ${this.#line + 1}: longer than ${lineBytesMax} bytes`)
@@ -75,6 +84,7 @@ class LineSplitter {
 
   /** @param bytes complete lines, or the final line. */
   *split(bytes: Uint8Array, encoding: TextEncoding): Generator<Line[]> {
+    if (unitBytesOf[encoding] > 1) this.#onOtherLineEnd()
     const whole = decodeAs(bytes, encoding, this.#line + 1)
     if (whole.ok) return yield this.#linesIn(whole.value)
     // Yield the lines before the bad one, unless the input is an archive or document that only starts like text.
@@ -97,6 +107,7 @@ class LineSplitter {
 
   #linesIn(value: string): Line[] {
     const text = this.#endedWithCr && value.startsWith('\n') ? value.slice(1) : value
+    if (/\r[^\n]/.test(this.#endedWithCr ? `\r${value}` : value)) this.#onOtherLineEnd()
     this.#endedWithCr = value.endsWith('\r')
     const texts = text.split(/\r\n|\n|\r/)
     if (texts.at(-1) === '') texts.pop()

@@ -98,6 +98,22 @@ function clientOptionsOf(options: SealedReaderOptions): VerifiedClientOptions {
   return { busyTimeoutMs: 2_000, timeoutMs: 10_000, ...only(options, clientOptionNames), onFailure }
 }
 
+/** The option `senders`. @throws TypeError for the mistakes that would let every key's bid count. */
+function sendersOf(options: Pick<SealedReaderOptions, 'senders'>): SealedReaderOptions['senders'] {
+  const { senders } = options
+  if (senders !== undefined)
+    return (key, height) => {
+      const isListed: unknown = senders(key, height)
+      if (isListed instanceof Promise) throw new TypeError('senders: expected true or false, got a promise')
+      return Boolean(isListed)
+    }
+  const list = ['bidders', 'sendersFile'].find((name) => Reflect.get(options, name) !== undefined)
+  if (list === undefined) return undefined
+  throw new TypeError(
+    `${list}: every key's bid would count; pass senders: (key, height) => senderAt(list, key, height) !== undefined`,
+  )
+}
+
 /** These readers throw the signal's own reason. */
 function withReason<T>(reading: Promise<T>): Promise<T> {
   return reading.catch((error: unknown) =>
@@ -109,11 +125,8 @@ function withReason<T>(reading: Promise<T>): Promise<T> {
  *  @throws PendingError; ClientError if no node answers at the start or has the blocks; the reason of `signal`. */
 export async function openAuction(options: AuctionOptions): Promise<readonly Bid[]> {
   warnOfUnknown('openAuction', options, { ...optionNames, from: true, opensAt: true })
-  const { senders, onSkip, signal } = options
-  if (senders === undefined && Reflect.get(options, 'bidders') !== undefined)
-    throw new TypeError(
-      "bidders: every key's bid would count; pass senders: (key, height) => senderAt(bidders, key, height) !== undefined",
-    )
+  const { onSkip, signal } = options
+  const senders = sendersOf(options)
   const opensAt = requireTime('opensAt', options.opensAt)
   const client = new VerifiedClient(clientOptionsOf(options))
   const start = await withReason(startOf(client, options))
@@ -202,7 +215,8 @@ async function* readRounds(options: RoundsOptions): AsyncGenerator<Round> {
   })
   if (options.onPending !== undefined && options.waitTimeoutMs === undefined)
     throw new TypeError('onPending: also pass waitTimeoutMs')
-  const { everyMs, windowMs = 10 * everyMs, after = Date.now(), senders } = options
+  const { everyMs, windowMs = 10 * everyMs, after = Date.now() } = options
+  const senders = sendersOf(options)
   for (const [name, ms] of Object.entries({ everyMs, windowMs }))
     if (!Number.isSafeInteger(ms) || ms < 1)
       throw new RangeError(`${name}: expected a positive integer, got ${ms}`)
@@ -242,7 +256,8 @@ export function verifyAuction({
 }: Pick<AuctionOptions, 'trust' | 'namespace' | 'opensAt' | 'from' | 'senders' | 'onSkip' | 'x25519'> & {
   readonly proofs: readonly unknown[]
 }): readonly Bid[] {
-  const { namespace, opensAt, senders, onSkip, x25519 } = options
+  const { namespace, opensAt, onSkip, x25519 } = options
+  const senders = sendersOf(options)
   const auctions = new Auctions({ counts: (time) => time === opensAt, senders, onSkip }, 0)
   auctions.expect(requireTime('opensAt', opensAt))
   let from = Math.max(1, options.from)

@@ -9,7 +9,7 @@ import { runProgram } from '../support/spawn.ts'
 const command = `"${process.execPath}" "${commandFile}"`
 const noFullDisk = existsSync('/dev/full') ? false : 'this system has no /dev/full'
 
-test('every command ends quietly when its reader is gone', async (context) => {
+test('every command ends quietly when its reader is gone, except an unfinished send', async (context) => {
   const { addresses, client } = await aLocalNetwork(context, { validators: 1 })
   const messages = ['a', 'b', 'c'].map((text) => ({ data: new TextEncoder().encode(text) }))
   await client.send(messages, { isFinalAwaited: true })
@@ -24,6 +24,14 @@ test('every command ends quietly when its reader is gone', async (context) => {
   assert.match(await ended(`${command} follow ${node} --from 1 --json | head -n 1`), /^\{.*\}\n$/)
   for (const args of [`block 1 ${node}`, `pool --json ${node}`, 'simulate --trace', '--help'])
     await ended(`${command} ${args} | true`)
+
+  const sending = (input: string, args: string) =>
+    runProgram(context, 'sh', [
+      '-c',
+      `{ ${input} | ${command} send ${node} ${args}; echo "exit $?" >&2; } | true`,
+    ])
+  assert.equal((await sending('true', 'd e f')).err, 'exit 0\n')
+  assert.match((await sending('seq 10000000', '-')).err, /^diseq: interrupted. Sent up to line .*\nexit 1\n$/)
 })
 
 test('a result that cannot be written is a failure', { skip: noFullDisk }, async (context) => {

@@ -157,9 +157,9 @@ async function send(data: readonly string[], options: Options, context: Context)
   let lost = 0
   const endNotes = isFinalAwaited ? reportUnready(nodes, terminal) : () => undefined
   if (data[0] === '-') terminal.endTornLine?.()
-  const endWatch = data[0] === '-' ? noteInterruption(position, terminal) : () => undefined
+  const endWatch = noteInterruption(position, terminal)
   try {
-    for await (const states of client.sendUntilRejected(groups, {
+    for await (const states of client.sendUntilRejected(position.passing(groups), {
       isFinalAwaited,
       waitTimeoutMs,
       onOverQuota,
@@ -218,13 +218,16 @@ function quotaPolicyOf(data: readonly string[], terminal: Terminal): (error: Cli
   }
 }
 
-/** Says where to resume if a signal, or a failure of standard output, ends the process before the result is called. */
+/** Says where to resume if a signal, or a failure of standard output, ends the process before the result is called.
+ *  A closed pipe ends a reader with success, but here it has cut the work short. */
 function noteInterruption(position: InputPosition, terminal: Terminal): () => void {
   let isOver = false
   terminal.exitOnSignal?.()
   terminal.onExit?.(() => {
-    const hint = isOver ? undefined : position.resumeHint({ isCertain: false })
+    if (isOver || position.isComplete) return undefined
+    const hint = position.resumeHint()
     if (hint !== undefined) terminal.note(`diseq: interrupted. ${hint}`)
+    return exitCodes.failed
   })
   return () => {
     isOver = true

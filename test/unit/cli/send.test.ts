@@ -1,7 +1,9 @@
 // Tests `diseq send` against a node in memory.
 import assert from 'node:assert/strict'
+import { Readable } from 'node:stream'
 import { type TestContext, test } from 'node:test'
 import { InputPosition } from '../../../src/cli/commands/send/input-position.ts'
+import { Failure } from '../../../src/cli/errors.ts'
 import { ClientError } from '../../../src/client/index.ts'
 import { runCli } from '../../../src/cli/program.ts'
 import { FakeNode } from '../../support/api-node.ts'
@@ -113,17 +115,37 @@ test('a pipe whose node fails does not claim to know the fate of the last reques
   assert.match(err, /Sent up to line 3, and perhaps some after; resume at line 4 /)
 })
 
-test("a node's refusal does not end the doubt about an earlier attempt, and new ids get a caution", () => {
-  for (const [mayBecomeFinal, isUnique, expected] of [
-    [false, true, /none after; resume at line 2 \("tail -n \+2"\)$/],
-    [true, false, /perhaps some after; resume at line 2 \("tail -n \+2"\)$/],
-    [true, true, /perhaps some after; .* or they count twice$/],
+test('"none after" needs a certain refusal, or that nothing more was sent; new ids get a caution', async () => {
+  const refusal = (mayBecomeFinal: boolean) =>
+    new ClientError('refused', 'no', { node: 'http://b', status: 401, mayBecomeFinal })
+  for (const [error, groups, isUnique, expected] of [
+    [refusal(false), [[1], [2]], true, /none after; resume with message 2$/],
+    [refusal(true), [[1], [2]], false, /perhaps some after; resume with message 2$/],
+    [new Failure('no proof'), [[1], [2]], true, /perhaps some after; .* or they count twice$/],
+    [new Failure('no proof'), [[1]], true, /none after; resume with message 2$/],
   ] as const) {
     const position = new InputPosition({ isUnique })
-    for (const line of [1, 2]) position.noteRead(line, { isEmpty: false })
+    await Array.fromAsync(position.passing(Readable.from(groups)))
     position.noteAccepted(1)
-    const error = new ClientError('refused', 'no', { node: 'http://b', status: 401, mayBecomeFinal })
     assert.match(String(position.explain(error, { isOrdered: true })), expected)
+  }
+})
+
+test('a pipe suggests "tail" only if that counts the same lines', async (t) => {
+  const inputs = [
+    ['61\r\r\n62\r\r\nzz'],
+    ['61\r', '\r\n62\nzz'],
+    [Buffer.from('\ufeff61\n62\nzz', 'utf16le')],
+  ]
+  for (const chunks of inputs) {
+    const { err } = await pipe(
+      new FakeNode(),
+      t,
+      chunks.map((each) => Buffer.from(each)),
+      '--hex',
+      '-',
+    )
+    assert.match(err, /Sent the first 2 messages, and none after; resume with message 3$/)
   }
 })
 

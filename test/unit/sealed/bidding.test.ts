@@ -4,7 +4,14 @@ import { type TestContext, test } from 'node:test'
 import { senderOfSeed, signMessage, VerifiedClient } from '../../../src/client/index.ts'
 import { genesisToJson } from '../../../src/codec/index.ts'
 import { readSenderKey } from '../../../src/home/senders.ts'
-import { type BidOptions, findAnnouncement, openAuction, placeBid } from '../../../src/sealed/index.ts'
+import {
+  type BidOptions,
+  findAnnouncement,
+  followRounds,
+  openAuction,
+  placeBid,
+  verifyAuction,
+} from '../../../src/sealed/index.ts'
 import { aMessage } from '../../support/chain-builder.ts'
 import { diseq, Operators } from '../../support/operators.ts'
 import { powerChange } from '../../support/power-change.ts'
@@ -72,10 +79,19 @@ test('a confirmed bid is opened by readers, at the position that it reports', as
   )
 })
 
-test("an announcement's bidders are not ignored if a reader passes them as they are", async () => {
-  const { world } = await announced(`${alice.publicKey} alice`)
+test('no reader ignores a list of bidders, or takes a promise for a yes', async () => {
+  const { world, bid } = await announced(`${alice.publicKey} alice`)
   const terms = await findAnnouncement({ ...world.reader(), seller: seller.publicKey, from: 1 })
-  await assert.rejects(openAuction({ ...world.reader(), ...terms, from: 2 }), /^TypeError: bidders: /)
+  for (const list of [terms, { sendersFile: 'bidders.txt' }]) {
+    const options = { ...world.reader(), opensAt, ...list, from: 2 }
+    const refusal = /^TypeError: (bidders|sendersFile): /
+    await assert.rejects(openAuction(options), refusal)
+    await assert.rejects(followRounds({ ...options, everyMs: 1_000 }).next(), refusal)
+    assert.throws(() => verifyAuction({ ...options, proofs: [] }), refusal)
+  }
+  await bid()
+  const senders = (async () => false) as never
+  await assert.rejects(openAuction({ ...world.reader(), opensAt, from: 2, senders }), /got a promise/)
 })
 
 test('a bid that the auction would ignore is not sent', async () => {

@@ -93,6 +93,11 @@ export async function followLight(options: LightFollowOptions): Promise<void> {
   const file = await PositionFile.open(options.cursor ?? options.checkpoint, terminal)
   try {
     const start = loadStart(trust, options)
+    const storedAt = options.cursor === undefined ? (start.block ?? start.trust.checkpoint) : undefined
+    if (storedAt !== undefined && storedAt.time < options.since)
+      terminal.note(
+        `Warning: --since skips any earlier blocks after the stored checkpoint, block ${storedAt.height}.`,
+      )
     const reader = {
       ...options,
       http: httpOf(nodes, options.signal, trust.genesis.hash),

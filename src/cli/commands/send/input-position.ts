@@ -1,19 +1,29 @@
-// Tracks how far `diseq send -` has got in its input, so that a run that stops can say where to resume.
+// Tracks how far `diseq send` has got in its input, so that a run that stops can say where to resume.
 import { ClientError } from '../../../client/index.ts'
 import { exitCodes, explain, Failure, UsageError } from '../../errors.ts'
+import { plural } from '../../format.ts'
 
 export class InputPosition {
   /** Lines that were skipped because they hold only whitespace. */
   emptyCount = 0
   /** Line numbers of the messages that were read but not yet accepted, in order. */
   readonly #waiting: number[] = []
+  /** 0 unless the input is read as lines. */
   #lastRead = 0
-  #hasAccepted = false
+  #hasOtherLineEnds = false
+  /** The numbers of messages that were passed to the client, and that a node has accepted. */
+  readonly #counts = { passed: 0, accepted: 0 }
+  #hasInputEnded = false
   readonly #isUnique: boolean
 
-  /** @param isUnique whether each run makes new messages of the same lines, so that a node cannot recognise a repeat. */
+  /** @param isUnique whether each run makes new messages of the same input, so that a node cannot recognise a repeat. */
   constructor({ isUnique = false } = {}) {
     this.#isUnique = isUnique
+  }
+
+  /** Whether a node has accepted the whole input. */
+  get isComplete(): boolean {
+    return this.#hasInputEnded && this.#counts.accepted === this.#counts.passed
   }
 
   noteRead(line: number, { isEmpty }: { readonly isEmpty: boolean }): void {
@@ -22,32 +32,51 @@ export class InputPosition {
     else this.#waiting.push(line)
   }
 
-  noteAccepted(count: number): void {
-    if (this.#waiting.splice(0, count).length > 0) this.#hasAccepted = true
+  /** `tail` would find other lines in this input, so the hint counts messages instead. */
+  noteOtherLineEnd(): void {
+    this.#hasOtherLineEnds = true
   }
 
-  /** Undefined if no line has been accepted. @param isCertain whether it is known that no later line was. */
-  resumeHint({ isCertain }: { readonly isCertain: boolean }): string | undefined {
-    if (!this.#hasAccepted) return undefined
+  /** Counts the groups on their way to the client, which sends them before the earlier ones are reported. */
+  async *passing<T>(groups: AsyncIterable<readonly T[]>): AsyncGenerator<readonly T[]> {
+    for await (const group of groups) {
+      this.#counts.passed += group.length
+      yield group
+    }
+    this.#hasInputEnded = true
+  }
+
+  noteAccepted(count: number): void {
+    this.#waiting.splice(0, count)
+    this.#counts.accepted += count
+  }
+
+  /** Undefined if no message has been accepted. @param isRestRefused whether it is known that no node has stored the
+   *  other messages that were passed to the client. */
+  resumeHint({ isRestRefused = false } = {}): string | undefined {
+    const { passed, accepted } = this.#counts
+    if (accepted === 0) return undefined
+    const isCertain = isRestRefused || passed === accepted
     const line = this.#waiting[0] ?? this.#lastRead + 1
-    const resume = `resume at line ${line} ("tail -n +${line}")`
-    if (isCertain || this.#waiting.length === 0)
-      return `Sent up to line ${line - 1}, and none after; ${resume}`
+    const [sent, resume] =
+      this.#lastRead > 0 && !this.#hasOtherLineEnds
+        ? [`up to line ${line - 1}`, `at line ${line} ("tail -n +${line}")`]
+        : [`the first ${plural(accepted, 'message')}`, `with message ${accepted + 1}`]
+    if (isCertain) return `Sent ${sent}, and none after; resume ${resume}`
     const caution = this.#isUnique
       ? ', but first leave out those that "diseq follow" shows, or they count twice'
       : ''
-    return `Sent up to line ${line - 1}, and perhaps some after; ${resume}${caution}`
+    return `Sent ${sent}, and perhaps some after; resume ${resume}${caution}`
   }
 
   /** Adds the line at fault, and where to resume, to the error that stopped the run. */
   explain(error: unknown, { isOrdered }: { readonly isOrdered: boolean }): unknown {
     const isOfMessage = error instanceof RejectedMessage
     const cause = isOfMessage ? error.cause : error
-    // A request without a response may have been accepted, even if another node has then refused it.
-    const isInDoubt =
-      cause instanceof ClientError && (cause.code !== 'refused' || cause.mayBecomeFinal === true)
-    const isCertain = isOrdered && !isInDoubt
-    const hint = this.resumeHint({ isCertain })
+    // Even a refused request may have been accepted by a node that did not respond.
+    const isRefused =
+      cause instanceof ClientError && cause.code === 'refused' && cause.mayBecomeFinal === false
+    const hint = this.resumeHint({ isRestRefused: isOrdered && isRefused })
     const [line] = isOfMessage ? this.#waiting : []
     if (hint === undefined && line === undefined) return cause
     const { exitCode, line: why = '' } = explain(cause)

@@ -43,7 +43,7 @@ export async function* arrivalsOf(
       yield [path === '-' ? await allOf(terminal.input(), lineBytesMax) : bytesOfFile(path)]
     return
   }
-  for await (const lines of linesOf(terminal.input())) {
+  for await (const lines of linesOf(terminal.input(), () => position.noteOtherLineEnd())) {
     const arrived: Uint8Array[] = []
     try {
       for (const { text, line } of lines) {
