@@ -33,6 +33,7 @@ export class Operator {
   readonly #context: Context
   /** From then on, all nodes run and are connected. */
   readonly #healedMs: number
+  #hasAbandoned = false
   /** When each node's process started, or it last got a block. */
   readonly #progress = new Map<SimulatedNode, { mark: unknown; atMs: number }>()
 
@@ -133,6 +134,8 @@ export class Operator {
       )
     else if (advice.includes("Start from another node's database") && stalledMs >= lastResortMs)
       void this.#giveDatabase(node)
+    else if (advice.includes('No other node has the blocks') && !isBehind && stalledMs >= lastResortMs)
+      this.#abandonVote(node)
     else if (isCautious) return
     else if (status.signing.reason.includes('signing resume --now') || isHasty) this.#override(node)
     else if (status.signing.reason.includes('"diseq signing resume"'))
@@ -146,6 +149,25 @@ export class Operator {
     if (this.#chain.nodes.some(({ signing }) => signing === undefined || signing.gap?.isDecided)) return
     this.counts.overrides += 1
     this.#run(node, 'diseq signing resume --now', () => node.resume({ isDecided: true }))
+  }
+
+  /** "No other node has the blocks" in the manual, for a block that was lost with a sole validator's disk between its vote
+   *  and its first copy. A second attempt also removes that block's certificate from the database. */
+  #abandonVote(validator: SimulatedNode): void {
+    const { nodes } = this.#chain
+    const isSole = validator.replica?.sets.next.powers.filter((power) => power > 0).length === 1
+    if (!isSole || this.#context.clock.nowMs < this.#healedMs + lookMs) return
+    const isRepeated = this.#hasAbandoned
+    this.#hasAbandoned = true
+    for (const node of nodes) node.crash({ losesPower: false })
+    for (const node of nodes)
+      this.#run(node, 'abandons a vote', async () => {
+        if (node !== validator) return
+        if (isRepeated) await restore(node, await backUp(node))
+        node.history.checkpoint = undefined
+        node.record.restore(undefined)
+        await node.resume({ isDecided: true })
+      })
   }
 
   /** `diseq restore` of a member's `--no-keys` backup. */
