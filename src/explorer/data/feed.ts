@@ -7,8 +7,8 @@ import type { TrustedBlock } from '../../proofs/index.ts'
 import { readPreference, writePreference } from '../preferences.ts'
 import { describeRejection } from '../logic/rejection.ts'
 import { getJson, getReport, NodeError, ownNode } from './api.ts'
-import { tick } from './clock.ts'
-import { kept, reloadIfChanged } from './reload.ts'
+import { nodeNow, tick } from './clock.ts'
+import { kept, reloadIfChanged, reloadPage } from './reload.ts'
 import type { GenesisInfo } from './worker.ts'
 import { verify, newestSetFrom } from './verifier.ts'
 import type { HeightSummary, LiveView, ValidatorsReply } from './replies.ts'
@@ -279,6 +279,9 @@ async function loadStatus() {
   if (state === undefined) throw new NodeError('The node does not return its status.')
   // Several nodes may share the address, and each has its own start time.
   await reloadIfChanged(`start of ${state.peerId}`, state.startedAt)
+  // A node that has returned with a new key has no earlier start time, but it is younger than the page.
+  const isYounger = nodeNow() - state.startedAt < Date.now() - performance.timeOrigin
+  if (isYounger && state.peerId !== (status.value ?? state).peerId) await reloadPage()
   return { state, set, own }
 }
 

@@ -16,11 +16,14 @@ history.replaceState(null, '')
 
 const firstSeen = new Map<string, unknown>()
 
-/** Reloads the page if a fact differs from its first value. The promise then never settles, so that no caller mixes the
- *  new response with the old state. */
+/** Reloads the page if a fact differs from its first value. */
 export async function reloadIfChanged(fact: string, value: unknown): Promise<void> {
   if (!firstSeen.has(fact)) firstSeen.set(fact, value)
-  if (firstSeen.get(fact) === value) return
+  if (firstSeen.get(fact) !== value) await reloadPage()
+}
+
+/** The promise never settles, so that no caller mixes a new response with the old state. */
+export async function reloadPage(): Promise<void> {
   history.replaceState(kept, '')
   location.reload()
   await new Promise(() => undefined)

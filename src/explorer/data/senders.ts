@@ -10,12 +10,18 @@ import { verify } from './verifier.ts'
 const changed = signal<{ readonly senders?: Senders } | undefined>(undefined)
 const preference = computed(() => `senders ${genesis.value?.hash}`)
 
-export const senders = computed((): Senders | undefined => {
-  if (changed.value !== undefined) return changed.value.senders
+export const senders = computed(() => (changed.value ?? storedList()).senders)
+
+// Another tab may revoke a key. An event without a key means that all storage was cleared.
+addEventListener('storage', ({ key }) => {
+  if (key === null || key === preference.value) changed.value = storedList()
+})
+
+function storedList(): { readonly senders?: Senders } {
   // Its keys were checked when it was loaded.
   const stored = parseSendersWith(readPreference(preference.value) ?? '', () => true)
-  return stored.ok ? stored.value : undefined
-})
+  return stored.ok ? { senders: stored.value } : {}
+}
 
 /** Replaces the list with a file's, and returns a sentence if something went wrong. */
 export async function loadSenders(file: Uint8Array): Promise<string | undefined> {

@@ -174,7 +174,10 @@ function Timeline({ id, height, index }: { id: string; height: number; index: nu
 async function load(id: string) {
   const state = await client.message(id)
   if (state?.state !== 'final') return state && { state, proof: undefined, verdict: undefined }
-  const proof = (await client.proof(id)) as FinalityProofJson | undefined
+  // Without the node's verdict, the error would make a writer who may not read send the message again.
+  const proof = (await client.proof(id).catch((error: Error) => {
+    throw new NodeError(`The node calls this message final, but does not return its proof: ${error.message}`)
+  })) as FinalityProofJson | undefined
   if (proof === undefined)
     throw new NodeError('The node calls this message final, but does not return its proof.')
   return {

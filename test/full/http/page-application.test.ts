@@ -167,6 +167,17 @@ test('the explorer shows applications', { skip: noBrowser }, async (t) => {
     }
   })
 
+  await t.test('a list that another tab has stored applies at once', async () => {
+    await go('senders')
+    await seen('Acme')
+    await page.evaluate(`{
+      const name = Object.keys(localStorage).find((each) => each.startsWith('senders '))
+      const frame = document.body.appendChild(document.createElement('iframe'))
+      frame.contentWindow.localStorage.setItem(name, '${acme.publicKey} Renamed')
+    }`)
+    await seen('Renamed')
+  })
+
   await t.test('without the list a filter matches nothing, and the node never saw the list', async () => {
     await go('senders')
     await page.getByRole('button', { name: 'Remove the list' }).click()

@@ -161,6 +161,22 @@ test('the explorer recovers', { skip: noBrowser, concurrency: 4 }, async (t) => 
       assert.equal(page.url(), `${address}/#/message/${id}`)
     }),
 
+    t.test('from a node that returns with a new key, but takes an older one for a second node', async (t) => {
+      const { page } = await anOverview(t)
+      const answerAs = (peerId: string, startedAt: number) =>
+        page.route('**/v1/status', async (route) => {
+          const response = await route.fetch()
+          await route.fulfill({ response, json: { ...(await response.json()), peerId, startedAt } })
+        })
+      const loadedAt = await page.evaluate('performance.timeOrigin')
+      await answerAs('an older node', 1)
+      await page.getByRole('link', { name: 'Node', exact: true }).click()
+      await seen(page, 'an older node')
+      assert.equal(await page.evaluate('performance.timeOrigin'), loadedAt)
+      await Promise.all([page.waitForEvent('load'), answerAs('a new key', Date.now())])
+      await page.unrouteAll({ behavior: 'ignoreErrors' })
+    }),
+
     t.test('from a restart, a restored chain and another chain', async (t) => {
       const { network, address, send } = await aNode(t)
       const [home, copy] = [network.testnet.nodes[0]?.home ?? '', join(network.folder, 'copy')]
