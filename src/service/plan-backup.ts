@@ -153,6 +153,11 @@ function planWatches(builder: PlanBuilder): void {
   const unitOf = (dependency: string, paths: readonly string[]) => `${generatedNotice}[Unit]
 Description=DISEQ backup after a change of keys, accounts or lists
 ${dependency}
+# By default a path unit starts before basic.target, which makes a cycle if it watches a network volume.
+DefaultDependencies=no
+After=sysinit.target
+Conflicts=shutdown.target
+Before=shutdown.target
 
 [Path]
 ${paths.map((path) => `PathChanged=${unitPath(path)}`).join('\n')}

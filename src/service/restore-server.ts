@@ -49,7 +49,7 @@ interface Saved {
   readonly backup: string
   /** The content of each file, by its name in /etc/diseq. Undefined if the snapshot lacks it. */
   readonly settings: ReadonlyMap<string, Buffer | undefined>
-  /** Whether the node has no later snapshot. */
+  /** Whether the node certainly has no later snapshot. */
   readonly isLast: boolean
 }
 
@@ -265,14 +265,13 @@ function restoreSettings({ settings: sources, isLast }: Saved, options: Options)
     else if (path !== layout.password) add(path, content, "the snapshot's")
   }
   const own = files.get(backupVariables)
-  // BACKUP_FORGET may have been turned off since an earlier snapshot.
-  if (!isLast && variablesIn(own).BACKUP_FORGET === undefined) {
-    saved = withVariable(saved, 'BACKUP_FORGET', 'off')
+  const merged = mergeBackupVariables(own, saved, repository)
+  // The later snapshots must stay, and BACKUP_FORGET may have been turned off since this one.
+  const text = isLast ? merged : withVariable(merged, 'BACKUP_FORGET', 'off')
+  if (text !== merged)
     note(
-      `Warning: the node has later snapshots, so ${backupVariables} gets BACKUP_FORGET=off. Delete that line to let the backups remove old snapshots again.`,
+      `Warning: the node may have later snapshots, so ${backupVariables} gets BACKUP_FORGET=off. Delete that line to let the backups remove old snapshots again.`,
     )
-  }
-  const text = mergeBackupVariables(own, saved, repository)
   if (text !== own) replaceFileSync(backupVariables, text, { mode: 0o600 })
   if (own !== undefined) reportMerge(backupVariables, { own, saved, text }, options)
   return true

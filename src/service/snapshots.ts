@@ -45,7 +45,7 @@ async function listSnapshots(repository: Repository): Promise<Snapshot[]> {
 
 /** The snapshot that a restore takes. `restic snapshots` skips an unreadable one and succeeds, so the latest of the rest
  *  may be outdated or another node's. @param wanted the start of an id.
- *  @returns also whether it is its node's last snapshot. @throws ServiceError */
+ *  @returns also whether it is certainly its node's last snapshot. @throws ServiceError */
 export async function snapshotToRestore(
   repository: Repository,
   wanted?: string,
@@ -64,7 +64,7 @@ export async function snapshotToRestore(
   const latest = latestOfEachNode(candidates)
   if (unreadable === undefined) {
     const snapshot = chooseSnapshot(candidates, wanted)
-    return { snapshot, isLast: latest.includes(snapshot) }
+    return { snapshot, isLast: latest.includes(snapshot) && all.length >= ids.length }
   }
   const others = latest.map(describeSnapshot).join(', or ')
   throw new ServiceError(
@@ -223,7 +223,8 @@ export function chooseSnapshot(snapshots: readonly Snapshot[], wanted?: string):
     wanted === undefined
       ? `the repository holds backups of ${latest.length} nodes`
       : `${wanted}: not the id of one backup`
-  throw new ServiceError(`${problem}; choose with --snapshot: ${latest.map(describeSnapshot).join(', or ')}`)
+  const choices = latest.flatMap((each) => [each, withLaterBlocks(each, snapshots) ?? []].flat())
+  throw new ServiceError(`${problem}; choose with --snapshot: ${choices.map(describeSnapshot).join(', or ')}`)
 }
 
 export function describeSnapshot(snapshot: Snapshot): string {

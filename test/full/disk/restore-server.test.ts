@@ -195,8 +195,8 @@ test('a restore keeps the snapshots that are later, or have later blocks', { ski
   const settingAfter = async (own: Record<string, string>) =>
     variablesIn(readFileSync((await restore(own, latest)).backupVariables, 'utf8')).BACKUP_FORGET
   assert.equal(await settingAfter({}), 'off')
-  assert.match(notes.join('\n'), /has later snapshots, so \S+ gets BACKUP_FORGET=off/)
-  assert.equal(await settingAfter({ 'backup.env': 'BACKUP_FORGET=on\n' }), 'on')
+  assert.match(notes.join('\n'), /have later snapshots, so \S+ gets BACKUP_FORGET=off/)
+  assert.equal(await settingAfter({ 'backup.env': 'BACKUP_FORGET=on\n' }), 'off')
 })
 
 test("a password command takes precedence over the unit's password file", { skip }, async (t) => {

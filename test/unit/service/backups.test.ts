@@ -73,6 +73,8 @@ describe('the snapshot to restore', () => {
       })
     assert.equal(chooseSnapshot(withHeights(10, 0, 10)).id, 's2')
     assert.throws(() => chooseSnapshot(withHeights(10, 9, 0)), /--snapshot: s2 .*block 0, .* s0 .*block 10, /)
+    const shared = [...withHeights(10, 0), { ...of('other', 1, 'ben', 'ben'), tags: ['node=ben', 'peer=B'] }]
+    assert.throws(() => chooseSnapshot(shared), /2 nodes; .* s1 .*block 0, .* s0 .*block 10, .* other /)
     assert.equal(chooseSnapshot(withHeights(10, 0), 's1').id, 's1')
   })
 

@@ -137,6 +137,9 @@ describe('the plan of an installation', () => {
     ])
     for (const name of parts)
       assert.match(textOf(name), /^PartOf=diseq-backup.path$.*^Unit=diseq-backup.service$/ms)
+    // The default, Before=paths.target, would keep a node on a network volume from starting at boot.
+    for (const name of [...parts, 'diseq-backup.path'])
+      assert.match(textOf(name), /^DefaultDependencies=no$/m)
   })
 
   it("opens the directory of a database on another disk, and puts the backup's copy there", () => {
