@@ -121,7 +121,12 @@ test('"none after" needs a certain refusal, or that nothing more was sent; new i
   for (const [error, groups, isUnique, expected] of [
     [refusal(false), [[1], [2]], true, /none after; resume with message 2$/],
     [refusal(true), [[1], [2]], false, /perhaps some after; resume with message 2$/],
-    [new Failure('no proof'), [[1], [2]], true, /perhaps some after; .* or they count twice$/],
+    [
+      new Failure('no proof'),
+      [[1], [2]],
+      true,
+      /perhaps some after; .* They would count twice, so first start/,
+    ],
     [new Failure('no proof'), [[1]], true, /none after; resume with message 2$/],
   ] as const) {
     const position = new InputPosition({ isUnique })

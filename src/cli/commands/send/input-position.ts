@@ -64,7 +64,7 @@ export class InputPosition {
         : [`the first ${plural(accepted, 'message')}`, `with message ${accepted + 1}`]
     if (isCertain) return `Sent ${sent}, and none after; resume ${resume}`
     const caution = this.#isUnique
-      ? ', but first leave out those that "diseq follow" shows, or they count twice'
+      ? '. They would count twice, so first start every node that you sent to, wait until their pools are empty, and leave out those that "diseq follow" shows'
       : ''
     return `Sent ${sent}, and perhaps some after; resume ${resume}${caution}`
   }

@@ -51,7 +51,8 @@ export class RetryingClient extends Client {
       }
     } catch (error) {
       const [group = []] = unanswered
-      if (!(error instanceof ClientError) || error.status !== 413) throw error
+      // If another node may have stored the group, the errors of its single messages would not say so.
+      if (!(error instanceof ClientError) || error.status !== 413 || error.mayBecomeFinal) throw error
       if (group.length === 1) throw new RejectedMessage(error)
       yield* this.sendUntilRejected(
         group.map((message) => [message]),
