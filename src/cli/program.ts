@@ -132,9 +132,9 @@ export async function makeProgram(context: Context, called?: string): Promise<Co
       if (!text.startsWith('error: ')) terminal.note(text.trimEnd())
     },
   })
-  // Servers keep running when the reader of their output goes away.
+  // Servers keep running when the reader of their output goes away, and so does `send` until it has something to print.
   program.hook('preAction', async (_, command) => {
-    if (!['start', 'signer', 'blob-proxy'].includes(command.name())) terminal.endWithReader?.()
+    if (!['start', 'signer', 'blob-proxy', 'send'].includes(command.name())) terminal.endWithReader?.()
     for (const flag of (command as TerminalCommand).overridden)
       terminal.note(`Note: ${flag} is given more than once; the last value is used.`)
     const named: unknown = command.getOptionValue('home')

@@ -73,7 +73,7 @@ export function addSendCommand(program: Command, context: Context): void {
     .option('--hex', 'the data is hex-encoded')
     .option(
       '--file <path>',
-      'send this file\'s raw bytes as one message, or standard input with "-" (repeatable)',
+      'send this file\'s raw bytes as one message, or standard input with "-" (repeatable); files are sent after any other messages',
       (path: string, before: readonly string[] | undefined) => [...(before ?? []), path],
     )
     .option('--wait', 'wait until the messages are final, and print their positions: id, height, index')
@@ -164,7 +164,6 @@ async function send(data: readonly string[], options: Options, context: Context)
       waitTimeoutMs,
       onOverQuota,
     })) {
-      position.noteAccepted(states.length)
       for (const claimed of states) {
         const { state = claimed, placement, problem } = (await sealing?.check(claimed)) ?? {}
         terminal.print(options.json ? JSON.stringify({ ...state, placement }) : lineOf(state))
@@ -172,6 +171,8 @@ async function send(data: readonly string[], options: Options, context: Context)
           terminal.note(`diseq: ${problem}`)
           context.exitCode = exitCodes.failed
         }
+        const isDone = state.state === 'final' || (state.state === 'pending' && !isFinalAwaited)
+        position.noteResult({ isDone: isDone && problem === undefined })
         count += 1
         if (state.isDuplicate === true) duplicates.add(String(count))
         if (state.state === 'pending') open.add(state.id)
@@ -188,7 +189,9 @@ async function send(data: readonly string[], options: Options, context: Context)
   }
   if (count === 0) throw new UsageError('no messages on standard input; nothing was sent')
   if (count >= manyMessages)
-    terminal.note(`${plural(count, 'message')} ${open.count > 0 || !isFinalAwaited ? 'accepted' : 'final'}.`)
+    terminal.note(
+      `${plural(count - lost, 'message')} ${open.count > 0 || !isFinalAwaited ? 'accepted' : 'final'}.`,
+    )
   if (position.emptyCount > 0) terminal.note(`Skipped ${plural(position.emptyCount, 'empty line')}.`)
   if (duplicates.count > 0)
     terminal.note(

@@ -131,9 +131,33 @@ test('"none after" needs a certain refusal, or that nothing more was sent; new i
   ] as const) {
     const position = new InputPosition({ isUnique })
     await Array.fromAsync(position.passing(Readable.from(groups)))
-    position.noteAccepted(1)
+    position.noteResult({ isDone: true })
     assert.match(String(position.explain(error, { isOrdered: true })), expected)
   }
+})
+
+test('a pipe with --wait resumes at its first line that is not final', async (t) => {
+  const node = new FakeNode()
+  const { code, err } = await pipe(
+    node,
+    t,
+    [Buffer.from('\n61\n62\nzz')],
+    '--hex',
+    '--wait',
+    '--wait-timeout',
+    '1',
+    '-',
+  )
+  assert.deepEqual([code, sentTo(node)], [2, ['a', 'b']])
+  assert.match(err, /Sent up to line 1, and perhaps some after; resume at line 2 /)
+})
+
+test("a file's name is not sent in place of its content, as after a shell's pattern", async (t) => {
+  const [node, file] = [new FakeNode(), import.meta.filename]
+  assert.match((await run(node, t, '--file', file, file)).err, /would be sent as text; repeat --file/)
+  assert.match((await run(node, t, '--file', '-', '--file', '-')).err, /can be read only once/)
+  assert.deepEqual(sentTo(node), [])
+  assert.match((await run(node, t, '--file', file, 'trailer')).err, /files are sent after/)
 })
 
 test('a pipe suggests "tail" only if that counts the same lines', async (t) => {

@@ -6,13 +6,14 @@ import { plural } from '../../format.ts'
 export class InputPosition {
   /** Lines that were skipped because they hold only whitespace. */
   emptyCount = 0
-  /** Line numbers of the messages that were read but not yet accepted, in order. */
+  /** Line numbers of the messages that were read but have no result yet, in order. */
   readonly #waiting: number[] = []
   /** 0 unless the input is read as lines. */
   #lastRead = 0
   #hasOtherLineEnds = false
-  /** The numbers of messages that were passed to the client, and that a node has accepted. */
-  readonly #counts = { passed: 0, accepted: 0 }
+  /** The numbers of messages that were passed to the client, and whose result is printed. */
+  readonly #counts = { passed: 0, reported: 0 }
+  #firstFailed: { readonly line: number | undefined; readonly number: number } | undefined
   #hasInputEnded = false
   readonly #isUnique: boolean
 
@@ -21,9 +22,11 @@ export class InputPosition {
     this.#isUnique = isUnique
   }
 
-  /** Whether a node has accepted the whole input. */
+  /** Whether every message of the input has succeeded. */
   get isComplete(): boolean {
-    return this.#hasInputEnded && this.#counts.accepted === this.#counts.passed
+    return (
+      this.#hasInputEnded && this.#counts.reported === this.#counts.passed && this.#firstFailed === undefined
+    )
   }
 
   noteRead(line: number, { isEmpty }: { readonly isEmpty: boolean }): void {
@@ -46,23 +49,28 @@ export class InputPosition {
     this.#hasInputEnded = true
   }
 
-  noteAccepted(count: number): void {
-    this.#waiting.splice(0, count)
-    this.#counts.accepted += count
+  /** Call for each message in order, once its result is printed. @param isDone false if the command fails for it. */
+  noteResult({ isDone }: { readonly isDone: boolean }): void {
+    const line = this.#waiting.shift()
+    this.#counts.reported += 1
+    if (!isDone) this.#firstFailed ??= { line, number: this.#counts.reported }
   }
 
-  /** Undefined if no message has been accepted. @param isRestRefused whether it is known that no node has stored the
-   *  other messages that were passed to the client. */
+  /** Names the first message that is not known to have succeeded. Undefined if no message has a result.
+   *  @param isRestRefused whether it is known that no node has stored the messages that have no result. */
   resumeHint({ isRestRefused = false } = {}): string | undefined {
-    const { passed, accepted } = this.#counts
-    if (accepted === 0) return undefined
-    const isCertain = isRestRefused || passed === accepted
-    const line = this.#waiting[0] ?? this.#lastRead + 1
+    const { passed, reported } = this.#counts
+    if (reported === 0) return undefined
+    const { line = this.#lastRead + 1, number } = this.#firstFailed ?? {
+      line: this.#waiting[0],
+      number: reported + 1,
+    }
     const [sent, resume] =
       this.#lastRead > 0 && !this.#hasOtherLineEnds
         ? [`up to line ${line - 1}`, `at line ${line} ("tail -n +${line}")`]
-        : [`the first ${plural(accepted, 'message')}`, `with message ${accepted + 1}`]
-    if (isCertain) return `Sent ${sent}, and none after; resume ${resume}`
+        : [`the first ${plural(number - 1, 'message')}`, `with message ${number}`]
+    if (this.#firstFailed === undefined && (isRestRefused || passed === reported))
+      return `Sent ${sent}, and none after; resume ${resume}`
     const caution = this.#isUnique
       ? '. They would count twice, so first start every node that you sent to, wait until their pools are empty, and leave out those that "diseq follow" shows'
       : ''
@@ -86,7 +94,7 @@ export class InputPosition {
   }
 }
 
-/** Wraps an error that concerns the first message that has not been accepted. */
+/** Wraps an error that concerns the first message that has no result. */
 export class RejectedMessage extends Error {
   constructor(cause: unknown) {
     super('a message was rejected', { cause })

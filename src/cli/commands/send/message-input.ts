@@ -1,8 +1,10 @@
 // Reads messages from arguments and standard input, and splits them into request-sized groups.
 import { statSync } from 'node:fs'
 import type { OutgoingMessage } from '../../../client/index.ts'
+import { quietly } from '../../../home/root-access.ts'
 import { plainHex, readFile } from '../../../home/text.ts'
 import { UsageError } from '../../errors.ts'
+import { formatText } from '../../format.ts'
 import type { Terminal } from '../../terminal.ts'
 import { allOf, lineBytesMax, linesOf } from '../../text-lines.ts'
 import { InputPosition } from './input-position.ts'
@@ -38,6 +40,7 @@ export async function* arrivalsOf(
   if (data.includes('-') && data.length + files.length > 1)
     throw new UsageError('"-" (standard input) cannot be combined with other messages')
   if (data[0] !== '-') {
+    checkFiles({ data, files }, terminal)
     yield data.map((text, index) => dataOf(text, { isHex, location: `message ${index + 1}` }))
     for (const path of files)
       yield [path === '-' ? await allOf(terminal.input(), lineBytesMax) : bytesOfFile(path)]
@@ -55,6 +58,17 @@ export async function* arrivalsOf(
       yield arrived
     }
   }
+}
+
+/** @throws UsageError if a file's name, or an empty second read of standard input, would be sent as a message. */
+function checkFiles({ data, files }: Pick<MessageSources, 'data' | 'files'>, terminal: Terminal): void {
+  if (files.indexOf('-') !== files.lastIndexOf('-'))
+    throw new UsageError('--file: standard input can be read only once')
+  if (files.length === 0 || data.length === 0) return
+  const name = data.find((text) => quietly(() => statSync(text).isFile()))
+  if (name !== undefined)
+    throw new UsageError(`${formatText(name)} would be sent as text; repeat --file for each file`)
+  terminal.note('Note: the files are sent after the other messages.')
 }
 
 function bytesOfFile(path: string): Uint8Array {
