@@ -1,7 +1,7 @@
 // Collects what a plan needs to know of the server and the home. It changes nothing.
 import { randomBytes } from 'node:crypto'
 import { lstatSync, readFileSync, realpathSync } from 'node:fs'
-import { dirname, extname, join, resolve } from 'node:path'
+import { dirname, extname, isAbsolute, join, resolve } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { readAccountsFile } from '../home/accounts-file.ts'
 import { type LastBackup, readLastBackup } from '../home/backup/last-backup.ts'
@@ -84,6 +84,8 @@ export interface Server extends Installed {
   readonly isAccountsFileDenied: boolean
   /** The symlinks in the settings directory, and in its subdirectories that lead to the node's files. */
   readonly linkedSettings: readonly string[]
+  /** The real paths of the node's environment files, and of the accounts and passphrase files that root has chosen. */
+  readonly realInputs: readonly string[]
   /** The owners and modes of the settings directory, its files, and the node's accounts and passphrase files. The last two
    *  are left out unless root has chosen them, or the node's user could make the installation grant it any file. */
   readonly access: readonly Access[]
@@ -190,6 +192,9 @@ export async function survey(system: System, home: string, userName: string): Pr
       [variables.DISEQ_ACCOUNTS_FILE ?? ''],
       () => quietly(() => isThere(accountsFile) && readFile(accountsFile)) === undefined,
       mountsFor(system, home),
+    ),
+    realInputs: [...installed.environmentFiles, ...inputs].flatMap(
+      (path) => (isAbsolute(path) && quietly(() => realpathSync(path))) || [],
     ),
     linkedSettings: inSettings.filter((path) => ifThere(() => lstatSync(path).isSymbolicLink())),
     access: [...new Set([layout.settings, ...inSettings, ...inputs])].flatMap((path) => {

@@ -123,7 +123,8 @@ const chapters: Chapters = {
     await anna.type('head -c 8M /dev/urandom > /etc/diseq/large')
     await withRestic(anna, '[ $1 != backup ] || set -- --limit-upload 100 "$@"', async () => {
       await anna.type('systemctl start --no-block diseq-backup')
-      await anna.until(`ls ${repository}/locks | grep -x '[0-9a-f]*'`)
+      // restic does not yet remove a lock that it has only just created.
+      await anna.until(`find ${repository}/data -type f -newer /etc/diseq/large | grep .`)
       await anna.type(`systemctl stop diseq-backup; rm /etc/diseq/large; [ -z "$(ls ${repository}/locks)" ]`)
     })
   },

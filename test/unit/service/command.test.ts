@@ -103,6 +103,17 @@ test('an installation keeps its secrets private, remembers its home, and is undo
   )
 })
 
+test('the node waits for the disk behind a symlinked diseq.env', async (t) => {
+  const { root, home, service, layout } = aServer(t)
+  const target = join(root, 'node.env')
+  writeFileSync(target, '# On another disk\n')
+  mkdirSync(layout.settings, { recursive: true })
+  symlinkSync(target, layout.nodeVariables)
+  await service('install', '--home', home)
+  const dropIn = readFileSync(layout.generated('diseq.service'), 'utf8')
+  assert.ok(/^RequiresMountsFor=.*/m.exec(dropIn)?.[0].includes(target), dropIn)
+})
+
 test("it finds a database behind a symlink, and the node's own error if it does not start", async (t) => {
   const { root, home, state, service, layout } = aServer(t)
   symlinkSync(join(root, 'large/database'), join(home, 'database'))

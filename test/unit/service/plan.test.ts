@@ -37,6 +37,7 @@ const fresh: Server = {
   otherUse: { entries: [], userName: undefined },
   password: undefined,
   linkedSettings: [],
+  realInputs: [],
   hasPrometheus: true,
   prometheusPackage: {
     configMd5: createHash('md5').update(packagedConfig).digest('hex'),
