@@ -279,10 +279,14 @@ async function loadStatus() {
   if (state === undefined) throw new NodeError('The node does not return its status.')
   // Several nodes may share the address, and each has its own start time.
   await reloadIfChanged(`start of ${state.peerId}`, state.startedAt)
-  // A node that has returned with a new key has no earlier start time, but it is younger than the page.
-  const isYounger = nodeNow() - state.startedAt < Date.now() - performance.timeOrigin
-  if (isYounger && state.peerId !== (status.value ?? state).peerId) await reloadPage()
+  if (state.peerId !== (status.value ?? state).peerId && mayHaveOtherChain(state)) await reloadPage()
   return { state, set, own }
+}
+
+/** Whether a node that the page has not used may have other blocks: its last one differs, or it started after the page. */
+function mayHaveOtherChain({ finalHeight, finalBlockId, startedAt }: NodeStatus): boolean {
+  const { id = finalBlockId } = blocks.value.find(({ height }) => height === finalHeight) ?? {}
+  return id !== finalBlockId || nodeNow() - startedAt < Date.now() - performance.timeOrigin
 }
 
 export function rememberNamespaces(found: readonly (string | undefined)[]): void {

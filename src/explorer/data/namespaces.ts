@@ -13,6 +13,7 @@ import type { NamespaceList, NamespacePage, NamespaceSummary } from './replies.t
 const rowsMax = 50
 /** A page of the namespace view ends after reading this many messages, even if it has fewer rows. */
 const readMax = 5_000
+const pageLifeMs = 15_000
 const blocksMax = 100
 /** With span proofs, a range extends over about this many messages of the namespace, however many blocks that is. */
 const entriesMax = 200
@@ -63,14 +64,18 @@ interface SenderFilter {
   readonly name: string | undefined
 }
 
-/** Returns a function that loads a namespace's summary and a page of it. It reads the page again unless the summary
- *  shows that nothing has changed. */
+/** Returns a function that loads a namespace's summary and a page of it. It reads the page again if the summary has
+ *  changed, and otherwise now and then, because a lagging node at the same address may have supplied the page. */
 export function watchNamespace(namespace: string, options: PageOptions) {
   let last: { summary: NamespaceSummary | undefined; page: Awaited<ReturnType<typeof readPage>> } | undefined
+  let readAt = 0
   return async () => {
     const summary = await findNamespace(namespace)
-    if (last?.summary === undefined || JSON.stringify(summary) !== JSON.stringify(last.summary))
+    const isOld = Math.abs(Date.now() - readAt) > pageLifeMs
+    if (last?.summary === undefined || isOld || JSON.stringify(summary) !== JSON.stringify(last.summary)) {
       last = { summary, page: await readPage(namespace, options) }
+      readAt = Date.now()
+    }
     return last
   }
 }

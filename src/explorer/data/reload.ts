@@ -14,6 +14,7 @@ export const tipBeforeReload = kept.tip
 // A reload by the user starts afresh.
 history.replaceState(null, '')
 
+let isReloading = false
 const firstSeen = new Map<string, unknown>()
 
 /** Reloads the page if a fact differs from its first value. */
@@ -25,6 +26,8 @@ export async function reloadIfChanged(fact: string, value: unknown): Promise<voi
 /** The promise never settles, so that no caller mixes a new response with the old state. */
 export async function reloadPage(): Promise<void> {
   history.replaceState(kept, '')
-  location.reload()
+  // A second call would restart a slow reload.
+  if (!isReloading) location.reload()
+  isReloading = true
   await new Promise(() => undefined)
 }

@@ -72,7 +72,7 @@ function UsageCard({ after }: { after: string | undefined }) {
       {page === undefined || page.namespaces.length === 0 ? (
         <Placeholder
           loaded={loaded}
-          empty={next === null ? 'No messages in this period.' : 'None on this page.'}
+          empty={after === undefined && next === null ? 'No messages in this period.' : 'None on this page.'}
         />
       ) : (
         <UsageTable {...page} isWhole={after === undefined && next === null} />

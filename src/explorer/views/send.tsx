@@ -57,7 +57,6 @@ export function SendView() {
             Namespace (optional)
             <input
               name="namespace"
-              maxLength={64}
               autocomplete="off"
               value={namespace}
               onInput={(event) => setNamespace(event.currentTarget.value)}

@@ -161,20 +161,39 @@ test('the explorer recovers', { skip: noBrowser, concurrency: 4 }, async (t) => 
       assert.equal(page.url(), `${address}/#/message/${id}`)
     }),
 
-    t.test('from a node that returns with a new key, but takes an older one for a second node', async (t) => {
-      const { page } = await anOverview(t)
-      const answerAs = (peerId: string, startedAt: number) =>
-        page.route('**/v1/status', async (route) => {
-          const response = await route.fetch()
-          await route.fulfill({ response, json: { ...(await response.json()), peerId, startedAt } })
-        })
-      const loadedAt = await page.evaluate('performance.timeOrigin')
-      await answerAs('an older node', 1)
-      await page.getByRole('link', { name: 'Node', exact: true }).click()
-      await seen(page, 'an older node')
-      assert.equal(await page.evaluate('performance.timeOrigin'), loadedAt)
-      await Promise.all([page.waitForEvent('load'), answerAs('a new key', Date.now())])
-      await page.unrouteAll({ behavior: 'ignoreErrors' })
+    t.test(
+      'from a node that returns with a new key or other blocks, but takes an older one for a second node',
+      async (t) => {
+        const { page } = await anOverview(t)
+        const answerAs = (peerId: string, startedAt: number, fields = {}) =>
+          page.route('**/v1/status', async (route) => {
+            const response = await route.fetch()
+            await route.fulfill({
+              response,
+              json: { ...(await response.json()), peerId, startedAt, ...fields },
+            })
+          })
+        const loadedAt = await page.evaluate('performance.timeOrigin')
+        await answerAs('an older node', 1)
+        await page.getByRole('link', { name: 'Node', exact: true }).click()
+        await seen(page, 'an older node')
+        assert.equal(await page.evaluate('performance.timeOrigin'), loadedAt)
+        await Promise.all([page.waitForEvent('load'), answerAs('a new key', Date.now())])
+        await seen(page, /\d+ blocks? verified/)
+        const otherChain = { finalHeight: 1, finalBlockId: 'ab'.repeat(32) }
+        await Promise.all([page.waitForEvent('load'), answerAs('another chain', 1, otherChain)])
+        await page.unrouteAll({ behavior: 'ignoreErrors' })
+      },
+    ),
+
+    t.test('from a page of a namespace that lags behind its summary', async (t) => {
+      const page = await open(t, 'about:blank')
+      const lagging = { json: { messages: [], next: null, isEnd: true } }
+      await page.route('**/v1/namespace-messages?*', (route) => route.fulfill(lagging), { times: 1 })
+      const { address, send } = await aNode(t)
+      await send('the newest')
+      await page.goto(`${address}/#/namespace/orders`)
+      await seen(page, 'the newest')
     }),
 
     t.test('from a restart, a restored chain and another chain', async (t) => {
