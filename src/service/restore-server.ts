@@ -10,7 +10,7 @@ import { quietly, restrictRoot } from '../home/root-access.ts'
 import { StagingDirectory } from '../home/root-directories.ts'
 import { forChildProcess } from '../storage/identity.ts'
 import type { CopyProgress } from '../storage/index.ts'
-import { exists, makeFolderSync, replaceFileSync } from '../storage/whole-file.ts'
+import { exists, makeFolderSync, realPathOf, replaceFileSync } from '../storage/whole-file.ts'
 import { variablesIn, withMissingVariables, withVariable } from './environment-file.ts'
 import { subdirectoriesTo } from './layout.ts'
 import { accountOf } from './owners.ts'
@@ -243,7 +243,7 @@ function restoreSettings({ settings: sources, isLast }: Saved, options: Options)
   const { layout, variables, files } = surveyInstalled(system)
   const { settings, backupVariables } = layout
   const served = variables.DISEQ_HOME
-  if (served !== undefined && resolve(served) !== home && exists(homePaths(served).genesis)) {
+  if (served !== undefined && exists(homePaths(served).genesis) && realPathOf(served) !== realPathOf(home)) {
     note(`${settings} stays as it is, because this server's service runs ${served}.`)
     return false
   }

@@ -9,6 +9,7 @@ import {
   copyDatabase,
   databaseFolders,
   filesOfCopy,
+  lostValueFile,
   Room,
   readLastBlock,
   StorageError,
@@ -157,8 +158,14 @@ async function addDatabase(
   const to = join(draft, 'database')
   const { database: from, signingRecord } = homePaths(home)
   const room = new Room(directory, [home, from, dirname(signingRecord)])
-  for (const progress of copyDatabase({ from, to, earlier: join(directory, 'database'), room }))
-    onProgress(progress)
+  const earlier = join(directory, 'database')
+  for (const progress of copyDatabase({ from, to, earlier, room })) onProgress(progress)
+  const lost = lostValueFile(to, earlier)
+  if (lost !== undefined)
+    throw new HomeError(
+      'exists',
+      `${directory}: it holds the blocks of ${lost}, which the database has lost; let the node repair them from a peer, restore this backup, or choose another directory`,
+    )
   for (const folder of databaseFolders) await syncDirectory(join(to, folder))
   const totals = { fileCount: 0, sizeBytes: 0 }
   function* lines(): Generator<string, void> {
