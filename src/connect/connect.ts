@@ -93,7 +93,8 @@ class NodeConnection implements Omit<Connection, 'send' | 'sendMany' | 'checkDel
     options: SubmitOptions = {},
   ): Promise<Sent[]> {
     return this.#run(options.signal, async (signal) => {
-      if (options.isGroup) throw new TypeError('isGroup: send a group with send, as an array')
+      if (options.isGroup ?? Reflect.get(options, 'group'))
+        throw new TypeError('isGroup: send a group with send, as an array')
       const sent: Sent[] = []
       let takenCount = 0
       const arrays = arraysOf(messages, () => takenCount++)

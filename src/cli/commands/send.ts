@@ -135,7 +135,9 @@ async function send(data: readonly string[], options: Options, context: Context)
   const client = new RetryingClient({ nodes, fanout, genesisHash, isSpread: options.spread === true })
   const toMessage = messageMaker(options)
   const isSealed = (options.opensAt ?? options.seller) !== undefined
-  const position = new InputPosition({ isUnique: isSealed || sign !== undefined || options.unique === true })
+  // A resumed run may need a later expiry, which changes every id.
+  const isUnique = isSealed || (sign ?? options.unique ?? options.expiresAt) !== undefined
+  const position = new InputPosition({ isUnique })
   const unsigned = groupsOf(
     arrivalsOf({ data, files: options.file ?? [], isHex: options.hex === true }, terminal, position),
     toMessage,

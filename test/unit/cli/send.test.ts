@@ -125,7 +125,7 @@ test('"none after" needs a certain refusal, or that nothing more was sent; new i
       new Failure('no proof'),
       [[1], [2]],
       true,
-      /perhaps some after; .* They would count twice, so first start/,
+      /perhaps some after; .* They could count twice, so first start/,
     ],
     [new Failure('no proof'), [[1]], true, /none after; resume with message 2$/],
   ] as const) {
@@ -152,12 +152,18 @@ test('a pipe with --wait resumes at its first line that is not final', async (t)
   assert.match(err, /Sent up to line 1, and perhaps some after; resume at line 2 /)
 })
 
-test("a file's name is not sent in place of its content, as after a shell's pattern", async (t) => {
+test("text beside --file, as after a shell's pattern, gets a warning", async (t) => {
   const [node, file] = [new FakeNode(), import.meta.filename]
-  assert.match((await run(node, t, '--file', file, file)).err, /would be sent as text; repeat --file/)
   assert.match((await run(node, t, '--file', '-', '--file', '-')).err, /can be read only once/)
-  assert.deepEqual(sentTo(node), [])
-  assert.match((await run(node, t, '--file', file, 'trailer')).err, /files are sent after/)
+  const { code, err } = await run(node, t, '--file', file, 'b.json')
+  assert.deepEqual([code, sentTo(node)[0]], [0, 'b.json'])
+  assert.match(err, /"b.json" is sent as text, before the files/)
+})
+
+test('a pipe with an expiry warns that its lines could count twice', async (t) => {
+  const args = ['--hex', '--expires-at', '99', '--wait', '--wait-timeout', '1', '-']
+  const { err } = await pipe(new FakeNode(), t, [Buffer.from('61\nzz')], ...args)
+  assert.match(err, /resume at line 1 .* They could count twice/)
 })
 
 test('a pipe suggests "tail" only if that counts the same lines', async (t) => {

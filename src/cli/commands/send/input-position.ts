@@ -17,7 +17,7 @@ export class InputPosition {
   #hasInputEnded = false
   readonly #isUnique: boolean
 
-  /** @param isUnique whether each run makes new messages of the same input, so that a node cannot recognise a repeat. */
+  /** @param isUnique whether another run may make new messages of the same input, so that a node cannot recognise a repeat. */
   constructor({ isUnique = false } = {}) {
     this.#isUnique = isUnique
   }
@@ -72,7 +72,7 @@ export class InputPosition {
     if (this.#firstFailed === undefined && (isRestRefused || passed === reported))
       return `Sent ${sent}, and none after; resume ${resume}`
     const caution = this.#isUnique
-      ? '. They would count twice, so first start every node that you sent to, wait until their pools are empty, and leave out those that "diseq follow" shows'
+      ? '. They could count twice, so first start every node that you sent to, wait until their pools are empty, and leave out those that "diseq follow" shows'
       : ''
     return `Sent ${sent}, and perhaps some after; resume ${resume}${caution}`
   }

@@ -1,7 +1,6 @@
 // Reads messages from arguments and standard input, and splits them into request-sized groups.
 import { statSync } from 'node:fs'
 import type { OutgoingMessage } from '../../../client/index.ts'
-import { quietly } from '../../../home/root-access.ts'
 import { plainHex, readFile } from '../../../home/text.ts'
 import { UsageError } from '../../errors.ts'
 import { formatText } from '../../format.ts'
@@ -60,15 +59,16 @@ export async function* arrivalsOf(
   }
 }
 
-/** @throws UsageError if a file's name, or an empty second read of standard input, would be sent as a message. */
+/** A shell's pattern after `--file` turns all files but the first into text arguments. A program may also send a file's
+ *  name on purpose, so that gets only a warning. @throws UsageError if standard input is named twice. */
 function checkFiles({ data, files }: Pick<MessageSources, 'data' | 'files'>, terminal: Terminal): void {
   if (files.indexOf('-') !== files.lastIndexOf('-'))
     throw new UsageError('--file: standard input can be read only once')
-  if (files.length === 0 || data.length === 0) return
-  const name = data.find((text) => quietly(() => statSync(text).isFile()))
-  if (name !== undefined)
-    throw new UsageError(`${formatText(name)} would be sent as text; repeat --file for each file`)
-  terminal.note('Note: the files are sent after the other messages.')
+  const [text] = data
+  if (files.length > 0 && text !== undefined)
+    terminal.note(
+      `Warning: "${formatText(text)}" is sent as text, before the files. To send several files, repeat --file for each.`,
+    )
 }
 
 function bytesOfFile(path: string): Uint8Array {
