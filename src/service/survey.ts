@@ -84,8 +84,11 @@ export interface Server extends Installed {
   readonly isAccountsFileDenied: boolean
   /** The symlinks in the settings directory, and in its subdirectories that lead to the node's files. */
   readonly linkedSettings: readonly string[]
-  /** The real paths of the node's environment files, and of the accounts and passphrase files that root has chosen. */
+  /** The real paths of the node's environment files, and of the accounts and passphrase files that root has chosen, unless
+   *  they are in the settings directory. */
   readonly realInputs: readonly string[]
+  /** The environment files that are symlinks to nothing. systemd would start a unit without them. */
+  readonly danglingFiles: readonly string[]
   /** The owners and modes of the settings directory, its files, and the node's accounts and passphrase files. The last two
    *  are left out unless root has chosen them, or the node's user could make the installation grant it any file. */
   readonly access: readonly Access[]
@@ -112,7 +115,8 @@ export function surveyInstalled(system: Pick<System, 'root'>): Installed {
   ])
   const directives = directivesWithDropIns(layout.unit(units.node))
   const named = listOf(directives, 'EnvironmentFile').map((path) => join(system.root, path.replace(/^-/, '')))
-  const environmentFiles = directives.length === 0 ? [nodeVariables] : named
+  // Drop-ins may exist without the unit, which the installation will write.
+  const environmentFiles = statsOf(layout.unit(units.node))?.isFile() ? named : [nodeVariables, ...named]
   const paths = [
     ...ofUnits,
     ...environmentFiles,
@@ -193,8 +197,11 @@ export async function survey(system: System, home: string, userName: string): Pr
       () => quietly(() => isThere(accountsFile) && readFile(accountsFile)) === undefined,
       mountsFor(system, home),
     ),
-    realInputs: [...installed.environmentFiles, ...inputs].flatMap(
-      (path) => (isAbsolute(path) && quietly(() => realpathSync(path))) || [],
+    realInputs: [...installed.environmentFiles, ...inputs]
+      .flatMap((path) => (isAbsolute(path) && quietly(() => realpathSync(path))) || [])
+      .filter((path) => !path.startsWith(`${layout.settings}/`)),
+    danglingFiles: [...installed.environmentFiles, layout.backupVariables].filter(
+      (path) => ifThere(() => lstatSync(path).isSymbolicLink()) && statsOf(path) === undefined,
     ),
     linkedSettings: inSettings.filter((path) => ifThere(() => lstatSync(path).isSymbolicLink())),
     access: [...new Set([layout.settings, ...inSettings, ...inputs])].flatMap((path) => {

@@ -9,7 +9,9 @@ import { eachName } from './large-folders.ts'
 import { readRecords } from './read-records.ts'
 
 /** The other lanes can be recomputed from these. */
-const blockLanes = [kinds.blockHead, kinds.blockBatch].map((kind) => laneOf(Uint8Array.of(kind)))
+const blockLanes = [kinds.blockHead, kinds.blockBatch, kinds.blockIds].map((kind) =>
+  laneOf(Uint8Array.of(kind)),
+)
 /** `readRecords` compares every record with every range, so it gets this many at a time. */
 const rangesMax = 100
 

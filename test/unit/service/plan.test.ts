@@ -38,6 +38,7 @@ const fresh: Server = {
   password: undefined,
   linkedSettings: [],
   realInputs: [],
+  danglingFiles: [],
   hasPrometheus: true,
   prometheusPackage: {
     configMd5: createHash('md5').update(packagedConfig).digest('hex'),
