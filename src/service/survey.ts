@@ -84,10 +84,10 @@ export interface Server extends Installed {
   readonly isAccountsFileDenied: boolean
   /** The symlinks in the settings directory, and in its subdirectories that lead to the node's files. */
   readonly linkedSettings: readonly string[]
-  /** The real paths of the node's environment files, and of the accounts and passphrase files that root has chosen, unless
-   *  they are in the settings directory. */
+  /** The real paths of the settings directory, and of the environment, accounts and passphrase files that root has put
+   *  outside that directory and the home. */
   readonly realInputs: readonly string[]
-  /** The environment files that are symlinks to nothing. systemd would start a unit without them. */
+  /** The environment files, or their directory, that are symlinks to nothing. systemd would start a unit without them. */
   readonly danglingFiles: readonly string[]
   /** The owners and modes of the settings directory, its files, and the node's accounts and passphrase files. The last two
    *  are left out unless root has chosen them, or the node's user could make the installation grant it any file. */
@@ -116,7 +116,9 @@ export function surveyInstalled(system: Pick<System, 'root'>): Installed {
   const directives = directivesWithDropIns(layout.unit(units.node))
   const named = listOf(directives, 'EnvironmentFile').map((path) => join(system.root, path.replace(/^-/, '')))
   // Drop-ins may exist without the unit, which the installation will write.
-  const environmentFiles = statsOf(layout.unit(units.node))?.isFile() ? named : [nodeVariables, ...named]
+  const inEffect = statsOf(layout.unit(units.node))?.isFile() ? named : [nodeVariables, ...named]
+  // The unit that the installation writes reads diseq.env, even if the present one does not.
+  const environmentFiles = [...new Set([nodeVariables, ...named])]
   const paths = [
     ...ofUnits,
     ...environmentFiles,
@@ -129,7 +131,7 @@ export function surveyInstalled(system: Pick<System, 'root'>): Installed {
   const files = new Map(
     paths.flatMap((path) => ifThere(() => [[path, readFileSync(path, 'utf8')] as const]) ?? []),
   )
-  const ofFiles = environmentFiles.map((path) => variablesIn(files.get(path)))
+  const ofFiles = inEffect.map((path) => variablesIn(files.get(path)))
   return {
     layout,
     files,
@@ -164,6 +166,7 @@ export async function survey(system: System, home: string, userName: string): Pr
   const inputs = [isNamed ? accountsFile : '', variables.DISEQ_PASSPHRASE_FILE ?? ''].filter(
     (path) => !canRedirect(path, owner),
   )
+  const realSettings = ifThere(() => realpathSync(layout.settings)) ?? layout.settings
   const folders = new Set([layout.settings, ...inputs.flatMap((path) => subdirectoriesTo(path, layout))])
   const inSettings = [...folders].flatMap((folder) => namesIn(folder).map((name) => join(folder, name)))
   const accounts = await asHomeOwner(home, isNamed ? [accountsFile] : [], () =>
@@ -197,10 +200,13 @@ export async function survey(system: System, home: string, userName: string): Pr
       () => quietly(() => isThere(accountsFile) && readFile(accountsFile)) === undefined,
       mountsFor(system, home),
     ),
-    realInputs: [...installed.environmentFiles, ...inputs]
-      .flatMap((path) => (isAbsolute(path) && quietly(() => realpathSync(path))) || [])
-      .filter((path) => !path.startsWith(`${layout.settings}/`)),
-    danglingFiles: [...installed.environmentFiles, layout.backupVariables].filter(
+    realInputs: [
+      realSettings,
+      ...[...installed.environmentFiles, ...inputs]
+        .flatMap((path) => (isAbsolute(path) && quietly(() => realpathSync(path))) || [])
+        .filter((path) => !path.startsWith(`${realSettings}/`) && !path.startsWith(`${home}/`)),
+    ],
+    danglingFiles: [layout.settings, ...installed.environmentFiles, layout.backupVariables].filter(
       (path) => ifThere(() => lstatSync(path).isSymbolicLink()) && statsOf(path) === undefined,
     ),
     linkedSettings: inSettings.filter((path) => ifThere(() => lstatSync(path).isSymbolicLink())),

@@ -164,7 +164,7 @@ async function addDatabase(
   if (lost !== undefined)
     throw new HomeError(
       'exists',
-      `${directory}: it holds the blocks of ${lost}, which the database has lost; let the node repair them from a peer, or stop it and copy that file back`,
+      `${directory}: it holds the blocks of ${lost}, which the database has lost; let the node repair them from a peer, or stop it, copy that file back, and give it to the node's user`,
     )
   for (const folder of databaseFolders) await syncDirectory(join(to, folder))
   const totals = { fileCount: 0, sizeBytes: 0 }

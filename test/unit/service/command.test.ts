@@ -116,16 +116,20 @@ test('the node waits for the disk behind a symlinked diseq.env', async (t) => {
   await assert.rejects(service('install', '--home', home), /diseq.env: the symlink's target does not exist/)
 })
 
-test('diseq.env is checked although only a drop-in exists, and creating it changes no unit', async (t) => {
+test('diseq.env is checked whatever unit exists, and the node waits for its directory', async (t) => {
   const { home, service, layout } = aServer(t)
   const dropIns = `${layout.unit('diseq.service')}.d`
   for (const path of [dropIns, layout.settings]) mkdirSync(path, { recursive: true })
   writeFileSync(join(dropIns, 'override.conf'), '[Service]\nMemoryMax=4G\n')
   writeFileSync(layout.nodeVariables, 'export DISEQ_CLOSED=on\n')
   await assert.rejects(service('install', '--home', home), /diseq.env, line 1: systemd ignores/)
+  writeFileSync(layout.unit('diseq.service'), '[Service]\nUser=diseq\nExecStart=/usr/bin/env diseq start\n')
+  await assert.rejects(service('install', '--home', home), /diseq.env, line 1: systemd ignores/)
+  rmSync(layout.unit('diseq.service'))
   writeFileSync(layout.nodeVariables, '# Nothing\n')
   await service('install', '--home', home)
-  assert.doesNotMatch(readFileSync(layout.generated('diseq.service'), 'utf8'), /diseq\.env/)
+  const dropIn = readFileSync(layout.generated('diseq.service'), 'utf8')
+  assert.equal(/^RequiresMountsFor=(.*)/m.exec(dropIn)?.[1], `${home} ${layout.settings}`)
 })
 
 test("it finds a database behind a symlink, and the node's own error if it does not start", async (t) => {
