@@ -166,7 +166,10 @@ export async function survey(system: System, home: string, userName: string): Pr
   const inputs = [isNamed ? accountsFile : '', variables.DISEQ_PASSPHRASE_FILE ?? ''].filter(
     (path) => !canRedirect(path, owner),
   )
-  const realSettings = ifThere(() => realpathSync(layout.settings)) ?? layout.settings
+  // A path that does not resolve stays, because its disk may be unmounted. systemd mounts the credentials itself.
+  const realOf = (path: string) => quietly(() => realpathSync(path)) ?? path
+  const covered = [layout.settings, realOf(layout.settings), home, '/run/credentials']
+  const isElsewhere = (path: string) => !covered.some((folder) => path.startsWith(`${folder}/`))
   const folders = new Set([layout.settings, ...inputs.flatMap((path) => subdirectoriesTo(path, layout))])
   const inSettings = [...folders].flatMap((folder) => namesIn(folder).map((name) => join(folder, name)))
   const accounts = await asHomeOwner(home, isNamed ? [accountsFile] : [], () =>
@@ -201,10 +204,8 @@ export async function survey(system: System, home: string, userName: string): Pr
       mountsFor(system, home),
     ),
     realInputs: [
-      realSettings,
-      ...[...installed.environmentFiles, ...inputs]
-        .flatMap((path) => (isAbsolute(path) && quietly(() => realpathSync(path))) || [])
-        .filter((path) => !path.startsWith(`${realSettings}/`) && !path.startsWith(`${home}/`)),
+      realOf(layout.settings),
+      ...[...installed.environmentFiles, ...inputs].filter(isAbsolute).map(realOf).filter(isElsewhere),
     ],
     danglingFiles: [layout.settings, ...installed.environmentFiles, layout.backupVariables].filter(
       (path) => ifThere(() => lstatSync(path).isSymbolicLink()) && statsOf(path) === undefined,

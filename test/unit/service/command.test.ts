@@ -117,7 +117,7 @@ test('the node waits for the disk behind a symlinked diseq.env', async (t) => {
 })
 
 test('diseq.env is checked whatever unit exists, and the node waits for its directory', async (t) => {
-  const { home, service, layout } = aServer(t)
+  const { root, home, service, layout } = aServer(t)
   const dropIns = `${layout.unit('diseq.service')}.d`
   for (const path of [dropIns, layout.settings]) mkdirSync(path, { recursive: true })
   writeFileSync(join(dropIns, 'override.conf'), '[Service]\nMemoryMax=4G\n')
@@ -127,9 +127,11 @@ test('diseq.env is checked whatever unit exists, and the node waits for its dire
   await assert.rejects(service('install', '--home', home), /diseq.env, line 1: systemd ignores/)
   rmSync(layout.unit('diseq.service'))
   writeFileSync(layout.nodeVariables, '# Nothing\n')
+  writeFileSync(join(dropIns, 'override.conf'), '[Service]\nEnvironmentFile=-/unmounted/node.env\n')
   await service('install', '--home', home)
   const dropIn = readFileSync(layout.generated('diseq.service'), 'utf8')
-  assert.equal(/^RequiresMountsFor=(.*)/m.exec(dropIn)?.[1], `${home} ${layout.settings}`)
+  const awaited = [home, layout.settings, join(root, 'unmounted/node.env')]
+  assert.equal(/^RequiresMountsFor=(.*)/m.exec(dropIn)?.[1], awaited.join(' '))
 })
 
 test("it finds a database behind a symlink, and the node's own error if it does not start", async (t) => {
