@@ -196,7 +196,7 @@ function planOpening(builder: PlanBuilder, directories: readonly string[]): void
 }
 
 function dropInOf(server: Server): string {
-  const { layout, home, stores, program, realInputs } = server
+  const { layout, home, stores, program } = server
   const writable = [...new Set([home, ...stores.map(({ path }) => dirname(path))])]
   // systemd follows symlinks at each start, and the node could put one on the way to a path below a writable one.
   const isTopmost = (path: string) => !writable.some((above) => path.startsWith(`${above}/`))
@@ -208,8 +208,7 @@ function dropInOf(server: Server): string {
     paths.length === 0 ? [] : [`${key}=${paths.map(unitWord).join(' ')}`]
   const lines = [
     '[Unit]',
-    // systemd starts the node without an environment file whose disk is not mounted yet.
-    ...list('RequiresMountsFor', [home, ...stores.map(({ path }) => path), ...realInputs]),
+    ...list('RequiresMountsFor', [home, ...stores.map(({ path }) => path)]),
     '',
     '[Service]',
     `Environment=${unitWord(`DISEQ_HOME=${home}`)}`,

@@ -1,7 +1,7 @@
 // Collects what a plan needs to know of the server and the home. It changes nothing.
 import { randomBytes } from 'node:crypto'
 import { lstatSync, readFileSync, realpathSync } from 'node:fs'
-import { dirname, extname, isAbsolute, join, resolve } from 'node:path'
+import { dirname, extname, join, resolve } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { readAccountsFile } from '../home/accounts-file.ts'
 import { type LastBackup, readLastBackup } from '../home/backup/last-backup.ts'
@@ -84,9 +84,6 @@ export interface Server extends Installed {
   readonly isAccountsFileDenied: boolean
   /** The symlinks in the settings directory, and in its subdirectories that lead to the node's files. */
   readonly linkedSettings: readonly string[]
-  /** The real paths of the settings directory, and of the environment, accounts and passphrase files that root has put
-   *  outside that directory and the home. */
-  readonly realInputs: readonly string[]
   /** The environment files, or their directory, that are symlinks to nothing. systemd would start a unit without them. */
   readonly danglingFiles: readonly string[]
   /** The owners and modes of the settings directory, its files, and the node's accounts and passphrase files. The last two
@@ -166,10 +163,6 @@ export async function survey(system: System, home: string, userName: string): Pr
   const inputs = [isNamed ? accountsFile : '', variables.DISEQ_PASSPHRASE_FILE ?? ''].filter(
     (path) => !canRedirect(path, owner),
   )
-  // A path that does not resolve stays, because its disk may be unmounted. systemd mounts the credentials itself.
-  const realOf = (path: string) => quietly(() => realpathSync(path)) ?? path
-  const covered = [layout.settings, realOf(layout.settings), home, '/run/credentials']
-  const isElsewhere = (path: string) => !covered.some((folder) => path.startsWith(`${folder}/`))
   const folders = new Set([layout.settings, ...inputs.flatMap((path) => subdirectoriesTo(path, layout))])
   const inSettings = [...folders].flatMap((folder) => namesIn(folder).map((name) => join(folder, name)))
   const accounts = await asHomeOwner(home, isNamed ? [accountsFile] : [], () =>
@@ -203,10 +196,6 @@ export async function survey(system: System, home: string, userName: string): Pr
       () => quietly(() => isThere(accountsFile) && readFile(accountsFile)) === undefined,
       mountsFor(system, home),
     ),
-    realInputs: [
-      realOf(layout.settings),
-      ...[...installed.environmentFiles, ...inputs].filter(isAbsolute).map(realOf).filter(isElsewhere),
-    ],
     danglingFiles: [layout.settings, ...installed.environmentFiles, layout.backupVariables].filter(
       (path) => ifThere(() => lstatSync(path).isSymbolicLink()) && statsOf(path) === undefined,
     ),

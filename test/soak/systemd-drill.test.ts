@@ -145,8 +145,6 @@ const chapters: Chapters = {
     story,
   ) {
     const anna = story.server('anna')
-    // The unit must now wait for the disk behind the symlink, so the first installation restarts the node.
-    await anna.type('diseq service install; echo DISEQ_MAX_PEERS=18 > /mnt/large/node.env')
     await anna.type('diseq service install', 'A restart is due: … maxPeers…')
     await anna.type('systemctl stop diseq-backup.path; echo export DISEQ_PEX=off >> /etc/diseq/diseq.env')
     await anna.type('! diseq service install', 'diseq: /etc/diseq/diseq.env, line 2: systemd ignores…')

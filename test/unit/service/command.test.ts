@@ -103,21 +103,19 @@ test('an installation keeps its secrets private, remembers its home, and is undo
   )
 })
 
-test('the node waits for the disk behind a symlinked diseq.env', async (t) => {
+test('a symlinked diseq.env is refused while its disk is away', async (t) => {
   const { root, home, service, layout } = aServer(t)
   const target = join(root, 'node.env')
   writeFileSync(target, '# On another disk\n')
   mkdirSync(layout.settings, { recursive: true })
   symlinkSync(target, layout.nodeVariables)
   await service('install', '--home', home)
-  const dropIn = readFileSync(layout.generated('diseq.service'), 'utf8')
-  assert.ok(/^RequiresMountsFor=.*/m.exec(dropIn)?.[0].includes(target), dropIn)
   rmSync(target)
   await assert.rejects(service('install', '--home', home), /diseq.env: the symlink's target does not exist/)
 })
 
-test('diseq.env is checked whatever unit exists, and the node waits for its directory', async (t) => {
-  const { root, home, service, layout } = aServer(t)
+test('diseq.env is checked whatever unit exists', async (t) => {
+  const { home, service, layout } = aServer(t)
   const dropIns = `${layout.unit('diseq.service')}.d`
   for (const path of [dropIns, layout.settings]) mkdirSync(path, { recursive: true })
   writeFileSync(join(dropIns, 'override.conf'), '[Service]\nMemoryMax=4G\n')
@@ -125,13 +123,6 @@ test('diseq.env is checked whatever unit exists, and the node waits for its dire
   await assert.rejects(service('install', '--home', home), /diseq.env, line 1: systemd ignores/)
   writeFileSync(layout.unit('diseq.service'), '[Service]\nUser=diseq\nExecStart=/usr/bin/env diseq start\n')
   await assert.rejects(service('install', '--home', home), /diseq.env, line 1: systemd ignores/)
-  rmSync(layout.unit('diseq.service'))
-  writeFileSync(layout.nodeVariables, '# Nothing\n')
-  writeFileSync(join(dropIns, 'override.conf'), '[Service]\nEnvironmentFile=-/unmounted/node.env\n')
-  await service('install', '--home', home)
-  const dropIn = readFileSync(layout.generated('diseq.service'), 'utf8')
-  const awaited = [home, layout.settings, join(root, 'unmounted/node.env')]
-  assert.equal(/^RequiresMountsFor=(.*)/m.exec(dropIn)?.[1], awaited.join(' '))
 })
 
 test("it finds a database behind a symlink, and the node's own error if it does not start", async (t) => {

@@ -37,7 +37,6 @@ const fresh: Server = {
   otherUse: { entries: [], userName: undefined },
   password: undefined,
   linkedSettings: [],
-  realInputs: [],
   danglingFiles: [],
   hasPrometheus: true,
   prometheusPackage: {
