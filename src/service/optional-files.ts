@@ -1,5 +1,5 @@
 // Reads files and directories that may be missing.
-import { readdirSync, type Stats, statSync } from 'node:fs'
+import { lstatSync, readdirSync, type Stats, statSync } from 'node:fs'
 import { errorCode } from '../util/errors.ts'
 
 export function namesIn(directory: string): string[] {
@@ -8,6 +8,10 @@ export function namesIn(directory: string): string[] {
 
 export function statsOf(path: string): Stats | undefined {
   return ifThere(() => statSync(path))
+}
+
+export function isSymlink(path: string): boolean {
+  return ifThere(() => lstatSync(path).isSymbolicLink()) ?? false
 }
 
 /** Undefined if the file is missing. A forbidden file counts as missing, so that a dry run works without root. */

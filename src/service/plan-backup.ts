@@ -58,10 +58,7 @@ export function planBackup(builder: PlanBuilder, options: BackupOptions): 'none'
     builder.notes.push(
       `The backup's copy is now in ${variables.BACKUP_DIR ?? copy}. Delete the old one, ${layout.backupCopy}.`,
     )
-  builder.writeUnit(units.backup)
-  isChanged.push(
-    builder.write(layout.generated(units.backup), dropInOf(server, variables.RESTIC_REPOSITORY ?? '')),
-  )
+  isChanged.push(builder.writeUnit(units.backup, dropInOf(server, variables.RESTIC_REPOSITORY ?? '')))
   builder.writeUnit(units.timer)
   planWatches(builder)
   // Release 0.8.0 recorded a success without reading anything back.

@@ -2,6 +2,7 @@
 import type { Plan, Step } from './steps.ts'
 import type { Server } from './survey.ts'
 import { ServiceError } from './system.ts'
+import { requireNoneCancelled } from './unit-sources.ts'
 import { type Directive, directivesOf, textOfDirectives } from './unit-syntax.ts'
 
 /** Lines that earlier releases shipped, and this one does not. */
@@ -46,11 +47,26 @@ export class PlanBuilder implements Plan {
     return true
   }
 
-  /** Installs one of the package's units. Lines that an operator has put into the old one move to a drop-in: one of them
-   *  may be all that keeps the node closed. A line that the old one lacks is reported, because an operator's deletion
-   *  looks like the unit of an earlier release. @returns whether the unit changes. @throws ServiceError */
-  writeUnit(name: string): boolean {
+  /** Installs one of the package's units. @param dropIn the lines that depend on this server.
+   *  @returns whether the unit or that drop-in changes. @throws ServiceError */
+  writeUnit(name: string, dropIn?: string): boolean {
+    const { layout, shipped, unitSources } = this.server
+    const ours = new Map([
+      [layout.generated(name), dropIn ?? ''],
+      [layout.adopted(name), this.#adopt(name) ?? ''],
+    ])
+    const sources = unitSources.get(name)
+    if (sources !== undefined) requireNoneCancelled(layout.unit(name), sources, ours)
+    const isChanged = this.write(layout.unit(name), shipped[`systemd/${name}`] ?? '')
+    return (dropIn !== undefined && this.write(layout.generated(name), dropIn)) || isChanged
+  }
+
+  /** Moves the lines that an operator has put into the old unit to a drop-in: one of them may be all that keeps the node
+   *  closed. A line that the old unit lacks is reported, because an operator's deletion looks like the unit of an earlier
+   *  release. @returns the text of that drop-in, if there is one. @throws ServiceError */
+  #adopt(name: string): string | undefined {
     const { layout, files, shipped } = this.server
+    let adopted = files.get(layout.adopted(name))
     const text = shipped[`systemd/${name}`] ?? ''
     const lineOf = ({ key, value }: Directive) => `${key}=${value}`
     const known = [...directivesOf(text).map(lineOf), ...retiredLines]
@@ -67,14 +83,16 @@ export class PlanBuilder implements Plan {
       const moved = [...Map.groupBy(edits, ({ section, key }) => `${section} ${key}`).values()].flatMap(
         (own) => {
           const [first] = own
-          if (first === undefined || !additiveKeys.includes(first.key)) return own
-          return [{ ...first, value: '' }, ...old.filter(({ key }) => key === first.key)]
+          if (first === undefined) return own
+          const isSameKey = ({ key }: Directive) => key === first.key
+          // The last environment file wins, so a shipped one that followed the operator's must follow it again.
+          if (first.key === 'EnvironmentFile') return old.slice(old.indexOf(first)).filter(isSameKey)
+          return additiveKeys.includes(first.key) ? [{ ...first, value: '' }, ...old.filter(isSameKey)] : own
         },
       )
-      const earlier =
-        files.get(layout.adopted(name)) ??
-        `# Your own lines of ${name}, which "diseq service install" has replaced.\n`
-      this.write(layout.adopted(name), `${earlier}${textOfDirectives(moved)}`)
+      adopted ??= `# Your own lines of ${name}, which "diseq service install" has replaced.\n`
+      adopted += textOfDirectives(moved)
+      this.write(layout.adopted(name), adopted)
       this.notes.push(`Your changes to ${name} still apply, from ${layout.adopted(name)}.`)
     }
     const added = directivesOf(text).filter(
@@ -86,6 +104,6 @@ export class PlanBuilder implements Plan {
       this.notes.push(
         `${name} gains ${added.map(lineOf).join(', ')}. If you had deleted such a line, override it with "systemctl edit ${name}".`,
       )
-    return this.write(layout.unit(name), text)
+    return adopted
   }
 }

@@ -53,12 +53,9 @@ export function planNode(builder: PlanBuilder): boolean {
   requireReadableAccounts(server, { hasNode: true })
   builder.steps.push(...userSteps(user, home))
   planOwners(builder)
-  const isChanged = [
-    builder.writeUnit(units.node),
-    builder.write(layout.generated(units.node), dropInOf(server)),
-  ]
+  const isChanged = builder.writeUnit(units.node, dropInOf(server))
   builder.write(layout.unit(units.clock), clockUnit)
-  return isChanged.includes(true)
+  return isChanged
 }
 
 /** Refuses a home that holds unrelated files, or is another user's home directory, because the node's user will own
@@ -212,6 +209,8 @@ function dropInOf(server: Server): string {
     '',
     '[Service]',
     `Environment=${unitWord(`DISEQ_HOME=${home}`)}`,
+    // The shipped line is optional, so systemd would start the node without its settings until their volume is mounted.
+    ...(server.areVariablesOnVolume ? ['EnvironmentFile=/etc/diseq/diseq.env'] : []),
     ...(home === layout.home ? [] : ['StateDirectory=']),
     ...list(
       'ReadWritePaths',

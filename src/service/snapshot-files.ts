@@ -3,15 +3,22 @@
 import { createReadStream, readdirSync, readFileSync, realpathSync } from 'node:fs'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
-import { type Contents, contentsName, listName } from '../home/backup/contents.ts'
+import { type Contents, contentsIn, contentsName, listName } from '../home/backup/contents.ts'
 import { replaceFileSync } from '../storage/whole-file.ts'
 import { isJson } from '../util/json.ts'
 import { ifThere, statsOf } from './optional-files.ts'
 import type { Repository } from './restic.ts'
 import { inPrivateDirectory, ServiceError } from './system.ts'
 
-/** In the backup's directory: each of the server's settings by its name in /etc/diseq, or null for a symlink that led to no file. */
+/** In the backup's directory. */
 export const settingsIndexName = 'settings.json'
+
+interface SettingsIndex {
+  /** The backup's time. After a downgrade, 0.8.0 replaces the backup, but leaves the index of an earlier one. */
+  readonly time: number
+  /** By name in /etc/diseq. Null for a symlink that led to no file. */
+  readonly settings: Readonly<Record<string, Setting | null>>
+}
 
 export interface Setting {
   /** The real path. */
@@ -73,7 +80,8 @@ export function prepareFiles(copy: string, contents: Contents, roots: readonly s
       else if (!entry.isSymbolicLink()) visit(join(path, entry.name), undefined, [])
   }
   for (const [at, root] of roots.entries()) visit(root, at === 0 ? '' : undefined, [directory])
-  replaceFileSync(join(copy, settingsIndexName), `${JSON.stringify(settings)}\n`, { mode: 0o600 })
+  const index: SettingsIndex = { time: contents.time, settings }
+  replaceFileSync(join(copy, settingsIndexName), `${JSON.stringify(index)}\n`, { mode: 0o600 })
   return { directory, copy, contents, paths, others, missing }
 }
 
@@ -85,10 +93,11 @@ export function hasSettingsIndex(backup: string): boolean {
 /** The settings in a downloaded snapshot, by name. Undefined for a snapshot of 0.8.0 or earlier, or a damaged index. */
 export function settingsIn(download: string, backup: string): Map<string, Setting | null> | undefined {
   const text = ifThere(() => readFileSync(join(backup, settingsIndexName), 'utf8'))
-  if (text === undefined || !isJson(text)) return undefined
+  const index: SettingsIndex | null = text !== undefined && isJson(text) ? JSON.parse(text) : null
+  if (index?.time === undefined || index.time !== contentsIn(backup)?.time) return undefined
   // Joining to the root first removes any `..`.
   return new Map(
-    Object.entries<Setting | null>(JSON.parse(text)).map(([name, setting]) => [
+    Object.entries(index.settings).map(([name, setting]) => [
       join('/', name),
       setting && { ...setting, path: join(download, join('/', setting.path)) },
     ]),

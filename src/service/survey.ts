@@ -1,6 +1,6 @@
 // Collects what a plan needs to know of the server and the home. It changes nothing.
 import { randomBytes } from 'node:crypto'
-import { lstatSync, readFileSync, realpathSync } from 'node:fs'
+import { readFileSync, realpathSync } from 'node:fs'
 import { dirname, extname, join, resolve } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { readAccountsFile } from '../home/accounts-file.ts'
@@ -13,7 +13,7 @@ import { asOwner, currentRestriction, type Identity, type IsMounted } from '../s
 import { isMountPoint } from '../storage/whole-file.ts'
 import { variablesIn } from './environment-file.ts'
 import { type Layout, layoutOf, subdirectoriesTo, units } from './layout.ts'
-import { ifThere, namesIn, statsOf } from './optional-files.ts'
+import { ifThere, isSymlink, namesIn, statsOf } from './optional-files.ts'
 import {
   type Account,
   accountOf,
@@ -24,6 +24,7 @@ import {
   storesOf,
 } from './owners.ts'
 import { findIn, type System, systemdPath } from './system.ts'
+import { sourcesOf, type UnitSources } from './unit-sources.ts'
 import { type Directive, directivesOf, listOf, unitWord, variablesOfUnit } from './unit-syntax.ts'
 
 export interface Access {
@@ -40,6 +41,8 @@ export interface Installed {
   readonly files: ReadonlyMap<string, string>
   /** The paths of the node's environment files, whose texts are in `files`. */
   readonly environmentFiles: readonly string[]
+  /** Those of them without which systemd does not start the node. */
+  readonly requiredFiles: readonly string[]
   /** The environment variables that the node's unit, its drop-ins and its environment files set. */
   readonly variables: Readonly<Record<string, string>>
   readonly userName: string | undefined
@@ -84,8 +87,12 @@ export interface Server extends Installed {
   readonly isAccountsFileDenied: boolean
   /** The symlinks in the settings directory, and in its subdirectories that lead to the node's files. */
   readonly linkedSettings: readonly string[]
-  /** The environment files, or their directory, that are symlinks to nothing. systemd would start a unit without them. */
-  readonly danglingFiles: readonly string[]
+  /** The environment files, or their directory, that are required but missing, or are symlinks to nothing. */
+  readonly missingFiles: readonly string[]
+  /** Whether diseq.env is on another file system than /etc. */
+  readonly areVariablesOnVolume: boolean
+  /** By the name of each unit that the package ships. */
+  readonly unitSources: ReadonlyMap<string, UnitSources>
   /** The owners and modes of the settings directory, its files, and the node's accounts and passphrase files. The last two
    *  are left out unless root has chosen them, or the node's user could make the installation grant it any file. */
   readonly access: readonly Access[]
@@ -94,8 +101,9 @@ export interface Server extends Installed {
   readonly lastBackup: LastBackup | undefined
 }
 
+const shippedUnits = [units.node, units.backup, units.timer]
 const shippedNames = [
-  ...[units.node, units.backup, units.timer].map((name) => `systemd/${name}`),
+  ...shippedUnits.map((name) => `systemd/${name}`),
   ...['prometheus/alerts.yml', 'prometheus/local.yml'],
 ]
 /** Stands in for the node's user until that exists. */
@@ -133,6 +141,9 @@ export function surveyInstalled(system: Pick<System, 'root'>): Installed {
     layout,
     files,
     environmentFiles,
+    requiredFiles: listOf(directives, 'EnvironmentFile')
+      .filter((path) => /^\/[^%*?[]*$/.test(path))
+      .map((path) => join(system.root, path)),
     variables: Object.assign(variablesOfUnit(directives), ...ofFiles),
     userName: directives.findLast(({ key }) => key === 'User')?.value,
   }
@@ -196,10 +207,19 @@ export async function survey(system: System, home: string, userName: string): Pr
       () => quietly(() => isThere(accountsFile) && readFile(accountsFile)) === undefined,
       mountsFor(system, home),
     ),
-    danglingFiles: [layout.settings, ...installed.environmentFiles, layout.backupVariables].filter(
-      (path) => ifThere(() => lstatSync(path).isSymbolicLink()) && statsOf(path) === undefined,
+    missingFiles: [layout.settings, ...installed.environmentFiles, layout.backupVariables].filter(
+      (path) => statsOf(path) === undefined && (isSymlink(path) || installed.requiredFiles.includes(path)),
     ),
-    linkedSettings: inSettings.filter((path) => ifThere(() => lstatSync(path).isSymbolicLink())),
+    areVariablesOnVolume:
+      ifThere(
+        () => diskOf(dirname(realpathSync(layout.nodeVariables))) !== diskOf(dirname(layout.settings)),
+      ) ?? false,
+    unitSources: new Map(
+      await Promise.all(
+        shippedUnits.map(async (name) => [name, await sourcesOf(system, layout, name)] as const),
+      ),
+    ),
+    linkedSettings: inSettings.filter(isSymlink),
     access: [...new Set([layout.settings, ...inSettings, ...inputs])].flatMap((path) => {
       const { uid, gid = 0, mode = 0 } = statsOf(path) ?? {}
       return uid === undefined ? [] : { path, uid, gid, mode: mode & 0o777 }

@@ -16,6 +16,7 @@ import {
 import { dirname, join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { gunzipSync } from 'node:zlib'
+import { contentsIn } from '../../../src/home/backup/contents.ts'
 import { homePaths } from '../../../src/home/home-paths.ts'
 import { randomKeys, writeKeys } from '../../../src/home/keys.ts'
 import { variablesIn } from '../../../src/service/environment-file.ts'
@@ -69,6 +70,23 @@ function aRepository(t: TestContext) {
   return { address, variables, notes, restic, restore }
 }
 
+function writeIndex(backup: string, settings: object) {
+  write(join(backup, 'settings.json'), JSON.stringify({ time: contentsIn(backup)?.time, settings }))
+}
+
+test('a restore ignores the index that an earlier backup has left, as after a downgrade', {
+  skip,
+}, async (t) => {
+  const { restic, restore } = aRepository(t)
+  const { home, settings, backupCopy } = await restore()
+  await succeeds('backup', backupCopy, '--database', '--home', home)
+  writeIndex(backupCopy, {})
+  await succeeds('backup', backupCopy, '--database', '--home', home)
+  write(join(settings, 'newer'), 'kept')
+  await restic.write(['backup', '--tag', 'diseq,node=0123456789abcdef,number=2', backupCopy, settings])
+  assert.equal(readFileSync(join((await restore()).settings, 'newer'), 'utf8'), 'kept')
+})
+
 test("a restore takes the job's backup and every setting, and names what it leaves out", {
   skip,
 }, async (t) => {
@@ -87,7 +105,7 @@ test("a restore takes the job's backup and every setting, and names what it leav
     name,
     { path: join(settings, name), sizeBytes: name === 'repaired' ? 7 : undefined },
   ])
-  write(join(backupCopy, 'settings.json'), JSON.stringify({ ...Object.fromEntries(index), dangling: null }))
+  writeIndex(backupCopy, { ...Object.fromEntries(index), dangling: null })
   const store = (number: number, ...paths: string[]) =>
     restic.write(['backup', '--tag', `diseq,node=0123456789abcdef,number=${number}`, ...paths])
   await store(2, backupCopy, settings, further)
@@ -139,7 +157,7 @@ test("only the node's own files are ever downloaded beside the database", { skip
   const [linked, further] = [`${copy}secret`, join(dirname(home), 'secrets')]
   await succeeds('backup', copy, '--database', '--home', home)
   for (const path of [linked, join(further, 'key')]) write(path, 'hush')
-  write(join(copy, 'settings.json'), JSON.stringify({ 'app.token': { path: linked } }))
+  writeIndex(copy, { 'app.token': { path: linked } })
   await restic.write([
     'backup',
     '--tag',

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
 import {
+  appendFileSync,
   chmodSync,
   existsSync,
   lchownSync,
@@ -31,7 +32,7 @@ function aServer(t: TestContext) {
   const root = realpathSync(tempDir(t))
   makeTestnet(join(root, 'net'), { ...defaultTestnetOptions, validators: 2 }, Date.now())
   const home = join(root, 'net/node0')
-  const state = { commands: [] as string[], canStart: true, env: {}, users: '' }
+  const state = { commands: [] as string[], canStart: true, env: {}, users: '', fragment: '' }
   const system: System = {
     root,
     find: (program) => `/usr/bin/${program}`,
@@ -40,6 +41,8 @@ function aServer(t: TestContext) {
       state.commands.push(line)
       if (line === 'getent passwd diseq') return { code: 0, out: 'diseq:x:900:900', err: '' }
       if (line === 'getent passwd') return { code: 0, out: state.users, err: '' }
+      if (line.endsWith('FragmentPath --value diseq.service'))
+        return { code: 0, out: state.fragment, err: '' }
       const processId = join(home, 'node.pid')
       if (line === 'systemctl restart diseq.service' && state.canStart) {
         const env = { DISEQ_LOG_FORMAT: 'json', DISEQ_KEEP_GUARDS: 'on', ...state.env }
@@ -111,7 +114,35 @@ test('a symlinked diseq.env is refused while its disk is away', async (t) => {
   symlinkSync(target, layout.nodeVariables)
   await service('install', '--home', home)
   rmSync(target)
-  await assert.rejects(service('install', '--home', home), /diseq.env: the symlink's target does not exist/)
+  await assert.rejects(service('install', '--home', home), /diseq.env: .* does not exist; mount its disk/)
+})
+
+test('a required environment file must exist', async (t) => {
+  const { home, service, layout } = aServer(t)
+  await service('install', '--home', home)
+  appendFileSync(layout.generated('diseq.service'), 'EnvironmentFile=/etc/diseq/diseq.env\n')
+  await assert.rejects(service('install'), /diseq.env: .* does not exist; mount its disk/)
+})
+
+test("an installation is refused if it would cancel a line of the operator's", async (t) => {
+  const { root, home, service, layout, state } = aServer(t)
+  const unit = layout.unit('diseq.service')
+  const early = join(`${unit}.d`, '10-denylist.conf')
+  state.fragment = join(root, 'diseq.service')
+  writeFileSync(state.fragment, '[Service]\nEnvironment=DISEQ_LOG_LEVEL=warn\n')
+  await assert.rejects(service('install', '--home', home), /the installed unit would hide this one; move it/)
+
+  mkdirSync(`${unit}.d`, { recursive: true })
+  renameSync(state.fragment, unit)
+  writeFileSync(early, '[Service]\nEnvironment=DISEQ_LOG_LEVEL=debug\n')
+  await assert.rejects(
+    service('install', '--home', home),
+    /10-denylist.conf: its DISEQ_LOG_LEVEL would be overridden by 20-adopted.conf/,
+  )
+  renameSync(early, join(`${unit}.d`, '50-local.conf'))
+  writeFileSync(early, '[Service]\nEnvironment=OTHER=1\nReadWritePaths=/srv\nMemoryMax=4G\n')
+  state.env = { DISEQ_LOG_LEVEL: 'debug' }
+  assert.match(await service('install', '--home', home), /^Installed/m)
 })
 
 test('diseq.env is checked whatever unit exists', async (t) => {

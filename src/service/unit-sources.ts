@@ -1,0 +1,76 @@
+// Refuses an installation that would silently cancel a line of the operator's units, which may be all that keeps a peer out.
+import { readFileSync, realpathSync } from 'node:fs'
+import { basename, join } from 'node:path'
+import type { Layout } from './layout.ts'
+import { ifThere, namesIn } from './optional-files.ts'
+import { ServiceError, type System } from './system.ts'
+import { type Directive, directivesOf, variablesOfUnit } from './unit-syntax.ts'
+
+export interface UnitSources {
+  /** The file from which systemd has loaded the unit, if the installation's unit would hide it. */
+  readonly shadowed: string | undefined
+  /** The text of each drop-in, by its path. */
+  readonly dropIns: ReadonlyMap<string, string>
+}
+
+/** A later drop-in adds to these lists, and their order does not matter. */
+const unorderedKeys = [
+  'RequiresMountsFor',
+  'ReadWritePaths',
+  'BindPaths',
+  'BindReadOnlyPaths',
+  'Wants',
+  'After',
+]
+
+/** Asks systemd, because it loads units and drop-ins from many directories. It may not have seen a new drop-in yet. */
+export async function sourcesOf(system: System, layout: Layout, name: string): Promise<UnitSources> {
+  const show = async (property: string) =>
+    (await system.run(['systemctl', 'show', `--property=${property}`, '--value', name])).out.trim()
+  const realPathOf = (path: string) => ifThere(() => realpathSync(path))
+  const [fragment, unit] = [await show('FragmentPath'), layout.unit(name)]
+  const isShadowed = fragment !== '' && realPathOf(fragment) !== undefined && realPathOf(unit) === undefined
+  const paths = [
+    ...(await show('DropInPaths')).split(' '),
+    ...namesIn(`${unit}.d`).map((file) => join(`${unit}.d`, file)),
+  ].filter((path) => path.endsWith('.conf'))
+  return {
+    shadowed: isShadowed ? fragment : undefined,
+    dropIns: new Map(
+      paths.flatMap((path) => ifThere(() => [[path, readFileSync(path, 'utf8')] as const]) ?? []),
+    ),
+  }
+}
+
+/** @param planned the text of each drop-in of the installation's own, by its path. @throws ServiceError */
+export function requireNoneCancelled(
+  unit: string,
+  { shadowed, dropIns }: UnitSources,
+  planned: ReadonlyMap<string, string>,
+): void {
+  if (shadowed !== undefined)
+    throw new ServiceError(
+      `${shadowed}: the installed unit would hide this one; move it to ${unit}, and repeat this command`,
+    )
+  for (const [ours, ourText] of planned)
+    for (const [path, text] of dropIns) {
+      if (planned.has(path) || basename(path) > basename(ours)) continue
+      const later = settingsOf(directivesOf(ourText))
+      for (const [name, value] of settingsOf(directivesOf(text)))
+        if (later.has(name) && later.get(name) !== value)
+          throw new ServiceError(
+            `${path}: its ${name} would be overridden by ${basename(ours)}; give it a name that sorts later, such as 50-local.conf, and repeat this command`,
+          )
+    }
+}
+
+/** The values of each directive, and the value of each variable. */
+function settingsOf(directives: readonly Directive[]): Map<string, string> {
+  const ordered = directives.filter(({ key }) => key !== 'Environment' && !unorderedKeys.includes(key))
+  return new Map([
+    ...[...Map.groupBy(ordered, ({ key }) => key)].map(
+      ([key, own]) => [`${key}=`, own.map(({ value }) => value).join('\n')] as const,
+    ),
+    ...Object.entries(variablesOfUnit(directives)),
+  ])
+}
