@@ -12,7 +12,7 @@ import { forChildProcess } from '../storage/identity.ts'
 import type { CopyProgress } from '../storage/index.ts'
 import { exists, makeFolderSync, realPathOf, replaceFileSync } from '../storage/whole-file.ts'
 import { variablesIn, withMissingVariables, withVariable } from './environment-file.ts'
-import { subdirectoriesTo } from './layout.ts'
+import { subdirectoriesTo, units } from './layout.ts'
 import { accountOf } from './owners.ts'
 import { serviceUser, userSteps } from './plan-node.ts'
 import { type Password, Repository } from './restic.ts'
@@ -28,6 +28,7 @@ import { describeSnapshot, isRootOf, type Snapshot, snapshotToRestore } from './
 import { takeStep } from './steps.ts'
 import { surveyInstalled } from './survey.ts'
 import { inPrivateDirectory, ServiceError, type System, type Variables } from './system.ts'
+import { directivesOf, variablesOfUnit } from './unit-syntax.ts'
 
 interface Options {
   readonly system: System
@@ -242,7 +243,9 @@ function restoreSettings({ settings: sources, isLast }: Saved, options: Options)
   const { system, home, repository, password, note } = options
   const { layout, variables, files } = surveyInstalled(system)
   const { settings, backupVariables } = layout
-  const served = variables.DISEQ_HOME
+  // If a container runs the node, only the backup's unit names the home.
+  const ofBackup = variablesOfUnit(directivesOf(files.get(layout.generated(units.backup))))
+  const served = variables.DISEQ_HOME ?? ofBackup.DISEQ_HOME
   if (served !== undefined && exists(homePaths(served).genesis) && realPathOf(served) !== realPathOf(home)) {
     note(`${settings} stays as it is, because this server's service runs ${served}.`)
     return false

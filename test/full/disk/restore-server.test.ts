@@ -87,6 +87,21 @@ test('a restore ignores the index that an earlier backup has left, as after a do
   assert.equal(readFileSync(join((await restore()).settings, 'newer'), 'utf8'), 'kept')
 })
 
+test("a trial restore leaves the settings of the server's own node alone", { skip }, async (t) => {
+  const { notes, restore } = aRepository(t)
+  const { home: served } = await restore()
+  for (const unit of ['diseq.service', 'diseq-backup.service']) {
+    const { settings } = await restore({}, undefined, (home) =>
+      write(
+        layoutOf(join(home, '../../..')).generated(unit),
+        `[Service]\nEnvironment="DISEQ_HOME=${served}"\n`,
+      ),
+    )
+    assert.equal(existsSync(settings), false, unit)
+    assert.match(notes.splice(0).join('\n'), /stays as it is/)
+  }
+})
+
 test("a restore takes the job's backup and every setting, and names what it leaves out", {
   skip,
 }, async (t) => {
