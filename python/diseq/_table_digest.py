@@ -16,7 +16,8 @@ if TYPE_CHECKING:
 def digest_tables(db: sqlite3.Connection, tables: Sequence[str] | None = None) -> str:
     """A hash of the names, values and types in these tables, by default all of the application's.
 
-    It does not depend on the driver, on the order of rows or columns, or on empty tables. It reads and sorts every row.
+    It does not depend on the driver, on the order of rows or columns, or on empty tables. It reads and sorts every row,
+    without generated columns.
     """
     if isinstance(tables, str):
         raise TypeError('tables: expected a list of names')

@@ -1,5 +1,6 @@
 // Makes JavaScript's drivers bind parameters as Python's does. By themselves they bind every number as REAL, and differ
 // on undefined, booleans and empty byte arrays.
+import { warnOnce } from '../util/warn-once.ts'
 import { isPlainObject } from './outcomes.ts'
 import type { SqliteDatabase } from './ports.ts'
 
@@ -43,8 +44,14 @@ function converterOf(method: Method): Method {
 /** An argument is a value, a list of values, or named values. */
 function parameterOf(given: unknown): unknown {
   if (Array.isArray(given)) return given.map(boundValueOf)
-  if (!isPlainObject(given)) return boundValueOf(given)
-  return Object.fromEntries(Object.entries(given).map(([name, value]) => [name, boundValueOf(value)]))
+  if (isPlainObject(given))
+    return Object.fromEntries(Object.entries(given).map(([name, value]) => [name, boundValueOf(value)]))
+  // Converting these too would make this replica diverge from those on an earlier release.
+  if (typeof given === 'object' && given !== null && !ArrayBuffer.isView(given))
+    warnOnce(
+      'a strict replica converts named parameters only in a plain object; those of a class instance can make it diverge',
+    )
+  return boundValueOf(given)
 }
 
 function boundValueOf(value: unknown): unknown {

@@ -7,7 +7,7 @@ import { ofApplication, type Row, Sql } from './sql.ts'
 const encoder = new TextEncoder()
 
 /** A hash of the names, values and types in these tables, by default all of the application's. It does not depend on the
- *  driver, on the order of rows or columns, or on empty tables. It reads and sorts every row.
+ *  driver, on the order of rows or columns, or on empty tables. It reads and sorts every row, without generated columns.
  *  @throws RangeError for an unknown table. */
 export function digestTables(db: SqliteDatabase, tables?: readonly string[]): string {
   const sql = new Sql(db)

@@ -94,6 +94,16 @@ test('a strict replica turns on foreign keys and WAL mode, and no other does', a
   }
 })
 
+test('a strict replica warns of named parameters that it does not convert', async (t) => {
+  const warn = t.mock.method(console, 'warn', () => undefined)
+  class Payment {
+    amount = 50
+  }
+  const apply = (db) => db.prepare('SELECT typeof(:amount) AS type').get(new Payment()).type
+  assert.equal(await run(open(t), { apply }), 'real')
+  assert.match(warn.mock.calls.at(-1).arguments[0], /only in a plain object/)
+})
+
 test('a strict replica binds values as Python does, and replaces NUL in text', async (t) => {
   const apply = (db: DatabaseSync, { text, namespace }: Entry) =>
     [15, 1.5, true, undefined, new Uint8Array(), text, namespace].map(
