@@ -7,8 +7,8 @@ import { type Document, isMap } from 'yaml'
 import { type AccountEntry, type AccountsFile, newToken, tokenHashOf } from '../../accounts/index.ts'
 import {
   accountsDocument,
-  accountsText,
   accountsOfHome,
+  accountsText,
   missingAccounts,
   newAccountsText,
   readAccountsFile,
@@ -384,7 +384,7 @@ async function list(options: Options, { terminal }: Context): Promise<void> {
     name,
     bytesPerDay?.toLocaleString('en') ?? 'unlimited',
     formatText(namespaces?.join(' ') ?? 'all'),
-    monitor === 'on' && read === 'none' ? 'metrics' : read,
+    monitor !== 'on' || read === 'all' ? read : read === 'none' ? 'metrics' : `${read}, metrics`,
     [...(tokenCount === 0 ? [] : [plural(tokenCount, 'token')]), ...peers].join(' ') +
       (owner ? `, of ${formatText(owners.get(owner) ?? owner)}` : ''),
   ])

@@ -1,5 +1,6 @@
 // A customer's account, and usage from the chain. Responses are trusted, not verified.
 import type { Usage } from '../../types/index.ts'
+import { warnOnce } from '../../util/warn-once.ts'
 import { ClientError } from '../core/errors.ts'
 import { bodyOf } from '../core/exchange.ts'
 import { type OptionNames, warnOfUnknown } from '../core/option-names.ts'
@@ -40,7 +41,11 @@ export async function readUsage(context: CallContext, options: UsageOptions): Pr
   warnOfUnknown('usage', options, optionNames)
   const coverage = new Coverage(context)
   const first = await askPage(coverage, options)
-  const { from, to } = first.usage
+  const { from, to, patterns } = first.usage
+  if (options.namespaces === undefined && context.nodes.length > 1)
+    warnOnce(
+      `usage counted ${JSON.stringify(patterns)}, the default of ${first.node}; another node may have other accounts, so name the namespaces of a bill`,
+    )
   const pages = [first.usage]
   for (let { next } = first; next !== null; ) {
     // Every page counts the same blocks, whichever node serves it.
@@ -48,6 +53,10 @@ export async function readUsage(context: CallContext, options: UsageOptions): Pr
     const { node, usage } = page
     if (usage.isPruned)
       throw new ClientError('failed', `${node} pruned block ${from} while it was counted; try again`, {
+        node,
+      })
+    if (JSON.stringify(usage.patterns) !== JSON.stringify(patterns))
+      throw new ClientError('failed', `${node} counts other namespaces than for the first page; name them`, {
         node,
       })
     pages.push(usage)

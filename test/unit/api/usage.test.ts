@@ -161,6 +161,24 @@ test('the client joins pages of the same blocks, and prefers the node that has t
   assert.deepEqual([usage.total.bytes, usage.isPruned, usage.isOpen], [127, false, false])
 })
 
+test('a bill warns if the answering node chooses its namespaces, and never mixes two choices', async (t) => {
+  const warn = t.mock.method(console, 'warn', () => undefined)
+  const nodes = [await (await aServer(t)).listen(), await (await aServer(t)).listen()]
+  await new Client({ nodes }).usage({ namespaces: ['acme/*'] })
+  await new Client({ nodes: nodes.slice(1) }).usage()
+  assert.equal(warn.mock.callCount(), 0)
+  await new Client({ nodes }).usage()
+  assert.match(warn.mock.calls[0].arguments[0], /counted \["\*"\], the default of http/)
+  const changing = new Client({
+    nodes: nodes.slice(1),
+    fetch: (url, init) => {
+      if (!String(url).includes('/v1/usage')) return fetch(url, init)
+      return fetch(`${url}&limit=2${String(url).includes('after=') ? '&prefix=bolt/' : ''}`, init)
+    },
+  })
+  await assert.rejects(changing.usage(), /counts other namespaces than for the first page/)
+})
+
 test('diseq usage prints a table, JSON or CSV, and notes what is missing', async (t) => {
   const { listen, prune } = await aServer(t, blocks, someAccounts())
   const flags = ['--node', await listen(), ...tokenFlags(t, 'acme')]

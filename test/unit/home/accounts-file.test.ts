@@ -302,6 +302,13 @@ test('an edit keeps the escapes in namespaces', async (t) => {
   }
 })
 
+test('the list shows the right to monitor beside another', async (t) => {
+  const { run } = aHome(t)
+  await run('add', 'prom', '--monitor')
+  await run('set', 'prom', '--namespace', 'prom/*', '--read', 'own')
+  assert.match((await run('list')).out, /own, metrics/)
+})
+
 test('diseq accounts set changes only the fields that it is given, and keeps the tokens last', async (t) => {
   const { path, run } = aHome(t)
   assert.match((await run('set', 'anonymousClients', '--read', 'all')).err, /not found/)
