@@ -29,6 +29,8 @@ interface Options {
 
 /** By URL prefix. */
 const known = new Map<string, ParsedNode>()
+/** The nodes without credentials, which must not get those of a node whose URL is a prefix of theirs. */
+const anonymous = new Map<string, ParsedNode>()
 /** For the tokens that come from files, by URL prefix. */
 const tokenReaders = new Map<string, () => string>()
 let commandCount = 0
@@ -43,10 +45,9 @@ export function takeCredentials(node: NodeAddress): string {
   } catch (error) {
     throw new UsageError((error as Error).message)
   }
-  if (parsed.authorization !== undefined) {
-    known.set(prefixOf(parsed.url), parsed)
-    replaceFetch()
-  }
+  const nodes = parsed.authorization === undefined ? anonymous : known
+  nodes.set(prefixOf(parsed.url), parsed)
+  if (known.size > 0) replaceFetch()
   return parsed.url
 }
 
@@ -99,6 +100,7 @@ export function keepCredentials(): () => void {
   return () => {
     if (--commandCount > 0) return
     known.clear()
+    anonymous.clear()
     tokenReaders.clear()
     if (fetches !== undefined) globalThis.fetch = fetches.original
     fetches = undefined
@@ -108,7 +110,8 @@ export function keepCredentials(): () => void {
 function replaceFetch(transport?: typeof fetch): void {
   fetches ??= { original: fetch, transport: fetch }
   fetches.transport = transport ?? fetches.transport
-  globalThis.fetch = withCredentials(fetches.transport, [...known.values()], new FailureReports(undefined))
+  const nodes = [...known.values(), ...anonymous.values()]
+  globalThis.fetch = withCredentials(fetches.transport, nodes, new FailureReports(undefined))
 }
 
 /** Adds the options for credentials to every command below `parent` that calls nodes. */

@@ -5,9 +5,9 @@ import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { inspect } from 'node:util'
 import { runCli } from '../../../src/cli/program.ts'
+import { exampleGenesisText } from '../../../src/home/examples.ts'
 import { Client, isDenied, type NodeAddress, trustGenesis } from '../../../src/index.ts'
 import { LightClient } from '../../../src/light/index.ts'
-import { exampleGenesisText } from '../../../src/home/examples.ts'
 import { tempDir } from '../../support/scope.ts'
 import { waitFor } from '../../support/wait.ts'
 
@@ -231,6 +231,17 @@ test('a running command rereads its token file, and ignores one that is being re
     }
   })
   assert.equal(calls.map((call) => call.split(' ').at(-1)).join(' '), 'one one two two two four')
+})
+
+test("a command gives a node no credentials of another one's URL, in either order", async (t) => {
+  const nodes = ['http://anna:s3cret@n401', 'http://n401/open']
+  for (const order of [nodes, nodes.toReversed()]) {
+    const { calls } = await run(t, ['send', 'a', ...order.flatMap((node) => ['--node', node])])
+    assert.deepEqual(calls.toSorted(), [
+      'http://n401/open/v1/messages null',
+      `http://n401/v1/messages Basic ${btoa('anna:s3cret')}`,
+    ])
+  }
 })
 
 test('a single token goes to the last node alone, where that option used to override the others', async (t) => {
