@@ -74,7 +74,8 @@ export interface RoundsOptions extends SealedReaderOptions {
   readonly windowMs?: number
   /** Only rounds with a later deadline; by default the current time. To resume, pass the last round's `opensAt`. */
   readonly after?: number
-  /** Gets each round whose bids are still sealed after `waitTimeoutMs`. The reader skips it instead of throwing. */
+  /** Gets each round whose bids are still sealed after `waitTimeoutMs`. The reader skips it instead of throwing.
+   *  It still throws if no block has reached the deadline, or no node responds. */
   readonly onPending?: (error: PendingError) => void
 }
 
