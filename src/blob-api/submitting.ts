@@ -50,6 +50,8 @@ interface Claimed extends Part {
 interface Wait extends Submitter {
   readonly end: AbortSignal
   readonly turn?: Turn | undefined
+  /** Called once the chain may get the messages, whatever happens to the call. */
+  readonly onInDoubt: () => void
 }
 
 export class BlobSubmissions {
@@ -92,17 +94,24 @@ export class BlobSubmissions {
     const hasLarge = bySize.some(isSplit)
     const turn = turns?.take(new Set(wholes.map(({ namespace }) => namespace)), hasLarge)
     let admission: Admission | undefined
+    let isInDoubt = false
+    const onInDoubt = () => {
+      isInDoubt = true
+    }
     try {
       // Small blobs alone stay plain messages, which an inbox sees. The node accepts or refuses them in one step.
       const cuts = hasLarge ? await this.#fitted(bySize, caller) : bySize
       const patience = patienceOf(options, { end, hasLarge, turn })
       admission = caller && (await this.#admissions.admit(caller, operationOf(cuts), patience))
       await this.#checkCommitments(wholes)
-      const wait = { address, caller, admission, end }
+      const wait = { address, caller, admission, end, onInDoubt }
       const parts = await this.#sendPieces(cuts, wait)
       // This wait is bounded: earlier calls time out before this one does.
       await turn?.isDue
       return await this.#sendGroup(parts, { ...wait, turn })
+    } catch (error) {
+      // After any other refusal, the proxy would submit the blobs to another node, and the chain would get both copies.
+      throw isInDoubt && error instanceof RpcError ? new RpcError(timedOut) : error
     } finally {
       turn?.end()
       admission?.end()
@@ -172,7 +181,15 @@ export class BlobSubmissions {
   /** Submits the messages and returns their positions once all are final. */
   async #send(
     parts: readonly Part[],
-    { address, caller, admission, end, turn, isGroup = false }: Wait & { readonly isGroup?: boolean },
+    {
+      address,
+      caller,
+      admission,
+      end,
+      turn,
+      onInDoubt,
+      isGroup = false,
+    }: Wait & { readonly isGroup?: boolean },
   ): Promise<PiecePosition[]> {
     const messages = parts.map(({ namespace, data }) => this.#timed(namespace, data))
     if (!this.#waiters.hasRoomFor(messages.length)) throw new RpcError(timedOut)
@@ -180,6 +197,8 @@ export class BlobSubmissions {
       const submission = await this.#queue.submit(costOfMessages(messages), address, () =>
         this.#ports.submitMessages(messages, { address, caller, admission, isGroup }),
       )
+      // A write to a stalled disk goes on. Pieces do not count, because they are no blob without their group.
+      if (isGroup && (submission.kind === 'accepted' || submission.reasonCode === 'disk-stalled')) onInDoubt()
       if (submission.kind === 'accepted') {
         turn?.onAccepted()
         const { ids } = submission

@@ -29,11 +29,15 @@ export async function attesterChanges({
 }: ClientOptions & Cancellable & { readonly after: BytesLike | Height }): Promise<AttesterChanges> {
   const after = typeof given === 'bigint' ? toHeight('after', given) : given
   const read = (list: string) => sentValue(options, 'list', decodeAttesters(fromBase64(list)))
-  const { newest, changes, shortfall } = await keptLists(options, { signal })
+  const { newest, changes, shortfall, finalHeight = Infinity } = await keptLists(options, { signal })
   const kept = changes.map((each) => ({ ...each, ...read(each.list) }))
   const start = trustedList(after, kept)
   const incomplete = { isComplete: false, ...(shortfall && { staleReason: shortfall.message }) }
   if (start === undefined) return { calls: [], ...incomplete }
+  if (start.height > finalHeight) {
+    const staleReason = `the contract's list is of block ${start.height}, but the nodes' latest is ${finalHeight}`
+    return { calls: [], isComplete: false, staleReason }
+  }
   const aim = newest && read(newest.list)
   // Breadth-first search: the loop also visits entries added during iteration, so shorter paths come first.
   const ways = new Map<List, AttesterChanges['calls']>([[start, []]])

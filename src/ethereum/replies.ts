@@ -69,14 +69,14 @@ export function joinSignatures(signed: readonly Signed[]): Uint8Array {
 export async function keptLists(
   options: ClientOptions,
   call: Cancellable,
-): Promise<AttestersReply & Pick<AttestersPage, 'shortfall'>> {
+): Promise<AttestersReply & Omit<AttestersPage, 'page'>> {
   warnOfUnknown('Client', options, clientOptionNames)
   const context = withSignal(callContextOf(options), call)
   const changes: AttestersReply['changes'][number][] = []
   for (let pages = 1; ; pages += 1) {
-    const { page, shortfall } = await readAttesters(context, changes.at(-1)?.height ?? 0)
+    const { page, ...rest } = await readAttesters(context, changes.at(-1)?.height ?? 0)
     for (const change of page.changes) changes.push(change)
-    if (!page.hasMore || pages === pagesMax) return { ...page, changes, shortfall }
+    if (!page.hasMore || pages === pagesMax) return { ...page, changes, ...rest }
   }
 }
 

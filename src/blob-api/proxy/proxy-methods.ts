@@ -1,7 +1,7 @@
 // Serves the blob API from several upstream nodes, with failover. A rollup retries a height only on the "from the
 // future" error, and ev-node skips it after any other, so that error is returned for any block that no node can
 // currently serve.
-import { withSignal, pause } from '../../client/core/retries.ts'
+import { pause, withSignal } from '../../client/core/retries.ts'
 import type { Height } from '../../types/index.ts'
 import { BoundedMap } from '../../util/bounded-map.ts'
 import type { Call, CallHandler } from '../calls.ts'
@@ -33,8 +33,8 @@ const quotaRetry = { firstMs: 250, maxMs: 4_000, reserveMs: 10_000 } as const
 const tailTimeoutMs = 1_000
 const keptHeadersMax = 256
 const warningIntervalMs = 10_000
-/** Errors after which submitted blobs may still become final. The last is the internal error text of earlier
- *  releases. */
+/** How the errors start after which submitted blobs may still become final. The last is the internal error text of earlier
+ *  releases, which also add the reason to a timeout during a stall of their disk. */
 const inDoubtErrors = [timedOut, nodeFailed, 'the node failed to answer; its log says why']
 const noneUp = 'no upstream node is available'
 
@@ -229,7 +229,9 @@ export class ProxyMethods implements CallHandler {
   #noteFailure(node: Upstream, error: unknown, { isSubmit }: { readonly isSubmit: boolean }): void {
     if (!isFailure(error) || isFinal(error)) throw error
     const isInDoubt =
-      error instanceof NoResponse ? error.mayHaveArrived : inDoubtErrors.includes(error.message)
+      error instanceof NoResponse
+        ? error.mayHaveArrived
+        : error.code !== rpcCodes.overQuota && inDoubtErrors.some((text) => error.message.startsWith(text))
     if (isInDoubt || isOverQuota(error)) this.#upstreams.demote(node)
     if (isInDoubt && isSubmit) throw new RpcError(timedOut)
   }

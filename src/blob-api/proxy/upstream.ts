@@ -3,12 +3,12 @@ import { constants } from 'node:buffer'
 import { Cancelled, ClientError, isDenied } from '../../client/core/errors.ts'
 import { textOf } from '../../client/core/exchange.ts'
 import type { OneNode } from '../../client/core/options.ts'
-import { withSignal, pause, within } from '../../client/core/retries.ts'
-import { childOf } from '../../client/core/signals.ts'
+import { pause, within, withSignal } from '../../client/core/retries.ts'
 import { chainHeader, RoundTrip } from '../../client/core/round-trip.ts'
+import { childOf } from '../../client/core/signals.ts'
 import { isUnsent } from '../../client/core/unreachable.ts'
 import type { Height } from '../../types/index.ts'
-import { RpcError, rpcCodes } from '../errors.ts'
+import { overSizeLimit, RpcError, rpcCodes } from '../errors.ts'
 
 /** The fields of a header that the proxy reads. */
 export interface Header {
@@ -120,6 +120,7 @@ export class Upstream {
       const text = await textOf(node, roundTrip, response, responseMaxBytes)
       const { status } = response
       if (status === 409) throw new NoResponse('it belongs to another chain', false)
+      if (status === 413) throw new RpcError(overSizeLimit)
       if (isDenied({ status })) throw new NoResponse(`access denied (${status}); see --token-file`, false)
       return JSON.parse(text) as Reply<T> | null
     } catch (error) {

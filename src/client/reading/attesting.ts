@@ -1,16 +1,19 @@
 // The reads by which a relayer decides that a contract is up to date. That takes a node that is ready and has the latest
 // block (protocol CL7): one that is cut off cannot tell a halted chain from one whose validators have been replaced.
+
+import type { AttestersReply, RangeAttestationsReply } from '../../types/index.ts'
 import { ClientError } from '../core/errors.ts'
 import { bodyOf } from '../core/exchange.ts'
 import type { CallContext } from '../core/options.ts'
 import { requestJson } from '../core/requests.ts'
-import type { AttestersReply, RangeAttestationsReply } from '../../types/index.ts'
 import { catchingUp, highestOf, type Report, Shortfall, survey, untilCaughtUp } from './latest.ts'
 
 export interface AttestersPage {
   readonly page: AttestersReply
   /** Why there may be newer lists. The page then has no `newest`. */
   readonly shortfall?: Shortfall | undefined
+  /** The latest block, unless there is a shortfall. */
+  readonly finalHeight?: number | undefined
 }
 
 /** The lists of a current node, or else those that the node that is furthest ahead has stored. @throws ClientError */
@@ -35,7 +38,7 @@ export async function readAttesters(context: CallContext, after: number): Promis
         if (next === undefined || !(error instanceof ClientError) || context.signal?.aborted) throw error
         throw new Shortfall(next.node, `lacks block ${height}, and ${error.message}`, 'uncertain')
       })
-      return { page }
+      return { page, finalHeight: latest.height }
     })
   } catch (shortfall) {
     if (!(shortfall instanceof Shortfall)) throw shortfall

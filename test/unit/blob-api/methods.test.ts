@@ -248,6 +248,19 @@ test('a call whose blobs came into two blocks, since an outsider sent one of the
   )
 })
 
+test('a refusal after a stall of the disk is a timeout, because the first write goes on', async (t) => {
+  const { node, call } = methodsOf(t)
+  const refusals = [
+    { kind: 'refused', code: 'no-validator', reasonCode: 'disk-stalled', reason: 'stalled' },
+    { kind: 'refused', code: 'not-ready', reason: 'stopping' },
+  ]
+  node.submitMessages = async () => refusals.shift()
+  await assert.rejects(call('blob.Submit', [blobOf(rollup, 'a=1')], null), {
+    message: 'timed out waiting for tx to be included in a block',
+  })
+  assert.equal(refusals.length, 0)
+})
+
 test('a call whose blobs are separated each time fails after three attempts', async (t) => {
   const { node, call } = methodsOf(t)
   const submitMessages = node.submitMessages.bind(node)

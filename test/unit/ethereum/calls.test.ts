@@ -222,6 +222,11 @@ test('a signal ends every call, at whichever of its requests a node freezes', as
     }
 })
 
+test('a list of a block that the nodes lack is not called up to date', async (t) => {
+  const { isComplete, staleReason } = await attesterChanges({ ...honest(t), after: 999_999 })
+  assert.deepEqual([isComplete, /of block 999999/.test(`${staleReason}`)], [false, true])
+})
+
 test('a node that is not ready confirms no list, even if it serves one as release 0.6.0 does', async (t) => {
   const node = honest(t)
   const fetch = async (url) => {
