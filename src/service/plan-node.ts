@@ -55,6 +55,10 @@ export function planNode(builder: PlanBuilder): boolean {
   planOwners(builder)
   const isChanged = builder.writeUnit(units.node, dropInOf(server))
   builder.write(layout.unit(units.clock), clockUnit)
+  if (server.variablesOnVolume !== undefined)
+    builder.notes.push(
+      `Warning: ${server.variablesOnVolume} is not on the root file system, and the node starts without its settings if that volume is mounted late. Move it there, or add RequiresMountsFor= with "systemctl edit diseq".`,
+    )
   return isChanged
 }
 
@@ -209,8 +213,6 @@ function dropInOf(server: Server): string {
     '',
     '[Service]',
     `Environment=${unitWord(`DISEQ_HOME=${home}`)}`,
-    // The shipped line is optional, so systemd would start the node without its settings until their volume is mounted.
-    ...(server.areVariablesOnVolume ? ['EnvironmentFile=/etc/diseq/diseq.env'] : []),
     ...(home === layout.home ? [] : ['StateDirectory=']),
     ...list(
       'ReadWritePaths',

@@ -34,11 +34,9 @@ export function planInstall(server: Server, options: InstallOptions): Plan {
       `${home}: its node is running outside systemd; stop it, or leave it there with --no-node`,
     )
 
-  const [missing] = server.missingFiles
-  if (missing !== undefined)
-    throw new ServiceError(
-      `${missing}: the file or its symlink's target does not exist; mount its disk, or create it`,
-    )
+  const [dangling] = server.danglingFiles
+  if (dangling !== undefined)
+    throw new ServiceError(`${dangling}: the symlink's target does not exist; mount its disk`)
   for (const path of [...server.environmentFiles, layout.backupVariables])
     requireNoFault(path, files.get(path))
 

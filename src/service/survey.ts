@@ -41,8 +41,6 @@ export interface Installed {
   readonly files: ReadonlyMap<string, string>
   /** The paths of the node's environment files, whose texts are in `files`. */
   readonly environmentFiles: readonly string[]
-  /** Those of them without which systemd does not start the node. */
-  readonly requiredFiles: readonly string[]
   /** The environment variables that the node's unit, its drop-ins and its environment files set. */
   readonly variables: Readonly<Record<string, string>>
   readonly userName: string | undefined
@@ -87,10 +85,10 @@ export interface Server extends Installed {
   readonly isAccountsFileDenied: boolean
   /** The symlinks in the settings directory, and in its subdirectories that lead to the node's files. */
   readonly linkedSettings: readonly string[]
-  /** The environment files, or their directory, that are required but missing, or are symlinks to nothing. */
-  readonly missingFiles: readonly string[]
-  /** Whether diseq.env is on another file system than /etc. */
-  readonly areVariablesOnVolume: boolean
+  /** The environment files, or their directory, that are symlinks to nothing. systemd would start a unit without them. */
+  readonly danglingFiles: readonly string[]
+  /** The real path of diseq.env or its directory, if that is on another file system than /etc. */
+  readonly variablesOnVolume: string | undefined
   /** By the name of each unit that the package ships. */
   readonly unitSources: ReadonlyMap<string, UnitSources>
   /** The owners and modes of the settings directory, its files, and the node's accounts and passphrase files. The last two
@@ -141,9 +139,6 @@ export function surveyInstalled(system: Pick<System, 'root'>): Installed {
     layout,
     files,
     environmentFiles,
-    requiredFiles: listOf(directives, 'EnvironmentFile')
-      .filter((path) => /^\/[^%*?[]*$/.test(path))
-      .map((path) => join(system.root, path)),
     variables: Object.assign(variablesOfUnit(directives), ...ofFiles),
     userName: directives.findLast(({ key }) => key === 'User')?.value,
   }
@@ -207,13 +202,14 @@ export async function survey(system: System, home: string, userName: string): Pr
       () => quietly(() => isThere(accountsFile) && readFile(accountsFile)) === undefined,
       mountsFor(system, home),
     ),
-    missingFiles: [layout.settings, ...installed.environmentFiles, layout.backupVariables].filter(
-      (path) => statsOf(path) === undefined && (isSymlink(path) || installed.requiredFiles.includes(path)),
+    danglingFiles: [layout.settings, ...installed.environmentFiles, layout.backupVariables].filter(
+      (path) => isSymlink(path) && statsOf(path) === undefined,
     ),
-    areVariablesOnVolume:
-      ifThere(
-        () => diskOf(dirname(realpathSync(layout.nodeVariables))) !== diskOf(dirname(layout.settings)),
-      ) ?? false,
+    variablesOnVolume: [layout.nodeVariables, layout.settings]
+      .flatMap((path) => ifThere(() => realpathSync(path)) ?? [])
+      .find(
+        (path) => diskOf(statsOf(path)?.isFile() ? dirname(path) : path) !== diskOf(dirname(layout.settings)),
+      ),
     unitSources: new Map(
       await Promise.all(
         shippedUnits.map(async (name) => [name, await sourcesOf(system, layout, name)] as const),

@@ -2,7 +2,6 @@
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
 import {
-  appendFileSync,
   chmodSync,
   existsSync,
   lchownSync,
@@ -115,13 +114,6 @@ test('a symlinked diseq.env is refused while its disk is away', async (t) => {
   await service('install', '--home', home)
   rmSync(target)
   await assert.rejects(service('install', '--home', home), /diseq.env: .* does not exist; mount its disk/)
-})
-
-test('a required environment file must exist', async (t) => {
-  const { home, service, layout } = aServer(t)
-  await service('install', '--home', home)
-  appendFileSync(layout.generated('diseq.service'), 'EnvironmentFile=/etc/diseq/diseq.env\n')
-  await assert.rejects(service('install'), /diseq.env: .* does not exist; mount its disk/)
 })
 
 test("an installation is refused if it would cancel a line of the operator's", async (t) => {

@@ -37,7 +37,7 @@ const fresh: Server = {
   otherUse: { entries: [], userName: undefined },
   password: undefined,
   linkedSettings: [],
-  ...{ missingFiles: [], requiredFiles: [], areVariablesOnVolume: false, unitSources: new Map() },
+  ...{ danglingFiles: [], variablesOnVolume: undefined, unitSources: new Map() },
   hasPrometheus: true,
   prometheusPackage: {
     configMd5: createHash('md5').update(packagedConfig).digest('hex'),
@@ -286,7 +286,7 @@ describe('the plan of an installation', () => {
     )
   })
 
-  it('keeps the order of environment files, and requires diseq.env only on a volume of its own', () => {
+  it('keeps the order of environment files, and warns of one on a volume of its own', () => {
     const unit = shipped['systemd/diseq.service']?.replace(
       'Type=exec',
       '$&\nEnvironmentFile=/etc/default/diseq',
@@ -295,10 +295,10 @@ describe('the plan of an installation', () => {
       filesOf(plan(withFiles({ [nodeUnit]: unit ?? '' }))).get(layout.adopted('diseq.service')) ?? '',
       /^EnvironmentFile=\/etc\/default\/diseq\nEnvironmentFile=-\/etc\/diseq\/diseq.env$/m,
     )
-    for (const areVariablesOnVolume of [true, false]) {
-      const dropIn = filesOf(plan({ areVariablesOnVolume })).get(layout.generated('diseq.service')) ?? ''
-      assert.equal(dropIn.includes('\nEnvironmentFile=/etc/diseq/diseq.env\n'), areVariablesOnVolume)
-    }
+    assert.match(
+      plan({ variablesOnVolume: '/mnt/diseq' }).notes.join(),
+      /diseq is not on the root file system/,
+    )
   })
 
   it('reports the lines that an operator may have deleted, and never starts to remove snapshots', () => {
