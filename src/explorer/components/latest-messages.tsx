@@ -31,7 +31,10 @@ export function LatestMessages() {
         {error !== undefined ? (
           <Verdict ok={false}>{error}</Verdict>
         ) : messages?.length === 0 ? (
-          <p class="empty">The latest blocks only open earlier sealed messages.</p>
+          <p class="empty">
+            The latest messages look like those that open sealed ones. Open a block to see all of its
+            messages.
+          </p>
         ) : messages !== undefined ? (
           <MessageTable messages={messages} omit="Id" />
         ) : finalHeight.value === 0 ? (

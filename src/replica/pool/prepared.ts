@@ -11,10 +11,10 @@ import type {
   ProtocolLimits,
   SequencedMessage,
 } from '../../types/index.ts'
+import { looksLikeUnixTime } from '../../util/unix-time.ts'
 import type { Clock } from '../ports.ts'
 import { expiring } from './expiry.ts'
 import { type AdmissionContext, nextBlockOf } from './next-block.ts'
-import { looksLikeUnixTime } from '../../util/unix-time.ts'
 
 export type SubmitRefusal = {
   readonly kind: 'refused'
@@ -68,6 +68,8 @@ export interface Pending {
 
 /** Encoded size of a message's last height (protocol E3). */
 const lastHeightBytes = 8
+/** Anybody may submit reserved messages for free, and each takes signature checks, during which the node cannot vote. */
+const reservedPerRequestMax = 4
 
 /** The messages of a signed batch, without reserved ones such as its trailer. */
 export function itemsOf({ messages, messageIds }: Batch): Pending[] {
@@ -106,8 +108,13 @@ export function prepare(
   const { set, height } = options.head.state
   const { maxMessageBytes } = set.limits
   const leased = expiring(messages, { plan: set, nextHeight: height + 1 })
+  let reservedCount = 0
   for (const [index, message] of leased.entries()) {
     if (areHeld[index] === true) continue
+    if (isReserved(message) && ++reservedCount > reservedPerRequestMax) {
+      const reason = `a request may have at most ${reservedPerRequestMax} messages in reserved namespaces`
+      return refused('reserved-namespace-invalid', reason, index)
+    }
     const refusal = refusalOf(message, index, options)
     if (refusal !== undefined) return refusal
     if (sizeInBatch(message) > maxMessageBytes)
