@@ -46,6 +46,7 @@ export function planBackup(builder: PlanBuilder, options: BackupOptions): 'none'
       ? identified
       : withVariable(identified, 'RESTIC_REPOSITORY', options.repository)
   const variables = variablesIn(text)
+  requireSameAccounts(server, variables)
   const isChanged = [planRepository(builder, variables, options)]
   // From now on the node raises its alarm if the job never runs. Another repository's record is dropped before the
   // address is written, because a repeated installation no longer sees the change.
@@ -64,6 +65,19 @@ export function planBackup(builder: PlanBuilder, options: BackupOptions): 'none'
   // Release 0.8.0 recorded a success without reading anything back.
   const isProven = (lastBackup?.checkedPart ?? 0) > 0 && lastBackup?.failure === undefined
   return isProven && !isChanged.includes(true) ? 'unchanged' : 'untested'
+}
+
+/** The job's environment files override the accounts file that its drop-in passes on. @throws ServiceError */
+function requireSameAccounts({ layout, files, variables }: Server, ofBackup: Record<string, string>): void {
+  const ofJob = { ...variablesIn(files.get(layout.nodeVariables)), ...ofBackup }.DISEQ_ACCOUNTS_FILE
+  if (
+    ofJob !== undefined &&
+    variables.DISEQ_ACCOUNTS_FILE !== undefined &&
+    ofJob !== variables.DISEQ_ACCOUNTS_FILE
+  )
+    throw new ServiceError(
+      `the backups would hold ${ofJob}, but the node reads ${variables.DISEQ_ACCOUNTS_FILE}; set DISEQ_ACCOUNTS_FILE only in ${layout.nodeVariables}, and repeat this command`,
+    )
 }
 
 /** An operator who has deleted `restic forget` from the unit of 0.7.0 wants every snapshot kept.

@@ -21,6 +21,14 @@ const additiveKeys = ['ExecStart', 'OnCalendar', 'RestrictAddressFamilies', 'Sta
 export const generatedNotice =
   '# Written by "diseq service install". To override a setting, use "systemctl edit".\n'
 
+const lineOf = ({ key, value }: Directive) => `${key}=${value}`
+
+/** The lines of an installed unit that no release has shipped. */
+export function editsOf(installed: readonly Directive[], shipped = ''): Directive[] {
+  const known = [...directivesOf(shipped).map(lineOf), ...retiredLines]
+  return installed.filter((directive) => !known.includes(lineOf(directive)))
+}
+
 export class PlanBuilder implements Plan {
   readonly steps: Step[] = []
   readonly notes: string[] = []
@@ -68,10 +76,8 @@ export class PlanBuilder implements Plan {
     const { layout, files, shipped } = this.server
     let adopted = files.get(layout.adopted(name))
     const text = shipped[`systemd/${name}`] ?? ''
-    const lineOf = ({ key, value }: Directive) => `${key}=${value}`
-    const known = [...directivesOf(text).map(lineOf), ...retiredLines]
     const old = directivesOf(files.get(layout.unit(name)))
-    const edits = old.filter((directive) => !known.includes(lineOf(directive)))
+    const edits = editsOf(old, text)
     if (
       edits.some(({ key }) => key === 'ExecStart') &&
       old.filter(({ key }) => key === 'ExecStart').length > 1
@@ -95,10 +101,11 @@ export class PlanBuilder implements Plan {
       this.write(layout.adopted(name), adopted)
       this.notes.push(`Your changes to ${name} still apply, from ${layout.adopted(name)}.`)
     }
+    // The operator's variables and environment files do not replace the shipped ones, as other lines do.
+    const isReplaced = (key: string) =>
+      !key.startsWith('Environment') && edits.some((each) => each.key === key)
     const added = directivesOf(text).filter(
-      ({ key, value }) =>
-        key !== 'ExecStart' &&
-        !old.some((each) => each.key === key && (each.value === value || edits.includes(each))),
+      (line) => line.key !== 'ExecStart' && !isReplaced(line.key) && !old.map(lineOf).includes(lineOf(line)),
     )
     if (old.length > 0 && added.length > 0)
       this.notes.push(

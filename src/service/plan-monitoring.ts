@@ -5,7 +5,7 @@ import { parseDocument } from 'yaml'
 import { requireNoFault, variablesIn, withVariable } from './environment-file.ts'
 import type { PlanBuilder } from './plan-builder.ts'
 import { ServiceError } from './system.ts'
-import { directivesOf, listOf } from './unit-syntax.ts'
+import { directivesOf, listOf, variablesOfUnit } from './unit-syntax.ts'
 
 /** The checksums of alerts.yml in the releases up to 0.8.0. Later ones install it with its checksum in the last line. */
 const releasedAlerts = [
@@ -109,7 +109,12 @@ function planListening(builder: PlanBuilder): void {
     )
   const flags = files.get(path) ?? ''
   requireNoFault(path, flags)
-  const { ARGS = '' } = variablesIn(flags)
+  // A new line would override flags that are set elsewhere, and a lost retention makes Prometheus delete its data.
+  const { ARGS = at > 0 ? undefined : (variablesOfUnit(directives).ARGS ?? '') } = variablesIn(flags)
+  if (ARGS === undefined)
+    throw new ServiceError(
+      `${path} does not set ARGS; set it there to Prometheus's flags, and repeat this command`,
+    )
   if (!ARGS.includes(listenFlag))
     builder.write(path, withVariable(flags, 'ARGS', `${ARGS} ${listenFlag}=127.0.0.1:9090`.trim()))
 }

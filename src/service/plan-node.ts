@@ -1,5 +1,6 @@
 // The part of a plan that runs the node: its user, the owners and modes of its files, and its units.
 import { dirname, join } from 'node:path'
+import { variablesIn } from './environment-file.ts'
 import { subdirectoriesTo, units } from './layout.ts'
 import { type Account, chownCommand } from './owners.ts'
 import { generatedNotice, type PlanBuilder } from './plan-builder.ts'
@@ -50,6 +51,7 @@ export function planNode(builder: PlanBuilder): boolean {
   const { layout, user, home } = server
   requireOwnDirectory(builder)
   requireUsable(server)
+  requireSameVariables(server)
   requireReadableAccounts(server, { hasNode: true })
   builder.steps.push(...userSteps(user, home))
   planOwners(builder)
@@ -103,6 +105,17 @@ function requireUsable({ home, user, stores, database }: Server): void {
       `${link} leads to ${path}, which does not belong to the user ${user.name}; if that path is right, run "${useradd}chown ${chown}", and repeat this command`,
     )
   }
+}
+
+/** Refuses a diseq.env that a hand-written unit does not read, if the installed unit would let it override a variable.
+ *  @throws ServiceError */
+function requireSameVariables({ layout, files, variables, readsNodeVariables }: Server): void {
+  if (readsNodeVariables) return
+  for (const [name, value] of Object.entries(variablesIn(files.get(layout.nodeVariables))))
+    if ((variables[name] ?? value) !== value)
+      throw new ServiceError(
+        `${layout.nodeVariables}: the installed unit would read this file, whose ${name} differs from the present unit's; make them agree, and repeat this command`,
+      )
 }
 
 /** Refuses an accounts file that the node or the backup job could not read after the installation. @throws ServiceError */

@@ -3,13 +3,13 @@
 import { requireNoFault } from './environment-file.ts'
 import { units } from './layout.ts'
 import { type BackupOptions, planBackup } from './plan-backup.ts'
-import { PlanBuilder } from './plan-builder.ts'
+import { editsOf, PlanBuilder } from './plan-builder.ts'
 import { planMonitoring } from './plan-monitoring.ts'
 import { planNode, planSettings, requireReadableAccounts } from './plan-node.ts'
 import type { Plan, Step } from './steps.ts'
 import type { Installed, Server } from './survey.ts'
 import { ServiceError } from './system.ts'
-import { unitPath } from './unit-syntax.ts'
+import { directivesOf, unitPath } from './unit-syntax.ts'
 
 export interface InstallOptions extends BackupOptions {
   /** False if something else runs the node, such as Compose. */
@@ -75,7 +75,7 @@ function profilePath(home: string): string {
 }
 
 /** Leaves the home, the settings, the backups, the user, and the operator's own drop-ins. */
-export function planUninstall({ layout, files }: Installed): Plan {
+export function planUninstall({ layout, files }: Installed, shipped: Server['shipped']): Plan {
   const names = [units.changes, units.timer, units.backup, units.node, units.clock].filter((name) =>
     files.has(layout.unit(name)),
   )
@@ -84,13 +84,25 @@ export function planUninstall({ layout, files }: Installed): Plan {
     layout.profile,
   ].filter((path) => files.has(path))
   if (paths.length === 0) return { steps: [], notes: ['No service is installed.'] }
+  const edited = [units.node, units.backup, units.timer]
+    .filter(
+      (name) => editsOf(directivesOf(files.get(layout.unit(name))), shipped[`systemd/${name}`]).length > 0,
+    )
+    .map(layout.unit)
   const systemctl = (...args: string[]): Step => ({ kind: 'run', command: ['systemctl', ...args] })
   return {
     steps: [
       ...(names.length === 0 ? [] : [systemctl('disable', '--now', ...names)]),
+      ...edited.map((path): Step => ({ kind: 'keep', path })),
       ...paths.map((path): Step => ({ kind: 'remove', path })),
       systemctl('daemon-reload'),
     ],
-    notes: [`The home, ${layout.settings}, the backups, the user and Prometheus stay as they are.`],
+    notes: [
+      ...edited.map(
+        (path) =>
+          `Warning: a new installation will lack your own lines of ${path}. Copy them from ${path}.previous into a drop-in.`,
+      ),
+      `The home, ${layout.settings}, the backups, the user and Prometheus stay as they are.`,
+    ],
   }
 }

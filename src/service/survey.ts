@@ -41,6 +41,8 @@ export interface Installed {
   readonly files: ReadonlyMap<string, string>
   /** The paths of the node's environment files, whose texts are in `files`. */
   readonly environmentFiles: readonly string[]
+  /** False for a hand-written unit without diseq.env. */
+  readonly readsNodeVariables: boolean
   /** The environment variables that the node's unit, its drop-ins and its environment files set. */
   readonly variables: Readonly<Record<string, string>>
   readonly userName: string | undefined
@@ -108,6 +110,12 @@ const shippedNames = [
 const nobody = { uid: 65_534, gid: 65_534 }
 const packageFolder = resolve(fileURLToPath(new URL('../..', import.meta.url)))
 
+export function shippedFiles(): Server['shipped'] {
+  return Object.fromEntries(
+    shippedNames.map((name) => [name, readFileSync(join(packageFolder, 'config', name), 'utf8')]),
+  )
+}
+
 export function surveyInstalled(system: Pick<System, 'root'>): Installed {
   const layout = layoutOf(system.root)
   const { nodeVariables, backupVariables, password, monitorToken, profile, prometheus } = layout
@@ -139,6 +147,7 @@ export function surveyInstalled(system: Pick<System, 'root'>): Installed {
     layout,
     files,
     environmentFiles,
+    readsNodeVariables: inEffect.includes(nodeVariables),
     variables: Object.assign(variablesOfUnit(directives), ...ofFiles),
     userName: directives.findLast(({ key }) => key === 'User')?.value,
   }
@@ -178,9 +187,7 @@ export async function survey(system: System, home: string, userName: string): Pr
   return {
     ...installed,
     newId: randomBytes(8).toString('hex'),
-    shipped: Object.fromEntries(
-      shippedNames.map((name) => [name, readFileSync(join(packageFolder, 'config', name), 'utf8')]),
-    ),
+    shipped: shippedFiles(),
     user,
     program,
     restic: system.find('restic'),

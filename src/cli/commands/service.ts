@@ -17,6 +17,7 @@ import {
   runScheduledBackup,
   type System,
   serviceUser,
+  shippedFiles,
   survey,
   surveyInstalled,
   systemOf,
@@ -78,7 +79,7 @@ export function addServiceCommand(program: Command, context: Context, given?: Sy
     .option(...dryRun)
     .action((options: Options) => {
       requireSystem(system, options, context)
-      return carryOut(planUninstall(surveyInstalled(system)), options, context, system)
+      return carryOut(planUninstall(surveyInstalled(system), shippedFiles()), options, context, system)
     })
   newCommand(service, 'restore', "restore a lost server's home and settings from its restic repository")
     .addOption(serviceHomeOption())

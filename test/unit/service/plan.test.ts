@@ -37,7 +37,7 @@ const fresh: Server = {
   otherUse: { entries: [], userName: undefined },
   password: undefined,
   linkedSettings: [],
-  ...{ danglingFiles: [], variablesOnVolume: undefined, unitSources: new Map() },
+  ...{ danglingFiles: [], variablesOnVolume: undefined, readsNodeVariables: true, unitSources: new Map() },
   hasPrometheus: true,
   prometheusPackage: {
     configMd5: createHash('md5').update(packagedConfig).digest('hex'),
@@ -301,6 +301,39 @@ describe('the plan of an installation', () => {
     )
   })
 
+  it('lets no returning line override a variable in silence', () => {
+    const unit = '[Service]\nEnvironmentFile=/etc/default/diseq\nEnvironment=DISEQ_DENYLIST=a\n'
+    const withDenied = (peer) =>
+      plan({
+        ...withFiles({ [nodeUnit]: unit, [layout.nodeVariables]: `DISEQ_DENYLIST=${peer}\n` }),
+        ...{ readsNodeVariables: false, variables: { DISEQ_DENYLIST: 'a' } },
+      })
+    assert.throws(() => withDenied('b'), /whose DISEQ_DENYLIST differs from the present unit's/)
+    assert.match(withDenied('a').notes.join(), /gains .*DISEQ_KEEP_GUARDS=on, EnvironmentFile=-\S+diseq.env/)
+  })
+
+  it('refuses backups of another accounts file than the node reads', () => {
+    const server = withFiles({ [layout.nodeVariables]: 'DISEQ_ACCOUNTS_FILE=/old.yaml\n' })
+    const reading = (path) => plan({ ...server, variables: { DISEQ_ACCOUNTS_FILE: path } }, { repository })
+    assert.throws(() => reading('/new.yaml'), /backups would hold \/old.yaml, but the node reads \/new.yaml/)
+    assert.match(linesOf(reading('/old.yaml')), /back up now/)
+  })
+
+  it("keeps the flags that Prometheus's unit sets", () => {
+    const flagsWith = (unit) =>
+      filesOf(
+        plan({ prometheusPackage: { ...fresh.prometheusPackage, unit } }, { monitorToken: 'token' }),
+      ).get(layout.prometheus.flags)
+    assert.match(
+      flagsWith(`${packagedUnit}Environment="ARGS=--a=1 --b"\n`),
+      /^ARGS='--a=1 --b --web.listen-address/,
+    )
+    assert.throws(
+      () => flagsWith(`[Service]\nEnvironmentFile=/etc/own\n${packagedUnit}`),
+      /does not set ARGS/,
+    )
+  })
+
   it('reports the lines that an operator may have deleted, and never starts to remove snapshots', () => {
     const unit = shipped['systemd/diseq.service']?.replace('ProtectHome=yes\n', '').replace('=65536', '=9')
     assert.match(plan(withFiles({ [nodeUnit]: unit ?? '' })).notes.join(), /service gains ProtectHome=yes\. /)
@@ -397,7 +430,7 @@ describe('the plan of an installation', () => {
 describe('the plan of an uninstallation', () => {
   it('stops every unit, and removes only the units and the profile', () => {
     const installed = plan({}, { repository, monitorToken: 'token' })
-    const lines = linesOf(planUninstall({ ...fresh, ...after(installed) })).split('\n')
+    const lines = linesOf(planUninstall({ ...fresh, ...after(installed) }, shipped)).split('\n')
     assert.match(
       lines[0] ?? '',
       /disable --now diseq-backup.path diseq-backup.timer diseq-backup.service diseq.service diseq-clock.service$/,
@@ -409,6 +442,14 @@ describe('the plan of an uninstallation', () => {
         .map((path) => `remove ${path}`)
         .sort(),
     )
-    assert.deepEqual(planUninstall(fresh).steps, [])
+    assert.deepEqual(planUninstall(fresh, shipped).steps, [])
+  })
+
+  it('keeps a copy of an edited unit, and says so', () => {
+    const unit =
+      shipped['systemd/diseq.service']?.replace('Type=exec', '$&\nEnvironment=DISEQ_CLOSED=on') ?? ''
+    const edited = planUninstall({ ...fresh, ...withFiles({ [nodeUnit]: unit }) }, shipped)
+    assert.match(linesOf(edited), /keep a copy of \S+diseq.service as .*remove \S+diseq.service/s)
+    assert.match(edited.notes.join(), /will lack your own lines/)
   })
 })
