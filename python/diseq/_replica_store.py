@@ -171,6 +171,9 @@ class Store:
 
     def request(self, sender: str, key: str) -> Request | None:
         """It has its outcome only if it was in the table when the message was applied; otherwise see `search`."""
+        # A signal handler's exception can leave a new request uncommitted. If it were sent and then rolled back, its
+        # key would be signed again.
+        self._require_no_transaction()
         with self._at_once():
             row = self._row(
                 'SELECT data, namespace, timestamp, expires_at, outcome, r.id, r.number, '

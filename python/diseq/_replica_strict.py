@@ -22,7 +22,6 @@ if TYPE_CHECKING:
 _PRAGMAS = [
     'foreign_keys = ON',
     'recursive_triggers = OFF',
-    'case_sensitive_like = OFF',
     'ignore_check_constraints = OFF',
     'legacy_alter_table = OFF',
     'reverse_unordered_selects = OFF',
@@ -46,6 +45,9 @@ class Strictness:
         self._use_wal()
         for pragma in _PRAGMAS:
             self._sql.execute(f'PRAGMA {pragma}')
+        # This pragma also makes LIKE non-deterministic, and so invalid in an index, even if it changes nothing.
+        if self._sql.execute("SELECT 1 WHERE 'a' NOT LIKE 'A' OR 'é' LIKE 'É'").fetchall():
+            self._sql.execute('PRAGMA case_sensitive_like = OFF')
 
     def check(self) -> None:
         """Cheap unless the schema has changed. Raises ReplicaError `bad-database`."""
@@ -93,7 +95,7 @@ class Strictness:
         end = time.monotonic() + BUSY_TIMEOUT_MS / 1_000
         while True:
             try:
-                self._pragma('journal_mode = WAL')
+                self._pragma('main.journal_mode = WAL')
                 return
             except self._db.OperationalError as error:
                 if not is_busy(error) or time.monotonic() > end:

@@ -240,6 +240,23 @@ class Replicas(unittest.TestCase):
             with self.assertNoLogs('diseq') if strict is False else self.assertLogs('diseq', 'WARNING'):
                 self.start(Log(), db, strict=strict).close()
 
+    def test_does_not_send_a_request_that_an_interrupted_call_has_left_uncommitted(self) -> None:
+        log, db = Log('a'), self.open()
+        replica = self.start(log, db)
+        replica.caught_up()
+        signed = log.sign(Message(b'pay', 'app', 1), SENDER)
+        row = SENDER.public_key, 'key', signed.id, 'app', signed.data, signed.timestamp, signed.expires_at
+        with replica.lock:
+            db.execute('INSERT INTO diseq_requests VALUES (?, ?, ?, ?, ?, ?, ?, NULL)', row)
+        self.assert_fails('bad-database', submit, replica, 'pay', 'key')
+        self.assertEqual(log.sent, [])
+
+    def test_strict_takes_like_in_an_index(self) -> None:
+        db = self.open()
+        db.executescript("CREATE TABLE t (a TEXT) STRICT; CREATE INDEX i ON t (a) WHERE a LIKE 'x%'")
+        self.start(Log('a'), db, strict=True, init=None, apply=lambda *_: None).caught_up()
+        db.execute("CREATE INDEX j ON t (a) WHERE a LIKE 'y%'")
+
     def test_refuses_calls_after_a_fork(self) -> None:
         replica = self.start(Log())
         replica.caught_up()

@@ -9,7 +9,6 @@ import { busyTimeoutMs, isBusy, type Sql } from './sql.ts'
 const pragmas = [
   'foreign_keys = ON',
   'recursive_triggers = OFF',
-  'case_sensitive_like = OFF',
   'ignore_check_constraints = OFF',
   'legacy_alter_table = OFF',
   'reverse_unordered_selects = OFF',
@@ -25,6 +24,9 @@ export class Strictness {
     if (sql.row('PRAGMA encoding')?.encoding !== 'UTF-8') throw refusal('the database is not in UTF-8')
     this.#useWal()
     for (const pragma of pragmas) sql.db.exec(`PRAGMA ${pragma}`)
+    // This pragma also makes LIKE non-deterministic, and so invalid in an index, even if it changes nothing.
+    if (sql.row("SELECT 1 WHERE 'a' NOT LIKE 'A' OR 'é' LIKE 'É'"))
+      sql.db.exec('PRAGMA case_sensitive_like = OFF')
   }
 
   /** Cheap unless the schema has changed. @throws ReplicaError `bad-database` */
@@ -53,7 +55,7 @@ export class Strictness {
   #useWal(): void {
     for (const endMs = performance.now() + busyTimeoutMs; ; ) {
       try {
-        this.#sql.db.exec('PRAGMA journal_mode = WAL')
+        this.#sql.db.exec('PRAGMA main.journal_mode = WAL')
         return
       } catch (error) {
         if (!isBusy(error) || performance.now() > endMs) throw error

@@ -94,6 +94,15 @@ test('a strict replica turns on foreign keys and WAL mode, and no other does', a
   }
 })
 
+test('a strict replica takes LIKE in an index, and resets its case sensitivity', async (t) => {
+  const apply = (db) => db.prepare("SELECT 'a' LIKE 'A' AS isLike").get().isLike
+  const init = (db) => db.exec("CREATE TABLE t (a TEXT) STRICT; CREATE INDEX i ON t (a) WHERE a LIKE 'x%'")
+  assert.equal(await run(open(t), { init, apply }), 1)
+  const sensitive = open(t)
+  sensitive.exec('PRAGMA case_sensitive_like = ON')
+  assert.equal(await run(sensitive, { apply }), 1)
+})
+
 test('a strict replica warns of named parameters that it does not convert', async (t) => {
   const warn = t.mock.method(console, 'warn', () => undefined)
   class Payment {
