@@ -65,6 +65,12 @@ export class KeptLists {
     return next.height > believed.height && isSignedBy(believed, next, isUncounted)
   }
 
+  /** Whether this node has signed a higher list with other content. Its holder could send a contract from `list` back to
+   *  that one, which may lack validators. */
+  isOvertaken(list: AttesterList): boolean {
+    return [...this.#signed.values()].some((signed) => signed.height > list.height && !isAlike(signed, list))
+  }
+
   noteSigned(list: AttesterList): void {
     if (list.height > (this.#signed.get(contentOf(list))?.height ?? 0))
       this.#signed.set(contentOf(list), list)

@@ -12,17 +12,17 @@ import {
   powerOfAttesters,
   rulesOfSet,
   type SetRules,
-  setOfGenesis,
   type SignedList,
+  setOfGenesis,
 } from '../../codec/index.ts'
 import type { Height, PeerId, ValidatorIndex } from '../../types/index.ts'
 import { SerialQueue } from '../../util/serial-queue.ts'
 import { logFailure } from '../failed-requests.ts'
-import { askToAttest, type RegistryPeer, registryPeers } from './requests.ts'
 import { AddressBindings } from './address-bindings.ts'
 import { Handover } from './handover.ts'
 import { KeptLists } from './kept-lists.ts'
 import type { AttestingOptions } from './options.ts'
+import { askToAttest, type RegistryPeer, registryPeers } from './requests.ts'
 import { Rounds } from './rounds.ts'
 import { type Signatures, statementOfList } from './signatures.ts'
 import { pause, within } from './timing.ts'
@@ -131,7 +131,9 @@ export class ListKeeper {
     const list = this.#ownList(height)
     if (list === undefined || !this.#hasAskedAll()) return undefined
     const attestation = await this.#signatures.sign(statementOfList(list))
-    if (attestation !== undefined) this.#kept.noteSigned(list)
+    // This is checked last, because another list may have been signed in the meantime.
+    if (attestation === undefined || this.#kept.isOvertaken(list)) return undefined
+    this.#kept.noteSigned(list)
     return attestation
   }
 

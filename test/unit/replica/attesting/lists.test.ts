@@ -76,6 +76,15 @@ test('EA5: lists are signed for the last 64 blocks, and only of the newest valid
   assert.deepEqual([await count(70), await count(71)], [0, 1])
 })
 
+test('EA5: no list is signed below one with other content', async () => {
+  const world = await settled([0, 1, 2])
+  while (world.height < 4) await world.addBlock()
+  const count = async (height, cards = []) => (await signatureOf(world, 0, { height, cards })).length
+  assert.deepEqual([await count(3), await count(2)], [1, 1])
+  const cards = [world.keyOf(3)]
+  assert.deepEqual([await count(2, cards), await count(3, cards), await count(4, cards)], [0, 1, 1])
+})
+
 test('EA2: two address bindings cancel each other in either order, and a third changes nothing', async () => {
   const world = await AttestingWorld.create()
   await world.start([0, 1, 2])
