@@ -250,7 +250,7 @@ test('blobs go to another node after a refusal, but never after a node may have 
   await inDoubt
   assert.deepEqual(counts(), [1, 0])
 
-  second.refusals.set('blob.Submit', 'the node is catching up')
+  second.refusals.set('blob.Submit', 'timed out waiting for tx to be included in a block (catching up)')
   await assert.rejects(submit('b'), /catching up/)
   await first.start()
   void first.chain.nextSubmission().then(() => first.chain.finalise())

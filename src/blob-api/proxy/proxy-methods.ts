@@ -33,9 +33,11 @@ const quotaRetry = { firstMs: 250, maxMs: 4_000, reserveMs: 10_000 } as const
 const tailTimeoutMs = 1_000
 const keptHeadersMax = 256
 const warningIntervalMs = 10_000
-/** How the errors start after which submitted blobs may still become final. The last is the internal error text of earlier
- *  releases, which also add the reason to a timeout during a stall of their disk. */
+/** Errors after which submitted blobs may still become final. The last is the internal error text of earlier
+ *  releases. */
 const inDoubtErrors = [timedOut, nodeFailed, 'the node failed to answer; its log says why']
+/** So may they after a timeout to which release 0.8.0 adds this reason, because the write goes on. */
+const stalledDisk = 'its disk has stalled'
 const noneUp = 'no upstream node is available'
 
 export class ProxyMethods implements CallHandler {
@@ -231,7 +233,7 @@ export class ProxyMethods implements CallHandler {
     const isInDoubt =
       error instanceof NoResponse
         ? error.mayHaveArrived
-        : error.code !== rpcCodes.overQuota && inDoubtErrors.some((text) => error.message.startsWith(text))
+        : inDoubtErrors.includes(error.message) || error.message.includes(stalledDisk)
     if (isInDoubt || isOverQuota(error)) this.#upstreams.demote(node)
     if (isInDoubt && isSubmit) throw new RpcError(timedOut)
   }
