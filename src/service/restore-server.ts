@@ -54,6 +54,9 @@ interface Saved {
   readonly isLast: boolean
 }
 
+/** These admit peers, and `diseq access` neither shows nor edits them before the node runs. */
+const peerVariables = ['DISEQ_ALLOWLIST', 'DISEQ_PERSISTENT_PEERS', 'DISEQ_PRIVATE_PEER_IDS']
+
 /** @throws ServiceError, HomeError, StorageError or the system error, leaving nothing of the download. */
 export async function restoreServer(options: Options): Promise<Restored> {
   const { system, env, home, password, databaseDir, note } = options
@@ -138,7 +141,13 @@ async function restoreSnapshot(
       await takeStep(step, system, note)
   // The settings are restored first, because a failed restore cannot be repeated once the home has its database.
   const hasSettings = restoreSettings(saved, options)
-  const accountsFile = hasSettings ? surveyInstalled(system).variables.DISEQ_ACCOUNTS_FILE : undefined
+  const variables = hasSettings ? surveyInstalled(system).variables : {}
+  const accountsFile = variables.DISEQ_ACCOUNTS_FILE
+  for (const name of peerVariables)
+    if (variables[name])
+      note(
+        `Warning: the service sets ${name}=${variables[name]}. Remove any peer that you have revoked from it.`,
+      )
   const restored = await restore({ directory, home, accountsFile, onProgress })
   if (hasSettings && restored.owner !== undefined) shareAccountsFile(options, restored.owner.gid)
   const edited = quietly(() => accountsPathOf(home, loadConfig({ home, env: {} })))

@@ -212,14 +212,18 @@ async function carryOut(
     step: describeStep(step, shellWord),
     ...(step.kind === 'write' && !step.isSecret && { text: step.text }),
   }))
-  for (const [at, step] of steps.entries()) {
-    const { step: line = '', text = '' } = shown[at] ?? {}
-    if (!json) terminal.print(line)
-    if (!dryRun) await takeStep(step, system, terminal.note)
-    else if (!json && text !== '') terminal.print(text.trimEnd().replace(/^/gm, '    '))
+  try {
+    for (const [at, step] of steps.entries()) {
+      const { step: line = '', text = '' } = shown[at] ?? {}
+      if (!json) terminal.print(line)
+      if (!dryRun) await takeStep(step, system, terminal.note)
+      else if (!json && text !== '') terminal.print(text.trimEnd().replace(/^/gm, '    '))
+    }
+    if (json) terminal.print(JSON.stringify({ isDryRun: dryRun === true, steps: shown, notes }))
+  } finally {
+    // A repeat after a failure no longer sees what the finished steps have replaced, so it would lack their notes.
+    for (const note of notes) terminal.note(note)
   }
-  if (json) terminal.print(JSON.stringify({ isDryRun: dryRun === true, steps: shown, notes }))
-  for (const note of notes) terminal.note(note)
 }
 
 async function restoreFrom(options: RestoreOptions, context: Context, system: System): Promise<void> {

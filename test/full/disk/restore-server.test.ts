@@ -87,6 +87,13 @@ test('a restore ignores the index that an earlier backup has left, as after a do
   assert.equal(readFileSync(join((await restore()).settings, 'newer'), 'utf8'), 'kept')
 })
 
+test('a restore names the peers that a variable admits', { skip }, async (t) => {
+  const { notes, restore } = aRepository(t)
+  const peer = '12D3KooWHDM2kZA6gVrdR4r8caaSf8u2xguE3RKvAqGz54HNjqm9'
+  await restore({ 'diseq.env': `DISEQ_ALLOWLIST=${peer}\n` })
+  assert.match(notes.join('\n'), new RegExp(`sets DISEQ_ALLOWLIST=${peer}`))
+})
+
 test("a trial restore leaves the settings of the server's own node alone", { skip }, async (t) => {
   const { notes, restore } = aRepository(t)
   const { home: served } = await restore()

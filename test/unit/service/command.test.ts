@@ -31,7 +31,14 @@ function aServer(t: TestContext) {
   const root = realpathSync(tempDir(t))
   makeTestnet(join(root, 'net'), { ...defaultTestnetOptions, validators: 2 }, Date.now())
   const home = join(root, 'net/node0')
-  const state = { commands: [] as string[], canStart: true, env: {}, users: '', fragment: '' }
+  const state = {
+    commands: [] as string[],
+    canStart: true,
+    env: {},
+    users: '',
+    fragment: '',
+    printed: [] as string[],
+  }
   const system: System = {
     root,
     find: (program) => `/usr/bin/${program}`,
@@ -54,6 +61,7 @@ function aServer(t: TestContext) {
   }
   async function service(...args: string[]): Promise<string> {
     const lines: string[] = []
+    state.printed = lines
     const print = (line: string) => void lines.push(line)
     const terminal = {
       env: {},
@@ -135,6 +143,15 @@ test("an installation is refused if it would cancel a line of the operator's", a
   writeFileSync(early, '[Service]\nEnvironment=OTHER=1\nReadWritePaths=/srv\nMemoryMax=4G\n')
   state.env = { DISEQ_LOG_LEVEL: 'debug' }
   assert.match(await service('install', '--home', home), /^Installed/m)
+})
+
+test('a failed installation still says what it has replaced', async (t) => {
+  const { home, service, layout, state } = aServer(t)
+  mkdirSync(layout.unit(''), { recursive: true })
+  writeFileSync(layout.unit('diseq.service'), '[Service]\nUser=diseq\n')
+  state.canStart = false
+  await assert.rejects(service('install', '--home', home), /the node did not start/)
+  assert.match(state.printed.join('\n'), /diseq.service gains .*EnvironmentFile=/)
 })
 
 test('diseq.env is checked whatever unit exists', async (t) => {
