@@ -154,7 +154,7 @@ class ReplicaCore:
     @contextmanager
     def _using(self) -> Iterator[None]:
         if os.getpid() != self._process:
-            raise RuntimeError('a replica does not survive a fork; call replicate in each process')
+            raise RuntimeError('a replica does not survive a fork; close its database before, and call replicate after')
         with self.lock:
             yield
 

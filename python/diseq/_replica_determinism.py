@@ -97,10 +97,11 @@ def _is_pure(name: str) -> bool:
 
 def _reports_on_trigger(name: str, before: Sequence[str]) -> bool:
     """These two report on the connection's last write, which is the same everywhere only if it is the trigger's own."""
+    text = ' '.join([*before, ''])
     if name == 'changes':
-        return ';' in before
-    pattern = r' after insert | (insert|replace) [\s\S]* ; '
-    return name == 'last_insert_rowid' and bool(re.search(pattern, ' '.join([*before, ''])))
+        return bool(re.search(r' (begin|;) (insert|replace|update|delete) [\s\S]* ; ', text))
+    pattern = r' after insert | (begin|;) (insert|replace) [\s\S]* ; '
+    return name == 'last_insert_rowid' and bool(re.search(pattern, text))
 
 
 def _arguments_at(tokens: Sequence[str], start: int) -> list[list[str]]:

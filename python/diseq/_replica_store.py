@@ -97,7 +97,7 @@ class Request(NamedTuple):
 
 class Store:
     def __init__(self, db: sqlite3.Connection, application: Application) -> None:
-        self._db, self._sql, self._apply = db, plain_cursor(db), application.apply
+        self._db, self._apply = db, application.apply
         self._last = application.last
         self._require_no_transaction()
         if self._row('PRAGMA busy_timeout')[0] == 0:
@@ -164,7 +164,7 @@ class Store:
         """Some of the next outcomes. Raises ReplicaError `pruned`."""
         sql = 'SELECT number, height, time, id, outcome FROM diseq_outcomes WHERE number > ? ORDER BY number LIMIT ?'
         with self._at_once():
-            rows = self._sql.execute(sql, (after, _OUTCOMES_PER_READ)).fetchall()
+            rows = self._execute(sql, (after, _OUTCOMES_PER_READ)).fetchall()
         if rows and rows[0][0] != after + 1:
             raise ReplicaError(f'the outcome of message {after + 1} is pruned', code='pruned')
         return [Applied(number, height, time, text_of(id), json.loads(text)) for number, height, time, id, text in rows]
@@ -224,8 +224,8 @@ class Store:
         with self._transaction(at_once=True):
             if 0 < (signed.expires_at or 0) - signed_at < 2 * (self.position()[0] - signed_at):
                 return False
-            self._row('INSERT OR IGNORE INTO diseq_requests VALUES (?, ?, ?, ?, ?, ?, ?, NULL)', *row)
-            return self._sql.rowcount == 1
+            insert = 'INSERT OR IGNORE INTO diseq_requests VALUES (?, ?, ?, ?, ?, ?, ?, NULL)'
+            return self._execute(insert, row).rowcount == 1
 
     def prune(self, before_ms: int) -> None:
         """Keeps the last outcome, from which the digest continues. A request goes with the outcome of its id."""
@@ -332,9 +332,9 @@ class Store:
             outcome = self._outcome_of(entry)
             digest = next_digest(digest, entry.id, outcome)
             row = entry.number, entry.height, entry.time, entry.id, outcome, digest
-            self._sql.execute('INSERT INTO diseq_outcomes VALUES (?, ?, ?, ?, ?, ?)', row)
+            self._execute('INSERT INTO diseq_outcomes VALUES (?, ?, ?, ?, ?, ?)', row)
             if entry.expires_at is not None:
-                self._sql.execute('UPDATE diseq_requests SET number = ? WHERE id = ?', (entry.number, entry.id))
+                self._execute('UPDATE diseq_requests SET number = ? WHERE id = ?', (entry.number, entry.id))
 
     def _guarded(self) -> AbstractContextManager[None]:
         return self._strictness.guard() if self._strictness else nullcontext()
@@ -401,9 +401,13 @@ class Store:
                     self._row('ROLLBACK')
                 self._db.isolation_level = level
 
+    def _execute(self, statement: str, values: tuple[object, ...]) -> sqlite3.Cursor:
+        """Each statement has its own cursor, because a signal handler may run another before the rows are fetched."""
+        return plain_cursor(self._db).execute(statement, values)
+
     def _row(self, statement: str, *values: object) -> tuple[Any, ...]:
         """The first row, or an empty one. Fetching all rows releases the statement's lock."""
-        rows = self._sql.execute(statement, values).fetchall()
+        rows = self._execute(statement, values).fetchall()
         return rows[0] if rows else ()
 
 

@@ -257,6 +257,25 @@ class Replicas(unittest.TestCase):
         self.start(Log('a'), db, strict=True, init=None, apply=lambda *_: None).caught_up()
         db.execute("CREATE INDEX j ON t (a) WHERE a LIKE 'y%'")
 
+    def test_a_signal_handler_that_reads_the_status_takes_no_rows_from_a_query(self) -> None:
+        class Interrupted(sqlite3.Cursor):
+            def fetchall(self) -> list[Any]:
+                if handlers:
+                    handlers.pop()()
+                return super().fetchall()
+
+        class Connection(sqlite3.Connection):
+            def cursor(self, *_: Any, **__: Any) -> Any:
+                return super().cursor(Interrupted)
+
+        handlers: list[Any] = []
+        replica = self.start(Log('a b'), self.open(factory=Connection))
+        replica.caught_up()
+        with replica.lock:
+            expected = replica.digest(1)
+            handlers.append(lambda: replica.status)
+            self.assertEqual((replica.digest(1), handlers), (expected, []))
+
     def test_refuses_calls_after_a_fork(self) -> None:
         replica = self.start(Log())
         replica.caught_up()

@@ -73,10 +73,9 @@ function isPure(name: string): boolean {
 
 /** These two report on the connection's last write, which is the same everywhere only if it is the trigger's own. */
 function reportsOnTrigger(name: string, before: readonly string[]): boolean {
-  if (name === 'changes') return before.includes(';')
-  return (
-    name === 'last_insert_rowid' && / after insert | (insert|replace) [\s\S]* ; /.test(`${before.join(' ')} `)
-  )
+  const text = `${before.join(' ')} `
+  if (name === 'changes') return / (begin|;) (insert|replace|update|delete) [\s\S]* ; /.test(text)
+  return name === 'last_insert_rowid' && / after insert | (begin|;) (insert|replace) [\s\S]* ; /.test(text)
 }
 
 /** The tokens of each argument, from the first token after the parenthesis. */
