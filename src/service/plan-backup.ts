@@ -1,5 +1,6 @@
 // The part of a plan that sets up encrypted backups: daily, and after each change of keys, accounts or lists.
 import { dirname } from 'node:path'
+import { accountsPathOf } from '../home/config.ts'
 import { homePaths } from '../home/home-paths.ts'
 import { variablesIn, withVariable } from './environment-file.ts'
 import { units } from './layout.ts'
@@ -68,15 +69,14 @@ export function planBackup(builder: PlanBuilder, options: BackupOptions): 'none'
 }
 
 /** The job's environment files override the accounts file that its drop-in passes on. @throws ServiceError */
-function requireSameAccounts({ layout, files, variables }: Server, ofBackup: Record<string, string>): void {
+function requireSameAccounts(
+  { layout, files, home, accountsFile }: Server,
+  ofBackup: Record<string, string>,
+): void {
   const ofJob = { ...variablesIn(files.get(layout.nodeVariables)), ...ofBackup }.DISEQ_ACCOUNTS_FILE
-  if (
-    ofJob !== undefined &&
-    variables.DISEQ_ACCOUNTS_FILE !== undefined &&
-    ofJob !== variables.DISEQ_ACCOUNTS_FILE
-  )
+  if (ofJob && accountsPathOf(home, { accountsFile: ofJob }) !== accountsFile)
     throw new ServiceError(
-      `the backups would hold ${ofJob}, but the node reads ${variables.DISEQ_ACCOUNTS_FILE}; set DISEQ_ACCOUNTS_FILE only in ${layout.nodeVariables}, and repeat this command`,
+      `the backups would hold ${ofJob}, but the node reads ${accountsFile}; set DISEQ_ACCOUNTS_FILE to the right file, only in ${layout.nodeVariables}, and repeat this command`,
     )
 }
 

@@ -97,7 +97,9 @@ export class PlanBuilder implements Plan {
         },
       )
       adopted ??= `# Your own lines of ${name}, which "diseq service install" has replaced.\n`
-      adopted += textOfDirectives(moved)
+      // An empty `OnCalendar=` also resets a timer's other triggers, so it comes first.
+      const isReset = ({ key, value }: Directive) => key === 'OnCalendar' && value === ''
+      adopted += textOfDirectives([...moved.filter(isReset), ...moved.filter((each) => !isReset(each))])
       this.write(layout.adopted(name), adopted)
       this.notes.push(`Your changes to ${name} still apply, from ${layout.adopted(name)}.`)
     }

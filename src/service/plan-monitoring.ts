@@ -110,10 +110,11 @@ function planListening(builder: PlanBuilder): void {
   const flags = files.get(path) ?? ''
   requireNoFault(path, flags)
   // A new line would override flags that are set elsewhere, and a lost retention makes Prometheus delete its data.
-  const { ARGS = at > 0 ? undefined : (variablesOfUnit(directives).ARGS ?? '') } = variablesIn(flags)
+  const isElsewhere = at > 0 || 'ARGS' in variablesOfUnit(directives)
+  const { ARGS = isElsewhere ? undefined : '' } = variablesIn(flags)
   if (ARGS === undefined)
     throw new ServiceError(
-      `${path} does not set ARGS; set it there to Prometheus's flags, and repeat this command`,
+      `${path} does not set ARGS; move Prometheus's flags there, and repeat this command`,
     )
   if (!ARGS.includes(listenFlag))
     builder.write(path, withVariable(flags, 'ARGS', `${ARGS} ${listenFlag}=127.0.0.1:9090`.trim()))

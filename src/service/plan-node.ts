@@ -107,14 +107,14 @@ function requireUsable({ home, user, stores, database }: Server): void {
   }
 }
 
-/** Refuses a diseq.env that a hand-written unit does not read, if the installed unit would let it override a variable.
+/** Refuses a diseq.env that a hand-written unit does not read, because the installed unit would bring it into effect.
  *  @throws ServiceError */
-function requireSameVariables({ layout, files, variables, readsNodeVariables }: Server): void {
-  if (readsNodeVariables) return
+function requireSameVariables({ layout, files, variables, gainsNodeVariables }: Server): void {
+  if (!gainsNodeVariables) return
   for (const [name, value] of Object.entries(variablesIn(files.get(layout.nodeVariables))))
-    if ((variables[name] ?? value) !== value)
+    if (variables[name] !== value)
       throw new ServiceError(
-        `${layout.nodeVariables}: the installed unit would read this file, whose ${name} differs from the present unit's; make them agree, and repeat this command`,
+        `${layout.nodeVariables}: the present unit does not read this file, but the installed one would take ${name} from it; add "EnvironmentFile=-/etc/diseq/diseq.env" to the unit if that is right, or else remove the variable, and repeat this command`,
       )
 }
 

@@ -75,7 +75,7 @@ function profilePath(home: string): string {
 }
 
 /** Leaves the home, the settings, the backups, the user, and the operator's own drop-ins. */
-export function planUninstall({ layout, files }: Installed, shipped: Server['shipped']): Plan {
+export function planUninstall({ layout, files, variables }: Installed, shipped: Server['shipped']): Plan {
   const names = [units.changes, units.timer, units.backup, units.node, units.clock].filter((name) =>
     files.has(layout.unit(name)),
   )
@@ -92,17 +92,20 @@ export function planUninstall({ layout, files }: Installed, shipped: Server['shi
   const systemctl = (...args: string[]): Step => ({ kind: 'run', command: ['systemctl', ...args] })
   return {
     steps: [
-      ...(names.length === 0 ? [] : [systemctl('disable', '--now', ...names)]),
       ...edited.map((path): Step => ({ kind: 'keep', path })),
+      ...(names.length === 0 ? [] : [systemctl('disable', '--now', ...names)]),
       ...paths.map((path): Step => ({ kind: 'remove', path })),
       systemctl('daemon-reload'),
     ],
     notes: [
       ...edited.map(
         (path) =>
-          `Warning: a new installation will lack your own lines of ${path}. Copy them from ${path}.previous into a drop-in.`,
+          `Warning: a new installation will lack your own lines of ${path}. Copy them from the newest ${path}.previous* into a drop-in.`,
       ),
       `The home, ${layout.settings}, the backups, the user and Prometheus stay as they are.`,
+      ...((variables.DISEQ_HOME ?? layout.home) === layout.home
+        ? []
+        : [`A new installation needs --home ${variables.DISEQ_HOME}, or it takes ${layout.home}.`]),
     ],
   }
 }

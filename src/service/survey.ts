@@ -25,7 +25,7 @@ import {
 } from './owners.ts'
 import { findIn, type System, systemdPath } from './system.ts'
 import { sourcesOf, type UnitSources } from './unit-sources.ts'
-import { type Directive, directivesOf, listOf, unitWord, variablesOfUnit } from './unit-syntax.ts'
+import { type Directive, directivesOf, homeFlagOf, listOf, unitWord, variablesOfUnit } from './unit-syntax.ts'
 
 export interface Access {
   readonly path: string
@@ -41,9 +41,10 @@ export interface Installed {
   readonly files: ReadonlyMap<string, string>
   /** The paths of the node's environment files, whose texts are in `files`. */
   readonly environmentFiles: readonly string[]
-  /** False for a hand-written unit without diseq.env. */
-  readonly readsNodeVariables: boolean
-  /** The environment variables that the node's unit, its drop-ins and its environment files set. */
+  /** Whether the node reads diseq.env only once the installation has replaced its hand-written unit. */
+  readonly gainsNodeVariables: boolean
+  /** The environment variables that the node's unit, its drop-ins and its environment files set. DISEQ_HOME is that of
+   *  the command's `--home`, which overrides it. */
   readonly variables: Readonly<Record<string, string>>
   readonly userName: string | undefined
 }
@@ -142,13 +143,16 @@ export function surveyInstalled(system: Pick<System, 'root'>): Installed {
   const files = new Map(
     paths.flatMap((path) => ifThere(() => [[path, readFileSync(path, 'utf8')] as const]) ?? []),
   )
+  const home = homeFlagOf(directives)
   const ofFiles = inEffect.map((path) => variablesIn(files.get(path)))
   return {
     layout,
     files,
     environmentFiles,
-    readsNodeVariables: inEffect.includes(nodeVariables),
-    variables: Object.assign(variablesOfUnit(directives), ...ofFiles),
+    gainsNodeVariables:
+      !inEffect.includes(nodeVariables) &&
+      !directives.some(({ key, value }) => key === 'EnvironmentFile' && value === ''),
+    variables: Object.assign(variablesOfUnit(directives), ...ofFiles, home && { DISEQ_HOME: home }),
     userName: directives.findLast(({ key }) => key === 'User')?.value,
   }
 }

@@ -47,6 +47,13 @@ export function variablesOfUnit(directives: readonly Directive[]): Record<string
   )
 }
 
+/** The absolute path that a unit's command passes as `--home`. */
+export function homeFlagOf(directives: readonly Directive[]): string | undefined {
+  const command = listOf(directives, 'ExecStart').at(-1) ?? ''
+  const [, quoted, plain] = /\s--home(?:=|\s+)(?:["'](\/[^"']*)["']|(\/[^\s"']*))/.exec(command) ?? []
+  return quoted ?? plain
+}
+
 /** A path for a directive that takes exactly one. @throws ServiceError */
 export function unitPath(path: string): string {
   if (/[\p{Cc}"'\\$:]/u.test(path))

@@ -154,6 +154,15 @@ test('a failed installation still says what it has replaced', async (t) => {
   assert.match(state.printed.join('\n'), /diseq.service gains .*EnvironmentFile=/)
 })
 
+test("the home is that of the unit's --home, and an uninstallation names it", async (t) => {
+  const { home, service, layout } = aServer(t)
+  mkdirSync(layout.unit(''), { recursive: true })
+  const unit = `[Service]\nEnvironment=DISEQ_HOME=/old\nExecStart=/usr/bin/env diseq start --home "${home}"\n`
+  writeFileSync(layout.unit('diseq.service'), unit)
+  assert((await service('install')).includes(`diseq status --home`))
+  assert((await service('uninstall')).includes(`needs --home ${home},`))
+})
+
 test('diseq.env is checked whatever unit exists', async (t) => {
   const { home, service, layout } = aServer(t)
   const dropIns = `${layout.unit('diseq.service')}.d`

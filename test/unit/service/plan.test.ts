@@ -37,7 +37,7 @@ const fresh: Server = {
   otherUse: { entries: [], userName: undefined },
   password: undefined,
   linkedSettings: [],
-  ...{ danglingFiles: [], variablesOnVolume: undefined, readsNodeVariables: true, unitSources: new Map() },
+  ...{ danglingFiles: [], variablesOnVolume: undefined, gainsNodeVariables: false, unitSources: new Map() },
   hasPrometheus: true,
   prometheusPackage: {
     configMd5: createHash('md5').update(packagedConfig).digest('hex'),
@@ -306,31 +306,37 @@ describe('the plan of an installation', () => {
     const withDenied = (peer) =>
       plan({
         ...withFiles({ [nodeUnit]: unit, [layout.nodeVariables]: `DISEQ_DENYLIST=${peer}\n` }),
-        ...{ readsNodeVariables: false, variables: { DISEQ_DENYLIST: 'a' } },
+        ...{ gainsNodeVariables: true, variables: { DISEQ_DENYLIST: 'a' } },
       })
-    assert.throws(() => withDenied('b'), /whose DISEQ_DENYLIST differs from the present unit's/)
+    assert.throws(() => withDenied('b'), /would take DISEQ_DENYLIST from it/)
+    assert.throws(() => withDenied('a\nDISEQ_ACCOUNTS_FILE=/old.yaml'), /would take DISEQ_ACCOUNTS_FILE/)
     assert.match(withDenied('a').notes.join(), /gains .*DISEQ_KEEP_GUARDS=on, EnvironmentFile=-\S+diseq.env/)
   })
 
   it('refuses backups of another accounts file than the node reads', () => {
     const server = withFiles({ [layout.nodeVariables]: 'DISEQ_ACCOUNTS_FILE=/old.yaml\n' })
-    const reading = (path) => plan({ ...server, variables: { DISEQ_ACCOUNTS_FILE: path } }, { repository })
+    const reading = (path) => plan({ ...server, accountsFile: path }, { repository })
     assert.throws(() => reading('/new.yaml'), /backups would hold \/old.yaml, but the node reads \/new.yaml/)
     assert.match(linesOf(reading('/old.yaml')), /back up now/)
   })
 
-  it("keeps the flags that Prometheus's unit sets", () => {
-    const flagsWith = (unit) =>
-      filesOf(
-        plan({ prometheusPackage: { ...fresh.prometheusPackage, unit } }, { monitorToken: 'token' }),
-      ).get(layout.prometheus.flags)
+  it("does not override Prometheus's flags where they are set elsewhere", () => {
+    for (const unit of [
+      `${packagedUnit}Environment=ARGS=--a\n`,
+      `[Service]\nEnvironmentFile=/etc/own\n${packagedUnit}`,
+    ])
+      assert.throws(
+        () => plan({ prometheusPackage: { ...fresh.prometheusPackage, unit } }, { monitorToken: 'token' }),
+        /does not set ARGS/,
+      )
+  })
+
+  it('keeps every trigger of an edited timer', () => {
+    const timer = '[Timer]\nOnUnitActiveSec=1h\nOnCalendar=weekly\n'
+    const files = filesOf(plan(withFiles({ [layout.unit('diseq-backup.timer')]: timer }), { repository }))
     assert.match(
-      flagsWith(`${packagedUnit}Environment="ARGS=--a=1 --b"\n`),
-      /^ARGS='--a=1 --b --web.listen-address/,
-    )
-    assert.throws(
-      () => flagsWith(`[Service]\nEnvironmentFile=/etc/own\n${packagedUnit}`),
-      /does not set ARGS/,
+      files.get(layout.adopted('diseq-backup.timer')) ?? '',
+      /^OnCalendar=\nOnUnitActiveSec=1h\nOnCalendar=weekly$/m,
     )
   })
 
